@@ -16,6 +16,7 @@ public static class NetlinkCodec
     private const ushort NewLinkType = 16, DelLinkType = 17, GetLinkType = 18;
     private const ushort NewAddressType = 20, DelAddressType = 21, GetAddressType = 22;
     private const ushort NewRouteType = 24, DelRouteType = 25, GetRouteType = 26;
+    private const ushort NewNeighbourType = 28, GetNeighbourType = 30, NeighbourBodyBytes = 12;
     private const ushort DumpInterrupted = 0x10;
     private const ushort Request = 1, Ack = 4, Dump = 0x300, Replace = 0x100, Exclusive = 0x200, Create = 0x400;
     private const byte FamilyIPv4 = 2, FamilyIPv6 = 10;
@@ -45,6 +46,10 @@ public static class NetlinkCodec
         w.Body[0] = Family(family);
         return w.End();
     }
+
+    /// <summary>Dump of all neighbours.</summary>
+    public static byte[] DumpNeighbours(uint sequence) =>
+        new Writer(GetNeighbourType, Request | Dump, sequence, NeighbourBodyBytes).End();
 
     /// <summary>Asks which route the kernel takes to <paramref name="destination"/>.</summary>
     public static byte[] LookupRoute(uint sequence, IPAddress destination)
@@ -206,12 +211,43 @@ public static class NetlinkCodec
             case NewAddressType or DelAddressType:
                 var kind = type == NewAddressType ? NetlinkKind.NewAddress : NetlinkKind.RemovedAddress;
                 return ReadAddress(body) is { } address ? nothing with { Kind = kind, Address = address } : nothing;
+            case NewNeighbourType:
+                return nothing with { Neighbour = ReadNeighbour(body) };
             case NewRouteType:
                 return ReadRoute(body) is { } route ? nothing with { Kind = NetlinkKind.Route, Route = route }
                     : nothing;
             default:
                 return nothing;
         }
+    }
+
+    private static NeighbourInfo? ReadNeighbour(ReadOnlySpan<byte> body)
+    {
+        // NUD_STALE; NUD_REACHABLE, NUD_DELAY, NUD_PROBE, NUD_PERMANENT.
+        const byte stale = 0x04, fresh = 0x02 | 0x08 | 0x10 | 0x80;
+        if (body.Length < NeighbourBodyBytes || (body[8] & (stale | fresh)) == 0)
+        {
+            return null;
+        }
+
+        IPAddress? address = null;
+        Guard.LinkAddress? station = null;
+        var rest = body[NeighbourBodyBytes..];
+        while (Next(ref rest, out ushort type, out var value))
+        {
+            switch (type, value.Length)
+            {
+                case (1, 4 or 16):
+                    address = new IPAddress(value);
+                    break;
+                case (2, Guard.LinkAddress.Bytes):
+                    station = Guard.LinkAddress.From(value);
+                    break;
+            }
+        }
+
+        return address is null || station is null ? null : new NeighbourInfo(
+            BinaryPrimitives.ReadInt32LittleEndian(body[4..]), address, station.Value, (body[8] & fresh) != 0);
     }
 
     private static LinkInfo? ReadLink(ReadOnlySpan<byte> body)

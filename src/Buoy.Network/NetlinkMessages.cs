@@ -113,6 +113,10 @@ public sealed record RouteInfo(
     }
 }
 
+/// <summary>A station that has answered for an address (ARP, neighbour discovery).</summary>
+/// <param name="IsFresh">It has done so lately.</param>
+public sealed record NeighbourInfo(int Interface, IPAddress Address, Guard.LinkAddress Station, bool IsFresh);
+
 /// <summary>One message of a netlink datagram: <see cref="Kind"/> says what it is, and which member holds it.</summary>
 public readonly record struct NetlinkMessage(NetlinkKind Kind, uint Sequence)
 {
@@ -121,6 +125,8 @@ public readonly record struct NetlinkMessage(NetlinkKind Kind, uint Sequence)
     public AddressInfo? Address { get; init; }
 
     public RouteInfo? Route { get; init; }
+
+    public NeighbourInfo? Neighbour { get; init; }
 
     /// <summary>
     /// Of a dump that something changed during: entries may be missing, so it has to be asked for again

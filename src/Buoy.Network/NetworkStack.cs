@@ -51,6 +51,12 @@ public sealed class NetworkStack : IDisposable
             .Where(r => r.Covers(address) && (onInterface is null || r.Interface == onInterface))
             .OrderByDescending(static r => r.PrefixLength).ThenBy(static r => r.Metric).FirstOrDefault();
 
+    /// <summary>Stations that have answered on any interface. They come and go: one may be missing.</summary>
+    public IReadOnlyList<NeighbourInfo> Neighbours() =>
+        Run(NetlinkCodec.DumpNeighbours(++_sequence), dump: true) is not 0 and var errno
+            ? throw new LinuxException("RTM_GETNEIGH", errno)
+            : [.. _messages.Select(static m => m.Neighbour).OfType<NeighbourInfo>()];
+
     /// <summary>The route that the kernel would take to an address; null: it is unreachable.</summary>
     public RouteInfo? RouteTo(IPAddress address)
     {

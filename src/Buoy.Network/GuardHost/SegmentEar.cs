@@ -1,34 +1,30 @@
-using System.Globalization;
-using System.Net;
+using System.Net.Sockets;
 using Buoy.Linux;
 using Buoy.Network.Guard;
 
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// Hears whether a segment is there at all: it asks the stations that this node spoke with lately, and any ARP packet
-/// of one that is no member is an answer. IPv4 neighbours only; they tell of the link whatever runs over it.
+/// Hears whether a segment is there at all: it asks the stations that this node spoke with lately, and any packet of
+/// ARP or neighbour discovery from one that is no member is an answer. Either family tells of the link.
 /// </summary>
 public sealed class SegmentEar : IDisposable
 {
-    private const string Table = "/proc/net/arp";
-
     /// <summary>Stations that are asked.</summary>
     private const int Most = 8;
     private readonly EventLoop _loop;
     private readonly LinkInfo _link;
     private readonly Func<LinkAddress, bool> _isMember;
     private readonly Action _heard;
-    private readonly PacketSocket _socket;
+    private readonly Dictionary<ushort, PacketSocket> _sockets = [];
     private readonly byte[] _buffer = new byte[128];
-    private readonly List<(byte[] Mac, byte[] Question)> _stations = [];
+    private readonly List<(PacketSocket Socket, byte[] Mac, byte[] Question)> _stations = [];
 
     /// <summary>Listens. Throws <see cref="LinuxException"/> where no socket can be had.</summary>
     public SegmentEar(EventLoop loop, LinkInfo link, Func<LinkAddress, bool> isMember, Action heard)
     {
         (_loop, _link, _isMember, _heard) = (loop, link, isMember, heard);
-        _socket = PacketSocket.Open(link.Index, PacketSocket.ProtocolArp, receive: true);
-        _loop.Add(_socket.Fd, PollEvents.Readable, _ => Hear());
+        _ = SocketOf(PacketSocket.ProtocolArp);
     }
 
     /// <summary>Asks; answers come on the loop.</summary>
@@ -39,53 +35,70 @@ public sealed class SegmentEar : IDisposable
             Know();
         }
 
-        foreach (var (mac, question) in _stations)
+        foreach (var (socket, mac, question) in _stations)
         {
-            _ = _socket.Send(question, mac);
+            _ = socket.Send(question, mac);
         }
     }
 
     /// <inheritdoc/>
     public void Dispose()
     {
-        if (_socket.Fd >= 0)
+        foreach (var socket in _sockets.Values)
         {
-            _loop.Remove(_socket.Fd);
-            _socket.Dispose();
+            _loop.Remove(socket.Fd);
+            socket.Dispose();
         }
+
+        _sockets.Clear();
     }
 
-    /// <summary>
-    /// The kernel's neighbours: address, type, flags, link address, mask, interface. Flag 2: it has answered once.
-    /// </summary>
     private void Know()
     {
         try
         {
-            foreach (string line in File.ReadLines(Table).Skip(1))
+            using var stack = new NetworkStack();
+            var own = stack.Addresses(AddressFamily.InterNetworkV6).Where(a => a.Interface == _link.Index)
+                .Select(static a => a.Address).OrderByDescending(static a => a.IsIPv6LinkLocal).FirstOrDefault();
+            foreach (var n in stack.Neighbours().Where(n => n.Interface == _link.Index && !_isMember(n.Station))
+                .OrderByDescending(static n => n.IsFresh).Take(Most))
             {
-                string[] w = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-                if (w.Length >= 6 && w[5] == _link.Name && LinkAddress.Parse(w[3]) is { } mac && !_isMember(mac)
-                    && int.TryParse(w[2].AsSpan(2), NumberStyles.HexNumber, CultureInfo.InvariantCulture, out int flags)
-                    && (flags & 2) != 0 && IPAddress.TryParse(w[0], out var address) && _stations.Count < Most)
+                byte[]? question = n.Address.AddressFamily == AddressFamily.InterNetwork
+                    ? ArpPacket.Probe(_link.Mac, n.Address).ToBytes()
+                    : own is null ? null : NeighbourSolicitation.ToBytes(_link.Mac, own, n.Address);
+                if (question is not null)
                 {
-                    _stations.Add((mac.ToBytes(), ArpPacket.Probe(_link.Mac, address).ToBytes()));
+                    _stations.Add((SocketOf(Announcer.ProtocolFor(n.Address)), n.Station.ToBytes(), question));
                 }
             }
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (LinuxException)
         {
             // Nobody is known: nobody answers, and the address waits for the ring.
         }
     }
 
-    private void Hear()
+    private PacketSocket SocketOf(ushort protocol)
     {
-        int n;
-        while (_socket.Fd >= 0 && (n = _socket.Receive(_buffer)) >= 0)
+        if (!_sockets.TryGetValue(protocol, out var socket))
         {
-            if (ArpPacket.Read(_buffer.AsSpan(0, n)) is { } packet && LinkAddress.From(packet.SenderMac) is var mac
-                && mac != LinkAddress.From(_link.Mac) && !_isMember(mac))
+            _sockets[protocol] = socket = PacketSocket.Open(_link.Index, protocol, receive: true);
+            _loop.Add(socket.Fd, PollEvents.Readable, _ => Hear(socket));
+            if (protocol == PacketSocket.ProtocolIPv6)
+            {
+                socket.OnlyNeighbourDiscovery();
+            }
+        }
+
+        return socket;
+    }
+
+    private void Hear(PacketSocket socket)
+    {
+        while (socket.Fd >= 0 && socket.Receive(_buffer, out ulong from) >= 0)
+        {
+            var station = new LinkAddress(from);
+            if (station != LinkAddress.From(_link.Mac) && !_isMember(station))
             {
                 _heard();
             }

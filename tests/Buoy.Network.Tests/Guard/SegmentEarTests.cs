@@ -1,0 +1,42 @@
+using Buoy.Linux;
+using Buoy.Network.Guard;
+using Buoy.Network.GuardHost;
+using Buoy.Tests;
+
+namespace Buoy.Network.Tests.Guard;
+
+/// <summary>A standby asks its neighbours whether the segment is there, in the family that it knows them by.</summary>
+public sealed class SegmentEarTests
+{
+    [Theory]
+    [InlineData("10.9.0.1")]
+    [InlineData("fd09::1")]
+    public void Neighbour_AnswersEachQuestion(string address) => Segment.Run(() =>
+    {
+        using var neighbour = new SegmentHost(1);
+        using var standby = new SegmentHost(2);
+        var station = LinkAddress.From(neighbour.Do(Link).Mac);
+        standby.Do(() =>
+        {
+            NetNamespace.Ip($"neigh replace {address} lladdr {station} dev eth0 nud stale");
+            using var loop = new EventLoop();
+            int heard = 0;
+            using var ear = new SegmentEar(loop, Link(), s => s != station, () => heard++);
+
+            // More than a station says by itself when its link comes up.
+            const int Answers = 20;
+            for (int turn = 0; heard < Answers; turn++)
+            {
+                Assert.True(turn < 10 * Answers, $"it answered {heard} times");
+                ear.Ask();
+                loop.RunOnce(100);
+            }
+        });
+    });
+
+    private static LinkInfo Link()
+    {
+        using var stack = new NetworkStack();
+        return stack.Link("eth0")!;
+    }
+}
