@@ -162,7 +162,7 @@ internal sealed class DemoScript : IDisposable
         yield return new DemoStep(
             "API server is back", "kube-mast03's link is whole again",
             () => World.CutServer(3, down: false), () => WaitServer("kube-mast03", "UP"));
-        yield return new DemoStep("balancer killed", "SIGKILL to the active node's balancer", KillBalancer, Recovered);
+        yield return new DemoStep("balancer killed", "SIGKILL to the active node's balancer", KillBalancer, Replaced);
         yield return new DemoStep("node crash", "the active node's link is cut and all its processes are killed",
             CrashActive, TakenOver);
         yield return new DemoStep("node returns", "the crashed node boots and joins again", BootCrashed,
@@ -176,11 +176,10 @@ internal sealed class DemoScript : IDisposable
     private readonly ProcessorUse _processors = new();
     private bool _starved;
     private string? _acted;
-    private int _downs;
+    private string _killed = "";
 
     private void Play(DemoStep step)
     {
-        _downs = Client.Downs;
         Say($"[bold]{Markup.Escape(step.Name)}[/]: {Markup.Escape(step.What)}");
         step.Act();
         bool well = step.Until() && Client.WaitUp(PatienceMs);
@@ -231,10 +230,13 @@ internal sealed class DemoScript : IDisposable
     private void KillBalancer()
     {
         _acted = Active();
-        string pid = World.InNode(_acted,
-            ["cat", "/run/haproxy.pid"]).Require("pid file of the balancer").Output.Trim();
-        World.Signal(_acted, "9", pid).Require("kill of the balancer");
+        _killed = BalancerPid() ?? throw new LabException("the balancer has no pid file");
+        World.Signal(_acted, "9", _killed).Require("kill of the balancer");
     }
+
+    private string? BalancerPid() =>
+        World.Holders() is [var node, ..] && World.InNode(node, ["cat", "/run/haproxy.pid"]) is { Status: 0 } read
+            ? read.Output.Trim() : null;
 
     private void CrashActive()
     {
@@ -260,15 +262,11 @@ internal sealed class DemoScript : IDisposable
         World.Buoy(node, null, "crm", "node", what, node).Require($"crm node {what}");
     }
 
-    /// <summary>The service went away and came back, or never went away within a second.</summary>
-    private bool Recovered()
-    {
-        bool noticed = Client.WaitDownAndUp(_downs, PatienceMs);
-        return noticed || Client.Up;
-    }
+    /// <summary>The client cannot tell: where all goes well it notices nothing.</summary>
+    private bool Replaced() => Until(() => BalancerPid() is { } pid && pid != _killed);
 
     /// <summary>The other node answers long before the cluster has decided that the crashed one is gone.</summary>
-    private bool TakenOver() => Recovered() && Until(() => World.Buoy(
+    private bool TakenOver() => Until(() => World.Buoy(
         World.Nodes.First(World.IsUp), null, "crm_mon", "-1").Output
         .Contains($"OFFLINE: [ {_acted} ]", StringComparison.Ordinal));
 
