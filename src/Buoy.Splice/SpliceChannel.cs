@@ -17,18 +17,15 @@ public enum SpliceWord : byte
     /// <summary>Daemon: here are the sockets again, it cannot go on without them.</summary>
     Returned,
 
-    /// <summary>Daemon: its sockets are gone.</summary>
-    Spliced,
-
-    /// <summary>Daemon: it is over.</summary>
-    Ended,
+    /// <summary>Daemon: it is over here. Its port stays taken until <see cref="Port"/> says otherwise.</summary>
+    Ended = 5,
 
     /// <summary>
     /// Daemon: connections to these addresses may be offered, if they come from one of these ports to their server.
     /// </summary>
     Fronts,
 
-    /// <summary>Daemon: a connection of somebody else has this port, or has it no more.</summary>
+    /// <summary>Daemon: a connection has this port, or has it no more.</summary>
     Port,
 }
 
@@ -103,8 +100,8 @@ public static class SpliceChannel
         return DescriptorPassing.Send(channel, m, [clientFd, serverFd]) == length;
     }
 
-    /// <summary>Any other message. False: it could not be sent.</summary>
-    public static bool Send(int channel, SpliceMessage message)
+    /// <summary>Any other message. Returns 0 or an errno(3); <see cref="SpliceOutbox"/> waits for room.</summary>
+    internal static int Send(int channel, SpliceMessage message)
     {
         byte[] rest = message.Word switch
         {
@@ -120,8 +117,9 @@ public static class SpliceChannel
         byte[] m = new byte[HeadBytes + rest.Length];
         Head(m, message.Word, message.Tag);
         rest.CopyTo(m, HeadBytes);
-        return DescriptorPassing.Send(channel, m, message.ClientFd >= 0 ? [message.ClientFd, message.ServerFd]
-            : []) == m.Length;
+        int sent = DescriptorPassing.Send(
+            channel, m, message.ClientFd >= 0 ? [message.ClientFd, message.ServerFd] : []);
+        return Math.Max(0, -sent);
     }
 
     /// <summary>
@@ -180,7 +178,7 @@ public static class SpliceChannel
                         ForClient = rest.Slice(8 + forServer, forClient).ToArray(),
                     Reason = offer ? "" : Encoding.UTF8.GetString(rest[(8 + forServer + forClient)..]),
                 };
-            case SpliceWord.Close or SpliceWord.Spliced:
+            case SpliceWord.Close:
                 return message;
             case SpliceWord.Ended when rest.Length >= EndBytes:
                 return WithEnd(message, ref rest);

@@ -25,14 +25,19 @@ public readonly record struct SpliceOffer(int ClientFd, int ServerFd, SpliceReco
 public interface ISpliceOwner
 {
     /// <summary>Its sockets are gone, and any node that has the record can go on with it.</summary>
-    void Spliced(ulong tag, in SpliceRecord record);
+    void Spliced(in SpliceRecord record);
 
     /// <summary>It cannot go on without sockets. They are the owner's again, and so is what waits for them.</summary>
     void Returned(in SpliceOffer offer, string reason);
 
-    /// <summary>It is over. Without a tag: another node, or a process before this one, handed it over.</summary>
-    /// <param name="wasSpliced">It had gone on without sockets, and other nodes may know of it.</param>
-    void Ended(ulong? tag, in SpliceRecord record, in SpliceEnd end, bool wasSpliced);
+    /// <summary>
+    /// It carries nothing more through this node: it has ended, or moved. Its record and its port are still in use.
+    /// </summary>
+    void Left(ulong tag, in SpliceRecord record, in SpliceEnd end);
+
+    /// <summary>It is over, and its port is free.</summary>
+    /// <param name="passedHere">It went on here without sockets, so other nodes keep its record.</param>
+    void Forgotten(in SpliceRecord record, bool passedHere);
 }
 
 /// <summary>How a connection ended.</summary>

@@ -25,12 +25,12 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     private readonly Splicer _splicer;
     private readonly Func<IPAddress, int> _linkTo;
     private readonly ISpliceJournal _journal;
-    private readonly Dictionary<int, int> _balancers = [];
+    private readonly Dictionary<int, SpliceOutbox> _balancers = [];
     private readonly Dictionary<ulong, (int Channel, ulong Tag)> _tags = [];
+    private readonly Dictionary<(int Channel, ulong Tag), ulong> _offers = [];
     private readonly byte[] _buffer = new byte[1 << 18];
     private SpliceFronts _fronts = SpliceFronts.None;
     private ulong _lastTag;
-    private int _offered;
 
     /// <param name="kernel">The kernel's part; ours from now on.</param>
     /// <param name="linkTo">The interface through which an address is reached; 0: it is not reached.</param>
@@ -51,14 +51,14 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         _ = fcntl(balancers, F_SETFL, NonBlocking);
         _splicer.Post(() =>
         {
-            _balancers.Add(ours, 0);
+            var outbox = _balancers[ours] = new SpliceOutbox(ours, room => _splicer.WatchRoom(ours, room));
             _splicer.Watch(ours, () => Hear(ours));
             foreach (var record in _splicer.Connections.All)
             {
-                TellPort(record, taken: true, except: -1);
+                outbox.Send(PortOf(record, taken: true));
             }
 
-            Tell(ours, _fronts);
+            outbox.Send(new SpliceMessage(SpliceWord.Fronts, 0) { Fronts = _fronts });
         });
         return balancers;
     }
@@ -67,10 +67,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     public void Use(SpliceFronts fronts) => _splicer.Post(() =>
     {
         _fronts = fronts;
-        foreach (int channel in _balancers.Keys)
-        {
-            Tell(channel, fronts);
-        }
+        TellAll(new SpliceMessage(SpliceWord.Fronts, 0) { Fronts = fronts });
     });
 
     /// <summary>Another node's connections: they go on here when their address is here.</summary>
@@ -80,7 +77,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         {
             if (LinksOf(record) is { } links && _splicer.Connections.Put(record, links, MonotonicMs()))
             {
-                TellPort(record, taken: true, except: -1);
+                TellAll(PortOf(record, taken: true));
             }
         }
     });
@@ -90,9 +87,10 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     {
         foreach (var record in records)
         {
-            if (_splicer.Connections.Drop(record))
+            if (!_splicer.Connections.Drop(record))
             {
-                TellPort(record, taken: false, except: -1);
+                // That node took it for its own. It needs the record again, as a standby.
+                _journal.Begun(record);
             }
         }
     });
@@ -101,14 +99,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     public void Take(IPAddress front) => _splicer.Take(front);
 
     /// <summary>Another node has it.</summary>
-    public void Give(IPAddress front) => _splicer.Post(() =>
-    {
-        foreach (var c in _splicer.Connections.Give(WireAddress.Of(front)))
-        {
-            // Whoever logs it here has seen all that it will see.
-            Tell(c.Tag, c.Record, new SpliceEnd(c.Taken.Client, c.Taken.Server, SpliceCause.Moved));
-        }
-    });
+    public void Give(IPAddress front) => _splicer.Give(front);
 
     /// <summary>Nobody has it: its connections end.</summary>
     public void Stop(IPAddress front) => _splicer.Stop(front);
@@ -123,7 +114,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         get
         {
             var (all, ours) = _splicer.Connections.Count;
-            return (Volatile.Read(ref _offered), ours, all - ours);
+            return (_splicer.Offered, ours, all - ours);
         }
     }
 
@@ -134,61 +125,51 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         _splicer.Post(() => counted(CountByAddress()));
 
     /// <inheritdoc/>
-    void ISpliceOwner.Spliced(ulong tag, in SpliceRecord record)
+    void ISpliceOwner.Spliced(in SpliceRecord record)
     {
-        _offered--;
-        int channel = -1;
-        if (_tags.TryGetValue(tag, out var balancer))
-        {
-            channel = balancer.Channel;
-            _ = SpliceChannel.Send(channel, new SpliceMessage(SpliceWord.Spliced, balancer.Tag));
-        }
-
-        TellPort(record, taken: true, except: channel);
+        TellAll(PortOf(record, taken: true));
         _journal.Begun(record);
     }
 
     /// <inheritdoc/>
     void ISpliceOwner.Returned(in SpliceOffer offer, string reason)
     {
-        _offered--;
-        if (_tags.Remove(offer.Tag, out var balancer))
+        bool told = Answer(new SpliceMessage(SpliceWord.Returned, offer.Tag)
+        {
+            ClientFd = offer.ClientFd, ServerFd = offer.ServerFd, Reason = reason,
+            ForServer = offer.ForServer.ToArray(), ForClient = offer.ForClient.ToArray(),
+            End = new SpliceEnd(offer.Taken.Client, offer.Taken.Server, default), Port = offer.Record.Source.Port,
+        });
+        if (!told)
         {
             // Nobody who could take them: they end as the balancer's other connections did.
-            _ = SpliceChannel.Send(balancer.Channel, new SpliceMessage(SpliceWord.Returned, balancer.Tag)
-            {
-                ClientFd = offer.ClientFd, ServerFd = offer.ServerFd, Reason = reason,
-                ForServer = offer.ForServer.ToArray(), ForClient = offer.ForClient.ToArray(),
-                End = new SpliceEnd(offer.Taken.Client, offer.Taken.Server, default), Port = offer.Record.Source.Port,
-            });
+            _ = close(offer.ClientFd);
+            _ = close(offer.ServerFd);
         }
-
-        _ = close(offer.ClientFd);
-        _ = close(offer.ServerFd);
     }
 
     /// <inheritdoc/>
-    void ISpliceOwner.Ended(ulong? tag, in SpliceRecord record, in SpliceEnd end, bool wasSpliced)
+    void ISpliceOwner.Left(ulong tag, in SpliceRecord record, in SpliceEnd end) =>
+        _ = Answer(new SpliceMessage(SpliceWord.Ended, tag) { End = end, Port = record.Source.Port });
+
+    /// <inheritdoc/>
+    void ISpliceOwner.Forgotten(in SpliceRecord record, bool passedHere)
     {
-        if (wasSpliced)
+        if (passedHere)
         {
             _journal.Ended(record);
         }
-        else
-        {
-            _offered--;
-        }
 
-        Tell(tag, record, end);
-        TellPort(record, taken: false, except: -1);
+        TellAll(PortOf(record, taken: false));
     }
 
     /// <inheritdoc/>
     public void Dispose()
     {
         _splicer.Dispose();
-        foreach (int channel in _balancers.Keys)
+        foreach (var (channel, outbox) in _balancers)
         {
+            outbox.Dispose();
             _ = close(channel);
         }
 
@@ -209,6 +190,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
 
     private void Hear(int channel)
     {
+        _balancers[channel].Flush();
         bool closed = false;
         while (!closed && SpliceChannel.Receive(channel, _buffer, out closed) is { } message)
         {
@@ -217,12 +199,8 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
                 case SpliceWord.Offer:
                     Take(channel, message);
                     break;
-                case SpliceWord.Close:
-                    if (_tags.FirstOrDefault(t => t.Value == (channel, message.Tag)) is { Key: > 0 } found)
-                    {
-                        _splicer.Connections.Close(found.Key, SpliceCause.Closed);
-                    }
-
+                case SpliceWord.Close when _offers.TryGetValue((channel, message.Tag), out ulong tag):
+                    _splicer.Close(tag);
                     break;
             }
         }
@@ -230,10 +208,12 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         if (closed)
         {
             _splicer.Forget(channel);
+            _balancers[channel].Dispose();
             _ = _balancers.Remove(channel);
             _ = close(channel);
-            foreach (ulong tag in _tags.Where(t => t.Value.Channel == channel).Select(static t => t.Key).ToList())
+            foreach (var (offer, tag) in _offers.Where(o => o.Key.Channel == channel).ToList())
             {
+                _ = _offers.Remove(offer);
                 _ = _tags.Remove(tag);
             }
         }
@@ -243,7 +223,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     {
         ulong tag = ++_lastTag;
         _tags[tag] = (channel, m.Tag);
-        _offered++;
+        _offers[(channel, m.Tag)] = tag;
         var ends = TcpNumbers.EndsOf(m.ClientFd) is { } c && TcpNumbers.EndsOf(m.ServerFd) is { } s
             ? new SpliceRecord(Of(c.Remote), Of(c.Local), Of(s.Local), Of(s.Remote), default, default, default,
                 default, m.IdleSeconds)
@@ -279,33 +259,33 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         }
     }
 
-    private void Tell(ulong? tag, in SpliceRecord record, in SpliceEnd end)
+    /// <summary>The last word on an offer, under its balancer's own tag. False: that balancer is gone.</summary>
+    private bool Answer(SpliceMessage message)
     {
-        if (tag is { } t && _tags.Remove(t, out var balancer))
+        if (!_tags.Remove(message.Tag, out var offer))
         {
-            _ = SpliceChannel.Send(
-                balancer.Channel, new SpliceMessage(SpliceWord.Ended, balancer.Tag) { End = end,
-                    Port = record.Source.Port });
+            return false;
+        }
+
+        _ = _offers.Remove(offer);
+        _balancers[offer.Channel].Send(message with { Tag = offer.Tag });
+        return true;
+    }
+
+    private void TellAll(SpliceMessage message)
+    {
+        foreach (var outbox in _balancers.Values)
+        {
+            outbox.Send(message);
         }
     }
 
     /// <summary>
-    /// The kernel's own TCP thinks that a spliced connection's port is free: balancers must know better.
+    /// The kernel's own TCP thinks that a spliced connection's port is free: balancers must know better. Also of other
+    /// nodes' ports, for the shares change when a node is added.
     /// </summary>
-    private void TellPort(in SpliceRecord record, bool taken, int except)
-    {
-        int port = record.Source.Port;
-        if (port >= _fronts.FirstPort && port <= _fronts.LastPort)
-        {
-            foreach (int channel in _balancers.Keys.Where(b => b != except))
-            {
-                _ = SpliceChannel.Send(channel, new SpliceMessage(SpliceWord.Port, 0) { Port = port, IsTaken = taken });
-            }
-        }
-    }
-
-    private static void Tell(int channel, SpliceFronts fronts) =>
-        _ = SpliceChannel.Send(channel, new SpliceMessage(SpliceWord.Fronts, 0) { Fronts = fronts });
+    private static SpliceMessage PortOf(in SpliceRecord record, bool taken) =>
+        new(SpliceWord.Port, 0) { Port = record.Source.Port, IsTaken = taken };
 
     private static Endpoint Of(IPEndPoint e) => new(WireAddress.Of(e.Address), Flow.Wire((ushort)e.Port));
 }

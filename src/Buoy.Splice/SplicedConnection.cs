@@ -19,8 +19,8 @@ internal sealed class SplicedConnection(int place, SpliceRecord record, long now
     /// <summary>Who had nothing more to say before the kernel's part began to listen.</summary>
     public (bool Client, bool Server) Ended { get; init; }
 
-    /// <summary>Since when it is here.</summary>
-    public long Since => now;
+    /// <summary>Since when this node would have seen its packets: silence counts from then at the earliest.</summary>
+    public long Since { get; set; } = now;
 
     /// <summary>Since when it is over; its last words may have to be repeated.</summary>
     public long? OverSince { get; set; }

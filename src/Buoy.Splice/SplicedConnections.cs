@@ -12,7 +12,11 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
 {
     private const int LingerMs = 3000, MostTries = 20, AgainMs = 50;
     private readonly Dictionary<int, SplicedConnection> _byPlace = [];
-    private readonly List<SplicedConnection> _closing = [];
+    private readonly Dictionary<ulong, SplicedConnection> _byTag = [];
+    private readonly HashSet<SplicedConnection> _closing = [];
+
+    /// <summary>The addresses that are here. A connection is ours exactly while its address is among them.</summary>
+    private readonly HashSet<WireAddress> _held = [];
     private int _all, _ours;
 
     /// <summary>How many there are, and how many of them pass here; from any thread.</summary>
@@ -35,14 +39,34 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     {
         _byPlace[c.Place] = c;
         _all++;
+        c.IsOurs = _held.Contains(c.Record.Front.Address);
         _ours += c.IsOurs ? 1 : 0;
+        if (c.Tag is { } tag)
+        {
+            _byTag[tag] = c;
+        }
+
+        if (!c.IsOurs)
+        {
+            // The address may have moved during its hand-over.
+            Leave(c, SpliceCause.Moved);
+        }
     }
 
     /// <summary>Another node's: it goes on here when its packets come here. False: there is no room.</summary>
     public bool Put(in SpliceRecord record, in Links links, long now)
     {
-        // It may be sent twice, and a port may have been used again before the end was told.
-        _ = Drop(record);
+        if (Find(record) is not null)
+        {
+            return true;
+        }
+
+        // A port may have been used again before the end was told.
+        if (Find(record.FromClient) is { } former)
+        {
+            End(former, SpliceCause.ResetByClient);
+        }
+
         int place = table.Put(record, links, 0);
         if (place >= 0)
         {
@@ -52,41 +76,53 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         return place >= 0;
     }
 
-    /// <summary>It is over at the other node. False: it was not kept here.</summary>
+    /// <summary>It is over at another node. False: it passes here and lives, which that node cannot see.</summary>
     public bool Drop(in SpliceRecord record)
     {
-        if (kernel.Find(record.FromClient) is not { } place || !_byPlace.TryGetValue(place, out var c) || c.IsOurs)
+        var c = Find(record);
+        if (c is { IsOurs: false })
         {
-            return false;
+            End(c, SpliceCause.Ended);
         }
 
-        Forget(c);
-        return true;
+        return c is not { IsOurs: true, OverSince: null };
     }
 
     /// <summary>
     /// The address is this node's from now on, and so are its connections. They are returned for a wake-up.
     /// </summary>
-    public List<SplicedConnection> Take(WireAddress front)
+    public List<SplicedConnection> Take(WireAddress front, long now)
     {
+        _ = _held.Add(front);
         var taken = _byPlace.Values.Where(c => !c.IsOurs && c.Record.Front.Address == front).ToList();
-        taken.ForEach(static c => c.IsOurs = true);
+        foreach (var c in taken)
+        {
+            // Its packets went elsewhere. That was no silence, and after 2 GB its numbers look like old ones.
+            (c.IsOurs, c.Since) = (true, now);
+            kernel[c.Place].Client.Flags &= ~SideFlags.Placed;
+            kernel[c.Place].Server.Flags &= ~SideFlags.Placed;
+        }
+
         _ours += taken.Count;
         return taken;
     }
 
     /// <summary>Another node has the address: its connections are that one's.</summary>
-    public List<SplicedConnection> Give(WireAddress front)
+    public void Give(WireAddress front)
     {
-        var given = _byPlace.Values.Where(c => c.IsOurs && c.Record.Front.Address == front).ToList();
-        given.ForEach(static c => c.IsOurs = false);
-        _ours -= given.Count;
-        return given;
+        _ = _held.Remove(front);
+        foreach (var c in _byPlace.Values.Where(c => c.IsOurs && c.Record.Front.Address == front))
+        {
+            c.IsOurs = false;
+            _ours--;
+            Leave(c, SpliceCause.Moved);
+        }
     }
 
     /// <summary>The service ends: nothing passes here any more.</summary>
     public void Stop(WireAddress front)
     {
+        _ = _held.Remove(front);
         foreach (var c in _byPlace.Values.Where(c => c.IsOurs && c.Record.Front.Address == front).ToList())
         {
             End(c, SpliceCause.Closed);
@@ -96,7 +132,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     /// <summary>Closes one as if its sockets were here: each end reads the end of the stream.</summary>
     public void Close(ulong tag, SpliceCause cause)
     {
-        if (_byPlace.Values.FirstOrDefault(c => c.Tag == tag) is { } c)
+        if (_byTag.TryGetValue(tag, out var c))
         {
             Close(c, cause);
         }
@@ -150,13 +186,15 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         }
         else if (reset || (Has(c.Ended.Client, k.Client) && Has(c.Ended.Server, k.Server)))
         {
+            var cause = !reset ? SpliceCause.Ended
+                : (k.Client.Flags & SideFlags.SaidReset) != 0 ? SpliceCause.ResetByClient : SpliceCause.ResetByServer;
             c.OverSince ??= now;
+            Leave(c, cause);
+
             // Somebody may have missed the other's last word and repeat his own.
             if (now - c.OverSince >= LingerMs)
             {
-                End(c, !reset ? SpliceCause.Ended
-                    : (k.Client.Flags & SideFlags.SaidReset) != 0 ? SpliceCause.ResetByClient
-                        : SpliceCause.ResetByServer);
+                End(c, cause);
             }
         }
         else if (c is { IsOurs: true, Closing: null } && c.Record.IdleSeconds is > 0 and var idle
@@ -172,7 +210,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     {
         if (c.Closing is null)
         {
-            _closing.Add(c);
+            _ = _closing.Add(c);
             Hold(c, new SpliceClosing(cause, null, 0, 0));
         }
     }
@@ -252,25 +290,34 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
 
     private static IPEndPoint Of(in Endpoint e) => new(e.Address.Address, e.Port);
 
-    private void End(SplicedConnection c, SpliceCause cause)
+    private SplicedConnection? Find(in Flow flow) =>
+        kernel.Find(flow) is { } place ? _byPlace.GetValueOrDefault(place) : null;
+
+    /// <summary>That very connection, not another one from the same port.</summary>
+    private SplicedConnection? Find(in SpliceRecord record) => Find(record.FromClient) is { } c
+        && (c.Record.Source, c.Record.Server, c.Record.Numbers) == (record.Source, record.Server, record.Numbers)
+        ? c : null;
+
+    /// <summary>Whoever offered it logs it now, and has room for another. Told once.</summary>
+    private void Leave(SplicedConnection c, SpliceCause cause)
     {
-        ref var k = ref kernel[c.Place];
-        var end = new SpliceEnd(c.Taken.Client + Passed(k.Client), c.Taken.Server + Passed(k.Server), cause);
-        bool ours = c.IsOurs;
-        Forget(c);
-        if (ours)
+        if (c.Tag is { } tag && _byTag.Remove(tag))
         {
-            owner.Ended(c.Tag, c.Record, end, wasSpliced: true);
+            ref var k = ref kernel[c.Place];
+            owner.Left(tag, c.Record,
+                new SpliceEnd(c.Taken.Client + Passed(k.Client), c.Taken.Server + Passed(k.Server), cause));
         }
     }
 
-    private void Forget(SplicedConnection c)
+    private void End(SplicedConnection c, SpliceCause cause)
     {
+        Leave(c, cause);
         _ = _byPlace.Remove(c.Place);
         _ = _closing.Remove(c);
         _all--;
         _ours -= c.IsOurs ? 1 : 0;
         table.Remove(c.Place, c.Record);
+        owner.Forgotten(c.Record, passedHere: c.IsOurs);
     }
 
     /// <summary>The end of a stream has a number too, but is no byte.</summary>

@@ -19,13 +19,16 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     private readonly long _since = now;
     private SpliceRecord _record = offer.Record;
     private int _pause = FirstTryMs;
-    private long _ticket;
+    private long _ticket, _moved = now;
 
     /// <summary>Where it is.</summary>
     public PairState State { get; private set; }
 
     /// <summary>Why the kernel can never take it.</summary>
     public string? Refusal { get; private set; }
+
+    /// <summary>Why it was ended from here; null: it was not.</summary>
+    public SpliceCause? EndedFor { get; private set; }
 
     /// <summary>When <see cref="Turn"/> is to be called at the latest.</summary>
     public long Due { get; private set; } = now;
@@ -50,7 +53,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     /// <summary>Moves what can be moved. <see cref="State"/> is Over when the connection is.</summary>
     public void Pump(long now, Span<byte> buffer)
     {
-        uint before = _client.Read + _server.Read;
+        uint before = _client.Read + _server.Read, written = _client.Write + _server.Write;
         if (!Pump(_client, _server, ref kernel[place].Server, buffer)
             || !Pump(_server, _client, ref kernel[place].Client, buffer))
         {
@@ -62,6 +65,11 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         else if (_client.Ended && _server.Ended && _client.Waiting == 0 && _server.Waiting == 0)
         {
             State = PairState.Over;
+        }
+
+        if (_client.Read + _server.Read != before || _client.Write + _server.Write != written)
+        {
+            _moved = now;
         }
 
         if (State == PairState.Overlap)
@@ -79,6 +87,11 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     /// <summary>The next step, if its time has come.</summary>
     public void Turn(long now, PacketBarrier barrier, Span<byte> buffer)
     {
+        if (now >= IdleAt())
+        {
+            End(SpliceCause.Idle);
+        }
+
         switch (State)
         {
             case PairState.Learning:
@@ -107,6 +120,9 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         }
     }
 
+    /// <summary>It is to end though both sides could go on.</summary>
+    public void End(SpliceCause cause) => (EndedFor, State) = (cause, PairState.Over);
+
     /// <summary>The sockets are closed; whoever still has something in them is told by a reset.</summary>
     public void Close()
     {
@@ -114,9 +130,16 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         _server.Close(silently: false);
     }
 
+    /// <summary>A hand-over may never come to its end, and the balancer's time-outs hold meanwhile.</summary>
+    private long IdleAt()
+    {
+        long passed = (long)Math.Max(kernel[place].Client.Last, kernel[place].Server.Last) / 1_000_000;
+        return _record.IdleSeconds == 0 ? long.MaxValue : Math.Max(_moved, passed) + (_record.IdleSeconds * 1000L);
+    }
+
     private void Learn(long now)
     {
-        Due = now + _pause;
+        Due = Math.Min(now + _pause, IdleAt());
         _pause = Math.Min(_pause * 2, LastTryMs);
         if (!TcpNumbers.Info(_client.Fd, out var client) || !TcpNumbers.Info(_server.Fd, out var server))
         {

@@ -53,8 +53,8 @@ public sealed unsafe class Splicer : IDisposable
     /// <summary>Those that are handed over; on its thread.</summary>
     internal SplicedConnections Connections => _connections;
 
-    /// <summary>Takes a connection over.</summary>
-    public void Offer(SpliceOffer offer) => Post(() => Begin(offer));
+    /// <summary>How many have their sockets still.</summary>
+    internal int Offered => _pairs.Count;
 
     /// <summary>Calls back, on its thread, whenever there is something to read.</summary>
     internal void Watch(int fd, Action readable)
@@ -63,6 +63,10 @@ public sealed unsafe class Splicer : IDisposable
         Watch(fd, Others | (uint)fd, EPOLLIN, EPOLL_CTL_ADD);
     }
 
+    /// <summary>Whether it also calls back when there is room to write.</summary>
+    internal void WatchRoom(int fd, bool room) =>
+        Watch(fd, Others | (uint)fd, room ? EPOLLIN | EPOLLOUT : EPOLLIN, EPOLL_CTL_MOD);
+
     /// <summary>Ends <see cref="Watch(int, Action)"/>.</summary>
     internal void Forget(int fd)
     {
@@ -70,16 +74,10 @@ public sealed unsafe class Splicer : IDisposable
         _ = epoll_ctl(_poller, EPOLL_CTL_DEL, fd, null);
     }
 
-    /// <summary>Another node's connection: it goes on here as soon as its packets come here.</summary>
-    public void Keep(SpliceRecord record, Links links) => Post(() => _connections.Put(record, links, MonotonicMs()));
-
-    /// <summary>Another node's connection is over.</summary>
-    public void Drop(SpliceRecord record) => Post(() => _connections.Drop(record));
-
     /// <summary>This node has the address: the connections to it go on here.</summary>
     public void Take(IPAddress front) => Post(() =>
     {
-        var taken = _connections.Take(WireAddress.Of(front));
+        var taken = _connections.Take(WireAddress.Of(front), MonotonicMs());
         if (taken.Count > 0)
         {
             _wakeUps.Add(new WakeUp(_kernel, taken));
@@ -92,8 +90,19 @@ public sealed unsafe class Splicer : IDisposable
     /// <summary>Nobody has it: the connections to it end.</summary>
     public void Stop(IPAddress front) => Post(() => _connections.Stop(WireAddress.Of(front)));
 
-    /// <summary>Closes one that was offered here, at a moment when nothing moves.</summary>
-    public void Close(ulong tag) => Post(() => _connections.Close(tag, SpliceCause.Closed));
+    /// <summary>Closes one that was offered here, at a moment when nothing moves; on its thread.</summary>
+    internal void Close(ulong tag)
+    {
+        if (_pairs.Values.FirstOrDefault(p => p.Offer.Tag == tag) is { } pair)
+        {
+            pair.End(SpliceCause.Closed);
+            After(pair);
+        }
+        else
+        {
+            _connections.Close(tag, SpliceCause.Closed);
+        }
+    }
 
     /// <summary>Does something on the splicer's thread.</summary>
     public void Post(Action action)
@@ -262,19 +271,17 @@ public sealed unsafe class Splicer : IDisposable
                 _ = _pairs.Remove(pair.Place);
                 _connections.Add(new SplicedConnection(pair.Place, pair.Record, MonotonicMs())
                 {
-                    Tag = pair.Offer.Tag, IsOurs = true, Taken = (pair.Client.Taken, pair.Server.Taken),
-                        Ended = pair.Ended,
+                    Tag = pair.Offer.Tag, Taken = (pair.Client.Taken, pair.Server.Taken), Ended = pair.Ended,
                 });
-                _owner.Spliced(pair.Offer.Tag, pair.Record);
+                _owner.Spliced(pair.Record);
                 break;
             case PairState.Over:
-                bool complete = pair.IsComplete;
+                var cause = pair.EndedFor ?? (pair.IsComplete ? SpliceCause.Ended
+                    : pair.Client.IsBroken ? SpliceCause.ResetByClient : SpliceCause.ResetByServer);
                 Forget(pair);
                 pair.Close();
-                _owner.Ended(pair.Offer.Tag, pair.Record, new SpliceEnd(
-                    pair.Client.Taken, pair.Server.Taken, complete ? SpliceCause.Ended
-                        : pair.Client.IsBroken ? SpliceCause.ResetByClient : SpliceCause.ResetByServer),
-                    wasSpliced: false);
+                _owner.Left(pair.Offer.Tag, pair.Record, new SpliceEnd(pair.Client.Taken, pair.Server.Taken, cause));
+                _owner.Forgotten(pair.Record, passedHere: false);
                 break;
             case PairState.Refused:
                 Forget(pair);

@@ -1,3 +1,7 @@
+using Buoy.Demo;
+using Buoy.Lab;
+using Buoy.Lab.Failover;
+
 namespace Buoy.LabTests;
 
 /// <summary>
@@ -27,6 +31,34 @@ public sealed class SpliceTests
         // No event tells that nothing ends: in this time each stream has sent, and one that lost bytes has shown it.
         Thread.Sleep(2000);
         AssertOldOnesLive(client, "the node is gone");
+    }
+
+    /// <summary>More ends at once than the socket between balancer and daemon holds, both ways.</summary>
+    [Fact]
+    public void Streams_BehindRules_AreProtected_AndAllAreShutDownAndLogged()
+    {
+        const int Many = 1500;
+        using var probe = LabCluster.Bare();
+        var files = SeedFiles.Load();
+        files = files with
+        {
+            HaproxyCfg = files.HaproxyCfg.Replace("  log /dev/log\tlocal0", "  log ring@ends local0")
+                .Replace("  default_backend", """
+                  tcp-request connection reject if { src 203.0.113.0/24 }
+                  tcp-request content set-var(sess.word) str(kept)
+                  log-format "%ts at %fi:%fp %[var(sess.word)]"
+                  default_backend
+                """) + "ring ends\n  size 4000000\n",
+        };
+        var stage = new Stage(probe.Program, 1, Assert.Fail, TestContext.Current.CancellationToken);
+        using var lab = FailoverLab.Running(stage, files, new(0, Many, 0, 0), splices: true);
+        string active = lab.Holder();
+        string Ask(string command) =>
+            lab.World.InNode(active, [probe.Program, "lab", "ask", "/run/haproxy/admin.sock", command]).Output;
+        lab.AwaitProtected(active, Many);
+        _ = Ask(string.Join(';', LabNetwork.Servers.Select(
+            static s => $"shutdown sessions server kubernetes-master-nodes/{s}")));
+        lab.Until(() => Ask("show events ends").Split("K- at 192.168.4.20:6443 kept").Length > Many, "all are logged");
     }
 
     private static void AssertOldOnesLive(PlannedMoveTests.Client client, string what)

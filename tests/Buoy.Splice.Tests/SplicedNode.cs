@@ -94,6 +94,30 @@ internal sealed class SplicedNode : ISpliceJournal, IDisposable
     /// <summary>It goes on with another one's connections when their packets come here.</summary>
     public void Keep(IEnumerable<SpliceRecord> records) => _service.Keep([.. records]);
 
+    /// <summary>Another node says that they are over.</summary>
+    public void Drop(IEnumerable<SpliceRecord> records) => _service.Drop([.. records]);
+
+    /// <summary>A planned move begins: the node answers until its successor does.</summary>
+    public void Give() => _service.Give(IPAddress.Parse(Front));
+
+    /// <summary>The balancer ends a session.</summary>
+    public void Close(ulong tag) => _ = SpliceChannel.Send(_channel, new SpliceMessage(SpliceWord.Close, tag));
+
+    /// <summary>The socket of one more balancer, which has not read anything yet.</summary>
+    public int Connect(SpliceFronts fronts)
+    {
+        _service.Use(fronts);
+        return _service.Connect();
+    }
+
+    /// <summary>The daemon has done all that it was told.</summary>
+    public void Settle()
+    {
+        var done = new TaskCompletionSource();
+        _service.Tell(_ => done.SetResult());
+        done.Task.Wait();
+    }
+
     public void Begun(in SpliceRecord record) => Records[record.Client.Port] = record;
 
     public void Ended(in SpliceRecord record) => Records.TryRemove(record.Client.Port, out _);

@@ -18,6 +18,17 @@ internal sealed unsafe class ClientDestinations(ShardContext shard)
         _kept[c->Client.Index] = destination;
     }
 
+    /// <summary>Its socket is about to go, and the log will ask later.</summary>
+    public void Remember(Stream* c)
+    {
+        if (Of(c) is { } at)
+        {
+            SocketAddressBytes bytes = default;
+            _ = Sockets.Write(at.Address, at.Port, &bytes);
+            Keep(c, bytes);
+        }
+    }
+
     /// <summary>A new connection, or a new request; all zero = its socket's own address.</summary>
     public void Reset(Stream* c, in SocketAddressBytes destination = default)
     {

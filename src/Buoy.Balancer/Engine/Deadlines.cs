@@ -86,8 +86,9 @@ internal sealed unsafe class Deadlines
     public int? SilenceOf(Stream* c, out bool server)
     {
         var backend = _config.Proxies[c->Backend].Timeouts;
-        int? mine = backend.Tunnel ?? _config.Proxies[c->Frontend].Timeouts.Client, its = backend.Tunnel
-            ?? backend.Server;
+        int? tunnel = _streams.Of(c)?.TunnelTimeout ?? backend.Tunnel;
+        int? mine = tunnel ?? _config.Proxies[c->Frontend].Timeouts.Client;
+        int? its = tunnel ?? _streams.Of(c)?.ServerTimeout ?? backend.Server;
         server = its < mine || mine is null;
         return server ? its : mine;
     }
@@ -122,6 +123,8 @@ internal sealed unsafe class Deadlines
                 return After(c->StateSince, backend.Connect);
             case StreamState.RetryWait:
                 return c->StateSince + Math.Min(RetryDelay, backend.Connect ?? RetryDelay);
+            case StreamState.SourceWait:
+                return c->StateSince + 1;
             case StreamState.Held:
                 return _streams.Of(c)!.WaitUntil;
             case StreamState.Closing:

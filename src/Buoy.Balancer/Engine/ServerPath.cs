@@ -267,8 +267,15 @@ internal sealed unsafe class ServerPath<TPoller>(
     public Outcome Connect(Stream* c)
     {
         _hedges.End(c);
-        c->State = StreamState.Connecting;
         c->StateSince = _shard.Now;
+        if (_plane.Splices?.IsAboutToKnow(c, _shard.Now) == true)
+        {
+            c->State = StreamState.SourceWait;
+            _deadlines.Arm(c);
+            return Next.Wait;
+        }
+
+        c->State = StreamState.Connecting;
         c->ServerCounters[(int)Counter.ConnectAttempts]++;
         c->BackendCounters[(int)Counter.ConnectAttempts]++;
         if (_shard.Servers[c->Server].Family == 0)

@@ -143,7 +143,7 @@ internal sealed unsafe class ServerSockets(ShardContext shard, ClientDestination
 
             if (mayLeave)
             {
-                c->Flags = _plane.Splices!.Bind(c, fd, family)
+                c->Flags = _plane.Splices!.Bind(c, fd)
                     ? c->Flags | StreamFlags.MayLeave : c->Flags & ~StreamFlags.MayLeave;
             }
 

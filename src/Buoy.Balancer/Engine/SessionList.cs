@@ -3,7 +3,7 @@ using Buoy.Balancer.State;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>The streams of a shard as the runtime API lists and names them.</summary>
-internal sealed unsafe class SessionList(ShardContext shard, Deadlines deadlines)
+internal sealed unsafe class SessionList(ShardContext shard, Deadlines deadlines, ClientDestinations destinations)
 {
     private const int GenerationShift = 24;
     private const int ShardShift = 48;
@@ -11,6 +11,7 @@ internal sealed unsafe class SessionList(ShardContext shard, Deadlines deadlines
     private readonly ShardContext _shard = shard;
     private readonly LinkSlab _clients = shard.Clients;
     private readonly Deadlines _deadlines = deadlines;
+    private readonly ClientDestinations _destinations = destinations;
 
     /// <summary>Adds all streams of this shard; the list is the asker's, guarded by itself.</summary>
     public void AddTo(List<SessionInfo> into)
@@ -35,7 +36,7 @@ internal sealed unsafe class SessionList(ShardContext shard, Deadlines deadlines
         long due = _deadlines.Of(c, out _);
         return new SessionInfo(
             NameOf(c), c->Frontend, c->Bind, c->Backend, c->Server, Sockets.Read(&c->Address),
-            Sockets.Local(c->Client.Fd),
+            Sockets.Local(c->Client.Fd) ?? _destinations.Of(c),
             s != null ? Sockets.Local(s->Fd) : null, c->State.ToString(), _shard.Now - c->Begin,
             due == Deadlines.Never ? -1 : Math.Max(0, due - _shard.Now),
             (_shard.Now - c->Client.LastActivity, s != null ? _shard.Now - s->LastActivity : -1), c->Client.Fd,

@@ -64,7 +64,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         var stage = new RuleStage(_shard, _work, destinations, _sticks, _chooser, pages);
         var heads = new HttpHeads(_shard, _work, destinations, streams, accounts, _cookies);
         _names = new NameQuestions(_shard, streams);
-        _sessions = new SessionList(_shard, deadlines);
+        _sessions = new SessionList(_shard, deadlines, destinations);
         _wire = new Wire<TPoller>(_shard, _work, _wheel, _runQueue);
         _http2 = new Http2Streams<TPoller>(
             _shard, _work, destinations, streams, deadlines, _wire, _wheel, _runQueue);
@@ -84,7 +84,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
             _shard, _work, streams, accounts, _sticks, _chooser, deadlines, stage, _names, _wire, _runQueue);
         var replies = new Replies<TPoller>(_shard, _work, streams, accounts, queue, filters, stage, heads, _wire);
         var local = new LocalAnswers<TPoller>(_shard, _work, streams, accounts, deadlines, stage, _wire);
-        var spliced = new SplicedStreams<TPoller>(_shard, streams, deadlines, _sessions, _wire);
+        var spliced = new SplicedStreams<TPoller>(_shard, streams, deadlines, _sessions, _wire, destinations);
         var exchange = new HttpExchange<TPoller>(
             _shard, _work, streams, accounts, _sticks, pages, _wire, path, http, httpRules);
         var start = new SessionStart<TPoller>(

@@ -1,7 +1,5 @@
 using System.Globalization;
-using System.Net;
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.State;
 using Buoy.Linux;
 using Buoy.Splice;
 using static Buoy.Linux.DataSyscalls;
@@ -20,8 +18,7 @@ internal sealed unsafe class SpliceDesk : IDisposable
     public const int WorthMs = 200;
 
     private const string Variable = "BUOY_SPLICE_FD";
-    private const int MostTries = 8, TrialMs = 1000, FirstPauseMs = 250, LongestPauseMs = 30_000,
-        PortWords = 65536 / 64;
+    private const int MostTries = 8, FirstWordMs = 250, PortWords = 65536 / 64;
     private readonly Plane _plane;
     private readonly int _channel;
     private readonly EventLoop _loop = new();
@@ -30,10 +27,11 @@ internal sealed unsafe class SpliceDesk : IDisposable
 
     /// <summary>Ports of connections that the kernel's own TCP does not see any more.</summary>
     private readonly ulong[] _taken = new ulong[PortWords];
+    private readonly SpliceTrials _trials;
+    private readonly SpliceOutbox _outbox;
 
-    /// <summary>By server: the addresses to which it answers. Replaced whole.</summary>
-    private readonly IPAddress[][] _answers;
-    private readonly IPEndPoint?[] _tried;
+    /// <summary>Until when streams wait for the daemon to name its addresses; 0: it has.</summary>
+    private long _untoldUntil = MonotonicMs() + FirstWordMs;
     private SpliceFronts _fronts = SpliceFronts.None;
 
     /// <summary>
@@ -44,8 +42,9 @@ internal sealed unsafe class SpliceDesk : IDisposable
     private SpliceDesk(Plane plane, int channel)
     {
         (_plane, _channel) = (plane, channel);
-        _answers = [.. plane.State.Config.Servers.Select(static _ => Array.Empty<IPAddress>())];
-        _tried = new IPEndPoint?[_answers.Length];
+        _trials = new SpliceTrials(plane.State, _loop, () => NextPort(_fronts));
+        _outbox = new SpliceOutbox(
+            channel, room => _loop.Modify(channel, PollEvents.Readable | (room ? PollEvents.Writable : 0)));
         _loop.Add(channel, PollEvents.Readable, _ => Hear());
         _thread = new Thread(_loop.Run, 256 * 1024) { IsBackground = true, Name = "buoy-splice" };
         _thread.Start();
@@ -57,22 +56,24 @@ internal sealed unsafe class SpliceDesk : IDisposable
             && plane.State.Config.Proxies.Any(static p => p is { HasBackend: true, Mode: ProxyMode.Tcp })
             ? new SpliceDesk(plane, fd) : null;
 
+    /// <summary>The stream had better connect in a moment: then it is known whether it can leave.</summary>
+    public bool IsAboutToKnow(Stream* c, long now) => IsPlain(c)
+        && (now < Volatile.Read(ref _untoldUntil) || _trials.IsPending(c->Server, now));
+
     /// <summary>
     /// Before a stream's connect: its socket gets the address that the client came to. False: it is not one that could
     /// leave, and its socket is as it was.
     /// </summary>
-    public bool Bind(Stream* c, int fd, int family)
+    public bool Bind(Stream* c, int fd)
     {
         var fronts = Volatile.Read(ref _fronts);
-        if (fronts.Addresses.Count == 0 || c->Has(StreamFlags.Http) || Sockets.Local(c->Client.Fd) is not { } own)
+        if (fronts.Addresses.Count == 0 || !IsPlain(c) || Sockets.Local(c->Client.Fd) is not { } own)
         {
             return false;
         }
 
         var front = Sockets.Unmapped(own.Address);
-        if (c->Server >= _answers.Length || !fronts.Addresses.Contains(front)
-            || !Volatile.Read(ref _answers[c->Server]).Contains(front)
-            || (front.GetAddressBytes().Length == 4) != (family == AF_INET))
+        if (!_trials.Answers(c->Server, front))
         {
             return false;
         }
@@ -115,7 +116,7 @@ internal sealed unsafe class SpliceDesk : IDisposable
     }
 
     /// <summary>Ends one that was handed over; the daemon tells when it is done.</summary>
-    public void Close(long tag) => _ = SpliceChannel.Send(_channel, new SpliceMessage(SpliceWord.Close, (ulong)tag));
+    public void Close(long tag) => _loop.Post(() => _outbox.Send(new SpliceMessage(SpliceWord.Close, (ulong)tag)));
 
     /// <inheritdoc/>
     public void Dispose()
@@ -125,6 +126,8 @@ internal sealed unsafe class SpliceDesk : IDisposable
         _loop.Dispose();
         _ = close(_channel);
     }
+
+    private static bool IsPlain(Stream* c) => !c->Has(StreamFlags.Http) && !c->Client.Has(LinkFlags.Channeled);
 
     private static ReadOnlySpan<byte> Pending(Link* c) =>
         c->Out == null ? default : new ReadOnlySpan<byte>(BufferPool.Start(c->Out), c->OutLength);
@@ -151,6 +154,7 @@ internal sealed unsafe class SpliceDesk : IDisposable
 
     private void Hear()
     {
+        _outbox.Flush();
         while (true)
         {
             var message = SpliceChannel.Receive(_channel, _buffer, out bool closed);
@@ -163,7 +167,7 @@ internal sealed unsafe class SpliceDesk : IDisposable
             {
                 // Without a daemon nothing more is handed over, and nobody tells of what was.
                 _loop.Remove(_channel);
-                Volatile.Write(ref _fronts, SpliceFronts.None);
+                Use(SpliceFronts.None);
                 foreach (var mailbox in _plane.Mailboxes)
                 {
                     mailbox.Post(new Command(CommandKind.SpliceLost));
@@ -175,16 +179,14 @@ internal sealed unsafe class SpliceDesk : IDisposable
             switch (message.Word)
             {
                 case SpliceWord.Fronts:
-                    Volatile.Write(ref _fronts, message.Fronts);
-                    TryServers();
+                    Use(message.Fronts);
                     break;
                 case SpliceWord.Port:
                     Note(message);
                     break;
                 case SpliceWord.Ended or SpliceWord.Returned:
-                    if (message.End.Cause != SpliceCause.Moved)
+                    if (message.Word == SpliceWord.Returned)
                     {
-                        // One that moved has its port still: its end is told as any other's.
                         Free(message.Port);
                     }
 
@@ -211,74 +213,10 @@ internal sealed unsafe class SpliceDesk : IDisposable
         }
     }
 
-    /// <summary>
-    /// One short connection to each server from each address: who does not answer to it never gets a client's.
-    /// </summary>
-    /// <param name="pause">
-    /// Until it is looked at again, ms: for those that did not, and for names that have another address by then.
-    /// </param>
-    private void TryServers(int pause = FirstPauseMs)
+    private void Use(SpliceFronts fronts)
     {
-        var fronts = _fronts;
-        foreach (var server in _plane.State.Config.Servers.Take(_answers.Length))
-        {
-            ref var slot = ref _plane.State.Servers[server.Index];
-            bool fits = _plane.State.Config.Proxies[server.Proxy] is { Mode: ProxyMode.Tcp, Source: null }
-                && slot.Family is AF_INET or AF_INET6
-                && server is { Source: null, Namespace: null, Socks4: null } && (slot.MapPort | slot.AnyAddress) == 0;
-            var at = fits ? AddressOf(slot) : null;
-            var known = at is not null && at.Equals(_tried[server.Index])
-                ? _answers[server.Index].Where(fronts.Addresses.Contains).ToArray() : [];
-            Volatile.Write(ref _answers[server.Index], known);
-            _tried[server.Index] = at;
-            foreach (var front in fits ? fronts.Addresses.Except(known) : [])
-            {
-                if ((front.GetAddressBytes().Length == 4) == (slot.Family == AF_INET))
-                {
-                    Try(server.Index, front, at!);
-                }
-            }
-        }
-
-        _ = _loop.Schedule(pause, () =>
-        {
-            if (_fronts == fronts)
-            {
-                TryServers(Math.Min(pause * 2, LongestPauseMs));
-            }
-        });
-    }
-
-    private static IPEndPoint AddressOf(in ServerSlot slot)
-    {
-        fixed (byte* a = slot.Address)
-        {
-            return new IPEndPoint(new IPAddress(new ReadOnlySpan<byte>(a, slot.Family == AF_INET ? 4 : 16)), slot.Port);
-        }
-    }
-
-    private void Try(int server, IPAddress front, IPEndPoint to)
-    {
-        int port = NextPort(_fronts);
-        int fd = ControlSocket.ConnectTcp(to, null, new OwnAddress(front, port, port, null), out _);
-        if (fd < 0)
-        {
-            return;
-        }
-
-        EventLoop.LoopTimer? patience = null;
-        patience = _loop.Schedule(TrialMs, () => End(false));
-        _loop.Add(fd, PollEvents.Writable, _ => End(ControlSocket.ConnectError(fd) == 0));
-
-        void End(bool answered)
-        {
-            patience?.Cancel();
-            _loop.Remove(fd);
-            _ = close(fd);
-            if (answered && to.Equals(_tried[server]))
-            {
-                Volatile.Write(ref _answers[server], [.. _answers[server], front]);
-            }
-        }
+        Volatile.Write(ref _fronts, fronts);
+        _trials.Use(fronts.Addresses);
+        Volatile.Write(ref _untoldUntil, 0);
     }
 }

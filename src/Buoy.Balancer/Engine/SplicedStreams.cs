@@ -9,7 +9,8 @@ namespace Buoy.Balancer.Engine;
 /// is counted, limited and logged of them, until the node's daemon tells that they are over.
 /// </summary>
 internal sealed unsafe class SplicedStreams<TPoller>(
-    ShardContext shard, RuleStreams streams, Deadlines deadlines, SessionList sessions, Wire<TPoller> wire)
+    ShardContext shard, RuleStreams streams, Deadlines deadlines, SessionList sessions, Wire<TPoller> wire,
+    ClientDestinations destinations)
     where TPoller : struct, IPoller
 {
     private readonly ShardContext _shard = shard;
@@ -17,11 +18,19 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     private readonly Deadlines _deadlines = deadlines;
     private readonly SessionList _sessions = sessions;
     private readonly Wire<TPoller> _wire = wire;
+    private readonly ClientDestinations _destinations = destinations;
 
     /// <summary>Hands a joined stream over, if it is at rest here. False: not now.</summary>
     public bool Leave(Stream* c)
     {
         var s = c->ServerLink;
+        if (s->Has(LinkFlags.Channeled))
+        {
+            // TLS to the server lives in this process.
+            c->Flags &= ~StreamFlags.MayLeave;
+            return false;
+        }
+
         if (!IsReady(c) || !Rests(&c->Client) || !Rests(s) || !(_wire.Settle(&c->Client) & _wire.Settle(s))
             || !_wire.Release(&c->Client))
         {
@@ -41,6 +50,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
             return false;
         }
 
+        _destinations.Remember(c);
         _ = close(c->Client.Fd);
         _ = close(s->Fd);
         c->ServerLink = s->Peer = null;
@@ -123,7 +133,8 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     }
 
     /// <summary>Worth it, and nothing looks at its bytes any more.</summary>
-    private bool IsReady(Stream* c) => _shard.Now - c->StateSince >= SpliceDesk.WorthMs && _streams.Of(c) is null;
+    private bool IsReady(Stream* c) => _shard.Now - c->StateSince >= SpliceDesk.WorthMs
+        && _streams.Of(c)?.Filter is null;
 
     /// <summary>Nothing of it is on its way here but what a buffer holds.</summary>
     private static bool Rests(Link* l) => l->Mode == InMode.Raw && l->Parcel == 0 && l->PipeBytes == 0

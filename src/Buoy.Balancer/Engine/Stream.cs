@@ -38,6 +38,9 @@ internal enum StreamState : byte
 
     /// <summary>The client speaks HTTP/2: its connection carries others' requests and has none itself.</summary>
     Carrier,
+
+    /// <summary>Waits a moment to learn from which address it connects (<see cref="SpliceTrials"/>).</summary>
+    SourceWait,
 }
 
 [Flags]

@@ -213,7 +213,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                 break;
             case StreamState.Queued:
             case StreamState.Connecting:
-            case StreamState.RetryWait:
+            case StreamState.RetryWait or StreamState.SourceWait:
                 if (c->Client.Has(LinkFlags.Error) || (events & EPOLLHUP) != 0
                     || (c->Client.Has(LinkFlags.ReadHangUp) && _config.Proxies[c->Backend].AbortOnClose))
                 {
@@ -499,7 +499,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
             case StreamState.Connecting:
                 Follow(c, _path.ConnectFailed(c, timedOut: true, resources: false));
                 break;
-            case StreamState.RetryWait:
+            case StreamState.RetryWait or StreamState.SourceWait:
                 Follow(c, _path.Connect(c));
                 break;
             case StreamState.Joined when c->ServerLink->Mode == InMode.Inspect

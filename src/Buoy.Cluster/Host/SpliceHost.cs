@@ -18,7 +18,7 @@ internal sealed class SpliceHost : ISpliceJournal, IDisposable
     private const byte Mark = 5;
 
     private const byte Begin = 1, End = 2, Figures = 3;
-    private const int MessageBytes = 1200, AtOnce = 16, PaceMs = 2;
+    private const int MessageBytes = 1200, AtOnce = 16, PaceMs = 2, LaterMs = 250;
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
     private readonly Func<bool> _allKnow;
@@ -34,6 +34,7 @@ internal sealed class SpliceHost : ISpliceJournal, IDisposable
     private HashSet<uint> _members = [];
     private (int First, int Last) _ports;
     private SpliceService? _service;
+    private EventLoop.LoopTimer? _later;
     private bool _refused, _sends, _posted;
 
     /// <param name="context">Where the agents speak.</param>
@@ -72,11 +73,12 @@ internal sealed class SpliceHost : ISpliceJournal, IDisposable
     /// <summary>Whether a message of the total order is one of these.</summary>
     public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == Mark;
 
-    /// <summary>Who joins must know all that passes here.</summary>
+    /// <summary>
+    /// Who joins must know all that passes here. So must one who was back before he was missed: hence in every view.
+    /// </summary>
     public void OnView(ClusterView view)
     {
         var members = view.Members.Select(static m => m.NodeId).ToHashSet();
-        bool joined = !members.IsSubsetOf(_members);
         _members = members;
         _protected.SetMembers(members);
         if (_service is { } service && Ports() != _ports)
@@ -84,16 +86,7 @@ internal sealed class SpliceHost : ISpliceJournal, IDisposable
             service.Use(Fronts());
         }
 
-        if (joined && members.Count > 1)
-        {
-            _service?.Tell(records =>
-            {
-                foreach (var record in records)
-                {
-                    Note(Begin, record);
-                }
-            });
-        }
+        TellAll();
     }
 
     /// <summary>Records of a member.</summary>
@@ -137,12 +130,13 @@ internal sealed class SpliceHost : ISpliceJournal, IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
+        _later?.Cancel();
         _protected.Dispose();
         _service?.Dispose();
     }
 
     /// <summary>
-    /// Made when the first balancer, or the first record, needs it: a node without either pays nothing.
+    /// Made when the first address, balancer or record needs it: a node without any pays nothing.
     /// </summary>
     private SpliceService? Service()
     {
@@ -168,10 +162,34 @@ internal sealed class SpliceHost : ISpliceJournal, IDisposable
         return _service;
     }
 
+    private void TellAll() => _service?.Tell(records =>
+    {
+        foreach (var record in records)
+        {
+            Note(Begin, record);
+        }
+    });
+
+    /// <summary>What could not be told is made up for when every member understands it.</summary>
+    private void TellAllLater() => _later ??= _loop.Schedule(LaterMs, () =>
+    {
+        _later = null;
+        if (_allKnow())
+        {
+            TellAll();
+        }
+        else
+        {
+            TellAllLater();
+        }
+    });
+
     private void Hold(IPAddress address, bool here, Action<SpliceService, IPAddress> tell)
     {
         bool changed = here ? _held.Add(address) : _held.Remove(address);
-        if (_service is { } service)
+
+        // A daemon that finds address and balancer running starts neither, and has their connections to look after.
+        if ((here ? Service() : _service) is { } service)
         {
             tell(service, address);
             if (changed)
@@ -219,8 +237,14 @@ internal sealed class SpliceHost : ISpliceJournal, IDisposable
             _posted = false;
         }
 
-        if (_members.Count < 2 || !_allKnow())
+        if (_members.Count < 2)
         {
+            return;
+        }
+
+        if (!_allKnow())
+        {
+            TellAllLater();
             return;
         }
 

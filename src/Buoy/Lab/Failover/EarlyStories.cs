@@ -20,12 +20,13 @@ internal static class EarlyStories
 
     public static IReadOnlyList<Story> All { get; } =
     [
-        new("crash", "active node dies", Crash) { MayFail = true },
+        new("crash", "active node dies", s => Crash(s, bootsAtOnce: false)) { MayFail = true },
+        new("reboot", "it is back before the token is over", s => Crash(s, bootsAtOnce: true)) { MayFail = true },
         new("cut", "active node is cut off for a second", Cut) { MayFail = true },
         new("calm", "nothing happens for a minute", Calm),
     ];
 
-    private static IEnumerable<Round> Crash(Stage stage)
+    private static IEnumerable<Round> Crash(Stage stage, bool bootsAtOnce)
     {
         using var lab = Running(stage);
         for (int i = 0; i < stage.Rounds; i++)
@@ -39,12 +40,12 @@ internal static class EarlyStories
             lab.World.Crash(active);
             lab.Until(() => lab.World.Holders().Contains(other), "the other node has the address");
             double back = clock.Elapsed.TotalMilliseconds;
-            lab.Pause(SettleMs);
-            var round = new Round(lab.Read(), lab.ReadOwners()) { BackMs = back };
+            lab.Pause(bootsAtOnce ? 0 : SettleMs);
             lab.World.Boot(active);
             lab.World.StartDaemon(active);
             lab.AwaitBoth();
-            yield return round;
+            lab.Pause(bootsAtOnce ? SettleMs : 0);
+            yield return new Round(lab.Read(), lab.ReadOwners()) { BackMs = back };
         }
     }
 

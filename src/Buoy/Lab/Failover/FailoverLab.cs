@@ -22,9 +22,12 @@ internal sealed class FailoverLab : IDisposable
     public const int AskMs = 2;
 
     private const int NewEveryMs = 5, PatienceMs = 60_000;
+
+    /// <summary>Idle connections of one client process: it has a descriptor for each.</summary>
+    private const int MostIdle = 10_000;
     private readonly string _program;
     private readonly CancellationToken _cancel;
-    private Process? _client;
+    private readonly List<Process> _clients = [];
     private Process? _owners;
 
     private FailoverLab(LabWorld world, Stage stage)
@@ -128,11 +131,21 @@ internal sealed class FailoverLab : IDisposable
     /// <summary>Clients ask the service at an address.</summary>
     public void Watch(IPAddress address, PatternClient.Held held)
     {
-        int[] numbers = [NewEveryMs, held.Streams, held.Idle, held.Slow, held.Busy];
-        var at = new IPEndPoint(address, World.Network.Port);
-        _client = World.StartInHost("client", [_program, "lab", "pattern", "watch", $"{at}",
-            .. numbers.Select(n => n.ToString(CultureInfo.InvariantCulture))]);
-        Ready(_client, "the client");
+        void Start(params int[] numbers)
+        {
+            var at = new IPEndPoint(address, World.Network.Port);
+            _clients.Add(World.StartInHost("client", [_program, "lab", "pattern", "watch", $"{at}",
+                .. numbers.Select(n => n.ToString(CultureInfo.InvariantCulture))]));
+            Ready(_clients[^1], "the client");
+        }
+
+        _clients.Clear();
+        Start(NewEveryMs, held.Streams, Math.Min(held.Idle, MostIdle), held.Slow, held.Busy);
+        for (int left = held.Idle - MostIdle; left > 0; left -= MostIdle)
+        {
+            Start(NewEveryMs, 0, Math.Min(left, MostIdle), 0, 0);
+        }
+
         Until(() => Read() is { Failed: 0, New: > 0 } now && now.Alive == held.Count, "all clients are connected");
     }
 
@@ -146,9 +159,11 @@ internal sealed class FailoverLab : IDisposable
     }
 
     /// <summary>What the clients saw since they were asked last.</summary>
-    public PatternFigures Read()
+    public PatternFigures Read() => _clients.Count == 0 ? throw new LabException("no client was started")
+        : _clients.Select(Read).Aggregate(static (a, b) => a.And(b) with { Alive = a.Alive + b.Alive });
+
+    private static PatternFigures Read(Process client)
     {
-        var client = _client ?? throw new LabException("no client was started");
         client.StandardInput.WriteLine();
         client.StandardInput.Flush();
         return PatternFigures.Parse(client.StandardOutput.ReadLine() ?? throw new LabException("the client has ended"));

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using Buoy.Lab.Pattern;
-using Buoy.Linux;
 
 namespace Buoy.Lab.Failover;
 
@@ -14,10 +13,11 @@ internal static class SpliceStories
     /// <summary>Shorter than the patience of the client's connections that ask all the time.</summary>
     private const int TokenMs = 1000;
 
-    /// <summary>
-    /// As many as a balancer takes here, which counts two descriptors for each; 20 000 where it may.
-    /// </summary>
-    private static readonly int s_many = (int)Math.Min(20_000, (ProcessControl.OpenFilesHardLimit() / 2) - 500);
+    /// <summary>Longer than the example's <c>timeout client</c>.</summary>
+    private const int OldMs = 21_000;
+
+    /// <summary>Connections in the kernel have no descriptors, so maxconn may be above their limit.</summary>
+    private const string Roomy = "\nglobal\n  maxconn 25000\n  no strict-limits\n";
 
     public static IReadOnlyList<Story> All { get; } =
     [
@@ -25,17 +25,19 @@ internal static class SpliceStories
         Deaths("hundred", "100: streams, questions, idle ones", new(40, 40, 0, 20)),
         Deaths("ipv6", "the same with IPv6", new(40, 40, 0, 20), ipv6: true),
         Deaths("lossy", "the same, 1 % of packets lost", new(40, 40, 0, 20), percent: 1),
+        Deaths("old", "the same, older than their time-outs", new(40, 40, 0, 20), ageMs: OldMs),
         Deaths("thousands", "5000, 60 of them active", new(40, 4440, 500, 20)),
-        Deaths("many", $"{s_many}, 60 of them active", new(40, s_many - 560, 500, 20)),
+        Deaths("many", "20000, 60 of them active", new(40, 19_440, 500, 20)),
     ];
 
     private static Story Deaths(
-        string name, string what, PatternClient.Held held, bool ipv6 = false, int percent = 0) =>
-        new(name, what, s => Deaths(s, held, ipv6, percent)) { MayFail = true };
+        string name, string what, PatternClient.Held held, bool ipv6 = false, int percent = 0, int ageMs = 0) =>
+        new(name, what, s => Deaths(s, held, ipv6, percent, ageMs)) { MayFail = true };
 
-    private static IEnumerable<Round> Deaths(Stage stage, PatternClient.Held held, bool ipv6, int percent)
+    private static IEnumerable<Round> Deaths(Stage stage, PatternClient.Held held, bool ipv6, int percent, int ageMs)
     {
         var files = FailoverLab.WithToken(TokenMs);
+        files = files with { HaproxyCfg = files.HaproxyCfg.Replace("\nglobal\n", Roomy, StringComparison.Ordinal) };
         using var lab = ipv6
             ? FailoverLab.Running(stage, Servers6(FailoverLab.WithIPv6()) with { CorosyncConf = files.CorosyncConf },
                 held, LabNetwork.Seed6, splices: true)
@@ -49,6 +51,7 @@ internal static class SpliceStories
         {
             string active = lab.Holder(), other = lab.Other(active);
             lab.AwaitProtected(active, held.Count);
+            lab.Pause(ageMs);
             _ = lab.Read();
             _ = lab.ReadOwners();
             var clock = Stopwatch.StartNew();
