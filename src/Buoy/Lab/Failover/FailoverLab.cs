@@ -21,10 +21,7 @@ internal sealed class FailoverLab : IDisposable
     /// <summary>Between questions of the third host, ms.</summary>
     public const int AskMs = 2;
 
-    private const int NewEveryMs = 5, PatienceMs = 60_000;
-
-    /// <summary>Idle connections of one client process: it has a descriptor for each.</summary>
-    private const int MostIdle = 10_000;
+    private const int NewEveryMs = 5, SeldomMs = 50, PatienceMs = 60_000;
     private readonly string _program;
     private readonly CancellationToken _cancel;
     private readonly List<Process> _clients = [];
@@ -131,22 +128,32 @@ internal sealed class FailoverLab : IDisposable
     /// <summary>Clients ask the service at an address.</summary>
     public void Watch(IPAddress address, PatternClient.Held held)
     {
-        void Start(params int[] numbers)
-        {
-            var at = new IPEndPoint(address, World.Network.Port);
-            _clients.Add(World.StartInHost("client", [_program, "lab", "pattern", "watch", $"{at}",
-                .. numbers.Select(n => n.ToString(CultureInfo.InvariantCulture))]));
-            Ready(_clients[^1], "the client");
-        }
-
         _clients.Clear();
-        Start(NewEveryMs, held.Streams, Math.Min(held.Idle, MostIdle), held.Slow, held.Busy);
-        for (int left = held.Idle - MostIdle; left > 0; left -= MostIdle)
-        {
-            Start(NewEveryMs, 0, Math.Min(left, MostIdle), 0, 0);
-        }
+        StartClient(address, NewEveryMs, held);
+    }
 
-        Until(() => Read() is { Failed: 0, New: > 0 } now && now.Alive == held.Count, "all clients are connected");
+    /// <summary>More idle connections, of another process: each has its own limit of descriptors.</summary>
+    public void AddIdle(int connections)
+    {
+        // A kernel whose ports run short searches long for each.
+        const string ports = "cd /proc/sys/net/ipv4 && echo 1 >tcp_tw_reuse && echo 2000 65001 >ip_local_port_range";
+        World.InHost("client", ["sh", "-c", ports]).Require("more ports for the client");
+        StartClient(World.Network.Vip, SeldomMs, new(Streams: 0, Idle: connections, Slow: 0, Busy: 0));
+    }
+
+    private void StartClient(IPAddress address, int everyMs, PatternClient.Held held)
+    {
+        int[] numbers = [everyMs, held.Streams, held.Idle, held.Slow, held.Busy];
+        var at = new IPEndPoint(address, World.Network.Port);
+        var client = World.StartInHost("client", [_program, "lab", "pattern", "watch", $"{at}",
+            .. numbers.Select(n => n.ToString(CultureInfo.InvariantCulture))]);
+        Ready(client, "the client");
+        _clients.Add(client);
+
+        // Each look asks all idle connections, so none is taken before they can be open: 2000 a second.
+        Pause(held.Count / 2);
+        Until(() => Read(client) is { Failed: 0, New: > 0 } now && now.Alive == held.Count,
+            "all clients are connected");
     }
 
     /// <summary>A third host looks who answers for the address.</summary>

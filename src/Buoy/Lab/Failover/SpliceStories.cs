@@ -16,8 +16,11 @@ internal static class SpliceStories
     /// <summary>Longer than the example's <c>timeout client</c>.</summary>
     private const int OldMs = 21_000;
 
-    /// <summary>Connections in the kernel have no descriptors, so maxconn may be above their limit.</summary>
-    private const string Roomy = "\nglobal\n  maxconn 25000\n  no strict-limits\n";
+    /// <summary>
+    /// Idle connections for one balancer process, whose maxconn is half its limit of descriptors. More come after a
+    /// reload.
+    /// </summary>
+    private const int Batch = 7000;
 
     public static IReadOnlyList<Story> All { get; } =
     [
@@ -37,11 +40,17 @@ internal static class SpliceStories
     private static IEnumerable<Round> Deaths(Stage stage, PatternClient.Held held, bool ipv6, int percent, int ageMs)
     {
         var files = FailoverLab.WithToken(TokenMs);
-        files = files with { HaproxyCfg = files.HaproxyCfg.Replace("\nglobal\n", Roomy, StringComparison.Ordinal) };
+        var first = held with { Idle = held.Idle % Batch };
         using var lab = ipv6
             ? FailoverLab.Running(stage, Servers6(FailoverLab.WithIPv6()) with { CorosyncConf = files.CorosyncConf },
-                held, LabNetwork.Seed6, splices: true)
-            : FailoverLab.Running(stage, files, held, splices: true);
+                first, LabNetwork.Seed6, splices: true)
+            : FailoverLab.Running(stage, files, first, splices: true);
+        for (int i = 0; i < held.Idle / Batch; i++)
+        {
+            lab.World.Buoy(lab.Holder(), null, "reload").Require("buoy reload");
+            lab.AddIdle(Batch);
+        }
+
         if (percent > 0)
         {
             Lose(lab, percent);

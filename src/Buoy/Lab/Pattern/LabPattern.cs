@@ -22,7 +22,12 @@ internal static class LabPattern
 
     public static int Run(string[] args)
     {
-        _ = RealTime.GoFirst(Priority);
+        // Thousands of idle connections are asked in bursts, which must not keep the nodes from running.
+        if (args is not ["watch", _, _, "0", not "0", "0", "0"])
+        {
+            _ = RealTime.GoFirst(Priority);
+        }
+
         ProcessControl.SetOpenFiles(Math.Min(MostOpen, ProcessControl.OpenFilesHardLimit()));
         var c = CultureInfo.InvariantCulture;
         switch (args)
