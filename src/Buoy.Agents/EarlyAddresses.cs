@@ -60,6 +60,7 @@ internal sealed class EarlyAddresses : IDisposable
         (_loop, _context, _cluster, _balancers, _seams, _log) = (loop, context, cluster, balancers, seams, log);
         _context.Planned += OnPlans;
         _context.Heard += OnBeat;
+        _context.Provisional = () => [.. _entries.Keys.Where(IsProvisional)];
     }
 
     /// <summary>The address is here, or is being taken, only until the cluster has decided.</summary>

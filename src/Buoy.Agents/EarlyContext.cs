@@ -28,6 +28,9 @@ public sealed class EarlyContext
     /// <summary>Sends a beat to the members.</summary>
     public Action<IReadOnlyList<(uint Resource, Standing Claim)>> Send { get; set; } = static _ => { };
 
+    /// <summary>The address resources that this node answers for until the cluster has decided.</summary>
+    public Func<IReadOnlyList<string>> Provisional { get; set; } = static () => [];
+
     /// <summary>Other plans than before.</summary>
     public void SetPlans(IReadOnlyDictionary<string, EarlyPlan> plans)
     {

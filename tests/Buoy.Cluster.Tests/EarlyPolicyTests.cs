@@ -55,6 +55,21 @@ public sealed class EarlyPolicyTests
         Assert.Equal("this node would not be the next one", choice.Denied);
     }
 
+    [Theory]
+    [InlineData(true, false, "one one")]
+    [InlineData(true, true, "two two")]
+    [InlineData(false, true, "one one")] // A history without digests: restarted in place.
+    public void Holder_IsBack_BothStartWhereTheAddressAnswers_UnlessItOnlySlept(bool booted, bool answers, string at)
+    {
+        var cib = Cib(Colocation, "", "false");
+        cib.Descendants("rsc_location").Remove();
+        cib.Descendants("node_state").First().ReplaceWith(XElement.Parse(State(1, "one", booted ? 7 : 0)));
+        var starts = new EarlyPreference(new ClusterScheduler(), "two", () => answers ? ["vip"] : [])
+            .Compute(cib, DateTimeOffset.UnixEpoch.AddDays(20_000)).Synapses.Select(static s => s.Action)
+            .Where(static a => a is { Task: "start", Resource.Id: "vip" or "lb" });
+        Assert.Equal(at, string.Join(' ', starts.Select(static a => a.Node)));
+    }
+
     private static XElement Cib(string constraints, string lb, string fencing) => XElement.Parse($"""
         <cib have-quorum="1" dc-uuid="1">
           <configuration>

@@ -35,8 +35,7 @@ public static class EarlyPolicy
         foreach (string address in Candidates(cib))
         {
             _ = Refusal(cib, address, out string balancer);
-            var holder = cib.Element("status")?.Elements("node_state").FirstOrDefault(n =>
-                (string?)n.Attribute("in_ccm") is not "false" && StatusWriter.RanLast(n, address));
+            var holder = HolderOf(cib, address);
             if (holder is not null && (string?)holder.Attribute("uname") != node && !starts.ContainsKey(holder))
             {
                 starts[holder] = StartsWithout(
@@ -51,6 +50,10 @@ public static class EarlyPolicy
 
         return found;
     }
+
+    /// <summary>The state of the member that runs it; null: none does.</summary>
+    public static XElement? HolderOf(XElement cib, string address) => cib.Element("status")?.Elements("node_state")
+        .FirstOrDefault(n => (string?)n.Attribute("in_ccm") is not "false" && StatusWriter.RanLast(n, address));
 
     /// <summary>Resources whose parameter is not off, in the words that the agent takes.</summary>
     public static IEnumerable<string> Wanted(XElement cib) => Primitives(cib)

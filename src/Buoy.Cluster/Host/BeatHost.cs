@@ -37,6 +37,7 @@ internal sealed class BeatHost : IDisposable
     private bool _any;
     private ulong _number;
     private bool _told;
+    private bool _answered, _waits;
     private bool _disposed;
 
     /// <param name="send">Into the total order.</param>
@@ -93,7 +94,12 @@ internal sealed class BeatHost : IDisposable
 
         var status = any ? _engine.Status : null;
         object now = (_controller.Version, status?.TotalVotes, status?.Quorum, any);
-        if (!now.Equals(_planned))
+        bool changed = !now.Equals(_planned), answers = _context.Provisional().Count > 0;
+
+        // Between a view and its starts nothing runs anywhere. A plan of that moment would end what answers already.
+        _waits = changed && !_waits && (answers || _answered);
+        _answered = answers;
+        if (changed && !_waits)
         {
             _planned = now;
             Plan(status);

@@ -139,7 +139,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             ClusterName = engine.ClusterName,
             ConfiguredNodes = [.. engine.ConfiguredNodes.Select(n => n.NodeId)],
             TransitionUuid = Guid.NewGuid().ToString(),
-            Scheduler = scheduler,
+            Scheduler = new EarlyPreference(scheduler, engine.LocalNodeName, () => options.Early?.Provisional() ?? []),
             Editor = CibEditing.Apply,
             InitialCib = (load.Document ?? CibDocument.Empty()).Root,
             DcVersion = options.DcVersion,
