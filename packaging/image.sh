@@ -1,19 +1,30 @@
 #!/usr/bin/env bash
-# Makes an image archive (OCI image layout) without a container engine: the program, the libraries of this machine that it needs,
+# Makes an image archive (OCI image layout) without a container engine: the program, the libraries that it needs,
 # certificates of authorities, and nothing else.
-#   packaging/image.sh PROGRAM VERSION ARCH FILE
+#   packaging/image.sh PROGRAM VERSION ARCH FILE [ROOT]      ROOT: where the libraries come from (default: this machine)
 set -euo pipefail
-program="$1" version="$2" arch="$3" file="$4"
+program="$1" version="$2" arch="$3" file="$4" from="${5:-/}"
 umask 022; work="$(mktemp -d)"; trap 'rm -rf "$work"' EXIT
 fs="$work/fs"; blobs="$work/image/blobs/sha256"; mkdir -p "$blobs" "$fs"/{usr/bin,etc/haproxy,etc/ssl/certs,run/haproxy,var/lib/haproxy,var/lib/buoy,tmp}
 install -m 755 "$program" "$fs/usr/bin/buoy"; ln -s buoy "$fs/usr/bin/haproxy"; chmod 1777 "$fs/tmp"
 
-# The loader finds OpenSSL by name, when a configuration asks for it.
-tls="$(ldconfig -p | awk '$1 == "libssl.so.3" || $1 == "libcrypto.so.3" {print $NF}' | sort -u)"
-[ -n "$tls" ] || { echo "image.sh: libssl.so.3 is missing: install OpenSSL 3 first" >&2; exit 1; }
-for library in $(ldd "$program" $tls | grep -o '/[^ ]*\.so[^ ]*' | grep -v ':$' | sort -u) $tls; do
-  install -D -m 755 "$(readlink -f "$library")" "$fs$library"
-done
+case "$arch" in amd64) triple=x86_64-linux-gnu ;; arm64) triple=aarch64-linux-gnu ;; esac
+needed() { LC_ALL=C readelf -d "$1" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p'; }
+library() { # library NAME: copies it with those that it needs. ldd cannot read a program for another processor.
+  local path next
+  for path in {/lib/$triple,/usr/lib/$triple,/lib64,/usr/lib}/"$1"; do
+    [ ! -e "$fs$path" ] || return 0
+    [ -e "$from$path" ] || continue
+    install -D -m 755 "$from$path" "$fs$path"
+    for next in $(needed "$from$path"); do library "$next"; done
+    return 0
+  done
+  echo "image.sh: the library $1 is missing under $from" >&2; exit 1
+}
+loader="$(LC_ALL=C readelf -l "$program" | sed -n 's/.*interpreter: \(.*\)\]/\1/p')"
+install -D -m 755 "$from$loader" "$fs$loader"
+# OpenSSL is loaded by name, when a configuration asks for it.
+for name in $(needed "$program") libssl.so.3; do library "$name"; done
 [ ! -e /etc/ssl/certs/ca-certificates.crt ] || cp /etc/ssl/certs/ca-certificates.crt "$fs/etc/ssl/certs/"
 printf 'root:x:0:0::/:/sbin/nologin\nhaproxy:x:99:99::/var/lib/haproxy:/sbin/nologin\n' >"$fs/etc/passwd"
 printf 'root:x:0:\nhaproxy:x:99:\nhaclient:x:189:\n' >"$fs/etc/group"

@@ -1,20 +1,28 @@
 #!/usr/bin/env bash
 # Makes the packages from what `buoy install` writes: out/buoy_VERSION_ARCH.deb (all of it), buoy-balancer_… and buoy-cluster_…
 # (for machines that keep the other half of the originals), buoy-VERSION-linux-ARCH.tar.gz, buoy_VERSION_ARCH.oci.tar.gz and SHA256SUMS.
-#   packaging/package.sh [--version VERSION] [--out DIR] [--fast]      --fast: compressed less
+#   packaging/package.sh [--version VERSION] [--arch amd64|arm64] [--out DIR] [--fast]
+# --arch: for that processor and for glibc from 2.31 on, instead of for this machine. --fast: compressed less.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"; root="$(dirname "$here")"
-program="${BUOY_PROGRAM:-$root/out/buoy}"; out="$root/out"; version="$("$program" --version | cut -d' ' -f2)"; pack=(-Zxz) level=9
+program="${BUOY_PROGRAM:-$root/out/buoy}"; out="$root/out"; version="$("$program" --version | cut -d' ' -f2)"; pack=(-Zxz) level=9 target=
 while [ $# -gt 0 ]; do
   case "$1" in
   --version) version="${2:?--version wants a version}"; shift 2 ;;
+  --arch) target="${2:?--arch wants amd64 or arm64}"; shift 2 ;;
   --fast) pack=(-Zgzip -z1) level=1; shift ;;
   --out) out="${2:?--out wants a folder}"; shift 2 ;;
-  *) echo "unknown option $1; usage: ./buoy package [--version VERSION] [--out DIR] [--fast]" >&2; exit 2 ;;
+  *) echo "unknown option $1; usage: ./buoy package [--version VERSION] [--arch amd64|arm64] [--out DIR] [--fast]" >&2; exit 2 ;;
   esac
 done
 [[ "$version" =~ ^[0-9][0-9A-Za-z.+~]*$ ]] || { echo "'$version' is no version: expected digits first, as in 1.2.3" >&2; exit 2; }
 command -v dpkg-deb >/dev/null || { echo "dpkg-deb is missing (package dpkg)" >&2; exit 1; }
+# This machine's program writes the files, which are the same for every processor.
+installer="$program" libraries=/
+if [ -n "$target" ]; then
+  bash "$here/portable.sh" "$target"; program="$root/out/$target/buoy"
+  libraries="$(bash "$here/sysroot.sh" bookworm "$target" libc6 libssl3 libgcc-s1)"
+fi
 case "$(od -An -tx1 -j18 -N1 "$program" | tr -d ' ')" in
 3e) arch=amd64 ;; b7) arch=arm64 ;; *) echo "$program: not for amd64 or arm64" >&2; exit 1 ;;
 esac
@@ -29,11 +37,12 @@ pages() { # pages FOLDER: the manual
   mkdir -p "$1/docs"; cp "$root/README.md" "$1/"; cp "$root"/docs/*.md "$1/docs/"
   [ -z "$notices" ] || tr -d '\r' <"$notices" >"$1/THIRD-PARTY-NOTICES"
 }
-glibc="$(objdump -T "$program" 2>/dev/null | grep -o 'GLIBC_[0-9.]*' | sort -uV | tail -1 | cut -d_ -f2)"
+glibc="$(readelf -V "$program" 2>/dev/null | grep -o 'GLIBC_[0-9.]*' | sort -uV | tail -1 | cut -d_ -f2)"
 
 deb() { # deb PACKAGE PART
   local name="$1" stage="$work/$1" file="$out/$1_${version}_$arch.deb" doc
-  "$program" install --prefix /usr --destdir "$stage" --part "$2" >/dev/null
+  "$installer" install --prefix /usr --destdir "$stage" --part "$2" >/dev/null
+  install -m 755 "$program" "$stage/usr/bin/buoy"
   doc="$stage/usr/share/doc/$name"
   [ "$name" = buoy ] || mv "$stage/usr/share/doc/buoy" "$doc"
   pages "$doc"; cp "$here/debian/copyright" "$doc/"
@@ -62,6 +71,6 @@ install -m 755 "$program" "$work/$name/buoy"; cp "$root/LICENSE" "$work/$name/";
 pages "$work/$name"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -cf - "$name" | gzip -"$level"n >"$out/$name.tar.gz"
 echo "$out/$name.tar.gz"
-image="buoy_${version}_$arch.oci.tar.gz"; LEVEL=$level bash "$here/image.sh" "$program" "$version" "$arch" "$out/$image"
-(cd "$out" && sha256sum ./*_"${version}_$arch.deb" "$name.tar.gz" "$image" | sed 's,\./,,' >SHA256SUMS)
+image="buoy_${version}_$arch.oci.tar.gz"; LEVEL=$level bash "$here/image.sh" "$program" "$version" "$arch" "$out/$image" "$libraries"
+(cd "$out" && sha256sum ./buoy*_"$version"_* ./buoy-"$version"-linux-* | sed 's,\./,,' >SHA256SUMS)
 echo "$out/SHA256SUMS"

@@ -13,12 +13,9 @@ public sealed unsafe partial class LogFile : IDisposable
     private const int WriteOnly = 1, Create = 0x40, Append = 0x400, CloseOnExec = 0x80000, Interrupted = 4;
     private const int AllMayReadAndWrite = 0x1B6;
 
-    /// <summary>More than struct stat has, in numbers of 64 bits; the first two are device and inode.</summary>
-    private const int Stat = 64;
-
     private readonly string _path;
     private int _fd = -1;
-    private (ulong Device, ulong Inode) _file;
+    private FileIdentity _file;
 
     /// <summary>
     /// Opens it, and makes it and its folder where they are missing. Throws what <see cref="WriteLine"/> does.
@@ -35,8 +32,7 @@ public sealed unsafe partial class LogFile : IDisposable
     /// </summary>
     public void WriteLine(string line)
     {
-        ulong* now = stackalloc ulong[Stat];
-        if (stat(_path, now) != 0 || (now[0], now[1]) != _file)
+        if (FileIdentity.Of(_path) != _file)
         {
             Open();
         }
@@ -74,23 +70,12 @@ public sealed unsafe partial class LogFile : IDisposable
         Dispose();
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(_path))!);
         _fd = open(_path, WriteOnly | Create | Append | CloseOnExec, AllMayReadAndWrite);
-        ulong* its = stackalloc ulong[Stat];
-        if (_fd < 0 || fstat(_fd, its) != 0)
-        {
-            throw new LinuxException("open", Marshal.GetLastPInvokeError());
-        }
-
-        _file = (its[0], its[1]);
+        _file = (_fd < 0 ? null : FileIdentity.Of(_fd))
+            ?? throw new LinuxException("open", Marshal.GetLastPInvokeError());
     }
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int open(string path, int flags, int mode);
-
-    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int stat(string path, ulong* into);
-
-    [LibraryImport("libc", SetLastError = true)]
-    private static partial int fstat(int fd, ulong* into);
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial nint write(int fd, byte* bytes, nint length);

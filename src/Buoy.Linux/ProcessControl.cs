@@ -168,10 +168,10 @@ public static unsafe partial class ProcessControl
     public static void DetachStandardStreams(int fd)
     {
         const int Searched = 1024;
-        var files = new List<(ulong, ulong)>();
+        var files = new List<FileIdentity>();
         for (int i = 0; i < 3; i++)
         {
-            if (FileOf(i) is { } file)
+            if (FileIdentity.Of(i) is { } file)
             {
                 files.Add(file);
             }
@@ -181,20 +181,13 @@ public static unsafe partial class ProcessControl
 
         for (int i = 3; i < Searched; i++)
         {
-            if (i != fd && FileOf(i) is { } file && files.Contains(file))
+            if (i != fd && FileIdentity.Of(i) is { } file && files.Contains(file))
             {
                 Check(dup3(fd, i, CloseOnExec), "dup3");
             }
         }
 
         _ = close(fd);
-    }
-
-    /// <summary>Device and inode of an open descriptor: what struct stat begins with.</summary>
-    private static (ulong Device, ulong Inode)? FileOf(int fd)
-    {
-        ulong* stat = stackalloc ulong[Opaque / sizeof(ulong)];
-        return fstat(fd, stat) == 0 ? (stat[0], stat[1]) : null;
     }
 
     /// <summary>
@@ -446,9 +439,6 @@ public static unsafe partial class ProcessControl
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int dup3(int from, int to, int flags);
-
-    [LibraryImport("libc")]
-    private static partial int fstat(int fd, ulong* stat);
 
     [LibraryImport("libc")]
     private static partial int posix_spawn_file_actions_init(byte* actions);

@@ -18,6 +18,10 @@ public static unsafe partial class SpawnedProcess
     /// <summary>Held while a child has copies of our descriptors.</summary>
     private static readonly Lock Copies = new();
 
+    /// <summary>Looked up by name, since glibc has it only from 2.34 on; 0: it is missing.</summary>
+    private static readonly nint AddCloseFrom = NativeLibrary.TryGetExport(
+        NativeLibrary.GetMainProgramHandle(), "posix_spawn_file_actions_addclosefrom_np", out nint found) ? found : 0;
+
     /// <summary>Returns when no child of <see cref="Start"/> is between its beginning and its program.</summary>
     internal static void WaitForExec()
     {
@@ -72,8 +76,7 @@ public static unsafe partial class SpawnedProcess
                 Duplicate(actions, moved, extra[i], 3 + i);
             }
 
-            int first = 3 + (extra?.Count ?? 0);
-            Must(posix_spawn_file_actions_addclosefrom_np(actions, first), "posix_spawn_file_actions_addclosefrom_np");
+            CloseFrom(actions, 3 + (extra?.Count ?? 0));
 
             nint[] argv = Vector(arguments, strings, name ?? path);
             nint[] envp = Vector(environment, strings, null);
@@ -116,6 +119,25 @@ public static unsafe partial class SpawnedProcess
             if (attributesMade == 0)
             {
                 _ = posix_spawnattr_destroy(attributes);
+            }
+        }
+    }
+
+    private static void CloseFrom(byte* actions, int first)
+    {
+        if (AddCloseFrom != 0)
+        {
+            Must(((delegate* unmanaged<byte*, int, int>)AddCloseFrom)(actions, first),
+                "posix_spawn_file_actions_addclosefrom_np");
+            return;
+        }
+
+        // A descriptor that is closed meanwhile is no error, and those that we open meanwhile close on exec.
+        foreach (string name in ProcSelf.List("fd"))
+        {
+            if (int.TryParse(name, out int fd) && fd >= first)
+            {
+                Must(posix_spawn_file_actions_addclose(actions, fd), "posix_spawn_file_actions_addclose");
             }
         }
     }
@@ -181,7 +203,7 @@ public static unsafe partial class SpawnedProcess
     private static partial int posix_spawn_file_actions_adddup2(byte* f, int fd, int target);
 
     [LibraryImport("libc")]
-    private static partial int posix_spawn_file_actions_addclosefrom_np(byte* f, int from);
+    private static partial int posix_spawn_file_actions_addclose(byte* f, int fd);
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int posix_spawn(

@@ -23,8 +23,7 @@ public static partial class SystemNeeds
             ProcessControl.Close((int)fd);
         }
 
-        return MissingFunction("posix_spawn_file_actions_addclosefrom_np")
-            ?? MissingLibrary("libssl.so.3", "libssl.so.1.1");
+        return MissingLibrary("libssl.so.3", "libssl.so.1.1");
     }
 
     /// <summary>OpenSSL, which .NET loads for keys and digests, and without which it ends the process.</summary>
@@ -33,11 +32,6 @@ public static partial class SystemNeeds
         Array.Exists(names, static n => NativeLibrary.TryLoad(n, out _)) ? null
             : $"{names[0]} cannot be loaded: OpenSSL 3 is needed, package libssl3 (Debian, Ubuntu) or openssl-libs "
             + $"(Fedora, RHEL)";
-
-    /// <summary>The same of one function of glibc; null also where there is no glibc.</summary>
-    public static string? MissingFunction(string name) =>
-        !NativeLibrary.TryLoad("libc.so.6", out nint library) || NativeLibrary.TryGetExport(library, name, out _) ? null
-            : $"the C library has no {name}, without which no resource can be started: glibc 2.34 or later is needed";
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial nint syscall(nint number, nint a, nint b);

@@ -36,10 +36,4 @@ public sealed unsafe class SystemTests
     [Fact]
     public void MissingLibrary_OfOneThatIsNotThere_NamesThePackage() =>
         Assert.Contains("package libssl3", SystemNeeds.MissingLibrary("libnone.so.3"));
-
-    [Fact]
-    public void MissingFunction_OfAnOlderCLibrary_NamesTheVersion() =>
-        Assert.Contains("no posix_new: ",
-            SystemNeeds.MissingFunction("posix_new")?.Replace(", without which no resource can be started", "",
-            StringComparison.Ordinal), StringComparison.Ordinal);
 }

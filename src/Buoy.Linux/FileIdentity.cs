@@ -1,0 +1,29 @@
+using System.Runtime.InteropServices;
+
+namespace Buoy.Linux;
+
+/// <summary>
+/// Device and inode of a file. They come from statx(2): glibc before 2.33 exports neither stat nor fstat.
+/// </summary>
+internal readonly unsafe partial record struct FileIdentity(ulong Device, ulong Inode)
+{
+    private const int WorkingFolder = -100, EmptyPath = 0x1000, WantInode = 0x100;
+
+    /// <summary>struct statx in numbers of 64 bits: its size, stx_ino, and stx_dev_major with stx_dev_minor.</summary>
+    private const int Size = 32, InodeAt = 4, DeviceAt = 17;
+
+    /// <summary>Null: there is no such file.</summary>
+    public static FileIdentity? Of(string path) => Ask(WorkingFolder, path, 0);
+
+    /// <summary>Null: the descriptor is not open.</summary>
+    public static FileIdentity? Of(int fd) => Ask(fd, "", EmptyPath);
+
+    private static FileIdentity? Ask(int fd, string path, int flags)
+    {
+        ulong* answer = stackalloc ulong[Size];
+        return statx(fd, path, flags, WantInode, answer) == 0 ? new(answer[DeviceAt], answer[InodeAt]) : null;
+    }
+
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int statx(int fd, string path, int flags, uint mask, ulong* into);
+}
