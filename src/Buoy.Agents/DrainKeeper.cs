@@ -34,9 +34,10 @@ public static class DrainKeeper
                 idleAfterMs.ToString(c),
                 string.Join(',', balancers.Select(b => b.ToString(c))),
             ];
+            Directory.CreateDirectory(folder);
+            new DrainTerms(EventLoop.Now + idleAfterMs, EventLoop.Now + leftMs).Write(PathOf(folder, resource));
             using var keeper = SpawnedProcess.Start(
                 command[0], arguments, AgentEnvironment.Lines(AgentEnvironment.Inherited()), nowhere, nowhere);
-            Directory.CreateDirectory(folder);
             File.WriteAllText(PathOf(folder, resource), keeper.Pid.ToString(c));
         }
         finally
@@ -50,25 +51,8 @@ public static class DrainKeeper
         && Free(keeper);
 
     /// <summary>Addresses whose old connections are served here without a daemon.</summary>
-    internal static IReadOnlyCollection<IPAddress> Addresses(string folder)
-    {
-        var served = new HashSet<IPAddress>();
-        foreach (string file in Directory.Exists(folder) ? Directory.GetFiles(folder, "drain-*.pid") : [])
-        {
-            // Its command line has RESOURCE ADDRESS.
-            string[] words = int.TryParse(File.ReadAllText(file), out int pid) && File.Exists($"/proc/{pid}/cmdline")
-                ? File.ReadAllText($"/proc/{pid}/cmdline").Split('\0') : [];
-            for (int i = 1; i < words.Length - 1; i++)
-            {
-                if (PathOf(folder, words[i]) == file && IPAddress.TryParse(words[i + 1], out var address))
-                {
-                    served.Add(address);
-                }
-            }
-        }
-
-        return served;
-    }
+    internal static IReadOnlyCollection<IPAddress> Addresses(string folder) =>
+        KeptDrain.All(folder).Select(static k => k.Address).ToHashSet();
 
     /// <summary>
     /// The daemon needs the address itself: the keeper ends, and the balancer takes no more connections.
@@ -83,33 +67,8 @@ public static class DrainKeeper
         keeper.Signal(PidFd.SigTerm);
         keeper.Dispose();
         File.Delete(PathOf(folder, resource));
+        DrainTerms.Delete(PathOf(folder, resource));
         return true;
-    }
-
-    /// <summary>
-    /// Ends the old connections that are served here without a daemon, by ending the balancers that have them; how many
-    /// balancers that were.
-    /// </summary>
-    public static int End(string folder)
-    {
-        int ended = 0;
-        foreach (string file in Directory.Exists(folder) ? Directory.GetFiles(folder, "drain-*.pid") : [])
-        {
-            // Its command line ends in the balancers' process numbers.
-            if (int.TryParse(File.ReadAllText(file), out int pid) && File.Exists($"/proc/{pid}/cmdline")
-                && File.ReadAllText($"/proc/{pid}/cmdline").TrimEnd('\0').Split('\0')
-                    is [.., var its, _, _, _, _, _, var list]
-                && its == folder)
-            {
-                foreach (string balancer in list.Split(',', StringSplitOptions.RemoveEmptyEntries))
-                {
-                    ProcessControl.Kill(int.Parse(balancer, CultureInfo.InvariantCulture), PidFd.SigTerm);
-                    ended++;
-                }
-            }
-        }
-
-        return ended;
     }
 
     /// <summary>The keeper itself: FOLDER RESOURCE ADDRESS LINK LEFT-MS IDLE-AFTER-MS PIDS.</summary>
@@ -151,6 +110,7 @@ public static class DrainKeeper
             }
 
             loop.RunOnce(LookMs);
+            (idleFrom, until) = DrainTerms.Read(PathOf(args[0], args[1])) ?? new(idleFrom, until);
         }
 
         if (relieved)
@@ -176,6 +136,7 @@ public static class DrainKeeper
         stack.EndLocal(address);
         rules?.Lift(args[1]);
         File.Delete(PathOf(args[0], args[1]));
+        DrainTerms.Delete(PathOf(args[0], args[1]));
         return 0;
     }
 
@@ -192,7 +153,7 @@ public static class DrainKeeper
         }
     }
 
-    private static string PathOf(string folder, string resource) =>
+    internal static string PathOf(string folder, string resource) =>
         Path.Combine(folder, "drain-" + resource.Replace('/', '-') + ".pid");
 
     private static bool Free(PidFd keeper)

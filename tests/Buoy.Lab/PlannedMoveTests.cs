@@ -88,6 +88,32 @@ public sealed class PlannedMoveTests
     }
 
     [Fact]
+    public void Drain_LeftByAStoppedDaemon_IsListedAndEnded()
+    {
+        using var c = Start(out var client);
+        using var _ = client;
+        string active = c.Holder(), other = c.Other(active);
+        c.World.InNode(
+            active,
+            ["sh", "-c", "p=$(cat /run/buoy/cluster.pid); kill $p; while kill -0 $p 2>/dev/null; do sleep 0.02; done"])
+            .Require("stop");
+        Assert.Matches($@"\(on {active}\):\t draining, \d+ connections, 9:\d\d left", Drain("--limit", "599"));
+        Drain("--idle");
+        c.World.StartDaemon(active);
+        c.WaitFor(() => c.Online(other).Length == 2, "it is back");
+        c.WaitFor(() => Drain().Contains($" {Streams} connections", StringComparison.Ordinal), () => Drain());
+
+        Assert.Equal("no address has old connections elsewhere\n", Drain("--now", "virtual-ip-resource"));
+        Assert.DoesNotContain(
+            c.World.Network.Vip.ToString(), c.World.InNode(active, ["ip", "route", "show", "table", "local"]).Output,
+            StringComparison.Ordinal);
+        c.WaitFor(() => client.Read().Alive == Streams + Idle && client.Total.Ended == Streams + Idle,
+            () => $"every connection has been opened anew: {client.Total}");
+
+        string Drain(params string[] words) => c.World.Buoy(active, null, ["drain", .. words]).Require("drain").Output;
+    }
+
+    [Fact]
     public void OldConnections_AskedToEndWhenIdle_OnlyThoseThatCarryNothingDo()
     {
         using var c = StartMoved(out var client, out string active);

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Buoy.Agents;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Shell.Cluster;
@@ -12,7 +13,7 @@ namespace Buoy.Composition;
 /// </summary>
 internal static class DrainCommand
 {
-    /// <summary>The word under which a daemon that ends leaves <see cref="Agents.DrainKeeper"/> behind.</summary>
+    /// <summary>The word under which a daemon that ends leaves <see cref="DrainKeeper"/> behind.</summary>
     public const string KeeperWord = "drain-keeper";
 
     public static int Run(string[] args)
@@ -43,32 +44,34 @@ internal static class DrainCommand
     private static int Run(string? resource, int? seconds, bool idle, bool json)
     {
         using var connection = new ControlConnection(null);
-        if (seconds == 0 && resource is null && !connection.IsUp && Agents.DrainKeeper.End(ControlPaths.RunFolder) > 0)
-        {
-            // The daemon has ended and left them behind.
-            return 0;
-        }
-
         try
         {
-            var arguments = new List<(string, string)>();
-            if (resource is not null)
+            if (seconds < 0)
             {
-                arguments.Add(("resource", resource));
+                throw new CibException(ControlStatus.Usage, $"--limit is {seconds}, expected 0 or more seconds");
             }
 
-            if (seconds is { } s)
+            var kept = KeptDrain.All(ControlPaths.RunFolder).Where(k => Meant(k.Resource)).ToList();
+            if (kept.Count == 0 && !connection.IsUp)
             {
-                arguments.Add(("limit", (s * 1000L).ToString(CultureInfo.InvariantCulture)));
+                throw new CibException(ControlStatus.NotConnected,
+                    $"no stopped daemon has left connections here. {ControlClient.Absence()}");
             }
 
-            if (idle)
+            string node = connection.IsUp ? connection.Membership().NodeName : Linux.HostName.Full;
+            var known = connection.IsUp ? DrainingSection.Read(connection.Call(ControlCommand.Drain)) : [];
+            if (seconds is not null || idle)
             {
-                arguments.Add(("idle", "1"));
+                // The daemon refuses where it has nothing to end.
+                if (kept.Count == 0 || known.Exists(d => d.Node == node && Meant(d.Resource)))
+                {
+                    known = Shorten(connection, resource, seconds, idle);
+                }
+
+                kept.ForEach(k => Shorten(k, seconds, idle));
             }
 
-            string list = connection.Call(ControlCommand.Drain, null, [.. arguments]);
-            var drains = DrainingSection.Read(list).Where(d => resource is null || d.Resource == resource).ToList();
+            var drains = KeptDrains.AddTo(known, node).FindAll(d => Meant(d.Resource));
             if (json)
             {
                 Console.WriteLine(
@@ -97,6 +100,44 @@ internal static class DrainCommand
         {
             Console.Error.WriteLine($"buoy drain: {e.Message}");
             return e.Status;
+        }
+
+        bool Meant(string id) => resource is null || id == resource;
+    }
+
+    private static List<DrainReport> Shorten(ControlConnection daemon, string? resource, int? seconds, bool idle)
+    {
+        var arguments = new List<(string, string)>();
+        if (resource is not null)
+        {
+            arguments.Add(("resource", resource));
+        }
+
+        if (seconds is { } s)
+        {
+            arguments.Add(("limit", (s * 1000L).ToString(CultureInfo.InvariantCulture)));
+        }
+
+        if (idle)
+        {
+            arguments.Add(("idle", "1"));
+        }
+
+        return DrainingSection.Read(daemon.Call(ControlCommand.Drain, null, [.. arguments]));
+    }
+
+    private static void Shorten(KeptDrain kept, int? seconds, bool idle)
+    {
+        if (!Environment.IsPrivilegedProcess)
+        {
+            throw new CibException(ControlStatus.NoPermission, "only root can end connections");
+        }
+
+        if (!(seconds == 0 ? kept.End() : kept.Shorten(seconds * 1000L, idle)))
+        {
+            throw new CibException(ControlStatus.Error, seconds == 0
+                ? $"connections of {kept.Resource} are still open; ss -tnp src {kept.Address} names their process"
+                : $"an older release left the connections of {kept.Resource}: only --now can end them early");
         }
     }
 }

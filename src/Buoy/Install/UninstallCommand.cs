@@ -9,9 +9,6 @@ namespace Buoy.Install;
 /// </summary>
 internal static class UninstallCommand
 {
-    private static readonly string[] Units =
-        ["buoy.service", "buoy-metrics.service", "buoy-balancer.service", "buoy-witness.service"];
-
     /// <summary>Runs it; 0 = removed.</summary>
     public static int Run(string[] args)
     {
@@ -45,7 +42,8 @@ internal static class UninstallCommand
             return Fail("this program belongs to the package buoy: remove it with apt remove buoy");
         }
 
-        string[] units = [.. Units.Where(u => File.Exists($"{prefix}/lib/systemd/system/{u}"))];
+        string[] units = [.. ServiceUnits.All(prefix, onCorosync: false).Select(static u => u.Name)
+            .Where(u => File.Exists($"{prefix}/lib/systemd/system/{u}"))];
         if (MachineSetup.HasSystemd && units.Length > 0
             && !MachineSetup.Do("uninstall", $"stopped {string.Join(", ", units)}",
                 ["systemctl", "disable", "--now", .. units]))
@@ -59,6 +57,12 @@ internal static class UninstallCommand
             {
                 return Fail("the cluster daemon still runs: stop it first, so that its resources move to another node");
             }
+        }
+
+        if (MachineSetup.HasSystemd && units.Contains("buoy.service")
+            && !Agents.KeptDrain.All(ControlPaths.RunFolder).All(static kept => kept.End()))
+        {
+            return Fail("old connections are still served here: buoy drain lists them");
         }
 
         int removed = 0;

@@ -1,0 +1,96 @@
+using System.Globalization;
+using System.Net;
+using Buoy.Linux;
+
+namespace Buoy.Agents;
+
+/// <summary>
+/// Old connections that a stopped daemon left to a <see cref="DrainKeeper"/>, as tools see them. A daemon that was
+/// started since does not list them.
+/// </summary>
+public sealed class KeptDrain
+{
+    /// <summary>Longer than a keeper takes to notice the end and to remove its rules.</summary>
+    private const int EndMs = 15_000;
+
+    private readonly string _pidFile, _balancers;
+    private readonly int _pid;
+    private readonly long _limitMs;
+
+    private KeptDrain(string pidFile, int pid, string resource, IPAddress address, long limitMs, string balancers) =>
+        (_pidFile, _pid, Resource, Address, _limitMs, _balancers) =
+        (pidFile, pid, resource, address, limitMs, balancers);
+
+    public string Resource { get; }
+
+    public IPAddress Address { get; }
+
+    /// <summary>When the connections are closed at the latest.</summary>
+    public long LeftMs => Math.Max(0, DrainTerms.Read(_pidFile) is { } terms ? terms.Until - EventLoop.Now
+        : _limitMs - (long)(DateTime.UtcNow - File.GetLastWriteTimeUtc(_pidFile)).TotalMilliseconds);
+
+    /// <summary>Those of the daemon's run folder whose keepers are alive.</summary>
+    public static IEnumerable<KeptDrain> All(string folder)
+    {
+        foreach (string file in Directory.Exists(folder) ? Directory.GetFiles(folder, "drain-*.pid") : [])
+        {
+            if (int.TryParse(TextOf(file), out int pid)
+                && CommandLine(pid) is [.., var resource, var ip, _, var limit, _, var balancers]
+                && DrainKeeper.PathOf(folder, resource) == file && IPAddress.TryParse(ip, out var address)
+                && long.TryParse(limit, CultureInfo.InvariantCulture, out long limitMs))
+            {
+                yield return new KeptDrain(file, pid, resource, address, limitMs, balancers);
+            }
+        }
+    }
+
+    /// <summary>Brings the end forward. False: the keeper is of an older release, which takes no new terms.</summary>
+    /// <param name="limitMs">Null: the limit stays.</param>
+    /// <param name="idle">Idle connections are closed from now on.</param>
+    public bool Shorten(long? limitMs, bool idle)
+    {
+        if (DrainTerms.Read(_pidFile) is not { } terms)
+        {
+            return false;
+        }
+
+        long now = EventLoop.Now;
+        new DrainTerms(idle ? now : terms.IdleFrom, Math.Min(terms.Until, now + limitMs ?? terms.Until))
+            .Write(_pidFile);
+        return true;
+    }
+
+    /// <summary>Closes the connections and waits until the keeper has cleaned up. False: it still runs.</summary>
+    public bool End()
+    {
+        using var keeper = PidFd.Open(_pid);
+        foreach (string number in _balancers.Split(',', StringSplitOptions.RemoveEmptyEntries))
+        {
+            // The number may be another program's by now.
+            using var balancer = PidFd.Open(int.Parse(number, CultureInfo.InvariantCulture));
+            if (balancer is not null
+                && CommandLine(balancer.Pid).Take(2).Any(static w => Path.GetFileName(w) is "haproxy" or "balancer"))
+            {
+                balancer.Signal(PidFd.SigTerm);
+            }
+        }
+
+        _ = Shorten(0, idle: false);
+        return keeper?.WaitForEnd(EndMs) ?? true;
+    }
+
+    private static string[] CommandLine(int pid) => TextOf($"/proc/{pid}/cmdline").Split('\0')[..^1];
+
+    /// <summary>Empty where the file or its process has just gone.</summary>
+    private static string TextOf(string file)
+    {
+        try
+        {
+            return File.ReadAllText(file);
+        }
+        catch (IOException)
+        {
+            return "";
+        }
+    }
+}

@@ -1,0 +1,24 @@
+using Buoy.Agents;
+using Buoy.Control;
+using Buoy.Network;
+
+namespace Buoy.Composition;
+
+/// <summary>Completes the daemon's list of drains with those that a former daemon left on this node.</summary>
+internal static class KeptDrains
+{
+    /// <param name="known">The daemon's list.</param>
+    /// <param name="node">This node's name.</param>
+    public static List<DrainReport> AddTo(IEnumerable<DrainReport> known, string node) =>
+        [.. known.UnionBy(KeptDrain.All(ControlPaths.RunFolder).Select(k => Report(k, node)),
+            static d => (d.Resource, d.Node))];
+
+    private static DrainReport Report(KeptDrain kept, string node)
+    {
+        using var sockets = new SocketTable();
+        var flows = sockets.Flows(kept.Address);
+        bool v4 = kept.Address.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork;
+        return new DrainReport(kept.Resource, node, flows.Alive, kept.LeftMs, Answers: false,
+            [.. flows.Clients.Select(c => c.Address(v4).ToString())]);
+    }
+}
