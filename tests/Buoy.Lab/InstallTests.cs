@@ -22,7 +22,8 @@ public sealed class InstallTests
             Assert.True(Directory.Exists($"{staging}/etc/corosync") && Directory.Exists($"{staging}/var/lib/haproxy"));
             string[] units = [.. Directory.GetFiles($"{prefix}/lib/systemd/system").Order(StringComparer.Ordinal)];
             Assert.Equal(
-                ["buoy-balancer.service", "buoy-metrics.service", "buoy-witness.service", "buoy.service"],
+                ["buoy-balancer.service", "buoy-console.service", "buoy-metrics.service", "buoy-witness.service",
+                    "buoy.service"],
                 units.Select(Path.GetFileName));
             Assert.All(units, u => Assert.DoesNotContain(staging, File.ReadAllText(u)));
             Assert.All(units, u => Assert.Matches("ExecStart=@?/usr/bin/buoy ", File.ReadAllText(u)));

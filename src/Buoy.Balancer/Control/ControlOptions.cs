@@ -17,4 +17,7 @@ public sealed record ControlOptions
 
     /// <summary>Process id of log lines and <c>show info</c>.</summary>
     public int Pid { get; init; } = Environment.ProcessId;
+
+    /// <summary>The cluster's state for the statistics page; null: none is shown.</summary>
+    public Stats.ClusterPanel? Cluster { get; init; }
 }

@@ -120,7 +120,7 @@ public sealed partial class ControlPlane : IDisposable
         Statistics = new StatCollector(state, _proxies);
         Info = new ProcessInfo(state, options, g.NodeName ?? HostName.Full);
         _cli = new Cli.CliServer(_loop, this);
-        Local = new StatsService(this);
+        Local = new StatsService(this, _loop);
         // A fault in one check, answer or command must not end the connections of everybody.
         _loop.Fault = e => State.Console?.Invoke(Severity.Alert, $"Internal error: {e}");
         _thread = new Thread(_loop.Run) { Name = "buoy-control", IsBackground = true };

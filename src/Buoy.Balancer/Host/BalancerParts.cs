@@ -21,12 +21,13 @@ public sealed class BalancerParts : IBalancerParts
     private sealed class Control : IControlPlane
     {
         private readonly ControlPlane _plane;
+        private readonly Stats.ClusterPanel? _cluster = ClusterSocket.OpenPanel();
 
         public Control(BalancerState state)
         {
             IPAddress?[] addresses = [.. state.Config.Servers.Select(server => state.Servers.AddressOf(server.Index))];
-            _plane = new ControlPlane(
-                state, addresses, new ControlOptions { MaxConn = state.Config.Global.MaxConn ?? 0 });
+            _plane = new ControlPlane(state, addresses,
+                new ControlOptions { MaxConn = state.Config.Global.MaxConn ?? 0, Cluster = _cluster });
         }
 
         public ILogSink Logs => _plane.Logs;
@@ -51,6 +52,10 @@ public sealed class BalancerParts : IBalancerParts
 
         public void Stopping() => _plane.Stopping();
 
-        public void Dispose() => _plane.Dispose();
+        public void Dispose()
+        {
+            _plane.Dispose();
+            _cluster?.Dispose();
+        }
     }
 }

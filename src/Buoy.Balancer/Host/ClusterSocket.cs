@@ -30,6 +30,12 @@ internal static class ClusterSocket
             },
         };
 
+    /// <summary>The cluster's state for the statistics page; null without a cluster, or where it is off.</summary>
+    public static Stats.ClusterPanel? OpenPanel() =>
+        Environment.GetEnvironmentVariable("BUOY_STATS_CLUSTER") != "off"
+        && Path.GetDirectoryName(Environment.GetEnvironmentVariable(Socket)) is { } folder
+            ? Stats.ClusterPanel.Open(folder) : null;
+
     /// <summary>SIGUSR2 came to a process that is no master.</summary>
     public static void AskForReload(Messages messages)
     {

@@ -6,17 +6,17 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Stats;
 
-/// <summary>The statistics page: the columns that HAProxy users know, in a layout of our own. Its only
-/// script keeps the reader's place over a refresh.</summary>
+/// <summary>The statistics page: the columns that HAProxy users know, in a layout of our own. Its scripts
+/// keep the reader's place over a refresh, show tooltips on a phone, and fetch the cluster's state.</summary>
 internal static class StatsPage
 {
     private const string Style = """
-        :root{color-scheme:light dark;--line:#8884;--head:#e8eef7;--ok:#1b7f3b;--bad:#b3261e;--warn:#9a6700;--dim:#777}
+        :root{color-scheme:light dark;--line:#8884;--head:#e8eef7;--ok:#17733a;--bad:#b3261e;--warn:#8a5a00;--dim:#666}
         @media(prefers-color-scheme:dark){:root{--head:#20304a;--ok:#5fd38a;--bad:#ff8a80;--warn:#ffd166;--dim:#999}}
-        body{font:14px/1.4 system-ui,sans-serif;margin:1rem}h1{font-size:1.35rem;margin:0 0 .4rem}
+        body{font:14px/1.4 system-ui,sans-serif;margin:1rem;overflow-wrap:anywhere}h1{font-size:1.35rem;margin:0 0 .4rem}
         h2{font-size:1.05rem;margin:1.4rem 0 .35rem}
         .facts{display:flex;flex-wrap:wrap;gap:.2rem 1.6rem;color:var(--dim)}
-        .facts b{color:CanvasText;font-weight:600}nav{margin:.5rem 0}nav a{margin-right:1rem}.wrap{overflow-x:auto}
+        .facts b{color:CanvasText;font-weight:600}nav{margin:.5rem 0}nav a{margin-right:1rem;display:inline-block}.wrap{overflow-x:auto}
         table{border-collapse:collapse;font-variant-numeric:tabular-nums;font-size:11px;min-width:100%}
         th,td{border:1px solid var(--line);padding:.16rem .2rem;text-align:right;white-space:nowrap}
         th{background:var(--head);font-weight:600;text-align:center}td:first-child,td.s{text-align:left}
@@ -26,6 +26,8 @@ internal static class StatsPage
         tr.off{color:var(--dim)}tr.total td{font-weight:600;background:#8881}
         .up .s{color:var(--ok)}.down .s{color:var(--bad)}
         .half .s{color:var(--warn)}footer{margin-top:1.2rem;color:var(--dim);font-size:12px}
+        #buoy-cluster.old{opacity:.5;filter:grayscale(1)}#buoy-cluster>b{color:var(--bad)}
+        #buoy-tip{position:fixed;inset:auto 0 0;padding:.6rem 1rem;background:var(--head);white-space:pre-line}
         """;
 
     /// <summary>A refresh would put tables that are wider than the window back to their beginning.</summary>
@@ -35,6 +37,23 @@ internal static class StatsPage
         t().forEach((w,i)=>w.scrollLeft=p[i+1]||0);p[0]&&scrollTo(0,p[0]);
         addEventListener("pagehide",
         ()=>sessionStorage.setItem(k,JSON.stringify([scrollY,...t().map(w=>w.scrollLeft)])))}</script>
+        """;
+
+    /// <summary>A finger cannot rest on a cell as a pointer does.</summary>
+    private const string TipOnTap = """
+        <div id="buoy-tip" hidden></div><script>document.body.onclick=e=>{const t=document.getElementById("buoy-tip");
+        t.hidden=!(t.textContent=e.target.matches("td")?e.target.title:"")}</script>
+        """;
+
+    /// <summary>
+    /// The last panel holds the place of the next, so the tables do not jump; it turns grey if the next one is late.
+    /// </summary>
+    private const string Cluster = """
+        <div id="buoy-cluster"></div><script>{const c=document.getElementById("buoy-cluster"),l=location;
+        c.innerHTML=sessionStorage.getItem(c.id);const late=setTimeout(()=>c.className="old",300);
+        fetch(l.origin+l.pathname+l.search+";cluster").then(r=>r.ok?r.text():Promise.reject())
+        .catch(()=>"<b>The cluster's state is unknown: its daemon does not answer on this node.</b>")
+        .then(h=>{clearTimeout(late);c.className="";sessionStorage.setItem(c.id,c.innerHTML=h)})}</script>
         """;
 
     private static readonly (string Group, (string Title, string Field)[] Columns)[] Groups =
@@ -79,6 +98,7 @@ internal static class StatsPage
                     : plane.State.Config.Global.Description ?? "") + "</p>\n");
         }
 
+        s.Append(StatsService.PanelOf(plane, stats) is null ? "" : Cluster);
         Facts(s, info);
         string uri = Text(stats.Uri);
         s.Append($"<nav><a href=\"{uri}\">Refresh now</a>");
@@ -104,7 +124,7 @@ internal static class StatsPage
         }
 
         s.Append("<footer>Rates are those of the last second; limits shown as - are not set.</footer>\n");
-        s.Append(KeepPlace).Append("\n</body></html>\n");
+        s.Append(TipOnTap).Append(KeepPlace).Append("\n</body></html>\n");
     }
 
     private static void Facts(StringBuilder s, Dictionary<string, string> info)

@@ -16,11 +16,13 @@ namespace Buoy.Balancer.Stats;
 public sealed class StatsService : ILocalService
 {
     private readonly ControlPlane _plane;
+    private readonly EventLoop _loop;
     private readonly byte[]?[] _uris;
     private readonly PrometheusExporter _metrics;
 
-    internal StatsService(ControlPlane plane)
+    internal StatsService(ControlPlane plane, EventLoop loop)
     {
+        _loop = loop;
         _plane = plane;
         _metrics = new PrometheusExporter(plane);
         _uris = [.. plane.State.Config.Proxies.Select(p => p.Stats is { } s ? ByteText.Bytes(s.Uri) : null)];
@@ -40,9 +42,36 @@ public sealed class StatsService : ILocalService
     /// <inheritdoc/>
     public void Answer(LocalRequest request, Action<byte[], bool> reply) => _plane.Post(() => _plane.AfterTurn(() =>
     {
+        if (request.Service is null && AnswerWithPanel(request, reply))
+        {
+            return;
+        }
+
         var (bytes, close) = request.Service is null ? Response(request) : _metrics.Respond(request);
         reply(bytes, close);
     }));
+
+    /// <summary>A page that <c>stats scope</c> limits to some proxies does not show the cluster either.</summary>
+    internal static ClusterPanel? PanelOf(ControlPlane plane, StatsConfig stats) =>
+        stats.Scopes.Count == 0 ? plane.Options.Cluster : null;
+
+    /// <summary><c>;cluster</c>, which the page fetches itself: its tables never wait for the cluster daemon.</summary>
+    private bool AnswerWithPanel(LocalRequest request, Action<byte[], bool> reply)
+    {
+        var proxy = _plane.State.Config.Proxies[request.Proxy];
+        var stats = proxy.Stats!;
+        if (request.Method != "GET" || !request.Target.EndsWith(";cluster", StringComparison.Ordinal)
+            || PanelOf(_plane, stats) is not { } panel || (stats.Auth.Count > 0 && !Authorized(request, stats)))
+        {
+            return false;
+        }
+
+        panel.Ask(_loop, html => reply(
+            html is null ? PageReply.Error(request, "503 Service Unavailable", "The cluster daemon does not answer.")
+                : PageReply.Page(request, "text/html; charset=utf-8", html),
+            proxy.HttpConnection == HttpConnectionMode.Close || PageReply.Closes(request)));
+        return true;
+    }
 
     private (byte[] Bytes, bool Close) Response(LocalRequest request)
     {

@@ -41,6 +41,9 @@ public sealed record ClusterDaemonOptions
     /// <summary>Called on the loop when the daemon listens (sd_notify).</summary>
     public Action? Ready { get; init; }
 
+    /// <summary>Called before the daemon's loop runs, for parts of the program that share it.</summary>
+    public Action<EventLoop>? Starting { get; init; }
+
     /// <summary>Called on the loop with corosync.conf's new state after a reload (to re-open log files and so
     /// on).</summary>
     public Action? Reloaded { get; init; }
@@ -257,6 +260,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             _watchdog = _options.Watchdog is null ? null : new WatchdogKeeper(
                 _loop, _options.Watchdog, () => _controller.MustEnd, text => Log.Fatal(_log, text));
             _engine.Start(this);
+            _options.Starting?.Invoke(_loop);
             _options.Ready?.Invoke();
             _loop.Run();
         }

@@ -6,8 +6,15 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Top;
 
-/// <summary>One server as the balancer tells it.</summary>
-public sealed record ServerRow(string Proxy, string Name, string State, int Sessions, string Check);
+/// <summary>A server, frontend or backend as the balancer reports it.</summary>
+public sealed record ServerRow(string Proxy, string Name, string State, int Sessions, string Check)
+{
+    /// <summary>New sessions in the last second.</summary>
+    public int Rate { get; init; }
+
+    /// <summary>False for a frontend, a backend and a listening socket.</summary>
+    public bool IsServer { get; init; } = true;
+}
 
 /// <summary>The balancer of this node, asked over the stats socket that its configuration names (runtime API, "show
 /// stat").</summary>
@@ -16,15 +23,20 @@ public static class BalancerState
     private const int LimitMs = 300;
 
     /// <summary>Servers; empty where no balancer runs here or it has no socket.</summary>
-    public static IReadOnlyList<ServerRow> Ask(CibDocument cib)
+    public static IReadOnlyList<ServerRow> Ask(CibDocument cib) => [.. AskAll(cib).Where(r => r.IsServer)];
+
+    /// <summary>The same with frontends and backends.</summary>
+    public static IReadOnlyList<ServerRow> AskAll(CibDocument cib)
     {
         foreach (XElement p in (cib.Section("resources")?.Descendants("primitive") ?? [])
             .Where(p => (string?)p.Attribute("type") == "haproxy"))
         {
             string file = ResourceQueries.Effective(cib, p, "param", "conffile") ?? "/etc/haproxy/haproxy.cfg";
-            if (SocketOf(file) is { } socket && Call(socket) is { } text)
+            // The socket that the daemon gives each of its balancers is for root alone.
+            string own = Path.Combine(Control.ControlPaths.RunFolder, $"balancer-{(string?)p.Attribute("id")}.sock");
+            if (((SocketOf(file) is { } socket ? Call(socket) : null) ?? Call(own)) is { } text)
             {
-                return Rows(text);
+                return AllRows(text);
             }
         }
 
@@ -35,7 +47,7 @@ public static class BalancerState
     {
         try
         {
-            return File.ReadLines(file).Select(l => l.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            return File.ReadLines(file).Select(l => l.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries))
                 .FirstOrDefault(w => w is ["stats", "socket", ['/', ..], ..])?[2];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -61,14 +73,16 @@ public static class BalancerState
 
             return text.ToString();
         }
-        catch (SocketException)
+        catch (Exception e) when (e is SocketException or ArgumentOutOfRangeException)
         {
             return null;
         }
     }
 
     /// <summary>The rows of servers in the CSV of "show stat".</summary>
-    public static IReadOnlyList<ServerRow> Rows(string csv)
+    public static IReadOnlyList<ServerRow> Rows(string csv) => [.. AllRows(csv).Where(r => r.IsServer)];
+
+    private static List<ServerRow> AllRows(string csv)
     {
         string[] lines = csv.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         if (lines.Length == 0)
@@ -77,10 +91,13 @@ public static class BalancerState
         }
 
         List<string> names = [.. lines[0].TrimStart('#', ' ').Split(',')];
-        return [.. lines.Skip(1).Select(l => l.Split(',')).Where(f =>
-            Field(f, "svname") is not ("FRONTEND" or "BACKEND" or ""))
+        return [.. lines.Skip(1).Select(l => l.Split(',')).Where(f => Field(f, "svname") != "")
             .Select(f => new ServerRow(Field(f, "pxname"), Field(f, "svname"), Field(f, "status"),
-                int.TryParse(Field(f, "scur"), out int n) ? n : 0, Field(f, "check_status")))];
+                int.TryParse(Field(f, "scur"), out int n) ? n : 0, Field(f, "check_status"))
+            {
+                Rate = int.TryParse(Field(f, "rate"), out int rate) ? rate : 0,
+                IsServer = Field(f, "svname") is not ("FRONTEND" or "BACKEND") && Field(f, "type") != "3",
+            })];
 
         string Field(string[] fields, string name) => names.IndexOf(name) is >= 0 and var i && i < fields.Length
             ? fields[i] : "";

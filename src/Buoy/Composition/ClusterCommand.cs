@@ -104,6 +104,7 @@ internal static class ClusterCommand
         var early = new EarlyContext();
         var splice = Environment.GetEnvironmentVariable("BUOY_SPLICE") == "on" ? new SpliceContext() : null;
         Watchdog? watchdog = null;
+        Web.OverviewPublisher? overview = null;
         try
         {
             watchdog = OpenWatchdog();
@@ -114,10 +115,19 @@ internal static class ClusterCommand
                     StateFolder = Path.Combine(State ?? "/var/lib/buoy", "cib"),
                     Reloaded = log.Open,
                     Ready = () => Notify(logger),
+                    Starting = loop =>
+                    {
+                        overview = new Web.OverviewPublisher(loop, text => RingLog.Overview(logger, text));
+                        overview.Open();
+                    },
                     Guard = guard,
                     Early = early,
                     Splice = splice,
-                    RunFolderMade = () => _ = ToolLinks.Lay(logger),
+                    RunFolderMade = () =>
+                    {
+                        _ = ToolLinks.Lay(logger);
+                        overview?.Open();
+                    },
                     Priority = config.Scheduling,
                     Watchdog = watchdog,
                     Panic = static () => File.WriteAllText("/proc/sysrq-trigger", "b"),
@@ -224,4 +234,7 @@ internal static partial class RingLog
 
     [LoggerMessage(EventId = 901, Message = "{resource} {task}: {text}")]
     public static partial void Agent(ILogger logger, LogLevel level, string resource, string task, string text);
+
+    [LoggerMessage(902, LogLevel.Warning, "the statistics page cannot show the cluster's state: {text}")]
+    public static partial void Overview(ILogger logger, string text);
 }

@@ -77,6 +77,10 @@ internal static class Commands
                 return DrainCommand.Run(args);
             case "metrics":
                 return MetricsCommand.Run(args);
+            case "console":
+                return Web.ConsoleCommand.Run(args);
+            case Web.OverviewPublisher.Word:
+                return Web.OverviewPublisher.Write();
             case "reload":
                 return ReloadCommand.Run(args);
             case DrainCommand.KeeperWord:

@@ -6,6 +6,7 @@ using Buoy.Control;
 using Buoy.Metrics;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Metrics;
+using Buoy.Web;
 
 namespace Buoy.Composition;
 
@@ -53,7 +54,8 @@ internal static class MetricsCommand
                     ControlStatus.Usage);
             }
 
-            new MetricsServer(at, Text).Run();
+            using var server = new WebServer(at);
+            server.Run(new MetricsSite(Text).Answer);
             return 0;
         }
         catch (CibException e)

@@ -14,6 +14,7 @@ internal sealed record Word(string Usage, string Summary)
         new("cluster", "the cluster daemon (/etc/corosync/corosync.conf, authkey)"),
         new("crm [LEVEL COMMAND ...]", "the shell: configure, status, resource, node ..."),
         new("top", "nodes, addresses, resources and servers, live"),
+        new("console", "the same as a web page, with failovers as a timeline"),
         new("check [--files DIR]", "how long each failure goes unnoticed, and which settings are risky"),
         new("history", "failovers, step by step"),
         new("drain [--now]", "connections that outlive a planned move"),

@@ -24,7 +24,7 @@ internal static class InstallCommand
         };
         var engine = new Option<string>("--engine")
         {
-            Description = "for buoy.service: our ring in Corosync's place, or the corosync that runs on this node",
+            Description = "membership layer of buoy.service: the built-in ring, or this node's corosync",
             DefaultValueFactory = static _ => "ring", HelpName = "ring|corosync",
         };
         engine.AcceptOnlyFromAmong("ring", "corosync");

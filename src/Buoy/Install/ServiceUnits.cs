@@ -73,6 +73,28 @@ internal static class ServiceUnits
             WantedBy=multi-user.target
 
             """),
+        ("buoy-console.service", InstallPart.Cluster, $"""
+            [Unit]
+            Description=Buoy console: the cluster's state as a web page
+            After=network-online.target
+            Wants=network-online.target
+
+            [Service]
+            Environment=LISTEN=127.0.0.1:9665 OPTIONS=
+            # LISTEN, BUOY_CONSOLE_PASSWORD and OPTIONS=--allow-actions
+            EnvironmentFile=-/etc/default/buoy-console
+            ExecStart={prefix}/bin/buoy console --listen $LISTEN $OPTIONS
+            DynamicUser=yes
+            # For the daemon's socket and the balancer's.
+            SupplementaryGroups=haclient haproxy
+            Restart=always
+            RestartSec=5
+            RestartPreventExitStatus=64
+
+            [Install]
+            WantedBy=multi-user.target
+
+            """),
         ("buoy-witness.service", InstallPart.Cluster, $"""
             [Unit]
             Description=Buoy witness: decides which of a cluster's two nodes goes on when they lose each other

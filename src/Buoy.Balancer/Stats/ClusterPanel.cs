@@ -1,0 +1,123 @@
+using System.Globalization;
+using System.Text;
+using Buoy.Balancer.Language;
+using Buoy.Linux;
+using Microsoft.Win32.SafeHandles;
+
+namespace Buoy.Balancer.Stats;
+
+/// <summary>
+/// The cluster's state for the statistics page. A balancer faces the network, so it gets no connection to the cluster
+/// daemon. It opens two files before its chroot: a byte in one asks, and the daemon has the panel's HTML written into
+/// the other. Both outlive a restart of the daemon.
+/// </summary>
+public sealed class ClusterPanel : IDisposable
+{
+    public const string RequestFile = "overview.request";
+
+    /// <summary>A panel is served for so long, ms: page views cannot make the daemon work more often.</summary>
+    public const int FreshMs = 1000;
+
+    private const string PanelFile = "overview.panel";
+    private const int LookMs = 25, PatienceMs = 5000;
+    private const FileShare Shared = FileShare.ReadWrite | FileShare.Delete;
+
+    private readonly SafeFileHandle _panel, _request;
+    private readonly List<Action<string?>> _waiting = [];
+
+    private ClusterPanel(string folder)
+    {
+        _panel = File.OpenHandle(Path.Combine(folder, PanelFile), FileMode.Open, FileAccess.Read, Shared);
+        _request = File.OpenHandle(Path.Combine(folder, RequestFile), FileMode.Open, FileAccess.Write, Shared);
+    }
+
+    /// <summary>For the daemon. Files that exist stay, since balancers hold them open.</summary>
+    public static void MakeFiles(string folder)
+    {
+        Directory.CreateDirectory(folder);
+        OpenToWrite(folder, PanelFile).Dispose();
+        OpenToWrite(folder, RequestFile).Dispose();
+    }
+
+    /// <summary>For the daemon. The time stands first and last, so a reader knows a half-written file.</summary>
+    public static void Publish(string folder, string html)
+    {
+        using var file = OpenToWrite(folder, PanelFile);
+        long now = EventLoop.Now;
+        file.Write(Encoding.UTF8.GetBytes(FormattableString.Invariant($"{now}\0{html}\0{now}")));
+        file.SetLength(file.Position);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _panel.Dispose();
+        _request.Dispose();
+    }
+
+    /// <summary>Null: the daemon of that run folder is older and offers none.</summary>
+    internal static ClusterPanel? Open(string folder)
+    {
+        try
+        {
+            return new ClusterPanel(folder);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Gives a fresh panel, or null where the daemon does not answer. On the loop's thread.</summary>
+    internal void Ask(EventLoop loop, Action<string?> done)
+    {
+        _waiting.Add(done);
+        if (_waiting.Count == 1)
+        {
+            Look(loop, EventLoop.Now);
+        }
+    }
+
+    private static FileStream OpenToWrite(string folder, string name) => new(Path.Combine(folder, name),
+        new FileStreamOptions
+        {
+            Mode = FileMode.OpenOrCreate, Access = FileAccess.Write, Share = Shared,
+            UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+        });
+
+    private void Look(EventLoop loop, long asked)
+    {
+        string? html = ReadOrRequest(asked - FreshMs);
+        if (html is null && EventLoop.Now < asked + PatienceMs)
+        {
+            loop.Schedule(LookMs, () => Look(loop, asked));
+            return;
+        }
+
+        _waiting.ForEach(done => done(html));
+        _waiting.Clear();
+    }
+
+    private string? ReadOrRequest(long notBefore)
+    {
+        try
+        {
+            byte[] bytes = new byte[RandomAccess.GetLength(_panel)];
+            int length = RandomAccess.Read(_panel, bytes, 0);
+            if (ByteText.Of(bytes.AsSpan(0, length)).Split('\0') is [var first, var html, var last] && first == last
+                && long.TryParse(first, CultureInfo.InvariantCulture, out long at)
+                && at >= notBefore && at <= EventLoop.Now)
+            {
+                return html;
+            }
+
+            RandomAccess.Write(_request, "?"u8, 0);
+        }
+        catch (IOException)
+        {
+            // A full /run must not end the balancer; the page says that the state is unknown.
+        }
+
+        return null;
+    }
+}

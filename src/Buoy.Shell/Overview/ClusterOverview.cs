@@ -1,0 +1,133 @@
+using Buoy.Control;
+using Buoy.Shell.Cluster;
+using Buoy.Shell.Metrics;
+using Buoy.Shell.Status;
+
+namespace Buoy.Shell.Overview;
+
+/// <summary>
+/// What a pair's operator asks first: who holds the address, can another node take it, what happened last, and what is
+/// draining. It follows from the facts and the time alone.
+/// </summary>
+public sealed class ClusterOverview
+{
+    public ClusterOverview(ClusterFacts facts, DateTimeOffset now)
+    {
+        (Facts, Now, View) = (facts, now, new StatusView(facts.Cib, now));
+        Resources = [.. View.Resources.SelectMany(static r => r.Primitives())];
+        var addresses = Resources.Where(IsAddress).ToList();
+        Addresses = [.. addresses.Select(Holder)
+            .DefaultIfEmpty(new(Health.Neutral, "None", "No IPaddr2 resource is configured."))];
+        Takeover = [.. addresses.SelectMany(static a => a.On).Where(static o => o.Node.Online)
+            .Select(static o => o.Node.Name).Distinct().Select(new TakeoverForecast(facts, View, now).Without)
+            .DefaultIfEmpty(new(Health.Neutral, "Nothing to take over", "No online node holds an address."))];
+        Problems = [.. RingProblems().Concat(ResourceProblems()).OrderByDescending(static p => p.Health)];
+    }
+
+    public ClusterFacts Facts { get; }
+
+    public DateTimeOffset Now { get; }
+
+    public StatusView View { get; }
+
+    /// <summary>The primitives, also those in groups and clones.</summary>
+    public IReadOnlyList<ResourceView> Resources { get; }
+
+    /// <summary>One finding for each floating address.</summary>
+    public IReadOnlyList<Finding> Addresses { get; }
+
+    /// <summary>One finding for each node that holds an address.</summary>
+    public IReadOnlyList<Finding> Takeover { get; }
+
+    /// <summary>What else is wrong, worst first.</summary>
+    public IReadOnlyList<Finding> Problems { get; }
+
+    public Finding LastEvent => Facts.Failovers is [.., var last]
+        ? new(Health.Neutral, $"{Span(Now - last.At)} ago",
+            $"{last.Cause}; settled after {Milliseconds(Duration(last))}.")
+        : new(Health.Neutral, "None", "Nothing has moved since this node's daemon started.");
+
+    public IEnumerable<Finding> Drains => Facts.Drains.Select(d => new Finding(
+        Health.Warning, $"{d.Connections} connection{(d.Connections == 1 ? "" : "s")}",
+        $"Keep {d.Node} running: it serves old connections of {AddressOf(d.Resource)} for up to "
+            + $"{Span(TimeSpan.FromMilliseconds(d.LeftMs))}."))
+        .DefaultIfEmpty(new(Health.Neutral, "Nothing", "No node reports old connections."));
+
+    /// <summary>From the first sign until the cluster was at rest, ms.</summary>
+    public static double Duration(FailoverRecord record) =>
+        record.Steps.LastOrDefault(static s => s.What == "idle")?.Milliseconds
+        ?? record.Steps.Select(static s => s.Milliseconds).DefaultIfEmpty().Max();
+
+    public static string Milliseconds(double ms) => ms < 1000 ? $"{ms:0} ms" : $"{ms / 1000:0.00} s";
+
+    internal static bool IsAddress(ResourceView r) => r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal);
+
+    private static string Span(TimeSpan t) => t switch
+    {
+        { TotalDays: >= 2 } => $"{t.TotalDays:0} days",
+        { TotalHours: >= 2 } => $"{t.TotalHours:0} h",
+        { TotalMinutes: >= 2 } => $"{t.TotalMinutes:0} min",
+        _ => $"{Math.Max(0, t.TotalSeconds):0} s",
+    };
+
+    private string AddressOf(string resource) => (CibEdits.Resource(Facts.Cib, resource) is { } e
+        ? ResourceQueries.Effective(Facts.Cib, e, "param", "ip") : null) ?? resource;
+
+    private Finding Holder(ResourceView r)
+    {
+        string address = AddressOf(r.Id), nodes = string.Join(" and ", r.On.Select(static o => o.Node.Name));
+        return r.On switch
+        {
+            [{ Node.Online: false }] => new(Health.Critical, "Unknown", $"{address} was on {nodes}, which is lost."),
+            [_] when r.Failed => new(Health.Critical, "Failed", $"{address} has failed on {nodes}."),
+            [_] => new(Health.Good, nodes, $"holds {address}"),
+            [_, ..] => new(Health.Critical, nodes, $"hold {address} at the same time."),
+            _ when Facts.Drains.FirstOrDefault(d => d.Resource == r.Id && d.Answers) is { } former =>
+                new(Health.Warning, former.Node, $"still answers for {address}: no successor is ready."),
+            _ when r.Disabled => new(Health.Warning, "Stopped", $"{address} has target-role=Stopped."),
+            _ => new(Health.Critical, "No node", $"holds {address}. For the reason: buoy explain {r.Id}"),
+        };
+    }
+
+    private IEnumerable<Finding> RingProblems()
+    {
+        var ring = Facts.Membership;
+        if (!ring.Quorate)
+        {
+            yield return new(Facts.Cib.Property("no-quorum-policy") == "ignore" ? Health.Warning : Health.Critical,
+                "No quorum", $"This partition has {ring.TotalVotes} of the {ring.Quorum} votes that it needs.");
+        }
+
+        if (ring.Witness is { State: not "unused" } w && (w.State != "together" || w.Members.Any(m => !m.Reaches)))
+        {
+            yield return new(Health.Warning, $"Witness {w.Host}", WitnessSection.Line(w, ring) + ".");
+        }
+
+        foreach (var node in View.Nodes.Where(static n => !n.Online))
+        {
+            yield return node.Unclean
+                ? new(Health.Critical, $"{node.Name} is lost", "It has not been fenced yet.")
+                : new(Health.Warning, $"{node.Name} is offline", "");
+        }
+
+        foreach (var member in ring.Members.Where(static m => m is { Present: true, Local: false }))
+        {
+            foreach (var link in ring.Links.Where(l =>
+                l.Peers.Any(p => p.NodeId == member.NodeId && p.State == "disconnected")))
+            {
+                yield return new(Health.Warning, $"Link {link.LinkId} is down", $"It does not reach {member.Name}.");
+            }
+        }
+    }
+
+    private IEnumerable<Finding> ResourceProblems() =>
+    [
+        .. View.Resources.Where(static r => r.Kind is "primitive" or "group").SelectMany(static r => r.Primitives())
+            .Where(static r => r is { On.Count: 0, Disabled: false } && !IsAddress(r)).Select(static r =>
+                new Finding(Health.Critical, $"{r.Id} is stopped", $"For the reason: buoy explain {r.Id}")),
+        .. View.Failures.Select(f => new Finding(Health.Warning, $"{f.Resource} failed on {f.Node}",
+            $"Its {f.Task} failed {Span(Now - f.LastChange)} ago.") { Quote = f.ExitReason }),
+        .. ReadinessSection.NotReady(Facts.Cib).Where(n => Takeover.All(t => t.Quote != n.Reason)).Select(static n =>
+            new Finding(Health.Warning, $"{n.Node} could not start {n.Resource} now", "") { Quote = n.Reason }),
+    ];
+}

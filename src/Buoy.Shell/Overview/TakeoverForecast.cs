@@ -1,0 +1,107 @@
+using Buoy.Cib;
+using Buoy.Scheduler;
+using Buoy.Shell.Cluster;
+using Buoy.Shell.Metrics;
+using Buoy.Shell.Status;
+
+namespace Buoy.Shell.Overview;
+
+/// <summary>
+/// What would happen if a node failed now. The scheduler decides on a copy of the CIB in which that node is lost, so
+/// bans, fail counts, quorum and fencing count as they will in the real failover.
+/// </summary>
+internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, DateTimeOffset now)
+{
+    /// <summary>Each reason costs a run of the scheduler, and a card has room for few.</summary>
+    private const int MostReasons = 3;
+
+    /// <param name="holder">The node that fails.</param>
+    public Finding Without(string holder)
+    {
+        var others = view.Nodes.Where(n => n.Name != holder && n.Kind == "cluster").ToList();
+        if (Obstacle(holder, others) is { } obstacle)
+        {
+            return No(obstacle);
+        }
+
+        var ring = facts.Membership;
+        int votes = ring.TotalVotes - ring.Members.Where(m => m.Name == holder).Sum(static m => m.Votes);
+        bool quorate = votes >= ring.Quorum || ring.Witness?.State == "together"
+            || (ring.Witness?.State == "absent" && facts.Cib.Property("no-quorum-policy") == "ignore");
+        bool tie = !quorate && 2 * votes == ring.ExpectedVotes && ring.Flags.Contains("AutoTieBreaker");
+        var cib = facts.Cib.Clone();
+        var edits = new StatusEdits(cib);
+        _ = edits.Node(holder, "unclean");
+        edits.Quorum(quorate || tie);
+        var starts = Scheduler.Scheduler.Compute(cib.Root, now).Synapses.Select(static s => s.Action)
+            .Where(static a => a is { Kind: ActionKind.Resource, Task: "start" })
+            .Select(static a => (a.Resource!.Id, Node: a.Node!)).ToList();
+
+        // A clone's instance has no need to move: its siblings run already.
+        var moving = view.Resources.Where(static r => r.Kind is "primitive" or "group")
+            .SelectMany(static r => r.Primitives())
+            .Where(r => r.On.Any(o => o.Node.Name == holder) && !IsFenceDevice(r)).ToList();
+        var stuck = moving.FindAll(r => !starts.Exists(s => s.Id == r.Id));
+        if (stuck.Exists(ClusterOverview.IsAddress))
+        {
+            return No(Why(cib, stuck, holder));
+        }
+
+        if (ReadinessSection.NotReady(facts.Cib).Where(n => starts.Contains((n.Resource, n.Node))).ToList()
+            is [var unready, ..])
+        {
+            return No($"{unready.Node} cannot run {unready.Resource}.") with { Quote = unready.Reason };
+        }
+
+        var heirs = starts.Where(s => moving.Exists(r => r.Id == s.Id)).Select(static s => s.Node).Distinct().ToList();
+        string names = string.Join(" and ", heirs);
+        return stuck.Count > 0 ? new(Health.Warning, "Partly ready", Why(cib, stuck, holder))
+            : tie ? new(Health.Warning, "Uncertain", $"Without {holder}, auto_tie_breaker decides about quorum.")
+            : heirs.Count == 0 ? new(Health.Neutral, "Nothing would move", $"{holder} runs only clones.")
+            : new(Health.Good, $"{names} {(heirs.Count == 1 ? "is" : "are")} ready",
+                $"If {holder} fails, its resources start there.");
+    }
+
+    private static bool IsFenceDevice(ResourceView r) => r.Agent.StartsWith("stonith:", StringComparison.Ordinal);
+
+    private static Finding No(string why) => new(Health.Warning, "No node can take over", why);
+
+    /// <summary>Reasons that need no scheduler, and the witness, of which the scheduler knows nothing.</summary>
+    private string? Obstacle(string holder, List<NodeView> others)
+    {
+        if (view.Status.MaintenanceMode)
+        {
+            return "The cluster is in maintenance mode.";
+        }
+
+        if (!others.Exists(static n => n is { Online: true, Standby: false, Maintenance: false }))
+        {
+            return others.Count == 0 ? "The cluster has no other node." : string.Join(' ', others.Select(static n =>
+                $"{n.Name} is {(!n.Online ? "offline" : n.Standby ? "in standby" : "in maintenance")}."));
+        }
+
+        if (view.Status.FencingEnabled && facts.Cib.Property("stonith-watchdog-timeout") is null or "0"
+            && !view.Resources.SelectMany(static r => r.Primitives()).Any(IsFenceDevice))
+        {
+            return "stonith-enabled is on, but no fence device is configured.";
+        }
+
+        return facts.Membership.Witness is { } witness
+            && (witness.State == "together"
+                || (witness.State == "absent" && facts.Cib.Property("quorum-witness-lost") == "stop"))
+            && !witness.Members.Any(m => m.Node != holder && m.Reaches)
+            ? $"{others[0].Name} does not reach the witness {witness.Host}." : null;
+    }
+
+    /// <summary>Each resource's reason: one is often stuck only because another is.</summary>
+    private string Why(CibDocument cib, List<ResourceView> stuck, string holder) =>
+        string.Join(' ', stuck.Take(MostReasons).Select(r =>
+        {
+            var explained = Explain.Of(cib.Root, now, r.Id) ?? [];
+            var reasons = explained.SelectMany(static e => e.Nodes)
+                .Where(n => n.Node != holder && n is { Verdict: "impossible", Reasons.Count: > 0 })
+                .Select(static n => $"on {n.Node}: {string.Join(", ", n.Reasons)}")
+                .DefaultIfEmpty(string.Join(": ", explained.SelectMany(static e => e.Blocks).Prepend("elsewhere")));
+            return $"{r.Id} would not start {string.Join("; ", reasons)}.";
+        }));
+}

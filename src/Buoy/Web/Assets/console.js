@@ -1,0 +1,57 @@
+"use strict";
+const main = document.querySelector("main"), stale = document.querySelector("#stale");
+
+// fetch refuses a relative address where the page's own has a password in it.
+const address = path => new URL(path, location.origin + location.pathname);
+
+// Changes only what differs, so the reader keeps focus, selection, and the entries that are open.
+function patch(shown, wanted) {
+  const children = [...wanted.childNodes];
+  children.forEach((next, i) => {
+    const here = shown.childNodes[i] ?? null;
+    const old = next.id ? [...shown.children].find(c => c.id === next.id) : here;
+    if (!old || old.nodeName !== next.nodeName || old.id !== next.id) {
+      shown.insertBefore(next, here);
+    } else if (old.nodeType !== Node.ELEMENT_NODE) {
+      if (old.data !== next.data) old.data = next.data;
+    } else {
+      if (old !== here) shown.insertBefore(old, here);
+      for (const name of new Set([...old.getAttributeNames(), ...next.getAttributeNames()])) {
+        const value = next.getAttribute(name);
+        if (name === "open" || value === old.getAttribute(name)) continue;
+        if (value === null) old.removeAttribute(name); else old.setAttribute(name, value);
+      }
+      patch(old, next);
+    }
+  });
+  while (shown.childNodes.length > children.length) shown.lastChild.remove();
+}
+
+async function refresh() {
+  try {
+    const reply = await fetch(address("state"), { signal: AbortSignal.timeout(6000) });
+    if (!reply.ok) throw new Error(reply.statusText);
+    const next = document.createElement("template");
+    next.innerHTML = await reply.text();
+    patch(main, next.content);
+    stale.hidden = true;
+  } catch {
+    stale.hidden = false;
+  }
+  const verdict = stale.hidden ? main.querySelector("#verdict").textContent : "No answer";
+  document.title = `${verdict} · ${main.querySelector("h1").textContent}`;
+  setTimeout(refresh, 1000);
+}
+
+main.addEventListener("click", async ({ target }) => {
+  const { action, ask } = target.dataset;
+  if (!action || !confirm(ask)) return;
+  try {
+    const reply = await fetch(address(action), { method: "POST", headers: { "X-Requested-With": "console" } });
+    if (!reply.ok) alert(await reply.text());
+  } catch {
+    alert("The console did not answer. Look at the state before you try again.");
+  }
+});
+
+refresh();

@@ -1,0 +1,68 @@
+using System.CommandLine;
+using System.Net;
+using System.Net.Sockets;
+using Buoy.Control;
+
+namespace Buoy.Web;
+
+/// <summary>
+/// <c>buoy console</c>. Like <c>buoy metrics</c> it is a process of its own: no browser holds the daemon up, and it can
+/// say that the daemon is down.
+/// </summary>
+internal static class ConsoleCommand
+{
+    private const string PasswordVariable = "BUOY_CONSOLE_PASSWORD";
+
+    public static int Run(string[] args)
+    {
+        var listen = new Option<string>("--listen")
+        {
+            Description = "any address but loopback needs a password", HelpName = "ADDRESS:PORT",
+            DefaultValueFactory = static _ => "127.0.0.1:9665",
+        };
+        var actions = new Option<bool>("--allow-actions")
+        {
+            Description = "offer standby, online and cleanup; needs a password",
+        };
+        var root = new Command("console", "Serves the cluster's state as a web page, read-only by default. With "
+            + $"{PasswordVariable} in the environment it asks for that password, with any user name.")
+        {
+            listen, actions,
+        };
+        root.SetAction(p => Run(p.GetValue(listen)!, p.GetValue(actions)));
+        return BuoyWord.Parse(root, args).Invoke();
+    }
+
+    private static int Run(string listen, bool actions)
+    {
+        if (!IPEndPoint.TryParse(listen, out var at) || at.Port == 0)
+        {
+            return Fail($"--listen is '{listen}', expected an address and a port: 127.0.0.1:9665 or [::]:9665");
+        }
+
+        string? password = Environment.GetEnvironmentVariable(PasswordVariable) is { Length: > 0 } p ? p : null;
+        if (password is null && (actions || !IPAddress.IsLoopback(at.Address)))
+        {
+            return Fail($"{(actions ? "--allow-actions" : $"listening on {at}")} needs a password: set "
+                + $"{PasswordVariable} (for the service, in /etc/default/buoy-console)");
+        }
+
+        try
+        {
+            using var server = new WebServer(at);
+            Console.WriteLine($"The console is at http://{at}/ ({(actions ? "with actions" : "read-only")}).");
+            server.Run(new ConsoleSite(password, actions).Answer);
+            return 0;
+        }
+        catch (SocketException e)
+        {
+            return Fail($"cannot listen on {at}: {e.Message}", ControlStatus.Error);
+        }
+    }
+
+    private static int Fail(string why, int status = ControlStatus.Usage)
+    {
+        Console.Error.WriteLine($"buoy console: {why}");
+        return status;
+    }
+}

@@ -1,0 +1,97 @@
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Shell.Overview;
+using Buoy.Shell.Status;
+
+namespace Buoy.Web;
+
+/// <summary>The console's content. The browser fetches it each second and applies what has changed.</summary>
+internal sealed class ConsolePage(ClusterOverview overview, TrafficSection traffic, bool actions)
+{
+    private static readonly OverviewPanel Panel = new(quotes: true);
+
+    public static Html Unknown(CibException e) =>
+        Html.Of($"{Header("Buoy", Linux.HostName.Full, Health.Critical, "Unknown")}{Panel.Unknown(e)}");
+
+    public Html Main()
+    {
+        var ring = overview.Facts.Membership;
+        List<Finding> problems = [.. overview.Problems.Concat(traffic.Problems).OrderByDescending(p => p.Health)];
+        var health = problems.Concat(overview.Addresses).Concat(overview.Takeover).Max(static f => f.Health);
+        string verdict = health switch
+        {
+            Health.Critical => "Critical", Health.Warning => "Degraded", Health.Good => "Healthy", _ => "No address",
+        };
+        return Html.Of($"""
+            {Header(ring.ClusterName is "" ? "Buoy" : ring.ClusterName, ring.NodeName, health, verdict)}
+            {Panel.Cards(overview, problems)}
+            <div class="columns"><div>
+            <section id="nodes"><h2>Nodes</h2><table>{overview.View.Nodes.Select(Node)}</table>
+            <p class="note">Votes: {ring.TotalVotes} of {ring.ExpectedVotes}; quorum needs {ring.Quorum}.
+            {(ring.Witness is { } w ? $"Witness {w.Host}: {WitnessSection.Line(w, ring)}." : "")}</p></section>
+            <section id="resources"><h2>Resources</h2><table>{overview.Resources.Select(Resource)}</table>
+            {Note(overview.Resources.Count == 0, "No resource is configured: crm configure adds them.")}</section>
+            {traffic.Section(overview)}
+            </div><section id="timeline"><h2>Failovers and moves</h2>
+            {overview.Facts.Failovers.Reverse().Select(Failover)}
+            <p class="note">This is what the daemon of {ring.NodeName} has seen since it started.</p></section></div>
+            """);
+    }
+
+    private static Html Header(string cluster, string node, Health health, string verdict) => Html.Of($"""
+        <header><h1>{cluster}</h1><b id="verdict" class="mark {health}">{verdict}</b>
+        <span>as seen by {node} at {DateTimeOffset.Now:HH:mm:ss 'UTC'zzz}</span></header>
+        """);
+
+    private static Html Note(bool shown, string text) => shown ? Html.Of($"<p class=\"note\">{text}</p>") : default;
+
+    private Html Node(NodeView n)
+    {
+        var health = !n.Online ? Health.Critical
+            : n.Standby || n.Maintenance || n.Pending ? Health.Warning : Health.Good;
+        var address = overview.Facts.Membership.Members.Where(m => m.Name == n.Name).SelectMany(m => m.Addresses);
+        string risk = n.ResourcesRunning > 0 && overview.Takeover.FirstOrDefault(t => t.Health > Health.Good) is { } no
+            ? $"{no.Title}: {no.Text}" : "Resources that run there move to another node.";
+        var button = n.Standby ? Button("Online", "node/online", n.Name, $"Bring {n.Name} back online?")
+            : Button("Standby", "node/standby", n.Name, $"Put {n.Name} in standby? {risk}");
+        return Row(n.Name, string.Join(", ", n.IsDc ? address.Append("DC") : address), health, n.State,
+            $"{n.ResourcesRunning} resource{(n.ResourcesRunning == 1 ? "" : "s")}", button);
+    }
+
+    private Html Resource(ResourceView r)
+    {
+        var health = r.Failed ? Health.Critical : r.On.Count > 0 && r.Managed ? Health.Good : Health.Warning;
+        string state = (r.Failed ? "FAILED" : r.Role) + (!r.Managed ? ", unmanaged" : r.Disabled ? ", disabled" : "");
+        return Row(r.Id, r.Agent, health, state, string.Join(", ", r.On.Select(static o => o.Node.Name)),
+            overview.View.Failures.Any(f => f.Resource == r.Id)
+                ? Button("Clean up", "resource/cleanup", r.Id, $"Forget the failures of {r.Id}?") : default);
+    }
+
+    /// <summary>A row of any of the page's tables.</summary>
+    public static Html Row(string name, string kind, Health health, string state, string detail, Html last) =>
+        Html.Of($"""
+            <tr><th scope="row">{name}<small>{kind}</small></th>
+            <td><b class="mark {health}">{state}</b><small>{detail}</small></td><td>{last}</td></tr>
+            """);
+
+    private Html Button(string label, string action, string name, string question) => !actions ? default : Html.Of(
+        $"<button data-action=\"{action}/{Uri.EscapeDataString(name)}\" data-ask=\"{question}\">{label}</button>");
+
+    private static Html Failover(FailoverRecord record, int age)
+    {
+        var steps = record.Steps.OrderBy(static s => s.Milliseconds).ToList();
+        double percent = 100 / Math.Max(1, steps is [.., var last] ? last.Milliseconds : 0);
+        return Html.Of($"""
+            <details id="at-{record.At.UtcTicks}"{(age == 0 ? " open" : "")}><summary>
+            <time>{record.At.ToLocalTime():MMM d HH:mm:ss}</time><span>{record.Cause}</span>
+            <b>{ClusterOverview.Milliseconds(ClusterOverview.Duration(record))}</b></summary>
+            <ol>{steps.Select((s, i) => Step(s, i == 0 ? 0 : steps[i - 1].Milliseconds))}</ol></details>
+            """);
+
+        Html Step(FailoverStep step, double from) => Html.Of($"""
+            <li><span>{step.What}</span><svg viewBox="0 0 101 1" preserveAspectRatio="none" aria-hidden="true">
+            <rect x="{from * percent:0.#}" width="{1 + ((step.Milliseconds - from) * percent):0.#}" height="1"/></svg>
+            <span>{ClusterOverview.Milliseconds(step.Milliseconds)}</span></li>
+            """);
+    }
+}

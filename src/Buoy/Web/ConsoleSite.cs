@@ -1,0 +1,117 @@
+using System.Security.Cryptography;
+using System.Text;
+using Buoy.Cib;
+using Buoy.Shell;
+
+namespace Buoy.Web;
+
+/// <summary>The console's addresses, and who may use them.</summary>
+/// <param name="password">Null: none is asked for.</param>
+/// <param name="actions">Whether the page may change the cluster.</param>
+internal sealed class ConsoleSite(string? password, bool actions)
+{
+    /// <summary>All browsers share one look at the cluster for so long, ms.</summary>
+    private const int FreshMs = 900;
+
+    private const string Headers = "Cache-Control: no-store\r\nX-Content-Type-Options: nosniff\r\n"
+        + "Content-Security-Policy: default-src 'self'; img-src data:; frame-ancestors 'none'\r\n";
+
+    private readonly TrafficSection _traffic = new();
+    private string _state = "";
+    private long _freshUntil;
+
+    public WebReply Answer(WebRequest request) => Refusal(request) ?? request switch
+    {
+        { Method: "POST" } => Act(request),
+        { Method: not ("GET" or "HEAD") } => new("405 Method Not Allowed", "expected GET\n"),
+        { Path: "/" } => Ok("html", Html.Asset("console.html").Replace("<!-- state -->", State())),
+        { Path: "/state" } => Ok("html", State()),
+        { Path: "/console.css" } => Ok("css", Html.Asset("overview.css") + Html.Asset("console.css")),
+        { Path: "/console.js" } => Ok("javascript", Html.Asset("console.js")),
+        _ => new("404 Not Found", "the console is at /\n"),
+    };
+
+    private static WebReply Ok(string type, string body) => new("200 OK", body, $"text/{type}; charset=utf-8", Headers);
+
+    private WebReply? Refusal(WebRequest request)
+    {
+        if (password is null)
+        {
+            // A foreign site can point its own name at loopback (DNS rebinding), but cannot hide that name.
+            return Uri.TryCreate($"http://{request.Headers.GetValueOrDefault("Host")}", UriKind.Absolute, out var host)
+                && host.IsLoopback
+                ? null : new("403 Forbidden", "without a password the console answers only as localhost\n");
+        }
+
+        string given = request.Headers.GetValueOrDefault("Authorization", "");
+        byte[] pair = new byte[given.Length];
+        return given.StartsWith("Basic ", StringComparison.OrdinalIgnoreCase)
+            && Convert.TryFromBase64String(given["Basic ".Length..], pair, out int length)
+            && Array.IndexOf(pair, (byte)':') is >= 0 and var colon
+            && CryptographicOperations.FixedTimeEquals(pair.AsSpan(colon + 1, length - colon - 1),
+                Encoding.UTF8.GetBytes(password))
+            ? null : new("401 Unauthorized", "the console needs its password, with any user name\n",
+                Headers: "WWW-Authenticate: Basic realm=\"Buoy\", charset=\"UTF-8\"\r\n");
+    }
+
+    private WebReply Act(WebRequest request)
+    {
+        // A browser adds the password to a foreign site's form too, but no header of that site's choice.
+        if (!actions || !request.Headers.ContainsKey("X-Requested-With"))
+        {
+            return new("403 Forbidden", actions ? "an action needs the header X-Requested-With\n"
+                : "the console is read-only; buoy console --allow-actions changes that\n");
+        }
+
+        string[] words = [.. request.Path.Split('/').Skip(1).Select(Uri.UnescapeDataString)];
+        try
+        {
+            var overview = OverviewPanel.Ask();
+            bool known = words switch
+            {
+                ["node", "standby" or "online", var node] => overview.View.Nodes.Any(n => n.Name == node),
+                ["resource", "cleanup", var id] => overview.Resources.Any(r => r.Id == id),
+                _ => false,
+            };
+            return known ? Run(words) : new("404 Not Found", "there is no such action, node or resource\n");
+        }
+        catch (CibException e)
+        {
+            return new("503 Service Unavailable", e.Message + "\n");
+        }
+    }
+
+    private WebReply Run(string[] words)
+    {
+        using var said = new StringWriter();
+        int status = Crm.Run(words, TextReader.Null, said, said);
+        Console.WriteLine($"crm {string.Join(' ', words)}: exit code {status}");
+        _freshUntil = 0;
+        return new(status == 0 ? "200 OK" : "409 Conflict", said.ToString());
+    }
+
+    private string State()
+    {
+        if (Environment.TickCount64 >= _freshUntil)
+        {
+            _state = Look().Text!;
+            _freshUntil = Environment.TickCount64 + FreshMs;
+        }
+
+        return _state;
+    }
+
+    private Html Look()
+    {
+        try
+        {
+            var overview = OverviewPanel.Ask();
+            _traffic.Sample(overview);
+            return new ConsolePage(overview, _traffic, actions).Main();
+        }
+        catch (CibException e)
+        {
+            return ConsolePage.Unknown(e);
+        }
+    }
+}

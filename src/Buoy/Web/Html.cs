@@ -1,0 +1,24 @@
+using System.Net;
+
+namespace Buoy.Web;
+
+/// <summary>Markup. Whatever is put into it is escaped unless it is markup itself, so no place can forget to.</summary>
+internal readonly record struct Html(string? Text)
+{
+    public static Html Of(FormattableString markup) => new(string.Format(null, markup.Format,
+        [.. markup.GetArguments().Select(static a => a switch
+        {
+            Html html => html.Text,
+            IEnumerable<Html> parts => string.Concat(parts.Select(static p => p.Text)),
+            Enum name => name.ToString().ToLowerInvariant(),
+            int or long or double or DateTimeOffset => a,
+            _ => WebUtility.HtmlEncode(a?.ToString()),
+        })]));
+
+    /// <summary>A file of the folder Assets.</summary>
+    public static string Asset(string name)
+    {
+        using var reader = new StreamReader(typeof(Html).Assembly.GetManifestResourceStream("web/" + name)!);
+        return reader.ReadToEnd();
+    }
+}

@@ -1,0 +1,37 @@
+using Buoy.Cib;
+using Buoy.Metrics;
+
+namespace Buoy.Web;
+
+/// <summary>Answers <c>GET /metrics</c>.</summary>
+/// <param name="text">The present values.</param>
+internal sealed class MetricsSite(Func<string> text)
+{
+    /// <summary>Who asks again within this time, ms, gets the same: the daemon is not asked more often.</summary>
+    private const int FreshMs = 1000;
+
+    private string _last = "";
+    private long _lastAt = -FreshMs;
+
+    public WebReply Answer(WebRequest request) =>
+        request.Method is not ("GET" or "HEAD") ? new("405 Method Not Allowed", "expected GET\n")
+        : request.Path == "/metrics" ? Metrics() : new("404 Not Found", "expected /metrics\n");
+
+    private WebReply Metrics()
+    {
+        try
+        {
+            if (Environment.TickCount64 - _lastAt >= FreshMs)
+            {
+                _last = text();
+                _lastAt = Environment.TickCount64;
+            }
+
+            return new("200 OK", _last, MetricText.MediaType);
+        }
+        catch (CibException e)
+        {
+            return new("503 Service Unavailable", e.Message + "\n");
+        }
+    }
+}

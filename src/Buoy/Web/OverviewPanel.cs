@@ -1,0 +1,50 @@
+using Buoy.Cib;
+using Buoy.Composition;
+using Buoy.Control;
+using Buoy.Shell.Cluster;
+using Buoy.Shell.Metrics;
+using Buoy.Shell.Overview;
+
+namespace Buoy.Web;
+
+/// <summary>The cards at the top of the console and of the balancer's statistics page.</summary>
+/// <param name="quotes">Whether agents' own messages are shown.</param>
+internal sealed class OverviewPanel(bool quotes)
+{
+    /// <summary>A daemon that answers no sooner counts as down.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+
+    /// <summary>Asks this node's daemon. Throws <see cref="CibException"/>.</summary>
+    public static ClusterOverview Ask()
+    {
+        using var daemon = new ControlConnection(null, Patience);
+        var facts = ClusterFacts.Ask(daemon);
+        return new(facts with { Drains = KeptDrains.AddTo(facts.Drains, facts.Membership.NodeName) },
+            DateTimeOffset.Now);
+    }
+
+    /// <summary>In place of the cards, where the daemon could not be asked.</summary>
+    public Html Unknown(CibException e) => Html.Of($"""
+        <div class="overview">{Problem(new(Health.Critical, "The cluster's state is unknown",
+            ControlClient.Absence() ?? e.Message))}</div>
+        """);
+
+    public Html Cards(ClusterOverview o, IEnumerable<Finding> problems) => Html.Of($"""
+        <div class="overview">
+        {Card("address", "Floating address", o.Addresses)}{Card("takeover", "Failover", o.Takeover)}
+        {Card("last", "Last event", [o.LastEvent])}{Card("draining", "Draining", [.. o.Drains])}
+        {problems.Select(Problem)}</div>
+        """);
+
+    private Html Card(string name, string title, IReadOnlyList<Finding> findings) => Html.Of($"""
+        <section class="card {findings.Max(static f => f.Health)}" data-card="{name}"><h2>{title}</h2>
+        {findings.Select(f => Html.Of($"<p>{Words(f)}</p>"))}</section>
+        """);
+
+    private Html Problem(Finding f) => Html.Of($"<p class=\"problem {f.Health}\">{Words(f)}</p>");
+
+    private Html Words(Finding f) => Html.Of($"<b class=\"mark {f.Health}\">{f.Title}</b> {f.Text} {Quote(f)}");
+
+    private Html Quote(Finding f) => string.IsNullOrEmpty(f.Quote) ? default
+        : quotes ? Html.Of($"<samp>{f.Quote}</samp>") : new("For the reason: crm status");
+}

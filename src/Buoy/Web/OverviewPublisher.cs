@@ -1,0 +1,83 @@
+using Buoy.Balancer.Stats;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Linux;
+
+namespace Buoy.Web;
+
+/// <summary>
+/// The daemon's side of <see cref="ClusterPanel"/>. A process of its own writes the panel, so a page view costs the
+/// daemon no run of the scheduler, and nothing at all while nobody looks.
+/// </summary>
+internal sealed class OverviewPublisher(EventLoop loop, Action<string> warn)
+{
+    /// <summary>The word under which the program writes the panel once.</summary>
+    public const string Word = "write-overview";
+
+    private FileChanges? _watch;
+    private PidFd? _writer;
+    private long _notBefore;
+
+    public static int Write()
+    {
+        // The statistics page is often open to more people than the cluster's tools are.
+        var panel = new OverviewPanel(quotes: false);
+        Html cards;
+        try
+        {
+            var overview = OverviewPanel.Ask();
+            cards = panel.Cards(overview, overview.Problems);
+        }
+        catch (CibException e)
+        {
+            cards = panel.Unknown(e);
+        }
+
+        ClusterPanel.Publish(ControlPaths.RunFolder, $"<style>{Html.Asset("overview.css")}</style>{cards.Text}");
+        return 0;
+    }
+
+    /// <summary>Makes the files and watches them; again when the run folder was made anew.</summary>
+    public void Open() => Try(() =>
+    {
+        ClusterPanel.MakeFiles(ControlPaths.RunFolder);
+        _watch ??= new FileChanges(loop, path =>
+        {
+            if (Path.GetFileName(path) == ClusterPanel.RequestFile && _writer is null && EventLoop.Now >= _notBefore)
+            {
+                _notBefore = EventLoop.Now + ClusterPanel.FreshMs;
+                Try(Start);
+            }
+        });
+        _ = _watch.Add(ControlPaths.RunFolder);
+    });
+
+    private void Start()
+    {
+        const int StandardError = 2;
+        string[] environment = [.. Environment.GetEnvironmentVariables().Keys.Cast<string>()
+            .Select(static name => $"{name}={Environment.GetEnvironmentVariable(name)}")];
+        var writer = _writer = SpawnedProcess.Start(OwnProgram.Path, [Word], environment, StandardError, StandardError);
+        loop.Add(writer.Fd, PollEvents.Readable, _ =>
+        {
+            if (writer.TryReap() is not null)
+            {
+                loop.Remove(writer.Fd);
+                writer.Dispose();
+                _writer = null;
+            }
+        });
+    }
+
+    private void Try(Action action)
+    {
+        try
+        {
+            action();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
+        {
+            warn(e.Message);
+        }
+    }
+}

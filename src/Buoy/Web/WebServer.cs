@@ -1,0 +1,137 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+
+namespace Buoy.Web;
+
+/// <param name="Path">The target without its query.</param>
+/// <param name="Headers">By their names, in any case.</param>
+internal sealed record WebRequest(string Method, string Path, IReadOnlyDictionary<string, string> Headers);
+
+/// <param name="Status">Code and reason.</param>
+/// <param name="Headers">Further field lines, each with its line end.</param>
+internal sealed record WebReply(string Status, string Body, string Type = "text/plain", string Headers = "");
+
+/// <summary>
+/// HTTP for the console and the metrics: one request without a body for each connection. Clients are read side by side,
+/// since browsers open connections that they never use; they are answered one at a time.
+/// </summary>
+internal sealed class WebServer : IDisposable
+{
+    private const int LongestHead = 32768, MostClients = 64;
+
+    /// <summary>A client has so long for its request, and again for the answer.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    private readonly Socket _listener;
+    private readonly SemaphoreSlim _places = new(MostClients), _turn = new(1);
+
+    /// <summary>Listens. Throws <see cref="SocketException"/> where it cannot.</summary>
+    public WebServer(IPEndPoint at)
+    {
+        _listener = new Socket(at.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        if (at.Address.Equals(IPAddress.IPv6Any))
+        {
+            _listener.DualMode = true;
+        }
+
+        _listener.Bind(at);
+        _listener.Listen();
+    }
+
+    /// <summary>Serves until the process ends.</summary>
+    public void Run(Func<WebRequest, WebReply> answer)
+    {
+        while (true)
+        {
+            _places.Wait();
+            try
+            {
+                _ = Serve(_listener.Accept(), answer);
+            }
+            catch (SocketException)
+            {
+                // The client went away before it was accepted.
+                _places.Release();
+            }
+        }
+    }
+
+    public void Dispose() => _listener.Dispose();
+
+    private async Task Serve(Socket client, Func<WebRequest, WebReply> answer)
+    {
+        try
+        {
+            using var stream = new NetworkStream(client, ownsSocket: true);
+            var request = await Read(stream);
+            var reply = request is null ? new("400 Bad Request", "expected a request of HTTP/1.1\n")
+                : await InTurn(request, answer);
+            string head = $"HTTP/1.1 {reply.Status}\r\nContent-Type: {reply.Type}\r\n"
+                + $"Content-Length: {Encoding.UTF8.GetByteCount(reply.Body)}\r\n{reply.Headers}"
+                + "Connection: close\r\n\r\n";
+            using var limit = new CancellationTokenSource(Patience);
+            await stream.WriteAsync(
+                Encoding.UTF8.GetBytes(request?.Method == "HEAD" ? head : head + reply.Body), limit.Token);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The client went away, or sent nothing.
+        }
+        finally
+        {
+            _places.Release();
+        }
+    }
+
+    private async Task<WebReply> InTurn(WebRequest request, Func<WebRequest, WebReply> answer)
+    {
+        await _turn.WaitAsync();
+        try
+        {
+            return answer(request);
+        }
+        catch (Exception e)
+        {
+            // Nobody awaits this task: the fault would go unseen.
+            Console.Error.WriteLine($"buoy: internal error while answering a request: {e}");
+            return new("500 Internal Server Error", "internal error; the log has the details\n");
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    private static async Task<WebRequest?> Read(NetworkStream stream)
+    {
+        using var limit = new CancellationTokenSource(Patience);
+        byte[] buffer = new byte[LongestHead];
+        for (int have = 0; have < buffer.Length;)
+        {
+            have += await stream.ReadAtLeastAsync(buffer.AsMemory(have), 1, true, limit.Token);
+            if (buffer.AsSpan(0, have).IndexOf("\r\n\r\n"u8) is >= 0 and var end)
+            {
+                return Parse(Encoding.Latin1.GetString(buffer, 0, end).Split("\r\n"));
+            }
+        }
+
+        return null;
+    }
+
+    private static WebRequest? Parse(string[] lines)
+    {
+        var headers = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
+        foreach (string line in lines.Skip(1))
+        {
+            if (line.Split(':', 2) is not [var name, var value])
+            {
+                return null;
+            }
+
+            headers[name] = value.Trim();
+        }
+
+        return lines[0].Split(' ') is [var method, var target, _] ? new(method, target.Split('?')[0], headers) : null;
+    }
+}

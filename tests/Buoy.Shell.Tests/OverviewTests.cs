@@ -1,0 +1,98 @@
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Shell.Metrics;
+using Buoy.Shell.Overview;
+
+namespace Buoy.Shell.Tests;
+
+/// <summary>Node a runs an address and its balancer. The console may call b ready only where it is.</summary>
+public sealed class OverviewTests
+{
+    private const string No = "No node can take over";
+    private const string Together = """<rsc_colocation id="c" rsc="ip" with-rsc="lb" score="INFINITY"/>""";
+
+    private static readonly MembershipReport Pair = new()
+    {
+        NodeId = 1, NodeName = "a", ClusterName = "", Transport = "", RingSeq = 1, RingRep = 1, State = "",
+        Quorate = true, QuorumProvider = "", ExpectedVotes = 2, HighestExpected = 2, TotalVotes = 2, Quorum = 1,
+        Flags = [], Links = [], Counters = new Dictionary<string, long>(),
+        Members = [new(1, "a", 1, true, true, []), new(2, "b", 1, true, false, [])],
+    };
+
+    [Fact]
+    public void Overview_OfAHealthyPair_NamesHolderAndHeir()
+    {
+        var overview = Of(Cluster());
+        Assert.Equal([new(Health.Good, "a", "holds 192.0.2.9")], overview.Addresses);
+        Assert.Empty(overview.Problems);
+        Says(overview, "b is ready", "If a fails");
+    }
+
+    [Theory]
+    [InlineData("""<rsc_location id="l" rsc="ip" node="a" score="INFINITY"/>""", "b is ready", "If a fails")]
+    [InlineData("""<rsc_location id="cli-ban" rsc="ip" node="b" score="-INFINITY"/>""", No, "cli-ban")]
+    [InlineData("""<rsc_location id="l" rsc="lb" node="b" score="-INFINITY"/>""", "Partly ready", "lb would not")]
+    [InlineData(Together + """<rsc_location id="cli-ban" rsc="lb" node="b" score="-INFINITY"/>""", No, "cli-ban")]
+    public void Takeover_ByConstraints_IsForecast(string constraints, string title, string why) =>
+        Says(Of(Cluster(constraints)), title, why);
+
+    [Theory]
+    [InlineData("standby", "on", "b is in standby")]
+    [InlineData("fail-count-ip#start_0", "INFINITY", "fail")]
+    [InlineData("cannot-run-lb", "a typo", "b cannot run lb")]
+    public void Takeover_ByAnUnfitNode_IsDenied(string attribute, string value, string why)
+    {
+        var cib = Cluster();
+        cib.SetTransientAttribute("2", "b", attribute, value);
+        Says(Of(cib), No, why);
+    }
+
+    [Theory]
+    [InlineData("stop", No, "quorum")]
+    [InlineData("ignore", "b is ready", "If a fails")]
+    public void Takeover_WhereQuorumNeedsBoth_FollowsThePolicy(string policy, string title, string why) =>
+        Says(Of(Cluster(option: "no-quorum-policy", value: policy), Pair with { Quorum = 2 }), title, why);
+
+    [Fact]
+    public void Takeover_WithFencingButNoDevice_IsDenied() => Says(Of(Cluster(fencing: true)), No, "fenc");
+
+    [Theory]
+    [InlineData("together", true, "stop", "b is ready")]
+    [InlineData("together", false, "continue", No)]
+    [InlineData("absent", false, "continue", "b is ready")]
+    [InlineData("absent", false, "stop", No)]
+    public void Takeover_WithAWitness_NeedsItsWord(string state, bool reaches, string lost, string title) =>
+        Says(Of(Cluster(option: "quorum-witness-lost", value: lost),
+            Pair with { Witness = new("w", state, [new("a", state == "together"), new("b", reaches)]) }), title, "");
+
+    private static void Says(ClusterOverview overview, string title, string why)
+    {
+        var finding = Assert.Single(overview.Takeover);
+        Assert.True(finding.Title == title && finding.Text.Contains(why, StringComparison.Ordinal), $"{finding}");
+    }
+
+    private static ClusterOverview Of(CibDocument cib, MembershipReport? ring = null) =>
+        new(new ClusterFacts(ring ?? Pair, cib, [], [], []), DateTimeOffset.UnixEpoch);
+
+    private static CibDocument Cluster(
+        string constraints = Together, string option = "cluster-name", string value = "c", bool fencing = false) =>
+        CibDocument.Parse($"""
+            <cib have-quorum="1" dc-uuid="1" validate-with="pacemaker-3.9"><configuration>
+            <crm_config><cluster_property_set id="cib-bootstrap-options">
+            <nvpair id="f" name="stonith-enabled" value="{fencing}"/><nvpair id="o" name="{option}" value="{value}"/>
+            </cluster_property_set></crm_config><nodes><node id="1" uname="a"/><node id="2" uname="b"/></nodes>
+            <resources><primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2">
+            <instance_attributes id="i"><nvpair id="p" name="ip" value="192.0.2.9"/></instance_attributes></primitive>
+            <primitive id="lb" class="ocf" provider="heartbeat" type="haproxy"/></resources>
+            <constraints>{constraints}</constraints></configuration><status>
+            <node_state id="1" uname="a" in_ccm="true" crmd="online" join="member" expected="member">
+            <lrm id="1"><lrm_resources>{Started("ip", "IPaddr2")}{Started("lb", "haproxy")}</lrm_resources></lrm></node_state>
+            <node_state id="2" uname="b" in_ccm="true" crmd="online" join="member" expected="member"/></status></cib>
+            """);
+
+    private static string Started(string id, string type) => $"""
+        <lrm_resource id="{id}" class="ocf" provider="heartbeat" type="{type}"><lrm_rsc_op id="{id}_last_0"
+        operation_key="{id}_start_0" operation="start" call-id="1" rc-code="0" op-status="0" interval="0"
+        transition-key="1:1:0:x" transition-magic="0:0;1:1:0:x"/></lrm_resource>
+        """;
+}
