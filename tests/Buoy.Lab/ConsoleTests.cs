@@ -18,7 +18,7 @@ public sealed class ConsoleTests
           }).map(e => "faint: " + e.innerText);
           for (const e of document.querySelectorAll(innerWidth < 1300 ? "html" : "html, .wrap"))
             if (e.scrollWidth > e.clientWidth) flaws.push(`${e.nodeName} is ${e.scrollWidth} px wide`);
-          return flaws.join("; ") || "none";
+          return flaws.join("; ") || "no flaws";
         })()
         """;
 
@@ -63,6 +63,10 @@ public sealed class ConsoleTests
         Get("-XPOST", "-HX-Requested-With: x", $"{console}node/standby/{other}");
         Shows(console, $"{other} is in standby");
 
+        c.World.InNode(holder, ["sh", "-c", "echo ' stats scope .' >>/etc/haproxy/haproxy.cfg"]).Require("edit");
+        c.World.Buoy(holder, null, "reload").Require("reload");
+        Shows(panel, "statistics report");
+
         string Get(params string[] words) =>
             c.World.InHost("client", ["curl", "-s", "--noproxy", "*", .. words]).Output;
 
@@ -98,6 +102,7 @@ public sealed class ConsoleTests
         Shows("[data-card=address]", second);
         Shows("[data-card=takeover]", $"{first} is in standby");
         Shows("[data-card=draining]", $"Keep {first} running");
+        Shows("[data-card=last]", $"{c.World.Network.Vip} went to {second}");
         Shows("#traffic", "kube-mast01");
         Look("draining");
         Click($"node/online/{first}");
@@ -140,7 +145,7 @@ public sealed class ConsoleTests
                         File.WriteAllBytes(Path.Combine(folder, $"{name}-{width}-{scheme}.png"), browser.Screenshot());
                     }
 
-                    Is(Flaws, "none");
+                    Is(Flaws, "no flaws");
                 }
             }
         }

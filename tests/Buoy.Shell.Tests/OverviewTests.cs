@@ -25,11 +25,11 @@ public sealed class OverviewTests
         var overview = Of(Cluster());
         Assert.Equal([new(Health.Good, "a", "holds 192.0.2.9")], overview.Addresses);
         Assert.Empty(overview.Problems);
-        Says(overview, "b is ready", "If a fails");
+        Says(overview, "b is ready", "if a fails");
     }
 
     [Theory]
-    [InlineData("""<rsc_location id="l" rsc="ip" node="a" score="INFINITY"/>""", "b is ready", "If a fails")]
+    [InlineData("""<rsc_location id="l" rsc="ip" node="a" score="INFINITY"/>""", "b is ready", "if a fails")]
     [InlineData("""<rsc_location id="cli-ban" rsc="ip" node="b" score="-INFINITY"/>""", No, "cli-ban")]
     [InlineData("""<rsc_location id="l" rsc="lb" node="b" score="-INFINITY"/>""", "Partly ready", "lb would not")]
     [InlineData(Together + """<rsc_location id="cli-ban" rsc="lb" node="b" score="-INFINITY"/>""", No, "cli-ban")]
@@ -49,7 +49,7 @@ public sealed class OverviewTests
 
     [Theory]
     [InlineData("stop", No, "quorum")]
-    [InlineData("ignore", "b is ready", "If a fails")]
+    [InlineData("ignore", "b is ready", "if a fails")]
     public void Takeover_WhereQuorumNeedsBoth_FollowsThePolicy(string policy, string title, string why) =>
         Says(Of(Cluster(option: "no-quorum-policy", value: policy), Pair with { Quorum = 2 }), title, why);
 

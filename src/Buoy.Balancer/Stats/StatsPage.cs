@@ -13,10 +13,12 @@ internal static class StatsPage
     private const string Style = """
         :root{color-scheme:light dark;--line:#8884;--head:#e8eef7;--ok:#17733a;--bad:#b3261e;--warn:#8a5a00;--dim:#666}
         @media(prefers-color-scheme:dark){:root{--head:#20304a;--ok:#5fd38a;--bad:#ff8a80;--warn:#ffd166;--dim:#999}}
-        body{font:14px/1.4 system-ui,sans-serif;margin:1rem;overflow-wrap:anywhere}h1{font-size:1.35rem;margin:0 0 .4rem}
+        body{font:14px/1.4 system-ui,sans-serif;margin:1rem;overflow-wrap:anywhere}
+        h1{font-size:1.35rem;margin:0 0 .4rem}
         h2{font-size:1.05rem;margin:1.4rem 0 .35rem}
         .facts{display:flex;flex-wrap:wrap;gap:.2rem 1.6rem;color:var(--dim)}
-        .facts b{color:CanvasText;font-weight:600}nav{margin:.5rem 0}nav a{margin-right:1rem;display:inline-block}.wrap{overflow-x:auto}
+        .facts b{color:CanvasText;font-weight:600}nav{margin:.5rem 0}nav a{margin-right:1rem;display:inline-block}
+        .wrap{overflow-x:auto}
         table{border-collapse:collapse;font-variant-numeric:tabular-nums;font-size:11px;min-width:100%}
         th,td{border:1px solid var(--line);padding:.16rem .2rem;text-align:right;white-space:nowrap}
         th{background:var(--head);font-weight:600;text-align:center}td:first-child,td.s{text-align:left}
@@ -26,6 +28,9 @@ internal static class StatsPage
         tr.off{color:var(--dim)}tr.total td{font-weight:600;background:#8881}
         .up .s{color:var(--ok)}.down .s{color:var(--bad)}
         .half .s{color:var(--warn)}footer{margin-top:1.2rem;color:var(--dim);font-size:12px}
+        @media(max-width:1200px){td:first-child::after{content:var(--state);display:block;color:var(--dim)}}
+        @media(min-width:1201px){td+td{white-space:normal;overflow-wrap:normal}tr+tr th{font-weight:400}}
+        .up{--state:"up"}.down{--state:"down"}.half{--state:"limited"}
         #buoy-cluster.old{opacity:.5;filter:grayscale(1)}#buoy-cluster>b{color:var(--bad)}
         #buoy-tip{position:fixed;inset:auto 0 0;padding:.6rem 1rem;background:var(--head);white-space:pre-line}
         """;

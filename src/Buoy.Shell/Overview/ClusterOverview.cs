@@ -44,7 +44,7 @@ public sealed class ClusterOverview
 
     public Finding LastEvent => Facts.Failovers is [.., var last]
         ? new(Health.Neutral, $"{Span(Now - last.At)} ago",
-            $"{last.Cause}; settled after {Milliseconds(Duration(last))}.")
+            $"{last.At.ToLocalTime():HH:mm:ss}: {last.Cause}. {Outcome(last)}")
         : new(Health.Neutral, "None", "Nothing has moved since this node's daemon started.");
 
     public IEnumerable<Finding> Drains => Facts.Drains.Select(d => new Finding(
@@ -58,16 +58,22 @@ public sealed class ClusterOverview
         record.Steps.LastOrDefault(static s => s.What == "idle")?.Milliseconds
         ?? record.Steps.Select(static s => s.Milliseconds).DefaultIfEmpty().Max();
 
-    public static string Milliseconds(double ms) => ms < 1000 ? $"{ms:0} ms" : $"{ms / 1000:0.00} s";
+    public static string Milliseconds(double ms) => ms < 1000 ? $"{ms:0}\u00a0ms" : $"{ms / 1000:0.00}\u00a0s";
+
+    /// <summary>Where an event left the addresses; its cause alone does not say that.</summary>
+    public string Outcome(FailoverRecord record) => string.Join(' ', record.Steps
+        .Select(static s => s.What.Split(" start done on "))
+        .Where(w => w.Length == 2 && Resources.Any(r => r.Id == w[0] && IsAddress(r)))
+        .GroupBy(static w => w[0]).Select(g => $"{AddressOf(g.Key)} went to {g.Last()[1]}."));
 
     internal static bool IsAddress(ResourceView r) => r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal);
 
     private static string Span(TimeSpan t) => t switch
     {
-        { TotalDays: >= 2 } => $"{t.TotalDays:0} days",
-        { TotalHours: >= 2 } => $"{t.TotalHours:0} h",
-        { TotalMinutes: >= 2 } => $"{t.TotalMinutes:0} min",
-        _ => $"{Math.Max(0, t.TotalSeconds):0} s",
+        { TotalDays: >= 2 } => $"{t.TotalDays:0}\u00a0days",
+        { TotalHours: >= 2 } => $"{t.TotalHours:0}\u00a0h",
+        { TotalMinutes: >= 2 } => $"{t.TotalMinutes:0}\u00a0min",
+        _ => $"{Math.Max(0, t.TotalSeconds):0}\u00a0s",
     };
 
     private string AddressOf(string resource) => (CibEdits.Resource(Facts.Cib, resource) is { } e

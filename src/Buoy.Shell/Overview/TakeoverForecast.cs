@@ -59,7 +59,7 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
             : tie ? new(Health.Warning, "Uncertain", $"Without {holder}, auto_tie_breaker decides about quorum.")
             : heirs.Count == 0 ? new(Health.Neutral, "Nothing would move", $"{holder} runs only clones.")
             : new(Health.Good, $"{names} {(heirs.Count == 1 ? "is" : "are")} ready",
-                $"If {holder} fails, its resources start there.");
+                $"to take over if {holder} fails");
     }
 
     private static bool IsFenceDevice(ResourceView r) => r.Agent.StartsWith("stonith:", StringComparison.Ordinal);

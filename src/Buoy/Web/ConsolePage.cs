@@ -34,7 +34,8 @@ internal sealed class ConsolePage(ClusterOverview overview, TrafficSection traff
             {traffic.Section(overview)}
             </div><section id="timeline"><h2>Failovers and moves</h2>
             {overview.Facts.Failovers.Reverse().Select(Failover)}
-            <p class="note">This is what the daemon of {ring.NodeName} has seen since it started.</p></section></div>
+            <p class="note">This is what the daemon of {ring.NodeName} has seen since it started.
+            A duration ends when the cluster is idle; it is not the outage.</p></section></div>
             """);
     }
 
@@ -77,13 +78,14 @@ internal sealed class ConsolePage(ClusterOverview overview, TrafficSection traff
     private Html Button(string label, string action, string name, string question) => !actions ? default : Html.Of(
         $"<button data-action=\"{action}/{Uri.EscapeDataString(name)}\" data-ask=\"{question}\">{label}</button>");
 
-    private static Html Failover(FailoverRecord record, int age)
+    private Html Failover(FailoverRecord record, int age)
     {
         var steps = record.Steps.OrderBy(static s => s.Milliseconds).ToList();
         double percent = 100 / Math.Max(1, steps is [.., var last] ? last.Milliseconds : 0);
         return Html.Of($"""
             <details id="at-{record.At.UtcTicks}"{(age == 0 ? " open" : "")}><summary>
-            <time>{record.At.ToLocalTime():MMM d HH:mm:ss}</time><span>{record.Cause}</span>
+            <time>{record.At.ToLocalTime():MMM d HH:mm:ss}</time>
+            <span>{record.Cause}<small>{overview.Outcome(record)}</small></span>
             <b>{ClusterOverview.Milliseconds(ClusterOverview.Duration(record))}</b></summary>
             <ol>{steps.Select((s, i) => Step(s, i == 0 ? 0 : steps[i - 1].Milliseconds))}</ol></details>
             """);

@@ -40,7 +40,7 @@ internal sealed class TrafficSection
             $"<p class=\"note\">{p.Protected} of {p.Open} connections to {p.Address} would outlive {p.Node}.</p>"));
         var content = _rows.Count == 0 ? Html.Of($"<p class=\"note\">{Absence(overview)}</p>") : Html.Of($"""
             <div class="figures">{Figure("Open sessions", static r => r.Open)}
-            {Figure("New sessions a second", static r => r.Rate)}</div><table>{Servers.Select(Server)}</table>
+            {Figure("New per second", static r => r.Rate)}</div><table>{Servers.Select(Server)}</table>
             """);
         return Html.Of($"<section id=\"traffic\"><h2>Traffic</h2>{content}{protection}</section>");
     }
