@@ -292,7 +292,8 @@ internal sealed partial class HaproxyAgent(EventLoop loop, AgentExecutorOptions 
             requests?.DangerousGetHandle().ToInt32(), ours ? options.Splice?.Connect() : null,
             ours && !standby ? _standIns.For(request.ResourceId) : [],
             options.HeartbeatLimitMs,
-            line => options.Log(new AgentLogLine(request.ResourceId, "balancer", true, line)));
+            line => options.Log(new AgentLogLine(
+                request.ResourceId, "balancer", !line.StartsWith("[NOTICE]", StringComparison.Ordinal), line)));
         process.HangChanged += hangs => OnHang(request.ResourceId, process, hangs);
         return process;
     }

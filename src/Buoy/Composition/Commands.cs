@@ -85,6 +85,8 @@ internal static class Commands
                 return ReloadCommand.Run(args);
             case DrainCommand.KeeperWord:
                 return Agents.DrainKeeper.Run(args);
+            case DrainScope.Word:
+                return DrainScope.Run();
             case "explain":
                 CollectLate();
                 return ExplainCommand.Run(args, DateTimeOffset.UtcNow, OpenCib, Console.Write);

@@ -39,6 +39,7 @@ internal static class ServiceUnits
             ExecReload={prefix}/bin/buoy reload
             # The balancer outlives the daemon: old connections go on, and the next daemon finds it again.
             KillMode=process
+            ExecStopPost=-{prefix}/bin/buoy {DrainScope.Word}
             # Stopping moves what runs here first, however long that takes; killing the daemon gets the node fenced.
             TimeoutStopSec=30min
             SendSIGKILL=no

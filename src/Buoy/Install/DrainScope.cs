@@ -1,0 +1,71 @@
+using System.Diagnostics;
+
+namespace Buoy.Install;
+
+/// <summary>
+/// The last step of stopping buoy.service. Processes that stay on purpose, for old connections or in maintenance mode,
+/// move to a scope of their own (systemd.scope(5)). At the next start systemd would otherwise report them as left over
+/// from an unclean termination.
+/// </summary>
+internal static class DrainScope
+{
+    public const string Word = "drain-scope";
+
+    private const int Attempts = 3, PatienceMs = 1000;
+
+    public static int Run()
+    {
+        // After a crash systemd's report is right.
+        if (Environment.GetEnvironmentVariable("SERVICE_RESULT") != "success" || MembersFile() is not { } file)
+        {
+            return 0;
+        }
+
+        // systemd refuses the whole list if one of its processes has just ended.
+        string refusal = "";
+        for (int attempt = 0; attempt < Attempts && Others(file) is [_, ..] pids; attempt++)
+        {
+            refusal = Move($"buoy-drain-{Environment.ProcessId}-{attempt}.scope", pids);
+            _ = SpinWait.SpinUntil(() => refusal != "" || Others(file) is [], PatienceMs);
+        }
+
+        if (Others(file) is [_, ..] left)
+        {
+            Console.WriteLine($"processes {string.Join(", ", left)} go on in this unit's control group. {refusal}");
+        }
+
+        return 0;
+    }
+
+    /// <summary>The list of the service's processes; null without cgroup2.</summary>
+    private static string? MembersFile() => File.ReadLines("/proc/self/cgroup")
+        .Where(static l => l.StartsWith("0::", StringComparison.Ordinal))
+        .SelectMany(static l => (string[])[$"/sys/fs/cgroup{l[3..]}", $"/sys/fs/cgroup/unified{l[3..]}"])
+        .Where(static group => Path.GetExtension(group) == ".service")
+        .Select(static group => group + "/cgroup.procs").FirstOrDefault(File.Exists);
+
+    private static string[] Others(string file) => [.. File.ReadLines(file).Except([$"{Environment.ProcessId}"])];
+
+    /// <summary>Empty, or why systemd refused.</summary>
+    private static string Move(string scope, string[] pids)
+    {
+        string[][] properties =
+        [
+            ["Description", "s", "Buoy's processes that outlive the cluster daemon"],
+            ["PIDs", "au", $"{pids.Length}", .. pids],
+            ["TasksMax", "t", $"{ulong.MaxValue}"],
+            // At a shutdown they serve for as long as they can.
+            ["DefaultDependencies", "b", "false"],
+            ["CollectMode", "s", "inactive-or-failed"],
+        ];
+        using var call = Process.Start(new ProcessStartInfo("busctl",
+        [
+            "--quiet", "--timeout=2", "call", "org.freedesktop.systemd1", "/org/freedesktop/systemd1",
+            "org.freedesktop.systemd1.Manager", "StartTransientUnit", "ssa(sv)a(sa(sv))", scope, "fail",
+            $"{properties.Length}", .. properties.SelectMany(static p => p), "0",
+        ]) { RedirectStandardError = true })!;
+        string said = call.StandardError.ReadToEnd();
+        call.WaitForExit();
+        return said.Trim();
+    }
+}
