@@ -40,8 +40,8 @@ printf '{"architecture":"%s","os":"linux","config":{"Entrypoint":["/usr/bin/buoy
 config="$(blob "$work/config")"
 printf '{"schemaVersion":2,"mediaType":"application/vnd.oci.image.manifest.v1+json","config":{"mediaType":"application/vnd.oci.image.config.v1+json",%s},"layers":[{"mediaType":"application/vnd.oci.image.layer.v1.tar",%s}]}' \
   "$config" "$layer" >"$work/manifest"
-printf '{"schemaVersion":2,"manifests":[{"mediaType":"application/vnd.oci.image.manifest.v1+json",%s,"annotations":{"org.opencontainers.image.ref.name":"buoy:%s"}}]}' \
-  "$(blob "$work/manifest")" "$version" >"$work/image/index.json"
+printf '{"schemaVersion":2,"manifests":[{"mediaType":"application/vnd.oci.image.manifest.v1+json",%s,"annotations":{"io.containerd.image.name":"localhost/buoy:%s","org.opencontainers.image.ref.name":"buoy:%s"}}]}' \
+  "$(blob "$work/manifest")" "$version" "$version" >"$work/image/index.json"
 printf '{"imageLayoutVersion":"1.0.0"}' >"$work/image/oci-layout"
 tar -C "$work/image" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@${SOURCE_DATE_EPOCH:-0}" -cf - . | gzip -"${LEVEL:-9}"n >"$file"
 echo "$file"
