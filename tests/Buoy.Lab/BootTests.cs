@@ -16,6 +16,11 @@ public sealed class BootTests
     [InlineData("balancer")]
     [InlineData("upgrade")]
     [InlineData("mistakes")]
+    [InlineData("manual")]
+    [InlineData("third")]
+    [InlineData("originals")]
+    [InlineData("archive")]
+    [InlineData("pod")]
     [InlineData("init")]
     [InlineData("cloud")]
     public void Machines_ThatInstallThePackage_ServeTheAddressThroughReboots(string way)

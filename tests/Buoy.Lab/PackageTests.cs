@@ -53,6 +53,31 @@ public sealed class PackageTests
         }
     }
 
+    [Theory]
+    [InlineData("amd64", "x86_64")]
+    [InlineData("arm64", "aarch64")]
+    public void Package_ForAProcessor_RunsOnItAndNeedsAnOldCLibraryOnly(string arch, string processor)
+    {
+        Assert.SkipUnless(Environment.GetEnvironmentVariable("BUOY_LONG") == "1", "takes minutes: BUOY_LONG=1");
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "needs root");
+        _ = Buoy.Tests.SharedData.RequireProgram($"{processor}-linux-gnu-gcc");
+        string qemu = Buoy.Tests.SharedData.RequireProgram($"qemu-{processor}");
+        string root = Buoy.Tests.SharedData.Repository;
+        string folder = Directory.CreateTempSubdirectory("buoy-package-").FullName;
+        try
+        {
+            string[] made = LabProcess.Run([$"{root}/buoy", "package", "--arch", arch, "--out", folder, "--fast"], null,
+                1_800_000).Require("package").Output.Split('\n');
+            Assert.Matches($@"Architecture: {arch}\n(?s:.*)libc6 \(>= 2\.([12]\d|3[01])\)",
+                LabProcess.Run(["dpkg-deb", "-f", made[0]]).Output);
+            LabProcess.Run([$"{root}/tests/boot/emulated.sh", made[4], qemu], null, 200_000).Require("emulation");
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
     private static string Files(string package) =>
         LabProcess.Run(["dpkg-deb", "-c", package]).Require("contents").Output;
 }

@@ -1,5 +1,5 @@
-"""client.py HOST PORT: asks the lab's API server ten times a second, each time on a new connection, beside one watch that never ends.
-SIGTERM ends it; then it tells how many requests failed and how often the watch ended, and its status is 1 if anything did."""
+"""client.py HOST PORT: asks the lab's API server up to fifty times a second, each time on a new connection, beside ten watches that never end.
+SIGTERM ends it; then it tells how many requests failed and how many watches ended, and its status is 1 if anything did."""
 import http.client, signal, ssl, sys, threading, time
 
 host, port = sys.argv[1], int(sys.argv[2])
@@ -17,7 +17,7 @@ def tell(what, error):
     print(time.strftime("%H:%M:%S"), what, repr(error), flush=True)
 
 
-def watch():
+def watch(opened):
     global events, ended
     while not stop.is_set():
         c = connection()
@@ -28,14 +28,18 @@ def watch():
                 if not answer.readline():
                     raise http.client.HTTPException("end of the stream")
                 events += 1
+                opened.set()
         except (OSError, http.client.HTTPException) as e:
             ended += 1
             tell("watch", e)
             time.sleep(0.1)
 
 
-watching = threading.Thread(target=watch)
-watching.start()
+for _ in range(10):
+    opened = threading.Event()
+    threading.Thread(target=watch, args=[opened]).start()
+    opened.wait(10)
+print("watching", flush=True)
 while not stop.is_set():
     requests += 1
     c = connection()
@@ -47,7 +51,8 @@ while not stop.is_set():
         failed += 1
         tell("request", e)
     c.close()
-    stop.wait(0.1)
-watching.join()
-print(f"{requests} requests, {failed} failed; {events} events of the watch, which ended {ended} times")
+    stop.wait(0.02)
+for thread in set(threading.enumerate()) - {threading.current_thread()}:
+    thread.join()
+print(f"{requests} requests, {failed} failed; {events} events of 10 watches, which ended {ended} times")
 sys.exit(1 if failed or ended else 0)

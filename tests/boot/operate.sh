@@ -2,8 +2,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/files.sh"
 until_true 60 "the address answers" answers
 idle hapx-node01
-ip netns exec "$lan" python3 "$(dirname "${BASH_SOURCE[0]}")/client.py" 192.168.4.20 6443 >"$work/client" &
-client=$!
+load
 for n in "${nodes[@]}"; do inside "$n" "sed -i 's/stats hide-version/&\n  stats refresh 5s/' /etc/haproxy/haproxy.cfg"; done
 on hapx-node01 "haproxy -c -f /etc/haproxy/haproxy.cfg"
 on hapx-node01 "crm resource reload haproxy-resource"
@@ -17,5 +16,4 @@ idle hapx-node01
 on hapx-node01 "buoy history"
 on hapx-node01 "buoy explain virtual-ip-resource"
 on hapx-node01 "buoy check"
-kill -TERM "$client"; wait "$client" || { cat "$work/client"; exit 1; }
-cat "$work/client"
+unload

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Boots Debian 12 in two systemd containers, installs the package there as the manual says, and serves a floating address through
+# Boots Debian in two systemd containers, installs the package there as the manual says, and serves a floating address through
 # reboots and a power-off. Prints each command that a person would type, with its node.
-#   tests/boot/run.sh PACKAGE.deb WAY      WAY is a file here: files, init and cloud lead to a cluster, operate and upgrade go on from there,
-#                                          balancer and mistakes need one machine
+#   tests/boot/run.sh PACKAGE.deb WAY      WAY is a file here: files, init and cloud lead to a cluster, operate, manual, third and upgrade
+#                                          go on from there, balancer, mistakes, originals, archive and pod need one machine
+# BUOY_BOOT_SUITE names another Debian than bookworm; BUOY_BOOT_FROM an older package that upgrade begins with.
 # Status 77: this machine cannot boot containers; the last line says why.
 set -euo pipefail
 package="$(realpath "$1")"; way="${2:-files}"
@@ -12,16 +13,19 @@ cannot() { echo "cannot boot: $*"; exit 77; }
 for tool in systemd-nspawn debootstrap ip curl nsenter; do command -v $tool >/dev/null || cannot "$tool is not installed"; done
 
 # A plain Debian, made once: what a cloud image has, and nothing of a cluster.
-base="${BUOY_BOOT_ROOT:-/var/cache/buoy/debian-12}"
+suite="${BUOY_BOOT_SUITE:-bookworm}"; base="${BUOY_BOOT_ROOT:-/var/cache/buoy/$suite}"
 if [ ! -e "$base/complete" ]; then
   rm -rf "$base"; mkdir -p "$base"
-  debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,iproute2,ca-certificates,curl,kmod,logrotate,python3-cffi-backend,cloud-init bookworm "$base/root" \
+  debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,iproute2,ca-certificates,curl,kmod,logrotate,python3-cffi-backend,cloud-init "$suite" "$base/root" \
     >"$base/log" 2>&1 || cannot "debootstrap failed, see $base/log"
   touch "$base/complete"
 fi
 
 id="buoy-boot-$$"; work="$(mktemp -d /var/tmp/$id.XXXX)"; lan="$id-lan"; nodes=(hapx-node01 hapx-node02)
-declare -A keeper=(); servers=()
+# Each machine gets a control group below ours: in a shared one their systemds take each other's services for their own.
+groups="$(findmnt -nft cgroup2 -o TARGET)" || cannot "cgroup2 is not mounted"
+own="$(sed -n 's/^0:://p' /proc/self/cgroup)/$id"
+declare -A keeper=(); servers=(); client=
 say() { printf '%s\n' "$*"; }
 clean() {
   local status=$? n first
@@ -36,8 +40,11 @@ clean() {
     umount -l "$work/$n/root" 2>/dev/null || true
     ip netns del "$id-$n" 2>/dev/null || true
   done
-  kill "${servers[@]}" 2>/dev/null || true
+  kill "${servers[@]}" $client 2>/dev/null || true
   ip netns del "$lan" 2>/dev/null || true
+  for n in "$groups$own" "/sys/fs/cgroup/systemd$own"; do
+    for _ in {1..50}; do [ -d "$n" ] && ! find "$n" -depth -type d -delete 2>/dev/null && sleep 0.1 || break; done
+  done
   [ -n "${KEEP:-}" ] || rm -rf "$work"
   exit $status
 }
@@ -61,12 +68,14 @@ machine() { # machine NAME NUMBER: its disk and network, both of which outlive a
 }
 power() { # power NAME: on, again after each reboot, until it is switched off
   local n="$1"; rm -f "$work/$n.off"
+  mkdir -p "$groups$own/$n" || cannot "no control group can be made"
   setsid bash -c 'until [ -e "$1.stop" ]; do
+    group="$4/boot-$$-$((boots += 1))"; mkdir "$group"; echo $$ >"$group/cgroup.procs"
     SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 systemd-nspawn -q -D "$1/root" -M "$2" --register=no --keep-unit --capability=CAP_NET_ADMIN,CAP_NET_RAW \
-      --network-namespace-path="/run/netns/$3" --resolv-conf=off \
+      --network-namespace-path="/run/netns/$3" --system-call-filter=bpf --resolv-conf=off \
       --timezone=off --console=pipe --boot </dev/null >>"$1.console" 2>&1
     [ $? = 133 ] || break
-  done; touch "$1.off"' power "$work/$n" "$n" "$id-$n" &
+  done; touch "$1.off"' power "$work/$n" "$n" "$id-$n" "$groups$own/$n" &
   keeper[$n]=$!
 }
 leader() { local p; p="$(pgrep -P "${keeper[$1]}" systemd-nspawn)" && pgrep -P "$p" | head -1; }
@@ -96,6 +105,27 @@ holder() { local n; for n in "${nodes[@]}"; do [[ "$(ip -n "$id-$n" addr)" != *1
 one_holder() { [ "$(holder | wc -l)" = 1 ]; }
 install_package() { on "$1" "apt install ./buoy_*.deb"; }
 put() { cp "$2" "$work/$1/root$3"; say "$1: $(basename "$2") -> $3"; }
+says() { # says NAME TEXT COMMAND: the command's output has the text, whatever its status
+  local output; output="$(on "$1" "$3" || true)"; say "$output"
+  grep -qF -- "$2" <<<"$(tail -n +2 <<<"$output")" || { say "expected: $2"; exit 1; }
+}
+fill() { # fill COMMAND PLACEHOLDER=VALUE…: a command of the manual with its placeholders replaced
+  local command="$1" pair; shift
+  for pair; do command="${command//"${pair%%=*}"/"${pair#*=}"}"; done; say "$command"
+}
+fetch() { # fetch NAME PACKAGE…: into apt's cache before the machine boots, since it reaches no mirror then
+  chroot "$work/$1/root" sh -c 'echo "APT::Install-Recommends false;" >/etc/apt/apt.conf.d/50here && apt-get update &&
+    apt-get install -y --download-only "$@"' fetch "${@:2}" >"$work/fetch" 2>&1 || cannot "apt-get: $(tail -1 "$work/fetch")"
+}
+load() { # load [ADDRESS]: a client asks from now on
+  rm -f "$work/client"
+  ip netns exec "$lan" python3 "$root/tests/boot/client.py" "${1:-192.168.4.20}" 6443 >"$work/client" & client=$!
+  until_true 30 "the client's watches are open" grep -q watching "$work/client"
+}
+unload() { # prints what the client noticed; fails if that is anything
+  local status=0; kill -TERM "$client"; wait "$client" || status=$?
+  client=; tail -n +2 "$work/client"; return $status
+}
 
 machine hapx-node01 1; machine hapx-node02 2
 
@@ -123,11 +153,15 @@ until_true 10 "one node holds the address" one_holder
 
 active="$(holder)"
 say "--- $active, which holds the address, is powered off"
+[ "$way" = init ] || load
+[ "$way" != cloud ] || until_true 20 "the watches are protected" inside "$active" "buoy metrics | grep -E '^buoy_protected_connections.* [0-9]{2}'"
 on "$active" "systemctl poweroff" || true
 until_true 60 "$active is off" test -e "$work/$active.off"
 until_true 30 "the address answers" answers
 other=hapx-node01; [ "$active" = hapx-node01 ] && other=hapx-node02
 [ "$(holder)" = "$other" ] || { say "the address is held by '$(holder)', expected $other"; exit 1; }
+# Open connections end with their machine unless BUOY_SPLICE is on, as cloud-init sets it. No request may fail.
+[ "$way" = init ] || unload || { [ "$way" != cloud ] && grep -q " 0 failed" "$work/client"; } || exit 1
 
 say "--- and on again"
 power "$active"
