@@ -3,36 +3,51 @@ using Buoy.Tests;
 
 namespace Buoy.House.Tests;
 
-/// <summary>What the manual has people type is typed by the tests that boot machines (<c>tests/boot</c>).</summary>
+/// <summary>
+/// What the manual has people type, in a block or within a sentence, is typed by the tests that boot machines
+/// (<c>tests/boot</c>).
+/// </summary>
 public sealed partial class ManualTests
 {
-    /// <summary>Commands that they cannot run, and why.</summary>
-    private static readonly Dictionary<string, string> Exceptions = new()
+    private const string Programs = @"(\./)?(adduser|apt|buoy|chmod|corosync-\w+|crictl|crm\w*|ctr|echo|haproxy|install"
+        + "|journalctl|kill|printf|systemctl|zcat) ";
+
+    private static readonly string[] Pages =
+        ["install", "migrate", "operate", "console", "troubleshoot", "security", "reference"];
+
+    /// <summary>Commands that a test of the lab runs instead: its file, and words of it that show this.</summary>
+    private static readonly Dictionary<string, (string File, string Words)> InTheLab = new()
     {
-        ["apt install haproxy corosync pacemaker crmsh"] = "the machines reach no mirror",
-        ["buoy witness"] = "a third machine: the lab's WitnessTests has one",
-        ["buoy witness --certificates"] = "the same",
-        ["crm cluster witness add w1.example 7KQ2-M9XD-40TB-WZ3H-E5RA"] = "the same",
-        ["./buoy install --prefix /usr/local"] = "InstallTests installs without a package",
+        ["./buoy package"] = ("PackageTests.cs", "package.sh"),
+        ["./buoy package --arch amd64"] = ("PackageTests.cs", "\"amd64\""),
+        ["./buoy package --arch arm64"] = ("PackageTests.cs", "\"arm64\""),
+        ["buoy corosync-qdevice-tool -s"] = ("QnetdTests.cs", "\"corosync-qdevice-tool\", \"-s\""),
     };
 
-    [Theory]
-    [InlineData("install.md")]
-    [InlineData("migrate.md")]
-    [InlineData("operate.md")]
-    public void Commands_OfAPage_AreRunByATest(string page)
+    /// <summary>Commands that no test runs, and why.</summary>
+    private static readonly Dictionary<string, string> Untested = new()
     {
-        string scripts = string.Concat(
-            Directory.GetFiles(Path.Combine(SharedData.Repository, "tests", "boot"), "*.sh").Select(File.ReadAllText));
-        string[] commands = [.. File.ReadLines(Path.Combine(SharedData.Repository, "docs", page))
-            .Where(l => Typed().IsMatch(l)).Select(l => l.Trim())];
-        Assert.NotEmpty(commands);
-        string[] untried =
-            [.. commands.Where(c => !Exceptions.ContainsKey(c) && !scripts.Contains(c, StringComparison.Ordinal))];
-        Assert.Empty(untried);
+        ["crictl exec -i $(crictl ps -q --name buoy) buoy crm configure < cluster.crm"] = "it needs a kubelet",
+    };
+
+    [Fact]
+    public void Commands_OfTheManual_AreRunByATest()
+    {
+        string tests = Path.Combine(SharedData.Repository, "tests");
+        string scripts = string.Join('\n', Directory.GetFiles(Path.Combine(tests, "boot"), "*.sh")
+            .SelectMany(File.ReadLines).Where(l => !l.StartsWith('#')));
+        var commands = Pages.Select(p => File.ReadAllText(Path.Combine(SharedData.Repository, "docs", p + ".md")))
+            .Select(text => Regex.Replace(text, "(?s)<!-- generated: commands.*?<!-- end", ""))
+            .SelectMany(text => Typed().Matches(text)).Select(m => m.Value).ToHashSet();
+
+        Assert.Equal(string.Join('\n', InTheLab.Keys.Concat(Untested.Keys).Order()),
+            string.Join('\n', commands.Where(c => !scripts.Contains(c, StringComparison.Ordinal)).Order()));
+        Assert.All(InTheLab.Values,
+            t => Assert.Contains(t.Words, File.ReadAllText(Path.Combine(tests, "Buoy.Lab", t.File))));
+        TestContext.Current.TestOutputHelper?.WriteLine($"{commands.Count - Untested.Count} of {commands.Count} run");
     }
 
-    /// <summary>An indented line that begins with a program's name; others are what programs print.</summary>
-    [GeneratedRegex(@"^ {4}(\./)?(apt|buoy|corosync-\w+|crm|haproxy|systemctl) ")]
+    /// <summary>Code that begins with a program's name; other code is what programs print or read.</summary>
+    [GeneratedRegex("(?<=^ {4})" + Programs + ".*|(?<=`)" + Programs + "[^`\n]*(?=`)", RegexOptions.Multiline)]
     private static partial Regex Typed();
 }

@@ -1,0 +1,77 @@
+using System.Reflection;
+using System.Text.RegularExpressions;
+using Buoy.Catalog;
+using Buoy.Composition;
+using Buoy.Control;
+using Buoy.Metrics;
+using Buoy.Tests;
+
+namespace Buoy.House.Tests;
+
+/// <summary>docs/reference.md lists all that the program has. BUOY_REWRITE=reference writes its tables anew.</summary>
+public sealed class ReferenceTests
+{
+    private const BindingFlags Hidden = BindingFlags.Static | BindingFlags.NonPublic;
+    private static readonly string Page = Path.Combine(SharedData.Repository, "docs", "reference.md");
+
+    [Fact]
+    public void Tables_OfCommandsAgentsAndMetrics_AreThoseOfTheProgram()
+    {
+        var tables = new Dictionary<string, string>
+        {
+            ["commands"] = Table(["command", "what it does"], Word.All.Select(w => Row($"`{w.Usage}`", w.Summary)))
+                + $"\nIt also acts as these programs, as its first word or under their name: {Code(Commands.Names)}.\n",
+            ["agents"] = string.Join('\n', BuiltInAgents.All.Select(a => $"### {a.Name}\n{a.Long}\n\n"
+                + Table(["parameter", "default", "meaning"], a.Parameters.Select(p =>
+                    Row($"`{p.Name}`", p.IsRequired ? "required" : p.Default ?? "", p.Explanation))))),
+            ["metrics"] = Table(["metric", "type", "labels", "meaning"], AllMetrics().Select(m =>
+                Row($"`{m.Name}`", m.Kind.ToString().ToLowerInvariant(), Code(m.Labels), m.Help))),
+        };
+        string wanted = Regex.Replace(File.ReadAllText(Page), @"(?s)(<!-- generated: (\w+) -->\n).*?(?=<!-- end)",
+            m => $"{m.Groups[1]}\n{tables[m.Groups[2].Value]}\n");
+        if (Environment.GetEnvironmentVariable("BUOY_REWRITE") == "reference")
+        {
+            File.WriteAllText(Page, wanted);
+        }
+
+        Assert.True(wanted == File.ReadAllText(Page), "docs/reference.md is out of date: BUOY_REWRITE=reference");
+    }
+
+    [Theory]
+    [InlineData("Environment", @"""(BUOY_[A-Z_]+)(?<!_FDS?)""", "`{0}`")]
+    [InlineData("Metrics", @"""(buoy_[a-z_]+)"",\s+[""M]", "`{0}`")]
+    [InlineData("Log messages", @"\[LoggerMessage\((?:EventId = )?(\d+)", "\n| {0} |")]
+    public void Names_InTheSources_AreListed(string chapter, string pattern, string entry) => Lists(chapter,
+        Directory.EnumerateFiles(Path.Combine(SharedData.Repository, "src"), "*.cs", SearchOption.AllDirectories)
+            .Where(f => !Regex.IsMatch(f, "/src/(.*/obj|Buoy/Lab)/"))
+            .SelectMany(f => Regex.Matches(File.ReadAllText(f), pattern))
+            .Select(m => string.Format(null, entry, m.Groups[1])));
+
+    [Fact]
+    public void ExitCodes_OfTheDaemonsAnswers_AreListed() =>
+        Lists("Exit codes", typeof(ControlStatus).GetFields().Select(f => $"\n| {f.GetRawConstantValue()} |"));
+
+    private static void Lists(string chapter, IEnumerable<string> entries)
+    {
+        string text = File.ReadAllText(Page).Split($"\n## {chapter}\n")[1].Split("\n## ")[0];
+        var all = entries.ToHashSet();
+        Assert.NotEmpty(all);
+        Assert.Equal([], all.Where(e => !text.Contains(e, StringComparison.Ordinal)));
+    }
+
+    private static IEnumerable<Metric> AllMetrics()
+    {
+        var balancer = (Array)Type.GetType("Buoy.Balancer.Metrics.OwnMetrics, Buoy.Balancer")!
+            .GetField("All", Hidden)!.GetValue(null)!;
+        return typeof(Shell.Metrics.ClusterMetrics).GetFields(Hidden).Select(f => f.GetValue(null))
+            .Concat(balancer.Cast<System.Runtime.CompilerServices.ITuple>().Select(t => t[0])).OfType<Metric>();
+    }
+
+    private static string Table(string[] head, IEnumerable<string> rows) =>
+        Row(head) + Row([.. head.Select(_ => "---")]) + string.Concat(rows);
+
+    private static string Row(params string[] cells) =>
+        $"| {string.Join(" | ", cells.Select(c => c.Replace("|", "\\|", StringComparison.Ordinal)))} |\n";
+
+    private static string Code(IEnumerable<string> names) => string.Join(", ", names.Select(n => $"`{n}`"));
+}
