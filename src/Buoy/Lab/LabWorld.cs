@@ -46,6 +46,9 @@ internal sealed class LabWorld : IDisposable
     private readonly ConcurrentDictionary<string, string> _programs = [];
     private readonly int _nodes;
 
+    /// <summary>What a node gets at each boot beside its IPv4 address.</summary>
+    private Action<string>? _configure;
+
     private LabWorld(
         string program, string scratch, Process init, int initPid, bool userNamespace, int nodes, LabNetwork network)
     {
@@ -171,6 +174,7 @@ internal sealed class LabWorld : IDisposable
         // nsenter -p forks: nsenter, then unshare (which ip became), then the node's process 1.
         int unshare = ChildOf(p.Id);
         _machines[node] = (p, ChildOf(unshare));
+        _configure?.Invoke(node);
     }
 
     /// <summary>
@@ -319,9 +323,11 @@ internal sealed class LabWorld : IDisposable
             a=$(ip -4 -o addr show dev "$1" | sed -n 's/.*inet [0-9.]*\.\([0-9]*\)\/.*/\1/p')
             ip addr add "$2$a/64" dev "$1" nodad
             """;
+        _configure = node =>
+            InNode(node, ["sh", "-c", add, "sh", _net.Nic, LabNetwork.Prefix6]).Require("IPv6 address");
         foreach (string node in Nodes)
         {
-            InNode(node, ["sh", "-c", add, "sh", _net.Nic, LabNetwork.Prefix6]).Require("IPv6 address");
+            _configure(node);
         }
 
         foreach (string host in (string[])["client", .. LabNetwork.Servers])
