@@ -34,7 +34,8 @@ internal static unsafe class ListenerFactory
     private static bool SharesPorts(BalancerConfig config) => !config.Global.Kept.ContainsKey("noreuseport");
 
     /// <summary>The listening descriptor, or -1 and the message.</summary>
-    public static int Open(BalancerConfig config, BindConfig bind, out string error)
+    /// <param name="paused">A TCP port is only bound; it listens when its frontend is enabled.</param>
+    public static int Open(BalancerConfig config, BindConfig bind, out string error, bool paused = false)
     {
         error = "";
         if (bind.Fd is int inherited)
@@ -53,7 +54,7 @@ internal static unsafe class ListenerFactory
 
         return bind.UnixPath is { } path
             ? OpenUnix(path, bind, Backlog(config, bind), out error)
-            : OpenInternet(config, bind, out error);
+            : OpenInternet(config, bind, paused, out error);
     }
 
     /// <summary>
@@ -140,7 +141,7 @@ internal static unsafe class ListenerFactory
         }
     }
 
-    private static int OpenInternet(BalancerConfig config, BindConfig bind, out string error)
+    private static int OpenInternet(BalancerConfig config, BindConfig bind, bool paused, out string error)
     {
         var end = bind.EndPoint!;
         bool six = end.AddressFamily == AddressFamily.InterNetworkV6;
@@ -205,7 +206,7 @@ internal static unsafe class ListenerFactory
             Set(fd, IPPROTO_TCP, TCP_FASTOPEN, backlog);
         }
 
-        if (listen(fd, backlog) < 0)
+        if (!paused && listen(fd, backlog) < 0)
         {
             return Fail(fd, "cannot listen to socket", Name(end), out error);
         }

@@ -12,7 +12,7 @@ public sealed class BalancerParts : IBalancerParts
 {
     /// <inheritdoc/>
     public IDataPlane CreateDataPlane(BalancerState state, ILogSink logs, ILocalService? local) =>
-        new DataPlane(state, logs, local, TlsChannels.For(state.Config));
+        new DataPlane(state, logs, local, TlsChannels.For(state.Config)) { BindsPaused = BalancerProcess.IsStandby };
 
     /// <inheritdoc/>
     public IControlPlane CreateControl(BalancerState state) => new Control(state);

@@ -33,7 +33,8 @@ internal sealed class BalancerProcess : IDisposable
     /// <summary>
     /// It waits on a node that may have to answer at once: it does not listen until it is told to (SIGTTIN).
     /// </summary>
-    private readonly bool _standby = Environment.GetEnvironmentVariable("BUOY_STANDBY") == "1";
+    internal static bool IsStandby { get; } = Environment.GetEnvironmentVariable("BUOY_STANDBY") == "1";
+
     private bool _paused;
     private bool _pinging;
     private bool _serves;
@@ -112,7 +113,7 @@ internal sealed class BalancerProcess : IDisposable
     private void Serve()
     {
         _plane.Start();
-        if (_standby)
+        if (IsStandby)
         {
             SetPaused(true);
         }
@@ -160,7 +161,7 @@ internal sealed class BalancerProcess : IDisposable
     private void SetPaused(bool paused)
     {
         _paused = paused;
-        if (_standby && !paused)
+        if (IsStandby && !paused)
         {
             _control.BeginServing(() => _loop.Post(SetFrontends));
         }
@@ -176,7 +177,7 @@ internal sealed class BalancerProcess : IDisposable
         foreach (var p in _stopping ? [] : _state.Config.Proxies.Where(static p => !p.Disabled && p.Binds.Count > 0))
         {
             _plane.SetFrontend(p.Index, !paused);
-            if (!_standby)
+            if (!IsStandby)
             {
                 _messages.Write(Severity.Warning, $"{(paused ? "Paused" : "Resumed")} proxy {p.Name}.");
             }
