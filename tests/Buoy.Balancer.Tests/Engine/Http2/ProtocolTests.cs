@@ -6,10 +6,12 @@ namespace Buoy.Balancer.Tests.Engine.Http2;
 /// <summary>One case of <c>rfc9113.txt</c> or <c>answers.txt</c>.</summary>
 internal sealed record ProtocolCase(string Name, string[] Lines)
 {
-    public static IEnumerable<ProtocolCase> All(string file = "rfc9113.txt", [CallerFilePath] string here = "") =>
-        File.ReadAllText(Path.Combine(Path.GetDirectoryName(here)!, file)).Split("\n== ")[1..]
+    public static IEnumerable<ProtocolCase> All(string file = "rfc9113.txt") =>
+        File.ReadAllText(Path.Combine(Folder(), file)).Split("\n== ")[1..]
             .Select(text => text.Split('\n', StringSplitOptions.RemoveEmptyEntries))
             .Select(lines => new ProtocolCase(lines[0], lines[1..]));
+
+    private static string Folder([CallerFilePath] string here = "") => Path.GetDirectoryName(here)!;
 
     public IEnumerable<string> Sent => Of('>');
 

@@ -1,0 +1,39 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+
+namespace Buoy.Balancer.Tests.Fuzz;
+
+/// <summary>
+/// Plays the kept seeds and a few changes of them. <c>tests/fuzz.sh</c> makes a campaign of that: it sets
+/// BUOY_FUZZ_MINUTES, and has the code tell which branches an input takes.
+/// </summary>
+public sealed class FuzzTests
+{
+    [Fact]
+    public void Hpack_OfAnyBytes_AgreesWithAPlainDecoder() => Run("hpack", new HpackTarget());
+
+    [Fact]
+    public void Frames_OfAnyBytes_BecomeWholeMessagesOrNone() => Run("frames", new FrameTarget());
+
+    [Fact]
+    public void Hello_OfAnyBytes_IsReadWithinThem()
+    {
+        Assert.SkipWhen(Buoy.Tls.TlsLibrary.Problem is not null, "OpenSSL 3 is not installed");
+        using var target = new HelloTarget();
+        Run("hello", target);
+    }
+
+    private static void Run(string name, IFuzzTarget target, [CallerFilePath] string here = "")
+    {
+        string seeds = Path.Combine(Path.GetDirectoryName(here)!, "seeds", name + ".txt");
+        if (Environment.GetEnvironmentVariable("BUOY_FUZZ_MINUTES") is not { } minutes)
+        {
+            new Campaign(target, seeds, new Random(1)).Try(1000);
+            return;
+        }
+
+        new Campaign(target, seeds, new Random()).Run(
+            TimeSpan.FromMinutes(double.Parse(minutes, CultureInfo.InvariantCulture)),
+            Path.Combine(AppContext.BaseDirectory, name + ".progress"));
+    }
+}
