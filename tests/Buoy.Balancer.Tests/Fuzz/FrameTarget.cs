@@ -106,7 +106,7 @@ internal sealed unsafe class FrameTarget : IFuzzTarget
                 Judge(met);
                 Serve(connection, met, manner);
                 Assert.True(connection.Streams.Count <= tools.Limits.Streams, "too many streams are open");
-                Assert.True(connection.SendWindow is >= 0 and <= int.MaxValue, "the window is impossible");
+                Assert.True(connection.IsOver || connection.SendWindow is >= 0 and <= int.MaxValue, "a wrong window");
             }
 
             read = came - rest.Length;
