@@ -110,6 +110,9 @@ internal sealed class Http2Connection
     /// <summary>A server takes WebSockets (RFC 8441, 3).</summary>
     public bool TakesWebSockets { get; private set; }
 
+    /// <summary>Streams that the peer may have open.</summary>
+    public int MostStreams => _limits.Streams;
+
     /// <summary>May we open another stream?</summary>
     public bool HasRoom => !IsOver && !HasLeft && Streams.Count < Math.Min(_peerStreams, _limits.Streams)
         && _streams.Highest < int.MaxValue - 2;
@@ -867,7 +870,13 @@ internal sealed class Http2Connection
 
         if (!IsOver)
         {
-            Output.Write(FrameType.RstStream, stream.Id, (int)(stream.LocalEnded ? ErrorCode.NoError : code));
+            // A client whose window has room for the rest ends the stream by itself. Some (curl 7.88) would take a
+            // reset for a failure, and drop the answer.
+            if (_client || !stream.LocalEnded || !_windows.HasRoomForRest(stream))
+            {
+                Output.Write(FrameType.RstStream, stream.Id, (int)(stream.LocalEnded ? ErrorCode.NoError : code));
+            }
+
             if (!_client && stream.LocalEnded)
             {
                 _streams.NoteAnswered(stream);

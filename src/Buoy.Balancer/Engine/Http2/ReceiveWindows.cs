@@ -49,6 +49,10 @@ internal sealed class ReceiveWindows
         _firstOfStream = _limits.StreamWindow;
     }
 
+    /// <summary>Can the peer send all that it promised, also once it has read our settings?</summary>
+    public bool HasRoomForRest(Http2Stream stream) =>
+        stream.Promised >= 0 && stream.Promised <= stream.ReceiveWindow + _limits.StreamWindow - _firstOfStream;
+
     /// <summary>DATA came. False where the connection's window had no room for it.</summary>
     public bool Arrive(int bytes)
     {
