@@ -18,7 +18,13 @@ internal static class BalancerBench
     /// <summary>
     /// A workload: the generator's words, its connections (0 = as asked for), the port, what a unit is called.
     /// </summary>
-    private sealed record Work(string Name, string Load, int Connections, int Port, string Unit, double Scale);
+    private sealed record Work(string Name, string Load, int Connections, int Port, string Unit, double Scale)
+    {
+        public TlsLoad? Tls { get; init; }
+    }
+
+    private static Work OverTls(string name, TlsLoad load, string unit = "req") =>
+        new(name, "", 8, BenchSide.TlsPort, unit, unit == "GB" ? 1e9 : 1) { Tls = load };
 
     private static readonly Work[] s_works =
     [
@@ -32,13 +38,22 @@ internal static class BalancerBench
         new("h10k", "http 10000", 0, BenchSide.HttpPort, "req", 1),
         new("h1m", "http 1000000", 16, BenchSide.HttpPort, "req", 1),
         new("hclose", "httpclose 100", 0, BenchSide.HttpPort, "req", 1),
+        OverTls("handshake", new(100, 0, 400, Fresh: true), "conn"),
+        OverTls("tls100", new(100, 0, 20_000)),
+        OverTls("tls1m", new(1_000_000, 0, 500), "GB"),
+        OverTls("h2x10", new(100, 10, 20_000)),
+        OverTls("h2x1", new(100, 1, 20_000)),
+        OverTls("h2-10k", new(10_000, 10, 10_000)),
+        OverTls("h2-1m", new(1_000_000, 4, 500), "GB"),
     ];
 
     public static int Run(string[] args)
     {
         var works = new Option<string>("--workloads", "-w")
         {
-            DefaultValueFactory = _ => string.Join(',', s_works.Select(w => w.Name)), HelpName = "NAME,…",
+            DefaultValueFactory = _ =>
+                string.Join(',', s_works.Where(w => w.Tls is null || InPath("h2load")).Select(w => w.Name)),
+            HelpName = "NAME,…",
             Description = "what to measure: " + string.Join(", ", s_works.Select(w => w.Name)),
         };
         var rounds = new Option<int>("--rounds", "-r") { DefaultValueFactory = _ => 5, HelpName = "N" };
@@ -52,13 +67,17 @@ internal static class BalancerBench
             HelpName = "COMMAND", Description =
                 "what to compare with; {cfg} is the configuration's path (default: haproxy where it is installed)",
         };
+        var own = new Option<string>("--ours")
+        {
+            HelpName = "COMMAND", Description = "how ours is run, likewise: with the other's OpenSSL, for instance",
+        };
         var proxyCpus = new Option<string>("--proxy-cpus") { DefaultValueFactory = _ => "0", HelpName = "LIST" };
         var loadCpus = new Option<string>(
             "--load-cpus") { DefaultValueFactory = _ =>
                 $"{Math.Max(0, Environment.ProcessorCount - 1)}", HelpName = "LIST" };
         var root = new Command("bench", "Measures the balancer, beside HAProxy where that is installed. Needs root.")
         {
-            works, rounds, seconds, threads, connections, other, proxyCpus, loadCpus,
+            works, rounds, seconds, threads, connections, other, own, proxyCpus, loadCpus,
         };
         int status = 0;
         root.SetAction(p =>
@@ -69,6 +88,7 @@ internal static class BalancerBench
             string? rival = p.GetValue(other) ?? (InPath("haproxy") ? "haproxy -db -f {cfg}" : null);
             status = Compare(
                 chosen, p.GetValue(rounds), p.GetValue(seconds), p.GetValue(connections), rival,
+                p.GetValue(own) ?? $"{Environment.ProcessPath} balancer -db -f {{cfg}}",
                 new BenchSide.Setting(p.GetValue(threads), p.GetValue(proxyCpus)!, p.GetValue(loadCpus)!));
         });
         try
@@ -85,9 +105,15 @@ internal static class BalancerBench
     }
 
     private static int Compare(
-        List<Work> works, int rounds, double seconds, int connections, string? rival, BenchSide.Setting setting)
+        List<Work> works, int rounds, double seconds, int connections, string? rival, string ours,
+        BenchSide.Setting setting)
     {
-        string ours = $"{Environment.ProcessPath} balancer -db -f {{cfg}}";
+        if (works.Find(w => w.Tls is not null) is { } secure)
+        {
+            setting = InPath("h2load") ? setting with { Certificate = TlsLoad.Certificate() }
+                : throw new LabException($"'{secure.Name}' needs h2load, of the package nghttp2-client");
+        }
+
         (string Name, string Command)[] commands = rival is null
             ? [("buoy", ours)] : [("haproxy", rival), ("again", rival), ("buoy", ours)];
         var sides = new List<BenchSide>();
@@ -117,7 +143,8 @@ internal static class BalancerBench
                     foreach (var side in sides.Skip(round % sides.Count).Concat(sides.Take(round % sides.Count)))
                     {
                         int n = work.Connections > 0 ? work.Connections : connections;
-                        found[side].Add(work.Name == "idle"
+                        found[side].Add(work.Tls is { } tls ? side.Measure(tls, n, seconds, work.Scale)
+                            : work.Name == "idle"
                             ? side.Idle(work.Port, n) : side.Measure(work.Load, work.Port, n, seconds, work.Scale));
                     }
                 }

@@ -8,6 +8,7 @@ internal sealed class BenchSide : IDisposable
 {
     public const int TcpPort = 8001;
     public const int HttpPort = 8002;
+    public const int TlsPort = 8003;
     private const int ServerPort = 9000;
     private readonly List<Process> _processes = [];
     private readonly string _folder = Directory.CreateTempSubdirectory("buoy-bench-").FullName;
@@ -32,6 +33,14 @@ internal sealed class BenchSide : IDisposable
                 $"{name}: the server");
             string config = Path.Combine(_folder, "bench.cfg");
             File.WriteAllText(config, Config(setting.Threads));
+            if (setting.Certificate is { } pem)
+            {
+                File.WriteAllText(config + ".pem", pem);
+                File.AppendAllText(config, "frontend s\n  mode http\n  default_backend hs\n"
+                    + $"  bind 127.0.0.1:{TlsPort} ssl crt {config}.pem alpn h2,http/1.1 curves X25519 "
+                    + "ciphersuites TLS_AES_128_GCM_SHA256\n");
+            }
+
             string[] words = command.Replace("{cfg}", config, StringComparison.Ordinal).Split(' ',
                 StringSplitOptions.RemoveEmptyEntries);
             _proxy = Start([.. _enter, "taskset", "-c", setting.ProxyCpus, .. words], null, name);
@@ -47,7 +56,11 @@ internal sealed class BenchSide : IDisposable
     }
 
     /// <summary>nbthread, and the processors of the balancer and of load and server, as taskset takes them.</summary>
-    public sealed record Setting(int Threads, string ProxyCpus, string LoadCpus);
+    public sealed record Setting(int Threads, string ProxyCpus, string LoadCpus)
+    {
+        /// <summary>In PEM; null = no workload has TLS.</summary>
+        public string? Certificate { get; init; }
+    }
 
     /// <summary>Units per second; CPU µs per unit (idle: bytes per connection); times in µs.</summary>
     public sealed record Figures(double Rate, double Cpu, double P50, double P99, long Errors);
@@ -92,6 +105,23 @@ internal sealed class BenchSide : IDisposable
             n / double.Parse(took, c), n > 0 ? used * 1e6 / n : 0, scale > 1 ? 0 : double.Parse(p50, c),
             scale > 1 ? 0 : double.Parse(p99, c),
             long.Parse(errors, c));
+    }
+
+    /// <summary>Loads it once over TLS. A handshake is no part of a request's time, so it has none.</summary>
+    public Figures Measure(TlsLoad load, int connections, double seconds, double scale)
+    {
+        string log = Path.Combine(_folder, "requests");
+        File.Delete(log);
+        int requests = Math.Max(connections, (int)(load.PerSecond * seconds));
+        var (before, clock) = (CpuSeconds(), Stopwatch.StartNew());
+        LabProcess.Run([.. _enter, "taskset", "-c", _setting.LoadCpus, .. load.Command(requests, connections, log)])
+            .Require("h2load");
+        double used = CpuSeconds() - before, took = clock.Elapsed.TotalSeconds;
+        double[] times = TlsLoad.Times(log) is [_, ..] some ? some
+            : throw new LabException($"{_name} answers nothing over TLS");
+        double n = times.Length * (scale > 1 ? load.Size / scale : 1);
+        double At(double share) => load.Fresh ? 0 : times[(int)(times.Length * share)];
+        return new(n / took, used * 1e6 / n, At(0.5), At(0.99), requests - times.Length);
     }
 
     /// <summary>Memory (proportional set size) that connections take which do nothing.</summary>

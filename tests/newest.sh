@@ -1,0 +1,7 @@
+#!/usr/bin/env bash
+# Runs the haproxy of the root that originals.sh makes, with that root's libraries and this machine's files.
+# NEWEST_PROGRAM names another program to run so: ours, to compare both on one OpenSSL.
+root="${BUOY_ORIGINALS:-$(dirname "${BASH_SOURCE[0]}")/../../sid}"
+libraries="$root/usr/lib/$HOSTTYPE-linux-gnu"
+[ -d "$libraries" ] || { echo "there is no root in $root: tests/originals.sh makes it" >&2; exit 1; }
+exec "$libraries"/ld-linux-*.so.? --library-path "$libraries" "${NEWEST_PROGRAM:-$root/usr/sbin/haproxy}" "$@"
