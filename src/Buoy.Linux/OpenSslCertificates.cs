@@ -9,6 +9,15 @@ internal static unsafe partial class OpenSslCertificates
     public const string Rsa = "RSA", Ec = "EC", Dh = "DH", Dsa = "DSA";
 
     [LibraryImport(OpenSsl.Crypto)]
+    public static partial int X509_get_ext_by_NID(nint certificate, int kind, int after);
+
+    [LibraryImport(OpenSsl.Crypto)]
+    public static partial nint X509_get_ext(nint certificate, int at);
+
+    [LibraryImport(OpenSsl.Crypto)]
+    public static partial int X509V3_EXT_print(nint bio, nint extension, nuint flags, int indent);
+
+    [LibraryImport(OpenSsl.Crypto)]
     public static partial nint PEM_read_bio_PrivateKey(nint bio, nint into, nint callback, byte* password);
 
     [LibraryImport(OpenSsl.Crypto)]

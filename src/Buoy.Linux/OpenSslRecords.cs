@@ -138,6 +138,12 @@ internal static unsafe partial class OpenSslRecords
     public static partial nint SSL_get_peer_cert_chain(nint ssl);
 
     [LibraryImport(OpenSsl.Ssl)]
+    public static partial nint SSL_get0_verified_chain(nint ssl);
+
+    [LibraryImport(OpenSsl.Ssl)]
+    public static partial nint SSL_group_to_name(nint ssl, int group);
+
+    [LibraryImport(OpenSsl.Ssl)]
     public static partial nint SSL_get1_session(nint ssl);
 
     [LibraryImport(OpenSsl.Ssl)]

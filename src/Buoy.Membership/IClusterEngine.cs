@@ -73,6 +73,9 @@ public interface IClusterEngine : IDisposable
     /// <summary>Effective token time-out, ms.</summary>
     int TokenMs { get; }
 
+    /// <summary>Nobody can read on the wire what is sent now.</summary>
+    bool IsEncrypted => false;
+
     /// <summary>Begins; the first view (at least this node alone) follows through <paramref name="sink"/>.</summary>
     void Start(IClusterEngineSink sink);
 

@@ -23,6 +23,15 @@ public sealed unsafe class CertificateStatus
     /// <summary>The certificate that it is about, as the answer names it (RFC 6960, 4.1.1), in DER.</summary>
     public byte[] Certificate { get; }
 
+    /// <summary>As the issuer signed it.</summary>
+    public ReadOnlySpan<byte> Der => _answer;
+
+    /// <summary>It says neither "good" nor "revoked".</summary>
+    public bool IsUnknown { get; private init; }
+
+    /// <summary>When it was true.</summary>
+    public DateTimeOffset From { get; private init; }
+
     /// <summary>Afterwards it is not sent any more.</summary>
     public DateTimeOffset Until { get; }
 
@@ -55,10 +64,14 @@ public sealed unsafe class CertificateStatus
             _ = data.ReadGeneralizedTime();
             var one = data.ReadSequence().ReadSequence();
             byte[] certificate = one.ReadEncodedValue().ToArray();
+            bool unknown = one.PeekTag().TagValue == 2;
             one.ReadEncodedValue();
-            _ = one.ReadGeneralizedTime();
+            var from = one.ReadGeneralizedTime();
             return new CertificateStatus(answer, certificate, one.HasData && one.PeekTag() == context
-                ? one.ReadSequence(context).ReadGeneralizedTime() : DateTimeOffset.MaxValue);
+                ? one.ReadSequence(context).ReadGeneralizedTime() : DateTimeOffset.MaxValue)
+            {
+                From = from, IsUnknown = unknown,
+            };
         }
         catch (AsnContentException)
         {

@@ -23,6 +23,9 @@ public sealed class CertificateStore
     /// <summary>issuers-chain-path: a folder of chains for certificates that come without one.</summary>
     public string? ChainFolder { get; set; }
 
+    /// <summary>ocsp-update, of the certificates for which a line says it.</summary>
+    public Dictionary<string, bool> UpdatesStatus { get; } = new(StringComparer.Ordinal);
+
     /// <summary>What the runtime API prepares.</summary>
     public CertificateChanges Changes => field ??= new CertificateChanges(this);
 
@@ -171,7 +174,11 @@ public sealed class CertificateStore
     }
 
     /// <summary>Forgets a certificate. False where there is none.</summary>
-    public bool Remove(string path) => _certificates.Remove(path);
+    public bool Remove(string path)
+    {
+        UpdatesStatus.Remove(path);
+        return _certificates.Remove(path);
+    }
 
     /// <summary>The texts in PEM of a file of authorities or revocations.</summary>
     public IReadOnlyList<byte[]> Authorities(string path) =>

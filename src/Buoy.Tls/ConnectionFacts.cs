@@ -10,6 +10,7 @@ namespace Buoy.Tls;
 public static unsafe class ConnectionFacts
 {
     private const int RandomSize = 32, LongestSecret = 64, LongestFinished = 64;
+    private const int GetNegotiatedGroup = 134, AlternativeNames = 85;
     private static readonly ConcurrentDictionary<nint, string> CipherNames = new();
 
     extension(TlsConnection tls)
@@ -81,6 +82,37 @@ public static unsafe class ConnectionFacts
                 nint certificate = SSL_get1_peer_certificate(tls.Pointer);
                 OpenSsl.X509_free(certificate);
                 return certificate != 0;
+            }
+        }
+
+        /// <summary>The group of the key exchange: X25519; null before there is one.</summary>
+        public string? Curve => tls.Cipher is not null
+            && SSL_ctrl(tls.Pointer, GetNegotiatedGroup, 0, 0) is not 0 and var group
+            ? Marshal.PtrToStringUTF8(SSL_group_to_name(tls.Pointer, (int)group))?.ToUpperInvariant() : null;
+
+        /// <summary>The authority at which this handshake's verification ended well; null = none did.</summary>
+        public CertificateFacts? PeerRoot => tls is { VerifyResult: 0, CertificateError: 0, AuthorityError: 0 }
+            && SSL_get0_verified_chain(tls.Pointer) is not 0 and var chain
+            && OpenSslCertificates.OPENSSL_sk_num(chain) is > 0 and var count
+            ? TlsCertificate.FactsOf(OpenSslCertificates.OPENSSL_sk_value(chain, count - 1)) : null;
+
+        /// <summary>The alternative names of the peer's certificate, as OpenSSL prints them.</summary>
+        public string? PeerNames
+        {
+            get
+            {
+                nint peer = SSL_get1_peer_certificate(tls.Pointer), bio = OpenSsl.BIO_new(OpenSsl.BIO_s_mem());
+                if (peer != 0 && OpenSslCertificates.X509_get_ext_by_NID(peer, AlternativeNames, -1) is >= 0 and var at)
+                {
+                    _ = OpenSslCertificates.X509V3_EXT_print(bio, OpenSslCertificates.X509_get_ext(peer, at), 0, 0);
+                }
+
+                byte[] text = Bytes((int)OpenSsl.BIO_ctrl_pending(bio),
+                    (into, size) => size == 0 ? 0 : (nuint)OpenSsl.BIO_read(bio, (byte*)into, size));
+                _ = OpenSsl.BIO_free(bio);
+                OpenSsl.X509_free(peer);
+                OpenSsl.ERR_clear_error();
+                return text.Length > 0 ? Encoding.UTF8.GetString(text) : null;
             }
         }
 

@@ -32,6 +32,7 @@ public sealed unsafe class TlsCertificate : SafeHandle
 {
     private readonly List<nint> _chain = [];
     private nint _key;
+    private nint _issuerBeside;
     private nint _parameters;
 
     private TlsCertificate(CertificateTexts texts)
@@ -60,6 +61,10 @@ public sealed unsafe class TlsCertificate : SafeHandle
 
     internal nint Pointer => handle;
 
+    /// <summary>The certificate that signed it; 0 = its files do not have it.</summary>
+    internal nint Issuer =>
+        _chain.Append(_issuerBeside).FirstOrDefault(c => c != 0 && X509_check_issued(c, handle) == 0);
+
     /// <summary>Own parameters for ephemeral Diffie-Hellman; 0 = none.</summary>
     internal nint Parameters => _parameters;
 
@@ -84,6 +89,7 @@ public sealed unsafe class TlsCertificate : SafeHandle
         CertificateStatus.Forget(handle);
         OpenSsl.X509_free(handle);
         _chain.ForEach(OpenSsl.X509_free);
+        OpenSsl.X509_free(_issuerBeside);
         EVP_PKEY_free(_key);
         EVP_PKEY_free(_parameters);
         return true;
@@ -92,7 +98,7 @@ public sealed unsafe class TlsCertificate : SafeHandle
     private CertificateResult Load()
     {
         byte none = 0;
-        fixed (byte* pem = Texts.Pem, key = Texts.Key)
+        fixed (byte* pem = Texts.Pem, key = Texts.Key, issuer = Texts.Issuer)
         {
             nint bio = OpenSsl.BIO_new_mem_buf(pem, Texts.Pem.Length);
             SetHandle(OpenSsl.PEM_read_bio_X509_AUX(bio, 0, 0, 0));
@@ -120,6 +126,13 @@ public sealed unsafe class TlsCertificate : SafeHandle
                 // Those of an elliptic key stand before it in many files.
                 EVP_PKEY_free(_parameters);
                 _parameters = 0;
+            }
+
+            if (Texts.Issuer is { Length: > 0 } beside)
+            {
+                bio = OpenSsl.BIO_new_mem_buf(issuer, beside.Length);
+                _issuerBeside = OpenSsl.PEM_read_bio_X509_AUX(bio, 0, 0, 0);
+                _ = OpenSsl.BIO_free(bio);
             }
 
             if (_key == 0 && Texts.Key is { Length: > 0 } apart)

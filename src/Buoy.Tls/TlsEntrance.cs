@@ -92,6 +92,11 @@ public sealed unsafe class TlsEntrance(
         return true;
     }
 
+    /// <summary>Its certificates with their names; <c>*</c> stands for clients that find no other.</summary>
+    public IEnumerable<(string Path, CertificateUse Use)> Served() =>
+        Entries.SelectMany(e => e.Paths.Zip(e.Uses(_store))).Select((one, i) =>
+            i < _first && !_strict ? (one.First, one.Second with { Names = [.. one.Second.Names!, "*"] }) : one);
+
     private TlsServerContext? Make(ReadOnlySpan<char> name) =>
         Forge is { } forge && Entries.SelectMany(static e => e.Paths).FirstOrDefault() is { } first
         ? forge.Find(new string(name), _store.Certificates[first], certificate => TlsServerContext.Make(

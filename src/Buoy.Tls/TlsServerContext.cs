@@ -273,11 +273,8 @@ public sealed unsafe class TlsServerContext : SafeHandle
 
     private void Add(TlsCertificate certificate)
     {
-        if (certificate.Status is not null)
-        {
-            CertificateStatus.Offer(handle);
-        }
-
+        // Its status may come later.
+        CertificateStatus.Offer(handle);
         certificate.ShowIn(handle);
         if (certificate.Parameters != 0 && EVP_PKEY_up_ref(certificate.Parameters) == 1
             && SSL_CTX_set0_tmp_dh_pkey(handle, certificate.Parameters) != 1)

@@ -21,7 +21,7 @@ public sealed partial class BalancerFloorTests
         ["StickTables", "Resolvers", "Mailers", "Health"],
         ["Logging", "Filters", "Filters.Caching"],
         ["Peers", "Rules"],
-        ["Configuration", "State", "Acme"],
+        ["Configuration", "State", "Acme", "Outbound"],
         ["Rules.Actions", "Rules.Fetches"],
         ["Loading", "Loading.CheckParsers", "Loading.RuleParsers", "Loading.TlsParsers"],
         ["Engine", "Engine.Balance", "Engine.Tls"],

@@ -22,7 +22,7 @@ public sealed class RoomTests
         ["Buoy.Shell"] = ["Buoy.Catalog", "Buoy.Cib", "Buoy.Control", "Buoy.Linux", "Buoy.Metrics", "Buoy.Scheduler"],
         ["Buoy.Cluster"] =
             ["Buoy.Membership", "Buoy.Cib", "Buoy.Control", "Buoy.Scheduler", "Buoy.Agents", "Buoy.Network",
-             "Buoy.Splice", "Buoy.Linux"],
+             "Buoy.Tls", "Buoy.Splice", "Buoy.Linux"],
         ["Buoy"] =
             ["Buoy.Shell", "Buoy.Cluster", "Buoy.Balancer", "Buoy.Membership", "Buoy.Cib", "Buoy.Control",
                 "Buoy.Scheduler",

@@ -10,3 +10,11 @@ up() { # up PORT: waits until a client gets an answer
 until_true() { # until_true COMMAND…
   for _ in $(seq 300); do "$@" && return; sleep 0.05; done; echo "never true: $*"
 }
+serve() { # serve [LINES of global] <SECTIONS: runs them beside the proxy of "listen 8001"; its log goes to "lines"
+  { listen 8001 "  stats socket $PWD/sock level admin\n${1:-}"; cat; } > haproxy.cfg
+  "$HAPROXY" -db -f haproxy.cfg >lines 2>log & p=$!
+  until_true eval '[ -S sock ] || ! kill -0 $p 2>/dev/null'
+  [ -S sock ] && up 8001 || { cat log; exit 1; }
+}
+finish() { kill -USR1 $p; wait $p; sed -i "/^Proxy .* stopped/d" lines; } # ends what "serve" runs, with all its lines written
+api() { echo "$*" | socat -t 20 - ./sock | grep .; }

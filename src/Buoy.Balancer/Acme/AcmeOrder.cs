@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Buoy.Balancer.Outbound;
 
 namespace Buoy.Balancer.Acme;
 
@@ -17,13 +18,6 @@ internal abstract record AcmeStep
 
     /// <summary>The certificate with its chain, in PEM.</summary>
     public sealed record Done(string Chain) : AcmeStep;
-}
-
-/// <summary>What the authority answered.</summary>
-/// <param name="Fields">Names in lower case.</param>
-internal sealed record AcmeReply(int Status, IReadOnlyDictionary<string, string> Fields, byte[] Body)
-{
-    public string Field(string name) => Fields.TryGetValue(name, out string? value) ? value : "";
 }
 
 /// <summary>There will be no certificate; the message says why.</summary>
@@ -52,7 +46,7 @@ internal sealed class AcmeOrder(
     private string _nonce = "";
 
     /// <summary>The answer to the last question.</summary>
-    public AcmeReply Reply { private get; set; } = new(0, new Dictionary<string, string>(), []);
+    public HttpAnswer Reply { private get; set; } = new(0, new Dictionary<string, string>(), []);
 
     private JsonElement Said => AcmeJson.Read(Reply.Body);
 

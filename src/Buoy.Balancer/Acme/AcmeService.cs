@@ -1,42 +1,41 @@
-using System.Globalization;
 using System.Security.Cryptography;
-using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Outbound;
+using Buoy.Balancer.State;
 using Buoy.Linux;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Acme;
 
 /// <summary>
-/// Fetches and renews certificates, one after the other, on the control thread. A new one is served at once, and
-/// written to its file, so that the next process has it.
+/// Orders certificates when they are due, one after the other, on the control thread. A balancer that stands by or is
+/// on its way out begins no order: the one that serves does.
 /// </summary>
-/// <param name="loop">The control thread's.</param>
-/// <param name="config">Sections, certificates, maps.</param>
-/// <param name="tell">Says what happened.</param>
-internal sealed class AcmeService(EventLoop loop, BalancerConfig config, Action<Severity, string> tell) : IDisposable
+internal sealed class AcmeService(EventLoop loop, BalancerState balancer, OwnClient client) : IDisposable
 {
-    /// <summary>Ms between two looks at what is due, and after a failure.</summary>
-    private const int LookEvery = 3600_000, Retry = 3600_000;
+    /// <summary>Ms between two looks at what is due, and between two orders of one certificate.</summary>
+    private const int LookEvery = 5000, Retry = 3600_000;
 
+    private readonly BalancerConfig _config = balancer.Config;
     private readonly Dictionary<string, (string State, long NotBefore)> _known = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, AcmeKey> _accounts = new(StringComparer.Ordinal);
     private readonly HashSet<string> _wanted = new(StringComparer.Ordinal);
-    private TlsClientContext? _trust;
+    private readonly List<(AcmeConfig Section, string Token)> _shown = [];
+    private AcmeHoldings? _holdings;
+    private AcmeKey? _account;
     private IEnumerator<AcmeStep>? _steps;
-    private AcmeCall? _call;
+    private HttpCall? _call;
     private EventLoop.LoopTimer? _next;
-    private readonly List<string> _shown = [];
+
+    /// <summary>Does what needs privileges.</summary>
+    public void Prepare()
+    {
+        _holdings = _config.Acme.Count > 0 ? new AcmeHoldings(loop, _config, Tell) : null;
+        _holdings?.Prepare();
+    }
 
     /// <summary>Begins to look after the certificates.</summary>
-    public void Start()
-    {
-        if (config.Acme.Count > 0)
-        {
-            Look();
-        }
-    }
+    public void Start() => Look();
 
     /// <inheritdoc/>
     public void Dispose()
@@ -44,11 +43,8 @@ internal sealed class AcmeService(EventLoop loop, BalancerConfig config, Action<
         _next?.Cancel();
         _call?.Dispose();
         _steps?.Dispose();
-        _trust?.Dispose();
-        foreach (var account in _accounts.Values)
-        {
-            account.Dispose();
-        }
+        _account?.Dispose();
+        _holdings?.Dispose();
     }
 
     /// <summary>When a certificate is renewed: with a third of its time left.</summary>
@@ -58,7 +54,7 @@ internal sealed class AcmeService(EventLoop loop, BalancerConfig config, Action<
     /// <summary>Asks for a certificate now, whatever time it has left. False: it is none of these.</summary>
     public bool Renew(string name)
     {
-        if (!config.Acme.Any(c => c.Name == name))
+        if (!_config.Acme.Any(c => c.Name == name))
         {
             return false;
         }
@@ -71,22 +67,19 @@ internal sealed class AcmeService(EventLoop loop, BalancerConfig config, Action<
 
     /// <summary>Each certificate with its state, and when it is renewed.</summary>
     public IEnumerable<(AcmeCertificate Certificate, string State, CertificateFacts Facts)> Status() =>
-        config.Acme.Select(c => (c, _known.TryGetValue(c.Name, out var known) ? known.State : "Scheduled",
-            config.Certificates.Certificates[c.Name].Facts));
+        _config.Acme.Select(c => (c, _known.TryGetValue(c.Name, out var known) ? known.State : "Scheduled",
+            _config.Certificates.Certificates[c.Name].Facts));
 
     private void Look()
     {
-        if (_steps is not null)
+        if (_steps is not null || _holdings is null)
         {
             return;
         }
 
         _next?.Cancel();
         _next = loop.Schedule(LookEvery, Look);
-        var due = config.Acme.FirstOrDefault(
-            c => !(_known.TryGetValue(c.Name, out var k) && k.NotBefore > EventLoop.Now)
-            && (_wanted.Contains(c.Name)
-                || DueAt(config.Certificates.Certificates[c.Name].Facts) <= DateTimeOffset.UtcNow));
+        var due = _config.Acme.FirstOrDefault(c => _wanted.Contains(c.Name) || IsDue(c));
         if (due is not null)
         {
             _wanted.Remove(due.Name);
@@ -94,16 +87,24 @@ internal sealed class AcmeService(EventLoop loop, BalancerConfig config, Action<
         }
     }
 
+    private bool IsDue(AcmeCertificate wanted) => !balancer.StandsBy && !balancer.Stopping
+        && _config.Global.Kept.GetValueOrDefault("acme.scheduler") != "off"
+        && _known.GetValueOrDefault(wanted.Name).NotBefore <= EventLoop.Now
+        && _config.Certificates.Certificates.GetValueOrDefault(wanted.Name)?.Facts is { } facts
+        && (DueAt(facts) <= DateTimeOffset.UtcNow || !AcmeHoldings.Covers(facts, wanted));
+
     private void Begin(AcmeCertificate certificate)
     {
-        var section = config.AcmeSections.First(s => s.Name == certificate.Section);
+        var section = _config.AcmeSections.First(s => s.Name == certificate.Section);
         _known[certificate.Name] = ("Running", 0);
-        tell(Severity.Notice, $"acme: {certificate.Name}: Starting update of the certificate.");
+        Tell(Severity.Notice, $"acme: {certificate.Name}: Starting update of the certificate.");
         try
         {
-            var account = Account(section);
-            using var key = section.ReusesKey && File.Exists(certificate.File)
-                ? AcmeKey.Import(File.ReadAllText(certificate.File)) : AcmeKey.New(section);
+            var account = _account = AcmeKey.Read(_holdings!.Account(section));
+            var served = _config.Certificates.Certificates[certificate.Name];
+            bool real = File.Exists(certificate.File) || !served.Facts.Subject.SequenceEqual(served.Facts.Issuer);
+            using var key = section.ReusesKey && real
+                ? AcmeKey.Import(AcmeHoldings.TextOf(served)) : AcmeKey.New(section);
             string pem = key.ExportPkcs8PrivateKeyPem() + "\n";
             byte[] request = CertificateOrders.Request(certificate.Hosts, key);
             var order = new AcmeOrder(section, account, certificate.Hosts, request);
@@ -117,22 +118,6 @@ internal sealed class AcmeService(EventLoop loop, BalancerConfig config, Action<
         }
     }
 
-    /// <summary>The account's key from its file, or a new one for it.</summary>
-    private AcmeKey Account(AcmeConfig section)
-    {
-        if (_accounts.TryGetValue(section.AccountKey, out var known))
-        {
-            return known;
-        }
-
-        if (!File.Exists(section.AccountKey))
-        {
-            PrivateFile.Write(section.AccountKey, AcmeKey.Make(section));
-        }
-
-        return _accounts[section.AccountKey] = AcmeKey.Read(File.ReadAllText(section.AccountKey));
-    }
-
     /// <summary>The next steps, up to one that takes time.</summary>
     private void Go(AcmeCertificate certificate, AcmeConfig section, AcmeKey account, AcmeOrder order, string key)
     {
@@ -143,7 +128,8 @@ internal sealed class AcmeService(EventLoop loop, BalancerConfig config, Action<
                 switch (_steps.Current)
                 {
                     case AcmeStep.Ask ask:
-                        _call = new AcmeCall(loop, _trust ??= Trust(), ask, (reply, problem) =>
+                        var question = new HttpQuestion(ask.Method, new(ask.Url), "application/jose+json", ask.Body);
+                        _call = client.Ask(question, (reply, problem) =>
                         {
                             if (reply is null)
                             {
@@ -158,12 +144,15 @@ internal sealed class AcmeService(EventLoop loop, BalancerConfig config, Action<
                     case AcmeStep.Wait wait:
                         loop.Schedule(wait.Seconds * 1000L, () => Go(certificate, section, account, order, key));
                         return;
-                    case AcmeStep.Show show when section.Map is { } map:
-                        _shown.Add(show.Token);
-                        _ = config.Patterns.Find(map)?.Add(show.Token, account.Thumbprint);
+                    case AcmeStep.Show show:
+                        _shown.Add((section, show.Token));
+                        _holdings!.Show(section, show.Token, account.Thumbprint);
                         break;
-                    case AcmeStep.Done done:
-                        Take(certificate, done.Chain + "\n" + key);
+                    case AcmeStep.Done done when _holdings!.Take(certificate, done.Chain + "\n" + key) is { } wrong:
+                        Fail(certificate, wrong);
+                        return;
+                    case AcmeStep.Done:
+                        End(certificate, "Scheduled");
                         return;
                 }
             }
@@ -178,79 +167,21 @@ internal sealed class AcmeService(EventLoop loop, BalancerConfig config, Action<
         }
     }
 
-    /// <summary>
-    /// As other requests of the balancer's own (httpclient.ssl.…): the machine's authorities, unless said.
-    /// </summary>
-    private TlsClientContext Trust()
-    {
-        var made = new TlsClientContext();
-        if (Setting("httpclient.ssl.verify") != "none")
-        {
-            foreach (byte[] text in config.Certificates.Authorities(
-                Setting("httpclient.ssl.ca-file") is { Length: > 0 } file ? file : PemFiles.SystemAuthorities))
-            {
-                made.Trust(text);
-            }
-
-            made.Verify();
-        }
-
-        return made;
-    }
-
-    private string? Setting(string keyword) =>
-        config.Global.Kept.TryGetValue(keyword, out string? value) ? value : null;
-
-    private void Take(AcmeCertificate certificate, string pem)
-    {
-        var texts = new CertificateTexts(Encoding.ASCII.GetBytes(pem));
-        if (config.Certificates.Read(texts, certificate.Name, certificate.Name, out string? problem) is not { } read)
-        {
-            Fail(certificate, problem!);
-            return;
-        }
-
-        config.Certificates.Replace(certificate.Name, read);
-        foreach (var entrance in config.Binds.Select(static b => b.Tls?.Entrance).OfType<TlsEntrance>()
-            .Where(e => e.Entries.Any(x => x.Paths.Contains(certificate.Name))).Distinct())
-        {
-            _ = entrance.Renew(out _);
-        }
-
-        string where = "";
-        try
-        {
-            PrivateFile.Write(certificate.File, pem);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            where = $" It could not be written to its file, and the next process will not have it: {e.Message}";
-        }
-
-        tell(where.Length > 0 ? Severity.Warning : Severity.Notice, string.Create(CultureInfo.InvariantCulture,
-            $"acme: {certificate.Name}: Successful update of the certificate, good until ")
-            + string.Create(CultureInfo.InvariantCulture, $"{read.Facts.NotAfter:yyyy-MM-dd}.") + where);
-        End(certificate, "Scheduled", 0);
-    }
+    private void Tell(Severity severity, string text) => balancer.Console?.Invoke(severity, text);
 
     private void Fail(AcmeCertificate certificate, string why)
     {
-        tell(Severity.Warning, $"acme: {certificate.Name}: {why}. It is tried again in an hour.");
-        End(certificate, "Failed", EventLoop.Now + Retry);
+        Tell(Severity.Warning, $"acme: {certificate.Name}: {why}. It is tried again in an hour.");
+        End(certificate, "Failed");
     }
 
-    private void End(AcmeCertificate certificate, string state, long notBefore)
+    private void End(AcmeCertificate certificate, string state)
     {
-        foreach (var map in config.AcmeSections.Select(static s => s.Map).OfType<string>().Distinct())
-        {
-            foreach (string token in _shown)
-            {
-                _ = config.Patterns.Find(map)?.Delete(token);
-            }
-        }
-
+        _shown.ForEach(shown => _holdings!.Show(shown.Section, shown.Token, null));
         _shown.Clear();
-        _known[certificate.Name] = (state, notBefore);
+        _known[certificate.Name] = (state, EventLoop.Now + Retry);
+        _account?.Dispose();
+        _account = null;
         _steps?.Dispose();
         _steps = null;
         _call = null;

@@ -47,6 +47,14 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
     /// <summary>Certificates and authorities, by their files.</summary>
     public Buoy.Tls.CertificateStore Certificates { get; init; } = new();
 
+    /// <summary>The socket that a cluster gave this balancer; null = no cluster started it.</summary>
+    public string? ClusterSocket { get; init; }
+
+    /// <summary>log-profile sections.</summary>
+    internal Dictionary<string, LogProfile> LogProfiles { get; init; } = [];
+
+    string? ILoggingConfig.TagOf(string profile) => LogProfiles[profile].Tag;
+
     /// <summary>acme sections, and the certificates that are had from them.</summary>
     public IReadOnlyList<Acme.AcmeConfig> AcmeSections { get; init; } = [];
 
@@ -86,6 +94,9 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
 /// <summary>The global section (configuration manual, chapter 3).</summary>
 public sealed record GlobalConfig
 {
+    /// <summary>http-err-codes, http-fail-codes.</summary>
+    internal StickTables.StatusFaults Faults { get; } = new();
+
     /// <summary>h1-case-adjust: lower-case names of fields, and how bogus peers want them.</summary>
     public IReadOnlyDictionary<string, string> HeaderCase { get; init; } = new Dictionary<string, string>();
 
@@ -245,6 +256,12 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     public bool DontLogNull { get; init; }
     public bool DontLogNormal { get; init; }
     public bool LogAsap { get; init; }
+
+    /// <summary>log-steps; null = one line, as usual.</summary>
+    internal LogStep[]? LogSteps { get; init; }
+
+    /// <summary>option forwarded: run on requests when all rules have passed them.</summary>
+    internal Rules.RuleAction? Forwarded { get; init; }
     public bool LogHealthChecks { get; init; }
     public CheckKind Check { get; init; } = CheckKind.Tcp;
     public HttpCheckConfig? HttpCheck { get; init; }
@@ -369,6 +386,7 @@ public sealed record TimeoutsConfig
     public int? HttpKeepAlive { get; init; }
     public int? Tunnel { get; init; }
     public int? ClientFin { get; init; }
+    public int? ClientHandshake { get; init; }
     public int? ServerFin { get; init; }
     public int? Tarpit { get; init; }
 }

@@ -20,6 +20,8 @@ public enum RetryOn
     Status502 = 0x1000,
     Status503 = 0x2000,
     Status504 = 0x4000,
+    Status421 = 0x8000,
+    Status429 = 0x10000,
     AllRetryable = ConnectFailure | EmptyResponse | JunkResponse | ResponseTimeout | EarlyDataRejected | Status500
         | Status502 | Status503 | Status504,
 

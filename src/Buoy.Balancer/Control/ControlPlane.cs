@@ -83,8 +83,9 @@ public sealed partial class ControlPlane : IDisposable
         }
 
         _mails = new Mailers.MailService(_loop, state.Config.Mailers, p => state.Config.Proxies[p].EmailAlert);
-        Acme = new Balancer.Acme.AcmeService(
-            _loop, state.Config, (severity, text) => state.Console?.Invoke(severity, text));
+        _client = new Outbound.OwnClient(_loop, state);
+        Acme = new Balancer.Acme.AcmeService(_loop, state, _client);
+        Statuses = new Outbound.StatusUpdates(state.Config, _client, text => _logs.Message(-1, level: 5, text));
         _operations = new ServerOperations(
             state, _servers, ReportServer, i => _dataPlane?.ShutdownSessions(i, asked: false), () => _changed = true);
         _checker = new HealthChecker(_loop, state, (s, report, duration) =>
@@ -129,6 +130,10 @@ public sealed partial class ControlPlane : IDisposable
     /// <summary>Fetches certificates.</summary>
     internal Balancer.Acme.AcmeService Acme { get; }
 
+    /// <summary>Fetches what issuers say of them.</summary>
+    internal Outbound.StatusUpdates Statuses { get; }
+
+    private readonly Outbound.OwnClient _client;
     private readonly Peers.PeerService _peers;
     private readonly Mailers.MailService _mails;
 
@@ -210,7 +215,16 @@ public sealed partial class ControlPlane : IDisposable
 
     /// <summary>Opens what needs privileges or paths outside the chroot: log targets and stats sockets.</summary>
     /// <returns>What failed, in HAProxy's words; empty = all well.</returns>
-    public IReadOnlyList<string> Prepare() => [.. _logs.Open(), .. _cli.Bind(), .. _peers.Open()];
+    public IReadOnlyList<string> Prepare()
+    {
+        if (Statuses.IsOn || State.Config.Acme.Count > 0)
+        {
+            _client.Prepare();
+            Acme.Prepare();
+        }
+
+        return [.. _logs.Open(), .. _cli.Bind(), .. _peers.Open()];
+    }
 
     /// <summary>
     /// In a worker: takes connections of the runtime API from the master over <paramref name="channel"/>;
@@ -282,6 +296,8 @@ public sealed partial class ControlPlane : IDisposable
         _peers.Dispose();
         _mails.Dispose();
         Acme.Dispose();
+        Statuses.Dispose();
+        _client.Dispose();
         _cli.Dispose();
         _loop.Dispose();
         _logs.Dispose();
@@ -417,6 +433,7 @@ public sealed partial class ControlPlane : IDisposable
 
     private void Tick()
     {
+        Statuses.Look();
         long now = EventLoop.Now;
         Statistics.Tick(now);
         State.Rates.Mark(now);

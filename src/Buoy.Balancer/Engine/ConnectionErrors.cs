@@ -30,6 +30,18 @@ internal enum ConnectionError
 /// <summary>The messages of <see cref="ConnectionError"/>.</summary>
 internal static class ConnectionErrors
 {
+    private static readonly string[] Names =
+    [
+        "PRX_EMPTY", "PRX_ABORT", "PRX_TIMEOUT", "PRX_TRUNCATED", "PRX_NOT_HDR", "PRX_BAD_HDR", "PRX_BAD_PROTO",
+        "CIP_EMPTY", "CIP_ABORT", "CIP_TIMEOUT", "CIP_TRUNCATED", "CIP_BAD_MAGIC", "CIP_BAD_PROTO", "SSL_EMPTY",
+        "SSL_ABORT", "SSL_TIMEOUT", "SSL_TOO_MANY", "SSL_NO_MEM", "SSL_RENEG", "SSL_CA_FAIL", "SSL_CRT_FAIL",
+        "SSL_MISMATCH", "SSL_MISMATCH_SNI", "SSL_HANDSHAKE",
+    ];
+
+    /// <summary>fc_err_name.</summary>
+    public static string Name(ConnectionError error) =>
+        error == ConnectionError.None ? "" : Names[error - ConnectionError.ProxyAbort];
+
     public static string Text(ConnectionError error) => error switch
     {
         ConnectionError.None => "Success",

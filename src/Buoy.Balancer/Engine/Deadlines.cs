@@ -73,7 +73,7 @@ internal sealed unsafe class Deadlines
             return due;
         }
 
-        int? client = _config.Proxies[c->Frontend].Timeouts.Client;
+        int? client = _streams.Of(c)?.ClientTimeout ?? _config.Proxies[c->Frontend].Timeouts.Client;
         int? server = _config.Proxies[c->Backend].Timeouts.Server;
         due = Math.Min(due, Math.Min(After(_shard.Now, client), After(_shard.Now, server)));
         return c->Has(StreamFlags.MayLeave)
@@ -99,6 +99,7 @@ internal sealed unsafe class Deadlines
         server = false;
         var client = _config.Proxies[c->Frontend].Timeouts;
         var backend = c->Backend >= 0 ? _config.Proxies[c->Backend].Timeouts : client;
+        client = _streams.Of(c)?.ClientTimeout is { } set ? client with { Client = set } : client;
         if (_streams.Of(c) is { } ruled && (ruled.ServerTimeout ?? ruled.TunnelTimeout) is not null)
         {
             backend = backend with
@@ -114,7 +115,7 @@ internal sealed unsafe class Deadlines
                     ? After(c->StateSince, client.HttpKeepAlive ?? client.HttpRequest ?? client.Client)
                     : After(c->StateSince, client.HttpRequest ?? client.Client);
             case StreamState.Handshake:
-                return After(c->StateSince, client.Client);
+                return After(c->StateSince, client.ClientHandshake ?? client.Client);
             case StreamState.Carrier:
                 return OfCarrier(c, client);
             case StreamState.Queued:

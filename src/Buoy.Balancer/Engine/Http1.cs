@@ -54,7 +54,9 @@ internal sealed unsafe class Http1<TPoller>(
 
             if (!c->Client.Has(LinkFlags.InFresh))
             {
-                if (!c->Client.Has(LinkFlags.ReadReady))
+                // While rules wait for a time or a name, what does not fit stays in the socket.
+                if (!c->Client.Has(LinkFlags.ReadReady) || (c->State == StreamState.Held && _streams.Of(c) is { } st
+                    && (st.Pause is not null || (st.Question is not null && have >= _work.HeadLimit))))
                 {
                     return Next.Wait;
                 }
@@ -201,8 +203,10 @@ internal sealed unsafe class Http1<TPoller>(
         c->RequestAt = _shard.Now;
         c->FrontendCounters[(int)Counter.Requests]++;
         CountRequestHead(c, _head);
+        _accounts.Reach(c, Logging.LogStep.Accept);
         KeepRequestLine(c);
         _accounts.Introduce(c);
+        _accounts.Reach(c, Logging.LogStep.Request);
         var method = new ReadOnlySpan<byte>(_scratch + _head.Method, _head.MethodLength);
         bool http10 = _head.Minor == 0;
         bool close = _head.Close || (http10 && !_head.KeepAlive) || _shard.Draining
@@ -264,7 +268,7 @@ internal sealed unsafe class Http1<TPoller>(
 
             if (!s->Has(LinkFlags.InFresh))
             {
-                if (!s->Has(LinkFlags.ReadReady))
+                if (!s->Has(LinkFlags.ReadReady) || (have > 0 && _streams.Of(c)?.Pause is not null))
                 {
                     return Next.Wait;
                 }
@@ -439,6 +443,7 @@ internal sealed unsafe class Http1<TPoller>(
         c->Status = (short)_head.Status;
         c->Flags |= StreamFlags.Answered;
         _accounts.LogEarly(c);
+        _accounts.Reach(c, Logging.LogStep.Response);
         CountStatus(c, c->Status);
         if (c->ResponseBody.Kind == BodyKind.Close)
         {

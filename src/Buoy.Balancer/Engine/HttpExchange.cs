@@ -175,7 +175,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
             return _http.PassResponse(c, s, have, tunnel);
         }
 
-        ruled.Count(held ? StickEvents.None : TrackAction.OfStatus(status), _shard.Now);
+        ruled.Count(held ? StickEvents.None : _shard.Config.Global.Faults[status], _shard.Now);
         if (!_rules.RunResponse(c, ruled, ref have, out var refused))
         {
             return refused;

@@ -88,7 +88,8 @@ internal sealed unsafe class HttpRules<TPoller>(
         }
 
         run.TimedOut = again && st.WaitUntil <= _shard.Now;
-        run.LastChance = run.TimedOut || have >= _work.HeadLimit;
+        run.NothingMore = have >= _work.HeadLimit;
+        run.LastChance = run.TimedOut || run.NothingMore;
         int backend = _stage.RunPhases(c, run, st, out var result);
         if (result == RuleResult.Continue && _pages.Asked(c, m.MethodBytes, m.UriBytes, backend) is >= 0 and var page
             && _config.Proxies[page].Rules is { } rules)
@@ -186,7 +187,8 @@ internal sealed unsafe class HttpRules<TPoller>(
             return AnswerFromCache(c, st, have, backend);
         }
 
-        if (!_stage.KeepFraming(run, m) || !_stage.RewriteHead(m, response: false, ref have))
+        if ((backend >= 0 && _config.Proxies[backend].Forwarded?.Run(run) == RuleResult.Error)
+            || !_stage.KeepFraming(run, m) || !_stage.RewriteHead(m, response: false, ref have))
         {
             c->FrontendCounters[(int)Counter.RequestErrors]++;
             return Outcome.Fail(500, 'P', 'R');
@@ -377,6 +379,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         run.Scope.IsResponse = true;
         m.LoadResponse(_head, _scratch);
         st.AnswerMinor = _head.Minor;
+        st.ServerStatus = again ? st.ServerStatus : _head.Status;
         var body = c->ResponseBody;
         if (_work.ReadBody(ref body, _head.Length, have, out byte* data, out int length) >= 0)
         {
@@ -397,7 +400,8 @@ internal sealed unsafe class HttpRules<TPoller>(
         }
 
         run.TimedOut = again && _shard.Now >= st.HeldUntil;
-        run.LastChance = run.TimedOut || st.HeldToTheEnd || have >= _work.HeadLimit;
+        run.NothingMore = st.HeldToTheEnd || have >= _work.HeadLimit;
+        run.LastChance = run.TimedOut || run.NothingMore;
         var result = RuleResult.Continue;
         if (c->Backend != c->Frontend && _config.Proxies[c->Backend].Rules is { } backend
             && (!again || st.HeldResponse == c->Backend))
@@ -422,6 +426,11 @@ internal sealed unsafe class HttpRules<TPoller>(
         }
 
         st.HeldResponse = -1;
+        if ((st.ClientTimeout ?? st.ServerTimeout ?? st.TunnelTimeout) is not null)
+        {
+            _deadlines.Arm(c);
+        }
+
         _stage.ApplySettings(c, run);
         c->ServerLink->Flags |= run.ClosesServer ? LinkFlags.CloseAfter : LinkFlags.None;
         if (result is not (RuleResult.Continue or RuleResult.Stop))

@@ -84,12 +84,7 @@ internal static unsafe class ProxyProtocol
     /// <summary>A value of a good header of version 2; null where it has none of that type.</summary>
     public static byte[]? Value(ReadOnlySpan<byte> header, byte type)
     {
-        if (!header.StartsWith(Signature) || header[12] == 0x20)
-        {
-            return null;
-        }
-
-        int at = Fixed + (header[13] switch { 0x11 => 12, 0x21 => 36, _ => header.Length });
+        int at = header.Length - Values(header).Length;
         while (at + 3 <= header.Length)
         {
             int end = at + 3 + BinaryPrimitives.ReadUInt16BigEndian(header[(at + 1)..]);
@@ -103,6 +98,11 @@ internal static unsafe class ProxyProtocol
 
         return null;
     }
+
+    /// <summary>All values behind the addresses of a good header, each behind its type and length.</summary>
+    public static ReadOnlySpan<byte> Values(ReadOnlySpan<byte> header) =>
+        !header.StartsWith(Signature) || header[12] == 0x20 ? default
+        : header[13] switch { 0x11 => header[(Fixed + 12)..], 0x21 => header[(Fixed + 36)..], _ => default };
 
     private static bool Starts(ReadOnlySpan<byte> data, ReadOnlySpan<byte> with)
     {

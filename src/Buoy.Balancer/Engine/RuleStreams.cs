@@ -27,7 +27,7 @@ internal sealed unsafe class RuleStreams
             return;
         }
 
-        Run = new RuleRun();
+        Run = new RuleRun { CountFailure = CountFailure };
         Run.Scope.Request.Reserve(work.Head.Fields.Length);
         Run.Scope.Response.Reserve(work.Head.Fields.Length);
         Run.Scope.Config = shard.Config;
@@ -47,6 +47,25 @@ internal sealed unsafe class RuleStreams
 
     /// <summary>What rules keep of a connection; null where nothing is ruled.</summary>
     public StreamRules? Of(Stream* c) => c->Client.Index < _streams.Length ? _streams[c->Client.Index] : null;
+
+    private void CountFailure()
+    {
+        var c = Described;
+        c->FrontendCounters[(int)Counter.FailedRewrites]++;
+        if (c->Backend >= 0)
+        {
+            _shard.Counters.Block(_shard.Id, _shard.Counters.Backend(c->Backend))[(int)Counter.FailedRewrites]++;
+        }
+
+        if (c->Server >= 0)
+        {
+            _shard.Counters.Block(_shard.Id, _shard.Counters.Server(c->Server))[(int)Counter.FailedRewrites]++;
+        }
+    }
+
+    /// <summary>How often its backend tries again: <c>retries</c>, or what a rule of that section set.</summary>
+    public int RetriesOf(Stream* c) => Of(c)?.Retries is { } set && set.Section == c->Backend
+        ? set.Count : _shard.Config.Proxies[c->Backend].Retries;
 
     /// <summary>A new connection; null where its frontend has no rules.</summary>
     public StreamRules? Begin(Stream* c)

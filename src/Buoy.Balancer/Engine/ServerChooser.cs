@@ -277,7 +277,7 @@ internal sealed unsafe class ServerChooser
             return _pickers[c->Backend]!.HasOther(c->Server);
         }
 
-        int every = proxy.Redispatch > 0 ? proxy.Redispatch : proxy.Retries + 1 + proxy.Redispatch;
+        int every = proxy.Redispatch > 0 ? proxy.Redispatch : _streams.RetriesOf(c) + 1 + proxy.Redispatch;
         return every <= 1 || c->Retries % every == 0;
     }
 

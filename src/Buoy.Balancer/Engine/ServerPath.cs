@@ -250,7 +250,7 @@ internal sealed unsafe class ServerPath<TPoller>(
         s->FullReads = 0;
         c->State = StreamState.Joined;
         c->StateSince = c->ConnectAt = s->LastActivity = _shard.Now;
-        NoteConnected(c, s);
+        NoteConnected(c, s, reused: true);
         if (!MayReplay(c))
         {
             _wire.ReleaseHold(c);
@@ -329,7 +329,7 @@ internal sealed unsafe class ServerPath<TPoller>(
         Settle(c, _shard.Now);
         var proxy = _config.Proxies[c->Backend];
         c->Retries++;
-        if (c->Retries > proxy.Retries || (proxy.RetryOn & RetryOn.ConnectFailure) == 0)
+        if (c->Retries > _streams.RetriesOf(c) || (proxy.RetryOn & RetryOn.ConnectFailure) == 0)
         {
             c->ServerCounters[(int)Counter.ConnectErrors]++;
             c->BackendCounters[(int)Counter.ConnectErrors]++;
@@ -412,7 +412,7 @@ internal sealed unsafe class ServerPath<TPoller>(
                 && _shard.Channels[s].Failure == ConnectionError.TlsOtherName)
             {
                 // The request asks for a name that this server does not have: that will not change.
-                c->Retries = _config.Proxies[c->Backend].Retries;
+                c->Retries = _streams.RetriesOf(c);
             }
 
             return ConnectFailed(c, timedOut: false, resources: false);
@@ -450,7 +450,7 @@ internal sealed unsafe class ServerPath<TPoller>(
             _accounts.LogEarly(c);
         }
 
-        NoteConnected(c, s);
+        NoteConnected(c, s, reused: false);
         if (!s->Has(LinkFlags.Channeled) && !SendProxyHeader(c, s))
         {
             return Next.ServerGone;
@@ -486,13 +486,15 @@ internal sealed unsafe class ServerPath<TPoller>(
     }
 
     /// <summary>For rules and the log: the connection stands.</summary>
-    private void NoteConnected(Stream* c, Link* s)
+    private void NoteConnected(Stream* c, Link* s, bool reused)
     {
         _accounts.NoteServerEnds(c, s);
         if (_streams.Of(c) is { } st)
         {
-            st.IsConnected = true;
+            (st.IsConnected, st.IsReused) = (true, reused);
         }
+
+        _accounts.Reach(c, Logging.LogStep.Connect);
     }
 
     /// <summary>Sends the PROXY header before anything else; false where the connection did not survive it.</summary>
@@ -586,7 +588,7 @@ internal sealed unsafe class ServerPath<TPoller>(
         next = default;
         var proxy = _config.Proxies[c->Backend];
         if ((proxy.RetryOn & failure) == 0 || c->HoldLength == 0 || !MayReplay(c) || c->Has(StreamFlags.Answered)
-            || c->Retries >= proxy.Retries || c->Client.Has(LinkFlags.InEnd))
+            || c->Retries >= _streams.RetriesOf(c) || c->Client.Has(LinkFlags.InEnd))
         {
             return false;
         }

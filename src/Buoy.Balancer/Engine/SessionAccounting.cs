@@ -37,9 +37,14 @@ internal sealed unsafe class SessionAccounting
     private string?[] _uniqueIds = [];
     private (IPEndPoint? Source, IPEndPoint? Server)[] _serverEnds = [];
     private readonly bool _numbered;
+    private readonly bool _hasSteps;
+
+    /// <summary>By section: the profiles of its targets.</summary>
+    private readonly LogProfile[][] _profiles;
 
     /// <summary>What the samples of a log format look at, made for the first line that has some.</summary>
     private StreamScope? _logScope;
+    private Stream* _logged;
 
     /// <summary>Bytes of an id at most, as the original's.</summary>
     private const int LongestUniqueId = 256;
@@ -56,6 +61,8 @@ internal sealed unsafe class SessionAccounting
         _scratch = work.Scratch;
         _destinations = destinations;
         _streams = streams;
+        _profiles = [.. _config.Proxies.Select(p => p.Logs.Select(static l => l.Profile).OfType<string>().Distinct()
+            .Select(name => _config.LogProfiles[name]).ToArray())];
         var needs = new LogNeeds[_config.Proxies.Count];
         foreach (var p in _config.Proxies.Where(p => p.HasFrontend))
         {
@@ -63,9 +70,16 @@ internal sealed unsafe class SessionAccounting
                 | (SessionLine.Of(p).AsksServer ? LogNeeds.ServerAddresses : LogNeeds.None)
                 | (p.Formats?.Structured?.Needs ?? LogNeeds.None)
                 | (p.Formats?.UniqueId is { } id ? id.Needs | LogNeeds.UniqueId : LogNeeds.None);
-            needs[p.Index] |= p is { Mode: ProxyMode.Tcp, LogFormat: LogFormatKind.Custom }
+            needs[p.Index] |= p is { Mode: ProxyMode.Tcp, LogFormat: LogFormatKind.Custom, LogSteps: null }
+                && _profiles[p.Index].Length == 0
                 && !SessionLine.Of(p).TellsTheEnd && p.Formats?.Structured is not { TellsTheEnd: true }
                 ? LogNeeds.AtConnect : LogNeeds.None;
+            foreach (var format in _profiles[p.Index].SelectMany(static profile => profile.Formats))
+            {
+                needs[p.Index] |= format.Needs | (format.AsksServer ? LogNeeds.ServerAddresses : LogNeeds.None);
+            }
+
+            _hasSteps |= p.LogSteps is not null;
             _numbered |= (needs[p.Index] & LogNeeds.RequestNumber) != 0;
         }
 
@@ -73,6 +87,9 @@ internal sealed unsafe class SessionAccounting
         if (_streams.Run is { Scope: var scope })
         {
             scope.Session = DescribeNow;
+            scope.Progress = () => SoFar(_streams.Described) with { Status = StatusIn(scope) };
+            scope.Multiplexed = () => Multiplexed(_streams.Described);
+            _streams.Run.Log = step => LogNow(_streams.Described, step, StatusIn(scope));
             scope.MakeUniqueId = () => UniqueId(_streams.Described, scope);
         }
     }
@@ -98,15 +115,15 @@ internal sealed unsafe class SessionAccounting
     /// </summary>
     public void Introduce(Stream* c)
     {
-        if (_config.Proxies[c->Frontend].LogFormat == LogFormatKind.None && !c->Has(StreamFlags.Logged)
-            && _plane.Logs.Wants(c->Frontend))
+        if (_config.Proxies[c->Frontend] is { LogFormat: LogFormatKind.None, LogSteps: null }
+            && !c->Has(StreamFlags.Logged) && _plane.Logs.Wants(c->Frontend))
         {
             if (c->Has(StreamFlags.Http))
             {
                 NameRequest(c);
             }
 
-            Log(c, -1, -1, -1, -1, early: true);
+            Log(c, -1, -1, -1, -1, early: true, LogStep.Accept);
             c->Flags |= StreamFlags.Logged;
         }
     }
@@ -151,9 +168,10 @@ internal sealed unsafe class SessionAccounting
         }
 
         if (!c->Has(StreamFlags.Logged) && _plane.Logs.Wants(c->Frontend)
-            && _config.Proxies[c->Frontend].LogFormat != LogFormatKind.None)
+            && (_config.Proxies[c->Frontend].LogSteps is { } steps ? IsNoRequest(c) || steps.Contains(LogStep.Close)
+                : _config.Proxies[c->Frontend].LogFormat != LogFormatKind.None))
         {
-            Log(c, queue, connect, response, total, early: false);
+            Log(c, queue, connect, response, total, early: false, IsNoRequest(c) ? LogStep.Error : LogStep.Close);
         }
 
         c->Flags &= ~StreamFlags.Logged;
@@ -162,6 +180,11 @@ internal sealed unsafe class SessionAccounting
         {
             c->BackendCounters[(int)Counter.SessionsCurrent]--;
             c->Flags &= ~StreamFlags.InBackend;
+        }
+
+        if (_hasSteps && c->Client.Index < _requestLines.Length)
+        {
+            _requestLines[c->Client.Index] = null;
         }
 
         _streams.Of(c)?.EndStream(c->BytesIn, c->BytesOut, _shard.Now);
@@ -183,14 +206,76 @@ internal sealed unsafe class SessionAccounting
         Log(
             c, (int)(c->QueueAt - c->RequestAt), (int)(c->ConnectAt - c->QueueAt), response,
             (int)(_shard.Now - c->Begin),
-            early: true);
+            early: true, c->Has(StreamFlags.Http) ? LogStep.Response : LogStep.Connect);
         c->Flags |= StreamFlags.Logged;
     }
+
+    /// <summary>The stream has come to a step: a line where <c>log-steps</c> names it.</summary>
+    public void Reach(Stream* c, LogStep step)
+    {
+        if (_hasSteps && _config.Proxies[c->Frontend].LogSteps.Contains(step))
+        {
+            if (step is LogStep.Accept or LogStep.Request && _streams.Of(c) is { Upgraded: null } st)
+            {
+                // Rules have not begun: what they keep is still the last request's.
+                st.NextRequest();
+            }
+
+            LogNow(c, step, step == LogStep.Accept ? 0 : null);
+        }
+    }
+
+    private void LogNow(Stream* c, LogStep step, int? status)
+    {
+        if (_plane.Logs.Wants(c->Frontend) && _streams.Of(c) is not { LogLevel: StreamRules.Silent })
+        {
+            // An id is not made here: rules may still set what it is made of.
+            var log = SoFar(c, Needs(c) & ~LogNeeds.PrintedId);
+
+            // What is no stream yet the original tells as one that was refused.
+            log = step is LogStep.ConnectionRule or LogStep.SessionRule
+                ? log with { Termination = "PR" + log.Termination[2..] } : log;
+            Send(c, log with { Step = step, Status = status ?? log.Status, UniqueId = KnownUniqueId(c) }, named: false);
+        }
+    }
+
+    private static int StatusIn(StreamScope scope) => scope.IsResponse ? scope.Response.Status : -1;
+
+    private static bool IsNoRequest(Stream* c) => c->Has(StreamFlags.Http) && c->RequestAt == 0;
+
+    private SessionLog SoFar(Stream* c, LogNeeds needs = LogNeeds.None) => Describe(
+        c, needs, Since(c->RequestAt, c->QueueAt), Since(c->QueueAt, c->ConnectAt), Since(c->ConnectAt, c->ResponseAt),
+        (int)(_shard.Now - c->Begin));
+
+    private (int Id, int Open, int Most) Multiplexed(Stream* c) =>
+        c->Client.Has(LinkFlags.Channeled) && _shard.Channels[&c->Client] is Http2Channel { Session: { } session } own
+            ? (own.Id, session.Live, session.Connection.MostStreams) : (0, 1, 1);
+
+    /// <summary>Adds the values of samples, which the logging thread cannot fetch.</summary>
+    private void Send(Stream* c, in SessionLog log, bool named = true)
+    {
+        var proxy = _config.Proxies[c->Frontend];
+        bool samples = (Needs(c) & LogNeeds.Samples) != 0 && log.Text is null;
+        _plane.Logs.Session(log with
+        {
+            Level = log.Text is null ? _streams.Of(c)?.LogLevel ?? -1
+                : proxy.LogSeparateErrors ? SessionLine.ErrorLevel : SessionLine.Level,
+            Samples = samples ? SessionLine.Of(proxy).Samples(LogScope(c, named)) : null,
+            StructuredSamples = samples ? proxy.Formats?.Structured?.Samples(LogScope(c, named)) : null,
+            Profiled = _profiles[c->Frontend] is [_, ..] all ? Profiled(all, log.Step, LogScope(c, named)) : null,
+        });
+    }
+
+    private static ProfileLine[] Profiled(LogProfile[] profiles, LogStep step, StreamScope scope) =>
+    [
+        .. profiles.Select(p => p.At(step)).OfType<ProfileLine>()
+            .Select(line => line with { Samples = (line.Format?.Samples(scope), line.Structured?.Samples(scope)) }),
+    ];
 
     private static string CookieLetters(Stream* c) => c->RequestCookie == 0
         ? "--" : $"{(char)c->RequestCookie}{(char)c->ResponseCookie}";
 
-    private void Log(Stream* c, int queue, int connect, int response, int total, bool early)
+    private void Log(Stream* c, int queue, int connect, int response, int total, bool early, LogStep step)
     {
         var st = _streams.Of(c);
         if (st is { LogLevel: StreamRules.Silent })
@@ -210,25 +295,20 @@ internal sealed unsafe class SessionAccounting
             return;
         }
 
-        var log = Describe(c, Needs(c), queue, connect, response, total);
+        var log = Describe(c, Needs(c), queue, connect, response, total) with { Step = step };
         if (http && c->RequestAt == 0 && c->Status > 0 && proxy.Formats?.Error is { } format)
         {
             // It never was a request: a connection's error.
-            _plane.Logs.Message(
-                c->Frontend, proxy.LogSeparateErrors ? SessionLine.ErrorLevel : SessionLine.Level,
-                Written(format, log with { Samples = format.Samples(LogScope(c)) }));
+            Send(c, log with { Text = Written(format, log with { Samples = format.Samples(LogScope(c)) }) });
         }
         else
         {
-            _plane.Logs.Session(log with
+            Send(c, log with
             {
-                Early = early && !opening, Level = st?.LogLevel ?? -1,
+                Early = early && !opening,
 
                 // The stream still counts itself.
                 BackendConnections = log.BackendConnections + (early && c->Has(StreamFlags.InBackend) ? 1 : 0),
-                Samples = (Needs(c) & LogNeeds.Samples) != 0 ? SessionLine.Of(proxy).Samples(LogScope(c)) : null,
-                StructuredSamples = (Needs(c) & LogNeeds.Samples) != 0
-                    ? proxy.Formats?.Structured?.Samples(LogScope(c)) : null,
             });
         }
 
@@ -420,7 +500,12 @@ internal sealed unsafe class SessionAccounting
 
     private StreamScope LogScope(Stream* c, bool named = true)
     {
-        var scope = _logScope ??= new StreamScope { Config = _config, State = _plane.State, Shard = _id };
+        var scope = _logScope ??= new StreamScope
+        {
+            Config = _config, State = _plane.State, Shard = _id, Progress = () => SoFar(_logged),
+            Multiplexed = () => Multiplexed(_logged),
+        };
+        _logged = c;
         scope.Temporary.Reset();
         scope.Now = _shard.Now;
         (scope.Frontend, scope.Backend, scope.Bind, scope.Server) = (c->Frontend, c->Backend, c->Bind, c->Server);
@@ -484,7 +569,7 @@ internal sealed unsafe class SessionAccounting
         }
     }
 
-    private string ErrorLine(Stream* c, LogFormat format, ConnectionError error)
+    private void LogError(Stream* c, LogFormat? format, string usual, ConnectionError error)
     {
         var scope = LogScope(c);
         scope.ClientError = error;
@@ -497,10 +582,10 @@ internal sealed unsafe class SessionAccounting
                 ? "----" : "--", RequestMs = -1, QueueMs = -1, ConnectMs = -1, ResponseMs = -1,
             Status = -1, BindId = _config.Binds[c->Bind].Id, ActiveConnections = _plane.ActiveConnections,
             FrontendConnections = (int)_counters.Sum(_counters.Frontend(c->Frontend), Counter.SessionsCurrent),
-            Samples = format.Samples(scope),
+            Samples = format?.Samples(scope), Step = LogStep.Error,
         };
+        Send(c, log with { Text = format is null ? usual : Written(format, log) });
         scope.ClientError = ConnectionError.None;
-        return Written(format, log);
     }
 
     private string Written(LogFormat format, SessionLog log)
@@ -535,8 +620,14 @@ internal sealed unsafe class SessionAccounting
             .ToString("dd/MMM/yyyy:HH:mm:ss.fff", System.Globalization.CultureInfo.InvariantCulture);
         string name = bind.Name ?? bind.Id.ToString(System.Globalization.CultureInfo.InvariantCulture);
         string reason = _shard.Channels.TlsOf(&c->Client)?.ErrorText is { } said ? $" ({said})" : "";
-        string text = proxy.Formats?.Error is { } format ? ErrorLine(c, format, error)
-            : $"{from} [{at}] {proxy.Name}/{name}: {ConnectionErrors.Text(error)}{reason}";
-        _plane.Logs.Message(c->Frontend, level, text);
+        string text = $"{from} [{at}] {proxy.Name}/{name}: {ConnectionErrors.Text(error)}{reason}";
+        if (proxy.Formats?.Error is null && _profiles[c->Frontend].Length == 0)
+        {
+            _plane.Logs.Message(c->Frontend, level, text);
+        }
+        else
+        {
+            LogError(c, proxy.Formats?.Error, text, error);
+        }
     }
 }

@@ -130,6 +130,7 @@ internal sealed unsafe class SessionStart<TPoller>(
         c->RequestAt = _shard.Now;
         c->Flags |= StreamFlags.InTransaction;
         _accounts.NumberRequest(c);
+        _accounts.Reach(c, Logging.LogStep.Accept);
         if (length > 0)
         {
             CountIn(c, length);
@@ -227,6 +228,7 @@ internal sealed unsafe class SessionStart<TPoller>(
         if (magic == 0 && _streams.Of(c) is { } st)
         {
             st.ReceivedProxy = true;
+            st.ProxyValues = ProxyProtocol.Values(header[..length]).ToArray();
             st.ProxyAuthority = ProxyProtocol.Value(header[..length], ProxyProtocol.Authority);
             st.ProxyUniqueId = ProxyProtocol.Value(header[..length], ProxyProtocol.UniqueId);
         }

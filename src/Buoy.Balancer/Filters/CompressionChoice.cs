@@ -62,6 +62,7 @@ internal static unsafe class CompressionChoice
     {
         var m = scope.Response;
         if (m.Minor == 0 || m.Status is < 200 or > 203 || !IsFramed(m, out bool chunked) || !TypeMatches(m, config)
+            || IsShort(m, config)
             || m.Find("content-encoding"u8) >= 0 || ForbidsTransform(m) || !TagAllows(m, out int tag))
         {
             return false;
@@ -150,6 +151,9 @@ internal static unsafe class CompressionChoice
         int length = m.Find("content-length"u8);
         return chunked || (length >= 0 && !m.Lines[length].ValueBytes.SequenceEqual("0"u8));
     }
+
+    private static bool IsShort(HttpMessage m, CompressionConfig config) => m.Find("content-length"u8) is >= 0 and var i
+        && long.TryParse(m.Lines[i].ValueBytes, out long length) && length < config.Smallest;
 
     private static bool TypeMatches(HttpMessage m, CompressionConfig config)
     {

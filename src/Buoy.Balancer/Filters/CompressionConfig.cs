@@ -27,6 +27,9 @@ internal sealed record CompressionConfig
     /// <summary>Beginnings of content types, lower-case; none = every answer.</summary>
     public IReadOnlyList<string> Types { get; init; } = [];
 
+    /// <summary>minsize-res: an answer that is known to be shorter stays as it is, bytes.</summary>
+    public long Smallest { get; init; }
+
     /// <summary>Servers are not told that the client takes compressed answers.</summary>
     public bool Offload { get; init; }
 }

@@ -51,6 +51,7 @@ internal sealed class BalancerProcess : IDisposable
     {
         (_state, _plane, _control, _messages) = (state, plane, control, messages);
         _notify = notify;
+        state.StandsBy = IsStandby;
 
         // Whoever reads the standard error slowly must hold up neither checks nor shards.
         state.Console = (severity, text) => _loop.Post(() => _messages.Tell(severity, text));
@@ -161,6 +162,7 @@ internal sealed class BalancerProcess : IDisposable
     private void SetPaused(bool paused)
     {
         _paused = paused;
+        _state.StandsBy = paused;
         if (IsStandby && !paused)
         {
             _control.BeginServing(() => _loop.Post(SetFrontends));

@@ -19,6 +19,7 @@ internal static class ClusterSocket
     public static BalancerConfig AddTo(BalancerConfig config) =>
         Environment.GetEnvironmentVariable(Socket) is not { Length: > 0 } path ? config : config with
         {
+            ClusterSocket = path,
             Global = config.Global with
             {
                 StatsSockets =

@@ -20,7 +20,7 @@ public static class Keywords
 {
     /// <summary>Sections of the language.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Sections { get; } = Table(
-        "ring log-forward crt-store acme "
+        "ring log-forward crt-store acme log-profile "
         + "global defaults frontend backend listen resolvers userlist http-errors cache peers mailers program",
         "",
         "fcgi-app");
@@ -42,7 +42,9 @@ public static class Keywords
         + "key-base ssl-security-level tune.h2.fe.initial-window-size tune.h2.fe.max-concurrent-streams "
         + "ssl-default-bind-sigalgs ssl-default-bind-client-sigalgs ssl-default-server-curves "
         + "ssl-default-server-sigalgs ssl-default-server-client-sigalgs "
-        + "ssl-load-extra-files ssl-load-extra-del-ext issuers-chain-path maxsslconn maxsslrate",
+        + "ssl-load-extra-files ssl-load-extra-del-ext issuers-chain-path maxsslconn maxsslrate "
+        + "ocsp-update.disable ocsp-update.httpproxy ocsp-update.maxdelay ocsp-update.mindelay ocsp-update.mode "
+        + "tune.ssl.ocsp-update.maxdelay tune.ssl.ocsp-update.mindelay acme.scheduler http-err-codes http-fail-codes",
         "ssl-default-server-ciphers ssl-default-server-ciphersuites ssl-default-server-options ssl-dh-param-file "
         + "ssl-server-verify ssl-skip-self-issued-ca ssl-mode-async maxpipes "
         + "maxzlibmem maxcompcpuusage maxcomprate "
@@ -62,7 +64,7 @@ public static class Keywords
         + "tune.ssl.hard-maxrecord tune.ssl.keylog tune.ssl.lifetime tune.ssl.maxrecord tune.ssl.ssl-ctx-cache-size "
         + "tune.vars.check-max-size tune.vars.global-max-size tune.vars.proc-max-size tune.vars.reqres-max-size "
         + "tune.vars.sess-max-size tune.vars.txn-max-size tune.zlib.memlevel tune.zlib.windowsize "
-        + "pp2-never-send-local cluster-secret acme.scheduler cpu-policy cpu-set dns-accept-family "
+        + "pp2-never-send-local cluster-secret cpu-policy cpu-set dns-accept-family "
         + "expose-deprecated-directives force-cfg-parser-pause h1-do-not-close-on-insecure-transfer-encoding "
         + "harden.reject-privileged-ports.quic harden.reject-privileged-ports.tcp httpclient.resolvers.disabled "
         + "httpclient.retries httpclient.timeout.connect prealloc-fd setcap stress-level thread-hard-limit "
@@ -76,12 +78,10 @@ public static class Keywords
         + "tune.max-rules-at-once tune.memory.hot-size tune.notsent-lowat.client tune.notsent-lowat.server "
         + "tune.pt.zero-copy-forwarding tune.rcvbuf.backend tune.rcvbuf.frontend tune.renice.runtime "
         + "tune.renice.startup tune.ring.queues tune.sndbuf.backend tune.sndbuf.frontend "
-        + "tune.ssl.certificate-compression tune.ssl.ocsp-update.maxdelay tune.ssl.ocsp-update.mindelay "
+        + "tune.ssl.certificate-compression "
         + "tune.stick-counters tune.takeover-other-tg-connections warn-blocked-traffic-after "
         + "httpclient.resolvers.prefer httpclient.resolvers.id httpclient.ssl.verify httpclient.ssl.ca-file",
-        "http-err-codes http-fail-codes ocsp-update.disable ocsp-update.httpproxy ocsp-update.maxdelay "
-        + "ocsp-update.mindelay ocsp-update.mode "
-        + "51degrees-cache-size 51degrees-data-file 51degrees-property-name-list 51degrees-property-separator "
+        "51degrees-cache-size 51degrees-data-file 51degrees-property-name-list 51degrees-property-separator "
         + "deviceatlas-json-file deviceatlas-log-level deviceatlas-properties-cookie "
         + "deviceatlas-separator lua-load lua-load-per-thread "
         + "lua-prepend-path "
@@ -99,15 +99,15 @@ public static class Keywords
         + "stick-table source http-send-name-header rate-limit compression filter force-persist ignore-persist "
         + "dynamic-cookie-key persist dispatch email-alert "
         + "transparent "
-        + "ssl-f-use hash-preserve-affinity "
+        + "ssl-f-use log-steps hash-preserve-affinity "
         + "max-keep-alive-queue clitcpka-cnt clitcpka-idle clitcpka-intvl srvtcpka-cnt srvtcpka-idle srvtcpka-intvl",
         "bind-process guid",
-        "log-steps quic-initial appsession block clitimeout contimeout grace monitor-net srvtimeout use-fcgi-app");
+        "quic-initial appsession block clitimeout contimeout grace monitor-net srvtimeout use-fcgi-app");
 
     /// <summary>What may follow <c>option</c>.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Options { get; } = Table(
         "ssl-hello-chk mysql-check pgsql-check redis-check smtpchk ldap-check spop-check external-check "
-        + "httpslog "
+        + "httpslog forwarded accept-unsafe-violations-in-http-request accept-unsafe-violations-in-http-response "
         + "log-separate-errors abortonclose allbackups clitcpka srvtcpka tcpka dontlog-normal dontlognull logasap "
         + "log-health-checks splice-auto splice-request splice-response redispatch httplog tcplog httpchk "
         + "tcp-check forwardfor originalto nolinger http-ignore-probes http-keep-alive http-server-close httpclose "

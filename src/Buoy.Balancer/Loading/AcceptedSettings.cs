@@ -49,6 +49,14 @@ internal static class AcceptedSettings
         {
             wrong = TlsParsers.CertificateFiles.Apply(context);
         }
+        else if (TlsParsers.StatusUpdateParser.Knows(k))
+        {
+            wrong = TlsParsers.StatusUpdateParser.Check(context);
+        }
+        else if (k == "acme.scheduler" && context.Words is not [_, "auto" or "off"])
+        {
+            wrong = $"'{k}' expects 'auto' or 'off' but got '{a}'.";
+        }
         else if (k is "ssl-default-bind-options" or "ssl-default-server-options")
         {
             wrong = a.Length == 0 ? $"global statement '{k}' expects an option as an argument."
@@ -92,6 +100,7 @@ internal static class AcceptedSettings
 
     /// <summary>Is it read here, and its value taken from what is kept (<see cref="TuningConfig"/>)?</summary>
     public static bool Knows(string keyword) => In(Switches, keyword) || In(Integers, keyword) || In(OneWord, keyword)
+        || TlsParsers.StatusUpdateParser.Knows(keyword) || keyword == "acme.scheduler"
         || TlsParsers.CertificateFiles.Knows(keyword) || keyword is "server-state-base" or "ssl-default-bind-options";
 
     private static bool In(string list, string word) => list.Contains($" {word} ", StringComparison.Ordinal);

@@ -181,9 +181,16 @@ public sealed class ConfigurationLoader
             Rings = [.. _rings.Select(r => r.Build())], LogForwards = [.. _forwards.Select(f => f.Build())],
             Caches = caches, Peers = peers, Mailers = _mailers.ConvertAll(m => m.Build()),
             Programs = _programs.ConvertAll(p => p.Build()),
+            LogProfiles = _context.LogProfiles,
             AcmeSections = _authorities.ConvertAll(a => a.Build()),
             Acme = _context.Ordered.ConvertAll(static o => o.Certificate),
         };
+        if (config is not null)
+        {
+            LogProfileParser.Finish(_context, config);
+            TlsParsers.StatusUpdateParser.Finish(_context, new(config.Global.Kept));
+        }
+
         return config is null || _context.Alerts > 0 ? Failed() : new LoadResult(config, _context.Diagnostics);
     }
 
@@ -382,6 +389,9 @@ public sealed class ConfigurationLoader
                 break;
             case "crt-store" when _context.AtMost(1):
                 _line = new TlsParsers.CertificateStoreParser(_context, name).Parse;
+                break;
+            case "log-profile":
+                _line = new LogProfileParser(_context, name).Parse;
                 break;
             case "acme":
                 Authority(name);

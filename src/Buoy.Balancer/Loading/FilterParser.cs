@@ -22,10 +22,10 @@ internal static class FilterParser
         var words = context.Words.Skip(2).ToList();
         switch (context[1])
         {
-            case "algo" when words.Count == 0:
+            case "algo" or "algo-res" when words.Count == 0:
                 context.Alert($"parsing [{context.Place}] : 'compression' expects <algorithm>.");
                 return;
-            case "algo":
+            case "algo" or "algo-res":
                 foreach (string w in words)
                 {
                     if (Algorithm(w) is not { } algorithm)
@@ -38,12 +38,24 @@ internal static class FilterParser
                 }
 
                 break;
-            case "type" when words.Count == 0:
+            case "type" or "type-res" when words.Count == 0:
                 context.Alert("'compression' expects <type>.");
                 return;
-            case "type":
+            case "type" or "type-res":
                 config = config with { Types = [.. config.Types, .. words.Select(w => w.ToLowerInvariant())] };
                 break;
+            case "minsize-res" when words is [var size] && Units.Atol(size, out string unit) is >= 0 and var number
+                && Array.IndexOf(["", "k", "m"], unit.ToLowerInvariant()) is >= 0 and var power:
+                config = config with { Smallest = Math.Min(number, int.MaxValue) << (10 * power) };
+                break;
+            case "minsize-res":
+                context.Alert($"'compression minsize-res' expects a size in bytes but got '{context[2]}'.");
+                return;
+            case "direction" when words is ["response"]:
+                break;
+            case "direction" or "algo-req" or "type-req" or "minsize-req":
+                context.NotSupported(string.Join(' ', context.Words));
+                return;
             case "offload" when proxy is null:
                 context.Warning("'compression' : 'offload' ignored in 'defaults' section.");
                 return;
@@ -107,7 +119,7 @@ internal static class FilterParser
                 }
 
                 break;
-            case "fcgi-app" or "opentracing" or "spoe":
+            case "fcgi-app" or "opentracing" or "spoe" or "bwlim-in" or "bwlim-out":
                 context.NotSupported($"filter {kind}");
                 return;
             default:

@@ -125,6 +125,15 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
             case "log-tag":
                 _global = _global with { LogTag = a };
                 break;
+            case "http-err-codes" or "http-fail-codes":
+                var kind = k == "http-err-codes" ? StickTables.StickEvents.Error : StickTables.StickEvents.Failure;
+                if (context.Words.Skip(1).DefaultIfEmpty("").FirstOrDefault(w => !_global.Faults.Change(kind, w))
+                    is { } range)
+                {
+                    context.Alert($"'{k}' expects ranges from 100 to 599, as 400-499 or -404,410, but got '{range}'.");
+                }
+
+                break;
             case "set-var" or "set-var-fmt":
                 Loading.RuleParsers.InitialVariableParser.Parse(context);
                 break;

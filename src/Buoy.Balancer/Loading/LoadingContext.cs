@@ -8,7 +8,7 @@ namespace Buoy.Balancer.Loading;
 
 /// <summary>The lines of a configuration, and what all its sections share while it is read.</summary>
 internal sealed class LoadingContext(Func<string, string?> environment, CertificateStore? certificates = null)
-    : ParseContext(environment)
+    : ParseContext(name => environment(name) ?? Logging.SessionLine.Variable(name))
 {
     /// <summary>Maps and lists of patterns.</summary>
     public PatternStore Patterns { get; } = new();
@@ -28,6 +28,9 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
 
     /// <summary>Keys for them that several balancers share.</summary>
     public TicketFiles TicketFiles { get; } = new();
+
+    /// <summary>log-profile sections.</summary>
+    public Dictionary<string, Logging.LogProfile> LogProfiles { get; } = new(StringComparer.Ordinal);
 
     /// <summary>What rules of all sections share.</summary>
     public RuleState Rules { get; } = new();

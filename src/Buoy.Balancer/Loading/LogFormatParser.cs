@@ -51,6 +51,16 @@ internal static class LogFormatParser
                 (settings.LogFormat, settings.LogFormatPlace, settings.Format) =
                     (LogFormatKind.Custom, context.Place, format);
                 break;
+            case "log-steps":
+                Ignored(context, proxy, k);
+                string all = string.Join(',', LogSteps.Names[(int)LogStep.Accept..((int)LogStep.Close + 1)]);
+                settings.LogSteps = [.. (a == "all" ? all : a).Split(',').Select(n => LogSteps.Find(n) ?? LogStep.Any)];
+                if (settings.LogSteps.Any(static step => step is < LogStep.Accept or > LogStep.Close))
+                {
+                    context.Alert($"'log-steps' expects 'all' or some of {all} but got '{a}'.");
+                }
+
+                break;
             case "log-format-sd":
                 Ignored(context, proxy, k);
                 settings.StructuredFormat = format;
@@ -99,6 +109,11 @@ internal static class LogFormatParser
         Overrides(context, proxy, settings, $"'{name}'");
         Ignored(context, proxy, $"option {o}");
         (settings.LogFormat, settings.LogFormatPlace, settings.Format) = (kind, context.Place, null);
+        if (o == "tcplog" && context[2] == "clf")
+        {
+            settings.LogFormat = LogFormatKind.Custom;
+            settings.Format = new FormatText(SessionLine.Variable("HAPROXY_TCP_CLF_LOG_FMT")!, context.Place);
+        }
     }
 
     /// <summary>The formats of a section, read; what is wrong is told where the format stands.</summary>
@@ -106,6 +121,7 @@ internal static class LogFormatParser
     {
         var s = proxy.Settings;
         bool http = s.Mode == ProxyMode.Http;
+        s.IsFollowed = s.Logs.Exists(static l => l.Profile is not null);
         if ((s.Format ?? s.StructuredFormat ?? s.UniqueIdFormat ?? s.ErrorFormat) is null)
         {
             return null;
@@ -133,6 +149,7 @@ internal static class LogFormatParser
                     "unique-id" => "unique-id-format string", _ => $"{what} string" }, Proxy = proxy.Name,
                     Place = text.Place, Patterns = context.Patterns,
                 Pending = context.Rules.Pending,
+                FindAcl = new RuleParsers.RuleSection(context, proxy, s, namedDefaults: false).FindAcl,
             };
             var format = LogFormat.Parse(text.Text, http, among, out string error);
             if (format is null)
@@ -141,6 +158,7 @@ internal static class LogFormatParser
                     Severity.Alert, $"config : Parsing [{(shown ?? text).Place}]: failed to parse {what} : {error}.");
             }
 
+            s.IsFollowed |= format is { AsksProgress: true };
             return format;
         }
     }

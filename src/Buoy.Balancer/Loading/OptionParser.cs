@@ -8,7 +8,8 @@ namespace Buoy.Balancer.Loading;
 internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, ProxySettings settings)
 {
     private const string BackendOnly =
-        " abortonclose allbackups persist http-pretend-keepalive srvtcpka log-health-checks prefer-last-server "
+        " forwarded abortonclose allbackups persist http-pretend-keepalive srvtcpka log-health-checks "
+        + "prefer-last-server "
         + "tcp-smart-connect accept-invalid-http-response checkcache transparent h1-case-adjust-bogus-server ";
 
     private const string FrontendOnly =
@@ -54,7 +55,8 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
         }
         else
         {
-            Set(o);
+            // Since 3.1 two options have other names.
+            Set(o.Replace("unsafe-violations-in", "invalid", StringComparison.Ordinal));
         }
     }
 
@@ -64,7 +66,7 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
         switch (o)
         {
             case "httplog" or "httpslog" or "tcplog":
-                if (o != "tcplog" || AtMost(o, 0))
+                if (o != "tcplog" || AtMost(o, context[2] == "clf" ? 1 : 0))
                 {
                     LogFormatParser.Option(context, proxy, settings);
                 }
@@ -85,6 +87,10 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
                 break;
             case "redispatch" when !Misplaced(o, false):
                 settings.Redispatch = !on ? 0 : context[2].Length == 0 ? -1 : Units.Atoi(context[2]);
+                break;
+            case "forwarded":
+                settings.Forwarded = on && !Misplaced(o, false)
+                    ? RuleParsers.ForwardedParser.Parse(new(context, proxy, settings, namedDefaults: false)) : null;
                 break;
             case "forwardfor":
                 settings.ForwardFor = Address(o, "X-Forwarded-For") ?? settings.ForwardFor;

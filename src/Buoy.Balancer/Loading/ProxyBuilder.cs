@@ -33,6 +33,11 @@ internal sealed class ProxySettings
     public FormatText? UniqueIdFormat { get; set; }
     public string? UniqueIdHeader { get; set; }
     public string? LogTag { get; set; }
+    public LogStep[]? LogSteps { get; set; }
+    public Balancer.Rules.RuleAction? Forwarded { get; set; }
+
+    /// <summary>A log format may ask for what only rules keep of a stream.</summary>
+    public bool IsFollowed { get; set; }
     public Dictionary<string, bool> Switches { get; set; } = [];
     public CheckKind Check { get; set; } = CheckKind.Tcp;
     public HttpCheckConfig? HttpCheck { get; set; }
@@ -71,8 +76,8 @@ internal sealed class ProxySettings
     public ServerConfig? Dispatch { get; set; }
 
     /// <summary>Traffic must be looked at whatever the rules are.</summary>
-    public bool Inspected => Mode == ProxyMode.Http
-        && (Compression is not null || HeaderNames != HeaderNamePolicy.Preserve || Switch("checkcache"));
+    public bool Inspected => IsFollowed || (Mode == ProxyMode.Http && (Forwarded is not null
+        || Compression is not null || HeaderNames != HeaderNamePolicy.Preserve || Switch("checkcache")));
     public List<Loading.FilterLine> Filters { get; private set; } = [];
     public Loading.RuleParsers.RuleSettings Rules { get; private set; } = new();
     public ServerConfig DefaultServer { get; set; } = new()
@@ -144,6 +149,7 @@ internal sealed class ProxyBuilder(string name, ProxyKind kind, SourcePlace plac
             IdleCloseOnResponse = s.Switch("idle-close-on-response"),
             Logs = s.Logs, LogFormat = s.LogFormat,
             Formats = Formats, LogTag = s.LogTag, UniqueIdHeader = s.UniqueIdHeader,
+            LogSteps = s.Switch("logasap") ? null : s.LogSteps, Forwarded = s.Forwarded,
             LogSeparateErrors = s.Switch("log-separate-errors"),
             DontLogNull = s.Switch("dontlognull"), DontLogNormal = s.Switch("dontlog-normal"),
             LogAsap = s.Switch("logasap"), LogHealthChecks = s.Switch("log-health-checks"), Check = s.Check,

@@ -174,7 +174,7 @@ internal sealed class ProxyParser(
                 Log(a);
                 break;
             case "log-format" or "log-format-sd" or "error-log-format" or "unique-id-format" or "unique-id-header"
-                or "log-tag":
+                or "log-tag" or "log-steps":
                 LogFormatParser.Parse(context, proxy, settings);
                 break;
             case "option":
@@ -545,7 +545,7 @@ internal sealed class ProxyParser(
             + "'tunnel', 'tarpit', 'client-fin' and 'server-fin'";
         if (a is not ("client" or "server" or "connect" or "check" or "queue" or "http-keep-alive"
             or "http-request" or "tunnel"
-            or "tarpit" or "client-fin" or "server-fin"))
+            or "tarpit" or "client-hs" or "client-fin" or "server-fin"))
         {
             context.Alert($"'timeout' supports {Names} (got '{a}')");
             return;
@@ -572,7 +572,7 @@ internal sealed class ProxyParser(
         }
 
         bool server = a is "server" or "connect" or "check" or "queue" or "server-fin" or "tunnel";
-        if (proxy is { HasFrontend: false } && (a is "client" or "client-fin"))
+        if (proxy is { HasFrontend: false } && (a is "client" or "client-hs" or "client-fin"))
         {
             context.Warning(
                 $"'{name}' will be ignored because {proxy.TypeName} '{proxy.Name}' has no frontend capability");
@@ -592,6 +592,7 @@ internal sealed class ProxyParser(
             "check" => t with { Check = set }, "queue" => t with { Queue = set }, "tunnel" => t with { Tunnel = set },
             "http-keep-alive" => t with { HttpKeepAlive = set }, "http-request" => t with { HttpRequest = set },
             "tarpit" => t with { Tarpit = set }, "client-fin" => t with { ClientFin = set },
+            "client-hs" => t with { ClientHandshake = set },
             _ => t with { ServerFin = set },
         };
     }
@@ -606,7 +607,7 @@ internal sealed class ProxyParser(
 
         int code = Units.Atoi(status);
         if (code is not (200 or 400 or 401 or 403 or 404 or 405 or 407 or 408 or 410 or 413 or 421 or 422 or 425
-            or 429 or 500
+            or 414 or 429 or 431 or 500
             or 501 or 502 or 503 or 504))
         {
             context.Alert($"errorfile : status code '{code}' not handled.");

@@ -68,6 +68,7 @@ internal static class RetryParser
     public static RetryOn OfStatus(int status) => status switch
     {
         401 => RetryOn.Status401, 403 => RetryOn.Status403, 404 => RetryOn.Status404, 408 => RetryOn.Status408,
+        421 => RetryOn.Status421, 429 => RetryOn.Status429,
         425 => RetryOn.Status425, 500 => RetryOn.Status500, 501 => RetryOn.Status501, 502 => RetryOn.Status502,
         503 => RetryOn.Status503, 504 => RetryOn.Status504, _ => RetryOn.None,
     };

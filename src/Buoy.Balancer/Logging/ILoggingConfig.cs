@@ -22,6 +22,9 @@ internal interface ILoggingConfig : ILogNames
     /// <summary>All sections, by their indexes.</summary>
     IReadOnlyList<ILoggedSection> Sections { get; }
 
+    /// <summary>The log-tag of a log-profile; null = it has none.</summary>
+    string? TagOf(string profile);
+
     /// <summary>ring sections.</summary>
     IReadOnlyList<RingConfig> Rings { get; }
 

@@ -19,6 +19,10 @@ internal sealed unsafe partial class LogFormat : IFormatString
     /// <summary>A sample asks for an address of the connection to the server.</summary>
     public bool AsksServer => _samples.Any(s => s.Fetch.Name.StartsWith("bc_", StringComparison.Ordinal));
 
+    /// <summary>A sample asks how far the stream has come.</summary>
+    public bool AsksProgress =>
+        _samples.Any(s => s.Fetch.FollowsStream || s.Converters.Any(c => c.Entry.Name == "when"));
+
     /// <summary>Reads a format whose samples are parsed in that context.</summary>
     public static LogFormat? Parse(
         string text, bool http, SampleContext context, out string error, bool forMessage = false)
@@ -67,9 +71,14 @@ internal sealed unsafe partial class LogFormat : IFormatString
         }
 
         var values = new string?[_samples.Length];
-        for (int i = 0; i < values.Length; i++)
+        foreach (ref readonly var p in _parts.AsSpan())
         {
-            if (_samples[i].Evaluate(scope, SampleType.Str, out var sample))
+            int i = p.Sample;
+            if (i >= 0 && p.IsJson)
+            {
+                values[i] = LogJson.Of(_samples[i], scope, p.Label.Type);
+            }
+            else if (i >= 0 && _samples[i].Evaluate(scope, SampleType.Str, out var sample))
             {
                 values[i] = ByteText.Of(sample.Bytes[..Math.Min(sample.Length, LongestSample)]);
             }
@@ -88,6 +97,10 @@ internal sealed unsafe partial class LogFormat : IFormatString
             if (p.Text is not null)
             {
                 text.Add(p.Text);
+            }
+            else if (p.Sample >= 0 && p.IsJson)
+            {
+                text.Add(LogJson.Of(_samples[p.Sample], scope, p.Label.Type));
             }
             else if (p.Sample >= 0)
             {

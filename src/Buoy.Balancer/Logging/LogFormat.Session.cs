@@ -45,7 +45,7 @@ internal sealed unsafe partial class LogFormat
             }
             else if (p.Sample >= 0)
             {
-                Text(ref into, p.Flags | all, log.Samples?[p.Sample]);
+                Text(ref into, p.IsJson ? LogFlags.None : p.Flags | all, log.Samples?[p.Sample]);
             }
             else
             {
@@ -63,6 +63,12 @@ internal sealed unsafe partial class LogFormat
         bool hex = (flags & LogFlags.Hex) != 0;
         switch (p.Variable)
         {
+            case var _ when p.IsJson:
+                into.Add(Json(p, context, log, logNumber));
+                break;
+            case LogVariable.Origin:
+                Text(ref into, flags, LogSteps.Origin(log.Step));
+                break;
             case LogVariable.BytesRead:
                 Asap(ref into, log);
                 into.Add(log.BytesToClient);
@@ -327,41 +333,44 @@ internal sealed unsafe partial class LogFormat
 
     private static void Time(ref LogText into, LogVariable variable, in SessionLog log)
     {
+        if (variable is LogVariable.ActiveTime or LogVariable.TotalTime or LogVariable.UserTime or LogVariable.DataTime)
+        {
+            Asap(ref into, log);
+        }
+
+        into.Add(Time(variable, log));
+    }
+
+    /// <summary>One of the timers, ms; -1 = the stream never came so far.</summary>
+    public static int Time(LogVariable variable, in SessionLog log)
+    {
         bool http = log.Termination.Length > 2;
         int total = log.TotalMs + (http ? log.HandshakeMs + log.IdleMs : 0);
-        switch (variable)
+        return variable switch
         {
-            case LogVariable.ActiveTime:
-                Asap(ref into, log);
-                into.Add(log.TotalMs);
-                break;
-            case LogVariable.TotalTime:
-                Asap(ref into, log);
-                into.Add(total);
-                break;
-            case LogVariable.UserTime:
-                Asap(ref into, log);
-                into.Add(total - log.IdleMs);
-                break;
-            case LogVariable.DataTime:
-                Asap(ref into, log);
-                into.Add((http ? log.ResponseMs : log.ConnectMs) < 0 ? -1
-                    : Math.Max(0, log.TotalMs - Reached(log.RequestMs) - Reached(log.QueueMs) - Reached(log.ConnectMs)
-                    - Reached(log.ResponseMs) - (http ? 0 : log.HandshakeMs)));
-                break;
-            default:
-                into.Add(variable switch
-                {
-                    LogVariable.HandshakeTime => log.HandshakeMs, LogVariable.IdleTime => log.IdleMs,
-                    LogVariable.QueryTime => log.RequestMs < 0 ? -1 : log.HandshakeMs + log.IdleMs + log.RequestMs,
-                    LogVariable.RequestTime => log.RequestMs, LogVariable.QueueTime => log.QueueMs,
-                    LogVariable.ConnectTime => log.ConnectMs, _ => log.ResponseMs,
-                });
-                break;
-        }
+            LogVariable.ActiveTime => log.TotalMs, LogVariable.TotalTime => total,
+            LogVariable.UserTime => total - log.IdleMs,
+            LogVariable.DataTime => (http ? log.ResponseMs : log.ConnectMs) < 0 ? -1
+                : Math.Max(0, log.TotalMs - Reached(log.RequestMs) - Reached(log.QueueMs) - Reached(log.ConnectMs)
+                - Reached(log.ResponseMs) - (http ? 0 : log.HandshakeMs)),
+            LogVariable.HandshakeTime => log.HandshakeMs, LogVariable.IdleTime => log.IdleMs,
+            LogVariable.QueryTime => log.RequestMs < 0 ? -1 : log.HandshakeMs + log.IdleMs + log.RequestMs,
+            LogVariable.RequestTime => log.RequestMs, LogVariable.QueueTime => log.QueueMs,
+            LogVariable.ConnectTime => log.ConnectMs, _ => log.ResponseMs,
+        };
     }
 
     private static int Reached(int ms) => Math.Max(0, ms);
+
+    private static string Json(in Part p, LogContext context, in SessionLog log, long logNumber)
+    {
+        byte[] room = System.Buffers.ArrayPool<byte>.Shared.Rent(SessionLine.Longest);
+        var plain = new LogText(room);
+        Variable(ref plain, p with { Flags = LogFlags.Argument }, context, log, logNumber);
+        string value = LogJson.Of(p.Variable, ByteText.Of(plain.Written), p.Label.Type);
+        System.Buffers.ArrayPool<byte>.Shared.Return(room);
+        return value;
+    }
 
     private static void Date(ref LogText into, in Part p, in SessionLog log)
     {

@@ -62,7 +62,8 @@ internal sealed unsafe partial class LogFormat
     public LogNeeds Needs { get; }
 
     /// <summary>It has something that only the end of a session tells: times, sizes, counts, how it ended.</summary>
-    public bool TellsTheEnd => _parts.Any(p => p.Variable is LogVariable.BytesRead or LogVariable.UniqueId
+    public bool TellsTheEnd => AsksProgress || _parts.Any(p => p.Variable is LogVariable.BytesRead
+        or LogVariable.UniqueId
         or LogVariable.ActiveTime or LogVariable.ConnectTime or LogVariable.DataTime or LogVariable.HandshakeTime
         or LogVariable.IdleTime or LogVariable.QueryTime or LogVariable.ResponseTime or LogVariable.TotalTime
         or LogVariable.UserTime or LogVariable.QueueTime or LogVariable.RequestTime or LogVariable.BytesUploaded
@@ -71,7 +72,13 @@ internal sealed unsafe partial class LogFormat
         or LogVariable.ServerQueue or LogVariable.Termination);
 
     /// <summary>One piece; a separator has neither text, nor variable, nor sample.</summary>
-    private readonly record struct Part(byte[]? Text, LogVariable Variable, LogFlags Flags, int Sample);
+    private readonly record struct Part(byte[]? Text, LogVariable Variable, LogFlags Flags, int Sample)
+    {
+        /// <summary><c>%(name:type)</c>: what an item is called in JSON, and what it is made there.</summary>
+        public (string? Name, SampleType? Type) Label { get; init; }
+
+        public bool IsJson => (Flags & LogFlags.Json) != 0;
+    }
 
     /// <summary>A format of the manual that cannot be wrong.</summary>
     public static LogFormat BuiltIn(string text) =>
@@ -98,6 +105,7 @@ internal sealed unsafe partial class LogFormat
         private readonly StringBuilder _literal = new();
         private LogFlags _all;
         private int _at;
+        private (string? Name, SampleType? Type) _label;
 
         public List<Part> Parts { get; } = [];
 
@@ -122,7 +130,47 @@ internal sealed unsafe partial class LogFormat
             }
 
             Flush();
+            if ((_all & LogFlags.Json) != 0)
+            {
+                MakeObject();
+            }
+
             return null;
+        }
+
+        /// <summary>The whole line is one object, of the items that have names.</summary>
+        private void MakeObject()
+        {
+            var named = Parts.FindAll(static p => p.Label.Name is { Length: > 0 });
+            Parts.Clear();
+            _literal.Append('{');
+            foreach (var p in named)
+            {
+                _literal.Append(Parts.Count > 0 ? ", " : "").Append(LogJson.Text(p.Label.Name!)).Append(": ");
+                Flush();
+                Parts.Add(p with { Flags = LogFlags.Json });
+            }
+
+            _literal.Append('}');
+            Flush();
+        }
+
+        private string? Label()
+        {
+            int close = text.IndexOf(')', _at);
+            if (close < 0 || close == text.Length - 1)
+            {
+                return $"truncated line after '{text[_at..]}'";
+            }
+
+            string[] words = text[(_at + 1)..close].Split(':', 2);
+            _at = close + 1;
+            _label = (words[0], words switch
+            {
+                [_, "str"] => SampleType.Str, [_, "sint"] => SampleType.Sint, [_, "bool"] => SampleType.Bool, _ => null,
+            });
+            return words.Length > 1 && _label.Type is null
+                ? $"unexpected output type '{words[1]}', expected str, sint or bool" : null;
         }
 
         private void Flush()
@@ -150,6 +198,13 @@ internal sealed unsafe partial class LogFormat
                 return null;
             }
 
+            _label = default;
+            if (c == '(' && Label() is { } wrong)
+            {
+                return wrong;
+            }
+
+            c = text[_at];
             var flags = _all;
             if (c == '{')
             {
@@ -157,6 +212,11 @@ internal sealed unsafe partial class LogFormat
                 if (close < 0)
                 {
                     return $"truncated line after '{text[(_at + 1)..]}'";
+                }
+
+                if (text[_at..close].Contains("+cbor", StringComparison.Ordinal))
+                {
+                    return "'+cbor' is not supported yet, '+json' is";
                 }
 
                 flags = Flags(text[(_at + 1)..close], flags);
@@ -203,7 +263,7 @@ internal sealed unsafe partial class LogFormat
             }
 
             Flush();
-            Parts.Add(new Part(null, variable, flags, -1));
+            Parts.Add(new Part(null, variable, flags, -1) { Label = _label });
             return null;
         }
 
@@ -223,7 +283,7 @@ internal sealed unsafe partial class LogFormat
 
             Flush();
             int number = sample(text[start..close], text[start..], out string error);
-            Parts.Add(new Part(null, LogVariable.None, flags, number));
+            Parts.Add(new Part(null, LogVariable.None, flags, number) { Label = _label });
             _at = close + 1;
             return number < 0 ? error : null;
         }
@@ -268,7 +328,8 @@ internal sealed unsafe partial class LogFormat
             {
                 var flag = word.Length < 2 ? LogFlags.None : word[1..] switch
                 {
-                    "Q" => LogFlags.Quote, "X" => LogFlags.Hex, "E" => LogFlags.Escape, _ => LogFlags.None,
+                    "Q" => LogFlags.Quote, "X" => LogFlags.Hex, "E" => LogFlags.Escape, "json" => LogFlags.Json,
+                    _ => LogFlags.None,
                 };
                 flags = word.StartsWith('-') ? flags & ~flag : word.StartsWith('+') ? flags | flag : flags;
             }

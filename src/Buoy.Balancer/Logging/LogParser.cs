@@ -46,6 +46,7 @@ internal static class LogParser
         int length = DefaultLength;
         string format = "";
         Logging.LogSampling? sampling = null;
+        string? profile = null;
         int i = 2;
         for (; ; i += 2)
         {
@@ -61,6 +62,10 @@ internal static class LogParser
             else if (context[i] == "format")
             {
                 format = IsFormat(value) ? value : throw new ConfigurationException($"unknown log format '{value}'");
+            }
+            else if (context[i] == "profile")
+            {
+                profile = value;
             }
             else if (context[i] == "sample")
             {
@@ -86,7 +91,10 @@ internal static class LogParser
         }
 
         string address = Address(context, context[1]);
-        return new LogTargetConfig(address, format, facility, max, min, length, context.Place) { Sampling = sampling };
+        return new LogTargetConfig(address, format, facility, max, min, length, context.Place)
+        {
+            Sampling = sampling, Profile = profile,
+        };
     }
 
     private static int Level(string text, string what, int absent)

@@ -163,7 +163,7 @@ public sealed class LogSink : ILogSink, IDisposable
 
         int level = log.Level >= 0 ? log.Level : fe.LogSeparateErrors && !SessionLine.IsNormal(log)
             ? SessionLine.ErrorLevel : SessionLine.Level;
-        Put(new Entry(log, log.Frontend, level, null, DateTimeOffset.UtcNow));
+        Put(new Entry(log, log.Frontend, level, log.Text, DateTimeOffset.UtcNow));
     }
 
     /// <inheritdoc/>
@@ -246,9 +246,11 @@ public sealed class LogSink : ILogSink, IDisposable
         var targets = e.Proxy < 0 ? _global : _perProxy[e.Proxy];
         string? text = e.Text;
         string? data = null;
+        long number = 0;
         foreach (var t in targets)
         {
-            if (e.Level > t.Config.MaxLevel || !t.Samples())
+            var own = t.Config.Profile is null ? null : LineOf(e, t.Config.Profile);
+            if (own is { Drops: true } || e.Level > t.Config.MaxLevel || !t.Samples())
             {
                 continue;
             }
@@ -256,14 +258,16 @@ public sealed class LogSink : ILogSink, IDisposable
             if (text is null)
             {
                 var proxy = _config.Sections[e.Proxy];
-                long number = _lines[e.Proxy]++;
+                number = _lines[e.Proxy]++;
                 data = proxy.Formats?.Structured is { } structured ? Write(
                     structured, e.Session!.Value with { Samples = e.Session!.Value.StructuredSamples }, number) : null;
                 text = Write(SessionLine.Of(proxy), e.Session!.Value, number);
             }
 
-            if (!t.Send(e.Level, e.At, text, EventLoop.Now,
-                e.Proxy < 0 ? null : _config.Sections[e.Proxy].LogTag, data))
+            string? tag = (t.Config.Profile is { } profile ? _config.TagOf(profile) : null)
+                ?? (e.Proxy < 0 ? null : _config.Sections[e.Proxy].LogTag);
+            if (!t.Send(e.Level, e.At, Write(own?.Format, own?.Samples.Format, e, number) ?? text, EventLoop.Now, tag,
+                Write(own?.Structured, own?.Samples.Structured, e, number) ?? data))
             {
                 Interlocked.Increment(ref _dropped);
             }
@@ -286,6 +290,12 @@ public sealed class LogSink : ILogSink, IDisposable
             }
         }
     }
+
+    private static ProfileLine? LineOf(Entry e, string profile) =>
+        Array.Find(e.Session?.Profiled ?? [], line => line.Profile == profile);
+
+    private string? Write(LogFormat? format, string?[]? samples, Entry e, long number) =>
+        format is null ? null : Write(format, e.Session!.Value with { Samples = samples }, number);
 
     private string Write(LogFormat format, in SessionLog log, long number)
     {

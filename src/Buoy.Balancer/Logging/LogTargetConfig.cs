@@ -16,6 +16,9 @@ namespace Buoy.Balancer.Logging;
 public sealed record LogTargetConfig(
     string Address, string Format, int Facility, int MaxLevel, int MinLevel, int Length, SourcePlace Place)
 {
+    /// <summary>The name of its log-profile; null = none.</summary>
+    public string? Profile { get; init; }
+
     /// <summary><c>sample</c>; null = every message.</summary>
     public Logging.LogSampling? Sampling { get; init; }
 }

@@ -21,6 +21,9 @@ internal enum LogFlags : byte
 
     /// <summary>In an argument of a rule: what is absent is empty there, not "-".</summary>
     Argument = 8,
+
+    /// <summary>As a value of JSON.</summary>
+    Json = 16,
 }
 
 /// <summary>Text being written into a buffer that is never left: what does not fit is cut.</summary>

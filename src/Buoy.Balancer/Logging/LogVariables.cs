@@ -41,6 +41,9 @@ internal enum LogVariable : byte
     /// <summary>ID</summary>
     UniqueId,
 
+    /// <summary>OG</summary>
+    Origin,
+
     /// <summary>ST</summary>
     Status,
 
@@ -231,6 +234,7 @@ internal static class LogVariables
         ["hs"] = (LogVariable.ResponseHeaders, false), ["hsl"] = (LogVariable.ResponseHeadersClf, false),
         ["ms"] = (LogVariable.Milliseconds, false), ["pid"] = (LogVariable.Pid, false),
         ["r"] = (LogVariable.Request, true),
+        ["OG"] = (LogVariable.Origin, false),
         ["rc"] = (LogVariable.Retries, false), ["rt"] = (LogVariable.RequestCounter, false),
         ["s"] = (LogVariable.Server, false), ["sc"] = (LogVariable.ServerConnections, false),
         ["si"] = (LogVariable.ServerIp, false), ["sp"] = (LogVariable.ServerPort, false),

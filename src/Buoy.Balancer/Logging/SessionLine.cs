@@ -14,8 +14,9 @@ public static class SessionLine
 
     private static readonly LogFormat ConnectTcp = LogFormat.BuiltIn("Connect from %ci:%cp to %fi:%fp (%f/TCP)");
     private static readonly LogFormat ConnectHttp = LogFormat.BuiltIn("Connect from %ci:%cp to %fi:%fp (%f/HTTP)");
-    private static readonly LogFormat Tcp = LogFormat.BuiltIn(
-        "%ci:%cp [%t] %ft %b/%s %Tw/%Tc/%Tt %B %ts %ac/%fc/%bc/%sc/%rc %sq/%bq");
+    private static readonly LogFormat Tcp = LogFormat.BuiltIn(TcpText);
+    private const string TcpText =
+        "%ci:%cp [%t] %ft %b/%s %Tw/%Tc/%Tt %B %ts %ac/%fc/%bc/%sc/%rc %sq/%bq";
 
     private const string HttpText = "%ci:%cp [%tr] %ft %b/%s %TR/%Tw/%Tc/%Tr/%Ta %ST %B %CC %CS %tsc "
         + "%ac/%fc/%bc/%sc/%rc %sq/%bq %hr %hs %{+Q}r";
@@ -24,9 +25,10 @@ public static class SessionLine
 
     private static readonly LogFormat Https =
         LogFormat.BuiltIn(HttpText + " ").Then(LogVariable.TlsSummary, "/%sslv/%sslc");
-    private static readonly LogFormat HttpClf = LogFormat.BuiltIn(
+    private static readonly LogFormat HttpClf = LogFormat.BuiltIn(HttpClfText);
+    private const string HttpClfText =
         "%{+Q}o %{-Q}ci - - [%trg] %r %ST %B \"\" \"\" %cp %ms %ft %b %s %TR %Tw %Tc %Tr %Ta %tsc %ac %fc "
-        + "%bc %sc %rc %sq %bq %CC %CS %hrl %hsl");
+        + "%bc %sc %rc %sq %bq %CC %CS %hrl %hsl";
 
     /// <summary>The line of a session, without the header of its target; Latin-1.</summary>
     internal static string Format(ILoggingConfig config, in SessionLog log)
@@ -37,6 +39,19 @@ public static class SessionLine
         Of(fe).Write(ref text, new LogContext(config, "", 0), log, 0);
         return ByteText.Of(text.Written);
     }
+
+    /// <summary>The usual formats as variables of a configuration, to build on; null = it is none of them.</summary>
+    internal static string? Variable(string name) => name switch
+    {
+        "HAPROXY_TCP_LOG_FMT" => TcpText,
+        "HAPROXY_HTTP_LOG_FMT" => HttpText,
+        "HAPROXY_HTTP_CLF_LOG_FMT" => HttpClfText,
+        "HAPROXY_HTTPS_LOG_FMT" => HttpText + " %[fc_err]/%[ssl_fc_err,hex]/%[ssl_c_err]/%[ssl_c_ca_err]/"
+            + "%[ssl_fc_is_resumed] %[ssl_fc_sni]/%sslv/%sslc",
+        "HAPROXY_TCP_CLF_LOG_FMT" => "%{+Q}o %{-Q}ci - - [%T] \"TCP \" 000 %B \"\" \"\" %cp %ms %ft %b %s %Th %Tw %Tc "
+            + "%Tt %U %ts-- %ac %fc %bc %sc %rc %sq %bq \"\" \"\" ",
+        _ => null,
+    };
 
     /// <summary>The format of a frontend.</summary>
     internal static LogFormat Of(ILoggedSection section) => section.LogFormat switch
@@ -72,8 +87,9 @@ public static class SessionLine
     /// it: "Connect from …" never is.
     /// </summary>
     internal static bool IsWanted(ILoggedSection frontend, in SessionLog log) =>
-        frontend.LogFormat == LogFormatKind.None
-        || !((frontend.DontLogNull && !log.Early && IsNull(log)) || (frontend.DontLogNormal && IsNormal(log)));
+        frontend.LogFormat == LogFormatKind.None || log.Text is not null || log.Step > LogStep.Close
+        || !((frontend.DontLogNull && !log.Early && log.Step is not (> LogStep.Error and < LogStep.Close)
+            && IsNull(log)) || (frontend.DontLogNormal && IsNormal(log)));
 
     /// <summary><c>option dontlognull</c>: the client sent nothing.</summary>
     public static bool IsNull(in SessionLog log) => log.BytesFromClient == 0 && log.Request is null && log.Status <= 0;

@@ -82,6 +82,15 @@ public readonly record struct SessionLog
     /// <summary>The client's TLS; null = its connection is a clear one.</summary>
     public TlsLog? Tls { get; init; }
 
+    /// <summary>What made this line.</summary>
+    public LogStep Step { get; init; }
+
+    /// <summary>What targets with a profile get instead; null = none has one.</summary>
+    internal ProfileLine[]? Profiled { get; init; }
+
+    /// <summary>The line of a connection's error, written already; null = the section's format makes it.</summary>
+    internal string? Text { get; init; }
+
     /// <summary>%rt</summary>
     public uint RequestNumber { get; init; }
 

@@ -18,6 +18,12 @@ internal sealed unsafe class RuleRun : IDisposable
 
     public StreamScope Scope { get; } = new();
 
+    /// <summary>Counts a rewrite that failed.</summary>
+    public Action? CountFailure { get; set; }
+
+    /// <summary>Writes a log line of the stream.</summary>
+    public Action<Logging.LogStep>? Log { get; set; }
+
     /// <summary>The message the rules are about.</summary>
     public HttpMessage Message { get; set; } = null!;
 
@@ -72,6 +78,9 @@ internal sealed unsafe class RuleRun : IDisposable
     /// <summary>The time of a wait is over, or no more fits: what waits gives up.</summary>
     public bool LastChance { get; set; }
 
+    /// <summary>No more of the message can come, or fit.</summary>
+    public bool NothingMore { get; set; }
+
     /// <summary>Ready for a new list or a new message.</summary>
     public void Begin(HttpMessage message, StreamRules stream)
     {
@@ -100,7 +109,7 @@ internal sealed unsafe class RuleRun : IDisposable
         for (Index = first; Index < rules.Length; Index++)
         {
             var rule = rules[Index];
-            if (rule.Condition is { } condition)
+            if (rule.Condition is { } condition && Stream.Pause?.Action != rule.Action)
             {
                 var verdict = condition.Evaluate(Scope);
                 if (verdict == Verdict.Maybe)
@@ -152,7 +161,11 @@ internal sealed unsafe class RuleRun : IDisposable
     }
 
     /// <summary>What a rewrite that does not fit means: an error in strict mode, else it is left out.</summary>
-    public RuleResult Failed() => Stream.Strict ? RuleResult.Error : RuleResult.Continue;
+    public RuleResult Failed()
+    {
+        CountFailure?.Invoke();
+        return Stream.Strict ? RuleResult.Error : RuleResult.Continue;
+    }
 
     /// <summary>A format's text in the scope's memory; null where that is used up.</summary>
     public byte* Format(IFormatString format, out int length)

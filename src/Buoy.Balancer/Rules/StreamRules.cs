@@ -96,6 +96,20 @@ internal sealed class StreamRules : IDisposable
 
     public int? TunnelTimeout { get; set; }
 
+    public int? ClientTimeout { get; set; }
+
+    /// <summary>set-retries, and whose rule it was.</summary>
+    public (int Section, int Count)? Retries { get; set; }
+
+    /// <summary>The pause that holds it, and until when, ms.</summary>
+    public (RuleAction Action, long Until)? Pause { get; set; }
+
+    /// <summary>Its server's connection has served others before.</summary>
+    public bool IsReused { get; set; }
+
+    /// <summary>The status as the server gave it; 0 = none did.</summary>
+    public int ServerStatus { get; set; }
+
     /// <summary>The server use-server asks for, -1 = none.</summary>
     public int Server { get; set; } = -1;
 
@@ -125,6 +139,7 @@ internal sealed class StreamRules : IDisposable
         Counters.CountBytes(fromClient, toClient, now);
         Counters.Release(now);
         RequestCounted = false;
+        ClientTimeout = null;
         Filter?.Dispose();
         Filter = null;
     }
@@ -179,6 +194,8 @@ internal sealed class StreamRules : IDisposable
     public byte[]? ProxyAuthority { get; set; }
 
     public byte[]? ProxyUniqueId { get; set; }
+
+    public byte[]? ProxyValues { get; set; }
 
     /// <summary>What the answer's body goes through; null = nothing.</summary>
     public ResponseFilter? Filter { get; set; }
@@ -243,7 +260,8 @@ internal sealed class StreamRules : IDisposable
         WaitSince = 0;
         Tarpit = null;
         LogLevel = AnswerMinor = -1;
-        ServerTimeout = TunnelTimeout = null;
+        ServerTimeout = TunnelTimeout = ClientTimeout = null;
+        (Retries, Pause, ServerStatus) = (null, null, 0);
         Server = -1;
         StickKeys.Reset(0);
         Captures.Reset(0, 0);
@@ -276,6 +294,7 @@ internal sealed class StreamRules : IDisposable
         SessionSource = connection.SessionSource;
         ConnectionDestination = connection.ConnectionDestination;
         SessionDestination = connection.SessionDestination;
+        ProxyValues = connection.ProxyValues;
         ReceivedProxy = connection.ReceivedProxy;
         (ProxyAuthority, ProxyUniqueId) = (connection.ProxyAuthority, connection.ProxyUniqueId);
     }
@@ -288,7 +307,7 @@ internal sealed class StreamRules : IDisposable
         _session.Clear();
         ExpectsProxy = ReceivedProxy = false;
         ExpectsNetScaler = 0;
-        ProxyAuthority = ProxyUniqueId = null;
+        ProxyAuthority = ProxyUniqueId = ProxyValues = null;
         Upgraded = null;
         ConnectionSource = default;
         SessionSource = default;

@@ -16,6 +16,12 @@ internal sealed class StreamScope : SampleScope, ILoggedScope
     /// <inheritdoc/>
     public bool FromCache => Stream is { Cached: not null };
 
+    /// <summary>How far the stream has come; null where there is none.</summary>
+    public Func<SessionLog>? Progress { get; set; }
+
+    /// <summary>Its number in the client's connection, how many that has, and how many it may have.</summary>
+    public Func<(int Id, int Open, int Most)>? Multiplexed { get; set; }
+
     /// <summary>What the connection and its stream track; null where there are no streams.</summary>
     public TrackedCounters? SessionCounters { get; set; }
 

@@ -43,6 +43,7 @@ public enum Counter
     /// <summary>Of the idle ones those that were used again: their server takes more than one request.</summary>
     ProvenConnections,
     BytesSpliced,
+    FailedRewrites,
 
     /// <summary>Those of <see cref="BytesSpliced"/> that clients sent.</summary>
     BytesSplicedUp,

@@ -17,11 +17,17 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
         ],
         Config.Proxies.SelectMany(p => p.StickRules.Select(r => r.Table ?? p.Name)).ToHashSet());
 
+    /// <summary>When the process began, on the clock of the event loop.</summary>
+    internal long Begun { get; } = Linux.EventLoop.Now;
+
     /// <summary>Pipes for splice.</summary>
     public PipeGauge Pipes { get; } = new(Shards);
 
     /// <summary>Variables of the process, shared by shards and checks.</summary>
     internal Expressions.Samples.ProcessVariables Variables { get; } = new();
+
+    /// <summary>The process waits for a takeover, and does not listen.</summary>
+    public bool StandsBy { get; set; }
 
     /// <summary>The process is on its way out and accepts nothing new.</summary>
     public bool Stopping { get; set; }

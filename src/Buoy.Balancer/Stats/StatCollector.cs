@@ -131,7 +131,8 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         }
 
         Compression(r, e);
-        Zero(r, "wrew", "eint");
+        r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
+        Zero(r, "eint");
         r.ZeroModules();
         Tls(r, e);
         if (http)
@@ -306,7 +307,8 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("connect", c.Sum(e, Counter.ConnectAttempts));
         r.Set("reuse", c.Sum(e, Counter.Reused));
         r.Set("srv_icur", c.Sum(e, Counter.IdleConnections));
-        Zero(r, "wrew", "eint");
+        r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
+        Zero(r, "eint");
         long proven = c.Sum(e, Counter.ProvenConnections);
         r.Set("idle_conn_cur", c.Sum(e, Counter.IdleConnections) - proven);
         r.Set("safe_conn_cur", proven);
@@ -416,7 +418,8 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("connect", c.Sum(e, Counter.ConnectAttempts));
         r.Set("reuse", c.Sum(e, Counter.Reused));
         Compression(r, e);
-        Zero(r, "wrew", "eint");
+        r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
+        Zero(r, "eint");
         Zero(r, "agg_server_status", "agg_server_check_status", "agg_check_status");
         r.ZeroModules();
         Tls(r, e);

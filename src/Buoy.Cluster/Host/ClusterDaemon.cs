@@ -104,6 +104,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
     private readonly RunFolderKeeper _folder;
     private readonly SleepGauge _sleep = new(EventLoop.Now);
     private readonly ReloadHost _reload;
+    private readonly AcmeHost _acme;
     private readonly CibWriter _writer;
     private WatchdogKeeper? _watchdog;
     private readonly EventQueue<ControllerEvent> _events;
@@ -180,6 +181,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         executor.ReasonGone += (resource, known) => Feed(new FailureOver(resource, known));
         _reload = new ReloadHost(loop, engine, executor, _controller.Knows, SendBehind,
             (id, response) => _control.Answer(id, response));
+        _acme = new AcmeHost(loop, engine, options, SendBehind);
         // An attribute of the node: all see it before a failover, in crm status and by alerts.
         executor.ReadinessChanged += (resource, problem) =>
         {
@@ -198,6 +200,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             File.WriteAllText(_pidFile, $"{Environment.ProcessId}\n");
             _control.Listen();
             _services.Listen();
+            _acme.Listen();
             options.RunFolderMade?.Invoke();
         }, text => Log.Control(_log, text));
         if (options.Guard is { } guard)
@@ -292,6 +295,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         // What members know of addresses under way is told before anything can be decided in this view.
         _guard?.OnView(view);
         _reload.OnView(view);
+        _acme.OnView(view);
         _splice?.OnView(view);
         _beats?.OnView();
         Feed(new ViewInstalled(view, _engine.Status.ExpectedVotes, _sleep.SleptMs(EventLoop.Now)));
@@ -326,6 +330,10 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         {
             _reload.OnMessage(sender, payload);
         }
+        else if (AcmeHost.Owns(payload))
+        {
+            _acme.OnMessage(payload);
+        }
         else if (BeatHost.Owns(payload))
         {
             _beats?.OnMessage(sender, payload);
@@ -358,6 +366,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
 
         _folder.Dispose();
         _control.Dispose();
+        _acme.Dispose();
         _services.Dispose();
         _beats?.Dispose();
         _guard?.Dispose();

@@ -99,6 +99,9 @@ public sealed class CorosyncEngine : IClusterEngine, ICpgSink
     public int TokenMs => _nodes.TokenMs;
 
     /// <inheritdoc/>
+    public bool IsEncrypted => _nodes.IsEncrypted;
+
+    /// <inheritdoc/>
     public void Start(IClusterEngineSink sink)
     {
         _sink = sink;

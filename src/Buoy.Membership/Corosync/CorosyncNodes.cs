@@ -10,6 +10,9 @@ internal sealed record CorosyncNode(uint NodeId, string Name, string[] Addresses
 internal sealed record CorosyncNodes(
     string ClusterName, string Transport, int TokenMs, IReadOnlyList<CorosyncNode> Nodes)
 {
+    /// <summary>Its ring has a cipher.</summary>
+    public bool IsEncrypted { get; init; }
+
     /// <summary>nodelist.node.N.ringM_addr: eight links at most.</summary>
     private const int MaxLinks = 8;
 
@@ -42,7 +45,10 @@ internal sealed record CorosyncNodes(
             map.Get("totem.cluster_name") ?? "", map.Get("totem.transport") ?? "knet",
             int.TryParse(map.Get("runtime.config.totem.token"), CultureInfo.InvariantCulture, out int t)
             ? t : DefaultToken,
-            [.. nodes.OrderBy(n => n.NodeId)]);
+            [.. nodes.OrderBy(n => n.NodeId)])
+        {
+            IsEncrypted = map.Get("totem.crypto_cipher") is not (null or "none"),
+        };
     }
 
     /// <summary>

@@ -128,6 +128,9 @@ public sealed partial class RingEngine : IClusterEngine
     public int TokenMs => _config.Totem.Token;
 
     /// <inheritdoc/>
+    public bool IsEncrypted => _config.Crypto.KeyBits > 0 && _nextKey is null;
+
+    /// <inheritdoc/>
     public PeerSigns? SignsOf(uint node) => _core?.SignsOf(node) ?? PeerSigns.None;
 
     /// <inheritdoc/>

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Balancer.Acme;
+using Buoy.Balancer.Outbound;
 
 namespace Buoy.Balancer.Tests.Acme;
 
@@ -40,7 +41,7 @@ public sealed class AcmeTests
         using var key = AcmeKey.Read(AcmeKey.Make(Section));
         var order = new AcmeOrder(Section, key, ["a.test"], [])
         {
-            Reply = new AcmeReply(status, new Dictionary<string, string>(), Encoding.UTF8.GetBytes(answer)),
+            Reply = new HttpAnswer(status, new Dictionary<string, string>(), Encoding.UTF8.GetBytes(answer)),
         };
         Assert.Equal(why, Assert.Throws<AcmeException>(() => order.Steps().Count()).Message);
     }

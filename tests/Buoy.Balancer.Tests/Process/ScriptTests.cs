@@ -6,7 +6,8 @@ namespace Buoy.Balancer.Tests.RealProcess;
 
 /// <summary>
 /// The scripts of tests/scripts: what an operator types, with ours and with the original. Each prints what its lines
-/// that begin with <c>#></c> say; <c>ours_…</c> has what the original cannot. By hand:
+/// that begin with <c>#></c> say; <c>ours_…</c> has what the original cannot,
+/// <c>new_…</c> what 3.2 can. By hand:
 /// <c>HAPROXY=… tests/scripts/run.sh NAME</c>.
 /// </summary>
 public sealed class ScriptTests
@@ -37,7 +38,8 @@ public sealed class ScriptTests
         [.. Scripts.Select(static s => s.Data).Where(static s => !s.StartsWith("ours_", StringComparison.Ordinal))];
 
     [Theory, MemberData(nameof(CommonScripts))]
-    public void Original(string script) => Check(script, SharedData.RequireProgram("haproxy"));
+    public void Original(string script) => Check(script, script.StartsWith("new_", StringComparison.Ordinal)
+        ? NewestOriginal.Require() : SharedData.RequireProgram("haproxy"));
 
     private static void Check(string script, string haproxy)
     {

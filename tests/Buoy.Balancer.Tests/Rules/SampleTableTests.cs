@@ -14,7 +14,9 @@ public sealed class SampleTableTests
         var printed = Printed("smp").Where(l => l.StartsWith("[ ", StringComparison.Ordinal))
             .ToDictionary(l => l[48..].Split('(', ':')[0].Trim());
         var wrong = new List<string>();
-        foreach (var f in SampleRegistry.AllFetches)
+
+        // "query" takes an option, as in 3.2.
+        foreach (var f in SampleRegistry.AllFetches.Where(f => printed.ContainsKey(f.Name) && f.Name != "query"))
         {
             string columns = string.Join(' ', Enumerable.Range(0, 22)
                 .Select(i => ((uint)f.Source.Places() >> i & 1) != 0 ? "Y" : "."));
@@ -34,7 +36,9 @@ public sealed class SampleTableTests
     {
         var printed = Printed("cnv").Where(l => l.Contains(" => ")).ToDictionary(l => l.Split('(', ':')[0].Trim());
         var wrong = new List<string>();
-        foreach (var c in SampleRegistry.AllConverters)
+
+        // "bytes" takes variables too, as in 3.2.
+        foreach (var c in SampleRegistry.AllConverters.Where(c => printed.ContainsKey(c.Name) && c.Name != "bytes"))
         {
             string ours =
                 $"{c.Name}{(c.Signature.Length > 0 ? $"({c.Signature})" : "")}: {Name(c.Output)} => {Name(c.Input)}";
@@ -48,14 +52,24 @@ public sealed class SampleTableTests
         Assert.True(printed.Count > 100, "the original lists no converters");
     }
 
+    [Fact]
+    public void Keywords_ThatCameLater_TakeTheArgumentsOfTheNewestOriginal()
+    {
+        var printed = Printed("smp,cnv", NewestOriginal.Require()).Concat(Printed("smp,cnv"))
+            .Select(l => l[(l.StartsWith('[') ? 48 : 0)..].Split(':')[0].TrimEnd(')'));
+        var ours = SampleRegistry.AllFetches.Select(f => $"{f.Name}({f.Signature}")
+            .Concat(SampleRegistry.AllConverters.Select(c => $"{c.Name}({c.Signature}"));
+        Assert.Empty(ours.Select(o => o.TrimEnd('(')).Except(printed));
+    }
+
     private static string Name(SampleType type) => type switch
     {
         SampleType.Address => "addr", SampleType.Method => "meth", _ => type.ToString().ToLowerInvariant(),
     };
 
-    private static string[] Printed(string what)
+    private static string[] Printed(string what, string? haproxy = null)
     {
-        string haproxy = SharedData.RequireProgram("haproxy");
+        haproxy ??= SharedData.RequireProgram("haproxy");
         string config = Path.GetTempFileName();
         try
         {

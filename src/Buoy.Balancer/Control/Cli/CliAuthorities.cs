@@ -84,8 +84,10 @@ internal sealed record CliAuthorities(string Word, string Kind)
             return CliReply.Error($"Invalid payload\nCan't update {w[3]}!");
         }
 
+        byte[] kept = w[0] != "add" ? []
+            : Pending(store)?.Pem ?? [.. store.Authorities(w[3]).SelectMany(static pem => pem.Append((byte)'\n'))];
         string done = Pending(store) is null ? "created" : "updated";
-        store.Changes.PendingAuthorities = (w[3], ByteText.Bytes(payload));
+        store.Changes.PendingAuthorities = (w[3], [.. kept, .. ByteText.Bytes(payload)]);
         return CliReply.Note($"transaction {done} for {Kind} {w[3]}!");
     }
 

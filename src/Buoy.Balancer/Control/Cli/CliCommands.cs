@@ -37,11 +37,28 @@ public static class CliCommands
 
     private static readonly CliAuthorities Authorities = new("ca-file", "CA"), Revocations = new("crl-file", "CRL");
 
-    private static readonly Command[] All = Sorted(
+    /// <summary>Those that came after 2.6. The whole list stays that release's; <c>help WORD</c> finds them.</summary>
+    private static readonly Command[] Newer =
     [
         New("acme renew", "acme renew <certfile>", "ask the authority for a certificate now", CliLevel.Admin,
             CliAcme.Renew),
         New("acme status", "acme status", "show certificates that authorities give", CliLevel.User, CliAcme.Status),
+        New("add ssl ca-file", "add ssl ca-file <cafile> <payload>", "add a certificate to a CA file", CliLevel.Admin,
+            Authorities.Set),
+        New("dump ssl cert", "dump ssl cert <certfile>", "print a certificate with its key", CliLevel.Admin,
+            CliServedCertificates.Dump),
+        New("echo", "echo <text>", "print the text", CliLevel.User, (_, w) => new(string.Join(' ', w[1..]))),
+        New("show ssl ocsp-updates", "show ssl ocsp-updates", "show how OCSP responses are renewed", CliLevel.Operator,
+            CliStatuses.Updates),
+        New("show ssl sni", "show ssl sni [-f <fe>] [-A] [-t <time>]", "list names and their certificates",
+            CliLevel.Operator, CliServedCertificates.Names),
+        New("update ssl ocsp-response", "update ssl ocsp-response <certfile>", "ask for an OCSP response now",
+            CliLevel.Admin, CliStatuses.Update),
+    ];
+
+    private static readonly Command[] All = Sorted(
+    [
+        .. Newer,
         New("abort ssl ca-file", "abort ssl ca-file <cafile>", "abort a transaction for a CA file", CliLevel.Admin,
             Authorities.Abort),
         New("abort ssl cert", "abort ssl cert <certfile>", "abort a transaction for a certificate file",
@@ -256,8 +273,7 @@ public static class CliCommands
 
     /// <summary>Those that only work once a mode is on are not offered, as in the original.</summary>
     private static Command[] Shown =>
-        [.. All.Where(c => c.Words is not ("experimental-mode" or "expert-mode" or "set var" or "acme renew"
-            or "acme status"))];
+        [.. All.Where(c => c.Words is not ("experimental-mode" or "expert-mode" or "set var")).Except(Newer)];
 
     private static string[] Always => ["help", "prompt", "quit"];
 
@@ -351,7 +367,7 @@ public static class CliCommands
             return begin;
         }
 
-        return [.. All.Select(c => (Command: c, Distance: Distance(c.Path, words)))
+        return [.. All.Except(Newer).Select(c => (Command: c, Distance: Distance(c.Path, words)))
             .OrderBy(x => x.Distance).Take(MaxSuggestions)
             .Select(x => x.Command)];
     }

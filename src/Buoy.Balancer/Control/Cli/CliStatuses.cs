@@ -13,8 +13,10 @@ internal static class CliStatuses
             .DistinctBy(static s => Convert.ToHexString(s.Certificate)).ToList();
         if (w.Length > 3)
         {
-            return all.Find(s => Convert.ToHexStringLower(s.Certificate) == w[3]) is { } one ? new CliReply(Text(one))
-                : CliReply.Error("Certificate ID does not match any certificate.");
+            var one = CliCertificates.Store(c).Certificates.GetValueOrDefault(w[^1])?.Status
+                ?? all.Find(s => Convert.ToHexStringLower(s.Certificate) == w[^1]);
+            return one is null ? CliReply.Error("Certificate ID does not match any certificate.")
+                : new CliReply(w[3] == "base64" ? Convert.ToBase64String(one.Der) + "\n" : Text(one));
         }
 
         var s = new StringBuilder("# Certificate IDs\n");
@@ -50,6 +52,29 @@ internal static class CliStatuses
 
         return CliCertificates.Store(c).SetStatus(answer[..length]) ? CliReply.Note("OCSP Response updated!")
             : CliReply.Error("OCSP single response: Certificate ID does not match any certificate or issuer.");
+    }
+
+    /// <summary>How <c>ocsp-update</c> fares, the next to be asked for first.</summary>
+    public static CliReply Updates(CliContext c, string[] _) => new(
+        "OCSP Certid | Path | Next Update | Last Update | Successes | Failures | Last Update Status | "
+        + "Last Update Status (str)\n" + string.Concat(c.Plane.Statuses.All.OrderBy(static u => u.Next).Select(
+            static u => $"{Convert.ToHexStringLower(u.Question!.Id)} | {u.Path} | {Time(u.Next)} | {Time(u.Last)} | "
+                + $"{u.Successes} | {u.Failures} | {u.Result.Code} | {u.Result.Text}\n")));
+
+    private static string Time(DateTimeOffset? time) => time is { } known
+        ? Expressions.Samples.StrfTime.Format("%d/%b/%Y:%T %z", Linux.LocalTime.At(known), "") : "-";
+
+    /// <summary>Asks the issuer now; the log tells what came of it.</summary>
+    public static CliReply Update(CliContext c, string[] w)
+    {
+        if (w.Length < 4)
+        {
+            return CliReply.Error("'update ssl ocsp-response' expects a filename");
+        }
+
+        string? problem = CliCertificates.Store(c).Certificates.ContainsKey(w[3]) ? c.Plane.Statuses.Update(w[3])
+            : "Unknown certificate! 'update ssl ocsp-response' expects an already known certificate file name";
+        return problem is null ? CliReply.Done : CliReply.Error($"{problem}.\nCan't send ocsp request for {w[3]}!");
     }
 
     /// <summary>In words; an empty line would end the answer.</summary>

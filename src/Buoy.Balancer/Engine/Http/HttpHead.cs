@@ -213,7 +213,7 @@ internal sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
 
         if (Chunked && Minor == 0)
         {
-            if (!AnyPayload && HasNoPayload(new(data + Method, MethodLength)))
+            if (!Trusted && !AnyPayload && HasNoPayload(new(data + Method, MethodLength)))
             {
                 return Bad("transfer coding in HTTP/1.0", status: 413);
             }

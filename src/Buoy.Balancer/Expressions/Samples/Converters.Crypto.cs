@@ -21,6 +21,9 @@ internal static unsafe class CryptoConverters
     [
         new("jwt_verify", "string,string", SampleType.Bin, SampleType.Sint, Verify, CheckVerify),
         new("aes_gcm_dec", "integer,string,string,string", SampleType.Bin, SampleType.Bin, Decrypt, CheckDecrypt),
+        new("aes_gcm_enc", "integer,string,string,string", SampleType.Bin, SampleType.Bin, Encrypt,
+            static (a, c) => CheckDecrypt(a, c)
+                ?? (((Decryption)a.Data!).Tag.Text is null ? null : "aead_tag must be a variable, which gets the tag")),
     ];
 
     /// <summary>Text of the configuration, or a variable.</summary>
@@ -209,6 +212,25 @@ internal static unsafe class CryptoConverters
 
         arguments.Data = new Decryption((int)bits / 8, parts[0], parts[1], parts[2]);
         return null;
+    }
+
+    private static bool Encrypt(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        var d = (Decryption)arguments.Data!;
+        byte* p = scope.Temporary.Take(sample.Length);
+        if (p == null || !Plain(scope, d.Nonce, out var nonce) || !Plain(scope, d.Key, out var key)
+            || nonce.Length != NonceSize || key.Length != d.KeySize)
+        {
+            return false;
+        }
+
+        Span<byte> tag = stackalloc byte[TagSize];
+        using var aes = new AesGcm(key, TagSize);
+        aes.Encrypt(nonce, sample.Bytes, new Span<byte>(p, sample.Length), tag);
+        sample.SetText(p, sample.Length, SampleType.Bin);
+        var text = default(Sample);
+        return text.SetCopy(scope, ByteText.Bytes(Convert.ToBase64String(tag)))
+            && scope.SetVariable(d.Tag.Variable, text);
     }
 
     private static bool Decrypt(SampleScope scope, SampleArguments arguments, ref Sample sample)

@@ -22,6 +22,8 @@ internal static unsafe class EncodingConverters
         new("hex2i", "", SampleType.Str, SampleType.Sint, HexToInteger),
         new("be2hex", "string[,integer,integer]", SampleType.Bin, SampleType.Str, Chunks, CheckHexChunks),
         new("be2dec", "string[,integer,integer]", SampleType.Bin, SampleType.Str, Chunks, CheckDecimalChunks),
+        new("le2dec", "string[,integer,integer]", SampleType.Bin, SampleType.Str,
+            static (c, a, ref s) => Chunks(c, a, ref s, little: true), CheckDecimalChunks),
         new("url_dec", "[integer]", SampleType.Str, SampleType.Str, UrlDecode),
         new("url_enc", "string", SampleType.Str, SampleType.Str, UrlEncode, CheckUrlEncode),
         new("json", "string", SampleType.Str, SampleType.Str, JsonText.Escape, JsonText.CheckEscape),
@@ -111,7 +113,10 @@ internal static unsafe class EncodingConverters
     }
 
     /// <summary>be2hex and be2dec: chunks of bytes with a separator between.</summary>
-    private static bool Chunks(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    private static bool Chunks(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
+        Chunks(scope, arguments, ref sample, little: false);
+
+    private static bool Chunks(SampleScope scope, SampleArguments arguments, ref Sample sample, bool little)
     {
         bool hex = (bool)arguments.Data!;
         var separator = arguments[0] is { } s ? s.Bytes : default;
@@ -146,9 +151,9 @@ internal static unsafe class EncodingConverters
             else
             {
                 ulong value = 0;
-                foreach (byte b in chunk)
+                for (int b = 0; b < chunk.Length; b++)
                 {
-                    value = (value << 8) | b;
+                    value = (value << 8) | chunk[little ? ^(b + 1) : b];
                 }
 
                 _ = Utf8Formatter.TryFormat(value, into[n..], out written);

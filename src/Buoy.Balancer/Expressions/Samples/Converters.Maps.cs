@@ -26,6 +26,8 @@ internal static unsafe class MapConverters
             yield return Entry($"map_{m.Text()}", m, MapOutput.Text);
             yield return Entry($"map_{m.Text()}_int", m, MapOutput.Integer);
             yield return Entry($"map_{m.Text()}_ip", m, MapOutput.Address);
+            yield return new($"map_{m.Text()}_key", "string", m.Input(), SampleType.Str, Key,
+                (arguments, context) => Check(arguments, context, m, MapOutput.Text));
         }
     }
 
@@ -62,6 +64,9 @@ internal static unsafe class MapConverters
         arguments.Data = new Map(set, otherwise, method == MatchMethod.Regm);
         return null;
     }
+
+    private static bool Key(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
+        ((Map)arguments.Data!).Set.Find(sample) is { } entry && sample.SetCopy(scope, entry.Element.Key);
 
     private static bool Look(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {

@@ -7,7 +7,6 @@ internal static unsafe class TextConverters
 {
     public static IEnumerable<ConverterEntry> Entries() =>
     [
-        new("bytes", "integer[,integer]", SampleType.Bin, SampleType.Bin, Bytes),
         new("field", "integer,string[,integer]", SampleType.Str, SampleType.Str,
             (SampleScope _, SampleArguments a, ref Sample s) => Part(a, ref s, words: false), CheckPart),
         new("word", "integer,string[,integer]", SampleType.Str, SampleType.Str,
@@ -27,26 +26,6 @@ internal static unsafe class TextConverters
         new("capture-res", "integer", SampleType.Str, SampleType.Str,
             (SampleScope c, SampleArguments a, ref Sample s) => Capture(c.Captures?.Response, a, ref s)),
     ];
-
-    private static bool Bytes(SampleScope scope, SampleArguments arguments, ref Sample sample)
-    {
-        long offset = arguments.Integer(0, 0);
-        if (offset < 0 || offset >= sample.Length)
-        {
-            sample.Length = 0;
-            return true;
-        }
-
-        sample.Data += offset;
-        sample.Length -= (int)offset;
-        long length = arguments.Integer(1, sample.Length);
-        if (length >= 0 && length < sample.Length)
-        {
-            sample.Length = (int)length;
-        }
-
-        return true;
-    }
 
     private static string? CheckPart(SampleArguments arguments, SampleContext context) =>
         arguments[0]!.Integer == 0 ? "Unexpected value 0 for index"

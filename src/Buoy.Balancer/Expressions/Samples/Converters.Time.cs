@@ -12,10 +12,21 @@ internal static class TimeConverters
     public static IEnumerable<ConverterEntry> Entries() =>
     [
         new("http_date", "[integer,string]", SampleType.Sint, SampleType.Str, HttpDate, CheckUnit),
-        new("ltime", "string[,integer]", SampleType.Sint, SampleType.Str,
-            (SampleScope c, SampleArguments a, ref Sample s) => Format(c, a, ref s, local: true)),
-        new("utime", "string[,integer]", SampleType.Sint, SampleType.Str,
-            (SampleScope c, SampleArguments a, ref Sample s) => Format(c, a, ref s, local: false)),
+        new("date", "", SampleType.Str, SampleType.Sint, static (_, _, ref s) =>
+        {
+            long? seconds = HttpDates.Read(ByteText.Of(s.Bytes));
+            s.SetInteger(seconds ?? 0);
+            return seconds is not null;
+        }),
+        .. Formats("", 1), .. Formats("ms_", PerSecondMs), .. Formats("us_", PerSecondUs),
+    ];
+
+    private static ConverterEntry[] Formats(string prefix, long unit) =>
+    [
+        new(prefix + "ltime", "string[,integer]", SampleType.Sint, SampleType.Str,
+            (c, a, ref s) => Format(c, a, ref s, unit, local: true)),
+        new(prefix + "utime", "string[,integer]", SampleType.Sint, SampleType.Str,
+            (c, a, ref s) => Format(c, a, ref s, unit, local: false)),
     ];
 
     private static string? CheckUnit(SampleArguments arguments, SampleContext context)
@@ -60,9 +71,9 @@ internal static class TimeConverters
         seconds >= DateTimeOffset.MinValue.ToUnixTimeSeconds()
             && seconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds();
 
-    private static bool Format(SampleScope scope, SampleArguments arguments, ref Sample sample, bool local)
+    private static bool Format(SampleScope scope, SampleArguments arguments, ref Sample sample, long unit, bool local)
     {
-        long seconds = sample.Integer + arguments.Integer(1, 0);
+        var (seconds, part) = Math.DivRem(sample.Integer + arguments.Integer(1, 0), unit);
         if (!InRange(seconds))
         {
             return false;
@@ -71,7 +82,7 @@ internal static class TimeConverters
         var time = DateTimeOffset.FromUnixTimeSeconds(seconds);
         string text = StrfTime.Format(
             arguments[0]?.Text ?? "", local ? Linux.LocalTime.At(time) : time,
-            local ? Linux.LocalTime.ZoneAt(time) : "GMT");
+            local ? Linux.LocalTime.ZoneAt(time) : "GMT", unit > 1 ? Math.Abs(part) * (1_000_000_000 / unit) : null);
         return sample.SetCopy(scope, ByteText.Bytes(text));
     }
 }

@@ -9,6 +9,10 @@ internal static unsafe class CookieFetches
         .. Family("cook", SampleSource.RequestHeaders, response: false),
         .. Family("res.cook", SampleSource.ResponseHeaders, response: true),
         .. Family("scook", SampleSource.ResponseHeaders, response: true),
+        new("req.cook_names", "[string]", SampleType.Str, SampleSource.RequestHeaders,
+            static (c, a, ref s) => Names(c, c.Request, response: false, a, ref s)),
+        new("res.cook_names", "[string]", SampleType.Str, SampleSource.ResponseHeaders,
+            static (c, a, ref s) => Names(c, c.Response, response: true, a, ref s)),
         new("cookie", "[string]", SampleType.Str, SampleSource.EitherHeaders,
             (SampleScope c, SampleArguments a, ref Sample s) => Next(c, c.CurrentMessage, c.IsResponse, a, ref s)),
     ];
@@ -98,6 +102,24 @@ internal static unsafe class CookieFetches
             ValueLength = value.Length;
             return NameLength > 0;
         }
+    }
+
+    private static bool Names(
+        SampleScope scope, HttpMessage m, bool response, SampleArguments arguments, ref Sample sample)
+    {
+        if (!HttpFetches.Ready(scope, m, ref sample))
+        {
+            return false;
+        }
+
+        var names = new List<byte>();
+        for (var pairs = new Pairs(m, response, 0); pairs.MoveNext();)
+        {
+            names.AddRange(names.Count == 0 ? [] : arguments[0] is { Length: > 0 } given ? given.Bytes[..1] : ","u8);
+            names.AddRange(new ReadOnlySpan<byte>(pairs.Name, pairs.NameLength));
+        }
+
+        return sample.SetCopy(scope, [.. names]);
     }
 
     private static bool Is(in Pairs pairs, ReadOnlySpan<byte> name) =>

@@ -10,7 +10,8 @@ internal static unsafe class HttpFetches
         new("method", "", SampleType.Method, SampleSource.Request, Method),
         new("path", "", SampleType.Str, SampleSource.RequestHeaders, Path),
         new("pathq", "", SampleType.Str, SampleSource.RequestHeaders, PathAndQuery),
-        new("query", "", SampleType.Str, SampleSource.RequestHeaders, Query),
+        new("query", "[string]", SampleType.Str, SampleSource.RequestHeaders, Query,
+            static (a, _) => a[0]?.Text is null or "" or "with_qm" ? null : $"expects 'with_qm', got '{a[0]!.Text}'"),
         new("url", "", SampleType.Str, SampleSource.RequestHeaders, Url),
         new("base", "", SampleType.Str, SampleSource.RequestHeaders, Base),
         new("req.ver", "", SampleType.Str, SampleSource.RequestHeaders, RequestVersion),
@@ -77,7 +78,8 @@ internal static unsafe class HttpFetches
 
     private static bool Query(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         Ready(scope, scope.Request, ref sample) && scope.Request.UriBytes.Contains((byte)'?')
-            && Part(scope.Request.Query, ref sample, mayBeEmpty: true);
+            && Part(arguments[0] is { Length: > 0 } && scope.Request.Query.Length is > 0 and var length
+                ? scope.Request.UriBytes[^(length + 1)..] : scope.Request.Query, ref sample, mayBeEmpty: true);
 
     private static bool Url(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         Ready(scope, scope.Request, ref sample) && Part(scope.Request.UriBytes, ref sample);

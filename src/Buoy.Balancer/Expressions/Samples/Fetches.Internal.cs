@@ -97,11 +97,13 @@ internal static class InternalFetches
     }
 
     private static string? CheckUuid(SampleArguments arguments, SampleContext context) =>
-        arguments.Integer(0, UuidVersion) is UuidVersion ? null : $"Unsupported UUID version: '{arguments[0]!.Text}'";
+        arguments.Integer(0, UuidVersion) is UuidVersion or 7 ? null
+            : $"Unsupported UUID version: '{arguments[0]!.Text}'";
 
     private static bool Uuid(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         Span<byte> text = stackalloc byte[36];
-        return Guid.NewGuid().TryFormat(text, out int n) && sample.SetCopy(scope, text[..n]);
+        var id = arguments.Integer(0, UuidVersion) == UuidVersion ? Guid.NewGuid() : Guid.CreateVersion7(scope.Clock());
+        return id.TryFormat(text, out int n) && sample.SetCopy(scope, text[..n]);
     }
 }

@@ -29,6 +29,7 @@ internal static class TlsFetches
         Always(side, source, static _ => true),
         Always($"{side}_is_resumed", source, static t => t.IsResumed),
         Text($"{side}_alpn", source, static t => t.Protocol), Text($"{side}_npn", source, static _ => null),
+        Text($"{side}_sni", source, static t => t.ServerName), Text($"{side}_curve", source, static t => t.Curve),
         Text($"{side}_cipher", source, static t => t.Cipher), Text($"{side}_protocol", source, static t => t.Version),
         Number($"{side}_alg_keysize", source, static t => t.AlgorithmBits),
         Number($"{side}_use_keysize", source, static t => t.SecretBits),
@@ -47,7 +48,12 @@ internal static class TlsFetches
         const SampleSource Source = SampleSource.ClientConnection;
         return
         [
-            Text("fc_sni", Source, static t => t.ServerName),
+            Text("c_san", Source, static t => t.PeerNames),
+            Entry("c_r_dn", DistinguishedName, SampleType.Str, Source,
+                static (t, c, a, ref s) => Name(t.PeerRoot?.Subject, c, a, ref s), CheckName),
+
+            // Early data is never taken.
+            Entry("fc_early_rcvd", "", SampleType.Bool, Source, static (_, _, _, ref s) => Bool(false, ref s)),
             Always("fc_has_sni", Source, static t => t.ServerName is not null),
             Entry("fc_has_crt", "", SampleType.Bool, Source,
                 static (TlsConnection t, SampleScope _, SampleArguments _, ref Sample s) =>

@@ -11,16 +11,18 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// </summary>
 internal static class HelloFetches
 {
-    private const int Groups = 10, PointFormats = 11;
+    private const int Groups = 10, PointFormats = 11, Signatures = 13, Versions = 43;
 
     private delegate ReadOnlySpan<byte> Part(TlsHello hello);
 
     public static IEnumerable<FetchEntry> Entries() =>
     [
         Numbers("cipherlist_bin", static h => h.Ciphers), Numbers("extlist_bin", ExtensionsOf),
-        Numbers("eclist_bin", static h => ListOf(h, Groups, 2)),
+        Numbers("eclist_bin", static h => h.ListOf(Groups, 2)),
+        Numbers("sigalgs_bin", static h => h.ListOf(Signatures, 2)) with { Type = SampleType.Bin },
+        Numbers("supported_versions_bin", static h => h.ListOf(Versions, 1)) with { Type = SampleType.Bin },
         Entry("ecformats_bin", "", SampleType.Str, static (TlsConnection _, TlsHello hello, SampleScope c,
-            SampleArguments _, ref Sample s) => s.SetCopy(c, ListOf(hello, PointFormats, 1), SampleType.Bin)),
+            SampleArguments _, ref Sample s) => s.SetCopy(c, hello.ListOf(PointFormats, 1), SampleType.Bin)),
         Entry("cipherlist_hex", "[integer]", SampleType.Bin, static (TlsConnection _, TlsHello hello, SampleScope c,
             SampleArguments a, ref Sample s) =>
             s.SetCopy(c, Encoding.ASCII.GetBytes(Convert.ToHexString(Kept(hello.Ciphers, a, c))))),
@@ -83,10 +85,6 @@ internal static class HelloFetches
 
         return types.ToArray();
     }
-
-    /// <summary>An extension that is a list behind its length, of so many bytes.</summary>
-    private static ReadOnlySpan<byte> ListOf(TlsHello hello, int type, int head) =>
-        hello.TryExtension(type, out var data) && data.Length > head ? data[head..] : default;
 
     private static FetchEntry Secret(string name) => new($"ssl_fc_{name}", "", SampleType.Str,
         SampleSource.ClientConnection, (SampleScope c, SampleArguments _, ref Sample s) =>

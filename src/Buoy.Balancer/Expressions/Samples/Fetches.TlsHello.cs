@@ -7,6 +7,8 @@ internal static unsafe class TlsHelloFetches
 {
     private const int ServerName = 0;
     private const int SupportedGroups = 10;
+    private const int Signatures = 13;
+    private const int KeyShares = 51;
     private const int Alpn = 16;
     private const int SessionTicket = 35;
 
@@ -23,7 +25,26 @@ internal static unsafe class TlsHelloFetches
         new("req.ssl_alpn", "", SampleType.Str, SampleSource.RequestBuffer, AlpnNames),
         new("req.ssl_ec_ext", "", SampleType.Bool, SampleSource.RequestBuffer, EllipticCurves),
         new("req.ssl_st_ext", "", SampleType.Sint, SampleSource.RequestBuffer, Ticket),
+        List("cipherlist", static h => h.Ciphers), List("sigalgs", static h => h.ListOf(Signatures, 2)),
+        List("supported_groups", static h => h.ListOf(SupportedGroups, 2)), List("keyshare_groups", SharedGroups),
     ];
+
+    private static FetchEntry List(string name, Func<TlsHello, ReadOnlySpan<byte>> part) => new(
+        $"req.ssl_{name}", "", SampleType.Bin, SampleSource.RequestBuffer, (c, _, ref s) =>
+            Client(c, ref s, out var hello) && part(hello) is [_, ..] list && s.SetCopy(c, list, SampleType.Bin));
+
+    /// <summary>Each share is a group, a length and a key (RFC 8446, 4.2.8).</summary>
+    private static ReadOnlySpan<byte> SharedGroups(TlsHello hello)
+    {
+        var groups = new List<byte>();
+        for (var rest = hello.ListOf(KeyShares, 2); rest.Length >= 4;)
+        {
+            groups.AddRange(rest[..2]);
+            rest = rest[Math.Min(rest.Length, 4 + BinaryPrimitives.ReadUInt16BigEndian(rest[2..]))..];
+        }
+
+        return groups.ToArray();
+    }
 
     private static bool Client(SampleScope scope, ref Sample sample, out TlsHello hello)
     {

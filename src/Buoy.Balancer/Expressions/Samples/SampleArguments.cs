@@ -107,6 +107,9 @@ internal sealed class SampleContext
 
     /// <summary>What is still to be looked up; the loader does it at the end.</summary>
     public List<PendingArgument> Pending { get; init; } = [];
+
+    /// <summary>The ACLs of the section by name; null where there are none.</summary>
+    public Func<string, Conditions.Acl?>? FindAcl { get; init; }
 }
 
 /// <summary>

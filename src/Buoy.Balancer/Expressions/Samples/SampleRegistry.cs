@@ -23,6 +23,9 @@ internal sealed record FetchEntry(
     string Name, string Signature, SampleType Type, SampleSource Source, FetchFunction Run, ArgumentCheck? Check = null)
 {
     public ArgumentSignature Arguments { get; } = ArgumentSignature.Parse(Signature);
+
+    /// <summary>Its value comes about while the stream goes on, and is kept for a log line.</summary>
+    public bool FollowsStream { get; init; }
 }
 
 /// <summary>A converter.</summary>
@@ -72,6 +75,7 @@ internal static class SampleRegistry
             .. EncodingConverters.Entries(), .. TextConverters.Entries(), .. VariableConverters.Entries(),
             .. TimeConverters.Entries(), .. JsonConverters.Entries(), .. CryptoConverters.Entries(),
             .. ProtobufConverters.Entries(), .. MqttConverters.Entries(), .. FixConverters.Entries(),
+            .. ForwardedConverters.Entries(), .. ByteConverters.Entries(), .. VerifyErrorConverters.Entries(),
             .. HigherTables.Converters()]);
 
     public static IReadOnlyCollection<FetchEntry> AllFetches => Fetches.Values;

@@ -12,7 +12,8 @@ internal static class StrfTime
     /// <param name="format">Of strftime.</param>
     /// <param name="time">With the offset of its zone.</param>
     /// <param name="zone">The zone's name at that time.</param>
-    public static string Format(string format, DateTimeOffset time, string zone)
+    /// <param name="nanoseconds">For %N and %3N, as date(1) has them; null = they are unknown conversions.</param>
+    public static string Format(string format, DateTimeOffset time, string zone, long? nanoseconds = null)
     {
         var s = new StringBuilder();
         for (int i = 0; i < format.Length; i++)
@@ -24,6 +25,12 @@ internal static class StrfTime
             }
 
             char c = format[++i];
+            if (nanoseconds is { } fraction && format.AsSpan(i) is ['N', ..] or [>= '1' and <= '9', 'N', ..])
+            {
+                s.Append(fraction.ToString("D9", C), 0, c == 'N' ? 9 : format[i++] - '0');
+                continue;
+            }
+
             if (c is 'E' or 'O' && i + 1 < format.Length)
             {
                 c = format[++i];

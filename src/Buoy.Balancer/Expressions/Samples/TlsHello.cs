@@ -112,6 +112,10 @@ internal ref struct TlsHello
         return HelloResult.Found;
     }
 
+    /// <summary>An extension that is a list behind its length, of so many bytes.</summary>
+    public readonly ReadOnlySpan<byte> ListOf(int type, int head) =>
+        TryExtension(type, out var data) && data.Length > head ? data[head..] : default;
+
     /// <summary>The data of an extension; false where there is none.</summary>
     public readonly bool TryExtension(int type, out ReadOnlySpan<byte> data)
     {

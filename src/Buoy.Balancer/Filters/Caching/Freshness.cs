@@ -136,20 +136,7 @@ internal static class Freshness
     }
 
     private static long? Date(HttpMessage m, ReadOnlySpan<byte> name) =>
-        Text(m, name) is { } text ? HttpDate(text) : null;
-
-    private static readonly string[] DateForms =
-        ["dd MMM yyyy HH:mm:ss 'GMT'", "dd-MMM-yy HH:mm:ss 'GMT'", "MMM d HH:mm:ss yyyy"];
-
-    /// <summary>A date in one of HTTP's three forms, whatever its day of the week; null where it is none.</summary>
-    public static long? HttpDate(string text)
-    {
-        text = text.Trim();
-        return DateTimeOffset.TryParseExact(
-            text[(text.IndexOf(' ') + 1)..], DateForms, CultureInfo.InvariantCulture,
-            DateTimeStyles.AssumeUniversal | DateTimeStyles.AllowInnerWhite, out var date)
-        ? date.ToUnixTimeSeconds() : null;
-    }
+        Text(m, name) is { } text ? HttpDates.Read(text) : null;
 
     private static SampleArgument Copy(ReadOnlySpan<byte> bytes) => new(ArgumentType.Text, ByteText.Of(bytes));
 }

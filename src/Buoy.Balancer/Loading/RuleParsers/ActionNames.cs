@@ -61,6 +61,7 @@ internal static class ActionNames
             || list.Contains($"'{key}(*)'", StringComparison.Ordinal)
             || (key.StartsWith("track-sc", StringComparison.Ordinal)
                 && list.Contains("'track-sc", StringComparison.Ordinal))
+            || key is "set-bandwidth-limit" or "set-bc-mark" or "set-bc-tos" or "attach-srv"
             || key is "cache-use" or "cache-store" || key.StartsWith("sc-", StringComparison.Ordinal);
     }
 }

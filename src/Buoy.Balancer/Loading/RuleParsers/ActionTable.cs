@@ -2,6 +2,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Logging;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.Rules.Actions;
 
@@ -26,7 +27,7 @@ internal static class ActionTable
     private static readonly string[] Http = [Request, Response, After];
     private static readonly string[] Tcp = [Connection, Session, Content];
     private static readonly string[] All = [.. Http, .. Tcp, TcpResponse];
-    private static readonly string[] Counting = [Request, Response, .. Tcp, TcpResponse];
+    private static readonly string[] Marking = [Request, Response, .. Tcp, TcpResponse];
     private static readonly string[] Levels =
         ["emerg", "alert", "crit", "err", "warning", "notice", "info", "debug", "silent"];
 
@@ -61,30 +62,41 @@ internal static class ActionTable
             ["set-var("] = (All, SetVariable),
             ["set-var-fmt("] = (All, SetVariableFormat),
             ["unset-var("] = (All, UnsetVariable),
-            ["set-map("] = ([Request, Response], r => Map(r, MapChange.SetMap)),
-            ["del-map("] = ([Request, Response], r => Map(r, MapChange.DeleteMap)),
+            ["set-map("] = (Http, r => Map(r, MapChange.SetMap)),
+            ["del-map("] = (Http, r => Map(r, MapChange.DeleteMap)),
             ["add-acl("] = ([Request, Response], r => Map(r, MapChange.AddAcl)),
-            ["del-acl("] = ([Request, Response], r => Map(r, MapChange.DeleteAcl)),
+            ["del-acl("] = (Http, r => Map(r, MapChange.DeleteAcl)),
             ["capture"] = ([Request, Response, After, Content], Capture),
             ["set-src"] = ([Request, .. Tcp], r => Address(r, source: true, port: false)),
             ["set-src-port"] = ([Request, .. Tcp], r => Address(r, source: true, port: true)),
             ["set-dst"] = ([Request, .. Tcp], r => Address(r, source: false, port: false)),
             ["set-dst-port"] = ([Request, .. Tcp], r => Address(r, source: false, port: true)),
-            ["set-log-level"] = ([Request, Response, Content, TcpResponse], LogLevel),
+            ["set-log-level"] = ([.. Http, Content, TcpResponse], LogLevel),
             ["set-nice"] = ([Request, Response, Content, TcpResponse], Nice),
             ["set-mark"] = ([Request, Response, .. Tcp, TcpResponse], r => Packet(r, mark: true)),
             ["set-tos"] = ([Request, Response, .. Tcp, TcpResponse], r => Packet(r, mark: false)),
-            ["set-timeout"] = ([Request], Timeout),
+            ["set-fc-mark"] = (Marking, NumberActionParser.Mark),
+            ["set-fc-tos"] = (Marking, NumberActionParser.Tos),
+            ["set-timeout"] = ([Request, Response], Timeout),
+            ["set-retries"] = ([Request, Content], NumberActionParser.Retries),
+            ["pause"] = ([Request, Response], NumberActionParser.Pause),
+            ["sc-add-gpc"] = (All, StickActionParser.Add),
+            ["do-log"] = (All, r => new LogAction(r.Ruleset switch
+            {
+                Connection => LogStep.ConnectionRule, Session => LogStep.SessionRule, Content => LogStep.ContentRule,
+                TcpResponse => LogStep.ResponseContentRule, Request => LogStep.RequestRule,
+                Response => LogStep.ResponseRule, _ => LogStep.AfterResponseRule,
+            })),
             ["strict-mode"] = (Http, StrictMode),
             ["wait-for-handshake"] = ([Request], _ => new NoAction()),
             ["wait-for-body"] = ([Request, Response], WaitForBody),
             ["use-service"] = ([Request], Service),
             ["track-sc"] = ([Request, Response, .. Tcp], StickActionParser.Track),
-            ["sc-inc-gpc0"] = (Counting, StickActionParser.Increment),
-            ["sc-inc-gpc1"] = (Counting, StickActionParser.Increment),
-            ["sc-inc-gpc"] = (Counting, StickActionParser.IncrementElement),
-            ["sc-set-gpt0"] = (Counting, StickActionParser.SetTag),
-            ["sc-set-gpt"] = (Counting, StickActionParser.SetElement),
+            ["sc-inc-gpc0"] = (All, StickActionParser.Increment),
+            ["sc-inc-gpc1"] = (All, StickActionParser.Increment),
+            ["sc-inc-gpc"] = (All, StickActionParser.IncrementElement),
+            ["sc-set-gpt0"] = (All, StickActionParser.SetTag),
+            ["sc-set-gpt"] = (All, StickActionParser.SetElement),
             ["normalize-uri"] = ([Request], StreamActionParser.NormalizeUri),
             ["disable-l7-retry"] = ([Request], _ => new NoReplayAction()),
             ["set-priority-class"] = ([Request, Content], r => StreamActionParser.Priority(r, offset: false)),
@@ -443,6 +455,12 @@ internal static class ActionTable
         if (which.Length == 0 || r[1].Length == 0)
         {
             return r.Fail("expects exactly 2 arguments");
+        }
+
+        if (which == "client")
+        {
+            r.At++;
+            return NumberActionParser.ClientTimeout(r);
         }
 
         if (!r.Section.HasBackend)

@@ -1,3 +1,4 @@
+using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.Rules.Actions;
@@ -15,14 +16,15 @@ internal static class RedirectParser
         bool drop = false;
         bool slash = false;
         bool ignore = false;
-        string? cookie = null;
+        bool keep = false;
+        IFormatString? cookie = null;
         while (!r.Ended)
         {
             string word = r.Take();
             switch (word)
             {
                 case "location" or "prefix" or "scheme" or "set-cookie" or "clear-cookie"
-                    or "code" when r[0].Length == 0:
+                    or "set-cookie-fmt" or "code" when r[0].Length == 0:
                     return r.Fail($"missing argument for '{word}'");
                 case "location" or "prefix" or "scheme":
                     kind = word == "location" ? RedirectKind.Location : word == "prefix"
@@ -31,10 +33,20 @@ internal static class RedirectParser
                     break;
                 case "set-cookie":
                     string set = r.Take();
-                    cookie = $"{set}; path=/;";
+                    cookie = new TextFormat($"{set}; path=/;");
+                    break;
+                case "set-cookie-fmt":
+                    if ((cookie = r.Format($"{r.Take()}; path=/;")) is null)
+                    {
+                        return null;
+                    }
+
+                    break;
+                case "keep-query":
+                    keep = true;
                     break;
                 case "clear-cookie":
-                    cookie = $"{r.Take()}; path=/; Max-Age=0;";
+                    cookie = new TextFormat($"{r.Take()}; path=/; Max-Age=0;");
                     break;
                 case "code":
                     string number = r.Take();
@@ -75,6 +87,6 @@ internal static class RedirectParser
         // The keyword of old takes plain text, the action a format.
         var format = r.Ruleset == "redirect" ? new TextFormat(target) : r.Format(target);
         return format is null ? null
-            : new RedirectAction(kind.Value, format, target, code, drop, slash, ignore, cookie);
+            : new RedirectAction(kind.Value, format, target, code, drop, slash, ignore, cookie) { KeepsQuery = keep };
     }
 }

@@ -73,6 +73,10 @@ internal static class StickActionParser
         Element(r, "gpc", "sc-inc-gpc", out int index, out int number)
             ? new IncrementCounterAction(number, Gpc, index) : null;
 
+    /// <summary><c>sc-add-gpc(I,N) { INT | EXPRESSION }</c>.</summary>
+    public static RuleAction? Add(ActionReader r) => Element(r, "gpc", "sc-add-gpc", out int index, out int number)
+        && NumberActionParser.Number(r, uint.MaxValue) is { } more ? new AddCounterAction(number, index, more) : null;
+
     /// <summary><c>sc-set-gpt0(N) { INT | EXPRESSION }</c>.</summary>
     public static RuleAction? SetTag(ActionReader r)
     {

@@ -122,6 +122,17 @@ internal static class CertificateLines
         for (int i = open + 1; open >= 0 && i < close; i++)
         {
             string o = words[i];
+            if (o == "ocsp-update")
+            {
+                i++;
+                foreach (string name in Find(context, path).Paths)
+                {
+                    StatusUpdateParser.Note(context, name, words[i]);
+                }
+
+                continue;
+            }
+
             if (!BindTlsParser.IsListed(o))
             {
                 throw new ConfigurationException($"{head}unknown ssl keyword {o}");

@@ -17,6 +17,9 @@ internal sealed class CertificateLoad
     /// <summary>crt.</summary>
     public string? File { get; private set; }
 
+    /// <summary>ocsp-update.</summary>
+    public string? StatusUpdate { get; private set; }
+
     /// <summary>alias.</summary>
     public string? Alias { get; private set; }
 
@@ -48,11 +51,9 @@ internal sealed class CertificateLoad
             case "domains":
                 _domains = value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
                 break;
-            case "ocsp-update" when value == "off":
-                break;
             case "ocsp-update":
-                throw new ConfigurationException(value == "on" ? "'ocsp-update on' is not supported yet"
-                    : $"'ocsp-update' expects 'on' or 'off' but got '{value}'");
+                StatusUpdate = value;
+                break;
             default:
                 _beside["." + word] = value;
                 break;
@@ -88,6 +89,7 @@ internal sealed class CertificateLoad
             throw new ConfigurationException(problem!.TrimEnd('.'));
         }
 
+        StatusUpdateParser.Note(context, name, StatusUpdate);
         if (Alias is not null)
         {
             certificates.Aliases[$"@{store}/{Alias}"] = name;

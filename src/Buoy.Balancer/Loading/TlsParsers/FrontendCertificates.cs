@@ -40,8 +40,12 @@ internal static class FrontendCertificates
                 options.Add((o, value));
             }
 
-            string name = one.File is { } file && context.Certificates.Aliases.TryGetValue(file, out string? known)
-                ? known : one.Load(context, "", context.CertificateBase, null);
+            if (context.Certificates.Aliases.TryGetValue(one.File ?? "", out string? name))
+            {
+                StatusUpdateParser.Note(context, name, one.StatusUpdate);
+            }
+
+            name ??= one.Load(context, "", context.CertificateBase, null);
             proxy.Certificates.Add(new NamedCertificates([name], 1)
             {
                 Options = options, Place = new SourcePlace("@" + proxy.Name, proxy.Certificates.Count + 1),

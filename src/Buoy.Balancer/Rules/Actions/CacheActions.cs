@@ -121,7 +121,7 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
         if (match < 0)
         {
             int since = m.Find("if-modified-since"u8);
-            return since >= 0 && Freshness.HttpDate(ByteText.Of(m.Lines[since].ValueBytes)) is { } date
+            return since >= 0 && HttpDates.Read(ByteText.Of(m.Lines[since].ValueBytes)) is { } date
                 && head.Modified <= date;
         }
 

@@ -28,7 +28,8 @@ internal sealed unsafe class HeaderAction(string name, IFormatString format, boo
             }
         }
 
-        return m.Add(_name.Data, _name.Length, value, length, _known)
+        return RuledHead.Size(m) + _name.Length + length + ": \r\n".Length + RuledHead.Reserve <= run.Scope.BufferSize
+            && m.Add(_name.Data, _name.Length, value, length, _known)
             && (_known != KnownField.Host || HeaderNames.FollowHost(run, new ReadOnlySpan<byte>(value, length)))
             ? RuleResult.Continue : run.Failed();
     }

@@ -61,7 +61,7 @@ internal enum RedirectKind : byte
 /// <summary>redirect (manual 4.2, "redirect").</summary>
 internal sealed unsafe class RedirectAction(
     RedirectKind kind, IFormatString target, string text, int code, bool dropQuery, bool appendSlash, bool ignoreEmpty,
-    string? setCookie) : RuleAction
+    IFormatString? setCookie) : RuleAction
 {
     private static readonly SampleArgument LengthName = new(ArgumentType.Text, "content-length");
     private static readonly SampleArgument Zero = new(ArgumentType.Text, "0");
@@ -69,9 +69,11 @@ internal sealed unsafe class RedirectAction(
     private static readonly SampleArgument CacheName = new(ArgumentType.Text, "cache-control");
     private static readonly SampleArgument NoCache = new(ArgumentType.Text, "no-cache");
     private static readonly SampleArgument CookieName = new(ArgumentType.Text, "set-cookie");
-    private readonly SampleArgument? _cookie = setCookie is null ? null : new(ArgumentType.Text, setCookie);
     private readonly byte[] _reason = Encoding.ASCII.GetBytes(code == 302 ? "Found" : StatusTexts.Reason(code));
     private readonly bool _bare = text == "/";
+
+    /// <summary>keep-query: a location gets the query of the request, behind its own.</summary>
+    public bool KeepsQuery { get; init; }
 
     public override RuleResult Run(RuleRun run)
     {
@@ -98,14 +100,15 @@ internal sealed unsafe class RedirectAction(
 
         if (kind == RedirectKind.Location)
         {
-            path = default;
+            path = KeepsQuery && request.Present ? request.Query : default;
         }
         else if (kind == RedirectKind.Scheme && request.Find("host"u8) is var line and >= 0)
         {
             host = request.Lines[line].ValueBytes;
         }
 
-        var separator = kind == RedirectKind.Scheme ? "://"u8 : default;
+        var separator = kind == RedirectKind.Scheme ? "://"u8 : kind == RedirectKind.Prefix || path.IsEmpty ? default
+            : new ReadOnlySpan<byte>(format, formatLength).Contains((byte)'?') ? "&"u8 : "?"u8;
         int total = formatLength + separator.Length + host.Length + path.Length + 1;
         byte* location = run.Scope.Temporary.Take(total);
         if (location == null)
@@ -137,6 +140,8 @@ internal sealed unsafe class RedirectAction(
 
     private RuleResult Answer(RuleRun run, byte* location, int length)
     {
+        int cookieLength = 0;
+        byte* cookie = setCookie is null ? null : run.Format(setCookie, out cookieLength);
         var m = run.Scope.Response;
         m.Clear();
         m.Present = true;
@@ -161,9 +166,9 @@ internal sealed unsafe class RedirectAction(
             m.Add(CacheName.Data, CacheName.Length, NoCache.Data, NoCache.Length);
         }
 
-        if (_cookie is not null)
+        if (cookie != null)
         {
-            m.Add(CookieName.Data, CookieName.Length, _cookie.Data, _cookie.Length);
+            m.Add(CookieName.Data, CookieName.Length, cookie, cookieLength);
         }
 
         run.ReplyWritten = true;

@@ -55,16 +55,8 @@ internal sealed class TrackAction(
             events |= StickEvents.Request;
         }
 
-        return response ? events | OfStatus(run.Scope.Response.Status) : events;
+        return response ? events | run.Scope.Config!.Global.Faults[run.Scope.Response.Status] : events;
     }
-
-    /// <summary>Whose fault a server's status is (manual 4.2 "stick-table", http_err_cnt and http_fail_cnt).</summary>
-    public static StickEvents OfStatus(int status) => status switch
-    {
-        >= 400 and < 500 => StickEvents.Error,
-        >= 500 and < 600 and not (501 or 505) => StickEvents.Failure,
-        _ => StickEvents.None,
-    };
 }
 
 /// <summary>sc-inc-gpc0, sc-inc-gpc1, sc-inc-gpc; nothing happens where nothing is tracked, or that is not

@@ -13,6 +13,16 @@ internal sealed class NoReplayAction : RuleAction
     }
 }
 
+/// <summary>do-log: one more line, now.</summary>
+internal sealed class LogAction(Logging.LogStep step) : RuleAction
+{
+    public override RuleResult Run(RuleRun run)
+    {
+        run.Log?.Invoke(step);
+        return RuleResult.Continue;
+    }
+}
+
 /// <summary>expect-proxy layer4: a PROXY header comes first on this connection.</summary>
 internal sealed class ExpectProxyAction : RuleAction
 {

@@ -11,7 +11,7 @@ internal static class StickConverters
     {
         foreach (var k in StickFetches.Keywords)
         {
-            if (k.Query is not (StickQuery.Value or StickQuery.Kilobytes or StickQuery.Trackers))
+            if (k.Query == StickQuery.CountConnection)
             {
                 continue;
             }
@@ -50,7 +50,8 @@ internal static class StickConverters
 
         int index = keyword.Indexed ? (int)Math.Clamp(arguments.Integer(0, 0), 0, int.MaxValue) : 0;
         var operation = keyword.Operation(index, table);
-        bool there = table.Look(key, scope.Now, ref operation);
+        bool there = keyword.Query is StickQuery.Increment or StickQuery.Clear
+            ? table.Change(key, scope.Now, ref operation) : table.Look(key, scope.Now, ref operation);
 
         // The original holds the entry while it looks, and counts itself.
         long self = keyword.Query == StickQuery.Trackers ? 1 : 0;

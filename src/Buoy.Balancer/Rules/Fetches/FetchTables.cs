@@ -20,8 +20,12 @@ internal static class FetchTables
             .. ConnectionFetches.Entries(), .. StateFetches.Entries(), .. SideFetches.Entries(),
             .. AuthenticationFetches.Entries(),
             .. StickFetches.Entries(), .. StreamFetches.Entries(), .. KernelFetches.Entries(), .. RateFetches.Entries(),
+            .. ProgressFetches.Entries(), .. ConditionFetches.Entries(), .. ProxyValueFetches.Entries(),
         ];
         HigherTables.Converters = static () =>
-            [.. DebugConverters.Entries(), .. StateFetches.Converters(), .. StickConverters.Entries()];
+        [
+            .. DebugConverters.Entries(), .. StateFetches.Converters(), .. StickConverters.Entries(),
+            .. ConditionFetches.Converters(),
+        ];
     }
 }

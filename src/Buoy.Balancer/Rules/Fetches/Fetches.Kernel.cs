@@ -15,6 +15,9 @@ internal static unsafe class KernelFetches
         Info("fc_unacked", 24), Info("fc_sacked", 28), Info("fc_lost", 32), Info("fc_retrans", 36),
             Info("fc_fackets", 40),
         Info("fc_rtt", 68, time: true), Info("fc_rttvar", 72, time: true), Info("fc_reordering", 88),
+        Info("bc_rtt", 68, time: true, server: true), Info("bc_rttvar", 72, time: true, server: true),
+        new("fc_err_name", "", SampleType.Str, SampleSource.ClientAddress,
+            static (c, _, ref s) => s.SetCopy(c, Language.ByteText.Bytes(ConnectionErrors.Name(c.ClientError)))),
         new("src_is_local", "", SampleType.Bool, SampleSource.ClientAddress,
             (SampleScope c, SampleArguments _, ref Sample s) => IsLocal(c.Source, ref s)),
         new("fc_src_is_local", "", SampleType.Bool, SampleSource.ClientAddress,
@@ -40,14 +43,15 @@ internal static unsafe class KernelFetches
                 c.ServerFd >= 0 && ErrorText(c, ConnectionError.None, ref s)),
     ];
 
-    /// <summary>A number of the client's TCP connection; times are in ms unless "us" is asked for.</summary>
-    private static FetchEntry Info(string name, int offset, bool time = false) => new(
+    /// <summary>A number of a TCP connection; times are in ms unless "us" is asked for.</summary>
+    private static FetchEntry Info(string name, int offset, bool time = false, bool server = false) => new(
         name, "[string]", SampleType.Sint, SampleSource.ClientAddress,
         (SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         {
             byte* info = stackalloc byte[InfoSize];
             uint length = InfoSize;
-            if (scope.ClientFd < 0 || getsockopt(scope.ClientFd, IPPROTO_TCP, TCP_INFO, info, &length) != 0)
+            int fd = server ? scope.ServerFd : scope.ClientFd;
+            if (fd < 0 || getsockopt(fd, IPPROTO_TCP, TCP_INFO, info, &length) != 0)
             {
                 return false;
             }

@@ -42,7 +42,8 @@ internal static unsafe class StateFetches
     public static IEnumerable<ConverterEntry> Converters() =>
     [
         new("nbsrv", "", SampleType.Str, SampleType.Sint, UsableOfName),
-        new("srv_queue", "", SampleType.Str, SampleType.Sint, QueueOfName),
+        new("srv_queue", "", SampleType.Str, SampleType.Sint, static (c, _, ref s) => OfName(c, ref s, up: false)),
+        new("srv_is_up", "", SampleType.Str, SampleType.Bool, static (c, _, ref s) => OfName(c, ref s, up: true)),
     ];
 
     /// <summary>The proxy that the first argument names, or whose rule is being run.</summary>
@@ -289,7 +290,7 @@ internal static unsafe class StateFetches
         return false;
     }
 
-    private static bool QueueOfName(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    private static bool OfName(SampleScope scope, ref Sample sample, bool up)
     {
         if (scope.State is not { } state)
         {
@@ -305,6 +306,12 @@ internal static unsafe class StateFetches
             {
                 foreach (var s in p.Servers)
                 {
+                    if (up && Is(s.Name, server))
+                    {
+                        sample.SetBool(Volatile.Read(ref state.Servers[s.Index].Eligible) != 0);
+                        return true;
+                    }
+
                     if (Is(s.Name, server))
                     {
                         sample.SetInteger(state.Counters.Sum(state.Counters.Server(s.Index), Counter.QueueCurrent));

@@ -69,11 +69,15 @@ internal static class StickFetches
             }
         }
 
+        yield return new FetchEntry("sc_key", "integer", SampleType.Any, SampleSource.InternalState,
+            static (c, a, ref s) => Key(c, a.Integer(0, 0), ref s));
         yield return new FetchEntry("sc_tracked", "integer[,table]", SampleType.Bool, SampleSource.InternalState,
             (SampleScope c, SampleArguments a, ref Sample s) => IsTracked(c, a.Integer(0, 0), ref s));
         for (int n = 0; n < TrackedCounters.Size; n++)
         {
             int number = n;
+            yield return new FetchEntry($"sc{n}_key", "", SampleType.Any, SampleSource.InternalState,
+                (c, _, ref s) => Key(c, number, ref s));
             yield return new FetchEntry($"sc{n}_tracked", "[table]", SampleType.Bool, SampleSource.InternalState,
                 (SampleScope c, SampleArguments _, ref Sample s) => IsTracked(c, number, ref s));
         }
@@ -127,6 +131,26 @@ internal static class StickFetches
             ? table.Change(key, scope.Now, ref operation) : table.Look(key, scope.Now, ref operation);
         sample.SetInteger(operation.Value);
         return !there || operation.Found;
+    }
+
+    private static bool Key(SampleScope scope, long number, ref Sample sample)
+    {
+        if (scope.Tracked(number) is not { Table.Config.Type: var type, Entry.Key: var key })
+        {
+            return false;
+        }
+
+        switch (type)
+        {
+            case StickKeyType.Ip or StickKeyType.Ipv6:
+                sample.SetAddress(key);
+                return true;
+            case StickKeyType.Integer:
+                sample.SetInteger(System.Buffers.Binary.BinaryPrimitives.ReadUInt32LittleEndian(key));
+                return true;
+            default:
+                return sample.SetCopy(scope, key, StickKeys.TypeOf(type));
+        }
     }
 
     private static bool IsTracked(SampleScope scope, long number, ref Sample sample)

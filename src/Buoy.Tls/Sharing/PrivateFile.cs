@@ -1,7 +1,7 @@
-namespace Buoy.Balancer.Acme;
+namespace Buoy.Tls.Sharing;
 
 /// <summary>Files with keys: for their owner only, and whole or not there.</summary>
-internal static class PrivateFile
+public static class PrivateFile
 {
     public static void Write(string path, string text)
     {

@@ -1,16 +1,15 @@
 using System.Net;
-using System.Net.Sockets;
 using System.Text;
 using Buoy.Balancer.Health;
 using Buoy.Linux;
 using Buoy.Tls;
 
-namespace Buoy.Balancer.Acme;
+namespace Buoy.Balancer.Outbound;
 
 /// <summary>
 /// One question to an authority, on the control thread: a connection of its own, over TLS where the address says https.
 /// </summary>
-internal sealed class AcmeCall : IDisposable
+internal sealed class HttpCall : IDisposable
 {
     /// <summary>Ms from the name to the whole answer.</summary>
     private const int Patience = 30_000;
@@ -21,7 +20,7 @@ internal sealed class AcmeCall : IDisposable
     private readonly EventLoop _loop;
     private readonly Uri _url;
     private readonly TlsClientSession? _tls;
-    private readonly Action<AcmeReply?, string> _done;
+    private readonly Action<HttpAnswer?, string> _done;
     private readonly EventLoop.LoopTimer _patience;
     private readonly List<byte> _came = [];
     private byte[] _toSend;
@@ -33,21 +32,21 @@ internal sealed class AcmeCall : IDisposable
     /// <param name="trust">Whom TLS believes.</param>
     /// <param name="ask">The question.</param>
     /// <param name="done">Gets the answer; null with the reason where there is none.</param>
-    public AcmeCall(EventLoop loop, TlsClientContext trust, AcmeStep.Ask ask, Action<AcmeReply?, string> done)
+    public HttpCall(EventLoop loop, TlsClientContext trust, HttpQuestion ask, Action<HttpAnswer?, string> done)
     {
-        (_loop, _done, _url) = (loop, done, new Uri(ask.Url));
+        (_loop, _done, _url) = (loop, done, ask.Proxy ?? ask.Url);
         _tls = _url.Scheme == Uri.UriSchemeHttps
             ? new TlsClientSession(trust, _url.IdnHost, _url.IdnHost, default) : null;
         string body = ask.Body is null ? ""
-            : $"content-type: application/jose+json\r\ncontent-length: {ask.Body.Length}\r\n";
+            : $"content-type: {ask.Type}\r\ncontent-length: {ask.Body.Length}\r\n";
+        string target = ask.Proxy is null ? ask.Url.PathAndQuery : ask.Url.AbsoluteUri;
         _toSend =
         [
-            .. Encoding.ASCII.GetBytes($"{ask.Method} {_url.PathAndQuery} HTTP/1.1\r\nhost: {_url.Authority}\r\n"
+            .. Encoding.ASCII.GetBytes($"{ask.Method} {target} HTTP/1.1\r\nhost: {ask.Url.Authority}\r\n"
                 + $"user-agent: buoy\r\nconnection: close\r\n{body}\r\n"),
             .. ask.Body ?? [],
         ];
         _patience = loop.Schedule(Patience, () => End(null, "no answer in time"));
-        Find();
     }
 
     /// <inheritdoc/>
@@ -64,23 +63,8 @@ internal sealed class AcmeCall : IDisposable
         }
     }
 
-    /// <summary>Names are looked up elsewhere: that may take its time.</summary>
-    private void Find() => ThreadPool.UnsafeQueueUserWorkItem(_ =>
-    {
-        IPAddress? address = null;
-        try
-        {
-            address = Dns.GetHostAddresses(_url.IdnHost).FirstOrDefault();
-        }
-        catch (SocketException)
-        {
-            // It is told as no address.
-        }
-
-        _loop.Post(() => Connect(address));
-    }, null);
-
-    private void Connect(IPAddress? address)
+    /// <summary>The name was looked up; null = in vain.</summary>
+    public void Connect(IPAddress? address)
     {
         if (_isOver)
         {
@@ -174,12 +158,12 @@ internal sealed class AcmeCall : IDisposable
     {
         var reply = new HttpCheckReply();
         bool read = reply.Read([.. _came], closed: true, full: false) == HttpReadOutcome.Head;
-        End(read ? new AcmeReply(reply.Status, reply.Fields.DistinctBy(static f => f.Name)
+        End(read ? new HttpAnswer(reply.Status, reply.Fields.DistinctBy(static f => f.Name)
             .ToDictionary(static f => f.Name, static f => f.Value), reply.Body.ToArray()) : null,
             "its answer is no HTTP");
     }
 
-    private void End(AcmeReply? reply, string problem)
+    private void End(HttpAnswer? reply, string problem)
     {
         if (!_isOver)
         {

@@ -1,0 +1,95 @@
+using System.Security.Cryptography;
+using System.Text;
+using Buoy.Linux;
+using Buoy.Tls.Sharing;
+
+namespace Buoy.Balancer.Acme;
+
+/// <summary>
+/// What this balancer knows of accounts, challenges and certificates. In a cluster the daemon connects, and all
+/// balancers of all nodes know the same.
+/// </summary>
+internal sealed class AcmeShare : IDisposable
+{
+    private const int OwnerOnly = 0x180;
+    private readonly EventLoop _loop;
+    private readonly SecretLinks _daemon;
+    private int _listener = -1;
+
+    /// <param name="loop">The control thread's.</param>
+    /// <param name="came">Gets the news of other balancers.</param>
+    public AcmeShare(EventLoop loop, Action<SharedSecret> came)
+    {
+        _loop = loop;
+        _daemon = new SecretLinks(loop, secret =>
+        {
+            if (Known.Take(secret, DateTimeOffset.UtcNow))
+            {
+                came(secret);
+            }
+        });
+    }
+
+    public SharedSecrets Known { get; } = new();
+
+    /// <summary>A cluster keeps what is told, also where this process may write no file.</summary>
+    public bool IsKept => _listener >= 0;
+
+    /// <summary>The same on all nodes whose configurations say the same.</summary>
+    public static string Name(string kind, params IEnumerable<string> parts) =>
+        $"{kind}:{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\n', parts))), 0, 16)}";
+
+    /// <summary>Reads what the node knows, and lets its daemon in. What went wrong; null = nothing.</summary>
+    /// <param name="beside">The socket that the daemon gave this balancer.</param>
+    public string? Open(string beside)
+    {
+        string? problem = Known.Load(
+            Path.Combine(Path.GetDirectoryName(beside)!, SharedSecrets.FileName), DateTimeOffset.UtcNow);
+
+        // It gets its name when it is closed to others and listens: the daemon connects at once.
+        string first = Path.ChangeExtension(beside, ".new");
+        File.Delete(first);
+        _listener = ControlSocket.ListenUnix(first, 8);
+        if (_listener < 0)
+        {
+            return $"nothing is shared with other nodes: {first}: {ControlSocket.ErrorText(-_listener)}";
+        }
+
+        _ = ControlSocket.ChangeMode(first, OwnerOnly);
+        for (int early; (early = ControlSocket.Accept(_listener)) >= 0;)
+        {
+            ControlSocket.Close(early);
+        }
+
+        File.Move(first, Path.ChangeExtension(beside, SharedSecrets.SocketEnd), overwrite: true);
+        _loop.Add(_listener, PollEvents.Readable, _ =>
+        {
+            if (ControlSocket.Accept(_listener) is >= 0 and var fd)
+            {
+                _daemon.Add(fd, Known.All);
+            }
+        });
+        return problem;
+    }
+
+    /// <summary>All are to know it, unless they know better.</summary>
+    public void Tell(SharedSecret secret)
+    {
+        if (Known.Take(secret, DateTimeOffset.UtcNow))
+        {
+            _daemon.Tell(secret);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _daemon.Dispose();
+        if (_listener >= 0)
+        {
+            _loop.Remove(_listener);
+            ControlSocket.Close(_listener);
+            _listener = -1;
+        }
+    }
+}

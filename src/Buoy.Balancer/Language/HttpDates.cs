@@ -1,0 +1,20 @@
+using System.Globalization;
+
+namespace Buoy.Balancer.Language;
+
+/// <summary>Dates in the fields of HTTP (RFC 9110, 5.6.7).</summary>
+internal static class HttpDates
+{
+    private static readonly string[] DateForms =
+        ["dd MMM yyyy HH:mm:ss 'GMT'", "dd-MMM-yy HH:mm:ss 'GMT'", "MMM d HH:mm:ss yyyy"];
+
+    /// <summary>A date in one of HTTP's three forms, whatever its day of the week; null where it is none.</summary>
+    public static long? Read(string text)
+    {
+        text = text.Trim();
+        return DateTimeOffset.TryParseExact(
+            text[(text.IndexOf(' ') + 1)..], DateForms, CultureInfo.InvariantCulture,
+            DateTimeStyles.AssumeUniversal | DateTimeStyles.AllowInnerWhite, out var date)
+        ? date.ToUnixTimeSeconds() : null;
+    }
+}

@@ -1,0 +1,56 @@
+using System.Globalization;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Rules;
+using Buoy.Balancer.Rules.Actions;
+
+namespace Buoy.Balancer.Loading.RuleParsers;
+
+/// <summary>Actions whose argument is a number, a time, or an expression that gives one (manual of 3.2, 4.4).</summary>
+internal static class NumberActionParser
+{
+    public static RuleAction? Pause(ActionReader r) => Time(r) is { } time ? new PauseAction(time) : null;
+
+    public static RuleAction? ClientTimeout(ActionReader r) => !r.Section.HasFrontend
+        ? r.Fail($"proxy '{r.Section.Name}' has no frontend capability")
+        : Set(Time(r), static (run, ms) => run.Stream.ClientTimeout = ms > 0 ? (int)ms : run.Stream.ClientTimeout);
+
+    public static RuleAction? Retries(ActionReader r) => r.Section.Proxy is not { HasBackend: true }
+        ? r.Fail("is for a backend or listen section")
+        : Set(Number(r, 100), static (run, n) => run.Stream.Retries = (run.Scope.CurrentProxy, (int)n));
+
+    public static RuleAction? Mark(ActionReader r) => Set(Number(r, uint.MaxValue), static (run, n) => run.Mark = n);
+
+    public static RuleAction? Tos(ActionReader r) => Set(Number(r, byte.MaxValue), static (run, n) => run.Tos = n);
+
+    /// <summary>Decimal, or hexadecimal behind 0x; null after a failure.</summary>
+    public static RuleNumber? Number(ActionReader r, long most)
+    {
+        bool hex = r[0].StartsWith("0x", StringComparison.OrdinalIgnoreCase);
+        bool good = ulong.TryParse(r[0].AsSpan(hex ? 2 : 0), hex ? NumberStyles.HexNumber : NumberStyles.None,
+            CultureInfo.InvariantCulture, out ulong value) && value <= (ulong)most;
+        return Take(r, good ? (long)value : null, most, $"a number from 0 to {most}");
+    }
+
+    private static RuleNumber? Time(ActionReader r) => Take(
+        r, !r.Ended && Units.Time(r[0], out int ms, out _) == Units.TimeError.None ? ms : null, int.MaxValue, "a time");
+
+    private static RuleNumber? Take(ActionReader r, long? value, long most, string what)
+    {
+        if (!r.Ended && r[0] is [>= 'a' and <= 'z', ..])
+        {
+            return r.PlacedExpression() is { } expression ? new RuleNumber(0, expression, most) : null;
+        }
+
+        if (value is null)
+        {
+            r.Fail($"expects {what} or an expression but got '{r[0]}'");
+            return null;
+        }
+
+        r.At++;
+        return new RuleNumber(value.Value, null, most);
+    }
+
+    private static SetNumberAction? Set(RuleNumber? number, Action<RuleRun, long> set) =>
+        number is null ? null : new SetNumberAction(number, set);
+}

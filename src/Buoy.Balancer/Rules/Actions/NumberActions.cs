@@ -1,0 +1,70 @@
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.StickTables;
+
+namespace Buoy.Balancer.Rules.Actions;
+
+/// <summary>An action's number: written out, or an expression.</summary>
+internal sealed record RuleNumber(long Fixed, SampleExpression? Expression, long Most)
+{
+    /// <summary>Null where the expression gives nothing from 0 to <see cref="Most"/>.</summary>
+    public long? Of(RuleRun run) => Expression is null ? Fixed
+        : Expression.Evaluate(run.Scope, SampleType.Sint, out var sample) && (ulong)sample.Integer <= (ulong)Most
+        ? sample.Integer : null;
+}
+
+/// <summary>Sets something to a number; nothing happens where there is none.</summary>
+internal sealed class SetNumberAction(RuleNumber number, Action<RuleRun, long> set) : RuleAction
+{
+    public override RuleResult Run(RuleRun run)
+    {
+        if (number.Of(run) is { } value)
+        {
+            set(run, value);
+        }
+
+        return RuleResult.Continue;
+    }
+}
+
+/// <summary>sc-add-gpc: the counter and its rate, whichever is stored.</summary>
+internal sealed class AddCounterAction(int tracked, int index, RuleNumber number) : RuleAction
+{
+    public override RuleResult Run(RuleRun run)
+    {
+        if (run.Scope.Tracked(tracked) is { Table: { } table, Entry: { } entry } && number.Of(run) is { } value)
+        {
+            var add = new Add(index, (uint)value);
+            table.Apply(entry, run.Scope.Now, ref add);
+        }
+
+        return RuleResult.Continue;
+    }
+
+    private readonly struct Add(int index, uint value) : IStickVisitor
+    {
+        public void Visit(StickEntry e, StickLayout layout, long now)
+        {
+            layout.Add(e, StickData.GpcRate, index, value, now);
+            layout.Add(e, StickData.Gpc, index, value, now);
+        }
+    }
+}
+
+/// <summary>pause: the message is held for so many ms.</summary>
+internal sealed class PauseAction(RuleNumber time) : RuleAction
+{
+    public override RuleResult Run(RuleRun run)
+    {
+        var st = run.Stream;
+        long until = st.Pause?.Until ?? (run.Scope.Now + (time.Of(run) ?? 0));
+        bool waits = until > run.Scope.Now;
+        st.Pause = waits ? (this, until) : null;
+
+        // Each wait has a time of its own: this one, and what the next rule waits for.
+        st.WaitSince = st.HeldUntil = 0;
+        run.TimedOut = false;
+        run.LastChance = run.NothingMore;
+        run.WaitTime = (int)Math.Max(0, until - run.Scope.Now);
+        return waits ? RuleResult.Wait : RuleResult.Continue;
+    }
+}

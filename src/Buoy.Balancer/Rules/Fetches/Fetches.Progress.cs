@@ -1,0 +1,97 @@
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Logging;
+using Buoy.Balancer.State;
+using static Buoy.Balancer.Expressions.Samples.SampleSource;
+
+namespace Buoy.Balancer.Rules.Fetches;
+
+/// <summary>What the variables of log formats tell, as samples for rules and converters (manual of 3.2, 7.3).</summary>
+internal static class ProgressFetches
+{
+    public static IEnumerable<FetchEntry> Entries() =>
+    [
+        Timer("fc.timer.handshake", ClientAddress, LogVariable.HandshakeTime),
+        Timer("fc.timer.total", Frontend, LogVariable.TotalTime),
+        Timer("req.timer.idle", Request, LogVariable.IdleTime), Timer("req.timer.tq", Request, LogVariable.QueryTime),
+        Timer("req.timer.hdr", Request, LogVariable.RequestTime),
+        Timer("req.timer.queue", ServerAddress, LogVariable.QueueTime),
+        Timer("bc.timer.connect", ServerAddress, LogVariable.ConnectTime),
+        Timer("res.timer.hdr", Response, LogVariable.ResponseTime),
+        Timer("res.timer.data", Server, LogVariable.DataTime),
+        Timer("txn.timer.total", Request, LogVariable.ActiveTime),
+        Timer("txn.timer.user", Request, LogVariable.UserTime),
+        Number("bytes_in", Request, static c => Of(c)?.BytesFromClient),
+        Number("bytes_out", Server, static c => Of(c)?.BytesToClient),
+        Number("bc_be_queue", ServerAddress, static c => Of(c)?.BackendQueue),
+        Number("bc_srv_queue", ServerAddress, static c => Of(c)?.ServerQueue),
+        Number("txn.conn_retries", ServerAddress, static c => Of(c)?.Retries),
+        Number("txn.status", Response, static c => Of(c)?.Status is > 0 and var status ? status : null),
+        Number("server_status", Response, static c => Of(c) is { Server: SessionLog.Stats or SessionLog.Cache } own
+            ? own.Status : c.Stream?.ServerStatus),
+        Truth("txn.redispatched", static c => Of(c)?.Redispatched),
+        Truth("bc_reused", static c => c.Stream is { IsConnected: true } stream ? stream.IsReused : null),
+        Number("cur_client_timeout", Frontend, static c => c.Frontend < 0 ? null
+            : c.Stream?.ClientTimeout ?? c.Config?.Proxies[c.Frontend].Timeouts.Client ?? 0),
+        Number("fs.id", ClientConnection, static c => Streams(c)?.Id),
+        Number("fc_nb_streams", ClientAddress, static c => Streams(c)?.Open),
+        Number("fc_settings_streams_limit", ClientConnection, static c => Streams(c)?.Most),
+        Number("act_conn", Constant, static c => Of(c)?.ActiveConnections),
+        Number("pid", Constant, static _ => Environment.ProcessId),
+        Number("uptime", Constant, static c => (Linux.EventLoop.Now - c.State?.Begun) / 1000 ?? 0),
+        Date("accept_date", ClientAddress, static log => log.Accepted.AddMilliseconds(-log.HandshakeMs - log.IdleMs)),
+        Date("request_date", Request, static log => log.Accepted),
+        new("txn.sess_term_state", "", SampleType.Str, InternalState,
+            static (c, _, ref s) => Of(c) is { } log && s.SetCopy(c, ByteText.Bytes(log.Termination[..2])))
+        {
+            FollowsStream = true,
+        },
+    ];
+
+    /// <summary>Null where there is no stream.</summary>
+    public static SessionLog? Of(SampleScope scope) => (scope as StreamScope)?.Progress?.Invoke();
+
+    private static (int Id, int Open, int Most)? Streams(SampleScope scope) =>
+        (scope as StreamScope)?.Multiplexed?.Invoke();
+
+    private static FetchEntry Timer(string name, SampleSource source, LogVariable variable) =>
+        Number(name, source, c => Of(c) is { } log ? LogFormat.Time(variable, log) : null);
+
+    private static FetchEntry Number(string name, SampleSource source, Func<SampleScope, long?> read) =>
+        new(name, "", SampleType.Sint, source, (c, _, ref s) =>
+        {
+            long? value = read(c);
+            s.SetInteger(value ?? 0);
+            return value is not null;
+        })
+        {
+            FollowsStream = source != Constant,
+        };
+
+    private static FetchEntry Truth(string name, Func<SampleScope, bool?> read) =>
+        new(name, "", SampleType.Bool, ServerAddress, (c, _, ref s) =>
+        {
+            bool? value = read(c);
+            s.SetBool(value == true);
+            return value is not null;
+        })
+        {
+            FollowsStream = true,
+        };
+
+    private static FetchEntry Date(string name, SampleSource source, Func<SessionLog, DateTimeOffset> read) =>
+        new(name, "[string]", SampleType.Sint, source, (c, a, ref s) =>
+        {
+            var log = Of(c);
+            s.SetInteger(log is null ? 0 : (read(log.Value) - DateTimeOffset.UnixEpoch).Ticks / Ticks(a));
+            return log is not null;
+        }, static (a, _) => Ticks(a) > 0 ? null : $"expects 's', 'ms' or 'us', got '{a[0]!.Text}'");
+
+    private static long Ticks(SampleArguments unit) => unit[0]?.Text switch
+    {
+        null or "" or "s" => TimeSpan.TicksPerSecond,
+        "ms" => TimeSpan.TicksPerMillisecond,
+        "us" => TimeSpan.TicksPerMicrosecond,
+        _ => 0,
+    };
+}

@@ -1,0 +1,170 @@
+using System.Text;
+using Buoy.Linux;
+using Buoy.Membership;
+using Buoy.Tls.Sharing;
+
+namespace Buoy.Cluster.Host;
+
+/// <summary>
+/// Carries what a balancer has of an ACME authority to all nodes, and keeps it in one file there. It is not in the CIB,
+/// which many may read. The daemon connects to each balancer that offers a socket for it, so that works in a chroot,
+/// and with a balancer that outlived a daemon. Members of older releases drop these messages.
+/// </summary>
+internal sealed class AcmeHost : IDisposable
+{
+    /// <summary>First byte of its messages; see <see cref="ReloadHost"/> for the others'.</summary>
+    private const byte Mark = 12;
+
+    private const int AgainMs = 5000;
+    private readonly SharedSecrets _secrets = new();
+    private readonly EventLoop _loop;
+    private readonly IClusterEngine _engine;
+    private readonly ClusterDaemonOptions _options;
+    private readonly Action<byte[]> _send;
+    private readonly SecretLinks _balancers;
+    private readonly string _file;
+    private FileChanges? _watch;
+    private Task _writing = Task.CompletedTask;
+    private SharedSecret[]? _unwritten;
+    private EventLoop.LoopTimer? _again;
+    private bool _warned;
+
+    /// <param name="send">Into the total order.</param>
+    public AcmeHost(EventLoop loop, IClusterEngine engine, ClusterDaemonOptions options, Action<byte[]> send)
+    {
+        (_loop, _engine, _options, _send) = (loop, engine, options, send);
+        _file = Path.GetFullPath(Path.Combine(options.StateFolder, "..", SharedSecrets.FileName));
+        _balancers = new SecretLinks(loop, secret =>
+        {
+            if (Take(secret))
+            {
+                Send(secret);
+            }
+        });
+        if (_secrets.Load(_file, DateTimeOffset.UtcNow) is { } problem)
+        {
+            Warn(problem);
+        }
+
+        Listen();
+    }
+
+    /// <summary>Whether a message of the total order is one of these.</summary>
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
+
+    /// <summary>Finds the balancers; again when the run folder was made anew.</summary>
+    public void Listen()
+    {
+        try
+        {
+            // A balancer reads it at its start, so that its first client gets the current certificate.
+            string link = Path.Combine(_options.RunFolder, SharedSecrets.FileName);
+            if (link != _file)
+            {
+                File.Delete(link);
+                File.CreateSymbolicLink(link, _file);
+            }
+
+            (_watch ??= new FileChanges(_loop, Connect)).Add(_options.RunFolder);
+            Array.ForEach(Directory.GetFiles(_options.RunFolder), Connect);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
+        {
+            Warn($"this node's balancers cannot share certificates: {e.Message}");
+        }
+    }
+
+    /// <summary>Who joins may have missed anything.</summary>
+    public void OnView(ClusterView view)
+    {
+        if (view.Members.Count > 1 && view.Came.Count > 0)
+        {
+            SendAll();
+        }
+    }
+
+    /// <summary>A member's secret.</summary>
+    public void OnMessage(ReadOnlySpan<byte> message)
+    {
+        if (SharedSecret.Read(Encoding.ASCII.GetString(message[1..])) is { } secret)
+        {
+            _ = Take(secret);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _again?.Cancel();
+        _watch?.Dispose();
+        _balancers.Dispose();
+        _writing.Wait();
+    }
+
+    private void Connect(string path)
+    {
+        if (path.EndsWith(SharedSecrets.SocketEnd, StringComparison.Ordinal)
+            && ControlSocket.ConnectUnix(path) is >= 0 and var fd)
+        {
+            _balancers.Add(fd, _secrets.All);
+        }
+    }
+
+    private void SendAll() => _secrets.All.ToList().ForEach(Send);
+
+    private void Send(SharedSecret secret)
+    {
+        if (_engine.IsEncrypted)
+        {
+            _send([Mark, .. Encoding.ASCII.GetBytes(secret.Line)]);
+            return;
+        }
+
+        // A reload can give the ring a cipher.
+        _again ??= _loop.Schedule(AgainMs, () =>
+        {
+            _again = null;
+            SendAll();
+        });
+        if (!_warned)
+        {
+            _warned = true;
+            Warn("keys wait until the ring is encrypted, and each node orders its own certificates; "
+                + "set crypto_cipher in corosync.conf");
+        }
+    }
+
+    private bool Take(SharedSecret secret)
+    {
+        if (!_secrets.Take(secret, DateTimeOffset.UtcNow))
+        {
+            return false;
+        }
+
+        _balancers.Tell(secret);
+
+        // The ring does not wait for a disk.
+        if (Interlocked.Exchange(ref _unwritten, [.. _secrets.All]) is null)
+        {
+            _writing = _writing.ContinueWith(_ => Write(), TaskScheduler.Default);
+        }
+
+        return true;
+    }
+
+    private void Write()
+    {
+        try
+        {
+            var all = Interlocked.Exchange(ref _unwritten, null)!;
+            PrivateFile.Write(_file, string.Concat(all.Select(static s => s.Line)));
+            FolderSync.Sync(Path.GetDirectoryName(_file)!);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
+        {
+            _loop.Post(() => Warn($"{_file} is not written, so only the running daemon has the news: {e.Message}"));
+        }
+    }
+
+    private void Warn(string text) => Log.Acme(_options.Logger, text);
+}

@@ -1,0 +1,75 @@
+using System.Text;
+using Buoy.Linux;
+
+namespace Buoy.Tls.Sharing;
+
+/// <summary>
+/// One side's connections between a node's daemon and its balancers. Each side tells all that it has, then its news.
+/// Neither ever waits for the other.
+/// </summary>
+/// <param name="came">Gets what the other side tells.</param>
+public sealed class SecretLinks(EventLoop loop, Action<SharedSecret> came) : IDisposable
+{
+    private const int LongestLine = 1 << 18;
+    private readonly Dictionary<int, (List<byte> In, List<byte> Out)> _links = [];
+
+    /// <summary>Takes a connection over.</summary>
+    public void Add(int fd, IEnumerable<SharedSecret> known)
+    {
+        _links[fd] = ([], [.. known.SelectMany(static s => Encoding.ASCII.GetBytes(s.Line))]);
+        loop.Add(fd, PollEvents.Readable | PollEvents.Writable, _ => OnReady(fd));
+    }
+
+    /// <summary>Tells all.</summary>
+    public void Tell(SharedSecret secret)
+    {
+        foreach (var (fd, link) in _links)
+        {
+            link.Out.AddRange(Encoding.ASCII.GetBytes(secret.Line));
+            Send(fd, link.Out);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _links.Keys.ToList().ForEach(Close);
+
+    /// <summary>A failure shows when it is read, behind the other side's last words.</summary>
+    private void Send(int fd, List<byte> waiting)
+    {
+        waiting.RemoveRange(0, waiting.Count == 0 ? 0 : Math.Max(0, ControlSocket.Send(fd, [.. waiting])));
+        loop.Modify(fd, PollEvents.Readable | (waiting.Count > 0 ? PollEvents.Writable : 0));
+    }
+
+    private void OnReady(int fd)
+    {
+        var (text, waiting) = _links[fd];
+        Send(fd, waiting);
+        Span<byte> buffer = stackalloc byte[16384];
+        int n = ControlSocket.Receive(fd, buffer);
+        if ((n <= 0 && n != -ControlSocket.EAgain) || text.Count > LongestLine)
+        {
+            Close(fd);
+            return;
+        }
+
+        text.AddRange(buffer[..Math.Max(0, n)]);
+        while (text.IndexOf((byte)'\n') is >= 0 and var end)
+        {
+            var secret = SharedSecret.Read(Encoding.ASCII.GetString([.. text[..end]]));
+            text.RemoveRange(0, end + 1);
+
+            // Else it is of a later release.
+            if (secret is not null)
+            {
+                came(secret);
+            }
+        }
+    }
+
+    private void Close(int fd)
+    {
+        _links.Remove(fd);
+        loop.Remove(fd);
+        ControlSocket.Close(fd);
+    }
+}
