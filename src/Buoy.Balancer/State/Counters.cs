@@ -43,7 +43,6 @@ public enum Counter
     /// <summary>Of the idle ones those that were used again: their server takes more than one request.</summary>
     ProvenConnections,
     BytesSpliced,
-    FailedRewrites,
 
     /// <summary>Those of <see cref="BytesSpliced"/> that clients sent.</summary>
     BytesSplicedUp,
@@ -90,10 +89,16 @@ public enum Counter
     TlsResumed,
     TlsFailed,
 
+    /// <summary>Rules whose change of a head did not fit.</summary>
+    FailedRewrites,
+
+    /// <summary>Not a counter: all stand before it.</summary>
+    End,
+
     /// <summary>
     /// Not a counter: how many there are, padded so that blocks of different shards share no cache line.
     /// </summary>
-    Count = 64,
+    Count = (End + 15) & ~15,
 }
 
 /// <summary>
