@@ -87,7 +87,7 @@ internal sealed unsafe class Deadlines
     {
         var backend = _config.Proxies[c->Backend].Timeouts;
         int? tunnel = _streams.Of(c)?.TunnelTimeout ?? backend.Tunnel;
-        int? mine = tunnel ?? _config.Proxies[c->Frontend].Timeouts.Client;
+        int? mine = tunnel ?? _streams.Of(c)?.ClientTimeout ?? _config.Proxies[c->Frontend].Timeouts.Client;
         int? its = tunnel ?? _streams.Of(c)?.ServerTimeout ?? backend.Server;
         server = its < mine || mine is null;
         return server ? its : mine;

@@ -21,7 +21,7 @@ namespace Buoy.Balancer.Engine;
 /// </summary>
 internal sealed unsafe class Hedges<TPoller>(
     ShardContext shard, ServerChooser chooser, ServerSockets sockets, ServerNames names, Wire<TPoller> wire,
-    TimerWheel wheel)
+    TimerWheel wheel, RuleStreams streams)
     where TPoller : struct, IPoller
 {
     /// <summary>The kernel asks a late server once more, and gives up two seconds after that.</summary>
@@ -39,6 +39,7 @@ internal sealed unsafe class Hedges<TPoller>(
     private readonly ServerNames _names = names;
     private readonly Wire<TPoller> _wire = wire;
     private readonly TimerWheel _wheel = wheel;
+    private readonly RuleStreams _streams = streams;
     private readonly Others _others = new(shard);
 
     /// <summary>By server: is the answer to a late attempt awaited? One tells enough.</summary>
@@ -123,7 +124,7 @@ internal sealed unsafe class Hedges<TPoller>(
     /// it says nothing of it.
     /// </summary>
     private bool MayMove(Stream* c) => _reach is not null && _free[c->Backend] && c->Persist < 0
-        && _config.Servers[c->Server].Socks4 is null
+        && _streams.RetriesOf(c) > 0 && _config.Servers[c->Server].Socks4 is null
         && !(c->LastServer > 0 && _config.Proxies[c->Backend].PreferLastServer);
 
     /// <summary>A stream that connects waits already: is it time to ask another server?</summary>
@@ -309,7 +310,7 @@ internal sealed unsafe class Hedges<TPoller>(
         var s = c->ServerLink;
         if (c->HoldLength == 0 || c->BytesOut > 0 || c->Has(StreamFlags.Http | StreamFlags.Logged) || s == null
             || c->Client.Mode != InMode.Raw || c->Client.Has(LinkFlags.InEnd | LinkFlags.Error)
-            || c->Retries >= _config.Proxies[c->Backend].Retries || !MayMove(c))
+            || c->Retries >= _streams.RetriesOf(c) || !MayMove(c))
         {
             return false;
         }

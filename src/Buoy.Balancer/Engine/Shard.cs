@@ -71,7 +71,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         _pool = new ConnectionPool<TPoller>(_shard, destinations, sockets, names, _http2, _wire, _wheel);
         _acceptor = new Acceptor<TPoller>(_shard, destinations, sockets, _wire, _wheel, _runQueue);
         var relay = new Relay<TPoller>(_shard, _work, streams, _wire, _runQueue);
-        var hedges = new Hedges<TPoller>(_shard, _chooser, sockets, names, _wire, _wheel);
+        var hedges = new Hedges<TPoller>(_shard, _chooser, sockets, names, _wire, _wheel, streams);
         var path = new ServerPath<TPoller>(
             _shard, _work, destinations, streams, accounts, _sticks, _chooser, queue, sockets, names, deadlines, heads,
             _wire, _pool, _http2, hedges);
