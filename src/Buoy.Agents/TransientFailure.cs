@@ -46,9 +46,10 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
     /// </summary>
     private const int SoonMs = 10_000;
 
-    private const int LongestWaitMs = 60_000;
+    private const int LongestWaitMs = 60_000, BriefWaitMs = 8000;
     private readonly Dictionary<string, Entry> _entries = [];
     private readonly Dictionary<string, (long At, long WaitMs)> _tries = [];
+    private readonly Dictionary<string, (long First, long Last)> _guesses = [];
     private bool _looks;
 
     private sealed class Entry(TransientFailure failure, long notBefore)
@@ -64,13 +65,16 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
     public void Note(string resource, TransientFailure failure)
     {
         long now = clock(), wait = 0;
-        if (_tries.TryGetValue(resource, out var last))
+        if (failure.IsGuess)
+        {
+            wait = GuessWait(resource, now);
+        }
+        else if (_tries.TryGetValue(resource, out var last))
         {
             wait = now - last.At < SoonMs ? Math.Clamp(2 * last.WaitMs, LookMs, LongestWaitMs) : 0;
             _tries[resource] = (last.At, wait);
         }
 
-        wait = failure.IsGuess ? Math.Max(wait, LookMs) : wait;
         _entries[resource] = new Entry(failure, now + wait);
         LookLater();
     }
@@ -94,6 +98,17 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
     /// <inheritdoc/>
     public void Dispose() => _entries.Clear();
 
+    /// <summary>
+    /// Nobody may serve while a guess waits. So it waits as long as the failures have lasted, but beyond a few seconds
+    /// only a tenth of that.
+    /// </summary>
+    private long GuessWait(string resource, long now)
+    {
+        long first = _guesses.TryGetValue(resource, out var g) && now - g.Last < 2 * LongestWaitMs ? g.First : now;
+        _guesses[resource] = (first, now);
+        return Math.Clamp(now - first, LookMs, Math.Clamp((now - first) / 10, BriefWaitMs, LongestWaitMs));
+    }
+
     private void Look(string resource, Entry entry)
     {
         try
@@ -106,18 +121,16 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
                     return;
                 }
 
-                long wait = _tries.GetValueOrDefault(resource).WaitMs;
                 if (entry.Failure.IsGuess)
                 {
-                    wait = Math.Clamp(2 * wait, SoonMs, LongestWaitMs);
-                    entry.NotBefore = clock() + wait;
+                    entry.NotBefore = clock() + Math.Max(BriefWaitMs, GuessWait(resource, clock()));
                 }
                 else
                 {
                     _entries.Remove(resource);
+                    _tries[resource] = (clock(), _tries.GetValueOrDefault(resource).WaitMs);
                 }
 
-                _tries[resource] = (clock(), wait);
                 gone(resource, !entry.Failure.IsGuess);
             });
         }

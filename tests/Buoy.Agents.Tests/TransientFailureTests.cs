@@ -58,6 +58,26 @@ public sealed class TransientFailureTests
     });
 
     [Fact]
+    public void Note_OfAReasonThatNobodyKnows_WaitsATenthOfALongOutage()
+    {
+        long now = 0;
+        var tries = new List<long>();
+        using var failures = new TransientFailures(() => now, static (_, _) => { }, (_, _) => tries.Add(now / 1000));
+        while (now < 1_000_000)
+        {
+            failures.Note("r", TransientFailure.Unknown);
+            for (int before = tries.Count; tries.Count == before; failures.Look())
+            {
+                now += 1000;
+            }
+        }
+
+        Assert.Equal([1, 2, 4, 8, 16, 24], tries.Take(6));
+        Assert.Equal([80, 88, 97, 107], tries.Where(static t => t is >= 80 and < 110));
+        Assert.Equal(60, tries[^1] - tries[^2]);
+    }
+
+    [Fact]
     public void Note_OfAFailureThatComesBackAtOnce_WaitsLongerEachTime()
     {
         using var bench = new Bench();
