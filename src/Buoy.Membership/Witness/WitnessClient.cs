@@ -184,6 +184,12 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
             return;
         }
 
+        if (IsLong && !a.IsLong && now - _sentAt[a.Number % Remembered] >= LeaseMs)
+        {
+            // The kernel's lease cannot be cut to a right that is over: the long one ends with a quicker answer.
+            return;
+        }
+
         bool isAnother = a.Stamp.Run != _seen.Run;
         (_accepted, _seen, _answeredAt, Word) = (a.Number, a.Stamp, now, a.Word);
         IsLong = a.IsLong && IsAlone;

@@ -114,10 +114,10 @@ public sealed partial class AddressGuard
 
         if (!back)
         {
-            if (State == GuardState.Held && denied is null && RightUntil > _leaseUntil
-                && _leaseUntil - now < parameters.LeaseMs / 10)
+            if (State == GuardState.Held && denied is null && (RightUntil < _leaseUntil
+                || (RightUntil > _leaseUntil && _leaseUntil - now < parameters.LeaseMs / 10)))
             {
-                // The right was about to end, and has been given anew.
+                // The right now ends before the kernel's lease; or it was about to end, and has been given anew.
                 _nextRenewal = now;
                 OnHoldingTick(now);
             }
