@@ -3,10 +3,17 @@ namespace Buoy.Network.Guard;
 /// <summary>Held and muted: rules 2, 7 and 8.</summary>
 public sealed partial class AddressGuard
 {
+    /// <summary>
+    /// A holder still looks around so long after a member is back: the cluster stops a second owner only when the
+    /// operations that run have ended.
+    /// </summary>
+    private const int LookOnMs = 60_000;
+
     private long _leaseUntil;
     private long _nextRenewal;
     private long _renewedUntil;
     private long _nextLook;
+    private long _looksUntil = long.MinValue;
     private long? _defended;
     private bool _retakeable;
 
@@ -52,7 +59,12 @@ public sealed partial class AddressGuard
             Do(new RenewLease(RightUntil));
         }
 
-        if (now >= _nextLook && _members.Values.Any(static m => !m.InView))
+        if (_members.Values.Any(static m => !m.InView))
+        {
+            _looksUntil = now + LookOnMs;
+        }
+
+        if (now >= _nextLook && now < _looksUntil)
         {
             // Where the segment was cut too, who is missing took the address as well, and nobody would say so.
             _nextLook = now + parameters.LookAroundMs;
