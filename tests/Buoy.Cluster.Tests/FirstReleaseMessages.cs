@@ -10,7 +10,8 @@ namespace Buoy.Cluster.Tests;
 /// </summary>
 internal static class FirstReleaseMessages
 {
-    private static readonly string[] s_later = ["Protocol", "ChangedAlone", "FormerNames", "SleptMs", "Yields"];
+    private static readonly string[] s_later =
+        ["Protocol", "ChangedAlone", "QuorateEpoch", "FailedStarts", "FormerNames", "SleptMs", "Yields"];
 
     /// <summary>By kind.</summary>
     public static IReadOnlyDictionary<string, string> Recorded { get; } = File.ReadLines(

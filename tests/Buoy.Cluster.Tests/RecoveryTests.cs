@@ -245,11 +245,13 @@ public sealed class RecoveryTests
     }
 
     /// <summary>
-    /// Two parts of a cluster changed the configuration, each for the first time since they were one. The change that
-    /// a majority has promised is kept, though the other part counted more events since.
+    /// Two parts of a cluster changed the configuration. The change that a majority has promised is kept, though the
+    /// other part counted more events since, or more changes.
     /// </summary>
-    [Fact]
-    public void ChangesOfTwoParts_WithOneNumber_TheOneWithQuorumIsKept()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void ChangesOfTwoParts_TheOneWithQuorumIsKept(int changesAlone)
     {
         var c = new SimulatedCluster { ExpectedVotes = 3, RecoveredInOld = static _ => 0 };
         c.Boot(1);
@@ -262,7 +264,13 @@ public sealed class RecoveryTests
         c.Run();
         _ = c.Apply(1, Option("promised"));
         _ = c.Apply(3, Option("alone"));
+        for (int i = 1; i < changesAlone; i++)
+        {
+            _ = c.Apply(3, Option($"more-{i}"));
+        }
+
         c.Run();
+        var alone = c.Nodes[3].Controller.Version;
         for (int i = 0; i < 6; i++)
         {
             c.Nodes[3].Feed(new QuorumChanged(i % 2 == 0));
@@ -274,9 +282,25 @@ public sealed class RecoveryTests
         c.AssertReplicasEqual();
         Assert.Equal(["promised"], c.Nodes[3].Controller.Cib.Descendants("nvpair").Attributes("id")
             .Select(static a => a.Value).Where(static id => id is "promised" or "alone"));
+        Assert.True(c.Nodes[3].Controller.Version.Epoch >= alone.Epoch);
 
         static CibOperation Option(string id) => new(CibOperationKind.Create, "crm_config", Xml:
-            $"<cluster_property_set id='options'><nvpair id='{id}' name='{id}' value='1'/></cluster_property_set>");
+            $"<cluster_property_set id='set-{id}'><nvpair id='{id}' name='{id}' value='1'/></cluster_property_set>");
+    }
+
+    [Fact]
+    public void Replica_ChangedWithoutQuorum_KnowsItsLastQuorateEpochAfterARestart()
+    {
+        var replica = new CibReplica(CibDocument.Empty().Root);
+        foreach (string quorum in (string[])["1", "0", "0", "0"])
+        {
+            replica.Root.SetAttributeValue("have-quorum", quorum);
+            replica.BumpEpoch(0, "n1", "buoy", "root");
+        }
+
+        var read = new CibReplica(CibDocument.Parse(replica.Persistent()).Root);
+        Assert.Equal(replica.Version.Epoch - 3, read.QuorateEpoch);
+        Assert.Empty(read.Status.Elements());
     }
 
     /// <summary>

@@ -8,7 +8,10 @@ namespace Buoy.Cluster.Controller;
 /// <summary>This node's copy of the CIB: the same version and bytes on every member after the same messages.</summary>
 internal sealed class CibReplica(XElement root)
 {
+    private const string QuorateMark = "last_quorate";
     private static readonly string[] Sections = ["crm_config", "nodes", "resources", "constraints"];
+
+    private long _quorateEpoch = TakeQuorateEpoch(root);
 
     public XElement Root { get; private set; } = Complete(root);
 
@@ -17,6 +20,9 @@ internal sealed class CibReplica(XElement root)
     /// two parts of a cluster, that one was promised.
     /// </summary>
     public bool HadQuorum { get; private set; } = (string?)root.Attribute("have-quorum") != "0";
+
+    /// <summary>The epoch of the last change that was made with quorum.</summary>
+    public long QuorateEpoch => HadQuorum ? Number("epoch") : _quorateEpoch;
 
     public CibVersion Version => new(Number("admin_epoch"), Number("epoch"), Number("num_updates"));
 
@@ -33,6 +39,12 @@ internal sealed class CibReplica(XElement root)
     {
         var copy = new XElement(Root);
         copy.Element("status")!.RemoveNodes();
+        if (!HadQuorum)
+        {
+            // The schema has no place for it elsewhere.
+            copy.Element("status")!.Add(new XElement(QuorateMark, new XAttribute("epoch", _quorateEpoch)));
+        }
+
         copy.SetAttributeValue("num_updates", 0);
         copy.SetAttributeValue("have-quorum", HadQuorum ? null : "0");
         copy.SetAttributeValue("dc-uuid", null);
@@ -42,19 +54,22 @@ internal sealed class CibReplica(XElement root)
     /// <param name="hadQuorum">
     /// As <see cref="HadQuorum"/> is where it comes from; null: it is this replica's own.
     /// </param>
-    public void Replace(XElement root, bool? hadQuorum = null)
+    public void Replace(XElement root, bool? hadQuorum = null, long? quorateEpoch = null)
     {
         Root = Complete(root);
         HadQuorum = hadQuorum ?? HadQuorum;
+        _quorateEpoch = quorateEpoch ?? _quorateEpoch;
     }
 
     public void BumpUpdates() => Set("num_updates", Number("num_updates") + 1);
 
     /// <summary>The configuration changed: epoch + 1, num_updates 0, and who did it.</summary>
-    public void BumpEpoch(long at, string origin, string client, string user)
+    /// <param name="above">An epoch that must not come again.</param>
+    public void BumpEpoch(long at, string origin, string client, string user, long above = 0)
     {
+        _quorateEpoch = QuorateEpoch;
         HadQuorum = (string?)Root.Attribute("have-quorum") != "0";
-        Set("epoch", Number("epoch") + 1);
+        Set("epoch", Math.Max(Number("epoch"), above) + 1);
         Set("num_updates", 0);
         // As ctime(3) writes it, which is what Pacemaker's tools read.
         var t = DateTimeOffset.FromUnixTimeSeconds(at);
@@ -73,6 +88,15 @@ internal sealed class CibReplica(XElement root)
         .SelectMany(s => s.Elements("nvpair"))
         .Where(p => (string?)p.Attribute("name") == name)
         .Select(p => (string?)p.Attribute("value")).FirstOrDefault();
+
+    /// <summary>Where the file does not say, only its last change counts as made without quorum.</summary>
+    private static long TakeQuorateEpoch(XElement root)
+    {
+        var mark = root.Element("status")?.Element(QuorateMark);
+        mark?.Remove();
+        return long.TryParse((string?)mark?.Attribute("epoch"), out long epoch) ? epoch
+            : long.TryParse((string?)root.Attribute("epoch"), out epoch) ? epoch - 1 : 0;
+    }
 
     private static XElement Complete(XElement root)
     {

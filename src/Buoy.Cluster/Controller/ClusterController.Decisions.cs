@@ -495,6 +495,12 @@ public sealed partial class ClusterController
             MigrateSource = a.Attributes.GetValueOrDefault("CRM_meta_migrate_source"),
             MigrateTarget = a.Attributes.GetValueOrDefault("CRM_meta_migrate_target"),
         };
+        if (a.Task == "start" && r.Rc != 0)
+        {
+            _failedStarts.RemoveAll(key => !_inFlight.ContainsKey(key));
+            _failedStarts.Add(result.TransitionKey);
+        }
+
         _alerts.Operation(result);
         Send(result);
         if (a.Task == "start" && r.LeftNothing && !_options.Broken.HasFlag(BrokenRules.StopsWhatNeverStarted))

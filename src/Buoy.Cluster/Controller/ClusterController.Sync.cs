@@ -37,6 +37,9 @@ public sealed partial class ClusterController
     /// </summary>
     private readonly Dictionary<string, GraphAction> _lastOrders = new(StringComparer.Ordinal);
 
+    /// <summary>Transition keys of starts that failed here lately: nobody yields to them.</summary>
+    private readonly List<string> _failedStarts = [];
+
     /// <summary>What the DC said when the view was agreed on: members use its words where theirs could
     /// differ.</summary>
     private StateMessage? _dcState;
@@ -80,6 +83,8 @@ public sealed partial class ClusterController
             FeatureSet = CibDocument.FeatureSet,
             Version = _cib.Version,
             ChangedAlone = !_cib.HadQuorum,
+            QuorateEpoch = KeepsWithoutQuorum && IgnoresQuorum || KnownNodeIds().Count() < 2 ? null : _cib.QuorateEpoch,
+            FailedStarts = [.. _failedStarts],
             Digest = _cib.Digest(),
             Quorate = view.Quorate,
             ExpectedVotes = e.ExpectedVotes,
@@ -212,7 +217,10 @@ public sealed partial class ClusterController
 
         // Members of the first release do not know which of two equal numbers had quorum: then nobody asks.
         bool knows = x.States.Values.All(static s => s.Protocol > ClusterProtocol.First);
-        var best = x.States.OrderByDescending(static s => s.Value.Version with { NumUpdates = 0 })
+        bool byQuorum = x.States.Values.All(static s => s.QuorateEpoch is not null);
+        var best = x.States.OrderByDescending(static s => s.Value.Version.AdminEpoch)
+            .ThenByDescending(s => byQuorum ? s.Value.QuorateEpoch : 0)
+            .ThenByDescending(static s => s.Value.Version with { NumUpdates = 0 })
             .ThenByDescending(s => knows && !s.Value.ChangedAlone).ThenByDescending(static s => s.Value.Version)
             .ThenByDescending(static s => s.Value.Established).ThenBy(static s => s.Key).First();
         bool differ = x.States.Values.Any(s => s.Digest != best.Value.Digest);
@@ -231,7 +239,8 @@ public sealed partial class ClusterController
             }
 
             changed = !XNode.DeepEquals(_cib.Configuration, x.Received.Element("configuration"));
-            _cib.Replace(x.Received, !best.Value.ChangedAlone);
+            _cib.Replace(
+                x.Received, !best.Value.ChangedAlone, best.Value.QuorateEpoch ?? best.Value.Version.Epoch - 1);
             Log(LogTopic.Configuration, $"adopted CIB {_cib.Version} from {best.Value.Name}");
         }
 
@@ -313,6 +322,7 @@ public sealed partial class ClusterController
         var dcState = x.States[dc];
         _dcState = dcState;
         Integrate(x, dcState);
+        configurationChanged |= Overrule(x, dcState.At);
         if (Knows(dc))
         {
             CarryOutYields(x.States);
@@ -380,6 +390,24 @@ public sealed partial class ClusterController
         }
 
         _sleptMs = states.Count == 1 ? _sleptMs : 0;
+    }
+
+    /// <summary>
+    /// A member made more changes without quorum than the majority made meanwhile. The majority's were promised and
+    /// are kept; they get a higher epoch, so that no member's version goes back.
+    /// </summary>
+    private bool Overrule(Exchange x, long at)
+    {
+        var newest = x.States.Values.MaxBy(static s => s.Version)!;
+        if (newest.Version.AdminEpoch != _cib.Version.AdminEpoch || newest.Version.Epoch <= _cib.Version.Epoch)
+        {
+            return false;
+        }
+
+        Log(LogTopic.Problem, $"what was changed on {newest.Name} without quorum (CIB {newest.Version}) is dropped: "
+            + "the nodes with quorum changed the configuration too");
+        _cib.BumpEpoch(at, NameOf(_dc), "crmd", "root", newest.Version.Epoch);
+        return true;
     }
 
     private long StartupWindow() => Duration("dc-deadtime", _options.StartupWindowMs);

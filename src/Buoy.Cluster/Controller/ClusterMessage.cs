@@ -51,6 +51,12 @@ public sealed record StateMessage : ClusterMessage
 
     /// <summary>The opposite of <see cref="CibReplica.HadQuorum"/>: who does not say so had quorum.</summary>
     public bool ChangedAlone { get; init; }
+
+    /// <summary><see cref="CibReplica.QuorateEpoch"/>; null: quorum decides nothing in its configuration.</summary>
+    public long? QuorateEpoch { get; init; }
+
+    /// <summary>Transition keys of starts in flight whose failure is still on its way to the members.</summary>
+    public List<string>? FailedStarts { get; init; }
     public required string Digest { get; init; }
     public required bool Quorate { get; init; }
     public required int ExpectedVotes { get; init; }

@@ -43,13 +43,14 @@ internal static class Yield
         var all = states.Values.Select(
             s => (s.Name, s.SleptMs, State: StatusWriter.FindNodeByName(cib.Status, s.Name)!))
             .ToList();
+        var failed = states.Values.SelectMany(static s => s.FailedStarts ?? []).ToHashSet();
         var due = new List<(uint, List<InFlight>)>();
         foreach (var (id, s) in states.Where(static s => s.Value.Yields is { Count: > 0 }))
         {
             var awake = all.Where(a => a.SleptMs < s.SleptMs).ToList();
             var stops = s.Yields!.Where(y => y.Action.Resource is { } r && !MayRunTwice(cib, r.Id) && awake.Any(a =>
                 StatusWriter.RanLast(a.State, r.Id)
-                || inFlight.Any(f => f.Node == a.Name && f.Action.Task == "start"
+                || inFlight.Any(f => f.Node == a.Name && f.Action.Task == "start" && !failed.Contains(f.TransitionKey)
                     && f.Action.Resource?.Id == r.Id))).ToList();
             if (stops.Count > 0)
             {
