@@ -22,6 +22,10 @@ public sealed partial class ManualTests
         ["./buoy package --arch amd64"] = ("PackageTests.cs", "\"amd64\""),
         ["./buoy package --arch arm64"] = ("PackageTests.cs", "\"arm64\""),
         ["buoy corosync-qdevice-tool -s"] = ("QnetdTests.cs", "\"corosync-qdevice-tool\", \"-s\""),
+        ["crm cluster witness lease secret.json 192.168.4.21 192.168.4.22 192.168.4.23"] =
+            ("LeaseTests.cs", "\"witness\", \"lease\""),
+        ["buoy migrate /etc/kubernetes/manifests/kube-vip.yaml --node cp1=192.168.4.21 --node cp2=192.168.4.22 "
+            + "--node cp3=192.168.4.23"] = ("KubeVipTests.cs", "\"migrate\""),
     };
 
     /// <summary>Commands that no test runs, and why.</summary>

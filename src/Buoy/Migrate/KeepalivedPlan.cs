@@ -10,7 +10,7 @@ namespace Buoy.Migrate;
 /// The three files of a cluster that does what a keepalived.conf says: its addresses, its balanced services, its two
 /// machines. What cannot be carried over is named with its line.
 /// </summary>
-internal sealed class KeepalivedPlan
+internal sealed class KeepalivedPlan : IMigrationPlan
 {
     /// <summary>Keywords whose effect is there without them, or is the cluster's own matter.</summary>
     private static readonly HashSet<string> Covered =
@@ -57,7 +57,9 @@ internal sealed class KeepalivedPlan
 
     public string ClusterCrm { get; }
 
-    /// <summary>What is not in the files, in the order of the lines.</summary>
+    public string Advice =>
+        "Stop keepalived on both machines before the cluster starts: an address that it still holds is not taken.";
+
     public IEnumerable<(int Line, string Text)> Left => _left.OrderBy(static l => l.Line);
 
     private IEnumerable<KeepalivedStatement> Instances => _file.Inner.Where(static s => s.Name == "vrrp_instance");
@@ -161,8 +163,7 @@ internal sealed class KeepalivedPlan
             return "";
         }
 
-        var text = new StringBuilder(StarterFiles.HaproxyCfg[..StarterFiles.HaproxyCfg.IndexOf(
-            "# For each service", StringComparison.Ordinal)]);
+        var text = new StringBuilder(StarterFiles.HaproxyDefaults);
         foreach (var s in servers)
         {
             Service(text, s);

@@ -77,6 +77,10 @@ internal static class StarterFiles
 
         """;
 
+    /// <summary>Its global section and defaults.</summary>
+    public static string HaproxyDefaults =>
+        HaproxyCfg[..HaproxyCfg.IndexOf("# For each service", StringComparison.Ordinal)];
+
     /// <summary>
     /// Environment of the cluster daemon on a new node; one that has served before keeps its own ways.
     /// </summary>

@@ -1,0 +1,155 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using Buoy.Setup;
+
+namespace Buoy.Migrate;
+
+/// <summary>
+/// The three files of a cluster that keeps a control plane's address as kube-vip does. kube-vip leaves a machine whose
+/// API server has died; here the balancer passes that server over, so there always is one.
+/// </summary>
+internal sealed class KubeVipPlan : IMigrationPlan
+{
+    private const int ApiPort = 6443;
+
+    /// <summary>Settings that are in the files, or whose work the ring does.</summary>
+    private static readonly HashSet<string> Covered =
+    [
+        "address", "vip_address", "vip_interface", "vip_cidr", "vip_subnet", "port", "cp_enable", "lb_enable",
+        "lb_port", "vip_arp", "vip_nodename", "cp_namespace", "vip_leaderelection", "vip_leasename", "dns_mode",
+        "dhcp_mode",
+    ];
+
+    private readonly Dictionary<string, KubeVipSetting> _settings = [];
+    private readonly List<(int Line, string Text)> _left = [];
+
+    /// <param name="nodes">The control plane's machines, which a manifest does not name.</param>
+    /// <exception cref="FormatException">A setting is wrong, or there is no address.</exception>
+    public KubeVipPlan(IEnumerable<KubeVipSetting> settings, IReadOnlyList<(string Name, string Address)> nodes)
+    {
+        foreach (var s in settings)
+        {
+            _settings[s.Name] = s;
+            if (!Covered.Contains(s.Name) && s.Value is not ("" or "false"))
+            {
+                _left.Add((s.Line, $"{s.Name}: {Reason(s.Name)}"));
+            }
+        }
+
+        if (nodes.Count == 0)
+        {
+            _left.Add((0, "the machines are not in the file: name each with --node NAME=ADDRESS"));
+            nodes = [.. Enumerable.Range(1, 3).Select(static n => ($"node{n}", $"ADDRESS-OF-NODE-{n}"))];
+        }
+
+        var addresses = Addresses();
+        int port = Port("port"), front = IsOn("lb_enable") ? Port("lb_port") : port;
+        CorosyncConf = nodes.Skip(1).Aggregate(StarterFiles.CorosyncConf("cluster", nodes[0].Name, nodes[0].Address),
+            static (text, n) => StarterFiles.WithNode(text, n.Name, n.Address));
+        ClusterCrm = Resources(addresses);
+        HaproxyCfg = StarterFiles.HaproxyDefaults + "listen kubernetes\n"
+            + string.Concat(addresses.Select(a => $"  bind {Endpoint($"{a}", front)}\n"))
+            + "  balance roundrobin\n  option httpchk GET /readyz\n"
+            + "  # Watches and kubectl exec are silent for long.\n  timeout client 4h\n  timeout server 4h\n"
+            + string.Concat(nodes.Select(n =>
+                $"  server {n.Name} {Endpoint(n.Address, port)} check check-ssl verify none\n"));
+        Advice = (front != port ? "" : "Start each kube-apiserver with --bind-address=ITS-OWN-ADDRESS: the balancer "
+                + $"needs port {port} of the floating one.\n")
+            + "Remove kube-vip from all machines before the cluster starts: an address that it still holds is not "
+            + "taken.";
+    }
+
+    public string CorosyncConf { get; }
+
+    public string HaproxyCfg { get; }
+
+    public string ClusterCrm { get; }
+
+    public string Advice { get; }
+
+    public IEnumerable<(int Line, string Text)> Left => _left.OrderBy(static l => l.Line);
+
+    private static string Reason(string name) => name switch
+    {
+        "vip_leaseduration" or "vip_renewdeadline" or "vip_retryperiod" =>
+            "the token of corosync.conf says when a node is lost",
+        "prometheus_server" => "the balancer has metrics under other names (docs/operate.md)",
+        "lb_fwdmethod" => "API servers see the balancer as their client and answer through it",
+        "vip_ddns" => "the address is fixed; nothing asks a DHCP server",
+        "envFrom" => "these settings are not in the file: write them under env",
+        ['-', ..] => "arguments are not read: write the setting under env",
+        _ when name.StartsWith("bgp_", StringComparison.Ordinal) || name is "vip_routingtable" or "vip_wireguard" =>
+            "the address is announced by ARP or NDP, so the machines must share its segment",
+        _ when name.StartsWith("svc_", StringComparison.Ordinal) || name is "vip_servicesinterface" =>
+            "nothing here watches Services; keep a kube-vip with cp_enable=false for them",
+        _ => "nothing here does that",
+    };
+
+    private static string Endpoint(string host, int port) => host.Contains(':') ? $"[{host}]:{port}" : $"{host}:{port}";
+
+    private static FormatException Wrong(KubeVipSetting s, string expected) => new(
+        $"line {s.Line}: {s.Name} is {(s.Value is null ? "not in the file" : $"'{s.Value}'")}, expected {expected}");
+
+    private KubeVipSetting? Find(string name) => _settings.GetValueOrDefault(name) switch
+    {
+        { Value: null } s => throw Wrong(s, "its value in the place of valueFrom"),
+        { Value: "" } => null,
+        var s => s,
+    };
+
+    private bool IsOn(string name) => Find(name) is { } s && s.Value!.ToLowerInvariant() switch
+    {
+        "true" or "t" or "1" => true,
+        "false" or "f" or "0" => false,
+        _ => throw Wrong(s, "true or false"),
+    };
+
+    private int Port(string name) => Find(name) is not { } s ? ApiPort
+        : ushort.TryParse(s.Value, NumberStyles.None, CultureInfo.InvariantCulture, out ushort port) && port > 0 ? port
+        : throw Wrong(s, "a port");
+
+    private List<IPAddress> Addresses()
+    {
+        if (!IsOn("cp_enable") || (Find("address") ?? Find("vip_address")) is not { } s)
+        {
+            throw new FormatException("this kube-vip keeps no address of a control plane: expected cp_enable=true and "
+                + "address under env");
+        }
+
+        return [.. s.Value!.Split(',', StringSplitOptions.TrimEntries).Select(text =>
+            IPAddress.TryParse(text, out var a) && !a.Equals(IPAddress.Any) && (text.Contains(':') || $"{a}" == text)
+                ? a : throw Wrong(s, "a fixed IP address"))];
+    }
+
+    /// <summary>With both families the first length is that of IPv4, the last that of IPv6.</summary>
+    private string Length(IPAddress address)
+    {
+        int bits = address.AddressFamily == AddressFamily.InterNetwork ? 32 : 128;
+        if ((Find("vip_subnet") ?? Find("vip_cidr")) is not { } s)
+        {
+            return $" cidr_netmask={bits}";
+        }
+
+        string text = s.Value!.Split(',')[bits == 32 ? 0 : ^1].Trim(' ', '/');
+        return text == "auto" ? "" : byte.TryParse(text, out byte n) && n > 0 && n <= bits ? $" cidr_netmask={n}"
+            : throw Wrong(s, $"a length from 1 to {bits}");
+    }
+
+    private string Resources(List<IPAddress> addresses)
+    {
+        // With BGP kube-vip keeps the address on lo, where no neighbour would find it.
+        string nic = Find("vip_interface") is not { Value: not "lo" } s ? ""
+            : s.Value!.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_') ? $" nic={s.Value}"
+            : throw Wrong(s, "the name of an interface");
+        return "property stonith-enabled=no\n"
+            + "primitive haproxy ocf:heartbeat:haproxy op monitor interval=20s timeout=60s\n"
+            + string.Concat(addresses.Select((address, i) =>
+            {
+                string id = i == 0 ? "address" : $"address-{i + 1}";
+                return $"primitive {id} ocf:heartbeat:IPaddr2 params ip={address}{Length(address)}{nic} "
+                    + $"op monitor interval=20s timeout=20s\ncolocation {id}-with-haproxy inf: {id} haproxy\n"
+                    + $"order {id}-then-haproxy inf: {id} haproxy\n";
+            }));
+    }
+}

@@ -1,0 +1,97 @@
+using Buoy.Lab;
+using Buoy.Membership.Configuration;
+using Buoy.Migrate;
+
+namespace Buoy.LabTests;
+
+/// <summary>What <c>buoy migrate</c> makes of kube-vip's manifest.</summary>
+public sealed class KubeVipTests
+{
+    private const string Pod = """
+        apiVersion: v1
+        kind: Pod
+        spec:
+          containers:
+          - args:
+            - manager
+            env:
+            - name: port
+              value: "6443"
+            - name: vip_nodename
+              valueFrom:
+                fieldRef: {fieldPath: spec.nodeName}
+            - {name: vip_interface, value: eth0}
+            - {name: vip_cidr, value: "32"}
+            - {name: cp_enable, value: "true"}
+            - {name: svc_enable, value: "true"}
+            - {name: bgp_enable, value: "false"}
+            - {name: vip_leaseduration, value: "5"}
+            - {name: address, value: 192.0.2.20}
+            name: kube-vip
+        """;
+
+    private static readonly string[] Nodes = ["cp1=192.0.2.11", "cp2=192.0.2.12", "cp3=192.0.2.13"];
+
+    [Fact]
+    public void Pod_BecomesAnAddressBeforeItsApiServers()
+    {
+        var plan = MigrateCommand.Plan(Pod, Nodes);
+        Assert.Contains("IPaddr2 params ip=192.0.2.20 cidr_netmask=32 nic=eth0 op", plan.ClusterCrm);
+        Assert.Contains("  bind 192.0.2.20:6443\n", plan.HaproxyCfg);
+        Assert.EndsWith("  server cp3 192.0.2.13:6443 check check-ssl verify none\n", plan.HaproxyCfg);
+        var ring = CorosyncConfig.Parse(plan.CorosyncConf, "corosync.conf");
+        Assert.Equal(Nodes, ring.Nodes.Select(static n => $"{n.Name}={n.Addresses[0]}"));
+        Assert.False(ring.Quorum.TwoNode);
+        Assert.Equal([(16, "svc_enable"), (18, "vip_leaseduration")],
+            plan.Left.Select(static l => (l.Line, l.Text.Split(':')[0])));
+        Assert.Contains("--bind-address", plan.Advice);
+    }
+
+    [Fact]
+    public void DaemonSet_AsJsonInAList_IsRead()
+    {
+        var plan = MigrateCommand.Plan("""
+            {"apiVersion": "v1", "items": [{"kind": "ServiceAccount"}, {"spec": {"template": {"spec": {"containers": [
+              {"image": "kube-vip/kube-vip:v1", "args": ["manager", "--bgp"], "env": [
+                {"name": "cp_enable", "value": "true"}, {"name": "address", "value": "192.0.2.20,2001:db8::20"},
+                {"name": "vip_subnet", "value": "24,64"},
+                {"name": "lb_enable", "value": "true"}, {"name": "lb_port", "value": "443"}]}]}}}}]}
+            """);
+        Assert.Contains("ip=2001:db8::20 cidr_netmask=64 op", plan.ClusterCrm);
+        Assert.Contains("  bind 192.0.2.20:443\n  bind [2001:db8::20]:443\n", plan.HaproxyCfg);
+        Assert.Equal([0, 2], plan.Left.Select(static l => l.Line));
+        Assert.DoesNotContain("--bind-address", plan.Advice);
+    }
+
+    [Fact]
+    public void Files_OfTheProgram_StartTheAddressAndTheBalancer()
+    {
+        using var c = LabCluster.Bare();
+        var net = c.World.Network;
+        foreach (string node in c.World.Nodes)
+        {
+            c.World.InNode(node, ["tee", "/run/pod.yaml"],
+                Pod.Replace("192.0.2.20", $"{net.Vip}").Replace("eth0", net.Nic)).Require("manifest");
+            Assert.Equal(2, c.World.Buoy(node, null, "migrate", "/run/pod.yaml", "--into", "/run/new", "--node",
+                $"{c.First}={net.Node(1)}", "--node", $"{c.Second}={net.Node(2)}").Status);
+            c.World.InNode(node, ["sh", "-ec", "cd /run/new; cp *.conf /etc/corosync; cp *.cfg /etc/haproxy"])
+                .Require("files");
+        }
+
+        c.StartDaemons();
+        c.Configure(c.World.InNode(c.First, ["cat", "/run/new/cluster.crm"]).Output + "commit\n");
+        c.WaitFor(() => c.Status(c.First).Split("Started").Length == 3, "both resources run");
+    }
+
+    [Theory]
+    [InlineData("192.0.2.20", "api.example", "line 19: address is 'api.example', expected a fixed IP address")]
+    [InlineData("value: 192.0.2.20", "valueFrom: {}", "line 19: address is not in the file")]
+    [InlineData("6443", "70000", "line 8: port is '70000', expected a port")]
+    [InlineData("\"32\"", "33", "line 14: vip_cidr is '33', expected a length from 1 to 32")]
+    [InlineData("cp_enable", "other", "expected cp_enable=true")]
+    [InlineData("name: kube-vip", "name: web", "found 0 containers")]
+    [InlineData("eth0}", "eth0", "expected YAML")]
+    [InlineData("kind: Pod", "spec: twice", "expected YAML")]
+    public void Manifest_ThatIsWrong_IsRefused(string right, string wrong, string message) => Assert.Contains(
+        message, Assert.Throws<FormatException>(() => MigrateCommand.Plan(Pod.Replace(right, wrong))).Message);
+}
