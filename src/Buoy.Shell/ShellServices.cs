@@ -22,6 +22,12 @@ public sealed class ShellServices
     public Func<string, string, string, byte[], string?> EnrolAtWitness { get; init; } =
         static (_, _, _, _) => "this program cannot reach a witness";
 
+    /// <summary>
+    /// Makes a Lease of Kubernetes a cluster's; a FormatException or an IOException says why not. The program sets it.
+    /// </summary>
+    public Func<Cluster.LeaseWish, Cluster.LeaseAccess> ReserveLease { get; init; } =
+        static _ => throw new IOException("this program cannot reach a witness");
+
     /// <summary>Reads the cluster's state from a CIB.</summary>
     public Func<CibDocument, DateTimeOffset, IStatusView> Status { get; init; } =
         (cib, now) => new StatusView(cib, now);

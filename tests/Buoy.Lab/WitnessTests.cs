@@ -7,7 +7,7 @@ namespace Buoy.LabTests;
 /// <summary>
 /// Two real nodes with <c>buoy witness</c> on a third host; a fourth asks every 4 ms who answers for the address. H
 /// has it at first, O is the other node. <c>BUOY_ROUNDS</c> says how often each story is played; the output has the
-/// outages.
+/// outages. Only the first round has a client during the faults: its handshakes cost five times what the cluster does.
 /// </summary>
 public sealed class WitnessTests
 {
@@ -41,8 +41,17 @@ public sealed class WitnessTests
     {
         for (int round = 0; round < Rounds; round++)
         {
-            Play(faults, owner);
+            Play(faults, owner, hasClient: round == 0);
         }
+    }
+
+    [Theory]
+    [InlineData("H-W cut", "H")]
+    [InlineData("O-W cut", "H")]
+    public void Cut_OfTheWayToTheWitness_ChangesNothing(string faults, string owner)
+    {
+        Assert.SkipUnless(Environment.GetEnvironmentVariable("BUOY_LONG") == "1", "BUOY_LONG=1 runs it");
+        Faults_WithAWitness_LeaveOneOwner(faults, owner);
     }
 
     [Fact]
@@ -82,7 +91,7 @@ public sealed class WitnessTests
         return witness;
     }
 
-    private static void Play(string faults, string owner)
+    private static void Play(string faults, string owner, bool hasClient)
     {
         using var c = LabCluster.Running(LabCluster.WithToken(TokenMs));
         string state = Directory.CreateTempSubdirectory("buoy-witness").FullName;
@@ -92,11 +101,21 @@ public sealed class WitnessTests
             string h = c.Holder(), o = c.Other(h);
             using var owners = new GuardTests.Owners(c);
             c.Client!.Mark("faults");
+            if (!hasClient)
+            {
+                c.Client.Dispose();
+            }
+
             foreach (string fault in faults.Split(", "))
             {
                 string expected = fault == faults.Split(", ")[^1] ? owner : "";
                 witness = Make(c, fault, h, o, witness, state);
                 Thread.Sleep(Settled);
+                if (!hasClient)
+                {
+                    continue;
+                }
+
                 if (expected.Length > 0)
                 {
                     Assert.True(c.Client.WaitUp(20_000), c.Logs());
@@ -105,6 +124,12 @@ public sealed class WitnessTests
                 var interval = c.Client.Mark(fault);
                 TestContext.Current.TestOutputHelper?.WriteLine(string.Create(CultureInfo.InvariantCulture,
                     $"{fault}: outage {interval.OutageMs:F0} ms, {interval.Failed} of {interval.Requests} failed"));
+            }
+
+            if (!hasClient)
+            {
+                c.StartClient(0);
+                Assert.True(c.Client.WaitUp(20_000), c.Logs());
             }
 
             string end = owner == "H" ? h : o;
@@ -146,6 +171,10 @@ public sealed class WitnessTests
                 break;
             case "O isolated":
                 c.World.Block(o, true);
+                break;
+            case "H-W cut" or "O-W cut":
+                c.World.InNode(fault[0] == 'H' ? h : o, ["ip", "route", "add", "blackhole", c.World.Network.Dns])
+                    .Require("route");
                 break;
             case "joined":
                 c.World.Split(false);

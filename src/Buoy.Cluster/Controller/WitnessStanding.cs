@@ -58,6 +58,9 @@ internal sealed class WitnessStanding
     /// <summary>The key; null: there is none.</summary>
     public static string? KeyOf(XElement cib) => Option(cib, Key);
 
+    /// <summary>Who signs the certificates of a Lease's API servers; null: nobody is named.</summary>
+    public static string? AuthorityOf(XElement cib) => Option(cib, "quorum-witness-ca");
+
     /// <summary>A new view: the same with the verdict that holds.</summary>
     public ClusterView OnView(ClusterView view, long now)
     {

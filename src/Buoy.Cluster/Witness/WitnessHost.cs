@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using Buoy.Agents;
 using Buoy.Cluster.Controller;
 using Buoy.Control;
@@ -10,7 +8,7 @@ using Buoy.Membership.Witness;
 namespace Buoy.Cluster.Witness;
 
 /// <summary>
-/// The daemon's part in a witness: it finds the witness's address, carries questions and answers, and tells members in
+/// The daemon's part in a witness: it keeps a link to the one that is configured, and tells members in
 /// the total order whether this node reaches it. Where none is configured nothing is sent.
 /// </summary>
 internal sealed class WitnessHost : IDisposable
@@ -18,7 +16,7 @@ internal sealed class WitnessHost : IDisposable
     /// <summary>First byte of the members' words; see <see cref="Host.BeatHost"/> for the others'.</summary>
     private const byte Mark = 7;
 
-    private const int LookMs = 250, ResolveMs = 30_000;
+    private const int LookMs = 250;
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
@@ -26,13 +24,9 @@ internal sealed class WitnessHost : IDisposable
     private readonly Action<byte[]> _send;
     private readonly Action<bool> _judged;
     private readonly Action<string> _log;
-    private readonly byte[] _datagram = new byte[WitnessCodec.Size], _received = new byte[WitnessCodec.Size + 1];
-    private UdpSocket? _socket;
-    private UdpEndpoint? _address;
     private EventLoop.LoopTimer? _timer;
-    private string? _name;
-    private byte[] _key = [];
-    private long _resolvedAt;
+    private IWitnessLink? _link;
+    private string? _name, _key, _authority;
     private string _state = "";
     private bool? _untold;
     private bool _disposed;
@@ -112,7 +106,8 @@ internal sealed class WitnessHost : IDisposable
     {
         _disposed = true;
         _timer?.Cancel();
-        Close();
+        _link?.Dispose();
+        _link = null;
     }
 
     private void Look()
@@ -154,104 +149,35 @@ internal sealed class WitnessHost : IDisposable
 
     private void Configure()
     {
-        string? name = WitnessStanding.HostOf(_controller.Cib);
-        byte[] key = ReadKey(WitnessStanding.KeyOf(_controller.Cib));
-        if (name != _name || !key.AsSpan().SequenceEqual(_key))
-        {
-            (_name, _key, _address, _resolvedAt) = (name, key, null, long.MinValue / 2);
-            Close();
-            if (name is not null && key.Length == 0)
-            {
-                _log($"{WitnessStanding.Key} is no key: expected what crm cluster witness add writes");
-            }
-        }
-
-        if (_name is not null && EventLoop.Now - _resolvedAt >= ResolveMs
-            && (_address is null || !_standing.Client.Reaches(EventLoop.Now)))
-        {
-            _resolvedAt = EventLoop.Now;
-            Resolve(_name);
-        }
-    }
-
-    private static byte[] ReadKey(string? text)
-    {
-        byte[] key = new byte[WitnessCodec.KeyBytes];
-        return text is not null && Convert.TryFromBase64String(text, key, out int n) && n == key.Length ? key : [];
-    }
-
-    /// <summary>Names are looked up beside the loop: a name server may take seconds.</summary>
-    private void Resolve(string name)
-    {
-        if (!WitnessAddress.TryParse(name, out string host, out ushort port))
-        {
-            _log($"{WitnessStanding.Host} is '{name}', expected a name or address, with :PORT where that is not "
-                + $"{WitnessCodec.Port}");
-            return;
-        }
-
-        _ = Dns.GetHostAddressesAsync(host).ContinueWith(found => _loop.Post(() =>
-        {
-            if (_disposed || name != _name)
-            {
-                return;
-            }
-
-            if (found.IsCompletedSuccessfully && found.Result.FirstOrDefault(static a =>
-                a.AddressFamily is AddressFamily.InterNetwork or AddressFamily.InterNetworkV6) is { } address)
-            {
-                Open(new UdpEndpoint(UdpAddress.Of(address), port));
-            }
-            else
-            {
-                Tell($"witness {host}: {found.Exception?.InnerException?.Message ?? "it has no address"}");
-            }
-        }), TaskScheduler.Default);
-    }
-
-    private void Open(UdpEndpoint address)
-    {
-        if (address == _address && _socket is not null)
+        var cib = _controller.Cib;
+        var wanted = (WitnessStanding.HostOf(cib), WitnessStanding.KeyOf(cib), WitnessStanding.AuthorityOf(cib));
+        if (wanted == (_name, _key, _authority))
         {
             return;
         }
 
-        Close();
+        (_name, _key, _authority) = wanted;
+        _link?.Dispose();
+        _link = null;
         try
         {
-            var any = UdpAddress.Parse(address.Address.IsV6 ? "::" : "0.0.0.0")!.Value;
-            _socket = UdpSocket.Open(new UdpEndpoint(any, 0), 64 * 1024, reuseAddress: false);
-            _address = address;
-            var socket = _socket;
-            _loop.Add(socket.Fd, PollEvents.Readable, _ => OnReadable(socket));
+            _link = _name is null ? null : Link(_name, _key ?? "");
         }
-        catch (LinuxException e)
+        catch (FormatException e)
         {
-            Tell($"witness {_name}: {e.Message}");
+            TellProblem(e.Message);
         }
     }
 
-    private void Close()
-    {
-        if (_socket is { } socket)
-        {
-            _loop.Remove(socket.Fd);
-            socket.Dispose();
-            _socket = null;
-        }
-    }
+    private IWitnessLink Link(string name, string key) => name.StartsWith(LeaseAddress.Scheme, StringComparison.Ordinal)
+        ? new LeaseLink(_loop, new LeaseApi(LeaseAddress.Parse(name), key, _authority ?? ""), OnAnswer, TellProblem)
+        : new DatagramLink(_loop, name, key, OnAnswer, TellProblem);
 
-    private void OnReadable(UdpSocket socket)
-    {
-        int n;
-        while (socket.Fd >= 0 && (n = socket.Receive(_received, out var from)) >= 0)
-        {
-            if (from == _address && WitnessCodec.ReadAnswer(_received.AsSpan(0, n), _key) is { } answer)
-            {
-                _standing.Feed(new WitnessAnswered(answer), EventLoop.Now);
-            }
-        }
+    private void TellProblem(string problem) => Tell($"witness {_name}: {problem}");
 
+    private void OnAnswer(WitnessAnswer answer)
+    {
+        _standing.Feed(new WitnessAnswered(answer), EventLoop.Now);
         Rearm();
     }
 
@@ -259,11 +185,8 @@ internal sealed class WitnessHost : IDisposable
     {
         switch (effect)
         {
-            case AskWitness a when _socket is not null && _key.Length > 0:
-                WitnessCodec.Write(_datagram, a.Question, _key);
-                _ = _socket.Send(_datagram, _address!.Value);
-                break;
-            case AskWitness:
+            case AskWitness a:
+                _link?.Ask(a.Question);
                 break;
             case TellReach t:
                 _untold = t.Reaches;

@@ -61,7 +61,8 @@ public static class ClusterOptions
         based|enable-acl|boolean|false||Whether access rules hold
         based|cluster-ipc-limit|integer|500||Most messages that wait for one client
         buoy|quorum-witness|string|||The witness that decides between two nodes; crm cluster witness add sets it
-        buoy|quorum-witness-password|string|||The key that nodes and witness share
+        buoy|quorum-witness-password|string|||The key that nodes and witness share, or the token for a Lease
+        buoy|quorum-witness-ca|string|||The authority of a Lease's API servers; crm cluster witness lease sets it
         buoy|quorum-witness-lost|select|continue|continue stop|What a node does alone after none has reached the witness
         fenced|pcmk_host_argument|string|port||The device's parameter that names the node
         fenced|pcmk_host_map|string|||Names of nodes as the device has them: node1:1;node2:2,3

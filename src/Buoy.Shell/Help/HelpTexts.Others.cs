@@ -212,8 +212,8 @@ internal static partial class HelpTexts
         wait_for_startup
           Returns when the cluster has nothing left to do.
           > wait_for_startup
-        witness [add HOST [CODE]|remove|key]
-          Lets a third machine decide which of two nodes goes on when they lose each other. buoy witness there prints the code.
+        witness [add HOST [CODE]|lease SECRET SERVER...|remove|key]
+          Lets a third machine decide which of two nodes goes on when they lose each other. buoy witness there prints the code. With lease a Lease object of Kubernetes decides.
           > witness
         """;
 

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Status;
@@ -8,7 +9,7 @@ namespace Buoy.Shell.Levels;
 /// <summary>crm cluster witness: a third machine decides which of two nodes goes on alone.</summary>
 internal sealed class WitnessCommand(Crm crm)
 {
-    private const string Host = "quorum-witness", Key = "quorum-witness-password";
+    private const string Host = "quorum-witness", Key = "quorum-witness-password", Authority = "quorum-witness-ca";
     private const int KeyBytes = 32;
 
     /// <summary>Runs it. False after an error, which has been told.</summary>
@@ -20,17 +21,22 @@ internal sealed class WitnessCommand(Crm crm)
             case []:
                 return Show(cib);
             case ["add", var host]:
-                return Add(cib, host, null);
+                return IsPair(cib) && Add(cib, host, null);
             case ["add", var host, var code]:
-                return Add(cib, host, code);
+                return IsPair(cib) && Add(cib, host, code);
+            case ["lease", var secret, _, ..]:
+                return IsPair(cib) && AddLease(cib, secret, [.. a.Skip(2)]);
             case ["remove"]:
                 return Remove(cib);
+            case ["key"] when cib.Property(Authority) is not null:
+                crm.Messages.Error("cluster.witness: a Lease decides here, and has no key: remove it first");
+                return false;
             case ["key"]:
                 crm.Output.Write($"{Name(cib)} {KeyOf(cib) ?? Make()}\n");
                 return true;
             default:
-                crm.Messages.Error("cluster.witness: expected add HOST [CODE], remove, key, or nothing to see how it "
-                    + "stands");
+                crm.Messages.Error("cluster.witness: expected add HOST [CODE], lease SECRET SERVER..., remove, key, "
+                    + "or nothing to see how it stands");
                 return false;
         }
     }
@@ -49,17 +55,46 @@ internal sealed class WitnessCommand(Crm crm)
         return true;
     }
 
-    private bool Add(CibDocument cib, string host, string? code)
+    private bool IsPair(CibDocument cib)
     {
         int nodes = cib.Nodes().Count();
         if (nodes > 2)
         {
             crm.Messages.Error($"cluster.witness: a witness decides between two nodes, and this cluster has {nodes}: "
                 + "their majority decides");
+        }
+
+        return nodes <= 2;
+    }
+
+    private bool AddLease(CibDocument cib, string secret, string[] servers)
+    {
+        // Many clusters have the name that their package gave them.
+        var nodes = cib.Root.Elements("configuration").Elements("nodes").Elements("node")
+            .Select(static n => (string?)n.Attribute("uname")).Order(StringComparer.Ordinal);
+        var floating = cib.Root.Descendants("primitive")
+            .Where(static p => (string?)p.Attribute("type") is "IPaddr" or "IPaddr2" or "IPv6addr")
+            .Descendants("nvpair").Where(static p => (string?)p.Attribute("name") is "ip" or "ipv6addr")
+            .Select(static p => (string?)p.Attribute("value") ?? "");
+        LeaseAccess lease;
+        try
+        {
+            lease = crm.Services.ReserveLease(
+                new LeaseWish(secret, servers, $"{Name(cib)} ({string.Join(' ', nodes)})", [.. floating]));
+        }
+        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
+        {
+            crm.Messages.Error($"cluster.witness: {e.Message}");
             return false;
         }
 
-        if (code is null && KeyOf(cib) is null)
+        Use(cib, lease.Address, lease.Token, lease.Authority);
+        return true;
+    }
+
+    private bool Add(CibDocument cib, string host, string? code)
+    {
+        if (code is null && (KeyOf(cib) is null || cib.Property(Authority) is not null))
         {
             crm.Messages.Error($"cluster.witness: expected the code that buoy witness printed on {host}; without one "
                 + "the witness must have this cluster's key already (crm cluster witness key)");
@@ -75,7 +110,14 @@ internal sealed class WitnessCommand(Crm crm)
             return false;
         }
 
+        Use(cib, host, key, null);
+        return true;
+    }
+
+    private void Use(CibDocument cib, string host, string key, string? authority)
+    {
         var edits = new CibEdits(crm.Source, "crm_attribute");
+        edits.SetProperty(Authority, authority);
         edits.SetProperty(Key, key);
         edits.SetProperty(Host, host);
         crm.Messages.Info($"{host} decides from now on which node goes on when they lose each other");
@@ -84,8 +126,6 @@ internal sealed class WitnessCommand(Crm crm)
             crm.Messages.Info("no-quorum-policy=ignore does not apply meanwhile: a node without the right stops its "
                 + "resources");
         }
-
-        return true;
     }
 
     private bool Remove(CibDocument cib)
@@ -99,6 +139,7 @@ internal sealed class WitnessCommand(Crm crm)
         var edits = new CibEdits(crm.Source, "crm_attribute");
         edits.SetProperty(Host, null);
         edits.SetProperty(Key, null);
+        edits.SetProperty(Authority, null);
         crm.Messages.Info("no witness decides any more: nodes that lose each other do what two_node and "
             + "no-quorum-policy say");
         return true;

@@ -122,7 +122,12 @@ internal static class Commands
     }
 
     private static IReadOnlyDictionary<string, ToolMain> Tools() =>
-        ToolTable.Create(new ShellServices { Simulate = Simulate, EnrolAtWitness = Witness.WitnessEnrolment.Ask });
+        ToolTable.Create(new ShellServices
+        {
+            Simulate = Simulate,
+            EnrolAtWitness = Witness.WitnessEnrolment.Ask,
+            ReserveLease = Witness.LeaseEnrolment.Reserve,
+        });
 
     /// <summary>crm_simulate: files from disk, the live CIB (-L) from the daemon, or from what CIB_file or CIB_shadow
     /// names instead.</summary>

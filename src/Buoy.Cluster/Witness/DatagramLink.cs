@@ -1,0 +1,135 @@
+using System.Net;
+using System.Net.Sockets;
+using Buoy.Cluster.Controller;
+using Buoy.Linux;
+using Buoy.Membership.Witness;
+
+namespace Buoy.Cluster.Witness;
+
+/// <summary>The way to <c>buoy witness</c>: it finds the address, and carries datagrams.</summary>
+internal sealed class DatagramLink : IWitnessLink
+{
+    private const int ResolveMs = 30_000, SilentMs = 10_000;
+    private readonly EventLoop _loop;
+    private readonly Action<WitnessAnswer> _answered;
+    private readonly Action<string> _tell;
+    private readonly string _host;
+    private readonly ushort _port;
+    private readonly byte[] _key = new byte[WitnessCodec.KeyBytes];
+    private readonly byte[] _datagram = new byte[WitnessCodec.Size], _received = new byte[WitnessCodec.Size + 1];
+    private UdpSocket? _socket;
+    private UdpEndpoint? _address;
+    private WitnessQuestion? _unsent;
+    private long _resolvedAt, _answeredAt;
+    private bool _disposed;
+
+    /// <param name="tell">Gets why there is no answer.</param>
+    /// <exception cref="FormatException">The name or the key is none.</exception>
+    public DatagramLink(EventLoop loop, string name, string key, Action<WitnessAnswer> answered, Action<string> tell)
+    {
+        (_loop, _answered, _tell) = (loop, answered, tell);
+        if (!WitnessAddress.TryParse(name, out _host, out _port))
+        {
+            throw new FormatException($"{WitnessStanding.Host} is '{name}', expected a name or address, with :PORT "
+                + $"where that is not {WitnessCodec.Port}");
+        }
+
+        if (!Convert.TryFromBase64String(key, _key, out int n) || n != _key.Length)
+        {
+            throw new FormatException($"{WitnessStanding.Key} is no key: expected what crm cluster witness add writes");
+        }
+
+        Resolve();
+    }
+
+    /// <inheritdoc/>
+    public void Ask(in WitnessQuestion question)
+    {
+        if (EventLoop.Now - _resolvedAt >= ResolveMs && EventLoop.Now - _answeredAt >= SilentMs)
+        {
+            Resolve();
+        }
+
+        _unsent = _socket is null ? question : null;
+        WitnessCodec.Write(_datagram, question, _key);
+        _ = _socket?.Send(_datagram, _address!.Value);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _disposed = true;
+        Close();
+    }
+
+    /// <summary>Names are looked up beside the loop: a name server may take seconds.</summary>
+    private void Resolve()
+    {
+        _resolvedAt = EventLoop.Now;
+        _ = Dns.GetHostAddressesAsync(_host).ContinueWith(found => _loop.Post(() =>
+        {
+            if (_disposed)
+            {
+                return;
+            }
+
+            if (found.IsCompletedSuccessfully && found.Result.FirstOrDefault(static a =>
+                a.AddressFamily is AddressFamily.InterNetwork or AddressFamily.InterNetworkV6) is { } address)
+            {
+                Open(new UdpEndpoint(UdpAddress.Of(address), _port));
+            }
+            else
+            {
+                _tell(found.Exception?.InnerException?.Message ?? "it has no address");
+            }
+        }), TaskScheduler.Default);
+    }
+
+    private void Open(UdpEndpoint address)
+    {
+        if (address == _address && _socket is not null)
+        {
+            return;
+        }
+
+        Close();
+        try
+        {
+            var any = UdpAddress.Parse(address.Address.IsV6 ? "::" : "0.0.0.0")!.Value;
+            var socket = _socket = UdpSocket.Open(new UdpEndpoint(any, 0), 64 * 1024, reuseAddress: false);
+            _address = address;
+            _loop.Add(socket.Fd, PollEvents.Readable, _ => OnReadable(socket));
+            if (_unsent is { } question)
+            {
+                Ask(question);
+            }
+        }
+        catch (LinuxException e)
+        {
+            _tell(e.Message);
+        }
+    }
+
+    private void Close()
+    {
+        if (_socket is { } socket)
+        {
+            _loop.Remove(socket.Fd);
+            socket.Dispose();
+            _socket = null;
+        }
+    }
+
+    private void OnReadable(UdpSocket socket)
+    {
+        int n;
+        while (socket.Fd >= 0 && (n = socket.Receive(_received, out var from)) >= 0)
+        {
+            if (from == _address && WitnessCodec.ReadAnswer(_received.AsSpan(0, n), _key) is { } answer)
+            {
+                _answeredAt = EventLoop.Now;
+                _answered(answer);
+            }
+        }
+    }
+}

@@ -1,0 +1,10 @@
+using Buoy.Membership.Witness;
+
+namespace Buoy.Cluster.Witness;
+
+/// <summary>The way to one kind of witness. Answers come later on the daemon's loop, or never.</summary>
+internal interface IWitnessLink : IDisposable
+{
+    /// <summary>Passes a question on.</summary>
+    void Ask(in WitnessQuestion question);
+}

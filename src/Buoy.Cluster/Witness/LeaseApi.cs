@@ -1,0 +1,150 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+
+namespace Buoy.Cluster.Witness;
+
+/// <summary>Reads and patches one Lease over HTTPS, as a service account.</summary>
+public sealed class LeaseApi : IDisposable
+{
+    private const int LongestAnswer = 1 << 20, ConnectSeconds = 5;
+    private readonly LeaseAddress _address;
+    private readonly HttpClient _http;
+    private Uri _quickest;
+
+    /// <param name="authority">Certificates of the cluster's authority: PEM, in Base64.</param>
+    /// <exception cref="FormatException">The token or the authority is none.</exception>
+    public LeaseApi(LeaseAddress address, string token, string authority)
+    {
+        if (token.Length == 0 || token.AsSpan().ContainsAnyExceptInRange('!', '~'))
+        {
+            throw new FormatException("expected the token of a service account");
+        }
+
+        (_address, _quickest) = (address, address.Servers[0]);
+        _http = new HttpClient(new SocketsHttpHandler
+        {
+            UseProxy = false,
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            ConnectTimeout = TimeSpan.FromSeconds(ConnectSeconds),
+            SslOptions = { CertificateChainPolicy = Trust(authority) },
+        })
+        {
+            MaxResponseContentBufferSize = LongestAnswer,
+            DefaultRequestHeaders =
+            {
+                Authorization = new AuthenticationHeaderValue("Bearer", token),
+                UserAgent = { new ProductInfoHeaderValue("buoy", null) },
+            },
+        };
+    }
+
+    /// <summary>
+    /// Asks the server that answered first last time, and one more whenever one fails or <paramref name="hedgeMs"/>
+    /// pass. A patch names its version, so only one server carries it out.
+    /// </summary>
+    /// <inheritdoc cref="Ask"/>
+    public async Task<JsonObject?> AskAny(string? patch, int hedgeMs, int timeoutMs)
+    {
+        var rest = new Queue<Uri>(_address.Servers.OrderBy(s => s != _quickest));
+        var asked = new Dictionary<Task, Uri>();
+        var problems = new SortedSet<string>(StringComparer.Ordinal);
+        while (rest.Count + asked.Count > 0)
+        {
+            if (rest.TryDequeue(out var next))
+            {
+                asked[Ask(next, patch, timeoutMs)] = next;
+            }
+
+            var first = await Task.WhenAny(rest.Count > 0 ? asked.Keys.Append(Task.Delay(hedgeMs)) : asked.Keys);
+            if (!asked.Remove(first, out var server))
+            {
+                continue;
+            }
+
+            if (first.IsCompletedSuccessfully)
+            {
+                _quickest = server;
+                return await (Task<JsonObject?>)first;
+            }
+
+            problems.Add(first.Exception!.InnerException!.Message);
+        }
+
+        throw new IOException(string.Join("; ", problems));
+    }
+
+    /// <summary>Asks one server.</summary>
+    /// <param name="patch">A merge patch; null: the Lease is read.</param>
+    /// <returns>The Lease; null: it has another version than the patch names.</returns>
+    /// <exception cref="IOException">There is no such answer.</exception>
+    public async Task<JsonObject?> Ask(Uri server, string? patch, int timeoutMs)
+    {
+        using var limit = new CancellationTokenSource(timeoutMs);
+        using var request = new HttpRequestMessage(
+            patch is null ? HttpMethod.Get : HttpMethod.Patch, new Uri(server, _address.Path));
+        request.Content = patch is null ? null
+            : new StringContent(patch, new MediaTypeHeaderValue("application/merge-patch+json"));
+        try
+        {
+            using var response = await _http.SendAsync(request, limit.Token);
+            var body = Parse(await response.Content.ReadAsByteArrayAsync(limit.Token));
+            return response.StatusCode switch
+            {
+                HttpStatusCode.OK when body is not null => body,
+                HttpStatusCode.Conflict when patch is not null => null,
+                var status => throw new IOException($"{server.Authority}: {(int)status} "
+                    + (LeaseJson.Text(body, "message") ?? "and no answer of an API server")),
+            };
+        }
+        catch (OperationCanceledException)
+        {
+            throw new IOException($"{server.Authority}: no answer within {timeoutMs} ms");
+        }
+        catch (HttpRequestException e)
+        {
+            throw new IOException($"{server.Authority}: {e.GetBaseException().Message}");
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _http.Dispose();
+
+    private static JsonObject? Parse(byte[] body)
+    {
+        try
+        {
+            return JsonNode.Parse(body, null, new() { AllowDuplicateProperties = false }) as JsonObject;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private static X509ChainPolicy Trust(string authority)
+    {
+        const string Expected = "expected the certificate of the cluster's authority: PEM, in Base64";
+        var policy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
+        try
+        {
+            policy.CustomTrustStore.ImportFromPem(Encoding.UTF8.GetString(Convert.FromBase64String(authority)));
+        }
+        catch (Exception e) when (e is FormatException or CryptographicException)
+        {
+            throw new FormatException(Expected, e);
+        }
+
+        return policy.CustomTrustStore.Count > 0 ? policy : throw new FormatException(Expected);
+    }
+}

@@ -1,0 +1,69 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Buoy.Membership.Witness;
+
+namespace Buoy.Cluster.Witness;
+
+/// <summary>A Lease of <c>coordination.k8s.io/v1</c>. What its spec has no field for is an annotation.</summary>
+public static class LeaseJson
+{
+    private const string Node = "buoy-node-", Token = "buoy/token-ms", Long = "buoy/long", Wanted = "buoy/wanted",
+        Write = "buoy/write", Cluster = "buoy/cluster";
+
+    /// <exception cref="FormatException">It is no Lease, or another program's.</exception>
+    public static LeaseState Read(JsonObject lease)
+    {
+        string version = Text(lease, "metadata", "resourceVersion")
+            ?? throw new FormatException("the answer has no resourceVersion, expected a Lease");
+        uint holder = 0;
+        if (Text(lease, "spec", "holderIdentity") is { Length: > 0 } name
+            && !(name.StartsWith(Node, StringComparison.Ordinal) && uint.TryParse(name[Node.Length..], out holder)))
+        {
+            throw new FormatException($"the Lease is held by '{name}', expected one that no other program uses");
+        }
+
+        return new LeaseState(version, new LeaseTerms(holder, int.TryParse(Note(lease, Token), out int ms) ? ms : 0,
+            holder != 0 && Note(lease, Long) == "true", Note(lease, Wanted) == "true"));
+    }
+
+    /// <summary>The merge patch of a write. Duration and time are for people: no node reads them.</summary>
+    public static JsonObject Patch(WriteLease write)
+    {
+        var terms = write.Terms;
+        var patch = Patch(write.Version, new JsonObject
+        {
+            [Token] = terms.TokenMs.ToString(CultureInfo.InvariantCulture),
+            [Long] = terms.IsLong ? "true" : null,
+            [Wanted] = terms.IsWanted ? "true" : null,
+        });
+        patch["spec"] = new JsonObject
+        {
+            ["holderIdentity"] = $"{Node}{terms.Holder}",
+            ["leaseDurationSeconds"] = Math.Max(1, (terms.TokenMs + 999) / 1000),
+            ["renewTime"] = DateTime.UtcNow.ToString("yyyy-MM-dd'T'HH:mm:ss.ffffff'Z'", CultureInfo.InvariantCulture),
+        };
+        return patch;
+    }
+
+    /// <summary>The merge patch that makes a Lease one cluster's.</summary>
+    /// <exception cref="FormatException">It is another's.</exception>
+    public static JsonObject Reserve(JsonObject lease, string cluster) =>
+        Note(lease, Cluster) is { } other && other != cluster
+            ? throw new FormatException($"the Lease belongs to the cluster {other}, and this is {cluster}: give each "
+                + $"its own, or remove the annotation {Cluster}")
+            : Patch(Read(lease).Version, new JsonObject { [Cluster] = cluster });
+
+    /// <summary>The text at a path; null: there is none.</summary>
+    public static string? Text(JsonNode? node, params string[] path) =>
+        path.Aggregate(node, static (n, key) => (n as JsonObject)?[key]) is JsonValue value
+            && value.TryGetValue(out string? text) ? text : null;
+
+    private static JsonObject Patch(string version, JsonObject notes)
+    {
+        // Kubernetes keeps the version where a write changes nothing, and the other node would miss a renewal.
+        notes[Write] = version;
+        return new() { ["metadata"] = new JsonObject { ["resourceVersion"] = version, ["annotations"] = notes } };
+    }
+
+    private static string? Note(JsonObject lease, string name) => Text(lease, "metadata", "annotations", name);
+}

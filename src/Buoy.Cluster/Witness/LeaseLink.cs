@@ -1,0 +1,71 @@
+using System.Security.Cryptography;
+using Buoy.Linux;
+using Buoy.Membership.Witness;
+
+namespace Buoy.Cluster.Witness;
+
+/// <summary>A Lease in the Kubernetes API as a witness: the election runs on the loop, HTTPS beside it.</summary>
+/// <param name="tell">Gets why there is no answer.</param>
+internal sealed class LeaseLink(EventLoop loop, LeaseApi api, Action<WitnessAnswer> answered, Action<string> tell)
+    : IWitnessLink
+{
+    private const int LeastTimeoutMs = 1000, HedgesInToken = 6;
+    private readonly LeaseElection _election = new(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)));
+    private int _tokenMs;
+    private bool _disposed;
+
+    /// <inheritdoc/>
+    public void Ask(in WitnessQuestion question)
+    {
+        _tokenMs = question.TokenMs;
+        Carry(_election.OnQuestion(question, EventLoop.Now));
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _disposed = true;
+        api.Dispose();
+    }
+
+    private void Carry(IReadOnlyList<LeaseStep> steps)
+    {
+        foreach (var step in steps)
+        {
+            if (step is LeaseAnswer a)
+            {
+                answered(a.Answer);
+                continue;
+            }
+
+            int tokenMs = _tokenMs;
+            _ = Task.Run(() => Request(step as WriteLease, tokenMs))
+                .ContinueWith(done => loop.Post(() => OnEnded(done)), TaskScheduler.Default);
+        }
+    }
+
+    /// <summary>A read goes to all servers at once: so each connection is open when a write needs it.</summary>
+    private async Task<LeaseState?> Request(WriteLease? write, int tokenMs) =>
+        await api.AskAny(write is null ? null : LeaseJson.Patch(write).ToJsonString(),
+            write is null ? 0 : tokenMs / HedgesInToken, Math.Max(tokenMs, LeastTimeoutMs)) is { } lease
+            ? LeaseJson.Read(lease) : null;
+
+    private void OnEnded(Task<LeaseState?> request)
+    {
+        if (_disposed)
+        {
+            return;
+        }
+
+        long now = EventLoop.Now;
+        if (request.Exception is { } e)
+        {
+            tell(e.InnerException!.Message);
+            Carry(_election.OnFailed(now));
+        }
+        else
+        {
+            Carry(request.Result is { } state ? _election.OnDone(state, now) : _election.OnConflict(now));
+        }
+    }
+}

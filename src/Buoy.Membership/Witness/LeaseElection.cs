@@ -1,0 +1,153 @@
+namespace Buoy.Membership.Witness;
+
+/// <summary>What a Lease object says.</summary>
+/// <param name="Holder">The node that had the right last; 0: none.</param>
+/// <param name="TokenMs">How long that right lasted.</param>
+/// <param name="IsLong">It lasts until the holder ends it.</param>
+/// <param name="IsWanted">The other node has said that it is there.</param>
+public readonly record struct LeaseTerms(uint Holder, int TokenMs, bool IsLong = false, bool IsWanted = false);
+
+/// <summary>A Lease as the store had it. Each write gives it a version that it never had.</summary>
+public sealed record LeaseState(string Version, LeaseTerms Terms);
+
+/// <summary>Read the Lease.</summary>
+public sealed record ReadLease : LeaseStep;
+
+/// <summary>Write the Lease, if it still has this version.</summary>
+public sealed record WriteLease(string Version, LeaseTerms Terms) : LeaseStep;
+
+/// <summary>The question has its answer.</summary>
+public sealed record LeaseAnswer(WitnessAnswer Answer) : LeaseStep;
+
+/// <summary>What the host does next. A read or a write ends with one call of the election.</summary>
+public abstract record LeaseStep;
+
+/// <summary>
+/// Answers a node's questions as a witness would, from an object that both nodes read and write by compare-and-set.
+/// The store decides nothing and its clock is not used.
+/// <list type="number">
+/// <item>A write that names this node grants the question that came before it (<c>L1</c>).</item>
+/// <item>A node takes the Lease from anybody else only when it has known that version for a token (<c>L2</c>). The
+/// holder's last question is older than the version, so its right is over.</item>
+/// <item>A right that the other node has not wanted for a minute becomes long (<c>L3</c>). Only its holder ends it,
+/// after its node has taken an answer that says so.</item>
+/// </list>
+/// </summary>
+/// <param name="run">A random number of this election.</param>
+public sealed class LeaseElection(ulong run)
+{
+    private const int LongAfterMs = 60_000, WantAfterMs = 10_000;
+    private WitnessQuestion _question;
+    private WitnessQuestion? _waiting;
+    private LeaseStep? _underWay;
+    private LeaseState? _known;
+    private long _knownSince, _wantsSince, _minuteSince;
+    private ulong _stamps, _lastLongStamp;
+
+    /// <summary>The version with which this election made its right long, until it begins to end that.</summary>
+    private string? _longVersion;
+
+    /// <summary>The node asks. While the store is busy only the newest question waits.</summary>
+    public IReadOnlyList<LeaseStep> OnQuestion(in WitnessQuestion question, long now)
+    {
+        _waiting = question;
+        return _underWay is null ? Next(now) : [];
+    }
+
+    /// <summary>The read or the write was done, and this is the Lease after it.</summary>
+    public IReadOnlyList<LeaseStep> OnDone(LeaseState state, long now)
+    {
+        if (state.Version != _known?.Version)
+        {
+            _knownSince = now;
+        }
+
+        if (state.Terms.Holder != _question.Node || state.Terms.IsLong
+            || (_known is { Terms.IsWanted: true } && !state.Terms.IsWanted))
+        {
+            _minuteSince = now;
+        }
+
+        _known = state;
+        bool isOwn = state.Terms.Holder == _question.Node;
+        if (_underWay is WriteLease)
+        {
+            _longVersion = isOwn && state.Terms.IsLong ? state.Version : null;
+        }
+        else if ((Claim(now) ?? Want(state, now)) is { } write)
+        {
+            return [_underWay = write];
+        }
+
+        // After a read the Lease is this node's only where it is long: else it would have been written.
+        bool isLong = state.Version == _longVersion;
+        _stamps++;
+        _lastLongStamp = isLong ? _stamps : _lastLongStamp;
+        var word = !_question.Wants ? WitnessWord.Noted : isOwn ? WitnessWord.Granted : WitnessWord.Refused;
+        return [new LeaseAnswer(new(_question.Number, new WitnessStamp(run, _stamps), word, isLong)), .. Next(now)];
+    }
+
+    /// <summary>The Lease had another version, and was not written.</summary>
+    public IReadOnlyList<LeaseStep> OnConflict(long now)
+    {
+        TakeQuestion(now);
+        return [_underWay = new ReadLease()];
+    }
+
+    /// <summary>No server answered. A write may still be done later.</summary>
+    public IReadOnlyList<LeaseStep> OnFailed(long now) => Next(now);
+
+    private IReadOnlyList<LeaseStep> Next(long now)
+    {
+        _underWay = TakeQuestion(now) ? Claim(now) ?? (LeaseStep)new ReadLease() : null;
+        return _underWay is null ? [] : [_underWay];
+    }
+
+    private bool TakeQuestion(long now)
+    {
+        if (_waiting is not { } question)
+        {
+            return false;
+        }
+
+        if (!question.Wants || !_question.Wants)
+        {
+            (_wantsSince, _minuteSince, _longVersion) = (now, now, null);
+        }
+
+        (_question, _waiting) = (question, null);
+        return true;
+    }
+
+    /// <summary>The write that takes, renews or shortens this node's right; null: none is due.</summary>
+    private WriteLease? Claim(long now)
+    {
+        if (_known is not var (version, terms))
+        {
+            return null;
+        }
+
+        var own = new LeaseTerms(_question.Node, _question.TokenMs);
+        if (terms.Holder != _question.Node)
+        {
+            bool isOver = !terms.IsLong && now - _knownSince >= Math.Max(terms.TokenMs, own.TokenMs);
+            return _question.Wants && isOver ? new WriteLease(version, own) : null;
+        }
+
+        if (terms.IsLong)
+        {
+            bool knowsItsEnd = _question.Seen.Run == run && _question.Seen.Number > _lastLongStamp;
+            return knowsItsEnd ? new WriteLease(version, own with { IsWanted = terms.IsWanted }) : null;
+        }
+
+        // Each minute the other node's mark is wiped: one that is still there sets it again.
+        return !_question.Wants ? null : new WriteLease(version, now - _minuteSince < LongAfterMs
+            ? own with { IsWanted = terms.IsWanted } : own with { IsLong = !terms.IsWanted });
+    }
+
+    /// <summary>The mark costs the holder a conflict, so it waits until the split has settled.</summary>
+    private WriteLease? Want(LeaseState state, long now) =>
+        _question.Wants && state.Terms is { IsWanted: false, Holder: not 0 } terms && terms.Holder != _question.Node
+            && (terms.IsLong || now - _wantsSince >= WantAfterMs)
+            ? new WriteLease(state.Version, terms with { IsWanted = true }) : null;
+}

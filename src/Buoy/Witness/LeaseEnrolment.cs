@@ -1,0 +1,85 @@
+using System.Buffers.Text;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Buoy.Cluster.Witness;
+using Buoy.Shell.Cluster;
+
+namespace Buoy.Witness;
+
+/// <summary>Makes a Lease one cluster's, after a read and a write through each API server.</summary>
+internal static class LeaseEnrolment
+{
+    private const int TimeoutMs = 10_000;
+
+    /// <exception cref="FormatException">What was given is wrong.</exception>
+    /// <exception cref="IOException">A server does not do its part.</exception>
+    public static LeaseAccess Reserve(LeaseWish wish)
+    {
+        var access = ReadSecret(wish);
+        var address = LeaseAddress.Parse(access.Address);
+        foreach (var server in address.Servers)
+        {
+            RefuseFloating(server, wish.Floating);
+        }
+
+        using var api = new LeaseApi(address, access.Token, access.Authority);
+        var leases = new HashSet<string?>();
+        foreach (var server in address.Servers)
+        {
+            var lease = api.Ask(server, null, TimeoutMs).GetAwaiter().GetResult()!;
+            if (leases.Add(LeaseJson.Text(lease, "metadata", "uid")) && leases.Count > 1)
+            {
+                throw new FormatException($"{server.Authority} has another Lease than {address.Servers[0].Authority}, "
+                    + "expected API servers of one cluster");
+            }
+
+            // A conflict proves the permission too: a node that is alone writes all the time.
+            _ = api.Ask(server, LeaseJson.Reserve(lease, wish.Cluster).ToJsonString(), TimeoutMs).GetAwaiter()
+                .GetResult();
+        }
+
+        return access;
+    }
+
+    private static LeaseAccess ReadSecret(LeaseWish wish)
+    {
+        FormatException Wrong(string what) => new($"{wish.SecretFile}: {what}, expected what kubectl get secret NAME "
+            + "-o json prints for a service account's token");
+        JsonNode? secret;
+        try
+        {
+            secret = JsonNode.Parse(
+                File.ReadAllText(wish.SecretFile), null, new() { AllowDuplicateProperties = false });
+        }
+        catch (JsonException e)
+        {
+            throw Wrong($"line {e.LineNumber + 1} is no JSON");
+        }
+
+        string Field(string part, string key) => LeaseJson.Text(secret, part, key) is { Length: > 0 } text
+            && (part != "data" || Base64.IsValid(text)) ? text : throw Wrong($"it has no {part}.{key}");
+        return new LeaseAccess(
+            LeaseAddress.Of(wish.Servers, Field("metadata", "namespace"), Field("metadata", "name")).ToString(),
+            Encoding.UTF8.GetString(Convert.FromBase64String(Field("data", "token"))), Field("data", "ca.crt"));
+    }
+
+    private static void RefuseFloating(Uri server, IReadOnlyList<string> floating)
+    {
+        try
+        {
+            var own = Dns.GetHostAddresses(server.DnsSafeHost);
+            if (floating.Any(f => IPAddress.TryParse(f, out var address) && own.Contains(address)))
+            {
+                throw new FormatException($"{server.Host} is an address that this cluster moves, and is away when the "
+                    + "witness is needed: expected the API servers' own addresses");
+            }
+        }
+        catch (Exception e) when (e is SocketException or ArgumentException)
+        {
+            throw new IOException($"{server.Host}: {e.Message}");
+        }
+    }
+}
