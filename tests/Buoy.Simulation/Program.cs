@@ -11,7 +11,7 @@ internal static class Program
     private const string Usage =
         "usage: sim --seeds N [--from S] [--jobs N] | sim --seed S [--trace]   (--brief: as the tests run them)\n"
         + "       sim --cluster --seeds N [--from S] [--jobs N] | sim --cluster --seed S [--story]   (whole nodes;\n"
-        + "         --witness: two, with a witness)\n"
+        + "         --witness: two, with a witness; --broken: rules left out, each with the seed that catches it)\n"
         + "       sim --cases [--rewrite]";
 
     public static int Main(string[] args)
@@ -66,13 +66,15 @@ internal static class Program
         bool brief = false;
         bool cluster = false;
         bool witness = false;
+        bool broken = false;
         for (int i = 0; i < args.Length; i++)
         {
-            if (args[i] is "--trace" or "--story" or "--brief" or "--cluster" or "--witness")
+            if (args[i] is "--trace" or "--story" or "--brief" or "--cluster" or "--witness" or "--broken")
             {
                 trace |= args[i] is "--trace" or "--story";
                 brief |= args[i] == "--brief";
                 cluster |= args[i] == "--cluster";
+                broken |= args[i] == "--broken";
                 witness |= args[i] == "--witness";
                 continue;
             }
@@ -93,6 +95,17 @@ internal static class Program
         {
             Console.Error.WriteLine($"sim: --trace and --story need --seed\n{Usage}");
             return 2;
+        }
+
+        if (broken && (!cluster || witness || one is not null))
+        {
+            Console.Error.WriteLine($"sim: --broken goes with --cluster, --seeds and --from\n{Usage}");
+            return 2;
+        }
+
+        if (broken)
+        {
+            return ClusterCommand.Broken(from, seeds);
         }
 
         if (cluster)

@@ -9,10 +9,10 @@ namespace Buoy.Simulation.Cluster;
 /// </summary>
 public sealed class BrokenClusterTests
 {
-    private sealed record Case(string Violation, ClusterSetup Sound, Func<ClusterSetup, ClusterSetup> Break,
+    internal sealed record Case(string Violation, ClusterSetup Sound, Func<ClusterSetup, ClusterSetup> Break,
         Action<ClusterWorld> Story, int Seed = 1);
 
-    private static readonly Dictionary<string, Case> Cases = new()
+    internal static readonly Dictionary<string, Case> Cases = new()
     {
         ["nobody is asked for the address"] = new("C1", ClusterSetup.TwoNodes,
             static s => s with { Broken = Broken.NoProbe }, static w =>
@@ -97,6 +97,13 @@ public sealed class BrokenClusterTests
                 owner.KillDaemon();
                 w.Run(3000);
             }, Seed: 2),
+        ["a Lease object is written whatever its version"] = new("C11",
+            ClusterSetup.Witnessed with { IsWitnessALease = true },
+            static s => s with { Mutation = ClusterMutation.WritesBlindly }, static w =>
+            {
+                Part(w);
+                w.Run(3000);
+            }),
     };
 
     public static TheoryData<string> Names() => [.. Cases.Keys];

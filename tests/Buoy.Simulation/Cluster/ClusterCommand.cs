@@ -6,17 +6,18 @@ namespace Buoy.Simulation.Cluster;
 /// <summary><c>sim --cluster</c>: stories of whole clusters.</summary>
 internal static class ClusterCommand
 {
-    private const int Chunk = 200;
+    private const int Chunk = 200, Progress = 1000;
 
     /// <summary>The setup of a seed: what the tests run, and what a replay must run too.</summary>
     public static ClusterSetup Setup(int seed) => (seed % 5 == 4 ? ClusterSetup.ThreeNodes
-        : seed % 5 == 2 ? ClusterSetup.Witnessed with { IsWitnessStrict = seed % 10 == 2 }
+        : seed % 5 == 2
+            ? ClusterSetup.Witnessed with { IsWitnessStrict = seed % 10 == 2, IsWitnessALease = seed % 11 < 5 }
         : ClusterSetup.TwoNodes) with { HasSpareLink = seed % 3 == 0 };
 
     /// <summary>Two nodes with a witness, whatever the seed.</summary>
     private static ClusterSetup Witnessed(int seed) => ClusterSetup.Witnessed with
     {
-        IsWitnessStrict = seed % 4 != 0, HasSpareLink = seed % 3 == 0,
+        IsWitnessStrict = seed % 4 != 0, HasSpareLink = seed % 3 == 0, IsWitnessALease = seed % 11 < 5,
     };
 
     /// <summary>0: all held; 1: a violation, printed with its seed.</summary>
@@ -33,6 +34,29 @@ internal static class ClusterCommand
         return failure is null ? 0 : 1;
     }
 
+    /// <summary>
+    /// For each rule that is left out: the first seed whose story is sound with the rule and breaks its invariant
+    /// without. Where no drawn story does, the one that is aimed at the rule must. 0: each was caught.
+    /// </summary>
+    public static int Broken(int from, int seeds)
+    {
+        int missed = 0;
+        foreach (var (name, c) in BrokenClusterTests.Cases)
+        {
+            bool Shows(IEnumerable<string> found) =>
+                found.Any(v => v.StartsWith(c.Violation + ":", StringComparison.Ordinal));
+            string? by = Enumerable.Range(from, seeds)
+                .Where(s => Shows(ClusterStory.Run(s, c.Break(c.Sound)).World.Watch.Violations)
+                    && ClusterStory.Run(s, c.Sound).Failure is null).Select(static s => $"seed {s}").FirstOrDefault()
+                ?? (Shows(ClusterStory.Run(c.Break(c.Sound), c.Story, c.Seed))
+                    ? $"its own story with seed {c.Seed}, and none of {seeds} drawn ones" : null);
+            missed += by is null ? 1 : 0;
+            Console.WriteLine($"{name}: {(by is null ? "NOT CAUGHT" : $"{c.Violation}, {by}")}");
+        }
+
+        return missed == 0 ? 0 : 1;
+    }
+
     /// <inheritdoc cref="One"/>
     public static int Many(int from, int seeds, int jobs, bool witness)
     {
@@ -47,6 +71,10 @@ internal static class ClusterCommand
             failed += failures.Count;
             failures.ForEach(f => Console.WriteLine(
                 witness ? f.Replace("--cluster", "--cluster --witness", StringComparison.Ordinal) : f));
+            if (totals.Seeds % Progress == 0 && totals.Seeds < seeds)
+            {
+                Console.Error.WriteLine($"{totals.Seeds} of {seeds} stories, {failed} with violations");
+            }
         }
 
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture,

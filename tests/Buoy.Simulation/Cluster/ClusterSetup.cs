@@ -24,6 +24,9 @@ internal sealed record ClusterSetup
     /// <summary>A third machine says who goes on.</summary>
     public bool HasWitness { get; init; }
 
+    /// <summary>That machine only keeps a Lease object, as Kubernetes does.</summary>
+    public bool IsWitnessALease { get; init; }
+
     /// <summary>quorum-witness-lost=stop.</summary>
     public bool IsWitnessStrict { get; init; }
 
@@ -120,4 +123,7 @@ internal enum ClusterMutation
 
     /// <summary>A lost node's address is taken as soon as the ring is another.</summary>
     TakesTooEarly = 64,
+
+    /// <summary>A Lease object is written whatever its version.</summary>
+    WritesBlindly = 128,
 }

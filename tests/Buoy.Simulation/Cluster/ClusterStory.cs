@@ -45,10 +45,10 @@ internal sealed class ClusterStory
     private const int Steps = 20, BeginMs = 6000;
 
     /// <summary>After the last fault the cluster is at rest within this, ms; so long nothing may move then.</summary>
-    private const int RestMs = 30_000, StillMs = 5000;
+    private const int RestMs = 15_000, StillMs = 5000;
 
     /// <summary>With agents that fail: whatever nobody knows the reason of is tried again ever more seldom.</summary>
-    private const int LongRestMs = 200_000;
+    private const int LongRestMs = 45_000;
 
     private readonly ClusterWorld _world;
     private readonly Random _chance;
@@ -172,7 +172,7 @@ internal sealed class ClusterStory
             }
 
             // A daemon that is just stopping is started when it has ended.
-            for (int i = 0; i < 2; i++)
+            for (int i = 0; i < 2 || (i < 8 && _world.Machines.Any(static m => m.Daemon?.IsStopping != false)); i++)
             {
                 _world.StartAll();
                 _world.Run(BeginMs);

@@ -13,6 +13,15 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
         Assert.True(failures.Count == 0, $"{failures.Count} stories failed\n" + string.Join('\n', failures.Take(10)));
     }
 
+    /// <summary>Stories beyond those above, each of which needs one rule.</summary>
+    [Theory]
+    [InlineData(551)] // A start that failed twice is tried again soon.
+    [InlineData(3334)] // Two changes without quorum do not displace one with quorum.
+    [InlineData(10544)] // Nobody yields to a start that has failed.
+    [InlineData(12171)] // Two owners in one view settle it while an agent hangs.
+    public void Story_ThatIsRare_KeepsEveryInvariant(int seed) =>
+        Assert.Null(ClusterStory.Run(seed, ClusterCommand.Setup(seed)).Failure);
+
     /// <summary>A failing seed is worth something only because it fails again.</summary>
     [Fact]
     public void Story_OfOneSeedTwice_IsTheSame()

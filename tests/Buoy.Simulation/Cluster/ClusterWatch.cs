@@ -37,9 +37,18 @@ internal sealed class ClusterWatch(ClusterWorld world)
     /// <summary>A start that was ordered with quorum may still come so long after that is lost.</summary>
     private const int OrderedMs = 500;
 
-    private readonly Dictionary<(string, uint), bool> _spoke = [];
-    private readonly Dictionary<string, (Machine? Machine, long Since)> _sole = [];
-    private readonly Dictionary<string, long> _silentSince = [];
+    /// <summary>A right that is given anew so late cannot reach the kernel before its lease ends.</summary>
+    private const int RenewalMs = 2;
+
+    private const string Address = ClusterSetup.Address1;
+
+    // Looked at after each step of time: nothing here allocates or hashes.
+    private readonly Machine[] _machines = [.. world.Machines];
+    private readonly bool[] _speaks = new bool[world.Machines.Count + 1];
+    private readonly long?[] _lostQuorum = new long?[world.Machines.Count + 1];
+    private (Machine? Machine, long Since) _sole;
+    private long? _silentSince, _rightUntil;
+    private long _rightEndedAt;
 
     public List<string> Violations { get; } = [];
 
@@ -51,17 +60,28 @@ internal sealed class ClusterWatch(ClusterWorld world)
 
     public void Look()
     {
-        LookAt(ClusterSetup.Address1);
-        foreach (var machine in world.Machines)
+        Machine? speaker = null;
+        int speakers = 0;
+        foreach (var machine in _machines)
         {
-            if (machine.Daemon is { QuorateSince: null })
+            bool speaks = machine.Speaks(Address);
+            if (speaks != _speaks[machine.Id])
             {
-                _lostQuorum.TryAdd(machine.Id, world.Now);
+                _speaks[machine.Id] = speaks;
+                world.Tell(machine.Name, speaks ? $"ANSWERS for {Address}" : $"is silent for {Address}");
+                Takeovers += speaks ? 1 : 0;
             }
-            else
-            {
-                _lostQuorum.Remove(machine.Id);
-            }
+
+            (speaker, speakers) = speaks ? (machine, speakers + 1) : (speaker, speakers);
+            _lostQuorum[machine.Id] = machine.Daemon is { QuorateSince: null } ? _lostQuorum[machine.Id] ?? world.Now
+                : null;
+        }
+
+        LookAtOwner(speakers == 1 ? speaker : null);
+        _silentSince = speakers > 0 ? null : _silentSince ?? world.Now;
+        if (_silentSince is { } silent)
+        {
+            LookAtOutage(silent);
         }
     }
 
@@ -76,13 +96,11 @@ internal sealed class ClusterWatch(ClusterWorld world)
         }
 
         if (daemon.QuorateSince is null && request.Task == "start" && world.Setup.WithoutQuorum == "stop"
-            && world.Now - _lostQuorum.GetValueOrDefault(machine.Id, world.Now) > OrderedMs)
+            && world.Now - _lostQuorum[machine.Id] > OrderedMs)
         {
             Violations.Add($"C7: {request.ResourceId} starts on {machine.Name} without quorum at {world.Now}");
         }
     }
-
-    private readonly Dictionary<uint, long> _lostQuorum = [];
 
     /// <summary>What can be said at the end of a story.</summary>
     public void Conclude()
@@ -157,49 +175,39 @@ internal sealed class ClusterWatch(ClusterWorld world)
         string.Join(' ', world.Machines.Where(which).Select(m => m.Name));
 
     /// <summary>C6.</summary>
-    private void LookAtOwner(string resource)
+    private void LookAtOwner(Machine? sole)
     {
-        var speakers = world.Machines.Where(m => m.Speaks(resource)).ToList();
-        var (owner, since) = _sole.GetValueOrDefault(resource);
-        if (owner is not null && !speakers.Contains(owner) && world.Now - since > WellMs
-            && world.Now - owner.WellSince > WellMs && !world.Operator.IsPutAside(owner)
-            && owner.Daemon?.Context.LeaseUntil() > world.Now)
+        var (owner, since) = _sole;
+        if (_rightUntil <= world.Now + RenewalMs)
         {
-            Violations.Add($"C6: {resource} leaves {owner.Name} at {world.Now}, which has been well");
+            _rightEndedAt = world.Now;
         }
 
-        var sole = speakers.Count == 1 ? speakers[0] : null;
+        if (owner is not null && !_speaks[owner.Id] && world.Now - since > WellMs
+            && world.Now - owner.WellSince > WellMs && !IsRecovery(owner, since) && !world.Operator.IsPutAside(owner)
+            && owner.Daemon?.Context.LeaseUntil() > world.Now && world.Now - _rightEndedAt > RenewalMs)
+        {
+            Violations.Add($"C6: {Address} leaves {owner.Name} at {world.Now}, which has been well");
+        }
+
         if (sole != owner)
         {
-            _sole[resource] = (sole, world.Now);
+            _sole = (sole, world.Now);
         }
+
+        _rightUntil = world.Witness is null ? null : sole?.Daemon?.Context.LeaseUntil();
     }
 
-    private void LookAt(string resource)
+    /// <summary>
+    /// The address follows a balancer that has failed: here, or elsewhere before it ever ran beside this address.
+    /// </summary>
+    private bool IsRecovery(Machine owner, long since) => owner.HasFailure
+        || (owner.Programs.Count == 0 && owner.ServedUntil < since && _machines.Any(m => m.FailedAt > since));
+
+    /// <summary>C2.</summary>
+    private void LookAtOutage(long silent)
     {
-        bool any = false;
-        LookAtOwner(resource);
-        foreach (var machine in world.Machines)
-        {
-            bool speaks = machine.Speaks(resource);
-            any |= speaks;
-            if (speaks != _spoke.GetValueOrDefault((resource, machine.Id)))
-            {
-                _spoke[(resource, machine.Id)] = speaks;
-                world.Tell(machine.Name, speaks ? $"ANSWERS for {resource}" : $"is silent for {resource}");
-                Takeovers += speaks ? 1 : 0;
-            }
-        }
-
-        if (any)
-        {
-            _silentSince.Remove(resource);
-            return;
-        }
-
-        long silent = _silentSince.GetValueOrDefault(resource, world.Now);
-        _silentSince[resource] = silent;
-        foreach (var machine in world.Machines)
+        foreach (var machine in _machines)
         {
             // Only the time that one node was well all along counts.
             if (machine.WellSince is { } awake)
@@ -212,7 +220,7 @@ internal sealed class ClusterWatch(ClusterWorld world)
 
                 if (outage > OutageMs && LongestOutage <= OutageMs)
                 {
-                    Violations.Add($"C2: nobody answers for {resource} since {silent}, and {machine.Name} is well");
+                    Violations.Add($"C2: nobody answers for {Address} since {silent}, and {machine.Name} is well");
                 }
 
                 LongestOutage = Math.Max(LongestOutage, outage);

@@ -29,6 +29,7 @@ internal sealed class ClusterWorld
     private readonly PriorityQueue<Action, (long At, long Order)> _agenda = new();
     private readonly Dictionary<string, AddressSegment> _segments = [];
     private readonly Dictionary<(uint, uint), List<(long From, long To)>> _segmentCuts = [];
+    private AddressSegment[] _all = [];
     private long _order;
 
     public ClusterWorld(int seed, ClusterSetup setup)
@@ -69,7 +70,7 @@ internal sealed class ClusterWorld
     /// <summary>What happened, for people.</summary>
     public List<(long At, string Who, string Text)> Story { get; } = [];
 
-    public IEnumerable<AddressSegment> Segments => _segments.Values;
+    public IEnumerable<AddressSegment> Segments => _all;
 
     public void Tell(string who, string text) => Story.Add((Now, who, text));
 
@@ -85,6 +86,7 @@ internal sealed class ClusterWorld
             {
                 Parameters = Setup.Guard, BeginMs = 60, SpeakMs = 400, DrainMs = 3_600_000,
             };
+            _all = [.. _all, segment];
             segment.Run(Now);
         }
 
@@ -97,14 +99,14 @@ internal sealed class ClusterWorld
         while (true)
         {
             long next = Math.Min(Ring.NextAt, _agenda.TryPeek(out _, out var due) ? due.At : long.MaxValue);
-            foreach (var segment in _segments.Values)
+            foreach (var segment in _all)
             {
                 next = Math.Min(next, segment.NextAt);
             }
 
             next = Math.Clamp(next, Now, end);
             Ring.RunTo(next);
-            foreach (var segment in _segments.Values.ToArray())
+            foreach (var segment in _all)
             {
                 segment.Run(next);
             }

@@ -13,6 +13,9 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
 
     private readonly Dictionary<string, HandoverSimulation.Host> _kernels = [];
 
+    /// <summary>The newest of them, which is asked after each step of time.</summary>
+    private (string? Resource, GuardSimulation.Node Node) _newest;
+
     public uint Id => ring.Id;
 
     public string Name => $"n{Id}";
@@ -46,7 +49,21 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
     }
 
     /// <summary>Something on this machine went wrong.</summary>
-    public void NoteTrouble() => _wellSince = world.Now;
+    public void NoteTrouble() => _wellSince = Math.Max(_wellSince, world.Now);
+
+    /// <summary>
+    /// Its program has failed and has not been started here since. The cluster may act on that late: it waits for
+    /// operations that run on other nodes.
+    /// </summary>
+    public bool HasFailure { get; private set; }
+
+    /// <summary>When its program failed last.</summary>
+    public long FailedAt { get; private set; }
+
+    /// <summary>When its program ended last.</summary>
+    public long ServedUntil { get; private set; }
+
+    public void NoteFailure() => (HasFailure, FailedAt) = (true, world.Now);
 
     /// <summary>What agents of programs do wrong here.</summary>
     public AgentFault AgentFault
@@ -78,7 +95,8 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
     public string? DiskError { get; set; }
 
     /// <summary>The kernel speaks for an address.</summary>
-    public bool Speaks(string resource) => _kernels.TryGetValue(resource, out var kernel) && kernel.Node.Speaks;
+    public bool Speaks(string resource) => resource == _newest.Resource ? _newest.Node.Speaks
+        : _kernels.TryGetValue(resource, out var kernel) && kernel.Node.Speaks;
 
     /// <summary>Powers the machine on and starts its daemon, whichever is missing.</summary>
     public void Start()
@@ -115,6 +133,7 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
     {
         world.Tell(Name, $"its {resource} DIES");
         SetProgram(resource, runs: false, moves: false);
+        NoteFailure();
         NoteTrouble();
         Daemon?.After(1, () => Daemon?.Agents.Report(resource, 7, "its process has ended"));
     }
@@ -174,6 +193,7 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
         }
 
         var host = _kernels[resource] = world.Segment(resource).Add(this);
+        _newest = (resource, host.Node);
         host.Listens = Programs.Contains(ClusterSetup.Balancer);
         return host;
     }
@@ -185,11 +205,12 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
     {
         if (runs)
         {
+            HasFailure = false;
             Programs.Add(resource);
         }
-        else
+        else if (Programs.Remove(resource))
         {
-            Programs.Remove(resource);
+            ServedUntil = world.Now;
         }
 
         foreach (var host in resource == ClusterSetup.Balancer ? _kernels.Values.ToArray() : [])

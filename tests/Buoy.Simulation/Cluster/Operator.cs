@@ -55,7 +55,8 @@ internal sealed class Operator(ClusterWorld world)
     {
         world.Tell(machine.Name, "its daemon is told to STOP");
         machine.NoteTrouble();
-        machine.Daemon!.After(0, () => machine.Daemon?.Feed(new ShutdownAsked()));
+        machine.Daemon!.IsStopping = true;
+        machine.Daemon.After(0, () => machine.Daemon?.Feed(new ShutdownAsked()));
     }
 
     /// <summary>A daemon answers. What a node without quorum says binds nobody else.</summary>

@@ -241,6 +241,7 @@ internal sealed class SimulatedAgents
         });
         if (!isAddress && rc is not (0 or 7) && request.Task is "start" or "monitor")
         {
+            Machine.NoteFailure();
             _failures.Note(request.ResourceId, TransientFailure.Unknown);
         }
         else if (request.IntervalMs == 0 && (request.Task == "monitor" || (request.Task == "start" && rc == 0)))

@@ -78,6 +78,9 @@ internal sealed class SimulatedDaemon : IRingUser
     /// <summary>How this node stands with the witness.</summary>
     public WitnessClient Witness => _witness.Client;
 
+    /// <summary>An operator has told it to stop.</summary>
+    public bool IsStopping { get; set; }
+
     /// <summary>Since when this node has had quorum; null: it has none.</summary>
     public long? QuorateSince { get; private set; }
 

@@ -12,6 +12,7 @@ internal sealed class SimulatedWitness(ClusterWorld world)
     private readonly HashSet<uint> _cut = [];
     private WitnessCluster? _core;
     private WitnessRecord _disk = WitnessRecord.Nobody;
+    private SimulatedLease? _lease;
     private ulong _runs;
 
     /// <summary>How long a datagram takes, one way, ms.</summary>
@@ -47,9 +48,17 @@ internal sealed class SimulatedWitness(ClusterWorld world)
 
     public void Heal() => _cut.Clear();
 
+    public void Heal(uint node) => _cut.Remove(node);
+
     /// <summary>A node's question; the answer comes to the same run of its daemon.</summary>
     public void Ask(SimulatedDaemon daemon, WitnessQuestion question)
     {
+        if (world.Setup.IsWitnessALease)
+        {
+            (_lease ??= new SimulatedLease(world, this)).Ask(daemon, question);
+            return;
+        }
+
         uint node = daemon.Machine.Id;
         if (_cut.Contains(node))
         {
@@ -95,7 +104,7 @@ internal sealed class SimulatedWitness(ClusterWorld world)
         }
     }
 
-    private void Travel(Action arrive) => world.After(WayMs + world.Chance.Next(2), arrive);
+    public void Travel(Action arrive) => world.After(WayMs + world.Chance.Next(2), arrive);
 
     private bool Has(ClusterMutation mutation) => world.Setup.Mutation.HasFlag(mutation);
 }

@@ -39,6 +39,7 @@ public sealed class WitnessStoryTests(ITestOutputHelper output)
         },
         ["H-W cut"] = static (w, h, _) => w.Witness!.Cut(h.Id),
         ["O-W cut"] = static (w, _, o) => w.Witness!.Cut(o.Id),
+        ["O reaches W"] = static (w, _, o) => w.Witness!.Heal(o.Id),
         ["H hangs"] = static (_, h, _) => h.Pause(5000),
         ["H killed"] = static (_, h, _) => h.KillDaemon(),
         ["a minute"] = static (w, _, _) => w.Run(70_000),
@@ -65,6 +66,9 @@ public sealed class WitnessStoryTests(ITestOutputHelper output)
     [InlineData("all cut, W dies, W starts", "1")]
     [InlineData("all cut, W dies, all joined", "1")]
     [InlineData("all cut, a minute, all joined", "H")]
+    [InlineData("all cut, a minute, a minute, H isolated", "O")]
+    [InlineData("O isolated, a minute, H-W cut, O reaches W", "H")]
+    [InlineData("O isolated, a minute, O reaches W, H isolated", "O")]
     [InlineData("H isolated, all joined", "O")]
     [InlineData("W dies, a minute, H crashes", "O")]
     [InlineData("W dies, H crashes, W starts", "O")]
@@ -79,6 +83,41 @@ public sealed class WitnessStoryTests(ITestOutputHelper output)
     public void Faults_EndWithAtMostOneOwner(string faults, string owner)
     {
         var setup = ClusterSetup.Witnessed with { IsWitnessStrict = !faults.Contains("a minute, H crashes") };
+        Play(setup, faults, owner);
+        Play(setup with { IsWitnessALease = true }, faults, owner);
+    }
+
+    /// <summary>The kernel still has the lease of a long right when the node confirms that right's end.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Holder_ThatHangsAsItsLongRightEnds_IsSilentInTime(bool isLease)
+    {
+        var setup = ClusterSetup.Witnessed with { IsWitnessALease = isLease };
+        for (int phase = 0; phase < 250; phase += 80)
+        {
+            Assert.Empty(ClusterStory.Run(setup, world =>
+            {
+                var holder = world.Machines.Single(static m => m.Speaks(ClusterSetup.Address1));
+                world.Run(phase);
+                Faults["O isolated"](world, holder, world.Machines.Single(m => m != holder));
+                world.Run(70_000);
+                Assert.True(holder.Daemon!.Witness.IsLong);
+                world.Witness!.Heal();
+                for (long end = world.Now + 5000; holder.Daemon.Witness.IsLong; world.Run(1))
+                {
+                    Assert.True(world.Now < end, "the long right does not end");
+                }
+
+                world.Run(60);
+                holder.Pause(3000);
+                world.Run(3000);
+            }));
+        }
+    }
+
+    private void Play(ClusterSetup setup, string faults, string owner)
+    {
         Machine? holder = null;
         string end = "";
         var violations = ClusterStory.Run(setup, world =>
