@@ -11,7 +11,7 @@ namespace Buoy.Cluster.Witness;
 /// <summary>Reads and patches one Lease over HTTPS, as a service account.</summary>
 public sealed class LeaseApi : IDisposable
 {
-    private const int LongestAnswer = 1 << 20, ConnectSeconds = 5;
+    private const int LongestAnswer = 1 << 20, ConnectSeconds = 10;
     private readonly LeaseAddress _address;
     private readonly HttpClient _http;
     private Uri _quickest;

@@ -24,7 +24,7 @@ internal sealed record Word(string Usage, string Summary)
         new("init [--address IP]", "make this machine the first node of a cluster, and invite the next"),
         new("invite", "print a one-time code for one more node"),
         new("join HOST CODE", "make this machine a node of an existing cluster"),
-        new("migrate FILE", "print the files of a cluster that does what a keepalived.conf or kube-vip's manifest says"),
+        new("migrate FILE", "print the files of a cluster that does what keepalived or kube-vip does"),
         new("witness", "on a third machine: decide which of two nodes goes on when they lose each other"),
         new("cloud-init NODE", "print user-data that makes a fresh machine a node"),
         new("demo [--keep] [--json]", "the whole of it on this machine, in network namespaces"),
