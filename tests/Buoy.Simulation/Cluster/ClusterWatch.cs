@@ -9,7 +9,7 @@ namespace Buoy.Simulation.Cluster;
 /// C3: in peace the cluster comes to rest: one owner, replicas equal, nothing left to do.
 /// C4: then nothing moves any more.
 /// C5: replicas never differ at equal positions.
-/// C6: an address leaves a machine only for a fault of that machine, or because the right to it has ended.
+/// C6: an address leaves a machine only for a fault of that machine, by order, or because the right to it has ended.
 /// C7: nothing starts where quorum was lost, if that matters; and two owners that cannot hear each other are one again
 /// within a lease.
 /// C8: two agents never work on one resource of a machine at once.
@@ -185,7 +185,8 @@ internal sealed class ClusterWatch(ClusterWorld world)
 
         if (owner is not null && !_speaks[owner.Id] && world.Now - since > WellMs
             && world.Now - owner.WellSince > WellMs && !IsRecovery(owner, since) && !world.Operator.IsPutAside(owner)
-            && owner.Daemon?.Context.LeaseUntil() > world.Now && world.Now - _rightEndedAt > RenewalMs)
+            && owner.Daemon is { IsStopping: false } daemon
+            && daemon.Context.LeaseUntil() > world.Now && world.Now - _rightEndedAt > RenewalMs)
         {
             Violations.Add($"C6: {Address} leaves {owner.Name} at {world.Now}, which has been well");
         }
