@@ -48,6 +48,9 @@ public sealed class LeaseTests(ITestOutputHelper output) : IDisposable
             c.WaitFor(() => c.Status(node).Contains(text, StringComparison.Ordinal), $"{node} says: {text}");
         void Mark(string what) => output.WriteLine($"{what}: outage {c.Client!.Mark(what).OutageMs:F0} ms");
         Says(h, "both nodes reach it");
+
+        // Nobody takes a Lease that it has known for less than a token, and nothing tells when that is over.
+        Thread.Sleep(3000);
         using var owners = new GuardTests.Owners(c);
         Mark("begin");
 
