@@ -14,6 +14,12 @@ internal static class SharedData
     /// <summary>The folder, or null.</summary>
     public static string? Folder { get; } = Find();
 
+    /// <summary>The root with the newest originals (tests/originals.sh), or null where there is none.</summary>
+    public static string? NewestOriginals { get; } =
+        (Environment.GetEnvironmentVariable("BUOY_ORIGINALS") is { Length: > 0 } named
+            ? named.TrimEnd('/') : Path.Combine(Path.GetDirectoryName(Repository)!, "sid")) is var root
+        && File.Exists(Path.Combine(root, "usr/sbin/crm_simulate")) ? root : null;
+
     /// <summary>Path of a file or folder in it; skips the calling test where there is none.</summary>
     public static string Require(string relative)
     {

@@ -20,7 +20,7 @@ internal sealed record OriginalAnswer(string Report, string Graph, int ExitCode)
 internal static class OriginalRoot
 {
     /// <summary>The root with the newest release, or null where there is none.</summary>
-    public static string? Path { get; } = Find();
+    public static string? Path => SharedData.NewestOriginals;
 
     /// <param name="root">Whose original is asked; "" is the installed one.</param>
     public static IReadOnlyList<OriginalAnswer> Ask(IReadOnlyList<XElement> cibs, string more = "", string? root = null)
@@ -67,12 +67,5 @@ internal static class OriginalRoot
         }
 
         return copy;
-    }
-
-    private static string? Find()
-    {
-        string root = Environment.GetEnvironmentVariable("BUOY_ORIGINALS") is { Length: > 0 } named
-            ? named : System.IO.Path.Combine(System.IO.Path.GetDirectoryName(SharedData.Repository)!, "sid");
-        return File.Exists(System.IO.Path.Combine(root, "usr/sbin/crm_simulate")) ? root.TrimEnd('/') : null;
     }
 }

@@ -1,55 +1,30 @@
 namespace Buoy.Scheduler.Tests.Made;
 
-/// <summary>
-/// Makes a cluster's lines fewer and shorter while what was observed with them stays. What is tried is tried together:
-/// the original answers many at once.
-/// </summary>
-/// <param name="holds">Of each cluster given, whether it still shows the same.</param>
-internal sealed class LineShrinker(Func<IReadOnlyList<string[]>, bool[]> holds)
+/// <summary>Makes a cluster's lines fewer and shorter while what was observed with them stays.</summary>
+/// <param name="holds">Whether a cluster still shows the same.</param>
+internal sealed class LineShrinker(Func<string[], bool> holds)
 {
     /// <summary>Something to leave out: words of a line, or the line.</summary>
     private readonly record struct Part(int Line, int From, int To);
 
     public string[] Shrink(string[] lines)
     {
-        for (int round = 0; round < 2; round++)
-        {
-            lines = Without(lines, [.. lines.Select((_, i) => new Part(i, 0, int.MaxValue))]);
-            lines = Without(lines, [.. lines.SelectMany(Words)]);
-        }
-
-        return lines;
+        lines = Without(lines, lines.Select((_, i) => new Part(i, 0, int.MaxValue)).Reverse());
+        return Without(lines, lines.SelectMany(Words));
     }
 
-    /// <summary>Leaves out what can go by itself, and of that as much as can go together.</summary>
-    private string[] Without(string[] lines, Part[] parts)
+    /// <summary>Tries each part once. Later lines speak of earlier ones, so they have to go first.</summary>
+    private string[] Without(string[] lines, IEnumerable<Part> parts)
     {
-        if (parts.Length == 0)
-        {
-            return lines;
-        }
-
-        bool[] alone = holds([.. parts.Select(p => Leave(lines, [p]))]);
         var gone = new List<Part>();
-        void Take(Part[] some)
+        foreach (Part part in parts)
         {
-            if (some.Length == 0)
+            if (holds(Leave(lines, [.. gone, part])))
             {
-                return;
-            }
-
-            if (holds([Leave(lines, [.. gone, .. some])])[0])
-            {
-                gone.AddRange(some);
-            }
-            else if (some.Length > 1)
-            {
-                Take(some[..(some.Length / 2)]);
-                Take(some[(some.Length / 2)..]);
+                gone.Add(part);
             }
         }
 
-        Take([.. parts.Where((_, i) => alone[i])]);
         return Leave(lines, gone);
     }
 

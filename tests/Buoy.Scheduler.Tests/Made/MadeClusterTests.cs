@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
-using System.Xml.Linq;
+
 using Buoy.Scheduler.Tests.Generated;
 using Buoy.Scheduler.Tests.Rules;
 
@@ -11,6 +11,7 @@ namespace Buoy.Scheduler.Tests.Made;
 /// and the orderings between them. <c>differing.txt</c> has the seeds of the suite that differ, each with its cause; it
 /// is exact in both directions. BUOY_CLUSTERS=FIRST+COUNT tries others and counts the differences by their first line;
 /// BUOY_CLUSTERS=SEED,SEED… makes single ones as small as they get, ready to become a case in <c>Rules</c>.
+/// BUOY_DIFF=FOLDER takes each cluster that differs, as lines and as a CIB.
 /// </summary>
 public sealed class MadeClusterTests(ITestOutputHelper output)
 {
@@ -26,34 +27,29 @@ public sealed class MadeClusterTests(ITestOutputHelper output)
         int[] seeds = Seeds(asked ?? $"0+{SuiteCount}");
         HashSet<int> known = asked is not null ? []
             : [.. OriginalSimulator.Known(Beside("differing.txt")).Select(int.Parse)];
-        var differing = new SortedDictionary<int, string[]>();
-        int faults = 0;
-        foreach (int[] some in seeds.Chunk(Together))
-        {
-            string[][] answers = Differences([.. some.Select(ClusterMaker.Make)], ref faults);
-            for (int i = 0; i < some.Length; i++)
-            {
-                if (answers[i].Length > 0)
-                {
-                    differing[some[i]] = answers[i];
-                }
-            }
-        }
-
-        output.WriteLine($"{seeds.Length} clusters from seed {seeds[0]}: {differing.Count} differ, "
-            + $"on {faults} the original gives up or waits for itself");
-        foreach (var kind in differing.GroupBy(d => ReportComparison.Kind(d.Value[0]), d => d.Key)
+        Dictionary<int, Verdict> verdicts = seeds.Chunk(Together)
+            .SelectMany(some => some.Zip(Verdict.Of([.. some.Select(ClusterMaker.Make)]))).ToDictionary();
+        Dictionary<int, Verdict> differing = verdicts.Where(v => v.Value.Differences.Length > 0).ToDictionary();
+        Count("without bundles, remote and guest nodes", [.. verdicts.Values.Where(v => !v.HasRemotes)]);
+        Count("with them", [.. verdicts.Values.Where(v => v.HasRemotes)]);
+        foreach (var kind in differing.GroupBy(d => ReportComparison.Kind(d.Value.Differences[0]), d => d.Key)
             .OrderByDescending(g => g.Count()))
         {
             output.WriteLine($"{kind.Count()}\t{kind.Key}\t{string.Join(' ', kind.Take(ShownAtMost))}");
         }
 
         var problems = new StringBuilder();
-        bool single = asked?.Contains('+') == false;
-        foreach ((int seed, string[] differences) in differing.Where(d => !known.Contains(d.Key))
-            .Take(single ? int.MaxValue : ShownAtMost))
+        bool onlyCounts = asked?.Contains('+') == true;
+        foreach ((int seed, Verdict whole) in differing.Where(d => !known.Contains(d.Key))
+            .Take(asked is null ? ShownAtMost : int.MaxValue))
         {
-            problems.AppendLine($"seed {seed}").AppendLine(Shrunk(ClusterMaker.Make(seed), differences[0]));
+            Verdict verdict = onlyCounts ? whole : Shrunk(whole);
+            problems.AppendLine($"seed {seed}\n{verdict}");
+            if (Environment.GetEnvironmentVariable("BUOY_DIFF") is { } folder)
+            {
+                File.WriteAllText(Path.Combine(folder, $"{seed}.txt"), verdict.ToString());
+                SmallCluster.Read(verdict.Lines).Save(Path.Combine(folder, $"{seed}.xml"));
+            }
         }
 
         foreach (int seed in known.Where(s => !differing.ContainsKey(s)))
@@ -61,59 +57,20 @@ public sealed class MadeClusterTests(ITestOutputHelper output)
             problems.AppendLine($"seed {seed} does not differ any more: take it out of differing.txt");
         }
 
-        Assert.True(problems.Length == 0 || (asked is not null && !single), problems.ToString());
+        Assert.True(problems.Length == 0 || onlyCounts, problems.ToString());
     }
 
-    private static string Shrunk(string[] lines, string difference)
+    private void Count(string which, Verdict[] all) => output.WriteLine(
+        $"{which}: of {all.Count(v => v.IsJudged)} clusters {all.Count(v => v.Differences.Length > 0)} differ, "
+        + $"{all.Count(v => v.DiffersInDecisions)} in decisions, {all.Count(v => v.DiffersInExecution)} in what is "
+        + $"executed; on {all.Count(v => !v.IsJudged)} more the original gives up or waits for itself");
+
+    private static Verdict Shrunk(Verdict whole)
     {
-        string kind = ReportComparison.Kind(difference);
-        int faults = 0;
-        var shrinker = new LineShrinker(many =>
-            [.. Differences(many, ref faults).Select(d => d.Any(l => ReportComparison.Kind(l) == kind))]);
-        lines = shrinker.Shrink(lines);
-        return string.Join('\n', [.. lines, "--", .. Differences([lines], ref faults)[0].Take(12)]);
-    }
-
-    /// <summary>What differs on each cluster; nothing where lines make no cluster or the original gives up.</summary>
-    private static string[][] Differences(IReadOnlyList<string[]> clusters, ref int faults)
-    {
-        XElement?[] cibs = [.. clusters.Select(Read)];
-        IReadOnlyList<OriginalAnswer> answers = OriginalRoot.Ask([.. cibs.OfType<XElement>()]);
-        var differences = new string[clusters.Count][];
-        int next = 0;
-        for (int i = 0; i < differences.Length; i++)
-        {
-            differences[i] = [];
-            if (cibs[i] is not { } cib)
-            {
-                continue;
-            }
-
-            OriginalAnswer answer = answers[next++];
-            if (answer.IsFault)
-            {
-                faults++;
-            }
-            else
-            {
-                differences[i] = ReportComparison.Differences(answer.Report, answer.Graph, cib);
-            }
-        }
-
-        return differences;
-    }
-
-    /// <summary>The cluster, or null where a line lacks what another one needs.</summary>
-    private static XElement? Read(string[] lines)
-    {
-        try
-        {
-            return SmallCluster.Read(lines);
-        }
-        catch (Exception e) when (e is InvalidOperationException or FormatException or IndexOutOfRangeException)
-        {
-            return null;
-        }
+        string kind = ReportComparison.Kind(whole.Differences[0]);
+        var shrinker = new LineShrinker(
+            lines => Verdict.Of([lines]).Single().Differences.Any(d => ReportComparison.Kind(d) == kind));
+        return Verdict.Of([shrinker.Shrink(whole.Lines)]).Single();
     }
 
     private static int[] Seeds(string text) => text.Split('+') is [string first, string count]
