@@ -23,6 +23,8 @@ public static class CrmSimulate
         ["live-check"] = 'L', ["xml-pipe"] = 'p', ["simulate"] = 'S', ["run"] = 'R', ["in-place"] = 'X',
         ["verbose"] = 'V',
         ["show-utilization"] = 'U', ["show-scores"] = 's', ["quiet"] = 'Q', ["all-actions"] = 'a',
+        // Operations under way are always shown.
+        ["pending"] = 'j',
     };
 
     /// <summary>Runs the command; all input and output goes through the caller.</summary>
@@ -157,7 +159,8 @@ public static class CrmSimulate
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidOperationException)
         {
-            write($"crm_simulate: {name}: {e.Message}\n");
+            bool missing = e is FileNotFoundException or DirectoryNotFoundException;
+            write($"crm_simulate: {name}: {(missing ? "No such file or directory" : e.Message)}\n");
             return NoInput;
         }
 

@@ -111,7 +111,7 @@ internal sealed class Run
         digests.CheckLate();
 
         // 7. probes: instances are put in numeric order for them, and only for them
-        if (cluster.Options.StartupProbes)
+        if (cluster.Options.StartupProbes && cluster.Nodes.Exists(n => n is { Online: true, Unclean: false }))
         {
             foreach (Resource clone in cluster.Resources.Where(r => r.Kind == ResourceKind.Clone))
             {

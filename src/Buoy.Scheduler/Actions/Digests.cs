@@ -56,7 +56,6 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderBook 
                 }
 
                 CleanUp(leaf, node, optional: false);
-                continue;
             }
 
             if (active)
@@ -115,9 +114,13 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderBook 
                 {
                     CheckEntry(history, entry);
                 }
-                else if (cluster.Options.CancelRemoved)
+                else
                 {
-                    Cancel(history, entry);
+                    if (cluster.Options.CancelRemoved)
+                    {
+                        Cancel(history, entry);
+                    }
+
                     ForgetFailures(leaf, history.Node);
                 }
             }

@@ -12,6 +12,12 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
             return;
         }
 
+        if (node.Connection is { Removed: true })
+        {
+            // It is no node of this cluster any more.
+            return;
+        }
+
         if (node.Unclean && (node.Kind == NodeKind.Cluster || node.FenceReason is not null))
         {
             return;
@@ -122,8 +128,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
             PlannedAction? fence = null;
             if (node.Kind == NodeKind.Guest)
             {
-                if (anyManaged && node is { NeedsReset: true, Container: { Managed: true } or { Blocked: true } }
-                    && CanFence(node))
+                if (anyManaged && node.NeedsReset && CanFence(node))
                 {
                     PlanGuestReset(node, orders);
                 }
@@ -204,12 +209,12 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
     {
         Resource container = guest.Container!;
         PlannedAction? stop = container.Actions.Find(a => a is { Task: "stop", Optional: false });
-        bool startsAgain = container.Actions.Exists(a => a is { Task: "start", Optional: false });
+        bool startsAgain = container.Actions.Exists(a => a.Task == "start");
         PlannedAction reset = Plan(guest, optional: false, "guest is unclean", startsAgain ? "reboot" : "off");
         reset.Pseudo = true;
 
         // A machine that cannot be stopped is not started anew.
-        reset.Runnable = !container.Blocked;
+        reset.Runnable = container.Managed;
         if (stop is { Pseudo: true, Node: { } host }
             && cluster.Actions.Find(a => a.IsFencing && a.Node == host) is { } hostReset)
         {
@@ -299,7 +304,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
 
     /// <summary>Of an anonymous clone one instance tells for all.</summary>
     private static bool IsKnown(Resource leaf, Node node) => leaf.KnownOn.Contains(node)
-        || (leaf.IsInClone && !leaf.IsLeafOfUnique && leaf.Top.KnownOn.Contains(node));
+        || (leaf.IsInstance && !leaf.IsLeafOfUnique && leaf.Top.KnownOn.Contains(node));
 
     private void OrderStops(Node node, Resource leaf, PlannedAction fence, OrderBook orders)
     {
@@ -322,7 +327,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
                         orders.Relate(fence, action, OrderKinds.GuestAllowed);
                     }
 
-                    if (leaf.Parent is not null && Parents(leaf) is { } topStop)
+                    if (ActionFactory.Find(leaf.Top, "stop", null, exact: false) is { } topStop)
                     {
                         orders.Relate(fence, topStop, OrderKinds.GuestAllowed);
                     }
@@ -359,6 +364,4 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
         orders.Relate(fence, post, OrderKinds.Sequence);
         orders.Relate(post, confirmed, OrderKinds.Sequence);
     }
-
-    private static PlannedAction? Parents(Resource leaf) => ActionFactory.Find(leaf.Top, "stop", null);
 }

@@ -46,7 +46,7 @@ internal sealed class LeafActions(Cluster cluster, ActionFactory actions, OrderB
             stopNeeded |= leaf.MultipleActive is MultipleActive.StopStart or MultipleActive.StopUnexpected;
         }
 
-        if (leaf.StartPending && target is not null)
+        if (leaf.StartPending)
         {
             PlannedAction start = actions.Plan(leaf, "start", target, optional: true);
             start.Shown = true;

@@ -36,6 +36,7 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
         var events = new NotifyEvents(
             action.Task, Event("pre", action.Task, action, 0), Event("confirmed-pre", action.Task, action, 0),
             Event("post", done.Task, done, Score.Infinity), Event("confirmed-post", done.Task, done, Score.Infinity));
+        events.Pre.Confirms = events.ConfirmedPre.Confirms = action.Task;
         events.Post.Confirms = events.ConfirmedPost.Confirms = done.Task;
         clone.Notifications.Add(events);
         orders.Relate(events.Pre, events.ConfirmedPre, OrderKinds.Sequence);
@@ -70,19 +71,14 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
         var facts = new NotifyFacts(cluster, clone);
         foreach (NotifyEvents events in clone.Notifications)
         {
-            bool shown = clone.Actions.Exists(
-                a => a.PlannedTask == events.Task && a is { Optional: false, Runnable: true });
-            if (facts.Happens(events.Task) || (shown && clone.InBundle is not null))
+            events.Pre.Optional &= events.ConfirmedPre.Optional;
+            events.Pre.Runnable &= events.ConfirmedPre.Runnable;
+            if (facts.Happens(events.Task))
             {
                 foreach (PlannedAction e in events.All)
                 {
                     e.Optional = false;
                 }
-            }
-
-            if (clone.Actions.Exists(a => a.PlannedTask == events.Task && !a.Runnable))
-            {
-                events.Pre.Runnable = events.ConfirmedPre.Runnable = false;
             }
 
             foreach (PlannedAction e in events.All)
@@ -104,7 +100,7 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
 
         foreach (string task in (string[])["start", "promote", "stop", "demote"])
         {
-            if (clone.Notified(task) is { } events && (clone.InBundle is null || facts.Happens(task)))
+            if (clone.Notified(task) is { } events && facts.Happens(task))
             {
                 foreach (Resource leaf in clone.Leafs().ToArray())
                 {
@@ -128,9 +124,6 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
         }
 
         Resource[] leafs = [.. clone.Leafs()];
-        PlannedAction[] told =
-            [.. leafs.SelectMany(l => l.Actions).Where(a => a.Task == "notify" && !a.Pseudo
-                && a.Key.EndsWith("_post_notify_stop_0", StringComparison.Ordinal))];
         foreach (Resource leaf in leafs)
         {
             foreach (PlannedAction stop in leaf.Actions.Where(a => a is { Task: "stop", Pseudo: true, Optional: false })
@@ -145,7 +138,9 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
                 PlannedAction confirmed = Event(leaf, "notified", $"{leaf.Id}_confirmed-post_notify_stonith_0");
                 orders.Relate(fence, post, OrderKinds.Sequence);
                 orders.Relate(post, confirmed, OrderKinds.Sequence);
-                foreach (PlannedAction other in told)
+                foreach (PlannedAction other in leafs
+                    .Where(l => l is { Assigned: not null, CurrentNode: { Online: true, Unclean: false, NeedsReset: false } })
+                    .Select(Told))
                 {
                     orders.Relate(post, other, OrderKinds.Sequence);
                     orders.Relate(other, confirmed, OrderKinds.Sequence);
@@ -158,6 +153,10 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
                 }
             }
         }
+
+        // One that restarts hears of no other stop, but it does hear of a fencing.
+        PlannedAction Told(Resource leaf) => leaf.Actions.Find(a => a.Key == $"{leaf.Id}_post_notify_stop_0")
+            ?? Notify(leaf, leaf.CurrentNode!, "stop", events.Post);
 
         PlannedAction Event(Resource leaf, string task, string key)
         {
@@ -207,7 +206,8 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
             return;
         }
 
-        if (leaf.Assigned is { } at && (starting || !stopping))
+        if (leaf.Assigned is { } at && (starting || !stopping)
+            && !(at.IsRemote && ActionFactory.Find(leaf, "start", at) is { Runnable: false }))
         {
             if (!starting || events.Task == "promote")
             {
@@ -218,27 +218,33 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
         }
     }
 
+    private PlannedAction Notify(Resource leaf, Node node, string task, PlannedAction round)
+    {
+        PlannedAction operation = actions.PlanNotify(
+            leaf, "notify", $"{leaf.Id}_{round.Meta["notify_type"]}_notify_{task}_0", node);
+        operation.Optional = false;
+        operation.Priority = round.Priority;
+        foreach ((string name, string value) in
+            round.Meta.Where(m => m.Key.StartsWith("notify_", StringComparison.Ordinal)))
+        {
+            operation.Meta[name] = value;
+        }
+
+        return operation;
+    }
+
     private static bool Required(Resource leaf, string task) =>
         leaf.Actions.Any(a => a.Task == task && a is { Optional: false, Runnable: true });
 
     private void Operation(Resource leaf, Node node, string task, PlannedAction from, PlannedAction to)
     {
         if (from.Optional || !from.Runnable || !node.Online || node.Pending
-            || node is { Kind: NodeKind.Guest, NeedsReset: true })
+            || (node is { Kind: NodeKind.Guest, NeedsReset: true } && task is "stop" or "demote"))
         {
             return;
         }
 
-        string type = from.Meta["notify_type"]!;
-        PlannedAction operation = actions.PlanNotify(leaf, "notify", $"{leaf.Id}_{type}_notify_{task}_0", node);
-        operation.Optional = false;
-        operation.Priority = from.Priority;
-        foreach ((string name, string value) in
-            from.Meta.Where(m => m.Key.StartsWith("notify_", StringComparison.Ordinal)))
-        {
-            operation.Meta[name] = value;
-        }
-
+        PlannedAction operation = Notify(leaf, node, task, from);
         orders.Relate(from, operation, OrderKinds.Sequence);
         orders.Relate(operation, to, OrderKinds.Sequence);
     }

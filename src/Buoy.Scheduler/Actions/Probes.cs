@@ -15,7 +15,7 @@ internal sealed class Probes(
 
         foreach (Node node in cluster.Nodes)
         {
-            if (node is { Kind: NodeKind.Remote, Online: false, Connection.Failed: true })
+            if (node is { Kind: NodeKind.Remote, Online: false, WasFenced: false, Connection.Failed: true })
             {
                 fencing.FenceNode(node, "the connection is unrecoverable");
             }
@@ -98,14 +98,31 @@ internal sealed class Probes(
             return true;
         }
 
-        if (leaf.InBundle is not null && leaf.Container is { Assigned: null, ActiveOn.Count: 0 })
+        return node.Container is not null && leaf.Guest is not null;
+    }
+
+    /// <summary>
+    /// A guest that is down or about to go is not asked. What it may hold goes with the machine, so starts wait for that.
+    /// </summary>
+    private bool WaitsForMachine(Resource leaf, Resource machine)
+    {
+        if (machine.Role <= ResourceRole.Stopped)
         {
+            if (machine is { Assigned: not null, KnownOn.Count: 0 })
+            {
+                orders.Add(machine, "monitor", leaf.Top, "start", OrderKinds.Sequence);
+            }
+
             return true;
         }
 
-        return node.Container is { } container && (leaf.Guest is not null || container.Failed
-            || container.Role <= ResourceRole.Stopped || container.NextRole == ResourceRole.Stopped
-            || container.Assigned is null || container.CurrentNode != container.Assigned);
+        bool goes = machine.Failed || machine.NextRole == ResourceRole.Stopped || machine.CurrentNode != machine.Assigned;
+        if (goes)
+        {
+            orders.Add(machine, "stop", leaf.Top, "start", OrderKinds.Sequence);
+        }
+
+        return goes;
     }
 
     private void ProbeAnonymous(Resource clone, Node node)
@@ -137,26 +154,18 @@ internal sealed class Probes(
 
     private void ProbeLeaf(Resource leaf, Node node)
     {
-        if (leaf.Removed || leaf.KnownOn.Contains(node))
+        if (leaf.Removed || leaf.KnownOn.Contains(node) || IsOutOfReach(leaf, node))
         {
-            return;
-        }
-
-        if (IsOutOfReach(leaf, node))
-        {
-            if (leaf.Container is null && leaf.InBundle is null && node is { InBundle: false, Container: { } machine }
-                && !leaf.IsFenceDevice
-                && leaf.Connects is null && leaf.Guest is null)
-            {
-                // Whatever a guest that nobody can ask may hold goes with the machine.
-                orders.Add(machine, "stop", leaf, "start", OrderKinds.Sequence);
-            }
-
             return;
         }
 
         Discovery mode = leaf.DiscoveryModes.GetValueOrDefault(node);
         if (mode == Discovery.Never || (leaf.ExclusiveDiscovery && mode != Discovery.Exclusive))
+        {
+            return;
+        }
+
+        if (node.Container is { } machine && WaitsForMachine(leaf, machine))
         {
             return;
         }
@@ -173,7 +182,7 @@ internal sealed class Probes(
         unfencing.BeforeProbe(probe);
         Resource first = leaf.IsInClone ? leaf.Top : leaf;
         OrderKinds kinds = OrderKinds.Sequence;
-        if (!probe.Runnable && leaf.ActiveOn.Count == 0)
+        if (!probe.Runnable && !first.ActiveNodes().Any())
         {
             kinds |= OrderKinds.Gate;
         }

@@ -111,9 +111,9 @@ internal sealed class RecurringActions(Cluster cluster, ActionFactory actions, O
         PlannedAction cancel = actions.Cancel(leaf, op.Name, op.IntervalMs, node, null);
         string? change = leaf.NextRole switch
         {
+            _ when leaf.Role == ResourceRole.Promoted => "demote",
             ResourceRole.Promoted => "promote",
             ResourceRole.Stopped => "stop",
-            _ when leaf.Role == ResourceRole.Promoted => "demote",
             _ => null,
         };
         if (change is not null)

@@ -7,10 +7,10 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderBook o
 {
     private enum Connection
     {
-        /// <summary>It stays at its host, perhaps after a restart.</summary>
+        /// <summary>It is up and will be, perhaps after a restart or a move.</summary>
         Alive,
 
-        /// <summary>It will be at a host where it is not now.</summary>
+        /// <summary>It has to come up, or to end its migration, before it can be used.</summary>
         Coming,
 
         /// <summary>It is up and will be taken down.</summary>
@@ -29,10 +29,14 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderBook o
 
         foreach (PlannedAction action in Enumerable.Reverse(cluster.Actions).ToArray())
         {
-            if (action is { Resource: { IsLeaf: true, Connects: null },
+            if (action is { Task: "clear_failcount", Resource.Connects: not null })
+            {
+                orders.Add(OrderSide.Of(action), OrderSide.Of(action.Resource, "start"), OrderKinds.Sequence);
+            }
+            else if (action is { Pseudo: false, Resource: { IsLeaf: true, Connects: null },
                 Node: { IsRemote: true, Connection: { } connection } node })
             {
-                if (node.Kind == NodeKind.Guest)
+                if (node.Container is not null)
                 {
                     OrderOnGuest(action, connection);
                 }
@@ -53,7 +57,8 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderBook o
                 ? Connection.Failed : Connection.Going;
         }
 
-        return host == connection.Assigned ? Connection.Alive : Connection.Coming;
+        return host is { Online: true, Unclean: false } && connection.PartialTarget is null
+            ? Connection.Alive : Connection.Coming;
     }
 
     private void OrderOnRemote(PlannedAction action, Node node, Resource connection)
@@ -66,7 +71,7 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderBook o
                     state == Connection.Failed ? OrderKinds.NeedThen | OrderKinds.Gate : OrderKinds.Gate);
                 MoveAfter(connection, action);
                 break;
-            case "stop":
+            case "stop" or "migrate_to" or "migrate_from":
                 if (state == Connection.Failed)
                 {
                     fencing.FenceNode(node, "resources are active but connection is unrecoverable");
@@ -135,7 +140,7 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderBook o
             case "stop" or "demote":
                 if (!container.Failed)
                 {
-                    Before(action, connection, OrderKinds.NeedFirst);
+                    Before(action, connection, OrderKinds.Sequence);
                 }
 
                 break;

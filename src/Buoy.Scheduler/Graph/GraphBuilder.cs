@@ -191,6 +191,12 @@ internal sealed class GraphBuilder(Cluster cluster, Notifications notifications)
             return false;
         }
 
+        // A machine never waits for what is on its guest: that could not be stopped once the guest hangs.
+        if (first is { Resource: not null, Node.Container: { } machine } && then.Resource == machine)
+        {
+            return false;
+        }
+
         if (relation.Has(OrderKinds.IfUnmigratable) && first.Migratable && first.Runnable)
         {
             return false;

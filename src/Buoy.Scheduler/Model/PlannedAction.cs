@@ -60,7 +60,7 @@ internal sealed class PlannedAction(
 
     public bool IsFencing => Task == "stonith";
 
-    /// <summary>The closing event that this notification confirms to others ("running", ...).</summary>
+    /// <summary>The event of its clone that this notification tells of ("start", "running", ...).</summary>
     public string? Confirms { get; set; }
 
     /// <summary>How reasons call it.</summary>

@@ -132,7 +132,7 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     /// <summary>Its connection failed, and the time is not over.</summary>
     public bool WaitsToReconnect { get; set; }
     public MultipleActive MultipleActive { get; init; }
-    public Dictionary<string, int> Utilization { get; init; } = [];
+    public Dictionary<string, int> Utilization { get; set; } = [];
 
     // State
     public bool Managed { get; set; } = true;

@@ -38,13 +38,6 @@ internal sealed class InternalOrders(Cluster cluster, ActionFactory actions, Ord
         if (leaf.Connects is not null)
         {
             orders.Add(container, "monitor", leaf, "stop", OrderKinds.Sequence);
-            if (leaf.InBundle is not null)
-            {
-                // A connection is not even asked for while what it leads to cannot come up.
-                orders.Add(
-                    container, "start", leaf, "monitor",
-                    container.ActiveOn.Count == 0 ? OrderKinds.Sequence | OrderKinds.Gate : OrderKinds.Sequence);
-            }
         }
     }
 
@@ -65,6 +58,14 @@ internal sealed class InternalOrders(Cluster cluster, ActionFactory actions, Ord
                 new[] { replica.Container, replica.Address, replica.Connection }.OfType<Resource>())
             {
                 AddLeaf(part);
+            }
+
+            if (replica.Connection is { } connection)
+            {
+                // A connection is not even asked for while what it leads to cannot come up.
+                orders.Add(
+                    replica.Container, "start", connection, "monitor",
+                    replica.Container.ActiveOn.Count == 0 ? OrderKinds.Sequence | OrderKinds.Gate : OrderKinds.Sequence);
             }
 
             if (replica.Child is { } child)

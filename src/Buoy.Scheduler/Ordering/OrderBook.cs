@@ -14,7 +14,7 @@ internal sealed class OrderBook(Cluster cluster)
         if (first.Resource is { } a && then.Resource is { AllowMigrate: true } b && !a.HasAncestor(b)
             && !b.HasAncestor(a))
         {
-            Double(a, first.Task, b, then.Task);
+            Double(a, first.Task ?? first.Action!.Task, b, then.Task ?? then.Action!.Task);
         }
     }
 

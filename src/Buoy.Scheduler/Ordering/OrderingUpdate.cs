@@ -178,7 +178,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
 
     private static void Move(Relation relation, PlannedAction to)
     {
-        relation.First.Outputs.Remove(relation);
+        // It stays an output of the opening event too: a part that restarts for that one changes no flag of the other.
         relation.First = to;
         to.Outputs.Add(relation);
     }
@@ -213,7 +213,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         }
 
         if (then.Resource is { Kind: ResourceKind.Clone or ResourceKind.Bundle } clone
-            && (first.Resource?.HasAncestor(clone) != true || first is { Task: "monitor", IntervalMs: 0 }))
+            && (first.Resource?.HasAncestor(clone) != true || first is { Task: "monitor", IntervalMs: 0 }
+                || (first.Task, then.Task) is ("running", "promote")))
         {
             return ApplyToClone(first, then, clone, kinds, state);
         }
@@ -225,7 +226,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         PlannedAction first, PlannedAction then, Resource clone, OrderKinds kinds, ActionState state)
     {
         bool outermost = _spreading.Add(then);
-        if (Interleaves(first, then, clone))
+        if (kinds is not (OrderKinds.Serial or OrderKinds.Anti) && Interleaves(first, then, clone))
         {
             (bool, bool) changed = ApplyInterleaved(first, then, clone, kinds);
             if (outermost)
@@ -245,6 +246,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
             {
                 (bool f2, bool t2) = Apply(first, action, kinds, state);
                 f |= f2;
+                t |= t2;
                 if (t2)
                 {
                     _changedParts.Add(action);
@@ -653,18 +655,13 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
 
     private static ActionState StateOfClone(PlannedAction action, Resource clone, Node? node)
     {
-        if (action.Task is "notify" or "notified" && action.Confirms is null)
-        {
-            return new ActionState(action.Optional, action.Runnable);
-        }
-
         bool optional = true, runnable = false;
         string happened = action.Confirms ?? action.Task;
         string task = PartTask(happened);
         foreach (Resource instance in PartsFor(clone, happened))
         {
             Node? here = instance.IsLeaf && instance.Container is null
-                && instance.InBundle?.Bundle?.Inner != instance.Parent ? node : null;
+                && instance.InBundle is null ? node : null;
             string partTask = instance.IsLeaf ? task : happened;
             if (ActionFactory.Find(instance, partTask, here, 0, exact: false) is not { } part)
             {
@@ -710,7 +707,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
 
         for (Resource? part = resource; part is not null; part = part.Parent)
         {
-            if (part.Leafs().Any(l => l.Actions.Any(a => a.Task == action.Task && a.Runnable)))
+            IEnumerable<Resource> acting = part.Kind == ResourceKind.Clone ? part.Children : part.Leafs();
+            if (acting.Any(l => l.Actions.Any(a => a.Task == action.Task && a.Runnable)))
             {
                 return;
             }

@@ -7,111 +7,54 @@ internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
 {
     public void AddAll()
     {
-        foreach (PendingOrder order in cluster.Orders.ToArray())
+        foreach (Resource leaf in cluster.AllLeafs())
+        {
+            BeforeRestarts(leaf);
+        }
+
+        foreach (PendingOrder order in cluster.Orders)
         {
             BeforeConsequencesOfStop(order);
         }
-
-        foreach (BundleOptions bundle in cluster.Resources.Select(r => r.Bundle).OfType<BundleOptions>())
-        {
-            BeforeContents(bundle);
-        }
-
-        foreach (Resource leaf in cluster.AllLeafs().ToArray())
-        {
-            PlannedAction[] probes =
-                [.. leaf.Actions.Where(a => IsProbe(a) && a is { Optional: false, Runnable: true })];
-            if (probes.Length == 0)
-            {
-                continue;
-            }
-
-            foreach (PlannedAction probe in probes)
-            {
-                BeforeRivals(probe);
-            }
-
-            foreach (PlannedAction start in Starts(leaf))
-            {
-                var consequences = new List<PlannedAction>();
-                if (start.Resource == leaf)
-                {
-                    Follow(leaf, start, [], consequences);
-                }
-                else
-                {
-                    FollowOthers(leaf, start, [], consequences);
-                }
-
-                foreach (PlannedAction probe in probes)
-                {
-                    foreach (PlannedAction then in consequences)
-                    {
-                        orders.Relate(probe, then, OrderKinds.Sequence);
-                    }
-                }
-            }
-        }
     }
 
-    /// <summary>
-    /// What is in a bundle's containers starts as a whole after all that is asked and done about those that come or go
-    /// empty. One that only gets a new definition is not waited for.
-    /// </summary>
-    private void BeforeContents(BundleOptions bundle)
-    {
-        if (bundle.Inner is not { } inner || ActionFactory.Find(inner, "start", null) is not { } start)
-        {
-            return;
-        }
-
-        foreach (Resource container in bundle.Replicas.Where(r => r.Child is { ActiveOn.Count: 0 })
-            .Select(r => r.Container))
-        {
-            string change = container.ActiveOn.Count > 0 ? "stop" : "start";
-            if (container.Actions.Exists(a => a is { Optional: false, Runnable: true } && a.Task == change))
-            {
-                foreach (PlannedAction before in container.Actions.Where(a => IsProbe(a) || a.Task == "stop").ToArray())
-                {
-                    orders.Relate(before, start, OrderKinds.Sequence);
-                }
-            }
-        }
-    }
-
-    /// <summary>
-    /// A bundle's container may find another one where it is to start, and then stops first where it is. Of a cloned
-    /// group the instances wait for each other's probes in the same way.
-    /// </summary>
-    private void BeforeRivals(PlannedAction probe)
+    /// <summary>A start that a probe makes needless restarts nothing: so nothing stops for it before the answer.</summary>
+    private void BeforeRestarts(Resource leaf)
     {
         var stops = new List<PlannedAction>();
-        foreach (Relation relation in probe.Outputs)
+        var seen = new HashSet<PlannedAction>();
+        foreach (PlannedAction probe in leaf.Actions.Where(IsProbe))
         {
-            if (relation is { Then: { Task: "start", Resource: { } rival } start } && relation.Has(OrderKinds.SameNode)
-                && rival != probe.Resource)
+            stops.Clear();
+            seen.Clear();
+            foreach (Relation relation in probe.Outputs)
             {
-                Follow(probe.Resource!, start, [], stops);
+                Follow(leaf, relation.Then, seen, stops);
             }
-        }
 
-        if (probe.Resource is { InGroup: true, IsInClone: true } member)
-        {
-            stops.AddRange(member.Top.Children.Where(i => i != member.Parent).SelectMany(i => i.Leafs())
-                .Where(l => l.Assigned is not null).SelectMany(l => l.Actions).Where(a => a.Task == "stop"));
-        }
+            foreach (PlannedAction stop in stops)
+            {
+                orders.Relate(probe, stop, OrderKinds.Sequence);
+            }
 
-        foreach (PlannedAction stop in stops)
-        {
-            orders.Relate(probe, stop, OrderKinds.Sequence);
+            if (!probe.Runnable && probe.Node is not null && leaf.IsInClone)
+            {
+                BeforeNewInstances(probe, leaf.Top);
+            }
         }
     }
 
-    /// <summary>What others need of a clone they need of all its instances: its own start stands for theirs.</summary>
-    private static PlannedAction[] Starts(Resource leaf) =>
-        leaf is { InBundle: null, Top: { Kind: ResourceKind.Clone } clone }
-            ? ActionFactory.Find(clone, "start", null) is { } start ? [start] : []
-            : [.. leaf.Actions.Where(a => a.Task == "start")];
+    /// <summary>A node that cannot be asked may have an instance: no further one starts, and those that run go on.</summary>
+    private void BeforeNewInstances(PlannedAction probe, Resource clone)
+    {
+        foreach (Resource instance in clone.Children.Where(i => !i.ActiveNodes().Any()))
+        {
+            if (ActionFactory.Find(instance, "start", null, exact: false) is { } start)
+            {
+                orders.Relate(probe, start, OrderKinds.Gate);
+            }
+        }
+    }
 
     private void BeforeConsequencesOfStop(PendingOrder order)
     {
@@ -145,60 +88,34 @@ internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
     }
 
     /// <summary>Collects what stops because other leafs start as a required consequence of an action.</summary>
-    private static void Follow(
-        Resource probed, PlannedAction after, HashSet<PlannedAction> seen, List<PlannedAction> stops)
+    private void Follow(Resource probed, PlannedAction after, HashSet<PlannedAction> seen, List<PlannedAction> stops)
     {
         if (!seen.Add(after))
         {
             return;
         }
 
-        // An instance that starts nowhere leaves its place for good.
-        if (after is { Resource: { IsLeaf: true } leaf, Task: "start" or "promote" } && leaf != probed
-            && (after.Node is not null || !leaf.IsInClone))
+        if (after is { Resource: { IsLeaf: true } leaf, Task: "start" or "promote" } && leaf != probed)
         {
-            // An interleaved instance depends on its neighbour alone.
-            if (leaf.Top.Clone is { Interleave: true } && (probed.Assigned ?? probed.CurrentNode) is { } place
-                && after.Node != place)
-            {
-                return;
-            }
-
             string down = after.Task == "start" ? "stop" : "demote";
-            stops.AddRange(leaf.Actions.Where(a => a.Task == down && !a.Pseudo));
-        }
-
-        if (after is { Resource: { IsLeaf: false, Kind: not ResourceKind.Group }, Task: "running" or "promoted" }
-            && ActionFactory.Find(
-                after.Resource, after.Task == "running" ? "start" : "promote", null, 0, exact: false) is { } begin)
-        {
-            // What others need of a collection is said of its begin, and means its end.
-            FollowOthers(probed, begin, seen, stops);
-        }
-
-        foreach (Relation relation in after.Outputs.ToArray())
-        {
-            bool inside = after.Resource is not null && relation.Then.Resource is not null
-                && after.Resource.Top == relation.Then.Resource.Top
-                && (after.Resource.HasAncestor(relation.Then.Resource)
-                    || relation.Then.Resource.HasAncestor(after.Resource))
-                && after.Resource != relation.Then.Resource;
-            if (relation.Has(OrderKinds.NeedThen) || inside
-                || (after.Resource is { IsLeaf: false } && relation.Then.Resource == after.Resource
-                    && relation.Then.Task is "running" or "promoted"))
+            foreach (PlannedAction action in leaf.Actions)
             {
-                Follow(probed, relation.Then, seen, stops);
+                if (action.Task == down && !action.Pseudo)
+                {
+                    stops.Add(action);
+                }
             }
         }
-    }
 
-    private static void FollowOthers(
-        Resource probed, PlannedAction begin, HashSet<PlannedAction> seen, List<PlannedAction> stops)
-    {
-        foreach (Relation relation in begin.Outputs.ToArray())
+        // An interleaved instance depends on its neighbour alone.
+        bool interleaved = after.Resource?.Clone is { Interleave: true };
+        Resource? neighbour = interleaved ? NodeChoice.Partner(cluster, probed, after.Resource!) : null;
+        foreach (Relation relation in after.Outputs)
         {
-            if (relation.Has(OrderKinds.NeedThen) && relation.Then.Resource is { } other
-                && !other.HasAncestor(begin.Resource!))
+            bool toPart = relation.Then.Resource is { Parent: { } parent } part && parent == after.Resource
+                && parent != probed.Parent && (!interleaved || part == neighbour)
+                && relation.Then is not { Node: null, Pseudo: false, Optional: true, Shown: false };
+            if (toPart || relation.Has(OrderKinds.NeedThen))
             {
                 Follow(probed, relation.Then, seen, stops);
             }

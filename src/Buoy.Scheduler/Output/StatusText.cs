@@ -71,7 +71,8 @@ public static class StatusText
         var lines = new List<string>();
         foreach (Resource resource in status.Cluster.Resources)
         {
-            if ((resource.Removed && !resource.ActiveNodes().Any()) || resource is { Connects.Kind: NodeKind.Guest })
+            if ((resource.Removed && !resource.ActiveNodes().Any(n => n.Online || n.Unclean || !resource.Managed))
+                || resource is { Connects.Kind: NodeKind.Guest, Removed: false })
             {
                 continue;
             }
@@ -388,7 +389,8 @@ public static class StatusText
         foreach (Resource instance in clone.Children)
         {
             // Nobody vouches for what is unmanaged on a node that is away.
-            activeNodes.UnionWith(instance.ActiveNodes().Where(n => n.Online || instance.Leafs().All(l => l.Managed)));
+            activeNodes.UnionWith(
+                instance.ActiveNodes().Where(n => n.Online || n.Unclean || instance.Leafs().All(l => l.Managed)));
 
             // What ran on a guest that is gone is neither here nor there.
             bool isActive = instance.ActiveNodes().Any(n => n.Kind != NodeKind.Guest || n.Online);
@@ -424,7 +426,7 @@ public static class StatusText
 
         AddNodes(lines, inner, "Promoted", promoted);
         string word = !clone.Clone.Promotable ? "Started"
-            : Roles.Parse(clone.Meta.GetValueOrDefault("target-role")) == ResourceRole.Unpromoted
+            : TargetRole(clone) == ResourceRole.Unpromoted
                 ? "Unpromoted (target-role)" : "Unpromoted";
         AddNodes(lines, inner, word, started);
         if (!clone.Unique && inactive && !selection.Detail && active < clone.Clone.Max)
@@ -442,10 +444,7 @@ public static class StatusText
         SortedDictionary<string, List<string>> stopped, Cluster cluster, Resource clone, HashSet<Node> active,
         List<Node> all)
     {
-        bool disabled = Roles.Parse(
-            clone.Meta.GetValueOrDefault("target-role")
-            ?? clone.Children.FirstOrDefault()?.Meta.GetValueOrDefault("target-role"))
-            == ResourceRole.Stopped;
+        bool disabled = TargetRole(clone) == ResourceRole.Stopped;
         IEnumerable<Node> nodes = clone.Scores.Entries.Any() ? clone.Scores.Entries.Select(e => e.Node)
             : cluster.Options.Symmetric ? all : all.Where(clone.KnownOn.Contains);
         foreach (Node node in nodes)
@@ -474,6 +473,9 @@ public static class StatusText
         }
     }
 
+    private static ResourceRole? TargetRole(Resource clone) => Roles.Parse(clone.Meta.GetValueOrDefault("target-role")
+        ?? clone.Children.FirstOrDefault()?.Meta.GetValueOrDefault("target-role"));
+
     private static bool InFull(Resource clone, Resource instance, bool active)
     {
         if (clone.Unique)
@@ -485,10 +487,10 @@ public static class StatusText
         if (!active)
         {
             // It is just being stopped, say.
-            return leafs.Any(l => l.PendingTask is not null);
+            return instance.PendingTask is not null;
         }
 
-        return instance.Removed || leafs.Any(l => !l.Managed) || leafs.Any(l => l.Failed || l.PendingTask is not null)
+        return instance.Removed || leafs.Any(l => !l.Managed) || leafs.Any(l => l.Failed) || instance.PendingTask is not null
             || instance.ActiveNodes().Count() > 1 || leafs.Any(l => l.ActiveOn.Count == 0)
             || instance.ActiveNodes().Any(n => n is { Online: false, Unclean: true });
     }

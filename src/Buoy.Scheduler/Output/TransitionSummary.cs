@@ -81,9 +81,9 @@ internal static class TransitionSummary
         bool moving = current is not null && next is not null && current != next;
         void Add(string word, PlannedAction? asked, PlannedAction? reason, bool currentOnly = false, Node? at = null) =>
             changes.Add(new Change(
-                word, leaf.Id, Nodes(leaf, role, target, at ?? current, currentOnly ? null : next, currentOnly),
+                word, leaf.Id, Nodes(role, target, at ?? current, currentOnly ? null : next, currentOnly),
                 word == "Promote" && asked is null ? "  blocked" : Reason(asked, reason)));
-        if (SameRole(role, target))
+        if (role == target)
         {
             if (migrate is { Runnable: true } && current is not null && !migrate.Optional)
             {
@@ -166,10 +166,6 @@ internal static class TransitionSummary
         }
     }
 
-    private static bool SameRole(ResourceRole role, ResourceRole target) =>
-        role == target || (role == ResourceRole.Started && target == ResourceRole.Unpromoted)
-        || (role == ResourceRole.Unpromoted && target == ResourceRole.Started);
-
     private static PlannedAction? Find(Resource leaf, string task, Node? node) =>
         ActionFactory.Find(leaf, task, node, 0, exact: false);
 
@@ -180,17 +176,10 @@ internal static class TransitionSummary
         return text is not null ? $"  due to {text}{(blocked ? " (blocked)" : "")}" : blocked ? "  blocked" : "";
     }
 
-    private static string Nodes(
-        Resource leaf, ResourceRole role, ResourceRole target, Node? current, Node? next, bool currentOnly)
+    private static string Nodes(ResourceRole role, ResourceRole target, Node? current, Node? next, bool currentOnly)
     {
-        // What goes with a promoted member is none of the two itself.
-        if (leaf.IsPromotable && role == ResourceRole.Started
-            && (leaf.Parent?.CurrentRole() != ResourceRole.Promoted || !leaf.InGroup))
-        {
-            role = ResourceRole.Unpromoted;
-        }
-
-        bool roles = role > ResourceRole.Started || target > ResourceRole.Unpromoted;
+        bool roles = role > ResourceRole.Started || target > ResourceRole.Unpromoted
+            || (role, target, currentOnly) is (ResourceRole.Started, ResourceRole.Unpromoted, false);
         if (!roles)
         {
             return currentOnly || next is null ? current?.Name ?? ""

@@ -7,6 +7,7 @@ internal sealed class Assigner
     private readonly ColocationApplier _applier;
     private readonly DependentMerger _merger;
     private readonly CloneAssigner _clones;
+    private Resource? _tried;
 
     public Assigner(Cluster cluster, Locations locations)
     {
@@ -49,7 +50,9 @@ internal sealed class Assigner
         Dictionary<Resource, ScoreTable> wishes = _cluster.Resources.ToDictionary(r => r, _merger.WithPrimaries);
 
         // Nodes that cannot be had now count too, after the others.
-        Node[] nodes = [.. _cluster.Nodes.OrderBy(n => !n.Available)];
+        bool balanced = _cluster.Options.Placement == "balanced";
+        Node[] nodes = [.. _cluster.Nodes.OrderBy(n => !n.Available)
+            .ThenBy(n => n, Comparer<Node>.Create((a, b) => balanced ? Utilization.CompareCapacity(b, a) : 0))];
         int Compare(Resource a, Resource b)
         {
             if (a.Priority != b.Priority)
@@ -73,7 +76,7 @@ internal sealed class Assigner
     }
 
     /// <summary>Where it is; of several nodes the one whose history was read first.</summary>
-    private static Node? FirstNode(Resource resource) => resource.IsLeaf || resource.Kind == ResourceKind.Group
+    private static Node? FirstNode(Resource resource) => resource.Kind != ResourceKind.Clone
         ? resource.CurrentNode : resource.ActiveNodes().MinBy(n => n.ReadAs);
 
     /// <summary>
@@ -87,6 +90,16 @@ internal sealed class Assigner
         _ => _clones.Assign(resource),
     };
 
+    /// <summary>Assigns an instance for a trial: finding no node changes neither its role nor its actions.</summary>
+    public Node? Try(Resource instance, Node prefer)
+    {
+        Resource? outer = _tried;
+        _tried = instance;
+        Node? node = Assign(instance, prefer);
+        _tried = outer;
+        return node;
+    }
+
     /// <summary>Gives a leaf its node, with all that follows from having none.</summary>
     public void Settle(Resource leaf, Node? node, bool force = false)
     {
@@ -96,7 +109,9 @@ internal sealed class Assigner
         }
 
         leaf.IsAssigned = true;
-        if (node is not null && !force && (leaf.Scores[node] is < 0 or null || !node.Available))
+        // A guest counts even while it is away: what is to run there then waits for its connection.
+        if (node is not null && !force
+            && (leaf.Scores[node] is < 0 or null || node is { Available: false, Kind: not NodeKind.Guest }))
         {
             node = null;
         }
@@ -108,12 +123,12 @@ internal sealed class Assigner
 
         if (node is null)
         {
-            if (!force)
+            if (_tried is null || !leaf.HasAncestor(_tried))
             {
-                leaf.NextRole = ResourceRole.Stopped;
+                leaf.NextRole = force ? leaf.NextRole : ResourceRole.Stopped;
+                MarkActionsOfUnassigned(leaf);
             }
 
-            MarkActionsOfUnassigned(leaf);
             return;
         }
 

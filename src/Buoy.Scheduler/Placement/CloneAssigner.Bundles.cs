@@ -31,7 +31,7 @@ internal sealed partial class CloneAssigner
 
             if (replica.Connection is { } connection)
             {
-                if (host is { Kind: NodeKind.Remote, Connection: { } below })
+                if (host is { IsRemote: true, Connection: { } below })
                 {
                     // The guest's connection is kept by the cluster node that keeps the host's.
                     Follow(connection, below);
@@ -48,10 +48,7 @@ internal sealed partial class CloneAssigner
             {
                 Node guest = replica.Connection!.Connects!;
                 inner.Scores[guest] = 0;
-                if (replica.Child!.Scores[guest] is >= 0)
-                {
-                    replica.Child.Scores[guest] = Score.Infinity;
-                }
+                replica.Child!.Scores[guest] = Score.Infinity;
             }
 
             Assign(inner);
@@ -67,7 +64,7 @@ internal sealed partial class CloneAssigner
         assigner.Assign(below, null);
         foreach ((Node node, _) in connection.Scores.Entries.ToArray())
         {
-            if (node != below.Assigned)
+            if (below.IsAssigned && node != below.Assigned)
             {
                 connection.Scores[node] = -Score.Infinity;
             }

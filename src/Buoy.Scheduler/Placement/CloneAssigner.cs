@@ -97,7 +97,7 @@ internal sealed partial class CloneAssigner(
             return priorityB.CompareTo(priorityA);
         }
 
-        if (nodeA is null && nodeB is null)
+        if (!allowedA || (nodeA is null && nodeB is null))
         {
             return 0;
         }
@@ -118,6 +118,11 @@ internal sealed partial class CloneAssigner(
             return failedA ? 1 : -1;
         }
 
+        if (nodeA.ShuttingDown != nodeB.ShuttingDown)
+        {
+            return nodeA.ShuttingDown ? 1 : -1;
+        }
+
         return merger.WishesFor(cluster, clone, b, nodeB).CompareTo(merger.WishesFor(cluster, clone, a, nodeA));
     }
 
@@ -135,7 +140,7 @@ internal sealed partial class CloneAssigner(
                 break;
             }
 
-            if (instance.IsAssigned || instance.CurrentNode is not { } current || instance.Leafs().Any(l => l.Failed)
+            if (instance.IsAssigned || instance.CurrentNode is not { } current || instance.Failed
                 || !current.Available || (instance.Scores[current] ?? -1) < 0
                 || placed.GetValueOrDefault(current) >= optimum)
             {
@@ -196,7 +201,7 @@ internal sealed partial class CloneAssigner(
             }
 
             ForbidFullNodes(clone, instance, taken);
-            Node? got = assigner.Assign(instance, current);
+            Node? got = assigner.Try(instance, current);
             if (got == current)
             {
                 return true;
@@ -216,11 +221,6 @@ internal sealed partial class CloneAssigner(
             foreach (Resource r in parts)
             {
                 r.Scores = saved[i++];
-                if (r.NextRole == ResourceRole.Stopped && !r.IsAssigned)
-                {
-                    r.NextRole = ResourceRole.Unknown;
-                    ResourceReader.LimitByTargetRole(r);
-                }
             }
 
             if (got is null || left <= 0)
@@ -237,7 +237,7 @@ internal sealed partial class CloneAssigner(
         Resource[] parts = [.. instance.Leafs().Append(instance)];
         foreach ((Node node, _) in parts[0].Scores.Entries.ToArray())
         {
-            if (instance.Removed || !node.Available || clone.Scores[node] is not >= 0
+            if (instance.Removed || node is { Available: false, InBundle: false } || clone.Scores[node] is not >= 0
                 || placed.GetValueOrDefault(node) >= clone.Clone!.NodeMax)
             {
                 foreach (Resource part in parts)

@@ -80,7 +80,7 @@ internal sealed class ColocationApplier(Cluster cluster)
         }
         else
         {
-            string wanted = at.Place.Attribute(c.NodeAttribute);
+            string wanted = (primary.IsInClone ? at.Place : at).Attribute(c.NodeAttribute);
             foreach ((Node node, int score) in dependent.Scores.Entries)
             {
                 if (string.Equals(node.Attribute(c.NodeAttribute), wanted, StringComparison.OrdinalIgnoreCase))
@@ -188,7 +188,7 @@ internal sealed class ColocationApplier(Cluster cluster)
             : dependent.Collection?.Clone is { Interleave: true } mine && mine.NodeMax == clone.Clone.NodeMax;
         if (paired)
         {
-            Resource? partner = FindPartner(dependent, clone);
+            Resource? partner = NodeChoice.Partner(cluster, dependent, clone);
             if (partner is not null)
             {
                 Apply(dependent, partner, c);
@@ -290,20 +290,6 @@ internal sealed class ColocationApplier(Cluster cluster)
                 dependent.Scores[node] = -Score.Infinity;
             }
         }
-    }
-
-    /// <summary>
-    /// The clone's instance on the dependent's node; else on the first of its nodes that has one, even if it cannot use
-    /// that.
-    /// </summary>
-    private Resource? FindPartner(Resource dependent, Resource clone)
-    {
-        Resource? On(Node node) => clone.Instances.FirstOrDefault(
-            i => i.Leafs().First().Assigned == node && !i.Leafs().Any(l => l.Blocked));
-        return dependent.Assigned is { } assigned
-            ? On(assigned.Place)
-            : NodeChoice.Sorted(cluster, FirstLeafOf(dependent)).Select(e => On(e.Node))
-            .FirstOrDefault(p => p is not null);
     }
 
     /// <summary>The instances that have a role: of a bundle, what is in the containers.</summary>

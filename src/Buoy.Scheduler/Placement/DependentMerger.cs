@@ -137,7 +137,7 @@ internal sealed class DependentMerger
             int best = BestScore(table, node.Place.Attribute(c.NodeAttribute), c.NodeAttribute);
             if (factor < 0 && best < 0)
             {
-                if (!(primary.Stickiness < -best && AllowedOnExactlyOne(dependent) && c.HasInfluence(dependent)))
+                if (!(primary.Stickiness < -best && AllowedOnExactlyOne(c.Dependent) && c.HasInfluence(dependent)))
                 {
                     continue;
                 }
@@ -185,7 +185,7 @@ internal sealed class DependentMerger
     }
 
     private static bool AllowedOnExactlyOne(Resource resource) =>
-        resource.Scores.Entries.Count(e => e.Score >= 0 && e.Node.Available) == 1;
+        resource.Scores.Entries.Count(e => e.Score >= 0) == 1;
 
     private static int BestScore(ScoreTable table, string value, string attribute)
     {

@@ -59,16 +59,10 @@ internal static class Health
                 continue;
             }
 
-            if (Score.Parse(value) is int score)
-            {
-                red |= score <= RedScore(options);
-                yellow |= score < 0 && score <= YellowScore(options);
-            }
-            else
-            {
-                red |= value.Equals("red", StringComparison.OrdinalIgnoreCase);
-                yellow |= value.Equals("yellow", StringComparison.OrdinalIgnoreCase);
-            }
+            int score = One(options, value);
+            bool named = value.Equals("yellow", StringComparison.OrdinalIgnoreCase);
+            red |= value.Equals("red", StringComparison.OrdinalIgnoreCase) || (!named && score <= RedScore(options));
+            yellow |= named || (score <= YellowScore(options) && (score < 0 || YellowScore(options) > 0));
         }
 
         return red ? "health is RED" : yellow ? "health is YELLOW" : null;

@@ -198,17 +198,17 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader)
                 continue;
             }
 
-            if (scores.Count == 0)
-            {
-                // No node fits the rule: exclusive discovery then leaves none.
-                MarkExclusive(resource, DiscoveryOf(discovery));
-            }
+            // Where no node fits the rule or the role, exclusive discovery leaves none.
+            MarkExclusive(resource, DiscoveryOf(discovery));
 
             foreach ((Node n, int score) in scores)
             {
                 ApplyScore(resource, n, score, role);
                 Note(e, resource, n, score);
-                ApplyDiscovery(resource, n, discovery);
+                if (role != ResourceRole.Promoted)
+                {
+                    ApplyDiscovery(resource, n, discovery);
+                }
             }
         }
     }
@@ -337,8 +337,6 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader)
                 part.DiscoveryModes[node] = mode;
             }
         }
-
-        MarkExclusive(resource, mode);
     }
 
     private static void MarkExclusive(Resource resource, Discovery mode)

@@ -5,7 +5,7 @@ internal static class NodeChoice
 {
     public static Node? Choose(Cluster cluster, Resource leaf, Node? prefer)
     {
-        List<(Node Node, int Score)> candidates = Sorted(cluster, leaf);
+        List<(Node Node, int Score)> candidates = Sorted(cluster, leaf, leaf.CurrentNode);
         if (candidates.Count == 0)
         {
             return null;
@@ -31,11 +31,21 @@ internal static class NodeChoice
         return best;
     }
 
+    /// <summary>
+    /// The clone's instance on the leaf's node; else on the first of its nodes that has one, even if it cannot use that.
+    /// </summary>
+    public static Resource? Partner(Cluster cluster, Resource leaf, Resource clone)
+    {
+        Resource? On(Node node) => clone.Instances.FirstOrDefault(
+            i => i.Leafs().First().Assigned == node && !i.Leafs().Any(l => l.Blocked));
+        return leaf.Assigned is { } assigned ? On(assigned.Place)
+            : Sorted(cluster, leaf).Select(e => On(e.Node)).FirstOrDefault(p => p is not null);
+    }
+
     /// <summary>The nodes of the leaf's table, best first, with those at the end that it cannot use.</summary>
-    public static List<(Node Node, int Score)> Sorted(Cluster cluster, Resource leaf)
+    public static List<(Node Node, int Score)> Sorted(Cluster cluster, Resource leaf, Node? current = null)
     {
         var candidates = leaf.Scores.Entries.ToList();
-        Node? current = leaf.CurrentNode;
         bool minimal = cluster.Options.Placement == "minimal";
         candidates.Sort((a, b) =>
         {

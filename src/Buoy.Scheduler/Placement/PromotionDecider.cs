@@ -37,6 +37,15 @@ internal sealed class PromotionDecider(
     {
         foreach (Resource instance in clone.Children)
         {
+            // An instance that was started is as good as one that was demoted.
+            if (instance.CurrentRole() == ResourceRole.Started)
+            {
+                foreach (Resource leaf in instance.Leafs().Where(l => l.Role == ResourceRole.Started))
+                {
+                    leaf.Role = ResourceRole.Unpromoted;
+                }
+            }
+
             instance.AssignmentValue = Value(clone, instance);
         }
 
@@ -75,14 +84,10 @@ internal sealed class PromotionDecider(
         }
 
         var ordered = instances.OrderByDescending(i => i.AssignmentValue)
-            .ThenByDescending(i => Rank(i.CurrentRole())).ToList();
+            .ThenByDescending(i => i.CurrentRole()).ToList();
         Promote(clone, ordered);
         return ordered;
     }
-
-    /// <summary>An instance that was started is as good as one that was demoted.</summary>
-    private static ResourceRole Rank(ResourceRole role) =>
-        role == ResourceRole.Started ? ResourceRole.Unpromoted : role;
 
     private void Promote(Resource clone, List<Resource> ordered)
     {
@@ -118,7 +123,7 @@ internal sealed class PromotionDecider(
     private bool MayPromote(Resource clone, Resource instance, Dictionary<Node, int> placed)
     {
         if (instance.Leafs().Any(l => l.Assigned is null) || NodeOf(instance) is not { } node
-            || instance.Priority < 0 || instance.Leafs().Any(l => l.Priority < 0))
+            || instance is { Managed: true, Priority: < 0 })
         {
             return false;
         }
@@ -128,7 +133,8 @@ internal sealed class PromotionDecider(
             return instance.CurrentRole() == ResourceRole.Promoted;
         }
 
-        if (!node.Available || node.Container is { Assigned: null }
+        if (instance.Leafs().Any(l => l.Priority < 0)
+            || !node.Available || node.Container is { Assigned: null }
             || placed.GetValueOrDefault(node) >= clone.Clone!.PromotedNodeMax)
         {
             return false;
@@ -149,7 +155,7 @@ internal sealed class PromotionDecider(
             return -Score.Infinity;
         }
 
-        ResourceRole next = instance.Leafs().First().NextRole;
+        ResourceRole next = instance.PlannedRole();
         int priority = next switch
         {
             ResourceRole.Unknown or ResourceRole.Started => ScoreOn(instance, node) ?? -1,
@@ -160,7 +166,7 @@ internal sealed class PromotionDecider(
         {
             foreach (RoleLocation location in locations.ByRole.GetValueOrDefault(r) ?? [])
             {
-                if (location.Role == ResourceRole.Promoted && (location.Node == node || location.Node == node.Place))
+                if (location.Role == ResourceRole.Promoted && location.Node == node)
                 {
                     priority = Score.Add(priority, location.Score);
                 }

@@ -44,7 +44,10 @@ internal static class Utilization
         var together = new List<Resource>();
         Collect(leaf, together);
         var needed = new Dictionary<string, int>(StringComparer.Ordinal);
-        foreach (Resource part in together.SelectMany(r => r.Leafs()).Distinct().Where(r => !r.IsAssigned))
+        // Of a clone that must follow, one instance comes along.
+        foreach (Resource part in together.Where(r => r.Clone is null || !leaf.HasAncestor(r))
+            .SelectMany(r => r.Clone is null ? [r] : r.Children.Take(1)).SelectMany(r => r.Leafs()).Distinct()
+            .Where(r => !r.IsAssigned))
         {
             foreach ((string name, int amount) in part.Utilization)
             {
@@ -60,7 +63,7 @@ internal static class Utilization
         (Node Node, int Score)[] nodes = [.. leaf.Scores.Entries];
         bool anyForAll = nodes.Any(n => n.Node.Available && n.Score >= 0 && Lack(n.Node, needed) is null);
         Node? best = null;
-        foreach ((Node node, int score) in nodes)
+        foreach ((Node node, int score) in nodes.Where(n => n.Node.Available))
         {
             if (Lack(node, anyForAll ? needed : leaf.Utilization) is var (name, wanted, free))
             {
@@ -68,7 +71,8 @@ internal static class Utilization
                 notes?.Add(leaf, node, -Score.Infinity, string.Create(
                     CultureInfo.InvariantCulture, $"the node has no room: {wanted} {name} needed, {free} free"));
             }
-            else if (!anyForAll && node.Available && score >= 0 && (best is null || CompareCapacity(node, best) > 0))
+            else if (!anyForAll && score >= 0
+                && (best is null || CompareCapacity(node, best) >= (best == leaf.CurrentNode ? 1 : 0)))
             {
                 best = node;
             }
@@ -94,13 +98,18 @@ internal static class Utilization
 
     private static void Collect(Resource resource, List<Resource> found)
     {
-        // A clone is everywhere anyway: what is with it need not be together.
-        if (resource.Kind is ResourceKind.Clone or ResourceKind.Bundle || found.Contains(resource))
+        if (found.Contains(resource))
         {
             return;
         }
 
         found.Add(resource);
+        if (resource.Clone is not null)
+        {
+            // A clone is on many nodes: what is with it need not be together.
+            return;
+        }
+
         foreach (Colocation c in ColocationLists.With(resource).Where(c => c.Score >= Score.Infinity))
         {
             Collect(c.Primary, found);

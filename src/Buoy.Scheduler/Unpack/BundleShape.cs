@@ -18,6 +18,9 @@ internal sealed record BundleShape
     public int Replicas { get; init; }
     public int PerHost { get; init; }
 
+    /// <summary>Several on one host are asked for, whether that is possible or not.</summary>
+    public bool Unique { get; init; }
+
     /// <summary>0 = the instances have no roles by the launcher's configuration.</summary>
     public int PromotedMax { get; init; }
 
@@ -28,11 +31,13 @@ internal sealed record BundleShape
     private bool HasChild => Bundle.Element("primitive") is not null;
     public string Port => (string?)Network?.Attribute("control-port") ?? DefaultPort;
 
-    /// <summary>Null for a bundle without a launcher that is known.</summary>
+    /// <summary>Null for a bundle without a launcher that is known, or whose guests could not be reached.</summary>
     public static BundleShape? Read(XElement bundle)
     {
         XElement? launcher = bundle.Elements().FirstOrDefault(e => e.Name.LocalName is "docker" or "podman" or "rkt");
-        if (launcher is null)
+        bool Has(string name) => bundle.Element("network")?.Attribute(name) is not null;
+        bool atHost = bundle.Element("primitive") is not null && !Has("ip-range-start");
+        if (launcher is null || (atHost && !Has("control-port")))
         {
             return null;
         }
@@ -57,8 +62,10 @@ internal sealed record BundleShape
             Bundle = bundle,
             Image = (string?)launcher.Attribute("image") ?? "",
             PromotedMax = promoted,
+            Unique = Number("replicas-per-host") > 1,
             Replicas = Number("replicas") is > 0 and int r ? r : Math.Max(1, promoted),
-            PerHost = Math.Max(1, Number("replicas-per-host")),
+            // Guests without addresses of their own would all want the same port of their host.
+            PerHost = atHost ? 1 : Math.Max(1, Number("replicas-per-host")),
         };
     }
 

@@ -65,6 +65,5 @@ internal sealed class FailCounts(Cluster cluster)
     private bool BlocksExpiry(Resource leaf, Node node) => cluster.Histories
         .Where(h => h.Resource == leaf && h.Node == node)
         .SelectMany(h => h.Entries)
-        .Any(e => e.Rc != e.ExpectedRc && e.Id.EndsWith("_last_failure_0", StringComparison.Ordinal)
-            && BlocksExpiry(leaf, e.Task, e.IntervalMs));
+        .Any(e => e.Rc != e.ExpectedRc && e.Status != OpStatus.Pending && BlocksExpiry(leaf, e.Task, e.IntervalMs));
 }

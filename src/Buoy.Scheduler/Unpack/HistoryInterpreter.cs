@@ -108,8 +108,9 @@ internal sealed class HistoryInterpreter
         }
 
         bool expired = Expired(entry, rc);
-        if (expired && rc != entry.ExpectedRc && entry.ExpectedRc >= 0 && entry.IntervalMs == 0)
+        if (expired && rc != entry.ExpectedRc && entry.ExpectedRc >= 0)
         {
+            entry.DigestSpoilt = entry.IntervalMs > 0;
             Judge(entry, rc, expired);
             return;
         }
@@ -124,18 +125,6 @@ internal sealed class HistoryInterpreter
         }
 
         OpStatus status = Judge(entry, rc, expired);
-        if (expired)
-        {
-            if (rc != entry.ExpectedRc && entry.ExpectedRc >= 0)
-            {
-                if (entry.IntervalMs > 0)
-                {
-                    entry.DigestSpoilt = true;
-                }
-
-                return;
-            }
-        }
 
         if (status == OpStatus.Done)
         {
@@ -552,7 +541,8 @@ internal sealed class HistoryInterpreter
             fencing.FenceNode(_node, $"{_leaf.Id} is thought to be active there");
         }
 
-        OnFail policy = _node.Unclean ? OnFail.Ignore : _policy;
+        bool unreachable = active && !judged && !_node.Online && _leaf.Managed && cluster.FencingOn;
+        OnFail policy = _node.Unclean || unreachable ? OnFail.Ignore : _policy;
         switch (policy)
         {
             case OnFail.Demote:
@@ -578,10 +568,6 @@ internal sealed class HistoryInterpreter
                 break;
             case OnFail.RestartContainer when _leaf.Container is { Managed: true } container:
                 _leaf.Failed = true;
-                if (_leaf.Connects is { } guest)
-                {
-                    fencing.FenceNode(guest, "the connection failed");
-                }
 
                 StopContainer(container);
                 break;
@@ -620,7 +606,8 @@ internal sealed class HistoryInterpreter
     /// Where it is active may not be known yet: the stop finds its node when the container's own actions are made.
     /// </summary>
     private void StopContainer(Resource container) =>
-        actions.Plan(container, "stop", container.ActiveOn.FirstOrDefault(), optional: false);
+        actions.Plan(
+            container, "stop", container.ActiveOn.FirstOrDefault(_leaf.InBundle is null ? _node : null), optional: false);
 
     /// <summary>A remote node whose connection failed is fenced, and not connected again before it may be up.</summary>
     private void ResetRemote(bool active)

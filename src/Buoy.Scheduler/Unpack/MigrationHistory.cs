@@ -112,7 +112,8 @@ internal sealed class MigrationHistory(
         bool newer = to is null
             ? there.Any(e => Tells(e) && IsNewer(e, from))
             : there.SkipWhile(e => e != to).Skip(1).Any(IsState);
-        if (there.Count > 0 && !newer)
+        // While the source has not answered, its own history tells how it stands.
+        if (there.Count > 0 && !newer && to is not { Status: OpStatus.Pending })
         {
             activate(history.Resource, source);
         }

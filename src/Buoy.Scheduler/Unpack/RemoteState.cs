@@ -11,8 +11,13 @@ internal static class RemoteState
     {
         foreach (Node node in cluster.Nodes.Where(n => n.IsRemote).ToArray())
         {
-            Finish(cluster, node, fencing);
-            if (cluster.FencingOn && node is { Kind: NodeKind.Remote, Online: false, Connection: not null }
+            // A guest whose own history has it fenced was up all the same.
+            if (node is not { Kind: NodeKind.Guest, Online: true, NeedsReset: true })
+            {
+                Finish(cluster, node, fencing);
+            }
+
+            if (cluster.FencingOn && node is { Kind: NodeKind.Remote, Online: false, Connection.Removed: false }
                 && node.Active.Find(l => l.Managed) is { } active)
             {
                 // Unless its connection finds a place, nobody knows whether what it ran still runs.
@@ -61,7 +66,7 @@ internal static class RemoteState
             node.Online = false;
             node.NeedsReset = false;
         }
-        else if (node.Kind == NodeKind.Guest && container!.ActiveOn is [{ Online: false, Unclean: true }])
+        else if (container?.ActiveOn is [{ Online: false, Unclean: true }])
         {
             // The machine's host is lost, and the machine with it.
             node.Online = false;
@@ -76,7 +81,7 @@ internal static class RemoteState
             }
         }
 
-        if (node.HasState && connection.ActiveOn.Count > 0 && !connection.Managed)
+        if (node.ReadAs > 0 && connection.ActiveOn.Count > 0 && !connection.Managed)
         {
             node.Maintenance = true;
         }

@@ -12,6 +12,7 @@ internal sealed partial class ResourceReader
     private const int OwnGuestScore = 500;
 
     private readonly List<Resource> _guestConnections = [];
+    private readonly List<(Resource Content, string Container)> _removedContents = [];
     private int _bundleNodes;
 
     /// <summary>Nodes that a clone read now can count on: those of later bundles are there only if listed.</summary>
@@ -48,6 +49,23 @@ internal sealed partial class ResourceReader
         _guestConnections.Add(connection);
     }
 
+    /// <summary>The container of a removed resource may be removed too, and its history may come later.</summary>
+    private void ContainRemoved(Resource removed, string? containerId)
+    {
+        if (containerId is not null && containerId != removed.Id)
+        {
+            _removedContents.Add((removed, containerId));
+        }
+
+        foreach ((Resource content, string id) in _removedContents)
+        {
+            if (content.Container is null && cluster.Find(id) is { IsLeaf: true, Container: null } container)
+            {
+                Contain(content, container);
+            }
+        }
+    }
+
     private static void Contain(Resource content, Resource container)
     {
         content.Container = container;
@@ -79,7 +97,8 @@ internal sealed partial class ResourceReader
         string id = (string?)e.Attribute("id") ?? "";
         if (BundleShape.Read(e) is not { } shape)
         {
-            cluster.Problems.Add($"error: Ignoring bundle '{id}': it has none of docker, podman and rkt");
+            cluster.Problems.Add($"error: Ignoring bundle '{id}': expected one of docker, podman and rkt, and with a "
+                + "primitive a network that has ip-range-start or control-port");
             return null;
         }
 
@@ -88,7 +107,7 @@ internal sealed partial class ResourceReader
         var bundle = new Resource(id, id, ResourceKind.Bundle, null)
         {
             Meta = meta,
-            Unique = shape.PerHost > 1,
+            Unique = shape.Unique,
             Critical = Bool(meta, "critical", true),
             Stickiness = Score.Parse(meta.GetValueOrDefault("resource-stickiness")) ?? 0,
             AllowUnhealthy = Bool(meta, "allow-unhealthy-nodes", false),
@@ -159,6 +178,8 @@ internal sealed partial class ResourceReader
             Node guest = replica.Connection!.Connects!;
             inner.Scores[guest] = -Score.Infinity;
             replica.Child = inner.Children[replica.Number];
+            // What runs inside takes its room on the host.
+            (replica.Container.Utilization, replica.Child.Utilization) = (replica.Child.Utilization, []);
             replica.Child.Scores = new ScoreTable(cluster.Nodes) { [guest] = OwnGuestScore };
         }
     }

@@ -63,17 +63,13 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
             resource.Managed = false;
         }
 
-        if ((string?)history.Attribute("container") is { } name && cluster.Find(name) is { IsLeaf: true } container)
-        {
-            Contain(resource, container);
-        }
-
         cluster.Resources.Add(resource);
         if (cluster.Find(id) is null)
         {
             cluster.Register(resource);
         }
 
+        ContainRemoved(resource, (string?)history.Attribute("container"));
         return resource;
     }
 

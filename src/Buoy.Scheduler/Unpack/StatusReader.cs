@@ -83,6 +83,7 @@ internal sealed class StatusReader
                     continue;
                 }
 
+                node.ReadAs = ++_read;
                 if (node.IsRemote)
                 {
                     NodeReader.ReadAttributes(cluster, reader, state, node);
@@ -95,8 +96,15 @@ internal sealed class StatusReader
             }
         }
 
+        foreach (Node guest in cluster.Nodes.Where(n => n is { Kind: NodeKind.Guest, Container: null, OnlyInStatus: true }))
+        {
+            // Neither the configuration nor a history knows its machine.
+            guest.Kind = NodeKind.Remote;
+        }
+
         foreach ((XElement state, Node node) in cluster.FencingOn ? open : [])
         {
+            node.ReadAs = ++_read;
             NodeReader.ReadAttributes(cluster, reader, state, node);
             RemoteState.Finish(cluster, node, fencing);
             ReadHistories(state, node);
@@ -105,7 +113,6 @@ internal sealed class StatusReader
 
     private void ReadHistories(XElement state, Node node)
     {
-        node.ReadAs = ++_read;
         foreach (XElement history in state.Elements("lrm").Elements("lrm_resources").Elements("lrm_resource"))
         {
             ReadHistory(history, node);
@@ -205,6 +212,7 @@ internal sealed class StatusReader
     {
         Resource? free = null;
         Resource? chosen = null;
+        bool twice = false;
         foreach (Resource instance in clone.Children)
         {
             Resource leaf = instance.Leafs().First(l => l.XmlId == leafId);
@@ -216,8 +224,9 @@ internal sealed class StatusReader
                 {
                     if (leaf.ActiveOn.Contains(node))
                     {
-                        free = null;
-                        break;
+                        // Active twice on the node: it goes to a surplus instance, one for all members.
+                        twice = true;
+                        continue;
                     }
 
                     chosen = leaf;
@@ -233,7 +242,7 @@ internal sealed class StatusReader
             }
         }
 
-        chosen ??= free;
+        chosen ??= twice ? null : free;
         int nodes = cluster.Nodes.Count;
         if (chosen is not null && needsNoFencing && (!node.Online || node.Unclean) && node.Kind != NodeKind.Guest
             && clone.Clone!.Max != nodes)
