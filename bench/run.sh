@@ -7,6 +7,7 @@
 #   run.sh move|guard|splice|early [--stories NAME,…] [--rounds N]            what clients notice of planned moves; of faults; of dead
 #                                                                             nodes; of a standby that answers early
 #   run.sh splice-cost [--rounds N] [--seconds S]                             connections that the kernel passes on, and HAProxy's
+#   run.sh scheduler …                                                        crm_simulate on large clusters, and Pacemaker's
 # BUOY_BENCH=FILE runs a bench-lb.sh of one's own instead of the first, with the same two comparisons.
 set -euo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
@@ -15,6 +16,7 @@ ring-loaded) shift; exec bash "$root/bench/ring-loaded.sh" "$@" ;;
 move|guard|splice|early) exec "$root/out/buoy" lab failover "$@" ;;
 splice-cost) shift; exec "$root/out/buoy" lab splicebench "$@" ;;
 ring-crash) shift; exec bash "$root/bench/ring-crash.sh" "$@" ;;
+scheduler) shift; exec bash "$root/bench/scheduler.sh" "$@" ;;
 ring)
   shift
   command -v corosync >/dev/null 2>&1 || { echo "buoy bench: corosync, which is compared with, is not installed" >&2; exit 1; }

@@ -6,6 +6,8 @@ namespace Buoy.Cib;
 /// <summary>XML files as users have them: compressed by bzip2 or not, in the encoding that they name.</summary>
 public static partial class CibFile
 {
+    private const int DeclarationLength = 200;
+
     /// <summary>
     /// The text of a file. Throws <see cref="IOException"/> and <see cref="UnauthorizedAccessException"/> as
     /// <see cref="File.ReadAllBytes"/> does, and <see cref="IOException"/> for what cannot be decoded.
@@ -22,6 +24,25 @@ public static partial class CibFile
         }
     }
 
+    /// <summary>As <see cref="ReadText"/>, piece by piece where that is possible: a CIB may have many megabytes.</summary>
+    public static TextReader OpenText(string path)
+    {
+        const int Large = 1 << 20, Piece = 1 << 16;
+        if (new FileInfo(path) is not { Exists: true, Length: > Large })
+        {
+            return new StringReader(ReadText(path));
+        }
+
+        byte[] start = new byte[DeclarationLength];
+        using (FileStream file = File.OpenRead(path))
+        {
+            file.ReadExactly(start);
+        }
+
+        return Bzip2.Is(start) || Declaration().IsMatch(Encoding.Latin1.GetString(start))
+            ? new StringReader(ReadText(path)) : new StreamReader(path, Encoding.UTF8, true, Piece);
+    }
+
     /// <summary>The text of what a file holds. Throws <see cref="InvalidDataException"/>.</summary>
     public static string Decode(byte[] data)
     {
@@ -31,7 +52,7 @@ public static partial class CibFile
         }
 
         // A byte-order mark says more than the declaration (XML 1.0, appendix F).
-        string start = Encoding.Latin1.GetString(data, 0, Math.Min(data.Length, 200));
+        string start = Encoding.Latin1.GetString(data, 0, Math.Min(data.Length, DeclarationLength));
         using var reader =
             new StreamReader(new MemoryStream(data), Named(start), detectEncodingFromByteOrderMarks: true);
         return reader.ReadToEnd();

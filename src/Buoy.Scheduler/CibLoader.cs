@@ -5,7 +5,7 @@ namespace Buoy.Scheduler;
 
 /// <summary>
 /// Reads a CIB for one run of the scheduler. Nine tenths of a large one are results of operations, and most of what
-/// they say is for people: that is left out, the rest becomes <see cref="HistoryEntry"/> at once, and equal values
+/// they say is for people: that is left out, the rest becomes <see cref="HistoryEntry"/> at once, and frequent values
 /// share one string.
 /// </summary>
 internal static class CibLoader
@@ -32,19 +32,15 @@ internal static class CibLoader
 
     private sealed class Builder
     {
-        private const int SharedLength = 40;
+        private const int SharedLength = 64, RecentCount = 1024;
         private readonly XmlReader _reader;
         private readonly Dictionary<string, XName> _names = new(StringComparer.Ordinal);
-        private readonly HashSet<string> _values = new(StringComparer.Ordinal);
-        private readonly HashSet<string>.AlternateLookup<ReadOnlySpan<char>> _known;
+        /// <summary>Values by their hash. Few, so that they stay in the processor's cache.</summary>
+        private readonly string?[] _recent = new string?[RecentCount];
         private readonly char[] _buffer = new char[256];
         private readonly List<XAttribute> _attributes = [];
 
-        public Builder(XmlReader reader)
-        {
-            _reader = reader;
-            _known = _values.GetAlternateLookup<ReadOnlySpan<char>>();
-        }
+        public Builder(XmlReader reader) => _reader = reader;
 
         public XElement Read()
         {
@@ -166,17 +162,19 @@ internal static class CibLoader
             }
 
             ReadOnlySpan<char> value = _buffer.AsSpan(0, length);
+            if (_reader.LocalName == "transition-key" && value.IndexOf(':') is > 0 and int colon)
+            {
+                // Without the action's number, which no decision reads, the results of one transition have the same key.
+                value = value[colon..];
+            }
+
             if (length > SharedLength)
             {
                 return value.ToString();
             }
 
-            if (!_known.TryGetValue(value, out string? known))
-            {
-                _values.Add(known = value.ToString());
-            }
-
-            return known;
+            ref string? known = ref _recent[(uint)string.GetHashCode(value) % RecentCount];
+            return known is not null && value.SequenceEqual(known) ? known : known = value.ToString();
         }
     }
 }

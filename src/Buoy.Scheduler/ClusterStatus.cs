@@ -54,11 +54,11 @@ public sealed class ClusterStatus
     internal Cluster Cluster { get; }
 
     /// <summary>In list order.</summary>
-    public IReadOnlyList<NodeStatus> Nodes { get; private init; } = [];
+    public IReadOnlyList<NodeStatus> Nodes => field ??= [.. Cluster.Nodes.Select(NodeOf)];
 
     /// <summary>Top-level resources in list order, their parts below them.</summary>
-    public IReadOnlyList<ResourceStatus> Resources { get; private init; } = [];
-    public IReadOnlyList<FailedAction> FailedActions { get; private init; } = [];
+    public IReadOnlyList<ResourceStatus> Resources => field ??= [.. Cluster.Resources.Select(ResourceOf)];
+    public IReadOnlyList<FailedAction> FailedActions => field ??= [.. Cluster.Failures.Select(FailureOf)];
     public bool HasQuorum => Cluster.HasQuorum;
     public bool MaintenanceMode => Cluster.Options.MaintenanceMode;
     public bool FencingEnabled => Cluster.Options.FencingEnabled;
@@ -73,12 +73,7 @@ public sealed class ClusterStatus
     /// <summary>Reads configuration and status at a time (which decides expiries).</summary>
     public static ClusterStatus Unpack(XElement cib, DateTimeOffset now) => Of(Run.Unpack(cib, now, null).Cluster);
 
-    internal static ClusterStatus Of(Cluster cluster) => new(cluster)
-    {
-        Nodes = [.. cluster.Nodes.Select(NodeOf)],
-        Resources = [.. cluster.Resources.Select(ResourceOf)],
-        FailedActions = [.. cluster.Failures.Select(FailureOf)],
-    };
+    internal static ClusterStatus Of(Cluster cluster) => new(cluster);
 
     /// <summary>Ids of all leafs, instances of clones with their numbers.</summary>
     public IEnumerable<string> InstanceIds => Cluster.Resources.SelectMany(r => r.Leafs())

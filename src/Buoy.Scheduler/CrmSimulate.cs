@@ -38,7 +38,7 @@ public static class CrmSimulate
     /// </returns>
     public static int Run(
         IReadOnlyList<string> args, DateTimeOffset now, Func<string, TextReader> open, Action<string, string> writeFile,
-        Action<string> write)
+        Action<ReadOnlySpan<char>> write)
     {
         if (Parse(args, out string error) is not { } options)
         {
@@ -79,7 +79,18 @@ public static class CrmSimulate
 
         bool simulate = options.Has('S') || options.Has('X'), quiet = options.Has('Q');
         SimulateReport report = SimulateReport.Create(cib, set ?? now, Parts(options, failures, simulate), time);
-        write(quiet ? (options.Has('s') ? report.Scores : "") + report.Utilization : report.Text);
+        if (quiet)
+        {
+            write((options.Has('s') ? report.Scores : "") + report.Utilization);
+        }
+        else
+        {
+            foreach (ReadOnlyMemory<char> piece in report.Pieces.GetChunks())
+            {
+                write(piece.Span);
+            }
+        }
+
         if (options.Has('V'))
         {
             write(string.Concat(report.Transition.Problems.Select(p => $"{p}\n")));
@@ -136,7 +147,8 @@ public static class CrmSimulate
         }
     }
 
-    private static int Read(Options options, Func<string, TextReader> open, Action<string> write, out XElement? cib)
+    private static int Read(
+        Options options, Func<string, TextReader> open, Action<ReadOnlySpan<char>> write, out XElement? cib)
     {
         cib = null;
         string? file = options.Value('x') ?? (options.Has('p') ? "-" : null);

@@ -99,7 +99,8 @@ public static class OperationDigest
     /// <summary>MD5 of a blank, the parameters as one XML element, and a newline.</summary>
     public static string Digest(IEnumerable<KeyValuePair<string, string>> sorted)
     {
-        var text = new StringBuilder(" <parameters");
+        const int UsualLength = 64;
+        var text = new StringBuilder(" <parameters", UsualLength);
         foreach ((string name, string value) in sorted)
         {
             text.Append(' ').Append(name).Append("=\"").Append(XmlText.Escape(value)).Append('"');

@@ -200,7 +200,7 @@ internal sealed class Run
             }
 
             cluster.InstanceCount++;
-            ResourceRole? target = Roles.Parse(leaf.Meta.GetValueOrDefault("target-role"));
+            ResourceRole? target = leaf.TargetRole;
             if (target == ResourceRole.Stopped || (target == ResourceRole.Unpromoted && leaf.IsPromotable))
             {
                 cluster.DisabledCount++;

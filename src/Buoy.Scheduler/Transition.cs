@@ -62,15 +62,12 @@ public sealed record GraphAction
     /// <summary>Resource parameters and CRM_meta_*, as in the graph's <c>attributes</c> element.</summary>
     public IReadOnlyDictionary<string, string> Attributes
     {
-        get => _attributes ??= AttributeSource?.Invoke() ?? _none;
+        get => _attributes ??= Planned is null ? _none : GraphActions.Attributes(Planned, Kind);
         init => _attributes = value;
     }
 
-    /// <summary>Makes the attributes when somebody asks for them: of most actions nobody does.</summary>
-    internal Func<IReadOnlyDictionary<string, string>>? AttributeSource { get; init; }
-
-    /// <summary>Makes the digest that the operation is recorded with; null = it follows from the attributes.</summary>
-    internal Func<string>? DigestSource { get; init; }
+    /// <summary>Where the attributes come from when somebody asks for them: of most actions nobody does.</summary>
+    internal PlannedAction? Planned { get; init; }
 
     private static readonly Dictionary<string, string> _none = [];
     private IReadOnlyDictionary<string, string>? _attributes;

@@ -41,7 +41,7 @@ public sealed class CrmSimulateTests
               <expression id="e" attribute="#uname" operation="eq" value="{node}"/></rule></rsc_location>
             """);
         string text = "";
-        CrmSimulate.Run(["-s", "-x", "x"], SmallCib.Now, _ => new StringReader(cib), (_, _) => { }, t => text += t);
+        CrmSimulate.Run(["-s", "-x", "x"], SmallCib.Now, _ => new StringReader(cib), (_, _) => { }, t => text += $"{t}");
         Assert.Contains($"r allocation score on n1: {score}\n", text);
     }
 
@@ -82,7 +82,7 @@ public sealed class CrmSimulateTests
                 string text = "";
                 CrmSimulate.Run(
                     ["-x", "f", "-S", .. more], SmallCib.Now, _ => new StringReader(cib.ToString()), (_, _) => { },
-                    t => text += t);
+                    t => text += $"{t}");
                 return text;
             }
 
@@ -109,7 +109,7 @@ public sealed class CrmSimulateTests
     {
         string text = "";
         string[] args = option.Length == 0 ? ["-x", "f"] : ["-x", "f", option];
-        code = CrmSimulate.Run(args, SmallCib.Now, _ => new StringReader(Cib), (_, _) => { }, t => text += t);
+        code = CrmSimulate.Run(args, SmallCib.Now, _ => new StringReader(Cib), (_, _) => { }, t => text += $"{t}");
         return text;
     }
 }

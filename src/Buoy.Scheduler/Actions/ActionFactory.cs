@@ -17,12 +17,12 @@ internal sealed class ActionFactory(Cluster cluster)
     /// </summary>
     public PlannedAction Plan(Resource resource, string task, Node? node, bool optional, long intervalMs = 0)
     {
-        string key = Key(resource, task, intervalMs);
-        PlannedAction? action = Find(resource, task, node, intervalMs, exact: false)
-            ?? Find(resource, task, null, intervalMs);
+        PlannedAction? newest = Find(resource, task, null, intervalMs, exact: false);
+        PlannedAction? action = newest is null || node is null ? newest
+            : Find(resource, task, node, intervalMs) ?? Find(resource, task, null, intervalMs);
         if (action is null)
         {
-            action = Create(resource, task, key, intervalMs, node);
+            action = Create(resource, task, newest?.Key ?? Key(resource, task, intervalMs), intervalMs, node);
             action.Optional = optional;
         }
         else

@@ -12,13 +12,8 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderBook 
 
     private void Check(bool late)
     {
-        foreach (History history in cluster.Histories.OrderBy(h => h.Node.Index).ToArray())
+        foreach (History history in cluster.Histories.Where(h => NeedsLook(h, late)).OrderBy(h => h.Node.Index))
         {
-            if (late != history.Resource.Parameters.DependsOnHost)
-            {
-                continue;
-            }
-
             Node node = history.Node;
             Resource leaf = history.Resource;
             if (!node.Available && !node.Maintenance)
@@ -66,6 +61,11 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderBook 
     }
 
     private readonly FailCounts _failCounts = new(cluster);
+
+    /// <summary>Most histories of a large cluster only say that something does not run on a node.</summary>
+    private static bool NeedsLook(History history, bool late) => late == history.Resource.Parameters.DependsOnHost
+        && (history.Resource.Removed || history.Resource.ActiveOn.Contains(history.Node)
+            || AgentChanged(history, history.Resource));
 
     private static bool AgentChanged(History history, Resource leaf) =>
         history.Class != leaf.Class || history.Type != leaf.Type

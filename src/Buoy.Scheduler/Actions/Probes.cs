@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Buoy.Scheduler;
 
 /// <summary>Probes: asks each node once about each resource (scheduler.md, "Probes").</summary>
@@ -108,7 +106,7 @@ internal sealed class Probes(
     {
         if (machine.Role <= ResourceRole.Stopped)
         {
-            if (machine is { Assigned: not null, KnownOn.Count: 0 })
+            if (machine is { Assigned: not null, KnownOn.IsEmpty: true })
             {
                 orders.Add(machine, "monitor", leaf.Top, "start", OrderKinds.Sequence);
             }
@@ -170,27 +168,23 @@ internal sealed class Probes(
             return;
         }
 
+        bool isFirst = ActionFactory.Find(leaf, "monitor", null, exact: false) is null;
         PlannedAction probe = actions.Plan(leaf, "monitor", node, optional: false);
         probe.Optional = false;
-        int? expected = !leaf.ActiveOn.Contains(node) ? 7 : leaf.Role == ResourceRole.Promoted ? 8 : null;
-        probe.ExpectedRc = expected;
-        if (expected is int rc)
-        {
-            probe.Meta["op_target_rc"] = rc.ToString(CultureInfo.InvariantCulture);
-        }
+        probe.ExpectedRc = !leaf.ActiveOn.Contains(node) ? 7 : leaf.Role == ResourceRole.Promoted ? 8 : null;
 
         unfencing.BeforeProbe(probe);
         Resource first = leaf.IsInClone ? leaf.Top : leaf;
-        OrderKinds kinds = OrderKinds.Sequence;
-        if (!probe.Runnable && !first.ActiveNodes().Any())
+        if (isFirst)
         {
-            kinds |= OrderKinds.Gate;
+            // By name, these hold for the probes on all nodes.
+            orders.Add(leaf, "monitor", first, "start", OrderKinds.Sequence);
+            orders.Add(leaf, "monitor", leaf, "reload-agent", OrderKinds.Sequence);
         }
 
-        orders.Add(OrderSide.Of(probe), OrderSide.Of(first, "start"), kinds);
-        if (ActionFactory.Find(leaf, "reload-agent", null, 0, exact: false) is not null)
+        if (!probe.Runnable && !first.ActiveNodes().Any())
         {
-            orders.Add(OrderSide.Of(probe), OrderSide.Of(leaf, "reload-agent"), OrderKinds.Sequence);
+            orders.Add(OrderSide.Of(probe), OrderSide.Of(first, "start"), OrderKinds.Gate);
         }
 
         if (leaf.InBundle?.Bundle is { } bundle && bundle.Replicas.Exists(r => r.Container == leaf))

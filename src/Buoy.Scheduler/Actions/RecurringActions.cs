@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Buoy.Scheduler;
 
 /// <summary>
@@ -83,7 +81,7 @@ internal sealed class RecurringActions(Cluster cluster, ActionFactory actions, O
 
         if (leaf.NextRole == ResourceRole.Promoted)
         {
-            SetExpected(action, 8);
+            action.ExpectedRc = 8;
         }
 
         if (leaf.Managed)
@@ -150,7 +148,7 @@ internal sealed class RecurringActions(Cluster cluster, ActionFactory actions, O
             PlannedAction? running = ActionFactory.Find(leaf, op.Name, node, op.IntervalMs);
             bool optional = running is { Reschedule: false };
             PlannedAction action = actions.Plan(leaf, op.Name, node, optional, op.IntervalMs);
-            SetExpected(action, 7);
+            action.ExpectedRc = 7;
             if (leaf.Managed)
             {
                 foreach (PlannedAction probe in
@@ -185,11 +183,5 @@ internal sealed class RecurringActions(Cluster cluster, ActionFactory actions, O
                 action.Runnable = false;
             }
         }
-    }
-
-    private static void SetExpected(PlannedAction action, int rc)
-    {
-        action.ExpectedRc = rc;
-        action.Meta["op_target_rc"] = rc.ToString(CultureInfo.InvariantCulture);
     }
 }

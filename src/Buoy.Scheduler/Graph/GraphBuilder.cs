@@ -6,6 +6,8 @@ namespace Buoy.Scheduler;
 internal sealed class GraphBuilder(Cluster cluster, Notifications notifications)
 {
     private readonly List<Synapse> _synapses = [];
+    private readonly Dictionary<PlannedAction, Relation> _merged = [];
+    private readonly List<int> _inputs = [];
 
     public List<Synapse> Build()
     {
@@ -98,16 +100,16 @@ internal sealed class GraphBuilder(Cluster cluster, Notifications notifications)
         action.InGraph = true;
         MergeInputs(action);
         action.SynapseId = _synapses.Count;
-        var inputs = new List<int>(action.Inputs.Count);
+        _inputs.Clear();
         foreach (Relation relation in action.Inputs)
         {
             if (IsInput(relation))
             {
-                inputs.Add(relation.First.Id);
+                _inputs.Add(relation.First.Id);
             }
         }
 
-        action.GraphInputs = inputs;
+        action.GraphInputs = _inputs.ToArray();
         _synapses.Add(new Synapse(
             action.SynapseId, Math.Max(Math.Max(0, action.Priority), action.Resource?.ConfiguredPriority ?? 0),
             GraphActions.Describe(cluster, action), action.GraphInputs));
@@ -134,9 +136,9 @@ internal sealed class GraphBuilder(Cluster cluster, Notifications notifications)
     }
 
     /// <summary>One relation is left from each action before it.</summary>
-    private static void MergeInputs(PlannedAction action)
+    private void MergeInputs(PlannedAction action)
     {
-        var merged = action.Inputs.Count > 1 ? new Dictionary<PlannedAction, Relation>(action.Inputs.Count) : null;
+        _merged.Clear();
         foreach (Relation relation in action.Inputs)
         {
             if (relation.Has(OrderKinds.Anti | OrderKinds.Load) && !HoldsOnNode(relation))
@@ -144,19 +146,19 @@ internal sealed class GraphBuilder(Cluster cluster, Notifications notifications)
                 relation.Kinds = OrderKinds.None;
             }
 
-            if (relation.Kinds == OrderKinds.None || merged is null)
+            if (relation.Kinds == OrderKinds.None)
             {
                 continue;
             }
 
-            if (merged.TryGetValue(relation.First, out Relation? known))
+            if (_merged.TryGetValue(relation.First, out Relation? known))
             {
                 known.Kinds |= relation.Kinds;
                 relation.Kinds = OrderKinds.None;
             }
             else
             {
-                merged[relation.First] = relation;
+                _merged[relation.First] = relation;
             }
         }
     }
@@ -276,7 +278,7 @@ internal static class GraphActions
 
         bool named = kind != ActionKind.Pseudo || action.IsFencing;
         int timeout = (int)Math.Min(
-            int.MaxValue, Values.Number(action.Meta.GetValueOrDefault("timeout")) ?? OperationTable.DefaultTimeoutMs);
+            int.MaxValue, Values.Number(action.Timeout) ?? OperationTable.DefaultTimeoutMs);
         return new GraphAction
         {
             Id = action.Id,
@@ -287,15 +289,12 @@ internal static class GraphActions
             IntervalMs = action.IntervalMs,
             Node = named ? action.Node?.Name : null,
             NodeId = named ? action.Node?.Id : null,
-            Resource = resource is null || kind == ActionKind.Pseudo ? null : Identity(resource),
+            Resource = resource is null || kind == ActionKind.Pseudo ? null : resource.InGraph ??= Identity(resource),
             DisplayName = resource is null ? null : byCluster ? Identity(resource).Id : DisplayName(cluster, resource),
             TargetRc = action.ExpectedRc ?? 0,
             TimeoutMs = timeout,
-            AttributeSource = () => Attributes(action, kind),
-            DigestSource = resource is { IsLeaf: true } leaf && kind == ActionKind.Resource && action.Node is { } node
-                ? () => leaf.Parameters.Digest(leaf.Operations, action.Task, action.IntervalMs, timeout, node)
-                : null,
-            Downed = Downed(cluster, action),
+            Planned = action,
+            Downed = action.Task is "stonith" or "do_shutdown" or "stop" ? Downed(cluster, action) : [],
             Maintenance = action.Maintenance.Count == 0
                 ? [] : [.. action.Maintenance.Select(n => (n.Id, n.Maintenance))],
             Router = Router(action),
@@ -362,7 +361,7 @@ internal static class GraphActions
             id, longId != id ? longId : null, resource.Class, resource.Provider, resource.Type);
     }
 
-    private static SortedDictionary<string, string> Attributes(PlannedAction action, ActionKind kind)
+    public static SortedDictionary<string, string> Attributes(PlannedAction action, ActionKind kind)
     {
         var attributes = new SortedDictionary<string, string>(StringComparer.Ordinal);
         Resource? resource = action.Resource;
@@ -383,6 +382,11 @@ internal static class GraphActions
         foreach ((string name, string value) in action.Meta)
         {
             attributes["CRM_meta_" + name.Replace('-', '_')] = value;
+        }
+
+        if (action.ExpectedRc is int rc)
+        {
+            attributes["CRM_meta_op_target_rc"] = rc.ToString(CultureInfo.InvariantCulture);
         }
 
         if (kind != ActionKind.Pseudo && action.Node is { } node)

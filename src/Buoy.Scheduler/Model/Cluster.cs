@@ -96,11 +96,24 @@ internal sealed class Cluster(ClusterOptions options, DateTimeOffset now)
     public HashSet<string> HistoryIds =>
         _historyIds ??= [.. AllLeafs().Select(l => l.HistoryId).OfType<string>()];
 
-    public IEnumerable<Resource> AllLeafs() => Resources.SelectMany(r => r.Leafs());
+    public IEnumerable<Resource> AllLeafs() => AllResources().Where(r => r.IsLeaf);
 
-    public IEnumerable<Resource> AllResources() => Resources.SelectMany(Below);
+    /// <summary>Each resource before its parts.</summary>
+    public List<Resource> AllResources()
+    {
+        var all = new List<Resource>(_byId.Count);
+        Add(Resources);
+        return all;
 
-    private static IEnumerable<Resource> Below(Resource r) => r.Children.SelectMany(Below).Prepend(r);
+        void Add(List<Resource> some)
+        {
+            foreach (Resource resource in some)
+            {
+                all.Add(resource);
+                Add(resource.Children);
+            }
+        }
+    }
 }
 
 internal sealed class Ticket(string id)

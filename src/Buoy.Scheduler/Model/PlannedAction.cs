@@ -39,8 +39,10 @@ internal sealed class PlannedAction(
     public bool ByCluster { get; set; }
     public int Priority { get; set; }
     public string? Reason { get; set; }
-    public OnFail OnFail { get; set; }
-    public ActionMeta Meta { get; } = new(meta);
+    public ActionMeta Meta => field ??= new(meta);
+
+    /// <summary>As configured, in milliseconds.</summary>
+    public string? Timeout => meta?.GetValueOrDefault("timeout");
     public int? ExpectedRc { get; set; }
 
     /// <summary>Of the event that tells remote nodes of their maintenance: those for which it changes.</summary>

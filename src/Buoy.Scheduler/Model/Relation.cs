@@ -38,7 +38,7 @@ internal sealed class Relation(PlannedAction first, PlannedAction then, OrderKin
 }
 
 /// <summary>One side of an ordering that is not bound yet: an action, or a resource's actions by task.</summary>
-internal readonly record struct OrderSide(Resource? Resource, string? Task, PlannedAction? Action, long IntervalMs = 0)
+internal readonly record struct OrderSide(Resource? Resource, string? Task, PlannedAction? Action)
 {
     public static OrderSide Of(Resource resource, string task) => new(resource, task, null);
     public static OrderSide Of(PlannedAction action) => new(action.Resource, null, action);

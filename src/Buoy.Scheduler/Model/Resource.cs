@@ -46,6 +46,8 @@ internal sealed class BundleOptions
 
     /// <summary>The clone of what runs inside; null where nothing is configured.</summary>
     public Resource? Inner { get; set; }
+
+    public BundleReplica? On(Node guest) => Replicas.Find(r => r.Connection?.Connects == guest);
 }
 
 /// <summary>Clone options (scheduler.md, "Resources").</summary>
@@ -87,7 +89,7 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     public string Class { get; init; } = "";
     public string? Provider { get; init; }
     public string Type { get; init; } = "";
-    public Dictionary<string, string> Meta { get; init; } = [];
+    public required Dictionary<string, string> Meta { get; init; }
     public OperationTable Operations { get; init; } = OperationTable.Empty;
     public ParameterSource Parameters { get; init; } = ParameterSource.None;
     public CloneOptions? Clone { get; init; }
@@ -98,7 +100,7 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
 
     /// <summary>What it lives in: it starts after that, and stops with it.</summary>
     public Resource? Container { get; set; }
-    public List<Resource> Contents { get; } = [];
+    public List<Resource> Contents => field ??= [];
 
     /// <summary>The guest node that it is the machine of.</summary>
     public Node? Guest => Contents.Find(c => c.Connects is not null)?.Connects;
@@ -117,10 +119,12 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     public bool Collocated { get; init; } = true;
 
     /// <summary>Tickets without which it cannot be promoted.</summary>
-    public List<Ticket> PromotionTickets { get; } = [];
+    public List<Ticket> PromotionTickets => field ??= [];
     public bool AllowMigrate { get; set; }
     public bool AllowUnhealthy { get; init; }
     public Requirement Requires { get; init; }
+    /// <summary>As configured; null where none is.</summary>
+    public ResourceRole? TargetRole { get; set; }
     public int MigrationThreshold { get; init; } = Score.Infinity;
 
     /// <summary>Seconds after which failures count no longer; 0 = never.</summary>
@@ -132,7 +136,7 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     /// <summary>Its connection failed, and the time is not over.</summary>
     public bool WaitsToReconnect { get; set; }
     public MultipleActive MultipleActive { get; init; }
-    public Dictionary<string, int> Utilization { get; set; } = [];
+    public Dictionary<string, int> Utilization { get => field ??= []; set; }
 
     // State
     public bool Managed { get; set; } = true;
@@ -148,9 +152,9 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     public ResourceRole Role { get; set; } = ResourceRole.Stopped;
     public ResourceRole NextRole { get; set; } = ResourceRole.Unknown;
     public List<Node> ActiveOn { get; } = [];
-    public HashSet<Node> KnownOn { get; } = [];
-    public Dictionary<Node, MaskedProbe> MaskedProbes { get; } = [];
-    public List<Node> DanglingSources { get; } = [];
+    public NodeSet KnownOn { get; } = new();
+    public Dictionary<Node, MaskedProbe> MaskedProbes => field ??= [];
+    public List<Node> DanglingSources => field ??= [];
     public Node? PartialSource { get; set; }
     public Node? PartialTarget { get; set; }
 
@@ -164,10 +168,10 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
 
     // Placement
     public ScoreTable Scores { get; set; } = null!;
-    public Dictionary<Node, Discovery> DiscoveryModes { get; } = [];
+    public Dictionary<Node, Discovery> DiscoveryModes => field ??= [];
     public bool ExclusiveDiscovery { get; set; }
-    public List<Colocation> With { get; } = [];
-    public List<Colocation> WithThis { get; } = [];
+    public List<Colocation> With => field ??= [];
+    public List<Colocation> WithThis => field ??= [];
     public Node? Assigned { get; set; }
     public bool IsAssigned { get; set; }
     public bool IsAssigning { get; set; }
@@ -180,8 +184,11 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
     // Actions, in the order of creation
     public List<PlannedAction> Actions { get; } = [];
 
+    /// <summary>How its actions name it in the graph.</summary>
+    public GraphResource? InGraph { get; set; }
+
     /// <summary>Of a notifying clone: the events around its tasks.</summary>
-    public List<NotifyEvents> Notifications { get; } = [];
+    public List<NotifyEvents> Notifications => field ??= [];
 
     public NotifyEvents? Notified(string task) => Notifications.Find(n => n.Task == task);
 

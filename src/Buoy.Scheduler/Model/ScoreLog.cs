@@ -8,29 +8,24 @@ namespace Buoy.Scheduler;
 /// </summary>
 internal sealed class ScoreLog : IReadOnlyList<ScoreLine>
 {
-    private readonly List<(string Function, Resource Resource, Node? Node, int Score)> _entries = [];
+    private readonly List<(string Function, Resource Resource, ScoreTable? Table, Node? Node, int Score)> _entries = [];
 
-    public int Count => _entries.Count;
+    public int Count => Lines.Count;
 
-    public ScoreLine this[int index]
-    {
-        get
-        {
-            (string function, Resource resource, Node? node, int score) = _entries[index];
-            return new ScoreLine(function, resource.Id, node?.Name ?? "", Score.Format(score));
-        }
-    }
+    private List<ScoreLine> Lines => field ??= [.. _entries.SelectMany(
+        e => e.Table?.Entries.Select(s => (s.Node.Name, s.Score)) ?? [(e.Node?.Name ?? "", e.Score)],
+        (e, s) => new ScoreLine(e.Function, e.Resource.Id, s.Name, Score.Format(s.Score)))];
+
+    public ScoreLine this[int index] => Lines[index];
 
     public void Add(string function, Resource resource, Node? node, int score) =>
-        _entries.Add((function, resource, node, score));
+        _entries.Add((function, resource, null, node, score));
 
-    public IEnumerator<ScoreLine> GetEnumerator()
-    {
-        for (int i = 0; i < Count; i++)
-        {
-            yield return this[i];
-        }
-    }
+    /// <summary>The resource's whole table as it is now.</summary>
+    public void Add(string function, Resource resource) =>
+        _entries.Add((function, resource, resource.Scores.Copy(), null, 0));
+
+    public IEnumerator<ScoreLine> GetEnumerator() => Lines.GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 }

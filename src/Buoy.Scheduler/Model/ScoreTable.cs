@@ -1,14 +1,16 @@
 namespace Buoy.Scheduler;
 
 /// <summary>Node → score of one resource, kept and walked in node list order. A node may be missing.</summary>
-internal sealed class ScoreTable(IReadOnlyList<Node> nodes)
+internal sealed class ScoreTable(List<Node> nodes)
 {
-    private readonly int?[] _scores = new int?[nodes.Count];
+    // A score and its presence in one number: half the room of a nullable one, and 0 means none.
+    private const int Offset = 1 << 30;
+    private readonly int[] _scores = new int[nodes.Count];
 
     public int? this[Node node]
     {
-        get => _scores[node.Index];
-        set => _scores[node.Index] = value;
+        get => _scores[node.Index] is not 0 and int stored ? stored - Offset : null;
+        set => _scores[node.Index] = value + Offset ?? 0;
     }
 
     public IEnumerable<(Node Node, int Score)> Entries
@@ -17,7 +19,7 @@ internal sealed class ScoreTable(IReadOnlyList<Node> nodes)
         {
             foreach (Node node in nodes)
             {
-                if (_scores[node.Index] is int score)
+                if (this[node] is int score)
                 {
                     yield return (node, score);
                 }
@@ -25,29 +27,45 @@ internal sealed class ScoreTable(IReadOnlyList<Node> nodes)
         }
     }
 
-    public bool Contains(Node node) => _scores[node.Index] is not null;
+    public bool Contains(Node node) => this[node] is not null;
 
     /// <summary>Adds to a node's score; a node not in the table enters with exactly this score.</summary>
     public void Add(Node node, int score) =>
-        _scores[node.Index] = _scores[node.Index] is int old ? Score.Add(old, score) : score;
+        this[node] = this[node] is int old ? Score.Add(old, score) : score;
 
     /// <summary>Adds to every node of the table.</summary>
     public void AddAll(int score)
     {
-        for (int i = 0; i < _scores.Length; i++)
+        foreach (Node node in nodes)
         {
-            if (_scores[i] is int old)
+            if (this[node] is int old)
             {
-                _scores[i] = Score.Add(old, score);
+                this[node] = Score.Add(old, score);
             }
         }
+    }
+
+    /// <summary>The highest score among the available nodes whose place has this value of an attribute.</summary>
+    public int Best(string attribute, string value)
+    {
+        int best = -Score.Infinity;
+        foreach (Node node in nodes)
+        {
+            if (this[node] is int score && score > best && node.Available
+                && string.Equals(node.Place.Attribute(attribute), value, StringComparison.OrdinalIgnoreCase))
+            {
+                best = score;
+            }
+        }
+
+        return best;
     }
 
     public bool AnyAvailable()
     {
         foreach (Node node in nodes)
         {
-            if (_scores[node.Index] is >= 0 && node.Available)
+            if (this[node] is >= 0 && node.Available)
             {
                 return true;
             }

@@ -16,10 +16,13 @@ internal sealed class OrderBinder(Cluster cluster, ActionFactory actions, OrderB
 
     private void Bind(PendingOrder order)
     {
-        PlannedAction[] firsts = order.First.Action is { } single
-            ? [single]
-            : order.First.Resource is { } resource ? FindFirst(resource, order.First) : [];
-        foreach (PlannedAction first in firsts)
+        if (order.First.Action is { } single)
+        {
+            BindThen(single, order);
+            return;
+        }
+
+        foreach (PlannedAction first in FindFirst(order.First.Resource!, order.First))
         {
             BindThen(first, order);
         }
@@ -27,7 +30,7 @@ internal sealed class OrderBinder(Cluster cluster, ActionFactory actions, OrderB
 
     private PlannedAction[] FindFirst(Resource resource, OrderSide side)
     {
-        PlannedAction[] found = Matching(resource, side.Task!, side.IntervalMs);
+        PlannedAction[] found = Matching(resource, side.Task!);
         if (found.Length > 0)
         {
             return found;
@@ -46,33 +49,40 @@ internal sealed class OrderBinder(Cluster cluster, ActionFactory actions, OrderB
             return [];
         }
 
-        return [actions.Plan(resource, side.Task!, null, optional: true, side.IntervalMs)];
+        return [actions.Plan(resource, side.Task!, null, optional: true)];
     }
 
     private void BindThen(PlannedAction first, PendingOrder order)
     {
         OrderKinds kinds = order.Kinds;
-        PlannedAction[] thens = order.Then.Action is { } single
-            ? [single]
-            : order.Then.Resource is { } resource ? Matching(resource, order.Then.Task!, order.Then.IntervalMs) : [];
         if (first.MigrationAbort && first.Resource == order.Then.Resource)
         {
             kinds &= ~OrderKinds.NeedThen;
         }
 
-        foreach (PlannedAction then in thens)
+        if (order.Then.Action is { } single)
         {
-            orders.Relate(first, then, kinds);
+            orders.Relate(first, single, kinds);
+            return;
+        }
+
+        List<PlannedAction> all = order.Then.Resource!.Actions;
+        for (int i = all.Count - 1; i >= 0; i--)
+        {
+            if (all[i].IntervalMs == 0 && all[i].Task == order.Then.Task)
+            {
+                orders.Relate(first, all[i], kinds);
+            }
         }
     }
 
     /// <summary>Newest first. There are orderings by the hundred thousand, and mostly one action or none.</summary>
-    private static PlannedAction[] Matching(Resource resource, string task, long intervalMs)
+    private static PlannedAction[] Matching(Resource resource, string task)
     {
         int count = 0;
         foreach (PlannedAction a in resource.Actions)
         {
-            count += a.IntervalMs == intervalMs && a.Task == task ? 1 : 0;
+            count += a.IntervalMs == 0 && a.Task == task ? 1 : 0;
         }
 
         if (count == 0)
@@ -83,7 +93,7 @@ internal sealed class OrderBinder(Cluster cluster, ActionFactory actions, OrderB
         var found = new PlannedAction[count];
         foreach (PlannedAction a in resource.Actions)
         {
-            if (a.IntervalMs == intervalMs && a.Task == task)
+            if (a.IntervalMs == 0 && a.Task == task)
             {
                 found[--count] = a;
             }

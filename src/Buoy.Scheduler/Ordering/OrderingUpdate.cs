@@ -19,7 +19,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
 
     public void Run()
     {
-        foreach (PlannedAction action in Enumerable.Reverse(cluster.Actions).ToArray())
+        foreach (PlannedAction action in Enumerable.Reverse(cluster.Actions))
         {
             if (!action.Runnable)
             {
@@ -28,7 +28,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         }
 
         new ProbeOrders(cluster, orders).AddAll();
-        foreach (PlannedAction action in Enumerable.Reverse(cluster.Actions).ToArray())
+        foreach (PlannedAction action in Enumerable.Reverse(cluster.Actions))
         {
             Update(action);
         }
@@ -105,7 +105,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
             thenChanged = then.Runnable != wasRunnable;
         }
 
-        PlannedAction[] parts = [.. _changedParts.Skip(partsBefore)];
+        PlannedAction[] parts = _changedParts.Count == partsBefore ? [] : [.. _changedParts.Skip(partsBefore)];
         _changedParts.RemoveRange(partsBefore, parts.Length);
         if (thenChanged && wasRunnable && !then.Runnable)
         {

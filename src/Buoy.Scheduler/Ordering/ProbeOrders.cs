@@ -5,6 +5,9 @@ namespace Buoy.Scheduler;
 /// </summary>
 internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
 {
+    private readonly List<PlannedAction> _stops = [];
+    private readonly HashSet<PlannedAction> _seen = [];
+
     public void AddAll()
     {
         foreach (Resource leaf in cluster.AllLeafs())
@@ -12,7 +15,7 @@ internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
             BeforeRestarts(leaf);
         }
 
-        foreach (PendingOrder order in cluster.Orders)
+        foreach (PendingOrder order in cluster.Orders.Where(o => (o.First.Task ?? o.First.Action!.Task) == "stop"))
         {
             BeforeConsequencesOfStop(order);
         }
@@ -21,18 +24,16 @@ internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
     /// <summary>A start that a probe makes needless restarts nothing: so nothing stops for it before the answer.</summary>
     private void BeforeRestarts(Resource leaf)
     {
-        var stops = new List<PlannedAction>();
-        var seen = new HashSet<PlannedAction>();
         foreach (PlannedAction probe in leaf.Actions.Where(IsProbe))
         {
-            stops.Clear();
-            seen.Clear();
+            _stops.Clear();
+            _seen.Clear();
             foreach (Relation relation in probe.Outputs)
             {
-                Follow(leaf, relation.Then, seen, stops);
+                Follow(leaf, relation.Then);
             }
 
-            foreach (PlannedAction stop in stops)
+            foreach (PlannedAction stop in _stops)
             {
                 orders.Relate(probe, stop, OrderKinds.Sequence);
             }
@@ -59,9 +60,9 @@ internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
     private void BeforeConsequencesOfStop(PendingOrder order)
     {
         Resource? a = order.First.Resource;
-        string? task = order.First.Action?.Task ?? order.First.Task;
         Resource? b = order.Then.Resource;
-        if (a is null || task != "stop" || a == b || order.Then.Action is { IsFencing: true }
+        if (a is null || ActionFactory.Find(a, "monitor", null, exact: false) is null
+            || a == b || order.Then.Action is { IsFencing: true }
             || (b is not null && a.Container == b && order.Then.Task != "migrate_to"))
         {
             return;
@@ -72,8 +73,8 @@ internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
         PlannedAction[] thens = order.Then.Action is { } single
             ? [single]
             : b is null
-            ? [] : [.. b.Actions.Where(x => x.Task == order.Then.Task && x.IntervalMs == order.Then.IntervalMs)];
-        foreach (PlannedAction probe in a.Actions.Where(IsProbe).ToArray())
+            ? [] : [.. b.Actions.Where(x => x.Task == order.Then.Task && x.IntervalMs == 0)];
+        foreach (PlannedAction probe in a.Actions.Where(IsProbe))
         {
             foreach (PlannedAction then in thens)
             {
@@ -88,9 +89,9 @@ internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
     }
 
     /// <summary>Collects what stops because other leafs start as a required consequence of an action.</summary>
-    private void Follow(Resource probed, PlannedAction after, HashSet<PlannedAction> seen, List<PlannedAction> stops)
+    private void Follow(Resource probed, PlannedAction after)
     {
-        if (!seen.Add(after))
+        if (!_seen.Add(after))
         {
             return;
         }
@@ -102,7 +103,7 @@ internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
             {
                 if (action.Task == down && !action.Pseudo)
                 {
-                    stops.Add(action);
+                    _stops.Add(action);
                 }
             }
         }
@@ -117,7 +118,7 @@ internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
                 && relation.Then is not { Node: null, Pseudo: false, Optional: true, Shown: false };
             if (toPart || relation.Has(OrderKinds.NeedThen))
             {
-                Follow(probed, relation.Then, seen, stops);
+                Follow(probed, relation.Then);
             }
         }
     }

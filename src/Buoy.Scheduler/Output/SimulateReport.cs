@@ -84,9 +84,8 @@ public sealed class SimulateReport
         if (parts.Simulate)
         {
             CibAfter = parts.InPlace ? cib : new XElement(cib);
-            Section(
-                _text, "Executing Cluster Transition:", 
-                Simulation.ExecuteInPlace(CibAfter, Transition, now, parts.Failures, parts.Brief), given: true);
+            Section(_text, "Executing Cluster Transition:", []);
+            Simulation.ExecuteInPlace(CibAfter, Transition, now, parts.Failures, _text, parts.Brief);
             if (timeLine is not null)
             {
                 _text.Append(timeLine).Append('\n');
@@ -109,6 +108,9 @@ public sealed class SimulateReport
 
     /// <summary>The whole output of <c>-S</c>.</summary>
     public string Text => _text.ToString();
+
+    /// <summary>The same in pieces: that of a large cluster has many megabytes.</summary>
+    internal StringBuilder Pieces => _text;
 
     /// <summary>The score lines of <c>-s</c>.</summary>
     public string Scores => ScoreText(Transition);
@@ -179,15 +181,14 @@ public sealed class SimulateReport
         return text.ToString();
     }
 
-    /// <param name="given">The lines have their bullets, where they need one.</param>
-    private static void Section(StringBuilder text, string title, IEnumerable<string> lines, bool given = false)
+    private static void Section(StringBuilder text, string title, IEnumerable<string> lines)
     {
         text.Append('\n').Append(title).Append('\n');
         foreach (string line in lines)
         {
             bool bulleted = line.StartsWith("* ", StringComparison.Ordinal);
             text.Append(
-                bulleted ? "  " : given || title.StartsWith("Performing", StringComparison.Ordinal) ? "" : "  * ")
+                bulleted ? "  " : title.StartsWith("Performing", StringComparison.Ordinal) ? "" : "  * ")
                 .Append(line).Append('\n');
         }
     }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Xml.Linq;
 
 namespace Buoy.Scheduler;
@@ -14,54 +15,58 @@ public static class Simulation
         XElement cib, Transition transition, DateTimeOffset now)
     {
         var copy = new XElement(cib);
-        return (copy, ExecuteInPlace(copy, transition, now, []));
+        var text = new StringBuilder();
+        ExecuteInPlace(copy, transition, now, [], text);
+        return (copy, text.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries));
     }
 
     /// <summary>As <see cref="Execute"/>, but changes the given CIB.</summary>
     /// <param name="failures">Results of operations that are to fail when they come.</param>
-    /// <param name="brief">Record only what a scheduler reads.</param>
-    internal static IReadOnlyList<string> ExecuteInPlace(
+    /// <param name="brief">Record only what the status afterwards depends on.</param>
+    /// <param name="text">Takes the lines of the report.</param>
+    internal static void ExecuteInPlace(
         XElement cib, Transition transition, DateTimeOffset now, IReadOnlyList<OperationSpec> failures,
-        bool brief = false)
+        StringBuilder text, bool brief = false)
     {
-        var lines = new List<string>();
         var writer = new StatusWriter(cib, now, brief);
         List<Synapse> order = Order(transition.Synapses);
-        var confirmed = new HashSet<int>();
-        var failed = new HashSet<int>();
+        HashSet<int> skipped = [], failed = [];
         foreach (Synapse synapse in order)
         {
-            bool ready = synapse.Inputs.All(
-                i => confirmed.Contains(i) || (failed.Contains(i) && synapse.Priority >= Score.Infinity));
-            if (failed.Count > 0 && (synapse.Priority == 0 || !ready))
+            GraphAction action = synapse.Action;
+            if (failed.Count > 0 && (synapse.Priority == 0 || skipped.Overlaps(synapse.Inputs)
+                || (synapse.Priority < Score.Infinity && failed.Overlaps(synapse.Inputs))))
             {
                 // After a failure the cluster only finishes what must not stay half done.
+                skipped.Add(action.Id);
                 continue;
             }
 
-            GraphAction action = synapse.Action;
-            lines.Add("* " + Line(action));
-            if (failures.FirstOrDefault(f => IsMeant(f, action)) is { } failure)
+            AppendLine(text.Append("  * "), action).Append('\n');
+            if (failures.Count > 0 && FailureOf(failures, action) is { } failure)
             {
                 failed.Add(action.Id);
-                lines.Add($"Pretending action {action.Id.ToString(CultureInfo.InvariantCulture)} failed with "
-                    + $"rc={failure.Rc}");
-                lines.AddRange(Fail(writer, action, failure, transition.StartFailureIsFatal));
-                continue;
+                text.Append(CultureInfo.InvariantCulture, $"Pretending action {action.Id} failed with rc={failure.Rc}\n")
+                    .AppendJoin("", Fail(writer, action, failure, transition.StartFailureIsFatal));
             }
-
-            Apply(writer, action);
-            confirmed.Add(action.Id);
+            else if (!brief || !ChangesNoStatus(writer, action))
+            {
+                Apply(writer, action);
+            }
         }
 
         if (order.Count < transition.Synapses.Count)
         {
-            lines.Add("Transition failed: terminated");
-            lines.Add("An invalid transition was produced");
+            text.Append("Transition failed: terminated\nAn invalid transition was produced\n");
         }
-
-        return lines;
     }
+
+    /// <summary>
+    /// A first probe of what runs nowhere, as most actions of a new cluster are. A clone's list does show who was asked.
+    /// </summary>
+    private static bool ChangesNoStatus(StatusWriter writer, GraphAction action) =>
+        action is { Task: "monitor", IntervalMs: 0, Planned.Resource: { ActiveOn.Count: 0, IsInClone: false } leaf }
+        && !writer.HasHistory(writer.NodeState(action.Node!, action.NodeId), leaf.Id);
 
     /// <summary>
     /// Passes over the graph, in each of which an action may follow one that stands before it; what waits for itself is
@@ -70,7 +75,8 @@ public static class Simulation
     private static List<Synapse> Order(IReadOnlyList<Synapse> synapses)
     {
         int count = synapses.Count;
-        var places = new Dictionary<int, int>(count);
+        int[] places = new int[synapses.Select(s => s.Action.Id + 1).DefaultIfEmpty().Max()];
+        Array.Fill(places, -1);
         for (int i = 0; i < count; i++)
         {
             places[synapses[i].Action.Id] = i;
@@ -84,7 +90,7 @@ public static class Simulation
             {
                 foreach (int input in synapses[i].Inputs)
                 {
-                    if (places.TryGetValue(input, out int before))
+                    if (input < places.Length && places[input] is >= 0 and int before)
                     {
                         pair(before, i);
                     }
@@ -127,25 +133,33 @@ public static class Simulation
             }
         }
 
-        long[] sorted = [.. order.Take(known).Select(i => ((long)pass[i] << 32) | (uint)i)];
+        long[] sorted = new long[known];
+        for (int i = 0; i < known; i++)
+        {
+            sorted[i] = ((long)pass[order[i]] << 32) | (uint)order[i];
+        }
+
         Array.Sort(sorted);
         return [.. sorted.Select(s => synapses[(int)(uint)s])];
     }
 
-    private static string Line(GraphAction a)
+    private static StringBuilder AppendLine(StringBuilder text, GraphAction a)
     {
         string interval = a.IntervalMs > 0 || a.Task == "cancel"
             ? string.Create(CultureInfo.InvariantCulture, $"={a.IntervalMs}") : "";
         return a.Kind switch
         {
-            ActionKind.Pseudo => $"Pseudo action:   {a.Key}{(a.Node is null ? "" : $" on {a.Node}")}",
+            ActionKind.Pseudo => text.Append($"Pseudo action:   {a.Key}{(a.Node is null ? "" : $" on {a.Node}")}"),
             ActionKind.Cluster when a.Task == "stonith" =>
-                $"Fencing {a.Node} ({a.Attributes.GetValueOrDefault("CRM_meta_stonith_action")})",
-            ActionKind.Cluster =>
-                $"Cluster action:  {a.Task}{(a.DisplayName is null ? "" : $" for {a.DisplayName}")} on {a.Node}",
-            _ => $"Resource action: {a.DisplayName,-15} {a.Task}{interval} on {a.Node}",
+                text.Append($"Fencing {a.Node} ({a.Attributes.GetValueOrDefault("CRM_meta_stonith_action")})"),
+            ActionKind.Cluster => text.Append(
+                $"Cluster action:  {a.Task}{(a.DisplayName is null ? "" : $" for {a.DisplayName}")} on {a.Node}"),
+            _ => text.Append($"Resource action: {a.DisplayName,-15} {a.Task}{interval} on {a.Node}"),
         };
     }
+
+    private static OperationSpec? FailureOf(IReadOnlyList<OperationSpec> failures, GraphAction action) =>
+        failures.FirstOrDefault(f => IsMeant(f, action));
 
     private static bool IsMeant(OperationSpec failure, GraphAction action) =>
         action is { Kind: ActionKind.Resource, Resource: { } resource } && failure.Task == action.Task
@@ -166,7 +180,7 @@ public static class Simulation
             });
         bool fatal = action.Task == "stop" || (action.Task == "start" && startIsFatal);
         return writer.CountFailure(state, resource.LongId ?? resource.Id, action.Task, action.IntervalMs, fatal)
-            .Select(l => "* " + l);
+            .Select(l => $"  * {l}\n");
     }
 
     private static void Apply(StatusWriter writer, GraphAction action)
@@ -207,8 +221,7 @@ public static class Simulation
             });
     }
 
-    private static string DigestOf(GraphAction action) => action.DigestSource?.Invoke() ?? OperationDigest.All(
-        action.Attributes.Where(a => !a.Key.StartsWith("CRM_meta_", StringComparison.Ordinal))
-        .ToDictionary(a => a.Key, a => a.Value),
-        new Dictionary<string, string>(), action.IntervalMs, action.TimeoutMs).All;
+    private static string DigestOf(GraphAction action) => action.Planned is { Resource: { } leaf, Node: { } node }
+        ? leaf.Parameters.Digest(leaf.Operations, action.Task, action.IntervalMs, action.TimeoutMs, node)
+        : OperationDigest.All(action.Attributes, new Dictionary<string, string>(), action.IntervalMs, action.TimeoutMs).All;
 }

@@ -211,7 +211,8 @@ public static class StatusText
     internal static string Leaf(Resource leaf, string? name = null, Resource? at = null)
     {
         at ??= leaf;
-        var text = new StringBuilder();
+        const int UsualLength = 64;
+        var text = new StringBuilder(UsualLength);
         text.Append(name ?? leaf.DisplayId).Append("\t(").Append(leaf.Class);
         if (leaf is { Class: "ocf", Provider: { } provider })
         {
@@ -294,7 +295,7 @@ public static class StatusText
             flags.Add("Monitoring");
         }
 
-        ResourceRole? target = Roles.Parse(leaf.Meta.GetValueOrDefault("target-role"));
+        ResourceRole? target = leaf.TargetRole;
         if (target == ResourceRole.Stopped)
         {
             flags.Add("disabled");
@@ -328,7 +329,7 @@ public static class StatusText
     private static List<string> GroupFlags(Resource resource)
     {
         var flags = new List<string>();
-        ResourceRole? target = Roles.Parse(resource.Meta.GetValueOrDefault("target-role"));
+        ResourceRole? target = resource.TargetRole;
         if (target == ResourceRole.Stopped || (target == ResourceRole.Unpromoted && resource.IsPromotable))
         {
             flags.Add("disabled");
@@ -473,8 +474,8 @@ public static class StatusText
         }
     }
 
-    private static ResourceRole? TargetRole(Resource clone) => Roles.Parse(clone.Meta.GetValueOrDefault("target-role")
-        ?? clone.Children.FirstOrDefault()?.Meta.GetValueOrDefault("target-role"));
+    private static ResourceRole? TargetRole(Resource clone) =>
+        clone.TargetRole ?? clone.Children.FirstOrDefault()?.TargetRole;
 
     private static bool InFull(Resource clone, Resource instance, bool active)
     {

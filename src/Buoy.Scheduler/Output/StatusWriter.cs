@@ -93,18 +93,7 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
     /// <summary>The history of a resource on a node: by its long id, else by its id; a new one takes the id.</summary>
     public XElement History(XElement state, GraphResource resource)
     {
-        if (!_histories.TryGetValue(state, out Dictionary<string, XElement?>? known))
-        {
-            // One written twice is as good as none, so a new one is made.
-            known = new Dictionary<string, XElement?>(StringComparer.Ordinal);
-            foreach (XElement e in Resources(state).Elements("lrm_resource"))
-            {
-                string id = (string?)e.Attribute("id") ?? "";
-                known[id] = known.ContainsKey(id) ? null : e;
-            }
-
-            _histories[state] = known;
-        }
+        Dictionary<string, XElement?> known = Histories(state);
 
         if ((known.GetValueOrDefault(resource.LongId ?? resource.Id)
             ?? known.GetValueOrDefault(resource.Id)) is { } history)
@@ -118,6 +107,25 @@ internal sealed class StatusWriter(XElement cib, DateTimeOffset now, bool brief 
             new XAttribute("type", resource.Type));
         Resources(state).Add(history);
         return known[resource.Id] = history;
+    }
+
+    public bool HasHistory(XElement state, string id) => Histories(state).ContainsKey(id);
+
+    private Dictionary<string, XElement?> Histories(XElement state)
+    {
+        if (!_histories.TryGetValue(state, out Dictionary<string, XElement?>? known))
+        {
+            // One written twice is as good as none, so a new one is made.
+            IEnumerable<XElement> all = Resources(state).Elements("lrm_resource");
+            _histories[state] = known = new Dictionary<string, XElement?>(all.Count());
+            foreach (XElement e in all)
+            {
+                string id = (string?)e.Attribute(Id) ?? "";
+                known[id] = known.ContainsKey(id) ? null : e;
+            }
+        }
+
+        return known;
     }
 
     /// <summary>Records a result; failures also stand by themselves.</summary>

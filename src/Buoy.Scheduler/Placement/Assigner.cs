@@ -179,10 +179,7 @@ internal sealed class Assigner
             return;
         }
 
-        foreach ((Node node, int score) in resource.Scores.Entries)
-        {
-            _cluster.Scores.Add(function, resource, node, score);
-        }
+        _cluster.Scores.Add(function, resource);
     }
 
     private Node? AssignGroup(Resource group, Node? prefer)

@@ -134,7 +134,7 @@ internal sealed class DependentMerger
                 continue;
             }
 
-            int best = BestScore(table, node.Place.Attribute(c.NodeAttribute), c.NodeAttribute);
+            int best = table.Best(c.NodeAttribute, node.Place.Attribute(c.NodeAttribute));
             if (factor < 0 && best < 0)
             {
                 if (!(primary.Stickiness < -best && AllowedOnExactlyOne(c.Dependent) && c.HasInfluence(dependent)))
@@ -186,19 +186,4 @@ internal sealed class DependentMerger
 
     private static bool AllowedOnExactlyOne(Resource resource) =>
         resource.Scores.Entries.Count(e => e.Score >= 0) == 1;
-
-    private static int BestScore(ScoreTable table, string value, string attribute)
-    {
-        int best = -Score.Infinity;
-        foreach ((Node node, int score) in table.Entries)
-        {
-            if (score > best && node.Available
-                && string.Equals(node.Place.Attribute(attribute), value, StringComparison.OrdinalIgnoreCase))
-            {
-                best = score;
-            }
-        }
-
-        return best;
-    }
 }

@@ -45,7 +45,8 @@ internal static class NodeChoice
     /// <summary>The nodes of the leaf's table, best first, with those at the end that it cannot use.</summary>
     public static List<(Node Node, int Score)> Sorted(Cluster cluster, Resource leaf, Node? current = null)
     {
-        var candidates = leaf.Scores.Entries.ToList();
+        var candidates = new List<(Node Node, int Score)>(cluster.Nodes.Count);
+        candidates.AddRange(leaf.Scores.Entries);
         bool minimal = cluster.Options.Placement == "minimal";
         candidates.Sort((a, b) =>
         {

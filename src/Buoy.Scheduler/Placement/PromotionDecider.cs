@@ -223,7 +223,7 @@ internal sealed class PromotionDecider(
                 && !clone.Children.Any(i => i.ActiveNodes().Contains(node));
         }
 
-        here |= instance.ActiveOn.Count == 0 && instance.KnownOn.Count == 0;
+        here |= instance.ActiveOn.Count == 0 && instance.KnownOn.IsEmpty;
         if (!here || instance.Scores[node] is not >= 0)
         {
             return null;

@@ -5,13 +5,15 @@ namespace Buoy.Scheduler;
 /// <summary>Reads elements of one CIB: resolves <c>id-ref</c>, and evaluates blocks of name-value pairs.</summary>
 internal sealed class ConfigReader(XElement cib)
 {
+    private readonly XElement _missing = new("missing");
     private Dictionary<(string, string), XElement>? _byId;
+    private Func<XElement, XElement>? _resolve;
 
     public XElement Cib { get; } = cib;
 
     /// <summary>A section of <c>configuration</c>; an empty element where it is missing.</summary>
     public XElement Section(string name) =>
-        Cib.Element("configuration")?.Element(name) ?? new XElement(name);
+        Cib.Element("configuration")?.Element(name) ?? _missing;
 
     /// <summary>The element itself, or the one its <c>id-ref</c> names.</summary>
     public XElement Resolve(XElement element)
@@ -25,7 +27,8 @@ internal sealed class ConfigReader(XElement cib)
         return _byId.GetValueOrDefault((element.Name.LocalName, reference), element);
     }
 
-    public IEnumerable<XElement> Children(XElement parent, string name) => parent.Elements(name).Select(Resolve);
+    public IEnumerable<XElement> Children(XElement parent, string name) =>
+        parent.Element(name) is null ? [] : parent.Elements(name).Select(_resolve ??= Resolve);
 
     /// <summary>Blocks by descending score (ties in file order); <paramref name="firstId"/> goes before all.</summary>
     public IEnumerable<XElement> Blocks(XElement parent, string name, string? firstId = null)
@@ -52,6 +55,12 @@ internal sealed class ConfigReader(XElement cib)
         IDictionary<string, string> table, XElement parent, string blockName, RuleContext context,
         string? firstId = null)
     {
+        // Most elements have no such block.
+        if (parent.Element(blockName) is null)
+        {
+            return;
+        }
+
         foreach (XElement block in Blocks(parent, blockName, firstId))
         {
             if (!Passes(block, context))
@@ -59,26 +68,32 @@ internal sealed class ConfigReader(XElement cib)
                 continue;
             }
 
-            foreach (XElement pair in Children(block, "nvpair"))
+            foreach (XElement pair in Pairs(block))
             {
-                // An nvpair reference may give the value another name.
-                if (((string?)pair.Attribute("name")) is { Length: > 0 } name
+                if ((string?)pair.Attribute("name") is { Length: > 0 } name
                     && (string?)pair.Attribute("value") is { } value)
-                {
-                    table.TryAdd(name, value);
-                }
-            }
-
-            // Attribute lists of the oldest schemas.
-            foreach (XElement pair in block.Elements("attributes").SelectMany(a => a.Elements("nvpair")))
-            {
-                if ((string?)pair.Attribute("name") is { } name && (string?)pair.Attribute("value") is { } value)
                 {
                     table.TryAdd(name, value);
                 }
             }
         }
     }
+
+    /// <summary>The value <c>#default</c> stands for none.</summary>
+    public static void RemoveUnset(Dictionary<string, string> table)
+    {
+        foreach ((string name, string value) in table)
+        {
+            if (value == "#default")
+            {
+                table.Remove(name);
+            }
+        }
+    }
+
+    /// <summary>The oldest schemas keep them in an attribute list.</summary>
+    private IEnumerable<XElement> Pairs(XElement block) => block.Element("attributes") is null
+        ? Children(block, "nvpair") : Children(block, "nvpair").Concat(block.Elements("attributes").Elements("nvpair"));
 
     public bool Passes(XElement block, RuleContext context)
     {

@@ -110,8 +110,13 @@ internal sealed class History
     public int StopIndex { get; set; } = -1;
 
     /// <summary>Oldest first; of equal ones the later written first.</summary>
-    public static List<HistoryEntry> Sort(IReadOnlyList<HistoryEntry> entries)
+    public static IReadOnlyList<HistoryEntry> Sort(IReadOnlyList<HistoryEntry> entries)
     {
+        if (entries.Count < 2)
+        {
+            return entries;
+        }
+
         var sorted = new List<HistoryEntry>(entries.Count);
         for (int i = entries.Count - 1; i >= 0; i--)
         {

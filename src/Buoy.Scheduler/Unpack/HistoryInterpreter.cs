@@ -41,8 +41,9 @@ internal sealed class HistoryInterpreter
         _arrived = null;
         ResourceRole before = _leaf.Role;
         _leaf.Role = ResourceRole.Unknown;
-        foreach (HistoryEntry entry in history.Entries)
+        for (int i = 0; i < history.Entries.Count; i++)
         {
+            HistoryEntry entry = history.Entries[i];
             entry.DigestSpoilt = false;
             Apply(entry);
         }
@@ -596,7 +597,7 @@ internal sealed class HistoryInterpreter
             _leaf.HistoryId = null;
         }
 
-        foreach (PlannedAction stop in _leaf.Actions.Where(a => a.Task == "stop" && a.Node == _node))
+        if (ActionFactory.Find(_leaf, "stop", _node) is { } stop)
         {
             stop.Optional = true;
         }

@@ -48,7 +48,7 @@ internal sealed class OperationTable
     {
         _reader = reader;
         _context = context;
-        All = [.. operations.Select(Read)];
+        All = operations.Select(Read).ToArray();
     }
 
     public static OperationTable Empty { get; } = new();
@@ -62,11 +62,25 @@ internal sealed class OperationTable
     public IReadOnlyList<Operation> All { get; } = [];
 
     /// <summary>The configured operation of this name and interval; migrations fall back to <c>migrate</c>.</summary>
-    public Operation? Find(string name, long intervalMs, bool enabledOnly = false) =>
-        All.FirstOrDefault(o => o.Name == name && o.IntervalMs == intervalMs && (o.Enabled || !enabledOnly))
-        ?? (name is "migrate_to" or "migrate_from"
-            ? All.FirstOrDefault(o => o.Name == "migrate" && (o.Enabled || !enabledOnly))
-            : null);
+    public Operation? Find(string name, long intervalMs, bool enabledOnly = false)
+    {
+        Operation? fallback = null;
+        for (int i = 0; i < All.Count; i++)
+        {
+            Operation o = All[i];
+            if (o.Enabled || !enabledOnly)
+            {
+                if (o.Name == name && o.IntervalMs == intervalMs)
+                {
+                    return o;
+                }
+
+                fallback ??= o.Name == "migrate" && name is "migrate_to" or "migrate_from" ? o : null;
+            }
+        }
+
+        return fallback;
+    }
 
     /// <summary>
     /// The meta table of an operation: XML attributes, its blocks, op_defaults; timeout in ms filled.
@@ -83,9 +97,15 @@ internal sealed class OperationTable
             return known;
         }
 
+        Operation? operation = Find(name, intervalMs);
+        if (operation is null && intervalMs == 0 && name != "monitor" && _context.Class != "stonith"
+            && !_reader.Section("op_defaults").HasElements)
+        {
+            return _defaults;
+        }
+
         var meta = new Dictionary<string, string>(StringComparer.Ordinal);
         _meta[(name, intervalMs)] = meta;
-        Operation? operation = Find(name, intervalMs);
         RuleContext context = _context with { OperationName = name, OperationIntervalMs = intervalMs };
         if (operation is not null)
         {

@@ -71,10 +71,7 @@ internal sealed class ParameterSource(ConfigReader? reader, RuleContext? context
             }
         }
 
-        foreach (string unset in table.Where(p => p.Value == "#default").Select(p => p.Key).ToArray())
-        {
-            table.Remove(unset);
-        }
+        ConfigReader.RemoveUnset(table);
 
         return table;
     }

@@ -91,7 +91,8 @@ internal struct RecordedFields
 /// </summary>
 internal sealed class RecordedOperations
 {
-    private readonly List<HistoryEntry> _entries = [];
+    // Replaced, never changed: a run that has read it keeps what it read.
+    private HistoryEntry[] _entries = [];
 
     public IReadOnlyList<HistoryEntry> Entries => _entries;
 
@@ -107,10 +108,10 @@ internal sealed class RecordedOperations
         return all;
     }
 
-    public void Add(HistoryEntry entry) => _entries.Add(entry);
+    public void Add(HistoryEntry entry) => _entries = [.. _entries, entry];
 
     /// <summary>A new result takes the place of the one with its id.</summary>
-    public void Forget(string id) => _entries.RemoveAll(e => e.Id == id);
+    public void Forget(string id) => _entries = Array.FindAll(_entries, e => e.Id != id);
 
     /// <summary>All that a history says, in the order in which it was written.</summary>
     public static IReadOnlyList<HistoryEntry> Of(XElement history, string resource)

@@ -91,7 +91,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
         return instance;
     }
 
-    private const int MostInstances = 1000;
+    private const int MostInstances = 1000, UsualMetaCount = 7;
     private readonly Dictionary<Resource, XElement> _childElement = [];
     private readonly Dictionary<Resource, IReadOnlyList<XElement>> _parents = [];
 
@@ -152,7 +152,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
                 "stop_unexpected" => MultipleActive.StopUnexpected,
                 _ => MultipleActive.StopStart,
             },
-            Utilization = ReadUtilization(e, context),
+            Utilization = e.Element("utilization") is null ? [] : ReadUtilization(e, context),
         };
         if (IsRemote(e) && cluster.NodeByName(xmlId) is { Kind: not NodeKind.Cluster } connected)
         {
@@ -269,6 +269,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
         resource.Maintenance = Bool(meta, "maintenance", false) || cluster.Options.MaintenanceMode;
         resource.Managed = !resource.Maintenance && Bool(meta, "is-managed", true);
         resource.Scores = FirstScores(resource);
+        resource.TargetRole = Roles.Parse(meta.GetValueOrDefault("target-role"));
         LimitByTargetRole(resource);
     }
 
@@ -300,7 +301,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
     /// <summary>target-role as an upper limit of the next role.</summary>
     public static void LimitByTargetRole(Resource resource)
     {
-        ResourceRole limit = Roles.Parse(resource.Meta.GetValueOrDefault("target-role")) switch
+        ResourceRole limit = resource.TargetRole switch
         {
             ResourceRole.Stopped => ResourceRole.Stopped,
             ResourceRole.Unpromoted when resource.IsPromotable => ResourceRole.Unpromoted,
@@ -316,7 +317,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
     private Dictionary<string, string> ReadMeta(
         XElement e, Resource? parent, IReadOnlyList<XElement> parents, RuleContext context)
     {
-        var meta = new Dictionary<string, string>(StringComparer.Ordinal);
+        var meta = new Dictionary<string, string>(UsualMetaCount);
         foreach (XAttribute a in e.Attributes())
         {
             meta.TryAdd(a.Name.LocalName, a.Value);
@@ -334,10 +335,7 @@ internal sealed partial class ResourceReader(Cluster cluster, ConfigReader reade
             meta.TryAdd(key, value);
         }
 
-        foreach (string unset in meta.Where(m => m.Value == "#default").Select(m => m.Key).ToArray())
-        {
-            meta.Remove(unset);
-        }
+        ConfigReader.RemoveUnset(meta);
 
         return meta;
     }

@@ -7,6 +7,7 @@ namespace Buoy.Scheduler;
 /// </summary>
 internal sealed class StatusReader
 {
+    private static readonly XName Id = "id", Class = "class", Provider = "provider", Type = "type";
     private readonly Cluster cluster;
     private readonly ConfigReader reader;
     private readonly ResourceReader resources;
@@ -64,7 +65,7 @@ internal sealed class StatusReader
         var open = new List<(XElement State, Node Node)>();
         foreach (XElement state in status.Elements("node_state"))
         {
-            Node? node = cluster.NodeById((string?)state.Attribute("id"))
+            Node? node = cluster.NodeById((string?)state.Attribute(Id))
                 ?? cluster.NodeByName((string?)state.Attribute("uname"));
             if (node is not null && (node.IsRemote || node.Online || cluster.FencingOn || cluster.Options.ShutdownLock))
             {
@@ -125,9 +126,9 @@ internal sealed class StatusReader
         if (!_recorded.TryGetValue((id, node), out var entries))
         {
             XElement? history = reader.Cib.Element("status")?.Elements("node_state")
-                .Where(s => (string?)s.Attribute("id") == node.Id || (string?)s.Attribute("uname") == node.Name)
+                .Where(s => (string?)s.Attribute(Id) == node.Id || (string?)s.Attribute("uname") == node.Name)
                 .Elements("lrm").Elements("lrm_resources").Elements("lrm_resource")
-                .FirstOrDefault(e => (string?)e.Attribute("id") == id);
+                .FirstOrDefault(e => (string?)e.Attribute(Id) == id);
             entries = history is null
                 ? []
                 : History.Sort(RecordedOperations.Of(history, id));
@@ -141,7 +142,7 @@ internal sealed class StatusReader
     {
         foreach (XElement e in status.Elements("tickets").Elements("ticket_state"))
         {
-            string id = (string?)e.Attribute("id") ?? "";
+            string id = (string?)e.Attribute(Id) ?? "";
             Ticket ticket = cluster.Tickets.TryGetValue(id, out Ticket? known)
                 ? known : cluster.Tickets[id] = new Ticket(id);
             ticket.Granted = Values.Bool((string?)e.Attribute("granted")) == true;
@@ -151,8 +152,8 @@ internal sealed class StatusReader
 
     private void ReadHistory(XElement e, Node node)
     {
-        string id = (string?)e.Attribute("id") ?? "";
-        List<HistoryEntry> entries = History.Sort(RecordedOperations.Of(e, id));
+        string id = (string?)e.Attribute(Id) ?? "";
+        IReadOnlyList<HistoryEntry> entries = History.Sort(RecordedOperations.Of(e, id));
         if (cluster.Options.ShutdownLock && Values.Number((string?)e.Attribute("shutdown-lock")) is > 0 and long time
             && cluster.Find(id) is { } locked)
         {
@@ -176,9 +177,9 @@ internal sealed class StatusReader
             Node = node,
             Id = id,
             Entries = entries,
-            Class = (string?)e.Attribute("class") ?? "",
-            Provider = (string?)e.Attribute("provider") ?? "",
-            Type = (string?)e.Attribute("type") ?? "",
+            Class = (string?)e.Attribute(Class) ?? "",
+            Provider = (string?)e.Attribute(Provider) ?? "",
+            Type = (string?)e.Attribute(Type) ?? "",
         };
         cluster.Histories.Add(history);
         _interpreter.Interpret(history);
@@ -186,8 +187,7 @@ internal sealed class StatusReader
 
     private Resource? FindLeaf(string id, Node node)
     {
-        string name = BaseName(id);
-        Resource? found = cluster.Find(id) ?? cluster.Find(name + ":0");
+        Resource? found = cluster.Find(id) ?? cluster.Find(BaseName(id) + ":0");
         if (found is null || !found.IsLeaf)
         {
             return null;
@@ -201,7 +201,7 @@ internal sealed class StatusReader
         if (found.InBundle?.Bundle is { } bundle)
         {
             // Each instance has a guest of its own.
-            return bundle.Replicas.Find(r => r.Connection?.Connects == node)?.Child;
+            return bundle.On(node)?.Child;
         }
 
         return FindInAnonymousClone(found.Top, found.XmlId, node, found.Requires < Requirement.Fencing);

@@ -25,6 +25,15 @@ public sealed class RuleTests
         Assert.Equal(rule.Plan, Ours(rule));
     }
 
+    /// <summary>The command reads and records less than a report whose CIB is kept.</summary>
+    [Fact]
+    public void CrmSimulate_OfEachCluster_PrintsTheWholeReport() => Assert.All(Clusters(), c =>
+    {
+        var text = new StringWriter();
+        CrmSimulate.Run(["-Sp"], WideCib.Now, _ => new StringReader(c.Cib.ToString()), (_, _) => { }, text.Write);
+        Assert.Equal(SimulateReport.Create(c.Cib, WideCib.Now).Text, text.ToString());
+    });
+
     [Fact]
     public void Files_AreChaptersOfTheDesign()
     {

@@ -1,0 +1,26 @@
+namespace Buoy.Scheduler;
+
+/// <summary>Some of a cluster's nodes, a bit for each: every resource has such a set.</summary>
+internal sealed class NodeSet
+{
+    private const int Bits = 64;
+    private ulong _first;
+    private HashSet<Node>? _further;
+
+    public bool IsEmpty => _first == 0 && _further is null;
+
+    public bool Contains(Node node) =>
+        node.Index < Bits ? (_first & (1UL << node.Index)) != 0 : _further?.Contains(node) == true;
+
+    public void Add(Node node)
+    {
+        if (node.Index < Bits)
+        {
+            _first |= 1UL << node.Index;
+        }
+        else
+        {
+            (_further ??= []).Add(node);
+        }
+    }
+}
