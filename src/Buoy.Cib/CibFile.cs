@@ -24,7 +24,9 @@ public static partial class CibFile
         }
     }
 
-    /// <summary>As <see cref="ReadText"/>, piece by piece where that is possible: a CIB may have many megabytes.</summary>
+    /// <summary>
+    /// As <see cref="ReadText"/>, piece by piece where that is possible: a CIB may have many megabytes.
+    /// </summary>
     public static TextReader OpenText(string path)
     {
         const int Large = 1 << 20, Piece = 1 << 16;

@@ -164,7 +164,8 @@ internal static class CibLoader
             ReadOnlySpan<char> value = _buffer.AsSpan(0, length);
             if (_reader.LocalName == "transition-key" && value.IndexOf(':') is > 0 and int colon)
             {
-                // Without the action's number, which no decision reads, the results of one transition have the same key.
+                // Without the action's number, which no decision reads, the results of one transition have the same
+                // key.
                 value = value[colon..];
             }
 

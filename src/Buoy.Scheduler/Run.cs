@@ -111,9 +111,9 @@ internal sealed class Run
         digests.CheckLate();
 
         // 7. probes: instances are put in numeric order for them, and only for them
-        if (cluster.Options.StartupProbes && cluster.Nodes.Exists(n => n is { Online: true, Unclean: false }))
+        if (cluster.Options.StartupProbes)
         {
-            foreach (Resource clone in cluster.Resources.Where(r => r.Kind == ResourceKind.Clone))
+            foreach (Resource clone in cluster.Resources.Where(r => r.Kind == ResourceKind.Clone && IsProbed(r)))
             {
                 clone.Children.Sort((a, b) => InstanceNumber(a).CompareTo(InstanceNumber(b)));
             }
@@ -155,6 +155,9 @@ internal sealed class Run
         StartFailureIsFatal = Cluster.Options.StartFailureIsFatal,
         MigrationLimit = Cluster.Options.MigrationLimit,
     };
+
+    private bool IsProbed(Resource clone) => Cluster.Nodes.Exists(n => n is { Online: true, Unclean: false }
+        && (!clone.ExclusiveDiscovery || clone.DiscoveryModes.GetValueOrDefault(n) == Discovery.Exclusive));
 
     private static int InstanceNumber(Resource instance) =>
         int.TryParse(instance.Id.AsSpan(instance.Id.LastIndexOf(':') + 1), out int n) ? n : 0;

@@ -41,7 +41,8 @@ public sealed class CrmSimulateTests
               <expression id="e" attribute="#uname" operation="eq" value="{node}"/></rule></rsc_location>
             """);
         string text = "";
-        CrmSimulate.Run(["-s", "-x", "x"], SmallCib.Now, _ => new StringReader(cib), (_, _) => { }, t => text += $"{t}");
+        CrmSimulate.Run(
+            ["-s", "-x", "x"], SmallCib.Now, _ => new StringReader(cib), (_, _) => { }, t => text += $"{t}");
         Assert.Contains($"r allocation score on n1: {score}\n", text);
     }
 

@@ -5,6 +5,20 @@ namespace Buoy.Scheduler.Tests;
 /// <summary>Histories that no healthy cluster writes, and that must not end the scheduler.</summary>
 public sealed class StrangeHistoryTests
 {
+    [Theory]
+    [InlineData("on n2 vm start", "guest_stop_0 n1", "vm_stop_0 n2")]
+    [InlineData("unprobed", "guest_stop_0 n1")]
+    public void Compute_GuestOfARemovedMachine_IsStopped(string machine, params string[] expected)
+    {
+        XElement cib = Rules.SmallCluster.Read(["on n1 guest start agent=remote", "on guest a start", machine]);
+        cib.Descendants("lrm_resource").Single(h => (string?)h.Attribute("id") == "guest")
+            .SetAttributeValue("container", "vm");
+
+        Transition transition = Scheduler.Compute(cib, SmallCib.Now);
+
+        Assert.Empty(expected.Except(transition.Synapses.Select(s => $"{s.Action.Key} {s.Action.Node}")));
+    }
+
     [Fact]
     public void Compute_MachineRecordedOnItsOwnGuest_Decides()
     {

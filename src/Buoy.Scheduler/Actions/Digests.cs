@@ -91,7 +91,9 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderBook 
     private void CheckOperations(History history)
     {
         Resource leaf = history.Resource;
-        if (history.StopIndex > history.StartIndex && (leaf.Managed || leaf.Blocked))
+        // An instance may have taken a second history of the node, which says that nothing ran under another number.
+        if ((history.StopIndex > history.StartIndex && (leaf.Managed || leaf.Blocked))
+            || (leaf.IsInClone && history.Entries is [{ IsProbe: true, Rc: 7 }]))
         {
             return;
         }
@@ -151,7 +153,8 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderBook 
         switch (verdict)
         {
             case DigestVerdict.Reschedule:
-                PlannedAction recurring = actions.Plan(leaf, entry.Task, node, optional: true, entry.IntervalMs);
+                PlannedAction recurring = actions.Plan(
+                    leaf, entry.Task, entry.Status == OpStatus.Pending ? null : node, optional: true, entry.IntervalMs);
                 recurring.Reschedule = true;
                 recurring.Expired = entry.DigestSpoilt;
                 break;

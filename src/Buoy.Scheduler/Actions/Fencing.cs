@@ -116,7 +116,6 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
     /// <summary>Step 11: fencing and shutdown actions, with their orderings.</summary>
     public void PlanForNodes(OrderBook orders)
     {
-        TellOfMaintenance();
         // A managed clone counts as that, whatever is inside.
         bool anyManaged = cluster.Resources.Any(r => r.Managed);
         PlannedAction? dcDown = null;
@@ -142,7 +141,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
                 AddPriorityDelay(node, fence);
                 OrderAfterFencing(node, fence, orders);
                 foreach (PlannedAction clear in
-                    node.Connection is { Removed: false } connection
+                    node.Connection is { ReconnectInterval: true } connection
                         ? connection.Actions.Where(a => a.Task == "clear_failcount").ToArray() : [])
                 {
                     // A lost connection is forgiven once its node was fenced.
@@ -178,6 +177,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
             }
         }
 
+        TellOfMaintenance();
         if (dcDown is null)
         {
             return;

@@ -123,8 +123,9 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
             return;
         }
 
-        Resource[] leafs = [.. clone.Leafs()];
-        foreach (Resource leaf in leafs)
+        Resource[] staying = [.. clone.Leafs().Where(l => l.Assigned == l.CurrentNode
+            && l is { Failed: false, Assigned: { Online: true, Unclean: false, NeedsReset: false } })];
+        foreach (Resource leaf in clone.Leafs())
         {
             foreach (PlannedAction stop in leaf.Actions.Where(a => a is { Task: "stop", Pseudo: true, Optional: false })
                 .ToArray())
@@ -138,15 +139,13 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
                 PlannedAction confirmed = Event(leaf, "notified", $"{leaf.Id}_confirmed-post_notify_stonith_0");
                 orders.Relate(fence, post, OrderKinds.Sequence);
                 orders.Relate(post, confirmed, OrderKinds.Sequence);
-                foreach (PlannedAction other in leafs
-                    .Where(l => l is { Assigned: not null, CurrentNode: { Online: true, Unclean: false, NeedsReset: false } })
-                    .Select(Told))
+                foreach (PlannedAction other in staying.Select(Told))
                 {
                     orders.Relate(post, other, OrderKinds.Sequence);
                     orders.Relate(other, confirmed, OrderKinds.Sequence);
                 }
 
-                foreach (PlannedAction recurring in leafs.Where(l => l != leaf).SelectMany(l => l.Actions)
+                foreach (PlannedAction recurring in staying.SelectMany(l => l.Actions)
                     .Where(a => a is { IntervalMs: > 0, Task: not "cancel", Node: not null }).ToArray())
                 {
                     orders.Relate(confirmed, recurring, OrderKinds.Sequence);
@@ -197,7 +196,7 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
                 }
 
                 Operation(leaf, node, events.Task, events.Pre, events.ConfirmedPre);
-                if (events.Task == "demote" || !stopping)
+                if (events.Task == "demote" || !leaf.Actions.Exists(a => a is { Task: "stop", Optional: false }))
                 {
                     Operation(leaf, node, events.Task, events.Post, events.ConfirmedPost);
                 }

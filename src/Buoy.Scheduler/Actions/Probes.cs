@@ -100,7 +100,8 @@ internal sealed class Probes(
     }
 
     /// <summary>
-    /// A guest that is down or about to go is not asked. What it may hold goes with the machine, so starts wait for that.
+    /// A guest that is down or about to go is not asked. What it may hold goes with the machine, so starts wait for
+    /// that.
     /// </summary>
     private bool WaitsForMachine(Resource leaf, Resource machine)
     {
@@ -114,7 +115,8 @@ internal sealed class Probes(
             return true;
         }
 
-        bool goes = machine.Failed || machine.NextRole == ResourceRole.Stopped || machine.CurrentNode != machine.Assigned;
+        bool goes = machine.Failed || machine.NextRole == ResourceRole.Stopped
+            || machine.CurrentNode != machine.Assigned;
         if (goes)
         {
             orders.Add(machine, "stop", leaf.Top, "start", OrderKinds.Sequence);

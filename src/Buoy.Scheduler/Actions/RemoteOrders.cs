@@ -88,10 +88,6 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderBook o
 
                 break;
             case "demote" when state != Connection.Coming:
-                if (state == Connection.Going)
-                {
-                    Before(action, connection, OrderKinds.NeedFirst);
-                }
 
                 break;
             default:
@@ -104,7 +100,7 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderBook o
     {
         if (action is { IntervalMs: > 0, Task: not "cancel" })
         {
-            After(connection, action, OrderKinds.NeedThen);
+            After(connection, action, OrderKinds.NeedThen | OrderKinds.Gate);
             return;
         }
 
@@ -137,7 +133,7 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderBook o
                 After(connection, action, OrderKinds.Gate);
                 MoveAfter(connection, action);
                 break;
-            case "stop" or "demote":
+            case "stop" or "demote" or "migrate_to" or "migrate_from":
                 if (!container.Failed)
                 {
                     Before(action, connection, OrderKinds.Sequence);
@@ -148,7 +144,7 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderBook o
                 break;
             default:
                 After(connection, action,
-                    action.IntervalMs > 0 ? OrderKinds.NeedThen : OrderKinds.Sequence | OrderKinds.Gate);
+                    (action.IntervalMs > 0 ? OrderKinds.NeedThen : OrderKinds.Sequence) | OrderKinds.Gate);
                 break;
         }
     }

@@ -65,7 +65,8 @@ internal sealed class InternalOrders(Cluster cluster, ActionFactory actions, Ord
                 // A connection is not even asked for while what it leads to cannot come up.
                 orders.Add(
                     replica.Container, "start", connection, "monitor",
-                    replica.Container.ActiveOn.Count == 0 ? OrderKinds.Sequence | OrderKinds.Gate : OrderKinds.Sequence);
+                    replica.Container.ActiveOn.Count == 0
+                        ? OrderKinds.Sequence | OrderKinds.Gate : OrderKinds.Sequence);
             }
 
             if (replica.Child is { } child)

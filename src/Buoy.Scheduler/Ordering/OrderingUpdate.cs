@@ -55,7 +55,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         }
 
         bool wasRunnable = then.Runnable;
-        bool thenChanged = false;
+        bool thenChanged = false, moved = false;
         int partsBefore = _changedParts.Count;
         if (then.RequiredBefore > 0)
         {
@@ -86,8 +86,10 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
             PlannedAction done = DoneEvent(first, then);
             if (done != first)
             {
+                // It is now the newest input, and has its turn after those that name an action directly.
                 Move(relation, done);
-                first = done;
+                moved = true;
+                continue;
             }
 
             (bool f, bool t) = Apply(first, then, relation.Kinds, StateOf(first, Place(then)));
@@ -98,6 +100,12 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
             }
 
             thenChanged |= t;
+        }
+
+        if (moved && then.RequiredBefore > 0)
+        {
+            // Not all inputs were counted yet.
+            then.Runnable = wasRunnable;
         }
 
         if (then.RequiredBefore > 0)
@@ -117,7 +125,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
             AfterChange(part);
         }
 
-        if (!thenChanged)
+        if (!thenChanged && !moved)
         {
             return;
         }
@@ -181,6 +189,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         // It stays an output of the opening event too: a part that restarts for that one changes no flag of the other.
         relation.First = to;
         to.Outputs.Add(relation);
+        relation.Then.Inputs.Remove(relation);
+        relation.Then.Inputs.Add(relation);
     }
 
     private (bool First, bool Then) Apply(
@@ -214,7 +224,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
 
         if (then.Resource is { Kind: ResourceKind.Clone or ResourceKind.Bundle } clone
             && (first.Resource?.HasAncestor(clone) != true || first is { Task: "monitor", IntervalMs: 0 }
-                || (first.Task, then.Task) is ("running", "promote")))
+                || (first.Task, then.Task, clone.Children) is ("running", "promote", [{ IsLeaf: false }, ..])))
         {
             return ApplyToClone(first, then, clone, kinds, state);
         }
@@ -285,7 +295,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         {
             Node? node = current ? instance.CurrentNode : instance.Leafs().First().Assigned;
             Resource? On(Node place) => other.Instances.FirstOrDefault(
-                i => (current ? i.CurrentNode : i.Leafs().First().Assigned) == place);
+                i => (current ? i.CurrentNode : i.Leafs().First().Assigned) == place
+                    && !i.Leafs().Any(l => l.Blocked));
 
             // An instance that gets no node hears of a partner all the same: on the first of its nodes that has one.
             Resource? partner = node is not null ? On(node)
@@ -357,7 +368,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
 
     /// <summary>
     /// Of a bundle's replica: up is done when what is inside is up, and begins with the container; down the other way
-    /// round: where nothing is inside, nothing begins.
+    /// round: in a bundle without a primitive, nothing begins.
     /// </summary>
     private static Resource? PartInBundle(Resource collection, Resource instance, string task, bool first)
     {
@@ -373,7 +384,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
             "stop" => !first,
             _ => true,
         };
-        return !inside ? instance : task == "stop" ? child : child ?? instance;
+        return !inside ? instance : task != "stop" ? child ?? instance
+            : child is { ActiveOn.Count: 0 } ? instance : child;
     }
 
     /// <summary>A part has changed with its collection, whose own change blocks what depends on it.</summary>
@@ -478,7 +490,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         if (Has(OrderKinds.NeedThen | OrderKinds.NeedFirst | OrderKinds.Restart)
             && first is { Task: "stop", Runnable: false, Resource: { Managed: false, Blocked: true } })
         {
-            Unrun(then, first);
+            then.Runnable = false;
         }
 
         bool thenChanged = !t.Equals(new ActionFlags(then));
@@ -754,8 +766,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         {
             // What does not happen is not told as done.
             StateOf(done, null);
-            foreach (PlannedAction told in dependent.Notified(task) is { } events
-                ? [events.Post, events.ConfirmedPost] : (PlannedAction[])[])
+            foreach (PlannedAction told in dependent.Notified(task)?.All ?? [])
             {
                 StateOf(told, null);
             }

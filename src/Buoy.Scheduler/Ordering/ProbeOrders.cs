@@ -21,7 +21,9 @@ internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
         }
     }
 
-    /// <summary>A start that a probe makes needless restarts nothing: so nothing stops for it before the answer.</summary>
+    /// <summary>
+    /// A start that a probe makes needless restarts nothing: so nothing stops for it before the answer.
+    /// </summary>
     private void BeforeRestarts(Resource leaf)
     {
         foreach (PlannedAction probe in leaf.Actions.Where(IsProbe))
@@ -45,7 +47,9 @@ internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
         }
     }
 
-    /// <summary>A node that cannot be asked may have an instance: no further one starts, and those that run go on.</summary>
+    /// <summary>
+    /// A node that cannot be asked may have an instance: no further one starts, and those that run go on.
+    /// </summary>
     private void BeforeNewInstances(PlannedAction probe, Resource clone)
     {
         foreach (Resource instance in clone.Children.Where(i => !i.ActiveNodes().Any()))

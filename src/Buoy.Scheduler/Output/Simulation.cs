@@ -17,7 +17,8 @@ public static class Simulation
         var copy = new XElement(cib);
         var text = new StringBuilder();
         ExecuteInPlace(copy, transition, now, [], text);
-        return (copy, text.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries));
+        return (copy,
+            text.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries));
     }
 
     /// <summary>As <see cref="Execute"/>, but changes the given CIB.</summary>
@@ -46,7 +47,8 @@ public static class Simulation
             if (failures.Count > 0 && FailureOf(failures, action) is { } failure)
             {
                 failed.Add(action.Id);
-                text.Append(CultureInfo.InvariantCulture, $"Pretending action {action.Id} failed with rc={failure.Rc}\n")
+                text.Append(
+                    CultureInfo.InvariantCulture, $"Pretending action {action.Id} failed with rc={failure.Rc}\n")
                     .AppendJoin("", Fail(writer, action, failure, transition.StartFailureIsFatal));
             }
             else if (!brief || !ChangesNoStatus(writer, action))
@@ -62,7 +64,8 @@ public static class Simulation
     }
 
     /// <summary>
-    /// A first probe of what runs nowhere, as most actions of a new cluster are. A clone's list does show who was asked.
+    /// A first probe of what runs nowhere, as most actions of a new cluster are. A clone's list does show who was
+    /// asked.
     /// </summary>
     private static bool ChangesNoStatus(StatusWriter writer, GraphAction action) =>
         action is { Task: "monitor", IntervalMs: 0, Planned.Resource: { ActiveOn.Count: 0, IsInClone: false } leaf }
@@ -223,5 +226,6 @@ public static class Simulation
 
     private static string DigestOf(GraphAction action) => action.Planned is { Resource: { } leaf, Node: { } node }
         ? leaf.Parameters.Digest(leaf.Operations, action.Task, action.IntervalMs, action.TimeoutMs, node)
-        : OperationDigest.All(action.Attributes, new Dictionary<string, string>(), action.IntervalMs, action.TimeoutMs).All;
+        : OperationDigest.All(action.Attributes, new Dictionary<string, string>(), action.IntervalMs, action.TimeoutMs)
+            .All;
 }

@@ -391,10 +391,11 @@ public static class StatusText
         {
             // Nobody vouches for what is unmanaged on a node that is away.
             activeNodes.UnionWith(
-                instance.ActiveNodes().Where(n => n.Online || n.Unclean || instance.Leafs().All(l => l.Managed)));
+                instance.ActiveNodes().Where(n => n.Online || n.Unclean || n.IsRemote
+                    || instance.Leafs().All(l => l.Managed)));
 
             // What ran on a guest that is gone is neither here nor there.
-            bool isActive = instance.ActiveNodes().Any(n => n.Kind != NodeKind.Guest || n.Online);
+            bool isActive = instance.ActiveNodes().Any(n => !n.IsRemote || n.Online || n.Unclean || !instance.Managed);
             if (instance.Removed && !isActive)
             {
                 continue;
@@ -491,7 +492,8 @@ public static class StatusText
             return instance.PendingTask is not null;
         }
 
-        return instance.Removed || leafs.Any(l => !l.Managed) || leafs.Any(l => l.Failed) || instance.PendingTask is not null
+        return instance.Removed || leafs.Any(l => !l.Managed) || leafs.Any(l => l.Failed)
+            || instance.PendingTask is not null
             || instance.ActiveNodes().Count() > 1 || leafs.Any(l => l.ActiveOn.Count == 0)
             || instance.ActiveNodes().Any(n => n is { Online: false, Unclean: true });
     }

@@ -59,16 +59,14 @@ internal sealed partial class CloneAssigner
         return null;
     }
 
-    private void Follow(Resource connection, Resource below)
+    private static void Follow(Resource connection, Resource below)
     {
-        assigner.Assign(below, null);
-        foreach ((Node node, _) in connection.Scores.Entries.ToArray())
+        var together = new Colocation
         {
-            if (below.IsAssigned && node != below.Assigned)
-            {
-                connection.Scores[node] = -Score.Infinity;
-            }
-        }
+            Id = "#connection-with-host", Dependent = connection, Primary = below, Score = Score.Infinity,
+        };
+        ColocationLists.Insert(connection.With, together, byPrimary: true);
+        ColocationLists.Insert(below.WithThis, together, byPrimary: false);
     }
 
     public void LogBundle(Resource resource)

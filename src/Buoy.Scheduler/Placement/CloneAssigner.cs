@@ -162,6 +162,13 @@ internal sealed partial class CloneAssigner(
                 continue;
             }
 
+            if (count >= options.Max && instance is { Removed: true, IsLeaf: true })
+            {
+                // One too many has no place, and weighs on no node, even where it cannot be stopped.
+                assigner.Settle(instance, null);
+                continue;
+            }
+
             if (count >= options.Max)
             {
                 foreach (Resource r in instance.Leafs().Append(instance))

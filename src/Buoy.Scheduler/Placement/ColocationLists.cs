@@ -95,10 +95,7 @@ internal static class ColocationLists
             {
                 if (!before.Managed)
                 {
-                    for (Resource? p = group; p is not null; p = p.Parent)
-                    {
-                        AddAll(list, Own(p, byPrimary).Where(c => c.Score >= Score.Infinity), byPrimary);
-                    }
+                    AddAll(list, group.With.Where(c => c.Score >= Score.Infinity), byPrimary);
 
                     break;
                 }

@@ -32,7 +32,8 @@ internal static class NodeChoice
     }
 
     /// <summary>
-    /// The clone's instance on the leaf's node; else on the first of its nodes that has one, even if it cannot use that.
+    /// The clone's instance on the leaf's node; else on the first of its nodes that has one, even if it cannot use
+    /// that.
     /// </summary>
     public static Resource? Partner(Cluster cluster, Resource leaf, Resource clone)
     {

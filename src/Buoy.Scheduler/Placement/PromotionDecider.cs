@@ -174,7 +174,9 @@ internal sealed class PromotionDecider(
         }
 
         instance.Priority = priority;
-        foreach (Colocation c in ColocationLists.With(clone).Where(c => c.DependentRole >= ResourceRole.Unpromoted))
+        // One that must be with a bundle and finds no container loses its place here.
+        foreach (Colocation c in ColocationLists.With(clone)
+            .Where(c => c.DependentRole >= ResourceRole.Unpromoted || c.Primary.Bundle is not null))
         {
             Resource leaf = instance.Leafs().First();
             int saved = leaf.Priority;

@@ -72,7 +72,7 @@ internal static class Utilization
                     CultureInfo.InvariantCulture, $"the node has no room: {wanted} {name} needed, {free} free"));
             }
             else if (!anyForAll && score >= 0
-                && (best is null || CompareCapacity(node, best) >= (best == leaf.CurrentNode ? 1 : 0)))
+                && (best is null || CompareCapacity(node, best) >= (node == leaf.CurrentNode ? 0 : 1)))
             {
                 best = node;
             }

@@ -4,13 +4,14 @@ namespace Buoy.Scheduler;
 internal sealed class FailCounts(Cluster cluster)
 {
     /// <summary>
-    /// The count and the time of the last failure; effective counts are 0 once failure-timeout is over.
+    /// The count and the time of the last failure; effective counts are 0 once failure-timeout is over, and hold
+    /// those of a container's contents.
     /// </summary>
     public (int Count, DateTimeOffset? Last) Get(Resource leaf, Node node, bool effective)
     {
         int count = 0;
         DateTimeOffset? last = null;
-        if (leaf.Contents.Count > 0)
+        if (effective && leaf.Contents.Count > 0)
         {
             // What fails inside a container, or cannot be reached, speaks against the container.
             foreach (Resource content in leaf.Contents)

@@ -93,6 +93,10 @@ internal sealed class HistoryInterpreter
             {
                 ApplyPending(entry);
             }
+            else
+            {
+                entry.DigestSpoilt = entry.IntervalMs > 0;
+            }
 
             return;
         }
@@ -292,7 +296,7 @@ internal sealed class HistoryInterpreter
         bool wipe = true;
         switch (entry.Task)
         {
-            case "start" or "promote" or "migrate_from" when rc == 7:
+            case "start" or "promote" or "demote" or "migrate_from" when rc == 7:
                 _leaf.Role = ResourceRole.Stopped;
                 break;
             case "start":
@@ -567,7 +571,7 @@ internal sealed class HistoryInterpreter
             case OnFail.Stop:
                 _leaf.NextRole = ResourceRole.Stopped;
                 break;
-            case OnFail.RestartContainer when _leaf.Container is { Managed: true } container:
+            case OnFail.RestartContainer when _leaf.Container is { } container:
                 _leaf.Failed = true;
 
                 StopContainer(container);
@@ -608,7 +612,8 @@ internal sealed class HistoryInterpreter
     /// </summary>
     private void StopContainer(Resource container) =>
         actions.Plan(
-            container, "stop", container.ActiveOn.FirstOrDefault(_leaf.InBundle is null ? _node : null), optional: false);
+            container, "stop", container.ActiveOn.FirstOrDefault(_leaf.InBundle is null ? _node : null),
+                optional: false);
 
     /// <summary>A remote node whose connection failed is fenced, and not connected again before it may be up.</summary>
     private void ResetRemote(bool active)

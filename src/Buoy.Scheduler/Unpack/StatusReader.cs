@@ -97,7 +97,7 @@ internal sealed class StatusReader
             }
         }
 
-        foreach (Node guest in cluster.Nodes.Where(n => n is { Kind: NodeKind.Guest, Container: null, OnlyInStatus: true }))
+        foreach (Node guest in cluster.Nodes.Where(n => n is { OnlyInStatus: true, Container: null }))
         {
             // Neither the configuration nor a history knows its machine.
             guest.Kind = NodeKind.Remote;

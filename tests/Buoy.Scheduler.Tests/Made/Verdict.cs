@@ -43,9 +43,11 @@ internal sealed record Verdict(string[] Lines, bool IsJudged, string[] Differenc
         try
         {
             XElement cib = SmallCluster.Read(lines);
-            HashSet<string> ids = [.. cib.Element("configuration")!.Descendants().Attributes("id").Select(a => a.Value)];
+            HashSet<string> ids =
+                [.. cib.Element("configuration")!.Descendants().Attributes("id").Select(a => a.Value)];
             return cib.Descendants("constraints").Descendants().Attributes()
-                .Where(a => a.Name.LocalName is "rsc" or "with-rsc" or "first" or "then").All(a => ids.Contains(a.Value))
+                .Where(a => a.Name.LocalName is "rsc" or "with-rsc" or "first" or "then")
+                    .All(a => ids.Contains(a.Value))
                 && cib.Descendants().Where(e => e.Name == "group" || e.Name == "clone")
                     .All(e => e.Descendants("primitive").Any()) ? cib : null;
         }

@@ -10,8 +10,8 @@ internal sealed record RuleCase(string Title, IReadOnlyList<string> Cluster, IRe
 
     private bool ShowsStatus => Cluster.Contains("show status");
 
-    /// <summary>The installed original may be older and decide otherwise: the plan is ours.</summary>
-    public bool IsNewer => Cluster.Contains("since 3.0");
+    /// <summary>Where the releases decide differently, the plan is that of the one that the case names.</summary>
+    public bool HoldsForOriginal => !Cluster.Contains(OriginalSimulator.IsNewest ? "until 2.1" : "since 3.0");
 
     public static IEnumerable<RuleCase> Read(IEnumerable<string> lines)
     {
@@ -42,7 +42,7 @@ internal sealed record RuleCase(string Title, IReadOnlyList<string> Cluster, IRe
     }
 
     public XElement Cib() => SmallCluster.Read(Cluster.Where(
-        l => !l.StartsWith("show ", StringComparison.Ordinal) && !l.StartsWith("since ", StringComparison.Ordinal)));
+        l => !l.StartsWith("show ", StringComparison.Ordinal) && l is not ("since 3.0" or "until 2.1")));
 
     /// <summary>What a case records of a report and its graph.</summary>
     public string[] Describe(string report, string scores, XElement graph)

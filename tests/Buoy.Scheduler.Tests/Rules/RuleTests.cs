@@ -9,8 +9,8 @@ namespace Buoy.Scheduler.Tests.Rules;
 /// docs/design/scheduler.md; a case is a title after <c>==</c>, the cluster (<see cref="SmallCluster"/>), and after
 /// <c>--</c> the plan: the lines of the transition summary, then each action with those it waits for. <c>show
 /// scores</c> and <c>show status</c> among the cluster's lines ask for those too; <c>show report</c> is all that
-/// crm_simulate prints instead. <c>since 3.0</c>: what Debian's older release decides otherwise. BUOY_REWRITE=rules
-/// asks the installed original anew, =rules:new for those without a plan.
+/// crm_simulate prints instead. <c>since 3.0</c>: what Debian's older release decides otherwise. <c>until 2.1</c>:
+/// what 3.0.3 gets wrong. BUOY_REWRITE=rules asks the installed original anew, =rules:new for those without a plan.
 /// </summary>
 public sealed class RuleTests
 {
@@ -61,7 +61,7 @@ public sealed class RuleTests
             RuleCase[] cases = [.. Read(file)];
             int[] open = [.. Enumerable.Range(0, cases.Length).Where(i => number++ % step == 0
                 && !(asked == "rules:new" && cases[i].Plan.Count > 0)
-                && (!cases[i].IsNewer || OriginalSimulator.IsNewest))];
+                && cases[i].HoldsForOriginal)];
             IReadOnlyList<OriginalAnswer> answers = OriginalSimulator.Ask([.. open.Select(i => cases[i].Cib())]);
             for (int i = 0; i < open.Length; i++)
             {
