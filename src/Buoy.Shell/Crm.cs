@@ -143,7 +143,11 @@ public sealed class Crm : IDisposable
         }
     }
 
-    internal void Enter(Level level) => _levels.Push(level);
+    internal void Enter(Level level)
+    {
+        level.Begin();
+        _levels.Push(level);
+    }
 
     internal void Quit() => _quit = true;
 
@@ -368,6 +372,11 @@ public sealed class Crm : IDisposable
             if (Level.General.Contains(name))
             {
                 return General(name, words[(i + 1)..]) ?? false;
+            }
+
+            if (Top.IsLevel(name) && words[(i + 1)..] is ["help" or "--help" or "-h", .. var topic])
+            {
+                return Leave(depth, oneShot, HelpTexts.Show(Output, Messages, Top.MakeLevel(name), topic));
             }
 
             if (Top.IsLevel(name))

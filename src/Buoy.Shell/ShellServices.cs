@@ -28,6 +28,17 @@ public sealed class ShellServices
     public Func<Cluster.LeaseWish, Cluster.LeaseAccess> ReserveLease { get; init; } =
         static _ => throw new IOException("this program cannot reach a witness");
 
+    /// <summary>
+    /// Runs <c>buoy init</c> or <c>buoy join</c> with arguments, for its exit status. The program sets it.
+    /// </summary>
+    public Func<string, string[], int> SetUp { get; init; } = static (_, _) => 1;
+
+    /// <summary>Why the daemon would refuse a corosync.conf (text, path), or null. The program sets it.</summary>
+    public Func<string, string, string?> CheckCorosyncConf { get; init; } = static (_, _) => null;
+
+    /// <summary>Where the service finds its watchdog.</summary>
+    public string SbdFile { get; init; } = "/etc/default/sbd";
+
     /// <summary>Reads the cluster's state from a CIB.</summary>
     public Func<CibDocument, DateTimeOffset, IStatusView> Status { get; init; } =
         (cib, now) => new StatusView(cib, now);

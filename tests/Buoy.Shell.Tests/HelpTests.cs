@@ -42,7 +42,7 @@ public sealed class HelpTests
     {
         using var shell = new OfflineShell(Base);
         foreach (string level in (string[])["", "configure", "resource", "node", "cluster", "corosync", "ra", "options",
-            "maintenance", "cib", "cibstatus", "script", "template", "site", "assist"])
+            "maintenance", "cib", "cibstatus", "script", "template", "site", "assist", "sbd"])
         {
             string[] prefix = level.Length > 0 ? [level] : [];
             foreach (string command in shell.Crm([.. prefix, "help"]).Output.Split('\n')

@@ -91,15 +91,47 @@ public static class ClusterOptions
         fenced|pcmk_status_retries|integer|2||How often a status is tried
         """;
 
-    /// <summary>All of them.</summary>
-    public static IReadOnlyList<ClusterOption> All { get; } = [.. Table.Split('\n').Select(l => l.Split('|'))
-        .Select(f => new ClusterOption(f[1], f[2], f[3], f[4].Split(' ', StringSplitOptions.RemoveEmptyEntries), f[0],
-            f[5]))];
+    private const string PrimitiveTable =
+        """
+        meta|priority|integer|0||Which resources stay active when not all can
+        meta|critical|boolean|true||Whether what it is placed with moves for its sake
+        meta|target-role|select|Started|Stopped Started Unpromoted Promoted|The highest role that it may have
+        meta|is-managed|boolean|true||Whether the cluster starts and stops it
+        meta|maintenance|boolean|false||Whether the cluster neither changes nor checks it
+        meta|resource-stickiness|integer|||Score for the node where it runs
+        meta|requires|select||nothing quorum fencing unfencing|What must hold before it starts
+        meta|migration-threshold|integer|INFINITY||Failures after which it leaves a node
+        meta|failure-timeout|time|0||After how long failures are forgotten; 0: never
+        meta|multiple-active|select|stop_start|block stop_only stop_start stop_unexpected|What is done if it runs twice
+        meta|allow-migrate|boolean|||Whether it moves by live migration
+        meta|allow-unhealthy-nodes|boolean|false||Whether it may run on a node of bad health
+        """;
+
+    /// <summary>Those of the cluster and of fence devices.</summary>
+    public static IReadOnlyList<ClusterOption> All { get; } = Read(Table);
+
+    /// <summary>The meta attributes of a primitive that a living cluster takes.</summary>
+    public static IReadOnlyList<ClusterOption> OfPrimitives => Read(PrimitiveTable);
+
+    /// <summary>What Pacemaker 3.0 calls some options. Both names are read.</summary>
+    public static IReadOnlyDictionary<string, string> NewerNames { get; } = new Dictionary<string, string>
+    {
+        ["stonith-enabled"] = "fencing-enabled", ["stonith-action"] = "fencing-action",
+        ["stonith-timeout"] = "fencing-timeout", ["stonith-watchdog-timeout"] = "fencing-watchdog-timeout",
+        ["stonith-max-attempts"] = "fencing-max-attempts", ["fence-reaction"] = "fencing-reaction",
+        ["stop-orphan-resources"] = "stop-removed-resources", ["stop-orphan-actions"] = "cancel-removed-actions",
+    };
 
     /// <summary>Those of crm_config.</summary>
     public static IEnumerable<ClusterOption> Properties => All.Where(o => o.Source != "fenced");
 
     /// <summary>Newer names of options, with those that they stand for.</summary>
-    public static string Canonical(string name) => name.StartsWith("fencing-", StringComparison.Ordinal)
-        ? "stonith-" + name["fencing-".Length..] : name;
+    public static string Canonical(string name) => NewerNames.FirstOrDefault(n => n.Value == name).Key ?? name;
+
+    /// <summary>An option's value by either name. The newer one wins, as in the scheduler.</summary>
+    public static string? Value(Cib.CibDocument cib, string name) =>
+        cib.Property(NewerNames.GetValueOrDefault(name, name)) ?? cib.Property(name);
+
+    private static ClusterOption[] Read(string table) => [.. table.Split('\n').Select(l => l.Split('|')).Select(
+        f => new ClusterOption(f[1], f[2], f[3], f[4].Split(' ', StringSplitOptions.RemoveEmptyEntries), f[0], f[5]))];
 }

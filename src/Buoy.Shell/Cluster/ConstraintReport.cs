@@ -71,7 +71,10 @@ internal sealed class ConstraintReport(CibDocument cib, IStatusView view, bool r
         foreach (XElement x in all)
         {
             string name = (string?)x.Attribute(other) ?? "";
-            yield return $"{indent}  * {name} (score={(string?)x.Attribute("score")}, id={(string?)x.Attribute("id")})";
+            string role = (string?)x.Attribute("with-rsc-role") is { } r and not "Started"
+                ? $"{(other == "rsc" ? "needs" : "with")} role={r}, " : "";
+            yield return $"{indent}  * {name} (score={(string?)x.Attribute("score")}, {role}"
+                + $"id={(string?)x.Attribute("id")})";
             if (!seen.Add(name))
             {
                 continue;

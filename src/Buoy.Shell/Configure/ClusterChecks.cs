@@ -30,7 +30,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
     private readonly Lazy<IdIndex> _ids = new(() =>
         new IdIndex(cib.Section("configuration") ?? new XElement("configuration"), changes: false));
 
-    private bool Fencing => !CrmBoolean.IsFalse(cib.Property("stonith-enabled") ?? cib.Property("fencing-enabled")
+    private bool Fencing => !CrmBoolean.IsFalse(Agents.ClusterOptions.Value(cib, "stonith-enabled")
         ?? "true");
 
     public IReadOnlyList<string> Find()

@@ -5,6 +5,9 @@ internal static partial class HelpTexts
 {
     private const string Top =
         """
+        sbd
+          Fencing by watchdog.
+          > sbd status
         configure [COMMAND …]
           Defines resources, constraints and options.
           > configure primitive vip IPaddr2 params ip=192.0.2.10
@@ -191,8 +194,19 @@ internal static partial class HelpTexts
         status
           Tells whether the cluster runs here, and its links.
           > status
-        health
-          Tells nodes that are not online, and failures.
+        init [-y] [-q] [-n NAME] [-i INTERFACE|ADDRESS] [-A IP] [-t knet]
+          Makes this machine the first node of a cluster. It runs buoy init, which leaves files that exist alone.
+          -n names the cluster, -i its network, -A a floating address, which gets the load balancer beside it.
+          > init -y -n web -A 192.0.2.10
+        join [-y] -c HOST [--code CODE]
+          Makes this machine a node of an existing cluster. buoy invite on HOST prints the code; no ssh is used.
+          > join -c 192.0.2.1
+        remove [-y] [-F] NODE
+          Takes a stopped node out of the cluster and of this node's corosync.conf.
+          A node that was lost instead of stopped needs -F. Make sure first that it is off.
+          > remove node2
+        health [sbd]
+          Tells nodes that are not online, a missing quorum, and failures. With sbd it checks fencing by watchdog.
           > health
         start
           Starts the cluster on this node.
@@ -237,9 +251,42 @@ internal static partial class HelpTexts
         log
           Prints the end of the ring's log.
           > log
+        link
+          Shows, adds, changes and removes the networks of the ring.
+          > link show
         reload
           Makes all nodes read corosync.conf again.
           > reload
+        """;
+
+    private const string Link =
+        """
+        show
+          Lists the links with each node's address.
+          > show
+        add NODE=ADDRESS ... [options NAME=VALUE ...]
+          Adds a link. Every node needs an address. The options are those of interface in corosync.conf(5).
+          > add node1=198.51.100.1 node2=198.51.100.2 options knet_link_priority=2
+        update NUMBER [NODE=ADDRESS ...] [options NAME=[VALUE] ...]
+          Changes a link. An option without a value is removed.
+          > update 1 options knet_link_priority=
+        remove NUMBER
+          Removes a link, unless it is the last.
+          > remove 1
+        """;
+
+    private const string Sbd =
+        """
+        status
+          Tells this node's watchdog, and what keeps the cluster from counting on it.
+          > status
+        configure show [sysconfig|property] | [watchdog-device=PATH] [watchdog-timeout=SECONDS]
+          Shows or changes this node's /etc/default/sbd. Once every node runs with a watchdog, set the property
+          stonith-watchdog-timeout to twice its time.
+          > configure watchdog-device=/dev/watchdog watchdog-timeout=5
+        purge
+          Ends fencing by watchdog in the cluster, and takes the watchdog out of this node's file.
+          > purge
         """;
 
     private const string Ra =

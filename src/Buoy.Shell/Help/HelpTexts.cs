@@ -55,6 +55,8 @@ internal static partial class HelpTexts
         ["node"] = ("The machines of the cluster.", Read(Node)),
         ["cluster"] = ("This node's part in the cluster.", Read(Cluster)),
         ["corosync"] = ("The ring that carries the cluster's messages.", Read(Corosync)),
+        ["link"] = ("The networks that the ring runs over, in this node's corosync.conf.", Read(Link)),
+        ["sbd"] = ("Fencing by watchdog, for three or more nodes. No shared disk is used.", Read(Sbd)),
         ["ra"] = ("Resource agents: the programs that start, stop and check.", Read(Ra)),
         ["options"] = ("How this shell behaves.", Read(Options)),
         ["maintenance"] = ("Hands off: the cluster watches, but changes nothing.", Read(Maintenance)),

@@ -5,14 +5,14 @@ using Buoy.Shell.Language;
 namespace Buoy.Shell.Levels;
 
 /// <summary>crm configure.</summary>
-internal sealed class ConfigureLevel : Level
+internal sealed class ConfigureLevel(Crm crm) : Level(crm)
 {
-    private readonly ConfigureSession _session;
-
-    public ConfigureLevel(Crm crm)
-        : base(crm) => _session = new ConfigureSession(crm.Source, crm.Services, crm.Messages) { Force = crm.Force };
+    private ConfigureSession Session =>
+        field ??= new ConfigureSession(Crm.Source, Crm.Services, Crm.Messages) { Force = Crm.Force };
 
     public override string Name => "configure";
+
+    public override void Begin() => _ = Session;
 
     public override IReadOnlyList<string> Commands { get; } =
     [
@@ -37,12 +37,12 @@ internal sealed class ConfigureLevel : Level
     public override Level MakeLevel(string command) => command switch
     {
         "cib" => new CibLevel(Crm), "cibstatus" => new CibStatusLevel(Crm),
-        "template" => new TemplateLevel(Crm, _session), "assist" => new AssistLevel(Crm, _session),
+        "template" => new TemplateLevel(Crm, Session), "assist" => new AssistLevel(Crm, Session),
         _ => new RaLevel(Crm),
     };
 
     /// <summary>The working copy.</summary>
-    public Buoy.Cib.CibDocument Cib => _session.Cib;
+    public Buoy.Cib.CibDocument Cib => Session.Cib;
 
     public bool Xml(string text)
     {
@@ -52,13 +52,13 @@ internal sealed class ConfigureLevel : Level
             text = text[1..^1];
         }
 
-        return _session.Xml(text);
+        return Session.Xml(text);
     }
 
     public override bool Run(string command, IReadOnlyList<string> a)
     {
         // Standard input can be read only once.
-        _session.Again = Crm.IsOneLine && !a.Contains("-") ? () => Change(command, a) : null;
+        Session.Again = Crm.IsOneLine && !a.Contains("-") ? () => Change(command, a) : null;
         return Change(command, a);
     }
 
@@ -73,22 +73,22 @@ internal sealed class ConfigureLevel : Level
                     return false;
                 }
 
-                return _session.Commit(a is ["force"] or ["--force"], implied: false);
+                return Session.Commit(a is ["force"] or ["--force"], implied: false);
             case "verify":
-                return _session.Verify();
+                return Session.Verify();
             case "show":
-                return _session.Show(a, Crm.Output);
+                return Session.Show(a, Crm.Output);
             case "delete":
-                return _session.Delete(a);
+                return Session.Delete(a);
             case "rename":
-                return a.Count == 2 ? _session.Rename(a[0], a[1]) : Arguments("rename", "old_id new_id",
+                return a.Count == 2 ? Session.Rename(a[0], a[1]) : Arguments("rename", "old_id new_id",
                     "takes exactly 2 arguments", a.Count);
             case "modgroup":
-                return _session.ModGroup(a);
+                return Session.ModGroup(a);
             case "monitor":
-                return _session.Monitor(["monitor", .. a]);
+                return Session.Monitor(["monitor", .. a]);
             case "set":
-                return a.Count == 2 ? _session.Set(a[0], a[1]) : Arguments("set", "path value",
+                return a.Count == 2 ? Session.Set(a[0], a[1]) : Arguments("set", "path value",
                     "takes exactly 2 arguments", a.Count);
             case "erase":
                 if (a.Count > 0 && a[0] != "nodes")
@@ -97,15 +97,15 @@ internal sealed class ConfigureLevel : Level
                     return false;
                 }
 
-                return _session.Erase(a.Count > 0);
+                return Session.Erase(a.Count > 0);
             case "default-timeouts":
-                return _session.DefaultTimeouts(a);
+                return Session.DefaultTimeouts(a);
             case "load":
-                return _session.Load(a, Crm.Input);
+                return Session.Load(a, Crm.Input);
             case "save":
-                return _session.Save(a, Crm.Output);
+                return Session.Save(a, Crm.Output);
             case "xml":
-                return _session.Xml(string.Join(' ', a));
+                return Session.Xml(string.Join(' ', a));
             case "edit":
                 if (!Crm.Services.IsTerminal())
                 {
@@ -113,9 +113,9 @@ internal sealed class ConfigureLevel : Level
                     return false;
                 }
 
-                return _session.Edit(a, Crm.Editor);
+                return Session.Edit(a, Crm.Editor);
             case "refresh":
-                _session.Refresh();
+                Session.Refresh();
                 return true;
             case "schema":
                 return Schema(a);
@@ -127,43 +127,43 @@ internal sealed class ConfigureLevel : Level
             case "ms":
                 Crm.Messages.Warning($"\"ms\" is deprecated. Please use \"clone {string.Join(' ', a)}"
                     + (a.Contains("meta") ? " promotable=true\"" : " meta promotable=true\""));
-                return _session.Define(["ms", .. a]);
+                return Session.Define(["ms", .. a]);
             case "ptest":
-                return CibStatusLevel.Simulate(Crm, _session.WithStatus(), "-S", a);
+                return CibStatusLevel.Simulate(Crm, Session.WithStatus(), "-S", a);
             case "filter":
                 return a.Count == 0 ? Arguments("filter", "filterprog [args ...]", "takes at least 1 arguments", 0)
-                    : _session.Filter(a[0], [.. a.Skip(1)]);
+                    : Session.Filter(a[0], [.. a.Skip(1)]);
             case "upgrade":
-                return _session.Upgrade(Crm.Force || a is ["force"]);
+                return Session.Upgrade(Crm.Force || a is ["force"]);
             case "graph":
-                return _session.Graph(a, Crm.Output);
+                return Session.Graph(a, Crm.Output);
             case "rsctest":
-                return _session.Test(a);
+                return Session.Test(a);
             case "validate-all" or "validate_all":
-                return a.Count == 1 ? _session.ValidateAll(a[0]) : Arguments("validate-all", "rsc",
+                return a.Count == 1 ? Session.ValidateAll(a[0]) : Arguments("validate-all", "rsc",
                     "takes exactly 1 arguments", a.Count);
             default:
-                return CrmParser.Commands.Contains(command) ? _session.Define([command, .. a]) : NotSupported(command);
+                return CrmParser.Commands.Contains(command) ? Session.Define([command, .. a]) : NotSupported(command);
         }
     }
 
     /// <summary>Without a terminal changes are committed, as after the end of a file.</summary>
     public override bool End()
     {
-        if (_session.IsChanged && Crm.Ask("There are changes pending. Do you want to commit them") == false)
+        if (Session.IsChanged && Crm.Ask("There are changes pending. Do you want to commit them") == false)
         {
             Crm.Messages.Info("the changes were discarded");
             return true;
         }
 
-        return _session.Commit(force: false, implied: true);
+        return Session.Commit(force: false, implied: true);
     }
 
     private bool Schema(IReadOnlyList<string> a)
     {
         if (a.Count == 0)
         {
-            Crm.Output.Write((string?)_session.Cib.Root.Attribute("validate-with") + "\n");
+            Crm.Output.Write((string?)Session.Cib.Root.Attribute("validate-with") + "\n");
             return true;
         }
 
@@ -173,7 +173,7 @@ internal sealed class ConfigureLevel : Level
             return false;
         }
 
-        _session.Cib.Edit(root => root.SetAttributeValue("validate-with", a[0]));
+        Session.Cib.Edit(root => root.SetAttributeValue("validate-with", a[0]));
         return true;
     }
 
@@ -189,7 +189,7 @@ internal sealed class ConfigureLevel : Level
 
         foreach (string name in names)
         {
-            string? value = _session.Cib.Property(name)
+            string? value = Session.Cib.Property(name)
                 ?? Agents.ClusterOptions.Properties.FirstOrDefault(o => o.Name == name)?.Default;
             if (truth)
             {

@@ -1,45 +1,68 @@
 using System.Diagnostics;
+using Buoy.Cib;
+using Buoy.Shell.Cluster;
+using Buoy.Shell.Tools;
 
 namespace Buoy.Shell.Levels;
 
-/// <summary>Single values of corosync.conf, named by their sections: <c>totem.token</c>,
+/// <summary>
+/// This node's corosync.conf. Single values are named by their sections: <c>totem.token</c>,
 /// <c>nodelist.node.ring0_addr</c>.
 /// </summary>
-internal sealed class CorosyncFile(Crm crm, string file)
+internal sealed class CorosyncFile(Crm crm)
 {
     private const int LogLines = 50;
 
+    public string Path { get; } = crm.Services.Variable("COROSYNC_MAIN_CONFIG_FILE") ?? "/etc/corosync/corosync.conf";
+
+    public string HowToSpread => $"copy {Path} to the other nodes, then run: crm corosync reload";
+
+    public CorosyncText Read() => new(SettingsFile.Read(Path));
+
+    /// <summary>Writes only what the daemon would start with.</summary>
+    public void Write(CorosyncText text)
+    {
+        if (crm.Services.CheckCorosyncConf(text.ToString(), Path) is { } problem)
+        {
+            throw new CibException(ExitCode.Error, $"nothing is changed, because the result would be wrong: {problem}");
+        }
+
+        SettingsFile.Write(Path, text.ToString());
+    }
+
     public bool Run(string command, IReadOnlyList<string> a)
     {
-        if (!File.Exists(file))
+        if (!File.Exists(Path))
         {
-            crm.Messages.Error($"corosync.{command}: {file} not found");
+            crm.Messages.Error($"corosync.{command}: {Path} not found");
             return false;
         }
 
         switch (command)
         {
+            case "show":
+                crm.Output.Write(SettingsFile.Read(Path));
+                return true;
             case "get" when a.Count == 1:
-                List<string> found = [.. Values().Where(v => v.Path == a[0]).Select(v => v.Value)];
+                List<string> found = [.. Values(a[0])];
                 found.ForEach(v => crm.Output.Write(v + "\n"));
                 if (found.Count == 0)
                 {
-                    crm.Messages.Error($"corosync.get: {a[0]} is not set in {file}");
+                    crm.Messages.Error($"corosync.get: {a[0]} is not set in {Path}");
                 }
 
                 return found.Count > 0;
             case "set" when a.Count == 2:
                 return Set(a[0], a[1]);
             case "edit":
-                using (Process p = Process.Start("/bin/sh", ["-c", $"{crm.Editor} \"$0\"", file]))
+                using (Process p = Process.Start("/bin/sh", ["-c", $"{crm.Editor} \"$0\"", Path]))
                 {
                     p.WaitForExit();
                     return p.ExitCode == 0;
                 }
 
             case "log":
-                string log = Values().FirstOrDefault(v => v.Path == "logging.logfile").Value
-                    ?? "/var/log/corosync/corosync.log";
+                string log = Values("logging.logfile").FirstOrDefault() ?? "/var/log/corosync/corosync.log";
                 foreach (string line in File.Exists(log) ? File.ReadLines(log).TakeLast(LogLines) : [])
                 {
                     crm.Output.Write(line + "\n");
@@ -52,56 +75,26 @@ internal sealed class CorosyncFile(Crm crm, string file)
         }
     }
 
-    private IEnumerable<(string Path, string Value, int Line)> Values()
-    {
-        var sections = new Stack<string>();
-        int n = -1;
-        foreach (string raw in File.ReadAllLines(file))
-        {
-            n++;
-            string line = raw.Trim();
-            if (line.EndsWith('{'))
-            {
-                sections.Push(line[..^1].Trim());
-            }
-            else if (line == "}" && sections.Count > 0)
-            {
-                sections.Pop();
-            }
-            else if (!line.StartsWith('#') && line.IndexOf(':') is > 0 and var colon)
-            {
-                yield return (string.Join('.', sections.Reverse().Append(line[..colon].Trim())),
-                    line[(colon + 1)..].Trim(),
-                    n);
-            }
-        }
-    }
+    private static (string Section, string Key) Split(string path) =>
+        (path[..Math.Max(0, path.LastIndexOf('.'))], path[(path.LastIndexOf('.') + 1)..]);
+
+    private IEnumerable<string> Values(string path) => Read().Sections(Split(path).Section).SelectMany(s => s.Values)
+        .Where(v => v.Key == Split(path).Key).Select(v => v.Value);
 
     private bool Set(string path, string value)
     {
-        List<string> lines = [.. File.ReadAllLines(file)];
-        string section = path.Contains('.') ? path[..path.LastIndexOf('.')] : "", name = path[(section.Length + 1)..];
-        List<(string Path, string Value, int Line)> values = [.. Values()];
-        int at = values.FindIndex(v => v.Path == path);
-        if (at >= 0)
+        (string name, string key) = Split(path);
+        CorosyncText text = Read();
+        List<CorosyncText.Section> sections = text.Sections(name);
+        if (sections.Count == 0)
         {
-            string old = lines[values[at].Line];
-            lines[values[at].Line] = old[..(old.IndexOf(':') + 1)] + " " + value;
-        }
-        else
-        {
-            int beside = values.FindLastIndex(v => v.Path.StartsWith(section + ".", StringComparison.Ordinal)
-                && !v.Path[(section.Length + 1)..].Contains('.'));
-            if (section.Length == 0 || beside < 0)
-            {
-                crm.Messages.Error($"corosync.set: {file} has no section {section}");
-                return false;
-            }
-
-            lines.Insert(values[beside].Line + 1, $"    {name}: {value}");
+            crm.Messages.Error($"corosync.set: {Path} has no section {name}");
+            return false;
         }
 
-        File.WriteAllLines(file, lines);
+        // Not checked: values that depend on each other are set one after the other.
+        text.Set(sections.Find(s => s[key] is not null) ?? sections[^1], key, value);
+        SettingsFile.Write(Path, text.ToString());
         return true;
     }
 }

@@ -29,6 +29,11 @@ internal abstract class Level(Crm crm)
     /// <summary>Runs a command. False after an error, which has been told.</summary>
     public abstract bool Run(string command, IReadOnlyList<string> arguments);
 
+    /// <summary>Enters the level. Until then it needs no cluster, so that its help can be read anywhere.</summary>
+    public virtual void Begin()
+    {
+    }
+
     /// <summary>Leaves the level; what is unfinished is finished.</summary>
     public virtual bool End() => true;
 
@@ -134,9 +139,12 @@ internal abstract class Level(Crm crm)
     }
 
     /// <summary>Says that a command of the original is not there (yet).</summary>
-    protected bool NotSupported(string command)
+    protected bool NotSupported(string command) => Refuse(command, "not supported");
+
+    /// <summary>Says why a command is not done.</summary>
+    protected bool Refuse(string command, string why)
     {
-        Crm.Messages.Error($"{Name}.{command}: not supported");
+        Crm.Messages.Error($"{Name}.{command}: {why}");
         return false;
     }
 }

@@ -228,6 +228,17 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
         }
     }
 
+    /// <summary>Takes a node out of the configuration and the status.</summary>
+    public static void Forget(Crm crm, NodeView node)
+    {
+        crm.Source.Apply(
+            [
+                new CibOperation(CibOperationKind.Delete, "nodes", Xml: $"<node id=\"{node.Id}\"/>"),
+                new CibOperation(CibOperationKind.Delete, "status", Xml: $"<node_state id=\"{node.Id}\"/>"),
+            ], null, "crm_node");
+        crm.Messages.Info($"node {node.Name} deleted");
+    }
+
     private bool Delete(IReadOnlyList<string> a)
     {
         bool force = Crm.Force || a.Contains("--force") || a.Contains("-f");
@@ -251,12 +262,7 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
             return false;
         }
 
-        Crm.Source.Apply(
-            [
-                new CibOperation(CibOperationKind.Delete, "nodes", Xml: $"<node id=\"{node.Id}\"/>"),
-                new CibOperation(CibOperationKind.Delete, "status", Xml: $"<node_state id=\"{node.Id}\"/>"),
-            ], null, "crm_node");
-        Crm.Messages.Info($"node {node.Name} deleted");
+        Forget(Crm, node);
         return true;
     }
 }

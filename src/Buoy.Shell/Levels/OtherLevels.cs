@@ -42,7 +42,14 @@ internal sealed class ClusterLevel(Crm crm) : Level(crm)
 
                 return up;
             case "health":
-                return Health();
+                return a switch
+                {
+                    [] => Health(),
+                    ["sbd"] or ["sbd", "--local"] => new SbdLevel(Crm).Check(),
+                    _ => Refuse(command, $"'{string.Join(' ', a)}' is not supported: expected sbd, or nothing"),
+                };
+            case "init" or "join" or "remove":
+                return new MemberCommands(Crm).Run(command, a);
             case "stop":
                 Crm.Connection.Call(ControlCommand.Shutdown);
                 Crm.Messages.Info($"The cluster stack stopped on {HostName.Full}");
@@ -93,6 +100,12 @@ internal sealed class ClusterLevel(Crm crm) : Level(crm)
             Crm.Output.Write($"{n.Name}: {(n.Online ? "ok" : state)}\n");
         }
 
+        if ((string?)cib.Root.Attribute("have-quorum") is "0" or "false")
+        {
+            good = false;
+            Crm.Output.Write("no quorum\n");
+        }
+
         foreach (var f in view.Failures)
         {
             good = false;
@@ -106,9 +119,11 @@ internal sealed class ClusterLevel(Crm crm) : Level(crm)
 /// <summary>crm corosync.</summary>
 internal sealed class CorosyncLevel(Crm crm) : Level(crm)
 {
-    private const string Configuration = "/etc/corosync/corosync.conf";
-
     public override string Name => "corosync";
+
+    public override bool IsLevel(string command) => command == "link";
+
+    public override Level MakeLevel(string command) => new LinkLevel(Crm);
 
     public override IReadOnlyList<string> Commands { get; } = ["status", "show", "reload", "get", "set", "edit",
         "diff", "push", "pull", "log", "link"];
@@ -133,22 +148,11 @@ internal sealed class CorosyncLevel(Crm crm) : Level(crm)
                         return false;
                 }
 
-            case "show":
-                string file = Environment.GetEnvironmentVariable("COROSYNC_MAIN_CONFIG_FILE") ?? Configuration;
-                if (!File.Exists(file))
-                {
-                    Crm.Messages.Error($"corosync.show: {file} not found");
-                    return false;
-                }
-
-                Crm.Output.Write(File.ReadAllText(file));
-                return true;
             case "reload":
                 Crm.Connection.Call(ControlCommand.Reload);
                 return true;
-            case "get" or "set" or "edit" or "log":
-                return new CorosyncFile(Crm, Environment.GetEnvironmentVariable("COROSYNC_MAIN_CONFIG_FILE")
-                    ?? Configuration).Run(command, a);
+            case "show" or "get" or "set" or "edit" or "log":
+                return new CorosyncFile(Crm).Run(command, a);
             default:
                 return NotSupported(command);
         }

@@ -6,7 +6,7 @@ namespace Buoy.Shell.Levels;
 internal sealed class RootLevel(Crm crm) : Level(crm)
 {
     private static readonly string[] SubLevels = ["configure", "resource", "node", "cluster", "corosync", "ra",
-        "options", "maintenance", "cib", "cibstatus", "script", "template", "site", "assist"];
+        "options", "maintenance", "cib", "cibstatus", "script", "template", "site", "assist", "sbd"];
 
     public override string Name => "";
 
@@ -37,6 +37,7 @@ internal sealed class RootLevel(Crm crm) : Level(crm)
         "cibstatus" => new CibStatusLevel(Crm),
         "script" => new ScriptLevel(Crm),
         "template" => new TemplateLevel(Crm, null),
+        "sbd" => new SbdLevel(Crm),
         "site" => new SiteLevel(Crm),
         "assist" => new AssistLevel(Crm, null),
         _ => new OptionsLevel(Crm),

@@ -61,16 +61,18 @@ internal sealed class SiteLevel(Crm crm) : Level(crm)
 /// end.</param>
 internal sealed class AssistLevel(Crm crm, ConfigureSession? outer) : Level(crm)
 {
-    private readonly ConfigureSession _session =
-        outer ?? new ConfigureSession(crm.Source, crm.Services, crm.Messages) { Force = crm.Force };
+    private ConfigureSession Session =>
+        field ??= outer ?? new ConfigureSession(Crm.Source, Crm.Services, Crm.Messages) { Force = Crm.Force };
 
     public override string Name => "assist";
 
+    public override void Begin() => _ = Session;
+
     public override IReadOnlyList<string> Commands { get; } = ["template", "weak-bond"];
 
-    public override bool End() => outer is not null || _session.Commit(force: false, implied: true);
+    public override bool End() => outer is not null || Session.Commit(force: false, implied: true);
 
     public override bool Run(string command, IReadOnlyList<string> a) => a.Count < 2
         ? Usage(command, "primitive primitive", a.Count)
-        : command == "template" ? _session.ShareTemplate(a) : _session.WeakBond(a, Crm.Output);
+        : command == "template" ? Session.ShareTemplate(a) : Session.WeakBond(a, Crm.Output);
 }

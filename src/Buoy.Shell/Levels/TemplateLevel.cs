@@ -13,12 +13,14 @@ namespace Buoy.Shell.Levels;
 /// </param>
 internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(crm)
 {
-    private readonly ConfigureSession _session =
-        outer ?? new ConfigureSession(crm.Source, crm.Services, crm.Messages) { Force = crm.Force };
+    private ConfigureSession Session =>
+        field ??= outer ?? new ConfigureSession(Crm.Source, Crm.Services, Crm.Messages) { Force = Crm.Force };
 
     private string? _loaded;
 
     public override string Name => "template";
+
+    public override void Begin() => _ = Session;
 
     public override IReadOnlyList<string> Commands { get; } =
         ["list", "new", "load", "edit", "show", "apply", "delete"];
@@ -28,7 +30,7 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
     private IEnumerable<string> Configurations => Directory.Exists(Folder)
         ? Directory.EnumerateFiles(Folder).Select(f => Path.GetFileName(f)!).Order(StringComparer.Ordinal) : [];
 
-    public override bool End() => outer is not null || _session.Commit(force: false, implied: true);
+    public override bool End() => outer is not null || Session.Commit(force: false, implied: true);
 
     public override bool Run(string command, IReadOnlyList<string> a)
     {
@@ -54,7 +56,7 @@ internal sealed class TemplateLevel(Crm crm, ConfigureSession? outer) : Level(cr
             case "apply":
                 bool update = a is ["update", ..];
                 return Chosen([.. a.SkipWhile(w => w is "update" or "replace")]) is { } name && Text(name) is { } text
-                    && _session.Load([update ? "update" : "replace", "-"], new StringReader(text));
+                    && Session.Load([update ? "update" : "replace", "-"], new StringReader(text));
         }
 
         if (Chosen(a) is not { } config)

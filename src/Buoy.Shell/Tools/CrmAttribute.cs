@@ -34,6 +34,8 @@ internal sealed class CrmAttribute(ShellServices services)
           -v, --update=VALUE           set the value
           -D, --delete                 remove it
           -d, --default=VALUE          what to tell where none is set
+              --list-options=TYPE      tell the options that can be set; TYPE is cluster
+              --all                    accepted: --list-options leaves none out
 
         More:
           -q, --quiet                  only the value
@@ -109,6 +111,11 @@ internal sealed class CrmAttribute(ShellServices services)
     private int Dispatch(ToolCall c, string? fixedName)
     {
         GivenOptions o = c.Options;
+        if (o.Has("list-options"))
+        {
+            return OptionList.Run(c, "cluster");
+        }
+
         string? value = o.Value("update");
         string action = o.Has("delete") ? "delete" : value is not null ? "update" : "query";
         string? name = fixedName ?? o.Value("name");

@@ -31,11 +31,15 @@ internal static class DaemonMetadata
     private static string Document(string daemon)
     {
         string source = daemon["pacemaker-".Length..];
-        return "<?xml version=\"1.0\"?>\n" + CibText.Format(new XElement("resource-agent",
-            new XAttribute("name", daemon), new XAttribute("version", "2.1.5"), new XElement("version", "1.1"),
-            Text("longdesc", $"Options that {daemon} reads"), Text("shortdesc", $"{daemon} options"),
-            new XElement("parameters", Options(source).Select(Parameter))));
+        return "<?xml version=\"1.0\"?>\n" + CibText.Format(
+            Describe(daemon, $"Options that {daemon} reads", $"{daemon} options", Options(source)));
     }
+
+    /// <summary>Options in the form of an agent's meta-data.</summary>
+    public static XElement Describe(string name, string about, string title, IEnumerable<ClusterOption> options) => new(
+        "resource-agent", new XAttribute("name", name), new XAttribute("version", "2.1.5"),
+        new XElement("version", "1.1"), Text("longdesc", about), Text("shortdesc", title),
+        new XElement("parameters", options.Select(Parameter)));
 
     private static IEnumerable<ClusterOption> Options(string source) => ClusterOptions.All.Where(o =>
         o.Source == source || (source == "controld" && o.Name is "no-quorum-policy" or "shutdown-lock"));

@@ -121,13 +121,24 @@ internal static class Commands
         }
     }
 
-    private static IReadOnlyDictionary<string, ToolMain> Tools() =>
-        ToolTable.Create(new ShellServices
+    private static IReadOnlyDictionary<string, ToolMain> Tools() => ToolTable.Create(new ShellServices
+    {
+        Simulate = Simulate, EnrolAtWitness = Witness.WitnessEnrolment.Ask, CheckCorosyncConf = CheckCorosyncConf,
+        SetUp = static (word, args) => RunNamed(word, args, []), ReserveLease = Witness.LeaseEnrolment.Reserve,
+    });
+
+    private static string? CheckCorosyncConf(string text, string path)
+    {
+        try
         {
-            Simulate = Simulate,
-            EnrolAtWitness = Witness.WitnessEnrolment.Ask,
-            ReserveLease = Witness.LeaseEnrolment.Reserve,
-        });
+            Membership.Configuration.CorosyncConfig.Parse(text, path);
+            return null;
+        }
+        catch (Membership.Configuration.CorosyncConfigException e)
+        {
+            return e.Message;
+        }
+    }
 
     /// <summary>crm_simulate: files from disk, the live CIB (-L) from the daemon, or from what CIB_file or CIB_shadow
     /// names instead.</summary>
@@ -142,11 +153,12 @@ internal static class Commands
     /// </summary>
     private static void CollectLate()
     {
-        const int Room = 200 << 20;
+        // Only what is used counts. A cluster of 10 000 resources fits, where the machine has that much to spare.
+        long room = Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4, 200 << 20, 512 << 20);
         if (System.Runtime.GCSettings.LatencyMode != System.Runtime.GCLatencyMode.NoGCRegion
-            && GC.TryStartNoGCRegion(Room))
+            && GC.TryStartNoGCRegion(room))
         {
-            Linux.ProcessMemory.GrowInHugePages(Room);
+            Linux.ProcessMemory.GrowInHugePages((nuint)room);
         }
     }
 
@@ -155,7 +167,7 @@ internal static class Commands
         "" => new ShellServices().CibFile is { } instead ? new StringReader(Cib.CibFile.ReadText(instead))
             : new StringReader(LiveCib()),
         "-" => Console.In,
-        _ => new StringReader(Cib.CibFile.ReadText(file)),
+        _ => Cib.CibFile.OpenText(file),
     };
 
     private static string LiveCib()

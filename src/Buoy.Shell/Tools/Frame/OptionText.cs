@@ -27,6 +27,11 @@ internal sealed class OptionText
             }
         }
 
+        if (!abbreviated && _names.TryGetValue("help", out Option? all))
+        {
+            _names.TryAdd("help-all", all);
+        }
+
         foreach (string alias in older.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
             string[] parts = alias.Split('=');

@@ -166,7 +166,10 @@ internal sealed partial class CrmResource
         DateTimeOffset? expired = c.Options.Has("expired") ? c.Services.Now() : null;
         foreach (string id in c.Edits.Clear(rsc, node, c.Options.Has("force"), expired))
         {
-            c.Out.Line($"Removing constraint: {id}");
+            if (!c.Options.Has("quiet"))
+            {
+                c.Out.Line($"Removing constraint: {id}");
+            }
         }
 
         return ExitCode.Ok;

@@ -20,6 +20,8 @@ internal sealed partial class CrmResource(ShellServices services)
           -l, --list-raw                    ids of all instances
           -O, --list-operations             recorded operations of what is active (narrowed by -r, -N)
           -o, --list-all-operations         all recorded operations (narrowed by -r, -N)
+              --list-options=TYPE           meta attributes (primitive), or what all fence devices take (fencing)
+              --all                         accepted: --list-options leaves none out
               --list-standards              the kinds of agents
               --list-ocf-providers          who provides OCF agents
               --list-agents=STD[:PROV]      agents of a kind
@@ -97,7 +99,7 @@ internal sealed partial class CrmResource(ShellServices services)
 
     private int Dispatch(ToolCall c)
     {
-        string command = c.Options.LastOf("list", "list-raw", "list-operations", "list-all-operations",
+        string command = c.Options.LastOf("list", "list-raw", "list-operations", "list-all-operations", "list-options",
             "list-standards", "list-ocf-providers", "list-agents", "list-ocf-alternatives", "show-metadata",
             "query-xml", "query-xml-raw", "get-parameter", "locate", "constraints", "stack", "why", "validate",
             "cleanup", "refresh", "set-parameter", "delete-parameter", "move", "ban", "clear", "delete", "fail",
@@ -108,6 +110,8 @@ internal sealed partial class CrmResource(ShellServices services)
             case "list-standards" or "list-ocf-providers" or "list-agents" or "list-ocf-alternatives"
                 or "show-metadata":
                 return Agents(c, command);
+            case "list-options":
+                return OptionList.Run(c, "fencing", "primitive");
             case "validate" when c.Options.Value("resource") is null:
                 return ValidateAgent(c);
             case "wait":

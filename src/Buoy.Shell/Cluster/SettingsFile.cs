@@ -1,0 +1,48 @@
+using Buoy.Cib;
+using Buoy.Shell.Tools;
+
+namespace Buoy.Shell.Cluster;
+
+/// <summary>A file of this node that the daemon reads. What goes wrong is a <see cref="CibException"/>.</summary>
+internal static class SettingsFile
+{
+    public static string Read(string path)
+    {
+        try
+        {
+            return File.ReadAllText(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CibException(ExitCode.Error, File.Exists(path) ? $"{path}: {e.Message}" : $"{path} not found");
+        }
+    }
+
+    /// <summary>
+    /// Replaces it whole, so that a daemon never reads a part. Its mode stays, and so does a link to it.
+    /// </summary>
+    public static void Write(string path, string text)
+    {
+        try
+        {
+            bool exists = File.Exists(path);
+            path = (exists ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName : null) ?? path;
+            using (var fresh = new FileStream(path + ".new", FileMode.Create))
+            {
+                if (exists)
+                {
+                    File.SetUnixFileMode(fresh.SafeFileHandle, File.GetUnixFileMode(path));
+                }
+
+                fresh.Write(System.Text.Encoding.UTF8.GetBytes(text));
+                fresh.Flush(flushToDisk: true);
+            }
+
+            File.Move(path + ".new", path, overwrite: true);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CibException(ExitCode.Error, $"{path} is not changed: {e.Message}");
+        }
+    }
+}

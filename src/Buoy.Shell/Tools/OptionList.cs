@@ -1,0 +1,49 @@
+using System.Xml.Linq;
+using Buoy.Shell.Agents;
+
+namespace Buoy.Shell.Tools;
+
+/// <summary>
+/// <c>--list-options</c> of crm_attribute and crm_resource, from which crmsh 5 learns what may be set.
+/// </summary>
+internal static class OptionList
+{
+    /// <param name="allowed">The lists that this tool tells.</param>
+    public static int Run(ToolCall c, params string[] allowed)
+    {
+        string which = c.Options.Value("list-options")!;
+        if (!allowed.Contains(which))
+        {
+            return c.Misused($"Invalid --list-options value '{which}'. Allowed values: {string.Join(", ", allowed)}");
+        }
+
+        (string name, string title, IEnumerable<ClusterOption> options) = which switch
+        {
+            "cluster" => ("cluster-options", "Cluster options", ClusterOptions.Properties.SelectMany(ByEachName)),
+            "primitive" => ("primitive-meta", "Primitive meta-attributes", ClusterOptions.OfPrimitives),
+            _ => ("fence-attributes", "Fencing resource common parameters",
+                ClusterOptions.All.Where(o => o.Source == "fenced")),
+        };
+        c.Out.Line(title);
+        foreach (ClusterOption o in options)
+        {
+            c.Out.Line($"\n  * {o.Name}: {o.Description}\n    * Possible values: "
+                + (o.Values.Count > 0 ? string.Join(", ", o.Values.Select(v => $"\"{v}\"")) : o.Type)
+                + (o.Default.Length > 0 ? $" (default: \"{o.Default}\")" : " (no default)"));
+        }
+
+        XElement list = DaemonMetadata.Describe(name, title, title, options);
+        foreach (XElement parameter in list.Descendants("parameter"))
+        {
+            bool generated = (string?)parameter.Attribute("name")
+                is "dc-version" or "cluster-infrastructure" or "have-watchdog";
+            parameter.Add(new XAttribute("advanced", 0), new XAttribute("generated", generated ? 1 : 0));
+        }
+
+        c.Out.Add(list);
+        return ExitCode.Ok;
+    }
+
+    private static ClusterOption[] ByEachName(ClusterOption o) =>
+        ClusterOptions.NewerNames.TryGetValue(o.Name, out string? newer) ? [o with { Name = newer }, o] : [o];
+}
