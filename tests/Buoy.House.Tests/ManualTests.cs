@@ -12,6 +12,8 @@ public sealed partial class ManualTests
     private const string Programs = @"(\./)?(adduser|apt|buoy|chmod|corosync-\w+|crictl|crm\w*|ctr|echo|haproxy|install"
         + "|journalctl|kill|printf|systemctl|zcat) ";
 
+    private const string NodeSetup = "../Buoy.Shell.Tests/NodeSetupTests.cs";
+
     private static readonly string[] Pages =
         ["install", "migrate", "operate", "console", "troubleshoot", "security", "reference"];
 
@@ -21,6 +23,15 @@ public sealed partial class ManualTests
         ["./buoy package"] = ("PackageTests.cs", "package.sh"),
         ["./buoy package --arch amd64"] = ("PackageTests.cs", "\"amd64\""),
         ["./buoy package --arch arm64"] = ("PackageTests.cs", "\"arm64\""),
+        ["crm cluster init -n NAME"] = ("MemberTests.cs", "cluster init -y -n"),
+        ["crm cluster join -c HOST --code CODE"] = ("MemberTests.cs", "cluster join -y -c"),
+        ["crm cluster remove NODE"] = ("MemberTests.cs", "cluster remove"),
+        ["crm cluster health"] = ("MemberTests.cs", "cluster health"),
+        ["crm corosync link add"] = ("MemberTests.cs", "corosync link add"),
+        ["crm cluster health sbd"] = (NodeSetup, "cluster health sbd"),
+        ["crm sbd configure watchdog-device=/dev/watchdog"] = (NodeSetup, "sbd configure watchdog-device="),
+        ["crm sbd status"] = (NodeSetup, "sbd status"),
+        ["crm sbd purge"] = (NodeSetup, "sbd purge"),
         ["buoy corosync-qdevice-tool -s"] = ("QnetdTests.cs", "\"corosync-qdevice-tool\", \"-s\""),
         ["crm cluster witness lease secret.json 192.168.4.21 192.168.4.22 192.168.4.23"] =
             ("LeaseTests.cs", "\"witness\", \"lease\""),

@@ -30,7 +30,7 @@ public sealed class MemberTests
         Assert.Contains("nothing is changed", Crm(c.First, add + " options knet_link_priority=999").Errors);
         foreach ((int i, string node) in c.World.Nodes.Index())
         {
-            Sh(node, $"ip address add 198.51.100.{i + 1}/24 dev eth0");
+            Sh(node, $"ip address add 198.51.100.{i + 1}/24 dev {c.World.Network.Nic}");
             Crm(node, add).Require("link add");
         }
 

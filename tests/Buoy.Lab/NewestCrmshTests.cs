@@ -11,6 +11,7 @@ public sealed class NewestCrmshTests(ITestOutputHelper output)
     /// </summary>
     private const string Preparation = """
         root=$1 program=$2
+        mkdir -p "$root/var/lib/pacemaker"
         for d in proc dev run etc/corosync; do mount --rbind "/$d" "$root/$d"; done
         for d in tmp root var/log var/cache var/lib/pacemaker; do mount -t tmpfs none "$root/$d"; done
         mkdir "$root/var/log/crmsh"
