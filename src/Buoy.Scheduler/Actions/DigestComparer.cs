@@ -26,7 +26,11 @@ internal static class DigestComparer
         OperationDigests now = OperationDigest.All(
             parameters, own, interval, leaf.Operations.TimeoutMs(task, interval), entry.ForceRestart,
             entry.SecretParameters);
-        if (entry.RestartDigest is not null && now.Restart is not null && now.Restart != entry.RestartDigest)
+
+        // Nodes record the restart digest without an operation's own parameters, so it never matches where there are
+        // some (trace_ra). Only the whole digest tells then whether anything has changed.
+        if (entry.RestartDigest is not null && now.Restart is not null && now.Restart != entry.RestartDigest
+            && (own.Count == 0 || entry.Digest != now.All))
         {
             return DigestVerdict.Restart;
         }
