@@ -360,7 +360,7 @@ internal sealed unsafe class Acceptor<TPoller>(
                 _wire.Unwatch(&l->Link);
                 if (own)
                 {
-                    _ = shutdown(l->Link.Fd, SHUT_RDWR);
+                    ListenerFactory.Pause(l->Link.Fd);
                 }
             }
         }

@@ -86,6 +86,21 @@ internal static unsafe class ListenerFactory
         return listen(fd, backlog) == 0;
     }
 
+    /// <summary>
+    /// Ends listening until the next listen(2). A socket that does not listen is left alone: it would stay shut down,
+    /// and so would each connection that it accepts later.
+    /// </summary>
+    public static void Pause(int fd)
+    {
+        const int SO_ACCEPTCONN = 30;
+        int listens = 0;
+        uint length = sizeof(int);
+        if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &length) == 0 && listens != 0)
+        {
+            _ = shutdown(fd, SHUT_RDWR);
+        }
+    }
+
     /// <summary>option clitcpka or srvtcpka with its times.</summary>
     public static void KeepAlive(int fd, bool on, KeepAliveConfig? times)
     {

@@ -44,7 +44,7 @@ internal sealed unsafe class SharedListeners(BalancerConfig config)
             {
                 if (bind.EndPoint is not null)
                 {
-                    _ = shutdown(fd, SHUT_RDWR);
+                    ListenerFactory.Pause(fd);
                 }
                 else if (IsAbstract(bind)
                     && socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) is >= 0 and var empty)
