@@ -190,7 +190,8 @@ public sealed class SocketTable : IDisposable
         {
             foreach (string fd in Directory.GetFiles($"/proc/{pid}/fd"))
             {
-                if (File.ResolveLinkTarget(fd, returnFinalTarget: false)?.Name is { } name
+                // Null for one that was closed meanwhile, as a busy balancer does all the time.
+                if (new FileInfo(fd).LinkTarget is { } name
                     && name.StartsWith("socket:[", StringComparison.Ordinal)
                     && uint.TryParse(name.AsSpan(8, name.Length - 9), CultureInfo.InvariantCulture, out uint inode)
                     && all.TryGetValue(inode, out var at))

@@ -34,6 +34,22 @@ public sealed class StandInListenersTests
         Assert.Throws<SocketException>(() => Connect(at));
     }
 
+    [Fact]
+    public async Task Listeners_OfAProcessThatClosesDescriptors_AreFoundEachTime()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        using var table = new Network.SocketTable();
+        var looks = Task.Run(() => Enumerable.Range(0, 100).Count(
+            _ => table.ListenersOf(Environment.ProcessId).Any(l => l.EndPoint.Equals(listener.LocalEndpoint))));
+        while (!looks.IsCompleted)
+        {
+            File.OpenHandle("/dev/null").Dispose();
+        }
+
+        Assert.Equal(100, await looks);
+    }
+
     private static TcpClient Connect(IPEndPoint at)
     {
         var client = new TcpClient(at.AddressFamily);
