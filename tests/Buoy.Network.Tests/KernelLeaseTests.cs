@@ -8,7 +8,10 @@ namespace Buoy.Network.Tests;
 
 /// <summary>
 /// The lease in the real kernel: what it lets through, when it ends, and what cannot be done after that.
+/// These tests run alone: a child that another test forks holds a closed socket, and so its tables, until its exec.
 /// </summary>
+[CollectionDefinition(nameof(KernelLeaseTests), DisableParallelization = true)]
+[Collection(nameof(KernelLeaseTests))]
 public sealed class KernelLeaseTests
 {
     private static readonly IPAddress Address = IPAddress.Parse("10.9.0.20");
