@@ -69,10 +69,10 @@ public sealed class SpliceTests
             $"{what}: {f}");
     }
 
-    /// <summary>The balancer has no sockets of them any more.</summary>
+    /// <summary>Every one of them is in the kernel, and the other node has its record.</summary>
     private static void WaitSpliced(LabCluster c, string node) => c.WaitFor(
-        () => c.World.InNode(node, ["sh", "-c",
-            "ls -l /proc/$(cat /run/haproxy.pid)/fd | grep -c socket"]) is { Status: 0 } r
-            && int.Parse(r.Output.Trim(), System.Globalization.CultureInfo.InvariantCulture) < PlannedMoveTests.Streams,
+        () => c.World.Buoy(node, null, "metrics").Output.Split('\n').Any(static l =>
+            l.StartsWith("buoy_protected_connections{", StringComparison.Ordinal)
+            && l.EndsWith($" {PlannedMoveTests.Streams + PlannedMoveTests.Idle}", StringComparison.Ordinal)),
         "the streams are handed over", PatienceMs);
 }
