@@ -74,6 +74,14 @@ public sealed unsafe class TlsShard : IDisposable
     /// <summary>So many bytes stand in <see cref="In"/>.</summary>
     public void Fill(int length) => (_trays->InAt, _trays->InEnd) = (0, length);
 
+    /// <summary>Empties <see cref="In"/>. The records that nobody read stay valid until it is filled again.</summary>
+    public ReadOnlySpan<byte> TakeUnread()
+    {
+        var unread = Unread;
+        Fill(0);
+        return unread;
+    }
+
     /// <summary>What was to be sent is sent, or kept elsewhere.</summary>
     public void Clear() => _trays->OutLength = 0;
 

@@ -6,7 +6,8 @@ namespace Buoy.Balancer.Engine.Tls;
 
 /// <summary>
 /// A link that speaks TLS. What it receives is decrypted at once; records that did not fit into the reader's buffer, or
-/// not into the socket, are kept here. Both are rare, and a link that is idle holds nothing.
+/// not into the socket, are kept here. Both are rare, and a link that is idle holds nothing. Each call leaves the
+/// thread's trays empty: the next connection would take what stays there for its own.
 /// </summary>
 internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISocketBelow below) : IChannel
 {
@@ -153,8 +154,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
 
         if (!_isOpen)
         {
-            _unread.PutBack(_shard.Unread);
-            _shard.Fill(0);
+            _unread.PutBack(_shard.TakeUnread());
             _isOpen = true;
         }
 
@@ -173,7 +173,6 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
 
         nint got = 0, result = 1;
         _isEmpty = false;
-        _shard.Fill(0);
         for (bool reads = _isPartlyRead; got < length; reads = true)
         {
             int n = reads ? _tls.Read(into + got, (int)(length - got)) : -1;
@@ -208,7 +207,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
         }
 
         _isPartlyRead = got == length;
-        _unread.PutBack(_shard.Unread);
+        _unread.PutBack(_shard.TakeUnread());
         HasMore |= _unread.Length > 0;
         _ = Send(more: false);
         return got > 0 ? got : result;
@@ -283,6 +282,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     {
         Failure = error;
         _isBroken = true;
+        _ = _shard.TakeUnread();
 
         // Bytes that nobody read would make the kernel reset the connection, and the alert with it.
         _ = _below.Receive(_shard.In, TlsShard.InSize);
