@@ -133,9 +133,7 @@ public sealed class FailoverTests
         c.WaitIdle();
         c.WaitFor(() => c.World.Holders().Count == 1, "one holder");
         Assert.True(c.Client!.WaitUp(15_000), c.Logs());
-        string one = c.World.Buoy(
-            c.First, null, "cibadmin", "-Q").Output, two = c.World.Buoy(c.Second, null, "cibadmin", "-Q").Output;
-        Assert.Equal(one, two);
+        c.AwaitSameCib();
     }
 
     [Fact]

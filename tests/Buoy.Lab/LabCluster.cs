@@ -130,6 +130,18 @@ internal sealed class LabCluster : IDisposable
         Assert.True(r.Status == 0, $"crm_resource --wait: {r.Status} {r.Output}{r.Errors}\n{Logs()}");
     }
 
+    /// <summary>The CIB that all nodes have. They are read at different moments, so a change may lie between.</summary>
+    public string AwaitSameCib()
+    {
+        string[] cibs = [];
+        WaitFor(() =>
+        {
+            cibs = [.. World.Nodes.Select(n => World.Buoy(n, null, "cibadmin", "-Q").Require("cibadmin -Q").Output)];
+            return cibs.Distinct().Count() == 1;
+        }, () => "all nodes have the same CIB\n" + string.Join('\n', cibs));
+        return cibs[0];
+    }
+
     public void WaitFor(Func<bool> condition, string what, int milliseconds = DefaultPatienceMs) =>
         WaitFor(condition, () => what, milliseconds);
 

@@ -27,13 +27,13 @@ public sealed class VanishedServerTests
         c.World.CutServer(3, down: true);
         client.Mark("before"); // what was under way at that moment may be lost
         c.WaitFor(() => Column("kube-mast03", 17).StartsWith("DOWN", StringComparison.Ordinal), "the checks notice");
+        var seen = client.Mark("after");
         if (global.Length > 0)
         {
-            c.WaitFor(() => client.Mark("waits").Failed > 0, "a client has waited in vain");
+            Assert.True(seen.Failed > 0, $"none of {seen.Requests} requests waited in vain\n{c.Logs()}");
             return;
         }
 
-        var seen = client.Mark("after");
         Assert.True(seen.Failed == 0, $"{seen.Failed} of {seen.Requests} failed: {string.Join(", ", seen.Errors)}");
         Assert.Equal(["kube-mast01", "kube-mast02"], seen.Servers);
         Assert.Equal("0", Column("kube-mast03", 13)); // connection errors

@@ -46,10 +46,8 @@ public sealed class WriterTests
         writers.ForEach(w => w.Join());
         Assert.Empty(wrong);
         c.WaitIdle();
-        string[] cibs = [.. c.World.Nodes.Select(n => c.World.Buoy(n, null, "cibadmin", "-Q").Output)];
-        Assert.Single(cibs.Distinct());
-        var there = XElement.Parse(cibs[0]).Descendants("cluster_property_set").Select(s => (string?)s.Attribute("id"))
-            .ToHashSet();
+        var there = XElement.Parse(c.AwaitSameCib()).Descendants("cluster_property_set")
+            .Select(s => (string?)s.Attribute("id")).ToHashSet();
         Assert.Equal(Writers, acknowledged.Distinct().Count());
         Assert.All(acknowledged, w => Assert.Contains($"w{w}", there));
     }

@@ -53,17 +53,18 @@ internal sealed class LabClient
     /// </summary>
     private const int MostOnABusyMachine = 4;
     private const int LookEvery = 25;
-    private int _underWay;
     private readonly IPEndPoint _target;
     private readonly object _gate = new();
     private readonly List<(long Start, long End, string? Error, string Via, string Server)> _done = [];
+
+    /// <summary>When each request that has not ended was begun.</summary>
+    private readonly List<long> _underWay = [];
     private readonly int _streams;
     private readonly int _patienceMs;
     private int _alive;
     private int _ended;
     private bool? _up;
     private long _lastFailedStart;
-    private long _intervalStart;
 
     private LabClient(IPEndPoint target, int streams, int patienceMs)
     {
@@ -78,7 +79,6 @@ internal sealed class LabClient
         var client = new LabClient(IPEndPoint.Parse(args[0]), int.Parse(args[1], CultureInfo.InvariantCulture),
             args.Length > 2 ? int.Parse(args[2], CultureInfo.InvariantCulture) : UsualPatienceMs);
         var requests = new Thread(client.Requests) { IsBackground = true };
-        client._intervalStart = Stopwatch.GetTimestamp();
         requests.Start();
         for (int i = 0; i < client._streams; i++)
         {
@@ -117,10 +117,14 @@ internal sealed class LabClient
                 busy = processors.Take() >= ProcessorUse.Starved;
             }
 
-            if (!busy || Volatile.Read(ref _underWay) < MostOnABusyMachine)
+            lock (_gate)
             {
-                Interlocked.Increment(ref _underWay);
-                _ = Task.Run(One);
+                if (!busy || _underWay.Count < MostOnABusyMachine)
+                {
+                    long start = Stopwatch.GetTimestamp();
+                    _underWay.Add(start);
+                    _ = Task.Run(() => One(start));
+                }
             }
 
             next += step;
@@ -136,9 +140,8 @@ internal sealed class LabClient
         }
     }
 
-    private async Task One()
+    private async Task One(long start)
     {
-        long start = Stopwatch.GetTimestamp();
         string? error = null;
         string via = "", server = "", stage = "connect";
         try
@@ -179,7 +182,6 @@ internal sealed class LabClient
             error = stage + ": closed";
         }
 
-        Interlocked.Decrement(ref _underWay);
         Note(start, Stopwatch.GetTimestamp(), error, via, server);
     }
 
@@ -188,6 +190,8 @@ internal sealed class LabClient
         lock (_gate)
         {
             _done.Add((start, end, error, via, server));
+            _underWay.Remove(start);
+            Monitor.PulseAll(_gate);
             if (error is not null)
             {
                 _lastFailedStart = Math.Max(_lastFailedStart, start);
@@ -211,9 +215,15 @@ internal sealed class LabClient
     {
         lock (_gate)
         {
-            var all = _done.Where(d => d.Start >= _intervalStart).OrderBy(d => d.Start).ToList();
-            _done.Clear();
-            _intervalStart = Stopwatch.GetTimestamp();
+            // A request counts where it began. Those that fail take longest, so they are waited for.
+            long end = Stopwatch.GetTimestamp();
+            while (_underWay.Exists(start => start < end))
+            {
+                Monitor.Wait(_gate);
+            }
+
+            var all = _done.Where(d => d.Start < end).OrderBy(d => d.Start).ToList();
+            _done.RemoveAll(d => d.Start < end);
             double outage = 0;
             long? from = null;
             foreach (var d in all)
@@ -231,7 +241,7 @@ internal sealed class LabClient
 
             if (from is { } open)
             {
-                outage = Math.Max(outage, Ms(_intervalStart - open));
+                outage = Math.Max(outage, Ms(end - open));
             }
 
             var times = all.Where(d => d.Error is null).Select(d => Ms(d.End - d.Start)).Order().ToArray();

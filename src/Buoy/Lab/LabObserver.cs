@@ -59,12 +59,12 @@ internal sealed class LabObserver : IDisposable
         }
     }
 
-    /// <summary>Ends the interval and returns its figures.</summary>
+    /// <summary>Ends the interval, and returns its figures when all requests that began in it have ended.</summary>
     public LabInterval Mark(string name)
     {
         _process.StandardInput.WriteLine("mark " + name);
         _process.StandardInput.Flush();
-        if (!Wait(() => _intervals.Count > 0, 10_000))
+        if (!Wait(() => _intervals.Count > 0, 30_000))
         {
             throw new LabException("the lab's client does not answer");
         }
