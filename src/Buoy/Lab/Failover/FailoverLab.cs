@@ -143,7 +143,7 @@ internal sealed class FailoverLab : IDisposable
 
     private void StartClient(IPAddress address, int everyMs, PatternClient.Held held)
     {
-        int[] numbers = [everyMs, held.Streams, held.Idle, held.Slow, held.Busy];
+        int[] numbers = [everyMs, held.Streams, held.Idle, held.Slow, held.Busy, held.Uploads];
         var at = new IPEndPoint(address, World.Network.Port);
         var client = World.StartInHost("client", [_program, "lab", "pattern", "watch", $"{at}",
             .. numbers.Select(n => n.ToString(CultureInfo.InvariantCulture))]);

@@ -22,15 +22,17 @@ internal static class SpliceStories
     /// </summary>
     private const int Batch = 7000;
 
+    private static readonly PatternClient.Held s_hundred = new(Streams: 40, Idle: 35, Slow: 0, Busy: 20, Uploads: 5);
+
     public static IReadOnlyList<Story> All { get; } =
     [
         Deaths("one", "1 connection", new(Streams: 0, Idle: 0, Slow: 0, Busy: 1)),
-        Deaths("hundred", "100: streams, questions, idle ones", new(40, 40, 0, 20)),
-        Deaths("ipv6", "the same with IPv6", new(40, 40, 0, 20), ipv6: true),
-        Deaths("lossy", "the same, 1 % of packets lost", new(40, 40, 0, 20), percent: 1),
-        Deaths("old", "the same, older than their time-outs", new(40, 40, 0, 20), ageMs: OldMs),
-        Deaths("thousands", "5000, 60 of them active", new(40, 4440, 500, 20)),
-        Deaths("many", "20000, 60 of them active", new(40, 19_440, 500, 20)),
+        Deaths("hundred", "100: down, up, questions, idle ones", s_hundred),
+        Deaths("ipv6", "the same with IPv6", s_hundred, ipv6: true),
+        Deaths("lossy", "the same, 1 % of packets lost", s_hundred, percent: 1),
+        Deaths("old", "the same, older than their time-outs", s_hundred, ageMs: OldMs),
+        Deaths("thousands", "5000, 65 of them active", s_hundred with { Idle = 4435, Slow = 500 }),
+        Deaths("many", "20000, 65 of them active", s_hundred with { Idle = 19_435, Slow = 500 }),
     ];
 
     private static Story Deaths(

@@ -6,7 +6,7 @@ namespace Buoy.Lab.Pattern;
 
 /// <summary>
 /// A service and its clients that notice everything: <c>buoy lab pattern serve ADDRESS:PORT</c>
-/// (<see cref="PatternServer"/>), <c>buoy lab pattern watch ADDRESS:PORT EVERY-MS STREAMS IDLE [SLOW BUSY]</c>
+/// (<see cref="PatternServer"/>), <c>buoy lab pattern watch ADDRESS:PORT EVERY-MS STREAMS IDLE [SLOW BUSY [UPLOADS]]</c>
 /// (<see cref="PatternClient"/>).
 /// </summary>
 /// <remarks>
@@ -23,7 +23,7 @@ internal static class LabPattern
     public static int Run(string[] args)
     {
         // Thousands of idle connections are asked in bursts, which must not keep the nodes from running.
-        if (args is not ["watch", _, _, "0", not "0", "0", "0"])
+        if (args is not ["watch", _, _, "0", not "0", "0", "0", ..])
         {
             _ = RealTime.GoFirst(Priority);
         }
@@ -40,17 +40,17 @@ internal static class LabPattern
                     return 0;
                 }
 
-            case ["watch", var at, var every, .. { Length: 2 or 4 } counts]:
-                int[] n = [.. counts.Select(w => int.Parse(w, c)), 0, 0];
+            case ["watch", var at, var every, .. { Length: 2 or 4 or 5 } counts]:
+                int[] n = [.. counts.Select(w => int.Parse(w, c)), 0, 0, 0];
                 using (var client = new PatternClient(IPEndPoint.Parse(at), int.Parse(every, c)))
                 {
-                    client.Run(new PatternClient.Held(Streams: n[0], Idle: n[1], Slow: n[2], Busy: n[3]));
+                    client.Run(new(Streams: n[0], Idle: n[1], Slow: n[2], Busy: n[3], Uploads: n[4]));
                     return 0;
                 }
 
             default:
-                Console.Error.WriteLine(
-                    "buoy lab pattern: expected serve ADDRESS:PORT, or watch ADDRESS:PORT MS STREAMS IDLE [SLOW BUSY]");
+                Console.Error.WriteLine("buoy lab pattern: expected serve ADDRESS:PORT, "
+                    + "or watch ADDRESS:PORT MS STREAMS IDLE [SLOW BUSY [UPLOADS]]");
                 return 64;
         }
     }

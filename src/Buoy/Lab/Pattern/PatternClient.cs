@@ -21,6 +21,9 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
 
     private const byte Question = (byte)'a', Answer = Question + 1;
 
+    private static readonly byte[] s_upload = [.. Enumerable.Range(0, PatternServer.BlockBytes + PatternServer.Period)
+        .Select(static i => (byte)(i % PatternServer.Period))];
+
     private readonly LoopbackSockets _sockets = new();
     private readonly SortedDictionary<string, int> _errors = new(StringComparer.Ordinal);
     private readonly Queue<Kind> _toOpen = new();
@@ -34,10 +37,10 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
     private volatile bool _over;
 
     /// <summary>Long-lived connections: streams, those asked every five seconds, slow streams, those asked all the
-    /// time.</summary>
-    public sealed record Held(int Streams, int Idle, int Slow, int Busy)
+    /// time, and those that send a block with every new connection.</summary>
+    public sealed record Held(int Streams, int Idle, int Slow, int Busy, int Uploads = 0)
     {
-        public int Count => Streams + Idle + Slow + Busy;
+        public int Count => Streams + Idle + Slow + Busy + Uploads;
     }
 
     private enum Kind : byte
@@ -48,6 +51,7 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
         Slow,
         Idle,
         Busy,
+        Upload,
     }
 
     private struct Link
@@ -66,16 +70,22 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
         /// <summary>When it was asked, or was heard last; µs.</summary>
         public long Since;
         public long Stamp;
+
+        /// <summary>Bytes of an upload that the socket has taken.</summary>
+        public long Uploaded;
     }
 
     private static long Now => EventLoop.NowMicros;
 
-    private static bool IsStream(Kind kind) => kind is Kind.Stream or Kind.Slow;
+    private static bool IsStream(Kind kind) => kind is Kind.Stream or Kind.Slow or Kind.Upload;
 
     public void Run(Held held)
     {
         (Kind Kind, int Count)[] all =
-            [(Kind.Stream, held.Streams), (Kind.Slow, held.Slow), (Kind.Idle, held.Idle), (Kind.Busy, held.Busy)];
+        [
+            (Kind.Stream, held.Streams), (Kind.Slow, held.Slow), (Kind.Idle, held.Idle), (Kind.Busy, held.Busy),
+            (Kind.Upload, held.Uploads),
+        ];
         foreach (var (kind, count) in all)
         {
             for (int i = 0; i < count; i++)
@@ -106,7 +116,7 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
                 Sweep(now);
             }
 
-            AskBusy(now);
+            Speak(now);
             if (told < _reads && Told(ref told))
             {
                 next = Now;
@@ -206,7 +216,7 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
         }
     }
 
-    private void AskBusy(long now)
+    private void Speak(long now)
     {
         for (int fd = 0; fd < _links.Length; fd++)
         {
@@ -215,6 +225,21 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
             {
                 Ask(fd, ref link);
             }
+            else if (link is { Kind: Kind.Upload, Sent: true })
+            {
+                Upload(fd, ref link);
+            }
+        }
+    }
+
+    private void Upload(int fd, ref Link link)
+    {
+        var block = s_upload.AsSpan((int)(link.Uploaded % PatternServer.Period), PatternServer.BlockBytes);
+        int n = _sockets.Send(fd, block);
+        link.Uploaded += Math.Max(0, n);
+        if (n == LoopbackSockets.Broken)
+        {
+            End(fd, Name(_sockets.Error));
         }
     }
 
@@ -242,6 +267,7 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
             {
                 Kind.Stream => PatternServer.Stream,
                 Kind.Slow => PatternServer.SlowStream,
+                Kind.Upload => PatternServer.Upload,
                 _ => Question,
             }]);
             if (sent < 0)
@@ -265,6 +291,13 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
             {
                 link.Open = true;
                 _alive++;
+            }
+
+            if (link.Kind == Kind.Upload)
+            {
+                _wrong += n - _buffer.AsSpan(0, n).Count(PatternServer.Right);
+                link.Since = now;
+                continue;
             }
 
             if (IsStream(link.Kind))

@@ -6,19 +6,24 @@ namespace Buoy.Lab.Pattern;
 
 /// <summary>
 /// Answers each byte with its successor. After an 's' it sends a piece of the pattern every 10 ms for ever, after an
-/// 'S' every half second.
+/// 'S' every half second. After a 'u' it receives bytes that count on, and gives a verdict on each block of them.
 /// </summary>
 /// <remarks>A piece: when it was sent (µs of the monotonic clock, little-endian), and bytes that count on from piece to
 /// piece.</remarks>
 internal sealed class PatternServer(IPEndPoint at) : IDisposable
 {
-    public const int PieceBytes = 64, StampBytes = 8;
-    public const byte Stream = (byte)'s', SlowStream = (byte)'S';
+    public const int PieceBytes = 64, StampBytes = 8, BlockBytes = 4096;
+    public const byte Stream = (byte)'s', SlowStream = (byte)'S', Upload = (byte)'u';
+    public const byte Right = (byte)'+', Wrong = (byte)'-';
+
+    /// <summary>An upload's bytes count up to a prime, so that a lost or doubled segment shows.</summary>
+    public const int Period = 251;
     private const int TickMs = 10, SlowTicks = 50;
 
     private readonly LoopbackSockets _sockets = new();
     private readonly List<Sender> _senders = [];
-    private readonly byte[] _buffer = new byte[PieceBytes];
+    private readonly Dictionary<int, Receiver> _receivers = [];
+    private readonly byte[] _buffer = new byte[BlockBytes];
     private int _listener;
     private long _ticks;
 
@@ -31,6 +36,12 @@ internal sealed class PatternServer(IPEndPoint at) : IDisposable
         public int Sent { get; set; } = PieceBytes;
         public byte Next { get; set; }
         public bool Gone { get; set; }
+    }
+
+    private sealed class Receiver
+    {
+        public long Count { get; set; }
+        public bool IsWrong { get; set; }
     }
 
     public void Run()
@@ -70,9 +81,21 @@ internal sealed class PatternServer(IPEndPoint at) : IDisposable
             return;
         }
 
+        if (_receivers.TryGetValue(fd, out var receiver))
+        {
+            Receive(fd, receiver);
+            return;
+        }
+
         int n;
         while ((n = _sockets.Receive(fd, _buffer.AsSpan(0, 1))) == 1)
         {
+            if (_buffer[0] == Upload)
+            {
+                Receive(fd, _receivers[fd] = new Receiver());
+                return;
+            }
+
             if (_buffer[0] is Stream or SlowStream)
             {
                 _senders.Add(new Sender(fd, _buffer[0] == Stream ? 1 : SlowTicks, _senders.Count));
@@ -86,6 +109,29 @@ internal sealed class PatternServer(IPEndPoint at) : IDisposable
         // A stream's end is found when the next piece is sent.
         if (n != LoopbackSockets.Later && !_senders.Exists(s => s.Fd == fd))
         {
+            _sockets.Close(fd);
+        }
+    }
+
+    private void Receive(int fd, Receiver r)
+    {
+        int n;
+        while ((n = _sockets.Receive(fd, _buffer)) > 0)
+        {
+            foreach (byte b in _buffer.AsSpan(0, n))
+            {
+                r.IsWrong |= b != r.Count % Period;
+                if (++r.Count % BlockBytes == 0)
+                {
+                    _ = _sockets.Send(fd, [r.IsWrong ? Wrong : Right]);
+                    r.IsWrong = false;
+                }
+            }
+        }
+
+        if (n != LoopbackSockets.Later)
+        {
+            _ = _receivers.Remove(fd);
             _sockets.Close(fd);
         }
     }
