@@ -150,8 +150,8 @@ internal sealed class FailoverLab : IDisposable
         Ready(client, "the client");
         _clients.Add(client);
 
-        // Each look asks all idle connections, so none is taken before they can be open: 2000 a second.
-        Pause(held.Count / 2);
+        // Each look asks all idle connections, so none is taken before they can be open: 1000 a second.
+        Pause(held.Count);
         Until(() => Read(client) is { Failed: 0, New: > 0 } now && now.Alive == held.Count,
             "all clients are connected");
     }

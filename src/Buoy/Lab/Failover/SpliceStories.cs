@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Buoy.Demo;
 using Buoy.Lab.Pattern;
 
 namespace Buoy.Lab.Failover;
@@ -9,9 +10,6 @@ internal static class SpliceStories
 {
     /// <summary>Longer than a sender's timer has grown while nobody answered.</summary>
     private const int SettleMs = 6000;
-
-    /// <summary>Shorter than the patience of the client's connections that ask all the time.</summary>
-    private const int TokenMs = 1000;
 
     /// <summary>Longer than the example's <c>timeout client</c>.</summary>
     private const int OldMs = 21_000;
@@ -41,12 +39,10 @@ internal static class SpliceStories
 
     private static IEnumerable<Round> Deaths(Stage stage, PatternClient.Held held, bool ipv6, int percent, int ageMs)
     {
-        var files = FailoverLab.WithToken(TokenMs);
         var first = held with { Idle = held.Idle % Batch };
         using var lab = ipv6
-            ? FailoverLab.Running(stage, Servers6(FailoverLab.WithIPv6()) with { CorosyncConf = files.CorosyncConf },
-                first, LabNetwork.Seed6, splices: true)
-            : FailoverLab.Running(stage, files, first, splices: true);
+            ? FailoverLab.Running(stage, Servers6(FailoverLab.WithIPv6()), first, LabNetwork.Seed6, splices: true)
+            : FailoverLab.Running(stage, SeedFiles.Load(), first, splices: true);
         for (int i = 0; i < held.Idle / Batch; i++)
         {
             lab.World.Buoy(lab.Holder(), null, "reload").Require("buoy reload");

@@ -11,13 +11,18 @@ namespace Buoy.Lab.Pattern;
 /// </summary>
 internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
 {
-    private const long PatienceMicros = 2_000_000, SilenceMicros = 10_000_000, IdleMicros = 5_000_000;
-    private const long SweepMicros = 50_000;
+    /// <summary>
+    /// A new connection is given up after the first, an open one after the second: one that is late has not ended.
+    /// </summary>
+    private const long PatienceMicros = 2_000_000, SilenceMicros = 10_000_000;
+
+    private const long IdleMicros = 10_000_000, SweepMicros = 50_000;
 
     /// <summary>
-    /// Connections that are opened in one sweep: more than a listener's queue holds would wait for ever.
+    /// Long-lived connections that are being opened, and idle ones that are being asked, at a time. Thousands at once
+    /// would wait for each other, since one machine plays all hosts.
     /// </summary>
-    private const int MostAtOnce = 100;
+    private const int MostOpening = 50, MostAsked = 250;
 
     private const byte Question = (byte)'a', Answer = Question + 1;
 
@@ -27,16 +32,21 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
     private readonly LoopbackSockets _sockets = new();
     private readonly SortedDictionary<string, int> _errors = new(StringComparer.Ordinal);
     private readonly Queue<Kind> _toOpen = new();
+
+    /// <summary>Those that speak in every turn, so that a turn does not cost more with thousands that do not.</summary>
+    private readonly HashSet<int> _speakers = [];
     private readonly byte[] _buffer = new byte[16 * 1024];
     private Link[] _links = new Link[1024];
     private double _stall, _slowest, _outage, _late;
     private int _new, _failed, _ended, _alive;
     private long _wrong, _answered;
-    private bool _asking;
+
+    /// <summary>Since when the look that is under way asks the idle ones, µs; 0: none is.</summary>
+    private long _look;
     private volatile int _reads;
     private volatile bool _over;
 
-    /// <summary>Long-lived connections: streams, those asked every five seconds, slow streams, those asked all the
+    /// <summary>Long-lived connections: streams, those asked every ten seconds, slow streams, those asked all the
     /// time, and those that send a block with every new connection.</summary>
     public sealed record Held(int Streams, int Idle, int Slow, int Busy, int Uploads = 0)
     {
@@ -69,6 +79,9 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
 
         /// <summary>When it was asked, or was heard last; µs.</summary>
         public long Since;
+
+        /// <summary>When its last answer came; µs.</summary>
+        public long Heard;
         public long Stamp;
 
         /// <summary>Bytes of an upload that the socket has taken.</summary>
@@ -110,16 +123,17 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
             _late = Math.Max(_late, (now - next) / 1000.0);
             next = Math.Max(next + (everyMs * 1000L), now);
             Open(Kind.Once);
-            if (now - swept >= SweepMicros)
+            Speak(now);
+            bool begins = told < _reads && _look == 0;
+            _look = begins ? now : _look;
+            if (begins || now - swept >= SweepMicros)
             {
                 swept = now;
-                Sweep(now);
-            }
-
-            Speak(now);
-            if (told < _reads && Told(ref told))
-            {
-                next = Now;
+                if (Sweep(now) && _look != 0)
+                {
+                    Tell();
+                    (told, _look, next) = (told + 1, 0, Now);
+                }
             }
         }
     }
@@ -136,38 +150,14 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
         _over = true;
     }
 
-    /// <summary>Asks all idle ones, and tells when they have answered.</summary>
-    private bool Told(ref int told)
+    private void Tell()
     {
-        bool open = false;
-        for (int fd = 0; fd < _links.Length; fd++)
-        {
-            ref var link = ref _links[fd];
-            if (link is { Kind: Kind.Idle, Open: true })
-            {
-                if (!_asking && !link.Waits)
-                {
-                    Ask(fd, ref link);
-                }
-
-                open |= link.Waits;
-            }
-        }
-
-        _asking = open;
-        if (open)
-        {
-            return false;
-        }
-
-        told++;
         double silent = _answered == 0 ? 0 : (Now - _answered) / 1000.0;
         Console.WriteLine(new PatternFigures(
             _new, _failed, _ended, _wrong, _stall, _slowest, Math.Max(_outage, silent), _late, _alive,
             string.Join(',', _errors.Select(static e => $"{e.Key}:{e.Value}"))));
         (_new, _failed, _ended, _wrong, _stall, _slowest, _outage, _late) = (0, 0, 0, 0, 0, 0, 0, 0);
         _errors.Clear();
-        return true;
     }
 
     private void Open(Kind kind)
@@ -185,40 +175,60 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
         }
 
         _links[fd] = new Link { Kind = kind, Since = Now, Waits = true };
+        if (kind is Kind.Busy or Kind.Upload)
+        {
+            _ = _speakers.Add(fd);
+        }
     }
 
-    /// <summary>What was lost is opened anew, and what says nothing for too long is lost.</summary>
-    private void Sweep(long now)
+    /// <summary>
+    /// What was lost is opened anew, what says nothing for too long is lost, and idle ones are asked. True: all of
+    /// these have answered since the look began.
+    /// </summary>
+    private bool Sweep(long now)
     {
-        for (int n = Math.Min(_toOpen.Count, MostAtOnce); n > 0; n--)
+        int opening = 0, asked = 0;
+        var due = new List<int>();
+        bool answered = true;
+        for (int fd = 0; fd < _links.Length; fd++)
+        {
+            ref var link = ref _links[fd];
+            long silent = now - link.Since;
+            if ((IsStream(link.Kind) || link.Waits) && silent > (link.Open ? SilenceMicros : PatienceMicros))
+            {
+                End(fd, "time-out");
+            }
+            else if (link is { Kind: Kind.Idle, Open: true })
+            {
+                answered &= link.Heard >= _look;
+                asked += link.Waits ? 1 : 0;
+                if (!link.Waits && (silent > IdleMicros || link.Heard < _look))
+                {
+                    due.Add(fd);
+                }
+            }
+            else if (link is { Kind: not (Kind.None or Kind.Once), Open: false })
+            {
+                opening++;
+            }
+        }
+
+        foreach (int fd in due.OrderBy(fd => _links[fd].Since).Take(MostAsked - asked))
+        {
+            Ask(fd, ref _links[fd]);
+        }
+
+        for (int n = Math.Min(_toOpen.Count, MostOpening - opening); n > 0; n--)
         {
             Open(_toOpen.Dequeue());
         }
 
-        for (int fd = 0; fd < _links.Length; fd++)
-        {
-            ref var link = ref _links[fd];
-            if (link.Kind == Kind.None)
-            {
-                continue;
-            }
-
-            long silent = now - link.Since;
-            bool stream = IsStream(link.Kind);
-            if ((stream || link.Waits) && silent > (stream && link.Open ? SilenceMicros : PatienceMicros))
-            {
-                End(fd, "time-out");
-            }
-            else if (link is { Kind: Kind.Idle, Open: true, Waits: false } && silent > IdleMicros)
-            {
-                Ask(fd, ref link);
-            }
-        }
+        return answered;
     }
 
     private void Speak(long now)
     {
-        for (int fd = 0; fd < _links.Length; fd++)
+        foreach (int fd in _speakers)
         {
             ref var link = ref _links[fd];
             if (link is { Kind: Kind.Busy, Open: true, Waits: false } && now > link.Since)
@@ -325,7 +335,7 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
         _slowest = Math.Max(_slowest, (now - link.Since) / 1000.0);
         bool right = bytes == 1 && _buffer[0] == Answer && link.Waits;
         _wrong += right ? 0 : bytes;
-        link.Waits = false;
+        (link.Waits, link.Heard) = (false, now);
         if (link.Kind != Kind.Once)
         {
             return;
@@ -382,6 +392,7 @@ internal sealed class PatternClient(IPEndPoint to, int everyMs) : IDisposable
     {
         var link = _links[fd];
         _links[fd] = default;
+        _ = _speakers.Remove(fd);
         _sockets.Close(fd);
         Lost(link.Kind, link.Open, how);
     }
