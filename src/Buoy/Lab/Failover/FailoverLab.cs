@@ -152,8 +152,9 @@ internal sealed class FailoverLab : IDisposable
 
         // Each look asks all idle connections, so none is taken before they can be open: 1000 a second.
         Pause(held.Count);
-        Until(() => Read(client) is { Failed: 0, New: > 0 } now && now.Alive == held.Count,
-            "all clients are connected");
+        var seen = PatternFigures.None;
+        Until(() => (seen = Read(client)) is { Failed: 0, New: > 0 } && seen.Alive == held.Count,
+            () => $"all clients are connected; {seen.Alive} of {held.Count} are, {seen.Failed} new ones failed");
     }
 
     /// <summary>A third host looks who answers for the address.</summary>
@@ -252,13 +253,15 @@ internal sealed class FailoverLab : IDisposable
         $"{connections} connections are protected");
 
     /// <summary>Waits for what must come; an exception with the daemons' last lines where it does not.</summary>
-    public void Until(Func<bool> condition, string what)
+    public void Until(Func<bool> condition, string what) => Until(condition, () => what);
+
+    private void Until(Func<bool> condition, Func<string> what)
     {
         for (long end = EventLoop.Now + PatienceMs; !condition(); Pause(20))
         {
             if (EventLoop.Now > end)
             {
-                throw new LabException($"not within {PatienceMs / 1000} s: {what}\n{Logs()}");
+                throw new LabException($"not within {PatienceMs / 1000} s: {what()}\n{Logs()}");
             }
         }
     }

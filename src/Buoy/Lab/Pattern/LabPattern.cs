@@ -6,8 +6,8 @@ namespace Buoy.Lab.Pattern;
 
 /// <summary>
 /// A service and its clients that notice everything: <c>buoy lab pattern serve ADDRESS:PORT</c>
-/// (<see cref="PatternServer"/>), <c>buoy lab pattern watch ADDRESS:PORT EVERY-MS STREAMS IDLE [SLOW BUSY [UPLOADS]]</c>
-/// (<see cref="PatternClient"/>).
+/// (<see cref="PatternServer"/>), <c>buoy lab pattern watch ADDRESS:PORT EVERY-MS STREAMS IDLE [SLOW BUSY
+/// [UPLOADS]]</c> (<see cref="PatternClient"/>).
 /// </summary>
 /// <remarks>
 /// Both are one thread that goes before ordinary ones, where that is granted: they stand for other machines, which do
