@@ -120,7 +120,7 @@ public sealed class DaemonTests : IDisposable
     }
 
     /// <summary>Runs a daemon on a thread of its own, the body with its socket, then stops it in order.</summary>
-    private void WithDaemon(Action body)
+    private void WithDaemon(Action body, EarlyContext? early = null)
     {
         int status = -1;
         using var ready = new ManualResetEventSlim();
@@ -132,6 +132,7 @@ public sealed class DaemonTests : IDisposable
                 HandleSignals = false,
                 Ready = ready.Set,
                 Logger = new LineLogger((_, line) => _log.Add(line)),
+                Early = early,
             },
             l => new LoopbackEngine(l), l => new MemoryExecutor(l), new ScriptedScheduler()));
         thread.Start();
@@ -159,6 +160,33 @@ public sealed class DaemonTests : IDisposable
 
     private static string Operation(string xml) => JsonSerializer.Serialize(
         [new CibOperation(CibOperationKind.Create, "resources", Xml: xml)], CibJson.Default.ListCibOperation);
+
+    [Theory]
+    [InlineData("note", "harmless", true)]
+    [InlineData("quorum-witness", "127.0.0.1", false)]
+    public void EarlyTakeover_ThatAChangeForbids_IsOffWhenTheChangeIsAnswered(string option, string value, bool stays)
+    {
+        const string Group = """
+            <group id="g">
+              <primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2"/>
+              <primitive id="lb" class="ocf" provider="heartbeat" type="haproxy"/>
+            </group>
+            """;
+        int Set(string name, string to) => Call(ControlCommand.CibApply, JsonSerializer.Serialize(
+            [new CibOperation(CibOperationKind.Create, "crm_config", Xml: $"<cluster_property_set id='{name}'>"
+                + $"<nvpair id='{name}-v' name='{name}' value='{to}'/></cluster_property_set>")],
+            CibJson.Default.ListCibOperation)).Status;
+        var early = new EarlyContext();
+        WithDaemon(() =>
+        {
+            Assert.Equal(0, Set("stonith-enabled", "false"));
+            Assert.Equal(0, Call(ControlCommand.CibApply, Operation(Group)).Status);
+            Assert.Equal(0, Call(ControlCommand.WaitIdle, null, ("timeout", "60")).Status);
+            early.SetPlans(new Dictionary<string, EarlyPlan> { ["vip"] = new("lb", null) });
+            Assert.Equal(0, Set(option, value));
+            Assert.Equal(stays, early.Plans["vip"].Denied is null);
+        }, early);
+    }
 
     [Fact]
     public void Daemon_OverItsSocket_ConfiguresRunsAndRemembers()

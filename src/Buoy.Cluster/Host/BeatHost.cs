@@ -130,7 +130,7 @@ internal sealed class BeatHost : IDisposable
             && status!.TotalVotes - status.Nodes.Where(n => n.NodeId == node && n.Present).Sum(static n => n.Votes)
                 >= status.Quorum;
         string? witness = status?.Flags.Contains("Qdevice") == true
-            || WitnessStanding.HostOf(_controller.Cib) is not null ? "a witness decides who may have it" : null;
+            || WitnessStanding.HostOf(_controller.Cib) is not null ? EarlyWithdrawal.WitnessDecides : null;
         _context.SetPlans(status is null ? new Dictionary<string, EarlyPlan>() : EarlyPolicy.Of(
             _controller.Cib, _engine.LocalNodeName, _scheduler, DateTimeOffset.Now, QuorateWithout)
             .ToDictionary(static c => c.Address, c => new EarlyPlan(c.Balancer, witness ?? c.Denied)));

@@ -428,6 +428,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
                 _loop.Schedule(0, () => Feed(new TurnEnded()));
                 break;
             case PersistCib p:
+                EarlyWithdrawal.Apply(_options.Early, _controller.Cib);
                 _writer.Write(p.Sequence, p.Xml);
                 break;
             case LogRecord l:
