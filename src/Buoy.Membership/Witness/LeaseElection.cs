@@ -26,9 +26,10 @@ public abstract record LeaseStep;
 /// Answers a node's questions as a witness would, from an object that both nodes read and write by compare-and-set.
 /// The store decides nothing and its clock is not used.
 /// <list type="number">
-/// <item>A write that names this node grants the question that came before it (<c>L1</c>).</item>
+/// <item>A write that names this node grants the question that came before it, from the moment that the write left
+/// (<c>L1</c>).</item>
 /// <item>A node takes the Lease from anybody else only when it has known that version for a token (<c>L2</c>). The
-/// holder's last question is older than the version, so its right is over.</item>
+/// holder's last write is older than the version, so its right is over.</item>
 /// <item>A right that the other node has not wanted for a minute becomes long (<c>L3</c>). Only its holder ends it,
 /// after its node has taken an answer that says so.</item>
 /// </list>
@@ -42,6 +43,7 @@ public sealed class LeaseElection(ulong run)
     private LeaseStep? _underWay;
     private LeaseState? _known;
     private long _knownSince, _wantsSince, _minuteSince;
+    private long _waitingSince, _askedAt, _wroteAt;
     private ulong _stamps, _lastLongStamp;
 
     /// <summary>The version with which this election made its right long, until it begins to end that.</summary>
@@ -50,7 +52,7 @@ public sealed class LeaseElection(ulong run)
     /// <summary>The node asks. While the store is busy only the newest question waits.</summary>
     public IReadOnlyList<LeaseStep> OnQuestion(in WitnessQuestion question, long now)
     {
-        _waiting = question;
+        (_waiting, _waitingSince) = (question, now);
         return _underWay is null ? Next(now) : [];
     }
 
@@ -70,12 +72,15 @@ public sealed class LeaseElection(ulong run)
 
         _known = state;
         bool isOwn = state.Terms.Holder == _question.Node;
+        long waited = 0;
         if (_underWay is WriteLease)
         {
+            waited = _wroteAt - _askedAt;
             _longVersion = isOwn && state.Terms.IsLong ? state.Version : null;
         }
         else if ((Claim(now) ?? Want(state, now)) is { } write)
         {
+            _wroteAt = now;
             return [_underWay = write];
         }
 
@@ -84,7 +89,8 @@ public sealed class LeaseElection(ulong run)
         _stamps++;
         _lastLongStamp = isLong ? _stamps : _lastLongStamp;
         var word = !_question.Wants ? WitnessWord.Noted : isOwn ? WitnessWord.Granted : WitnessWord.Refused;
-        return [new LeaseAnswer(new(_question.Number, new WitnessStamp(run, _stamps), word, isLong)), .. Next(now)];
+        var answer = new WitnessAnswer(_question.Number, new WitnessStamp(run, _stamps), word, isLong, waited);
+        return [new LeaseAnswer(answer), .. Next(now)];
     }
 
     /// <summary>The Lease had another version, and was not written.</summary>
@@ -100,6 +106,7 @@ public sealed class LeaseElection(ulong run)
     private IReadOnlyList<LeaseStep> Next(long now)
     {
         _underWay = TakeQuestion(now) ? Claim(now) ?? (LeaseStep)new ReadLease() : null;
+        _wroteAt = now;
         return _underWay is null ? [] : [_underWay];
     }
 
@@ -115,7 +122,7 @@ public sealed class LeaseElection(ulong run)
             (_wantsSince, _minuteSince, _longVersion) = (now, now, null);
         }
 
-        (_question, _waiting) = (question, null);
+        (_question, _waiting, _askedAt) = (question, null, _waitingSince);
         return true;
     }
 

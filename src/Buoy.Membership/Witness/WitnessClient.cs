@@ -195,7 +195,7 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         IsLong = a.IsLong && IsAlone;
         if (a.Word == WitnessWord.Granted)
         {
-            _grantedAt = Math.Max(_grantedAt, _sentAt[a.Number % Remembered]);
+            _grantedAt = Math.Max(_grantedAt, _sentAt[a.Number % Remembered] + a.WaitedMs);
         }
 
         if (IsAlone)

@@ -36,4 +36,8 @@ public enum WitnessWord : byte
 /// <param name="IsLong">
 /// The right lasts until an answer says otherwise and the node has confirmed that one: it needs no witness meanwhile.
 /// </param>
-public readonly record struct WitnessAnswer(ulong Number, WitnessStamp Stamp, WitnessWord Word, bool IsLong);
+/// <param name="WaitedMs">
+/// The question waited on its own node for so long before it left: the right counts from then. In no datagram.
+/// </param>
+public readonly record struct WitnessAnswer(
+    ulong Number, WitnessStamp Stamp, WitnessWord Word, bool IsLong, long WaitedMs = 0);
