@@ -96,6 +96,18 @@ public interface IClusterEngine : IDisposable
     /// <summary>Signs between this node and another; null: this engine does not know them.</summary>
     PeerSigns? SignsOf(uint node) => null;
 
+    /// <summary>
+    /// The latest moment at which enough members for quorum were still on this node's ring, ms of the loop's clock;
+    /// <see cref="long.MaxValue"/>: it needs nobody, has no quorum, or this engine does not know.
+    /// </summary>
+    long BackedAt => long.MaxValue;
+
+    /// <summary>
+    /// When this node last left a ring with a node that it still hears, in the same clock; long ago: there is none, or
+    /// this engine does not know.
+    /// </summary>
+    long PartedAt => long.MinValue / 2;
+
     /// <summary>What the corosync tools show.</summary>
     EngineStatus Status { get; }
 

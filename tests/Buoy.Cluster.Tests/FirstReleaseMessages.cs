@@ -11,7 +11,8 @@ namespace Buoy.Cluster.Tests;
 internal static class FirstReleaseMessages
 {
     private static readonly string[] s_later =
-        ["Protocol", "ChangedAlone", "QuorateEpoch", "FailedStarts", "FormerNames", "SleptMs", "Yields"];
+        ["Protocol", "ChangedAlone", "QuorateEpoch", "FailedStarts", "FormerNames", "SleptMs", "Yields",
+            "RightLeftMs", "Speaks"];
 
     /// <summary>By kind.</summary>
     public static IReadOnlyDictionary<string, string> Recorded { get; } = File.ReadLines(

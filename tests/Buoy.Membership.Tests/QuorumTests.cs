@@ -368,6 +368,27 @@ public sealed class QuorumTests
         Assert.False(node.Quorate);
     }
 
+    /// <summary>Node N was last on the ring at 10 × N.</summary>
+    [Theory]
+    [InlineData(3, "1,2,3", false, false, 30)]
+    [InlineData(3, "1,2", false, false, 20)]
+    [InlineData(3, "1", false, false, long.MaxValue)]
+    [InlineData(5, "1,2,3,4,5", false, false, 40)]
+    [InlineData(4, "1,2,3,4", false, false, 30)]
+    [InlineData(4, "1,2,3,4", false, true, 40)]
+    [InlineData(2, "1,2", false, false, 20)]
+    [InlineData(2, "1,2", false, true, long.MaxValue)]
+    [InlineData(2, "1,2", true, false, long.MaxValue)]
+    public void Backing_IsAsOldAsTheLastMemberThatQuorumNeeds(
+        int nodes, string view, bool twoNode, bool tieBreaker, long expected)
+    {
+        var cluster = new Cluster(
+            Expect(nodes, twoNode: twoNode) with { AutoTieBreaker = tieBreaker ? new TieBreaker(false, []) : null },
+            [.. Enumerable.Repeat(1, nodes)]);
+        cluster.Partition(view);
+        Assert.Equal(expected, cluster.Node(1).BackedAt(static id => 10 * id));
+    }
+
     [Fact]
     public void Reload_OfVotesExpectedAndTwoNode_TakenOthersNot()
     {

@@ -54,6 +54,9 @@ internal sealed partial class SimulatedNode
         NextBeat = now + _vouchers.WaitMs(Local(now));
     }
 
+    /// <summary>The heartbeat process stands still too.</summary>
+    public void PauseHeartbeat(long until) => NextBeat = Math.Max(NextBeat, until);
+
     /// <summary>Only the daemon's process ends; the machine goes on.</summary>
     public void Kill(long now)
     {

@@ -52,6 +52,9 @@ internal sealed partial class SimulatedNode
     /// <summary>Messages put in directly, as if an authentic datagram had carried them.</summary>
     public List<(uint From, ulong Incarnation, TotemMessage Message)> Injected { get; } = [];
     public ulong Disk { get; set; }
+
+    /// <summary>The timers of its corosync.conf.</summary>
+    public TotemParameters Parameters { get => field ?? _simulation.Parameters; set; }
     public bool FailNextWrite { get; set; }
     public long PausedUntil { get; set; }
     public ulong Incarnation => _incarnation;
@@ -112,7 +115,7 @@ internal sealed partial class SimulatedNode
         _seal = new DatagramSeal(
             s.Crypto, s.KeyOf(Id), "simulated", Id, _incarnation, s.Parameters.Token);
         Core = new TotemCore(
-            s.Parameters, Id, _incarnation, s.Mutation.ForgetsDisk ? 0 : Disk, _outbox.Queue, n => s.Random.Next(n),
+            Parameters, Id, _incarnation, s.Mutation.ForgetsDisk ? 0 : Disk, _outbox.Queue, n => s.Random.Next(n),
             s.Allowed);
         if (s.LinkCount > 1)
         {

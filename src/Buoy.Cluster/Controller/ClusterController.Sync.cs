@@ -33,6 +33,15 @@ public sealed partial class ClusterController
     private long _sleptMs;
 
     /// <summary>
+    /// What others took over in sleeps of this daemon before then is settled. Told again, such a sleep would have this
+    /// node yield to one that slept later.
+    /// </summary>
+    public long SleepsCountFrom { get; private set; } = long.MinValue;
+
+    /// <summary>Until then a node that a member has left may speak for its addresses.</summary>
+    public long RightsEndAt { get; private set; } = long.MinValue;
+
+    /// <summary>
     /// The last start or monitor of each resource here: a stop that nobody ordered needs its parameters.
     /// </summary>
     private readonly Dictionary<string, GraphAction> _lastOrders = new(StringComparer.Ordinal);
@@ -93,6 +102,8 @@ public sealed partial class ClusterController
             NodeState = own?.ToString(SaveOptions.DisableFormatting),
             InFlight = [.. _inFlight.Values.Where(f => f.Node == _options.NodeName)],
             SleptMs = _sleptMs,
+            RightLeftMs = e.RightLeftMs,
+            Speaks = e.Speaks,
             Yields = _sleptMs > 0 && own is not null ? Yield.Stops(own, _lastOrders, _options, _transitionNumber++)
                 : [],
             At = WallSeconds,
@@ -292,6 +303,7 @@ public sealed partial class ClusterController
             _alerts.Node(id, name, here: true);
         }
 
+        RightsEndAt = _now.Ms + x.States.Values.Max(static s => s.RightLeftMs);
         _fencing.Merge(x.States);
         _attributes.Merge(x.States.Values.Select(s => s.Attributes));
         foreach (uint id in fenced)
@@ -390,6 +402,10 @@ public sealed partial class ClusterController
         }
 
         _sleptMs = states.Count == 1 ? _sleptMs : 0;
+        if (states.Count > 1 && KnownNodeIds().All(states.ContainsKey))
+        {
+            SleepsCountFrom = _now.Ms;
+        }
     }
 
     /// <summary>

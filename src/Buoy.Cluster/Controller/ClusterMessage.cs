@@ -77,6 +77,12 @@ public sealed record StateMessage : ClusterMessage
     /// <summary>How long its daemon stood still since it last met the others, ms; 0: it did not.</summary>
     public long SleptMs { get; init; }
 
+    /// <summary>See <see cref="ViewInstalled.RightLeftMs"/>.</summary>
+    public long RightLeftMs { get; init; }
+
+    /// <summary>It answers for a guarded address now.</summary>
+    public bool Speaks { get; init; }
+
     /// <summary>
     /// Stops of what it runs, where it slept: each is carried out at once if another member, that was awake, runs the
     /// same by now. Null: an older daemon.

@@ -21,7 +21,10 @@ public abstract record ControllerEvent;
 /// <summary>A new regular configuration, with the votes that votequorum expects (0 = not known).</summary>
 /// <param name="SleptMs"> This daemon stood still just now for so long that others may have taken over what it runs; 0:
 /// it did not. </param>
-public sealed record ViewInstalled(ClusterView View, int ExpectedVotes, long SleptMs = 0) : ControllerEvent;
+/// <param name="RightLeftMs">So long a node that is not in the view may still speak by this node's backing.</param>
+/// <param name="Speaks">This node answers for a guarded address now.</param>
+public sealed record ViewInstalled(
+    ClusterView View, int ExpectedVotes, long SleptMs = 0, long RightLeftMs = 0, bool Speaks = false) : ControllerEvent;
 
 /// <summary>Quorum changed without a change of the ring.</summary>
 public sealed record QuorumChanged(bool Quorate) : ControllerEvent;

@@ -15,15 +15,16 @@ public sealed class SleepGauge(long now)
     /// <summary>Whoever wakes up has met the others again after this time, ms.</summary>
     private const int MeetMs = 10_000;
 
+    /// <summary>Sleeps that followed each other closely, without those that a later one is as long as.</summary>
+    private readonly List<(long Woke, long Ms)> _sleeps = [];
     private long _beat = now;
-    private long _woke;
-    private long _sleptMs;
 
     /// <summary>How long it stood still at most, if it woke up just now, ms; else 0.</summary>
-    public long SleptMs(long now)
+    /// <param name="since">Sleeps that ended by then do not count.</param>
+    public long SleptMs(long now, long since)
     {
         Look(now);
-        return now - _woke < MeetMs ? _sleptMs : 0;
+        return IsFresh(now) ? _sleeps.Find(s => s.Woke > since).Ms : 0;
     }
 
     /// <summary>The daemon is awake.</summary>
@@ -32,10 +33,13 @@ public sealed class SleepGauge(long now)
         long gap = now - _beat;
         if (gap > BeatMs + LateMs)
         {
-            _sleptMs = now - _woke < MeetMs ? Math.Max(_sleptMs, gap) : gap;
-            _woke = now;
+            bool follows = IsFresh(now);
+            _sleeps.RemoveAll(s => !follows || s.Ms <= gap);
+            _sleeps.Add((now, gap));
         }
 
         _beat = now;
     }
+
+    private bool IsFresh(long now) => _sleeps.Count > 0 && now - _sleeps[^1].Woke < MeetMs;
 }

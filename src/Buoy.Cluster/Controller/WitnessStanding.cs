@@ -20,6 +20,7 @@ internal sealed class WitnessStanding
     private readonly GuardContext? _guard;
     private readonly IReadOnlyList<uint> _configured;
     private readonly Func<uint, PeerSigns?> _signs;
+    private readonly MajorityRight _majority;
     private bool _ringQuorate;
 
     /// <summary>A view is being installed, or none was yet: it carries its verdict itself.</summary>
@@ -31,18 +32,21 @@ internal sealed class WitnessStanding
     /// <param name="signs">
     /// Signs between this node and another; null: the ring does not tell them, and no witness is asked.
     /// </param>
+    /// <param name="backedAt">See <see cref="IClusterEngine.BackedAt"/>: it counts where no witness decides.</param>
     public WitnessStanding(
         ClusterController controller, GuardContext? guard, WitnessClient client, IReadOnlyList<uint> configured,
-        Func<uint, PeerSigns?> signs)
+        Func<uint, PeerSigns?> signs, Func<long> backedAt)
     {
         (_controller, _guard, Client, _configured, _signs) = (controller, guard, client, configured, signs);
+        _majority = new MajorityRight(backedAt);
         if (guard is not null)
         {
-            guard.LeaseUntil = () => client.LeaseUntil(Peer);
-            guard.RunsElsewhere = resource => client.Applies && States.Any(n =>
+            guard.LeaseUntil = () => client.Applies ? client.LeaseUntil(Peer) : _majority.Until;
+            guard.RunsElsewhere = resource => (client.Applies || _majority.Applies) && States.Any(n =>
                 (string?)n.Attribute("in_ccm") is not "false" && (string?)n.Attribute("id") != $"{controller.NodeId}"
                 && StatusWriter.RanLast(n, resource));
-            guard.TakeFrom = () => client.Applies ? client.TakeFrom : long.MinValue;
+            guard.TakeFrom = () => client.Applies ? client.TakeFrom
+                : _majority.Applies ? controller.RightsEndAt : long.MinValue;
         }
     }
 
@@ -86,10 +90,12 @@ internal sealed class WitnessStanding
     /// <summary>The configuration may have changed, or the time come that the core waits for.</summary>
     public void Look(long now)
     {
+        _majority.TokenMs = Client.TokenMs;
         object known = _controller.Version with { NumUpdates = 0 };
         if (!known.Equals(_known))
         {
             _known = known;
+            _majority.Applies = !_controller.KeepsWithoutQuorum && !_controller.IgnoresQuorum;
             Feed(new WitnessSet(HostOf(_controller.Cib) is not null && _signs(_other) is not null,
                 Option(_controller.Cib, Lost) == "stop"), now);
             Feed(new QuorumWithout(Without), now);

@@ -39,15 +39,13 @@ internal static class Yield
     public static List<(uint Node, List<InFlight> Stops)> Due(
         SortedDictionary<uint, StateMessage> states, CibReplica cib, IReadOnlyCollection<InFlight> inFlight)
     {
-        // On a busy machine everybody is late now and then: who slept longest was taken over from.
-        var all = states.Values.Select(
-            s => (s.Name, s.SleptMs, State: StatusWriter.FindNodeByName(cib.Status, s.Name)!))
+        var all = states.Values.Select(s => (s.Name, Said: s, State: StatusWriter.FindNodeByName(cib.Status, s.Name)!))
             .ToList();
         var failed = states.Values.SelectMany(static s => s.FailedStarts ?? []).ToHashSet();
         var due = new List<(uint, List<InFlight>)>();
         foreach (var (id, s) in states.Where(static s => s.Value.Yields is { Count: > 0 }))
         {
-            var awake = all.Where(a => a.SleptMs < s.SleptMs).ToList();
+            var awake = all.Where(a => GivesWay(s, a.Said)).ToList();
             var stops = s.Yields!.Where(y => y.Action.Resource is { } r && !MayRunTwice(cib, r.Id) && awake.Any(a =>
                 StatusWriter.RanLast(a.State, r.Id)
                 || inFlight.Any(f => f.Node == a.Name && f.Action.Task == "start" && !failed.Contains(f.TransitionKey)
@@ -60,6 +58,13 @@ internal static class Yield
 
         return due;
     }
+
+    /// <summary>
+    /// Of two that slept, the one that answers for an address has taken over last. Where that tells nothing, the one
+    /// that slept longer was taken over from: on a busy machine everybody is late now and then.
+    /// </summary>
+    private static bool GivesWay(StateMessage sleeper, StateMessage other) =>
+        other.SleptMs > 0 && other.Speaks != sleeper.Speaks ? other.Speaks : other.SleptMs < sleeper.SleptMs;
 
     /// <summary>Instances of a clone or a bundle.</summary>
     private static bool MayRunTwice(CibReplica cib, string resource) =>

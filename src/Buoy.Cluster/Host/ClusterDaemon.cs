@@ -298,7 +298,9 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         _acme.OnView(view);
         _splice?.OnView(view);
         _beats?.OnView();
-        Feed(new ViewInstalled(view, _engine.Status.ExpectedVotes, _sleep.SleptMs(EventLoop.Now)));
+        long now = EventLoop.Now;
+        Feed(new ViewInstalled(view, _engine.Status.ExpectedVotes, _sleep.SleptMs(now, _controller.SleepsCountFrom),
+            MajorityRight.LeftMs(_engine.PartedAt, _engine.TokenMs, now), _guard?.Speaks == true));
         _services.OnView(view);
     }
 

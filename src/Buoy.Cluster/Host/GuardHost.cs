@@ -18,6 +18,7 @@ internal sealed class GuardHost : IDisposable
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
     private readonly GuardStanding _standing;
+    private readonly GuardContext _context;
     private readonly GuardLink _link;
     private CibVersion? _told;
     private bool _disposed;
@@ -29,6 +30,7 @@ internal sealed class GuardHost : IDisposable
         _loop = loop;
         _engine = engine;
         _controller = controller;
+        _context = context;
         var table = new StationTable();
         _standing = new GuardStanding(controller, context, table);
         _link = new GuardLink(loop, engine, context, table, _standing.OnStations, Path.GetFullPath(stations),
@@ -39,6 +41,10 @@ internal sealed class GuardHost : IDisposable
 
     /// <summary>What asks the other nodes past the ring.</summary>
     public GuardLink Link => _link;
+
+    /// <summary>This node answers for an address now.</summary>
+    public bool Speaks => FloatingAddresses.Of(_controller.Cib)
+        .Any(f => _context.Holds(System.Net.IPAddress.Parse(f.Address.ToString())));
 
     public void OnView(ClusterView view)
     {

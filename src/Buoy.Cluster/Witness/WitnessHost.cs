@@ -13,9 +13,6 @@ namespace Buoy.Cluster.Witness;
 /// </summary>
 internal sealed class WitnessHost : IDisposable
 {
-    /// <summary>First byte of the members' words; see <see cref="Host.BeatHost"/> for the others'.</summary>
-    private const byte Mark = 7;
-
     private const int LookMs = 250;
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
@@ -28,7 +25,7 @@ internal sealed class WitnessHost : IDisposable
     private IWitnessLink? _link;
     private string? _name, _key, _authority;
     private string _state = "";
-    private bool? _untold;
+    private TellReach? _untold;
     private bool _disposed;
 
     /// <param name="send">Into the total order.</param>
@@ -41,7 +38,8 @@ internal sealed class WitnessHost : IDisposable
         ulong first = BitConverter.ToUInt64(System.Security.Cryptography.RandomNumberGenerator.GetBytes(8)) >> 1;
         var client = new WitnessClient(engine.LocalNodeId, first, EventLoop.Now) { TokenMs = engine.TokenMs };
         _standing = new WitnessStanding(
-            controller, guard, client, [.. engine.ConfiguredNodes.Select(static n => n.NodeId)], engine.SignsOf)
+            controller, guard, client, [.. engine.ConfiguredNodes.Select(static n => n.NodeId)], engine.SignsOf,
+            () => engine.BackedAt)
         {
             Carry = Carry,
         };
@@ -49,7 +47,7 @@ internal sealed class WitnessHost : IDisposable
     }
 
     /// <summary>Whether a message of the total order is one of these.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == Mark;
+    public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == ReachWord.Mark;
 
     /// <summary>The verdict that holds; null: the ring's own does.</summary>
     public bool? IsQuorate => _name is null ? null : _standing.Client.IsQuorate;
@@ -79,9 +77,9 @@ internal sealed class WitnessHost : IDisposable
     /// <summary>A member's word.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
-        if (message.Length == 2)
+        if (ReachWord.Read(sender, message) is { } word)
         {
-            _standing.Feed(new MemberReaches(sender, message[1] == 1), EventLoop.Now);
+            _standing.Feed(word, EventLoop.Now);
         }
     }
 
@@ -128,10 +126,10 @@ internal sealed class WitnessHost : IDisposable
     /// <summary>After a view it takes a moment until all members are known.</summary>
     private void TellMembers()
     {
-        if (_untold is { } reaches && _controller.AllKnow)
+        if (_untold is { } word && _controller.AllKnow)
         {
             _untold = null;
-            _send([Mark, reaches ? (byte)1 : (byte)0]);
+            _send(ReachWord.Write(word));
         }
     }
 
@@ -189,7 +187,7 @@ internal sealed class WitnessHost : IDisposable
                 _link?.Ask(a.Question);
                 break;
             case TellReach t:
-                _untold = t.Reaches;
+                _untold = t;
                 TellMembers();
                 Tell(t.Reaches ? $"witness {_name}: reached" : $"witness {_name}: not reached for a while");
                 break;

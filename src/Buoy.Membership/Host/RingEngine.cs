@@ -134,6 +134,12 @@ public sealed partial class RingEngine : IClusterEngine
     public PeerSigns? SignsOf(uint node) => _core?.SignsOf(node) ?? PeerSigns.None;
 
     /// <inheritdoc/>
+    public long BackedAt => _core is null || _quorum is null ? long.MaxValue : _quorum.BackedAt(_core.TogetherAt);
+
+    /// <inheritdoc/>
+    public long PartedAt => _core?.PartedAt(EventLoop.Now) ?? long.MinValue / 2;
+
+    /// <inheritdoc/>
     public void Start(IClusterEngineSink sink)
     {
         _sink = sink;

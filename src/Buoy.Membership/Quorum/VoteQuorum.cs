@@ -123,6 +123,44 @@ public sealed class VoteQuorum
 
     private bool DeviceCounts => _device.Counts && _device.Ring == _ring;
 
+    /// <summary>
+    /// The latest moment at which enough members for quorum were still with this node: no others had quorum without it
+    /// then. <see cref="long.MaxValue"/>: it needs nobody, or has no quorum to lose.
+    /// </summary>
+    /// <param name="togetherAt">When a member was last known to be on this node's ring.</param>
+    public long BackedAt(Func<uint, long> togetherAt)
+    {
+        long At(QuorumRecord m) => m.NodeId == _myId ? long.MaxValue : togetherAt(m.NodeId);
+        if (!Quorate)
+        {
+            return long.MaxValue;
+        }
+
+        // The members that were heard last, one more at a time, until they would have quorum by themselves.
+        var backers = new List<QuorumRecord>(_present.Count);
+        long at = long.MaxValue;
+        foreach (var member in _present.OrderByDescending(At))
+        {
+            backers.Add(member);
+            at = At(member);
+            if (Suffice(backers))
+            {
+                break;
+            }
+        }
+
+        return at;
+    }
+
+    private bool Suffice(List<QuorumRecord> members)
+    {
+        int votes = members.Sum(static m => m.Votes) + (DeviceCounts ? _settings.DeviceVotes : 0);
+        uint[] Ids(IEnumerable<QuorumRecord> of) => [.. of.Select(static m => m.NodeId)];
+        return votes >= Quorum || members.Exists(static m => m.DeviceVotes > 0 && m.MasterWins)
+            || (_settings.AutoTieBreaker is { } tie && votes == ExpectedVotes / 2
+                && tie.Favours(Ids(members), Ids(_present), _lastQuorate));
+    }
+
     /// <summary>This node is on another ring: what it tells of itself from now on is for that one.</summary>
     public void OnRing(RingId ring) => _ring = ring;
 

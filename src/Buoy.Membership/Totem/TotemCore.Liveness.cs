@@ -17,6 +17,9 @@ public sealed partial class TotemCore
     private long _lastTurn;
     private bool _dropHistory;
 
+    /// <summary>When the token was here last, and when it left on the last round that it completed.</summary>
+    private long _roundBegan = long.MinValue / 2, _roundAt = long.MinValue / 2;
+
     private sealed class Peer
     {
         public ulong Incarnation { get; set; }
@@ -27,6 +30,9 @@ public sealed partial class TotemCore
 
         /// <summary>As <see cref="ConfirmedAt"/>, by a process that was on this node's ring.</summary>
         public long EvidenceAt { get; set; } = long.MinValue / 2;
+
+        /// <summary>When this node last installed a ring without it, after one with it.</summary>
+        public long PartedAt { get; set; } = long.MinValue / 2;
         public ulong LastNumber { get; set; }
         public ulong EchoedNumber { get; set; }
 
@@ -52,6 +58,30 @@ public sealed partial class TotemCore
     /// <summary>Signs between this node and another.</summary>
     public PeerSigns SignsOf(uint id) => _peers.TryGetValue(id, out var p)
         ? new PeerSigns(p.LastHeard, p.EvidenceAt) : PeerSigns.None;
+
+    /// <summary>
+    /// The latest moment at which another node is known to have been on this node's ring. The token counts beside the
+    /// probes: it can go round where no two members hear each other both ways.
+    /// </summary>
+    public long TogetherAt(uint id) =>
+        Math.Max(SignsOf(id).Answered, _myMemb.Contains(id) ? _roundAt : long.MinValue / 2);
+
+    /// <summary>
+    /// When this node last left a ring with a node that it still hears: that one lives, and may not know yet.
+    /// </summary>
+    public long PartedAt(long now) => HeardSet(now).Except(_myMemb).Select(id => _peers[id])
+        .Where(static p => !p.Departed).Select(static p => p.PartedAt).DefaultIfEmpty(long.MinValue / 2).Max();
+
+    /// <summary>The token has come: every member has had it since it was here before.</summary>
+    private void NoteRound(long now)
+    {
+        if (State is TotemState.Operational)
+        {
+            _roundAt = _roundBegan;
+        }
+
+        _roundBegan = now;
+    }
 
     /// <summary>Things remembered by message, node or ring; the limits bound it whatever arrives.</summary>
     public int Retained => _old.Count + (ReferenceEquals(_ring, _old) ? 0 : _ring.Count) + _peers.Count + _myLast.Count
@@ -170,7 +200,7 @@ public sealed partial class TotemCore
         peer.Patience = 0;
         peer.WatchSince = now;
         peer.LastNumber = peer.EchoedNumber = 0;
-        peer.ConfirmedAt = peer.EvidenceAt = long.MinValue / 2;
+        peer.ConfirmedAt = peer.EvidenceAt = peer.PartedAt = long.MinValue / 2;
         _mergeHistory.Remove(from);
         _answeredAt.Remove(from);
         _myLast.Remove(from);
@@ -257,7 +287,7 @@ public sealed partial class TotemCore
 
         Emit(new Broadcast(new ProbeMessage
         {
-            SenderId = _myId, Number = _probeNumber, State = State, RingId = _myRingId, Echoes = echoes,
+            SenderId = _myId, Number = _probeNumber, State = State, RingId = InstalledRingId, Echoes = echoes,
         }));
     }
 

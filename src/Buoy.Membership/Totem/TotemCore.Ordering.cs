@@ -63,6 +63,7 @@ public sealed partial class TotemCore
         }
 
         NoteToken(now, (uint)_outgoing.Count);
+        NoteRound(now);
 
         // 1. Idle rotations.
         _mySeqUnchanged = token.Seq == _myLastSeq ? _mySeqUnchanged + 1 : 0;

@@ -167,6 +167,11 @@ public sealed partial class TotemCore
         _myLast.Clear();
         _latestJoin.Clear();
         _consensus.Clear();
+        foreach (uint id in before.Except(_myMemb))
+        {
+            PeerOf(now, id).PartedAt = now;
+        }
+
         RememberIncarnations();
         SettleMerges(now, before);
         _outgoing.OnInstalled();

@@ -142,6 +142,8 @@ public sealed record ProbeMessage : TotemMessage
     public required uint SenderId { get; init; }
     public required ulong Number { get; init; }
     public required TotemState State { get; init; }
+
+    /// <summary>The ring installed last: an attempt to form another says nothing of whom the sender has left.</summary>
     public required RingId RingId { get; init; }
     public required IReadOnlyList<ProbeEcho> Echoes { get; init; }
 }

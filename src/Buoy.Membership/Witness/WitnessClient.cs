@@ -10,7 +10,7 @@ namespace Buoy.Membership.Witness;
 /// <item>Who has what clients use asks at the first overdue token, anybody else after two thirds of it (<c>N2</c>):
 /// the connections stay where they are, and the answer is there before the ring is.</item>
 /// <item>Nothing is taken from a lost node before <see cref="TakeFrom"/> (<c>N3</c>): a token after its last
-/// sign.</item>
+/// sign, the longer of the two nodes'.</item>
 /// <item>When no member has reached the witness for ten seconds, they agree in the total order that there is none
 /// (<c>R1</c>), and all is as without it until one of them reaches it again.</item>
 /// </list>
@@ -43,7 +43,10 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     private WitnessStamp _seen;
     private long _askedAt = Never, _grantedAt = Never, _answeredAt = Never;
     private bool _wanted;
-    private bool? _told;
+    private TellReach? _told;
+
+    /// <summary>The other node's lease is measured by its own token, which differs where the files do.</summary>
+    private int _otherTokenMs;
 
     /// <summary>The cluster's token, ms.</summary>
     public int TokenMs { get; set; } = 1000;
@@ -166,7 +169,8 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         _view = view;
         if (IsAlone)
         {
-            TakeFrom = view.LeftInOrder ? Never : Math.Max(_signs.Peer.Heard, startedAt) + TokenMs;
+            TakeFrom = view.LeftInOrder ? Never
+                : Math.Max(_signs.Peer.Heard, startedAt) + Math.Max(TokenMs, _otherTokenMs);
             return;
         }
 
@@ -220,6 +224,7 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
             return;
         }
 
+        _otherTokenMs = m.Node == me ? _otherTokenMs : m.TokenMs;
         _reach[m.Node] = m.Reaches;
         IsAbsent = Applies && !_set.IsStrict
             && _view.Members.All(id => _reach.TryGetValue(id, out bool reaches) && !reaches);
@@ -247,10 +252,9 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     private void Tell(long now)
     {
         bool reaches = Reaches(now);
-        if (_set.Exists && _view.Members.Count > 1 && reaches != _told)
+        if (_set.Exists && _view.Members.Count > 1 && (reaches != _told?.Reaches || TokenMs != _told.TokenMs))
         {
-            _told = reaches;
-            _effects.Add(new TellReach(reaches));
+            _effects.Add(_told = new TellReach(reaches, TokenMs));
         }
     }
 

@@ -25,7 +25,8 @@ public sealed record RingSilence(bool Silent) : WitnessEvent;
 public sealed record WitnessAnswered(WitnessAnswer Answer) : WitnessEvent;
 
 /// <summary>A member said, in the total order, whether it reaches the witness.</summary>
-public sealed record MemberReaches(uint Node, bool Reaches) : WitnessEvent;
+/// <param name="TokenMs">Its token; 0: it did not say.</param>
+public sealed record MemberReaches(uint Node, bool Reaches, int TokenMs = 0) : WitnessEvent;
 
 /// <summary>The time that <see cref="WitnessClient.NextAt"/> named has come.</summary>
 public sealed record WitnessTick : WitnessEvent;
@@ -42,7 +43,7 @@ public abstract record WitnessEffect;
 public sealed record AskWitness(WitnessQuestion Question) : WitnessEffect;
 
 /// <summary>Tell the members in the total order: a <see cref="MemberReaches"/> on each.</summary>
-public sealed record TellReach(bool Reaches) : WitnessEffect;
+public sealed record TellReach(bool Reaches, int TokenMs) : WitnessEffect;
 
 /// <summary>The verdict on quorum is another one.</summary>
 public sealed record QuorumJudged(bool Quorate) : WitnessEffect;

@@ -34,9 +34,12 @@ public sealed partial class AddressGuard
     /// </summary>
     private long RenewalAfter(long now)
     {
-        const int renewals = 5, least = 20;
+        const int renewals = 5, least = 20, last = 3;
         long every = Math.Clamp((RightUntil - now) / renewals, least, parameters.RenewMs);
-        return ((now / every) + 1) * every;
+        long next = ((now / every) + 1) * every;
+
+        // Nobody tells when the ring has made a right longer: there is one more look just before it ends.
+        return RightUntil - last > now ? Math.Min(next, RightUntil - last) : next;
     }
 
     private void EnterMuted(bool retakeable)
@@ -103,7 +106,7 @@ public sealed partial class AddressGuard
         if (RightUntil <= now)
         {
             Report(GuardNotice.LeaseLost,
-                $"{address} is silent here: neither the other node nor the witness has answered in time");
+                $"{address} is silent here: neither enough other nodes nor a witness have answered in time");
             BeginTake(Purpose.Retake, now);
             return;
         }

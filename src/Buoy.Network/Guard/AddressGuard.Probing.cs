@@ -260,17 +260,15 @@ public sealed partial class AddressGuard
             return;
         }
 
+        if (_denied is not null && _purpose == Purpose.Retake)
+        {
+            EnterMuted(retakeable: true);
+            return;
+        }
+
         if (RightUntil <= now)
         {
-            if (_denied is not null && _purpose == Purpose.Retake)
-            {
-                EnterMuted(retakeable: true);
-            }
-            else
-            {
-                Pause(now, parameters.ProbeIntervalMs);
-            }
-
+            Pause(now, parameters.ProbeIntervalMs);
             return;
         }
 

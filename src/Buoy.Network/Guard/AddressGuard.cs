@@ -44,7 +44,8 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     public long RightUntil { get; set; } = long.MaxValue;
 
     /// <summary>
-    /// The cluster has it on another member: what this node has lost it does not take back. As before each event.
+    /// The cluster has it on another member: what this node has lost it does not take back. The host says so before
+    /// each event while the guard is probing.
     /// </summary>
     public bool IsAnothers { get; set; }
 

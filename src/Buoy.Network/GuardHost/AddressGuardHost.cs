@@ -94,7 +94,8 @@ public sealed class AddressGuardHost : IDisposable
         _guard = new AddressGuard(options.Parameters, address.Address.ToString(), own);
         _events = new EventQueue<GuardEvent>(e =>
         {
-            (_guard.RightUntil, _guard.IsAnothers) = (options.LeaseUntil(), options.IsAnothers());
+            _guard.RightUntil = options.LeaseUntil();
+            _guard.IsAnothers = _guard.State == GuardState.Probing && options.IsAnothers();
             foreach (var effect in _guard.Handle(e, EventLoop.Now))
             {
                 Carry(effect);

@@ -248,6 +248,8 @@ internal class HandoverSimulation(Broken broken, int maxDelay, Func<int, int> ra
 
         public bool Serves => _core.Serves;
 
+        public bool IsComing => _core.IsComing;
+
         public void Stop(Action stopped) => Stop(moves: true, stopped);
 
         /// <param name="moves">It will be started on another host.</param>

@@ -64,5 +64,5 @@ internal sealed class AddressSegment(ClusterWorld world)
     }
 
     protected override bool Passes(int from, int to) =>
-        from < 0 || to < 0 || _owners[from] == _owners[to] || world.Reaches(_owners[from].Id, _owners[to].Id);
+        from < 0 || to < 0 || _owners[from] == _owners[to] || world.Passes(_owners[from].Id, _owners[to].Id);
 }

@@ -15,6 +15,9 @@ internal enum AgentFault
 
     /// <summary>It takes seconds.</summary>
     IsSlow,
+
+    /// <summary>It says that it has started its program, and has not.</summary>
+    Lies,
 }
 
 /// <summary>One run of a program's agent: a process of its own on its machine.</summary>
@@ -60,6 +63,9 @@ internal sealed class AgentRun(Machine machine, AgentRequest request)
         {
             case "start" when _fault == AgentFault.Fails:
                 return 1;
+            case "start" when _fault == AgentFault.Lies:
+                machine.NoteFailure();
+                return 0;
             case "start":
                 machine.SetProgram(request.ResourceId, runs: true, moves: false);
                 return 0;

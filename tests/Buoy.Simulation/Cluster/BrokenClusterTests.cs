@@ -59,6 +59,9 @@ public sealed class BrokenClusterTests
 
                 w.Run(10_000);
             }),
+        ["a view's quorum holds until the next view"] = new("C7", ClusterSetup.ThreeNodes,
+            static s => s with { Mutation = ClusterMutation.TrustsItsView },
+            TakeoverStoryTests.TearTheRing, TakeoverStoryTests.SendJoinSeed),
         ["a new daemon does not wait for its former one's agents"] = new("C8", ClusterSetup.TwoNodes,
             static s => s with { Mutation = ClusterMutation.ForgetsLeftovers }, static w =>
             {

@@ -126,4 +126,7 @@ internal enum ClusterMutation
 
     /// <summary>A Lease object is written whatever its version.</summary>
     WritesBlindly = 128,
+
+    /// <summary>The quorum of a view holds until the next view, however long that takes.</summary>
+    TrustsItsView = 256,
 }

@@ -59,6 +59,9 @@ internal sealed class ClusterStory
     /// <summary>Nothing fails; an operator moves things.</summary>
     private readonly bool _isPlanned;
 
+    /// <summary>Null: the story has only the common faults.</summary>
+    private readonly RareFaults? _rare;
+
     private ClusterStory(int seed, ClusterSetup setup)
     {
         _world = new ClusterWorld(seed, setup);
@@ -66,6 +69,7 @@ internal sealed class ClusterStory
         _cutsSegment = seed % 4 == 3;
         _hasAgentFaults = seed % 7 == 5;
         _isPlanned = seed % 9 == 8;
+        _rare = seed % 29 is >= 2 and < 15 ? new RareFaults(_world, seed, Count) : null;
     }
 
     public ClusterWorld World => _world;
@@ -151,9 +155,11 @@ internal sealed class ClusterStory
         for (int step = Steps; step > 0 && _world.Watch.Violations.Count == 0; step--)
         {
             Operate();
+            _rare?.Operate();
             if (!_isPlanned)
             {
                 Disturb();
+                _rare?.Disturb();
             }
 
             _world.Run(_chance.Next(4) switch { 0 => 20, 1 => 300, 2 => _chance.Next(9000), _ => _chance.Next(3000) });
@@ -164,6 +170,7 @@ internal sealed class ClusterStory
             _world.Tell("", "── peace ──");
             _world.HealRing();
             _world.HealSegment();
+            _rare?.Mend();
             _world.Witness?.Start();
             _world.Witness?.Heal();
             foreach (var machine in _world.Machines)
@@ -183,7 +190,7 @@ internal sealed class ClusterStory
                 _world.Operator.SetAside(machine, machine, aside: false);
             }
 
-            _world.Run(_hasAgentFaults ? LongRestMs : RestMs);
+            _world.Run(_hasAgentFaults || _rare?.HasAgentFaults == true ? LongRestMs : RestMs);
             _world.Watch.CheckRest();
             if (_isPlanned && (segment.Faults.Count > 0 || segment.Lost > 0))
             {
@@ -264,6 +271,11 @@ internal sealed class ClusterStory
         var machine = _world.Machines[_chance.Next(_world.Machines.Count)];
         var others = _world.Machines.Where(m => m != machine).ToList();
         var other = others[_chance.Next(others.Count)];
+        if (machine.IsAsleep)
+        {
+            return;
+        }
+
         switch (_chance.Next(14))
         {
             case 0 or 1 when machine.IsOn:

@@ -15,8 +15,12 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
 
     /// <summary>Stories beyond those above, each of which needs one rule.</summary>
     [Theory]
+    [InlineData(467)] // A move is turned back while the address is handed over.
     [InlineData(551)] // A start that failed twice is tried again soon.
     [InlineData(3334)] // Two changes without quorum do not displace one with quorum.
+    [InlineData(5119)] // A holder that gets no view for seconds is silent without one.
+    [InlineData(6111)] // A sleep counts at one meeting only.
+    [InlineData(8437)] // A right from a Lease counts from the write.
     [InlineData(10544)] // Nobody yields to a start that has failed.
     [InlineData(12171)] // Two owners in one view settle it while an agent hangs.
     public void Story_ThatIsRare_KeepsEveryInvariant(int seed) =>

@@ -9,7 +9,8 @@ namespace Buoy.Simulation.Cluster;
 /// C3: in peace the cluster comes to rest: one owner, replicas equal, nothing left to do.
 /// C4: then nothing moves any more.
 /// C5: replicas never differ at equal positions.
-/// C6: an address leaves a machine only for a fault of that machine, by order, or because the right to it has ended.
+/// C6: an address leaves a machine only for a fault of that machine, by order, because the right to it has ended, or
+/// for a second owner that could not hear it.
 /// C7: nothing starts where quorum was lost, if that matters; and two owners that cannot hear each other are one again
 /// within a lease.
 /// C8: two agents never work on one resource of a machine at once.
@@ -186,7 +187,8 @@ internal sealed class ClusterWatch(ClusterWorld world)
         if (owner is not null && !_speaks[owner.Id] && world.Now - since > WellMs
             && world.Now - owner.WellSince > WellMs && !IsRecovery(owner, since) && !world.Operator.IsPutAside(owner)
             && owner.Daemon is { IsStopping: false } daemon
-            && daemon.Context.LeaseUntil() > world.Now && world.Now - _rightEndedAt > RenewalMs)
+            && daemon.Context.LeaseUntil() > world.Now && world.Now - _rightEndedAt > RenewalMs
+            && !IsDisplaced(owner) && !world.Operator.IsMovedFrom(owner, WellMs))
         {
             Violations.Add($"C6: {Address} leaves {owner.Name} at {world.Now}, which has been well");
         }
@@ -196,8 +198,19 @@ internal sealed class ClusterWatch(ClusterWorld world)
             _sole = (sole, world.Now);
         }
 
-        _rightUntil = world.Witness is null ? null : sole?.Daemon?.Context.LeaseUntil();
+        // A majority's right is costly to work out, and is asked for again only when its end is near.
+        if (world.Witness is not null || sole != owner || !(_rightUntil - world.Now is > HearingMs and < OutageMs))
+        {
+            _rightUntil = sole?.Daemon?.Context.LeaseUntil();
+        }
     }
+
+    /// <summary>
+    /// Another machine speaks, and could not hear the owner when it asked for the address: they were two owners, if
+    /// only for less than a step of time, and one had to give way.
+    /// </summary>
+    private bool IsDisplaced(Machine owner) => _machines.Any(m => m != owner && _speaks[m.Id]
+        && world.SegmentCuts(owner.Id, m.Id).Any(cut => cut.To >= world.Now - world.Setup.Guard.WindowMs));
 
     /// <summary>
     /// The address follows a balancer that has failed: here, or elsewhere before it ever ran beside this address.

@@ -29,6 +29,7 @@ internal sealed class ClusterWorld
     private readonly PriorityQueue<Action, (long At, long Order)> _agenda = new();
     private readonly Dictionary<string, AddressSegment> _segments = [];
     private readonly Dictionary<(uint, uint), List<(long From, long To)>> _segmentCuts = [];
+    private readonly HashSet<(uint From, uint To)> _deaf = [];
     private AddressSegment[] _all = [];
     private long _order;
 
@@ -135,13 +136,23 @@ internal sealed class ClusterWorld
     /// <summary>Cuts the address's segment between two nodes.</summary>
     public void CutSegment(uint a, uint b)
     {
-        if (Reaches(a, b))
-        {
-            _segmentCuts.TryAdd(Pair(a, b), []);
-            _segmentCuts[Pair(a, b)].Add((Now, long.MaxValue));
-            Ring.Cut(a, b, SpareLink);
-            Ring.Cut(b, a, SpareLink);
-        }
+        CutSegmentOneWay(a, b);
+        CutSegmentOneWay(b, a);
+    }
+
+    /// <summary>Cuts the address's segment from one node to another.</summary>
+    public void CutSegmentOneWay(uint from, uint to)
+    {
+        NoteApart(from, to, long.MaxValue);
+        _deaf.Add((from, to));
+        Ring.Cut(from, to, SpareLink);
+    }
+
+    /// <summary>Two nodes cannot ask each other on the segment from now until a moment.</summary>
+    public void NoteApart(uint a, uint b, long until)
+    {
+        _segmentCuts.TryAdd(Pair(a, b), []);
+        _segmentCuts[Pair(a, b)].Add((Now, until));
     }
 
     /// <summary>The ring's network is whole again.</summary>
@@ -151,15 +162,21 @@ internal sealed class ClusterWorld
     public void HealSegment()
     {
         Ring.Heal(SpareLink);
-        foreach (var cuts in _segmentCuts.Values.Where(static c => c[^1].To == long.MaxValue))
+        _deaf.Clear();
+        foreach (var cuts in _segmentCuts.Values)
         {
-            cuts[^1] = (cuts[^1].From, Now);
+            for (int i = 0; i < cuts.Count; i++)
+            {
+                cuts[i] = cuts[i].To == long.MaxValue ? (cuts[i].From, Now) : cuts[i];
+            }
         }
     }
 
     /// <summary>Two nodes reach each other on the segment.</summary>
-    public bool Reaches(uint a, uint b) =>
-        !_segmentCuts.TryGetValue(Pair(a, b), out var cuts) || cuts[^1].To < long.MaxValue;
+    public bool Reaches(uint a, uint b) => Passes(a, b) && Passes(b, a);
+
+    /// <summary>What one node sends on the segment reaches another.</summary>
+    public bool Passes(uint from, uint to) => !_deaf.Contains((from, to));
 
     /// <summary>Times when two nodes did not reach each other on the segment.</summary>
     public IReadOnlyList<(long From, long To)> SegmentCuts(uint a, uint b) =>

@@ -157,6 +157,40 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
         }
     }
 
+    /// <summary>The whole machine stands still, kernel and all; its clock shows the true time afterwards.</summary>
+    public void Sleep(long ms)
+    {
+        Pause(ms);
+        world.Tell(Name, "and so does its KERNEL");
+        _sleepsUntil = world.Now + ms;
+        ring.PauseHeartbeat(_sleepsUntil);
+        foreach (var kernel in _kernels.Values)
+        {
+            kernel.Node.Sleep(ms, clockGoesOn: true);
+        }
+
+        foreach (var other in world.Machines.Where(m => m != this))
+        {
+            world.NoteApart(Id, other.Id, _sleepsUntil);
+        }
+    }
+
+    /// <summary>Nothing happens on it.</summary>
+    public bool IsAsleep => world.Now < _sleepsUntil;
+
+    private long _sleepsUntil;
+
+    /// <summary>The machine is off, and gets a new disk with the cluster's first files.</summary>
+    public void LoseDisk()
+    {
+        world.Tell(Name, "its DISK IS LOST");
+        world.Operator.OnDiskLost(this);
+        (Cib, Stations, DiskError, ring.Disk) = (world.Setup.Cib, "", null, 0);
+    }
+
+    /// <summary>Its corosync.conf gets another token, which its daemon reads at a reload or at its start.</summary>
+    public void WriteToken(int ms) => ring.Parameters = ring.Parameters with { Token = ms, Consensus = ms * 6 / 5 };
+
     /// <summary>The daemon ends by itself.</summary>
     /// <param name="inOrder">It says goodbye.</param>
     public void EndDaemon(bool inOrder)

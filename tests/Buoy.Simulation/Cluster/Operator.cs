@@ -13,9 +13,11 @@ internal sealed class Operator(ClusterWorld world)
 {
     /// <summary>A node that was cut off does not know it sooner.</summary>
     private const int SureMs = 1000;
+    private const string Preference = "cli-prefer-" + ClusterSetup.Address1;
 
     private readonly Dictionary<long, int> _asked = [];
     private readonly SortedSet<int> _promised = [];
+    private long? _movedAt;
     private long _requests;
     private int _changes;
 
@@ -49,6 +51,31 @@ internal sealed class Operator(ClusterWorld world)
     public bool IsPutAside(Machine machine) => world.Machines.Any(m => m.Daemon is { } daemon
         && daemon.Controller.Cib.Descendants("nvpair").Any(p => (string?)p.Attribute("value") == "on"
             && (string?)p.Attribute("id") == $"nodes-{machine.Id}-standby"));
+
+    /// <summary>crm resource move; to nobody: crm resource clear.</summary>
+    public void Move(Machine at, Machine? to)
+    {
+        world.Tell(at.Name, to is null ? "the move is CLEARED" : $"{ClusterSetup.Address1} is MOVED to {to.Name}");
+        _movedAt = world.Now;
+        _ = Apply(at, to is null
+            ? new CibOperation(CibOperationKind.Delete, "constraints", Xml: $"<rsc_location id=\"{Preference}\"/>")
+            : new CibOperation(CibOperationKind.Modify, "constraints", AllowCreate: true, Xml: "<rsc_location "
+                + $"id=\"{Preference}\" rsc=\"{ClusterSetup.Address1}\" node=\"{to.Name}\" score=\"INFINITY\"/>"));
+    }
+
+    /// <summary>A node's configuration wants the address on another machine, or a move was changed just now.</summary>
+    public bool IsMovedFrom(Machine machine, int withinMs) => world.Now - _movedAt <= withinMs
+        || world.Machines.Any(m => m.Daemon is { } daemon && daemon.Controller.Cib.Descendants("rsc_location")
+            .Any(l => (string?)l.Attribute("node") != machine.Name));
+
+    /// <summary>A disk is lost. A promise rests on most disks, so what another disk lacks is one no longer.</summary>
+    public void OnDiskLost(Machine machine)
+    {
+        foreach (var other in world.Machines.Where(m => m != machine))
+        {
+            _promised.ExceptWith([.. Missing(XElement.Parse(other.Cib))]);
+        }
+    }
 
     /// <summary>Stops a node's daemon in order: what it runs goes elsewhere first.</summary>
     public void Stop(Machine machine)

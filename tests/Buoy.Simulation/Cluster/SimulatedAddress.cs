@@ -59,6 +59,9 @@ internal class SimulatedAddress
     /// <summary>It was stopped here, and still answers until its successor does.</summary>
     public bool IsOffering => Handover.State == HandoverState.Offering;
 
+    /// <summary>It waits for nothing on this node any more, and is not here yet.</summary>
+    public bool IsArriving => Handover.IsComing && (Handover.State != HandoverState.Awaiting || Handover.Listens);
+
     /// <summary>This node may speak for it now, as its guard says.</summary>
     public bool Holds => Guard.IsHolder;
 

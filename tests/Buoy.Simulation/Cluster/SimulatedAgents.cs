@@ -33,7 +33,7 @@ internal sealed class SimulatedAgents
         daemon.Context.HoldsAny = () => HasAny;
         foreach (var run in Machine.Agents.Where(_ => !daemon.Has(ClusterMutation.ForgetsLeftovers)))
         {
-            var leftover = new Operation(run.Request, static _ => { });
+            var leftover = new Operation(run.Request with { IntervalMs = 0 }, static _ => { });
             if (_operations.Occupy(leftover))
             {
                 run.Ended = _ => End(leftover, 0, "");
@@ -211,6 +211,13 @@ internal sealed class SimulatedAgents
         {
             if (!_operations.IsCurrent(operation))
             {
+                return;
+            }
+
+            if (operation.Request.Task == "start" && rc == 0 && _addresses.Values.Any(static a => a.IsArriving))
+            {
+                // An address may have waited for this program: the start is over when it is here.
+                _daemon.After(1, () => End(operation, rc, why, status));
                 return;
             }
 

@@ -3,6 +3,7 @@ using System.Text;
 using System.Xml.Linq;
 using Buoy.Agents;
 using Buoy.Cluster.Controller;
+using Buoy.Cluster.Witness;
 using Buoy.Membership;
 using Buoy.Membership.Witness;
 using Buoy.Network.Guard;
@@ -16,7 +17,7 @@ namespace Buoy.Simulation.Cluster;
 internal sealed class SimulatedDaemon : IRingUser
 {
     /// <summary>First bytes of messages with stations, and of words on a handover; the controller's are JSON.</summary>
-    private const byte StationsMark = 2, HandoverMark = 3, WitnessMark = 7;
+    private const byte StationsMark = 2, HandoverMark = 3;
 
     private const int DiskMs = 3, HandOverMs = 10_000, LookMs = 5;
     private static readonly DateTimeOffset Epoch = DateTimeOffset.FromUnixTimeSeconds(1_795_355_989);
@@ -31,6 +32,9 @@ internal sealed class SimulatedDaemon : IRingUser
     private bool _feeding;
     private bool _ended;
     private long _wake;
+
+    /// <summary>What the disk did not take: it is tried again.</summary>
+    private string? _unwritten;
 
     public SimulatedDaemon(ClusterWorld world, Machine machine, SimulatedNode ring)
     {
@@ -54,8 +58,10 @@ internal sealed class SimulatedDaemon : IRingUser
         _sleep = new SleepGauge(world.Now);
         _agents = new SimulatedAgents(this);
         _witness = new WitnessStanding(Controller, Context,
-            new WitnessClient(machine.Id, ring.Incarnation << 8, world.Now) { TokenMs = world.Ring.Parameters.Token },
-            [.. world.Ring.Nodes.Select(static n => n.Id)], id => ring.Core?.SignsOf(id) ?? PeerSigns.None)
+            new WitnessClient(machine.Id, ring.Incarnation << 8, world.Now) { TokenMs = ring.Parameters.Token },
+            [.. world.Ring.Nodes.Select(static n => n.Id)], id => ring.Core?.SignsOf(id) ?? PeerSigns.None,
+            () => ring.Core is null || Has(ClusterMutation.TrustsItsView) ? long.MaxValue
+                : ring.Quorum!.BackedAt(ring.Core.TogetherAt))
         {
             Carry = Carry,
         };
@@ -102,7 +108,7 @@ internal sealed class SimulatedDaemon : IRingUser
     /// <param name="overSegment">Over the address's segment; else over the ring's network.</param>
     public void Send(Machine to, bool overSegment, Action<SimulatedDaemon> arrive)
     {
-        if (overSegment ? World.Reaches(Machine.Id, to.Id) : !World.Ring.IsCut(Machine.Id, to.Id))
+        if (overSegment ? World.Passes(Machine.Id, to.Id) : !World.Ring.IsCut(Machine.Id, to.Id))
         {
             World.After(1 + World.Chance.Next(2), () => to.Daemon?.After(0, () => arrive(to.Daemon)));
         }
@@ -144,7 +150,10 @@ internal sealed class SimulatedDaemon : IRingUser
         };
         _ring.SendOfUser([StationsMark, .. Encoding.UTF8.GetBytes(StationTable.Write(Machine.Name, own))]);
         Feed(new ViewInstalled(view, _ring.Quorum!.ExpectedVotes,
-            Has(ClusterMutation.HidesItsSleep) ? 0 : _sleep.SleptMs(World.Now)));
+            Has(ClusterMutation.HidesItsSleep) ? 0 : _sleep.SleptMs(World.Now, Controller.SleepsCountFrom),
+            Has(ClusterMutation.TakesTooEarly) ? 0
+                : MajorityRight.LeftMs(_ring.Core!.PartedAt(World.Now), Witness.TokenMs, World.Now),
+            _agents.Holds(ClusterSetup.Address1)));
     }
 
     void IRingUser.OnQuorum(bool quorate) => FeedWitness(() => _witness.OnQuorum(quorate, World.Now));
@@ -162,6 +171,13 @@ internal sealed class SimulatedDaemon : IRingUser
         Context.SetSuspicious(silent);
         FeedWitness(() => _witness.Feed(new RingSilence(silent), World.Now));
     }
+
+    /// <summary>It reads its corosync.conf anew.</summary>
+    public void Reload() => After(0, () =>
+    {
+        _ring.Reconfigure(World.Now, _ring.Parameters);
+        Witness.TokenMs = _ring.Parameters.Token;
+    });
 
     /// <summary>The witness answered.</summary>
     public void OnWitness(WitnessAnswer answer) =>
@@ -196,7 +212,7 @@ internal sealed class SimulatedDaemon : IRingUser
                 World.Witness?.Ask(this, a.Question);
                 break;
             case TellReach t:
-                _ring.SendOfUser([WitnessMark, t.Reaches ? (byte)1 : (byte)0]);
+                _ring.SendOfUser(ReachWord.Write(t));
                 break;
             case QuorumJudged q:
                 OnJudged(q.Quorate);
@@ -206,10 +222,10 @@ internal sealed class SimulatedDaemon : IRingUser
 
     void IRingUser.OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
-        if (message[0] == WitnessMark)
+        if (message[0] == ReachWord.Mark)
         {
-            bool reaches = message[1] == 1;
-            FeedWitness(() => _witness.Feed(new MemberReaches(sender, reaches), World.Now));
+            var word = ReachWord.Read(sender, message)!;
+            FeedWitness(() => _witness.Feed(word, World.Now));
         }
         else if (message[0] is not (StationsMark or HandoverMark))
         {
@@ -255,6 +271,11 @@ internal sealed class SimulatedDaemon : IRingUser
     private void Beat()
     {
         _sleep.Look(World.Now);
+        if (_unwritten is not null && Machine.DiskError is null)
+        {
+            (Machine.Cib, _unwritten) = (_unwritten, null);
+        }
+
         _agents.Beat();
         _standing.Judge();
         FeedWitness(() => _witness.Look(World.Now));
@@ -297,7 +318,7 @@ internal sealed class SimulatedDaemon : IRingUser
             case PersistCib p:
                 After(DiskMs, () =>
                 {
-                    Machine.Cib = Machine.DiskError is null ? p.Xml : Machine.Cib;
+                    (Machine.Cib, _unwritten) = Machine.DiskError is null ? (p.Xml, null) : (Machine.Cib, p.Xml);
                     Feed(new CibPersisted(p.Sequence, Machine.DiskError));
                 });
                 break;

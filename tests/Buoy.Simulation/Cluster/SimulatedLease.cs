@@ -54,7 +54,7 @@ internal sealed class SimulatedLease(ClusterWorld world, SimulatedWitness machin
             var state = Serve(step);
             machine.Travel(() =>
             {
-                if (!machine.Reaches(daemon.Machine.Id))
+                if (!machine.IsOn || !machine.IsHeardBy(daemon.Machine.Id))
                 {
                     Fail();
                     return;

@@ -10,6 +10,7 @@ internal sealed class SimulatedWitness(ClusterWorld world)
 {
     private const int DiskMs = 5;
     private readonly HashSet<uint> _cut = [];
+    private readonly HashSet<uint> _deaf = [];
     private WitnessCluster? _core;
     private WitnessRecord _disk = WitnessRecord.Nobody;
     private SimulatedLease? _lease;
@@ -46,7 +47,21 @@ internal sealed class SimulatedWitness(ClusterWorld world)
         _cut.Add(node);
     }
 
-    public void Heal() => _cut.Clear();
+    /// <summary>The node's questions arrive, and no answer does.</summary>
+    public void CutAnswers(uint node)
+    {
+        world.Tell("witness", $"IS NOT HEARD by n{node}");
+        _deaf.Add(node);
+    }
+
+    /// <summary>Its answers reach this node.</summary>
+    public bool IsHeardBy(uint node) => !_cut.Contains(node) && !_deaf.Contains(node);
+
+    public void Heal()
+    {
+        _cut.Clear();
+        _deaf.Clear();
+    }
 
     public void Heal(uint node) => _cut.Remove(node);
 
@@ -75,7 +90,7 @@ internal sealed class SimulatedWitness(ClusterWorld world)
             Write(core);
             Travel(() =>
             {
-                if (!_cut.Contains(node))
+                if (IsHeardBy(node))
                 {
                     daemon.After(0, () => daemon.OnWitness(answer));
                 }

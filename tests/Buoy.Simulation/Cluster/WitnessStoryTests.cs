@@ -42,6 +42,11 @@ public sealed class WitnessStoryTests(ITestOutputHelper output)
         ["O reaches W"] = static (w, _, o) => w.Witness!.Heal(o.Id),
         ["H hangs"] = static (_, h, _) => h.Pause(5000),
         ["H killed"] = static (_, h, _) => h.KillDaemon(),
+        ["H gets a longer token"] = static (_, h, _) =>
+        {
+            h.WriteToken(1000);
+            h.Daemon!.Reload();
+        },
         ["a minute"] = static (w, _, _) => w.Run(70_000),
     };
 
@@ -75,6 +80,7 @@ public sealed class WitnessStoryTests(ITestOutputHelper output)
     [InlineData("O-W cut, H crashes", "-")]
     [InlineData("O-W cut, H crashes, all joined", "O")]
     [InlineData("H-W cut, all cut", "O")]
+    [InlineData("H gets a longer token, H isolated", "O")]
     [InlineData("H killed, H starts, O crashes", "H")]
     [InlineData("O crashes, a minute, W dies", "H")]
     [InlineData("O crashes, a minute, W dies, O starts", "H")]
