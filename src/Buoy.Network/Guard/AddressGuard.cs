@@ -90,6 +90,9 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
             case TakeAsked t:
                 OnTakeAsked(t, now);
                 break;
+            case TakeWithdrawn when State == GuardState.Probing && _purpose == Purpose.Take && _phase != Phase.Deciding:
+                EnterRest();
+                break;
             case ReleaseAsked:
                 EnterGone();
                 break;

@@ -14,8 +14,15 @@ public sealed partial class AddressHandover
 
     private uint? Offerer => _peers.Where(static p => p.Value.Offers).Select(static p => (uint?)p.Key).FirstOrDefault();
 
-    private void OnStart(bool canBeSilent)
+    private void OnStart(bool canBeSilent, bool isOwn)
     {
+        if (State == HandoverState.Offering && !isOwn)
+        {
+            // The guard lost it while it was offered: it is taken as on any other node.
+            EnterQuiet();
+            Say(new HandoverWord(HandoverWordKind.Done));
+        }
+
         switch (State)
         {
             case HandoverState.Offering:

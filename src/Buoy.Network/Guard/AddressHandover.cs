@@ -86,7 +86,7 @@ public sealed partial class AddressHandover(HandoverParameters parameters, uint 
                 OnStop(s);
                 break;
             case HandoverStart s:
-                OnStart(s.CanBeSilent);
+                OnStart(s.CanBeSilent, s.IsOwn);
                 break;
             case PortsSeen p when State == HandoverState.Awaiting:
                 OnPorts(p);
@@ -159,6 +159,13 @@ public sealed partial class AddressHandover(HandoverParameters parameters, uint 
                     Clients = w.Flows,
                 };
                 FollowStation(from, w.Station);
+                if (w.Kind == HandoverWordKind.Offer && State == HandoverState.Taking && !_back)
+                {
+                    // A member still answers, and the segment may not say so: it is asked to be silent first.
+                    Do(new WithdrawTake());
+                    BeginAsking();
+                }
+
                 break;
             case HandoverWordKind.Done:
                 _peers.Remove(from);

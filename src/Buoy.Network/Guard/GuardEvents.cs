@@ -52,6 +52,9 @@ public abstract record GuardEvent;
 /// <param name="Released">The former holder has just told that it gave the address up: nothing is asked.</param>
 public sealed record TakeAsked(ulong Term, bool Released) : GuardEvent;
 
+/// <summary>A <see cref="TakeAsked"/> that still asks the segment ends, without an answer.</summary>
+public sealed record TakeWithdrawn : GuardEvent;
+
 /// <summary>Give it up.</summary>
 public sealed record ReleaseAsked : GuardEvent;
 

@@ -181,7 +181,8 @@ public sealed record HandoverStop(
 
 /// <summary>The cluster wants it started here. <see cref="AnswerOperation"/> follows.</summary>
 /// <param name="CanBeSilent">The address can be here without speaking.</param>
-public sealed record HandoverStart(bool CanBeSilent) : HandoverEvent;
+/// <param name="IsOwn">Its guard has it already.</param>
+public sealed record HandoverStart(bool CanBeSilent, bool IsOwn = true) : HandoverEvent;
 
 /// <summary>Answer to <see cref="LookAtPorts"/>.</summary>
 /// <param name="Busy">Something is being started on this node.</param>
@@ -254,6 +255,9 @@ public sealed record ListFlows : HandoverEffect;
 /// </summary>
 /// <param name="MayBeReleased">Unless its holder has just told that it stopped it.</param>
 public sealed record TakeFreely(bool MayBeReleased) : HandoverEffect;
+
+/// <summary>The guard is not to take it after all: <see cref="TakeWithdrawn"/>.</summary>
+public sealed record WithdrawTake : HandoverEffect;
 
 /// <summary>The guard's <see cref="HandoverExpected"/>.</summary>
 public sealed record ExpectHandover(int Ms) : HandoverEffect;

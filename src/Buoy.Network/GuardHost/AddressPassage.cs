@@ -98,7 +98,7 @@ public sealed class AddressPassage : IDisposable
     public void Start(AddressGuardHost guard, LinkInfo link, Action<string?> done)
     {
         (_guard, _link, _answer) = (guard, link, done);
-        Feed(new HandoverStart(guard.CanBeSilent));
+        Feed(new HandoverStart(guard.CanBeSilent, guard.IsOwn));
     }
 
     /// <summary>Stops it: when this returns the cluster may count it as stopped.</summary>
@@ -303,6 +303,9 @@ public sealed class AddressPassage : IDisposable
                 break;
             case TakeFreely t:
                 _options.Take(t.MayBeReleased, refused => Taken(refused, handedOver: false));
+                break;
+            case WithdrawTake:
+                _guard!.Tell(new TakeWithdrawn());
                 break;
             case ExpectHandover x:
                 _guard!.Tell(new HandoverExpected(x.Ms));

@@ -91,6 +91,34 @@ public sealed class AddressHandoverTests
             core.NextAt is { } at && core.Handle(new HandoverTick(), at).Any(static e => e is CountPassed) ? at : null);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Start_WhileItIsOffered_IsOverAtOnceOnlyWhereTheGuardStillHasIt(bool isOwn)
+    {
+        var core = new AddressHandover(new HandoverParameters(), 1);
+        core.Handle(new HandoverView([1, 2], []), _now);
+        core.Handle(new HandoverStop(true, [80], 30 * Minute), _now);
+        var effects = core.Handle(new HandoverStart(CanBeSilent: true, isOwn), _now);
+        Assert.Equal(isOwn, effects.Contains(new AnswerOperation(null)));
+        Assert.Equal(!isOwn, effects.OfType<TakeFreely>().Any());
+    }
+
+    [Fact]
+    public void Offer_ThatComesWhileTheSegmentIsAsked_EndsThatAndIsAnswered()
+    {
+        var core = new AddressHandover(new HandoverParameters(), 2);
+        core.Handle(new HandoverView([1, 2], []), _now);
+        core.Handle(new HandoverStart(CanBeSilent: true, IsOwn: false), _now);
+        var effects = core.Handle(new HandoverTold(1, new HandoverWord(HandoverWordKind.Offer)), _now);
+        Assert.Contains(new WithdrawTake(), effects);
+        Assert.Contains(effects, static e => e is SayWord { Word.Kind: HandoverWordKind.Ask });
+
+        core.Handle(new HandoverTold(1, new HandoverWord(HandoverWordKind.Flows) { Last = true }), _now);
+        core.Handle(new HandoverTold(1, new HandoverWord(HandoverWordKind.Muted) { Last = true }), _now);
+        Assert.Contains(new AnswerOperation(null), core.Handle(new TakeEnded(null), _now));
+    }
+
     private AddressHandover Draining(long idleMs)
     {
         var core = new AddressHandover(new HandoverParameters(), 1);

@@ -263,7 +263,7 @@ internal class HandoverSimulation(Broken broken, int maxDelay, Func<int, int> ra
         public void Start(Action<string?>? started = null) => Node.Post(() =>
         {
             _started = started;
-            Feed(new HandoverStart(CanBeSilent: true));
+            Feed(new HandoverStart(CanBeSilent: true, Node.IsOwn));
         });
 
         /// <summary>The service listens from now on.</summary>
@@ -392,6 +392,9 @@ internal class HandoverSimulation(Broken broken, int maxDelay, Func<int, int> ra
                 case TakeFreely t:
                     Node.FeedNow(new TakeAsked(Node.Term, (t.MayBeReleased && WasReleased())
                         || _world.Broken_.HasFlag(Broken.NoProbe)));
+                    break;
+                case WithdrawTake:
+                    Node.FeedNow(new TakeWithdrawn());
                     break;
                 case ExpectHandover x:
                     Node.FeedNow(new HandoverExpected(x.Ms));

@@ -20,7 +20,9 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
     [InlineData(3334)] // Two changes without quorum do not displace one with quorum.
     [InlineData(5119)] // A holder that gets no view for seconds is silent without one.
     [InlineData(6111)] // A sleep counts at one meeting only.
+    [InlineData(7717)] // An address that was lost while it was offered is taken anew.
     [InlineData(8437)] // A right from a Lease counts from the write.
+    [InlineData(9292)] // An address that a member offers is not taken from the segment.
     [InlineData(10544)] // Nobody yields to a start that has failed.
     [InlineData(12171)] // Two owners in one view settle it while an agent hangs.
     public void Story_ThatIsRare_KeepsEveryInvariant(int seed) =>
