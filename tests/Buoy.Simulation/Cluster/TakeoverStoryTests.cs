@@ -13,7 +13,18 @@ public sealed class TakeoverStoryTests
             var first = Owner(world);
             first.Pause(5000);
             world.Run(6000);
-            SleepShorter(world, first, static () => { });
+
+            // Both answer when they meet again, so only their sleeps tell who goes on.
+            world.CutRing(1, 2);
+            world.CutRing(2, 1);
+            world.CutSegment(1, 2);
+            Owner(world).Pause(3000);
+            world.Run(4000);
+            Assert.All(world.Machines, static m => Assert.True(m.Speaks(ClusterSetup.Address1)));
+            int takeovers = world.Watch.Takeovers;
+            world.HealRing();
+            world.Run(10_000);
+            Assert.Equal((first, takeovers), (Owner(world), world.Watch.Takeovers));
         }));
 
     [Fact]
