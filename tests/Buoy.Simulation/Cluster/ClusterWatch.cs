@@ -47,6 +47,9 @@ internal sealed class ClusterWatch(ClusterWorld world)
     private readonly Machine[] _machines = [.. world.Machines];
     private readonly bool[] _speaks = new bool[world.Machines.Count + 1];
     private readonly long?[] _lostQuorum = new long?[world.Machines.Count + 1];
+
+    /// <summary>A move had the address stopped there; it answers on until the successor is ready.</summary>
+    private readonly bool[] _isOrderedAway = new bool[world.Machines.Count + 1];
     private (Machine? Machine, long Since) _sole;
     private long? _silentSince, _rightUntil;
     private long _rightEndedAt;
@@ -90,6 +93,11 @@ internal sealed class ClusterWatch(ClusterWorld world)
     public void OnOperation(SimulatedDaemon daemon, AgentRequest request)
     {
         var machine = daemon.Machine;
+        if (request is { ResourceId: Address, Task: "start" or "stop" })
+        {
+            _isOrderedAway[machine.Id] = request.Task == "stop" && world.Operator.IsMovedFrom(machine, WellMs);
+        }
+
         if (machine.Agents.Exists(a => a.Request.ResourceId == request.ResourceId))
         {
             Violations.Add(
@@ -188,7 +196,7 @@ internal sealed class ClusterWatch(ClusterWorld world)
             && world.Now - owner.WellSince > WellMs && !IsRecovery(owner, since) && !world.Operator.IsPutAside(owner)
             && owner.Daemon is { IsStopping: false } daemon
             && daemon.Context.LeaseUntil() > world.Now && world.Now - _rightEndedAt > RenewalMs
-            && !IsDisplaced(owner) && !world.Operator.IsMovedFrom(owner, WellMs))
+            && !IsDisplaced(owner) && !_isOrderedAway[owner.Id] && !world.Operator.IsMovedFrom(owner, WellMs))
         {
             Violations.Add($"C6: {Address} leaves {owner.Name} at {world.Now}, which has been well");
         }
