@@ -36,6 +36,9 @@ public sealed partial class AddressGuard
     private long? _nextQuestion;
     private int _questions;
     private bool _disowned;
+
+    /// <summary>The segment had no reason against this take, but the node had no right then.</summary>
+    private bool _waitedForRight;
     private long _decidedAt;
     private int _decideWithin;
 
@@ -151,7 +154,7 @@ public sealed partial class AddressGuard
         _cache = _holder = _former = null;
         _nextQuestion = null;
         _unconfirmedWindows = 0;
-        _yielded = _disowned = false;
+        _yielded = _disowned = _waitedForRight = false;
         _rivalAt = null;
     }
 
@@ -268,7 +271,15 @@ public sealed partial class AddressGuard
 
         if (RightUntil <= now)
         {
+            _waitedForRight = true;
             Pause(now, parameters.ProbeIntervalMs);
+            return;
+        }
+
+        if (_waitedForRight && IsAnothers)
+        {
+            // The right has come with the other node, which went on meanwhile.
+            Refuse(GuardNotice.Refused, $"the cluster has {address} on another node by now");
             return;
         }
 

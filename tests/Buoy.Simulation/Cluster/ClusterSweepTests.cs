@@ -24,6 +24,7 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
     [InlineData(8437)] // A right from a Lease counts from the write.
     [InlineData(9292)] // An address that a member offers is not taken from the segment.
     [InlineData(10544)] // Nobody yields to a start that has failed.
+    [InlineData(10852)] // A take that waited for its right ends where another node has gone on.
     [InlineData(12171)] // Two owners in one view settle it while an agent hangs.
     public void Story_ThatIsRare_KeepsEveryInvariant(int seed) =>
         Assert.Null(ClusterStory.Run(seed, ClusterCommand.Setup(seed)).Failure);
