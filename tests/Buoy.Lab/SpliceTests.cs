@@ -33,6 +33,27 @@ public sealed class SpliceTests
         AssertOldOnesLive(client, "the node is gone");
     }
 
+    [Fact]
+    public void Daemon_ThatDoesNotSplice_IsNamedByCheck_AndSoIsAWrongSwitch()
+    {
+        const string trap = "open connections through kubernetes-master-nodes end when their node";
+        using var c = LabCluster.Bare();
+        c.World.Splices = true;
+        c.World.StartDaemon(c.First);
+        c.World.InNode(c.Second, ["sh", "-c", "BUOY_SPLICE=yes setsid \"$0\" cluster </dev/null >/dev/null 2>&1 &",
+            c.Program]).Require("start of the daemon");
+        c.WaitFor(() => c.Online(c.Second).Length == 2, "both nodes are online");
+        c.Configure(SeedFiles.Load().ClusterCrm);
+        c.WaitIdle();
+
+        Assert.Contains(trap, Check(c.Second), StringComparison.Ordinal);
+        Assert.DoesNotContain(trap, Check(c.First), StringComparison.Ordinal);
+        Assert.Contains("BUOY_SPLICE is 'yes', expected on or off",
+            c.World.InNode(c.Second, ["cat", "/var/log/corosync/corosync.log"]).Output, StringComparison.Ordinal);
+
+        string Check(string node) => c.World.Buoy(node, null, "check").Require("buoy check").Output;
+    }
+
     /// <summary>More ends at once than the socket between balancer and daemon holds, both ways.</summary>
     [Fact]
     public void Streams_BehindRules_AreProtected_AndAllAreShutDownAndLogged()

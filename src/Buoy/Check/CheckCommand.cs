@@ -49,7 +49,7 @@ internal static class CheckCommand
             output.WriteLine($"  {what,-34} {text}");
         }
 
-        var traps = Traps.Of(facts).ToList();
+        List<Trap> traps = [.. Traps.Of(facts), .. folder is null ? SpliceTraps.Of(facts) : []];
         output.WriteLine();
         output.WriteLine(traps.Count == 0 ? "Nothing in these files is known to hurt." : "What will hurt");
         foreach (var trap in traps)

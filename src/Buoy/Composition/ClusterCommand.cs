@@ -102,7 +102,7 @@ internal static class ClusterCommand
         string? fatal = null;
         var guard = new GuardContext();
         var early = new EarlyContext();
-        var splice = Environment.GetEnvironmentVariable("BUOY_SPLICE") == "on" ? new SpliceContext() : null;
+        var splice = Splices(logger) ? new SpliceContext() : null;
         Watchdog? watchdog = null;
         Web.OverviewPublisher? overview = null;
         try
@@ -179,6 +179,17 @@ internal static class ClusterCommand
         }
     }
 
+    private static bool Splices(ILogger logger)
+    {
+        string value = Environment.GetEnvironmentVariable("BUOY_SPLICE") ?? "";
+        if (value is not ("on" or "off" or ""))
+        {
+            RingLog.UnknownSplice(logger, value);
+        }
+
+        return value == "on";
+    }
+
     /// <summary>
     /// The watchdog that the environment names, as for sbd: SBD_WATCHDOG_DEV, and SBD_WATCHDOG_TIMEOUT in seconds.
     /// Null: none.
@@ -237,4 +248,8 @@ internal static partial class RingLog
 
     [LoggerMessage(902, LogLevel.Warning, "the statistics page cannot show the cluster's state: {text}")]
     public static partial void Overview(ILogger logger, string text);
+
+    [LoggerMessage(903, LogLevel.Warning,
+        "BUOY_SPLICE is '{value}', expected on or off: connections do not outlive this node")]
+    public static partial void UnknownSplice(ILogger logger, string value);
 }
