@@ -53,10 +53,8 @@ public sealed partial class CibDocument
         (Section("nodes")?.Elements("node") ?? []).Select(n => ((string?)n.Attribute("id") ?? "",
             (string?)n.Attribute("uname") ?? ""));
 
-    /// <summary>A cluster property of the first set that has it.</summary>
-    public string? Property(string name) =>
-        (string?)Section("crm_config")?.Elements("cluster_property_set").Elements("nvpair")
-            .FirstOrDefault(p => (string?)p.Attribute("name") == name)?.Attribute("value");
+    /// <summary>The value that counts for a cluster property, by either of its names.</summary>
+    public string? Property(string name) => ClusterProperties.Value(Root, name);
 
     private static XElement AddTo(XElement parent, XElement child)
     {

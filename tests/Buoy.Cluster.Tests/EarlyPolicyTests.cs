@@ -25,6 +25,35 @@ public sealed class EarlyPolicyTests
         Assert.Equal(expected is null ? "lb" : "", balancer);
     }
 
+    [Theory]
+    [InlineData("true", "cib-bootstrap-options", "", "fencing-enabled", "false", false)]
+    [InlineData("false", "cib-bootstrap-options", "", "fencing-enabled", "true", true)]
+    [InlineData("false", "cib-bootstrap-options", "", "stonith-enabled", "true", true)]
+    [InlineData("false", "later", "score='5'", "stonith-enabled", "true", true)]
+    [InlineData("false", "later", "", "stonith-enabled", "true", false)]
+    [InlineData("n", "later", "", "cluster-name", "c", false)]
+    [InlineData(" false", "later", "", "cluster-name", "c", true)]
+    public void Refusal_ReadsFencingAsTheSchedulerDoes(
+        string old, string set, string score, string name, string value, bool fences)
+    {
+        var cib = Cib(Colocation, "", old);
+        cib.Descendants("crm_config").Single().Add(XElement.Parse($"""
+            <cluster_property_set id="{set}" {score}><nvpair id="n" name="{name}" value="{value}"/>
+            </cluster_property_set>
+            """));
+        Assert.Equal(fences, Scheduler.ClusterStatus.Unpack(cib, DateTimeOffset.UnixEpoch).FencingEnabled);
+        Assert.Equal(fences, EarlyPolicy.Refusal(cib, "vip", out _) is not null);
+    }
+
+    [Fact]
+    public void FencingThatARuleTurnsOff_MayBeOn_AndIsRefused()
+    {
+        var cib = Cib(Colocation, "", "false");
+        cib.Descendants("cluster_property_set").Single().AddFirst(XElement.Parse(
+            "<rule id='r' score='0'><date_expression id='d' operation='lt' end='2001-01-01'/></rule>"));
+        Assert.StartsWith("fencing", EarlyPolicy.Refusal(cib, "vip", out _), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void GroupWithAnythingElse_IsRefused()
     {

@@ -308,6 +308,7 @@ internal sealed class SimulatedNode
     public uint[] Members { get; set; }
     public bool Dead { get; set; }
     public bool Left { get; private set; }
+    public EndFenced? Fenced { get; private set; }
     public HashSet<string> Running { get; private set; } = [];
 
     /// <summary>When the agents that run now will have ended, by resource.</summary>
@@ -456,8 +457,8 @@ internal sealed class SimulatedNode
             case RunAlert a:
                 Alerts.Add(a);
                 break;
-            case EndFenced:
-                Left = true;
+            case EndFenced fenced:
+                (Left, Fenced) = (true, fenced);
                 break;
             case LeaveAndExit:
                 Left = true;

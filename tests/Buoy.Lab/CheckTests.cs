@@ -74,6 +74,22 @@ public sealed class CheckTests
         }
     }
 
+    [Theory]
+    [InlineData("fencing-enabled=false", true)]
+    [InlineData("stonith-enabled=FALSE", true)]
+    [InlineData("stonith-enabled=false fencing-enabled=true", false)]
+    public void SplitWithoutFencing_ByEitherName_IsATrap(string properties, bool named)
+    {
+        var pairs = $"{properties} no-quorum-policy=ignore".Split(' ').Select(p => p.Split('='))
+            .Select(p => $"<nvpair id='{p[0]}' name='{p[0]}' value='{p[1]}'/>");
+        var cib = Cib.CibDocument.Parse($"""
+            <cib><configuration><crm_config><cluster_property_set id="o">{string.Concat(pairs)}</cluster_property_set>
+            </crm_config><nodes/><resources/><constraints/></configuration></cib>
+            """);
+        Assert.Equal(named, Traps.Of(new CheckedFiles(null, null, cib))
+            .Any(t => t.ToString().Contains("every half may run everything", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void Folder_WithoutFiles_SaysWhichAreMissing()
     {

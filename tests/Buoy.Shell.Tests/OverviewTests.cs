@@ -57,6 +57,14 @@ public sealed class OverviewTests
     public void Takeover_WithFencingButNoDevice_IsDenied() => Says(Of(Cluster(fencing: true)), No, "fenc");
 
     [Theory]
+    [InlineData("stonith-watchdog-timeout", "10s", false)]
+    [InlineData("fencing-watchdog-timeout", "10s", false)]
+    [InlineData("fencing-watchdog-timeout", "0", true)]
+    public void Takeover_WithAWatchdogByEitherName_MissesNoDevice(string option, string value, bool missed) =>
+        Assert.Equal(missed, Of(Cluster(option: option, value: value, fencing: true)).Takeover
+            .Any(f => f.Text.Contains("but no fence device", StringComparison.Ordinal)));
+
+    [Theory]
     [InlineData("together", true, "stop", "b is ready")]
     [InlineData("together", false, "continue", No)]
     [InlineData("absent", false, "continue", "b is ready")]

@@ -81,13 +81,8 @@ internal sealed class CibReplica(XElement root)
         Root.SetAttributeValue("update-user", user);
     }
 
-    /// <summary>Value of a cluster option: cib-bootstrap-options first, then the other sets in file order; null if not
-    /// set.</summary>
-    public string? Option(string name) => Configuration.Element("crm_config")!.Elements("cluster_property_set")
-        .OrderBy(s => (string?)s.Attribute("id") == "cib-bootstrap-options" ? 0 : 1)
-        .SelectMany(s => s.Elements("nvpair"))
-        .Where(p => (string?)p.Attribute("name") == name)
-        .Select(p => (string?)p.Attribute("value")).FirstOrDefault();
+    /// <summary>The value that counts for a cluster option, by either of its names; null if not set.</summary>
+    public string? Option(string name) => Cib.ClusterProperties.Value(Root, name);
 
     /// <summary>Where the file does not say, only its last change counts as made without quorum.</summary>
     private static long TakeQuorateEpoch(XElement root)

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller;
@@ -72,7 +73,7 @@ public static class EarlyPolicy
     public static string? Refusal(XElement cib, string address, out string balancer)
     {
         balancer = "";
-        if (Option(cib, "stonith-enabled") is not ("false" or "no" or "off" or "0"))
+        if (ClusterProperties.Fences(cib) || ClusterProperties.DependsOnRule(cib, ClusterProperties.FencingEnabled))
         {
             return "fencing is on: nothing is taken from a node that may live";
         }
@@ -186,8 +187,4 @@ public static class EarlyPolicy
         ((XElement?[])[primitive, Template(cib, primitive)]).OfType<XElement>().Elements("instance_attributes")
             .Elements("nvpair").Where(p => (string?)p.Attribute("name") == name)
             .Select(static p => ((string?)p.Attribute("value"))?.Trim()).FirstOrDefault();
-
-    private static string? Option(XElement cib, string name) => cib.Element("configuration")?.Element("crm_config")
-        ?.Descendants("nvpair").Where(p => (string?)p.Attribute("name") == name)
-        .Select(static p => ((string?)p.Attribute("value"))?.Trim().ToLowerInvariant()).FirstOrDefault();
 }

@@ -40,8 +40,7 @@ internal sealed class ShutdownLocks(CibReplica cib)
     /// </summary>
     public bool ForgetUnlocked(XElement node)
     {
-        bool down = (string?)node.Attribute("expected") == "down"
-            || !ControllerDesk.IsTrue(cib.Option("stonith-enabled") ?? cib.Option("fencing-enabled"), true);
+        bool down = (string?)node.Attribute("expected") == "down" || !Cib.ClusterProperties.Fences(cib.Root);
         if (!IsOn || !down)
         {
             return false;

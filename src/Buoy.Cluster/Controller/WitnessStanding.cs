@@ -132,7 +132,6 @@ internal sealed class WitnessStanding
     private bool Without => _ringQuorate
         || (HostOf(_controller.Cib) is not null && _controller.IgnoresQuorum);
 
-    private static string? Option(XElement cib, string name) => cib.Element("configuration")?.Element("crm_config")
-        ?.Elements("cluster_property_set").Elements("nvpair").Where(p => (string?)p.Attribute("name") == name)
-        .Select(static p => (string?)p.Attribute("value")).FirstOrDefault() is { Length: > 0 } value ? value : null;
+    private static string? Option(XElement cib, string name) =>
+        Cib.ClusterProperties.Value(cib, name) is { Length: > 0 } value ? value : null;
 }

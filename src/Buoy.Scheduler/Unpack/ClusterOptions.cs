@@ -1,3 +1,5 @@
+using Buoy.Cib;
+
 namespace Buoy.Scheduler;
 
 internal enum QuorumPolicy
@@ -17,9 +19,9 @@ internal sealed class ClusterOptions
     private ClusterOptions(Dictionary<string, string> values, bool quorum, bool noQuorumPanic)
     {
         _values = values;
-        FencingEnabled = Bool(true, "fencing-enabled", "stonith-enabled");
-        FencingAction = Get("fencing-action", "stonith-action") is "off" or "poweroff" ? "off" : "reboot";
-        FencingTimeout = Get("fencing-timeout", "stonith-timeout") ?? "60s";
+        FencingEnabled = Bool(true, ClusterProperties.FencingEnabled);
+        FencingAction = Get("fencing-action") is "off" or "poweroff" ? "off" : "reboot";
+        FencingTimeout = Get("fencing-timeout") ?? "60s";
         ClusterDelay = Get("cluster-delay") ?? "60s";
         ConcurrentFencing = Bool(true, "concurrent-fencing");
         StartupFencing = Bool(true, "startup-fencing");
@@ -29,8 +31,8 @@ internal sealed class ClusterOptions
         Symmetric = Bool(true, "symmetric-cluster");
         MaintenanceMode = Bool(false, "maintenance-mode");
         StopAll = Bool(false, "stop-all-resources");
-        StopRemoved = Bool(true, "stop-removed-resources", "stop-orphan-resources");
-        CancelRemoved = Bool(true, "cancel-removed-actions", "stop-orphan-actions", "stop-removed-actions");
+        StopRemoved = Bool(true, "stop-removed-resources");
+        CancelRemoved = Bool(true, "cancel-removed-actions");
         StartFailureIsFatal = Bool(true, "start-failure-is-fatal");
         StartupProbes = Bool(true, "enable-startup-probes");
         FenceRemoteWithoutQuorum = Bool(false, "fence-remote-without-quorum");
@@ -94,15 +96,15 @@ internal sealed class ClusterOptions
         var bare = new Cluster(new ClusterOptions([], quorum, noQuorumPanic), now);
         reader.Fill(
             values, reader.Section("crm_config"), "cluster_property_set", new RuleContext(bare),
-            "cib-bootstrap-options");
+            ClusterProperties.Bootstrap);
         return new ClusterOptions(values, quorum, noQuorumPanic) { RecheckBy = bare.RecheckBy };
     }
 
     public DateTimeOffset? RecheckBy { get; private init; }
 
-    private string? Get(params ReadOnlySpan<string> names)
+    private string? Get(string option)
     {
-        foreach (string name in names)
+        foreach (string name in ClusterProperties.Names(option))
         {
             if (_values.TryGetValue(name, out string? value))
             {
@@ -113,5 +115,5 @@ internal sealed class ClusterOptions
         return null;
     }
 
-    private bool Bool(bool otherwise, params ReadOnlySpan<string> names) => Values.Bool(Get(names)) ?? otherwise;
+    private bool Bool(bool otherwise, string option) => Values.Bool(Get(option)) ?? otherwise;
 }

@@ -113,24 +113,12 @@ public static class ClusterOptions
     /// <summary>The meta attributes of a primitive that a living cluster takes.</summary>
     public static IReadOnlyList<ClusterOption> OfPrimitives => Read(PrimitiveTable);
 
-    /// <summary>What Pacemaker 3.0 calls some options. Both names are read.</summary>
-    public static IReadOnlyDictionary<string, string> NewerNames { get; } = new Dictionary<string, string>
-    {
-        ["stonith-enabled"] = "fencing-enabled", ["stonith-action"] = "fencing-action",
-        ["stonith-timeout"] = "fencing-timeout", ["stonith-watchdog-timeout"] = "fencing-watchdog-timeout",
-        ["stonith-max-attempts"] = "fencing-max-attempts", ["fence-reaction"] = "fencing-reaction",
-        ["stop-orphan-resources"] = "stop-removed-resources", ["stop-orphan-actions"] = "cancel-removed-actions",
-    };
-
     /// <summary>Those of crm_config.</summary>
     public static IEnumerable<ClusterOption> Properties => All.Where(o => o.Source != "fenced");
 
-    /// <summary>Newer names of options, with those that they stand for.</summary>
-    public static string Canonical(string name) => NewerNames.FirstOrDefault(n => n.Value == name).Key ?? name;
-
-    /// <summary>An option's value by either name. The newer one wins, as in the scheduler.</summary>
-    public static string? Value(Cib.CibDocument cib, string name) =>
-        cib.Property(NewerNames.GetValueOrDefault(name, name)) ?? cib.Property(name);
+    /// <summary>The one of crm_config that has this name, or had it; null: there is none.</summary>
+    public static ClusterOption? Property(string name) =>
+        Properties.FirstOrDefault(o => Cib.ClusterProperties.Names(name).Contains(o.Name));
 
     private static ClusterOption[] Read(string table) => [.. table.Split('\n').Select(l => l.Split('|')).Select(
         f => new ClusterOption(f[1], f[2], f[3], f[4].Split(' ', StringSplitOptions.RemoveEmptyEntries), f[0], f[5]))];

@@ -30,8 +30,7 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
     private readonly Lazy<IdIndex> _ids = new(() =>
         new IdIndex(cib.Section("configuration") ?? new XElement("configuration"), changes: false));
 
-    private bool Fencing => !CrmBoolean.IsFalse(Agents.ClusterOptions.Value(cib, "stonith-enabled")
-        ?? "true");
+    private bool Fencing => ClusterProperties.Fences(cib.Root);
 
     public IReadOnlyList<string> Find()
     {
@@ -62,9 +61,9 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
     {
         foreach (ClusterOption o in ClusterOptions.Properties.Where(o => o.Source == "schedulerd"))
         {
-            if (cib.Property(o.Name) is { } value && !IsValid(o, value))
+            if (ClusterProperties.Find(cib.Root, o.Name) is var (name, value) && !IsValid(o, value))
             {
-                Error("options", $"Using default value for cluster option '{o.Name}' because '{value}' is invalid");
+                Error("options", $"Using default value for cluster option '{name}' because '{value}' is invalid");
             }
         }
     }
@@ -76,9 +75,9 @@ internal sealed class ClusterChecks(CibDocument cib, bool withState)
             Warning("options", "the cluster option 'remove-after-stop' is deprecated and has no effect");
         }
 
-        if (cib.Property("stonith-action") == "poweroff")
+        if (ClusterProperties.Find(cib.Root, "fencing-action") is (var action, "poweroff"))
         {
-            Warning("options", "stonith-action 'poweroff' is deprecated: use 'off'");
+            Warning("options", $"{action} 'poweroff' is deprecated: use 'off'");
         }
 
         if (!Fencing && cib.Property("no-quorum-policy") == "suicide")

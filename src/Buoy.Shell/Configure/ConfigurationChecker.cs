@@ -274,7 +274,7 @@ internal sealed class ConfigurationChecker(CibDocument cib, IAgentMetadata agent
         foreach (string name in e.Elements("nvpair").Attributes("name").Select(a => a.Value))
         {
             if (name != "last-lrm-refresh"
-                && ClusterOptions.Properties.All(o => o.Name != ClusterOptions.Canonical(name)))
+                && ClusterOptions.Property(name) is null)
             {
                 messages.Warning($"{(string?)e.Attribute("id")}: unknown attribute '{name}'");
             }

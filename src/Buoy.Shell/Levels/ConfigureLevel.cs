@@ -189,8 +189,7 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
 
         foreach (string name in names)
         {
-            string? value = Session.Cib.Property(name)
-                ?? Agents.ClusterOptions.Properties.FirstOrDefault(o => o.Name == name)?.Default;
+            string? value = Session.Cib.Property(name) ?? Agents.ClusterOptions.Property(name)?.Default;
             if (truth)
             {
                 value = Status.CrmBoolean.IsTrue(value ?? "") ? "true" : "false";

@@ -73,12 +73,12 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
             yield return slow;
         }
 
-        if (ClusterOptions.Value(cib, Wait) is not { } wait || CrmTime.Milliseconds(wait) == 0)
+        if (cib.Property(Wait) is not { } wait || CrmTime.Milliseconds(wait) == 0)
         {
             yield return $"{Wait} is not set, so nobody counts on a watchdog: set it once every node has one";
         }
 
-        if (CrmBoolean.IsFalse(ClusterOptions.Value(cib, "stonith-enabled") ?? "true"))
+        if (!ClusterProperties.Fences(cib.Root))
         {
             yield return "fencing is off (stonith-enabled)";
         }
@@ -93,7 +93,7 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
     private static string? TooSlow(CibDocument cib, List<string> file) =>
         Seconds(Value(file, Timeout) ?? DefaultSeconds) is not { } own
             ? $"{Timeout} is '{Value(file, Timeout)}', expected seconds"
-            : CrmTime.Milliseconds(ClusterOptions.Value(cib, Wait)) is > 0 and var ms && ms <= own * 1000L
+            : CrmTime.Milliseconds(cib.Property(Wait)) is > 0 and var ms && ms <= own * 1000L
                 ? $"a watchdog of {own} s keeps this node from starting: set {Wait} above that first" : null;
 
     private bool Status()
@@ -119,7 +119,7 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
         foreach (ClusterOption o in ClusterOptions.All.Where(
             o => o.Name is "have-watchdog" or "stonith-enabled" or Wait))
         {
-            Crm.Output.Write($"{o.Name}={ClusterOptions.Value(cib, o.Name) ?? o.Default}\n");
+            Crm.Output.Write($"{o.Name}={cib.Property(o.Name) ?? o.Default}\n");
         }
 
         return true;
@@ -151,8 +151,11 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
     {
         // Nobody may count on the watchdog any more when it goes.
         var edits = new CibEdits(Crm.Source, "crm_attribute");
-        edits.SetProperty(Wait, null);
-        edits.SetProperty(ClusterOptions.NewerNames[Wait], null);
+        foreach (string name in ClusterProperties.Names(Wait))
+        {
+            edits.SetProperty(name, null);
+        }
+
         Crm.Messages.Warning(
             "the cluster counts on no watchdog from now on: only a fence device can fence a lost node");
         List<string> file = Read();

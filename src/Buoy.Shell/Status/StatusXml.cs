@@ -166,7 +166,7 @@ public static class StatusXml
                     "maintenance-mode", false)),
                 ("stop-all-resources", Flag(cib, "stop-all-resources", false)),
                 ("stonith-timeout-ms",
-                    (Language.CrmTime.Milliseconds(Agents.ClusterOptions.Value(cib, "stonith-timeout"))
+                    (Language.CrmTime.Milliseconds(cib.Property("stonith-timeout"))
                     ?? 60000).ToString(CultureInfo.InvariantCulture)),
                 ("priority-fencing-delay-ms",
                     (Language.CrmTime.Milliseconds(cib.Property("priority-fencing-delay"))
@@ -254,7 +254,7 @@ public static class StatusXml
     }
 
     private static string Flag(CibDocument cib, string name, bool standard) =>
-        B(Agents.ClusterOptions.Value(cib, name) is { } v
+        B(cib.Property(name) is { } v
             ? CrmBoolean.IsTrue(v) || (standard && !CrmBoolean.IsFalse(v)) : standard);
 
     private static string N(int n) => n.ToString(CultureInfo.InvariantCulture);

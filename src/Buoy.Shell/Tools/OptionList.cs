@@ -44,6 +44,6 @@ internal static class OptionList
         return ExitCode.Ok;
     }
 
-    private static ClusterOption[] ByEachName(ClusterOption o) =>
-        ClusterOptions.NewerNames.TryGetValue(o.Name, out string? newer) ? [o with { Name = newer }, o] : [o];
+    private static IEnumerable<ClusterOption> ByEachName(ClusterOption o) =>
+        Cib.ClusterProperties.Names(o.Name).Select(name => o with { Name = name });
 }

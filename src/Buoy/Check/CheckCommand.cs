@@ -151,7 +151,5 @@ internal static class CheckCommand
 internal sealed record CheckedFiles(BalancerConfig? Balancer, CorosyncConfig? Ring, CibDocument? Cib)
 {
     /// <summary>A cluster property; null: not set.</summary>
-    public string? Property(string name) =>
-        (string?)Cib?.Root.Element("configuration")?.Element("crm_config")?.Descendants("nvpair")
-        .FirstOrDefault(p => (string?)p.Attribute("name") == name)?.Attribute("value");
+    public string? Property(string name) => Cib?.Property(name);
 }

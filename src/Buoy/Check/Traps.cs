@@ -118,14 +118,13 @@ internal static class Traps
     private static IEnumerable<Trap> OfCluster(CheckedFiles f)
     {
         const string properties = "cluster properties";
-        bool fences = f.Property("stonith-enabled") is not ("false" or "no" or "off" or "0");
         bool ignores = f.Property("no-quorum-policy") == "ignore";
         if (f.Cib is null)
         {
             yield break;
         }
 
-        if (!fences && ignores)
+        if (!Cib.ClusterProperties.Fences(f.Cib.Root) && ignores)
         {
             yield return new Trap(properties, "after a split of the network every half may run everything: "
                 + "stonith-enabled=no with no-quorum-policy=ignore",

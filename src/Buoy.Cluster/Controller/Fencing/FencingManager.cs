@@ -65,10 +65,6 @@ internal sealed class FencingManager(ControllerDesk desk, AlertSender alerts, IF
         .. Enumerable.Reverse(_fenceHistory),
     ];
 
-    /// <summary>Cluster options of fencing have two names.</summary>
-    private long FencingDuration(string option, long defaultMs) =>
-        desk.Duration($"stonith-{option}", desk.Duration($"fencing-{option}", defaultMs));
-
     public void Ask(long id, ControlRequest r)
     {
         string? node = r.Arguments.GetValueOrDefault("node");
@@ -131,7 +127,7 @@ internal sealed class FencingManager(ControllerDesk desk, AlertSender alerts, IF
         string action = m.Action.Attributes.GetValueOrDefault("CRM_meta_stonith_action", "reboot");
         OnWish(new FenceMessage(
             m.TransitionKey, m.Action.Node ?? "", action, dc, "pacemaker-controld", 0,
-            (int)Math.Min(int.MaxValue / 4, FencingDuration("timeout", DefaultFencingTimeoutMs)),
+            (int)Math.Min(int.MaxValue / 4, desk.Duration("fencing-timeout", DefaultFencingTimeoutMs)),
             Meta("CRM_meta_priority_fencing_delay") * 1000, 0, desk.WallSeconds));
     }
 
@@ -315,7 +311,7 @@ internal sealed class FencingManager(ControllerDesk desk, AlertSender alerts, IF
         }
         else
         {
-            string? limit = desk.Cib.Option("stonith-max-attempts") ?? desk.Cib.Option("fencing-max-attempts");
+            string? limit = desk.Cib.Option("fencing-max-attempts");
             int most = int.TryParse(limit, out int n) && n > 0 ? n : DefaultMaxAttempts;
             string attempts = AttemptsOf(d.Target, d.Action);
             int count = _fenceFailures.GetValueOrDefault(attempts).Count + 1;
@@ -403,7 +399,7 @@ internal sealed class FencingManager(ControllerDesk desk, AlertSender alerts, IF
     public void EndAsFenced(string by)
     {
         desk.Log(LogTopic.Problem, $"this node was fenced by {by}, but still runs: it ends at once");
-        string reaction = desk.Cib.Option("fence-reaction") ?? desk.Cib.Option("fencing-reaction") ?? "stop";
+        string reaction = desk.Cib.Option("fencing-reaction") ?? "stop";
         desk.Effects.Add(new EndFenced(WatchdogRules.FencedStatus, reaction == "panic"));
     }
 

@@ -41,7 +41,7 @@ internal sealed class WatchdogRules(ControllerDesk desk)
     /// <summary>stonith-watchdog-timeout, ms; below 0: twice the watchdogs' own time; 0: not set.</summary>
     private static long Timeout(CibReplica cib)
     {
-        string? text = cib.Option("stonith-watchdog-timeout") ?? cib.Option("fencing-watchdog-timeout");
+        string? text = cib.Option("fencing-watchdog-timeout");
         return text?.TrimStart().StartsWith('-') == true ? -1 : Time.Milliseconds(text) ?? 0;
     }
 

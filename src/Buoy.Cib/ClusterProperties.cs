@@ -1,0 +1,87 @@
+using System.Globalization;
+using System.Xml.Linq;
+
+namespace Buoy.Cib;
+
+/// <summary>
+/// The options in <c>crm_config</c>: their names, and which value counts (scheduler.md, "Options"). Whoever acts on an
+/// option asks here, so that no two parts of a node disagree about it.
+/// </summary>
+public static class ClusterProperties
+{
+    public const string FencingEnabled = "fencing-enabled";
+
+    /// <summary>The set that comes before all others.</summary>
+    public const string Bootstrap = "cib-bootstrap-options";
+
+    /// <summary>What Pacemaker 3.0 has renamed: the new name, then those before.</summary>
+    private static readonly string[][] s_renamed =
+    [
+        [FencingEnabled, "stonith-enabled"], ["fencing-action", "stonith-action"],
+        ["fencing-timeout", "stonith-timeout"], ["fencing-watchdog-timeout", "stonith-watchdog-timeout"],
+        ["fencing-max-attempts", "stonith-max-attempts"], ["fencing-reaction", "fence-reaction"],
+        ["stop-removed-resources", "stop-orphan-resources"],
+        ["cancel-removed-actions", "stop-orphan-actions", "stop-removed-actions"],
+    ];
+
+    /// <summary>All names of the option that has this one, in the order in which they count.</summary>
+    public static IReadOnlyList<string> Names(string name)
+    {
+        foreach (string[] names in s_renamed)
+        {
+            if (Array.IndexOf(names, name) >= 0)
+            {
+                return names;
+            }
+        }
+
+        return [name];
+    }
+
+    /// <summary>The value that counts, whichever name is asked; null: not set. Rules are taken to hold.</summary>
+    public static string? Value(XElement cib, string name) => Find(cib, name)?.Value;
+
+    /// <summary>The value that counts, with the name that it was given by.</summary>
+    public static (string Name, string Value)? Find(XElement cib, string name)
+    {
+        foreach (string each in Names(name))
+        {
+            foreach (XElement set in Sets(cib))
+            {
+                if (In(cib, set, each) is { } value)
+                {
+                    return (each, value);
+                }
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Whether nodes are fenced: unless the option says no.</summary>
+    public static bool Fences(XElement cib) =>
+        Value(cib, FencingEnabled)?.ToLowerInvariant() is not ("false" or "off" or "no" or "n" or "0");
+
+    /// <summary>Whether a set with a rule names the option: only the scheduler knows when that one holds.</summary>
+    public static bool DependsOnRule(XElement cib, string name) => Sets(cib)
+        .Any(set => set.Element("rule") is not null && Names(name).Any(each => In(cib, set, each) is not null));
+
+    private static IEnumerable<XElement> Sets(XElement cib) =>
+        (cib.Element("configuration")?.Element("crm_config")?.Elements("cluster_property_set") ?? [])
+        .Select(set => Resolve(cib, set)).OrderByDescending(static set => (string?)set.Attribute("id") == Bootstrap)
+        .ThenByDescending(static set => Rank((string?)set.Attribute("score")));
+
+    private static string? In(XElement cib, XElement set, string name) => set.Descendants("nvpair")
+        .Select(pair => Resolve(cib, pair)).Where(pair => (string?)pair.Attribute("name") == name)
+        .Select(static pair => (string?)pair.Attribute("value")).FirstOrDefault(static value => value is not null);
+
+    private static XElement Resolve(XElement cib, XElement e) => (string?)e.Attribute("id-ref") is not { } id ? e
+        : cib.Elements("configuration").Descendants(e.Name).FirstOrDefault(o => (string?)o.Attribute("id") == id) ?? e;
+
+    private static long Rank(string? score) => score switch
+    {
+        "INFINITY" or "+INFINITY" => long.MaxValue,
+        "-INFINITY" => long.MinValue,
+        _ => long.TryParse(score, CultureInfo.InvariantCulture, out long n) ? n : 0,
+    };
+}
