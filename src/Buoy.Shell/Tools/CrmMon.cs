@@ -75,6 +75,8 @@ internal sealed class CrmMon(ShellServices services)
         ["summary"] = StatusParts.Summary, ["tickets"] = StatusParts.Tickets, ["times"] = StatusParts.Times,
     };
 
+    private string XmlVersion => services.Variable("BUOY_MON_XML") ?? ToolOutput.ApiVersion;
+
     public int Run(string[] args, TextReader input, TextWriter output, TextWriter error)
     {
         GivenOptions o = Options.Read(args);
@@ -94,6 +96,13 @@ internal sealed class CrmMon(ShellServices services)
         if (form is not ("console" or "text" or "xml" or "html" or "old-xml"))
         {
             return ToolFrame.Bad("crm_mon", $"unknown output format {form}: expected console, text, xml or html",
+                error);
+        }
+
+        if (form == "xml" && XmlVersion is not (ToolOutput.ApiVersion or NewerStatusXml.ApiVersion))
+        {
+            return ToolFrame.Bad("crm_mon",
+                $"BUOY_MON_XML is '{XmlVersion}': expected {ToolOutput.ApiVersion} or {NewerStatusXml.ApiVersion}",
                 error);
         }
 
@@ -195,6 +204,11 @@ internal sealed class CrmMon(ShellServices services)
                         : new XElement("pacemaker-result", new XAttribute("api-version", ToolOutput.ApiVersion),
                             new XAttribute("request", request));
                     root.Add(StatusXml.Parts(cib, view, shown, now));
+                    if (form == "xml" && XmlVersion == NewerStatusXml.ApiVersion)
+                    {
+                        NewerStatusXml.Convert(root, cib, shown);
+                    }
+
                     root.Add(form == "old-xml" ? null : new XElement(
                         "status", new XAttribute("code", 0), new XAttribute("message", "OK")));
                     output.Write(CibText.Format(root));
