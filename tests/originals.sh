@@ -5,7 +5,13 @@
 set -euo pipefail
 root=${1:-$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)/sid}
 [ "$(id -u)" = 0 ] || { echo "originals.sh: run it as root: debootstrap and chroot need that" >&2; exit 1; }
-[ ! -e "$root/usr/sbin/crm_simulate" ] || { echo "originals.sh: $root is there already"; exit 0; }
+# Package scripts need /proc. It is mounted in namespaces of the command's own, so nothing outlives it.
+inside() { DEBIAN_FRONTEND=noninteractive unshare --pid --fork --mount-proc="$root/proc" chroot "$root" "$@"; }
+if [ -e "$root/usr/sbin/crm_simulate" ]; then
+  # A run that was cut short has left packages unpacked.
+  inside dpkg --configure --pending
+  echo "originals.sh: $root is there already"; exit 0
+fi
 command -v debootstrap >/dev/null || { echo "originals.sh: debootstrap is missing; install it first" >&2; exit 1; }
 
 # The mirror that this machine uses for its own packages.
@@ -17,7 +23,6 @@ printf '#!/bin/sh\nexit 101\n' >"$root/usr/sbin/policy-rc.d"
 chmod 755 "$root/usr/sbin/policy-rc.d"
 # A mirror that stands still serves a list past its date; the packages in it are signed all the same.
 printf 'Acquire::Check-Valid-Until "false";\n' >"$root/etc/apt/apt.conf.d/90dates"
-chroot "$root" apt-get update -q
-DEBIAN_FRONTEND=noninteractive chroot "$root" apt-get install -y -q --no-install-recommends \
-  pacemaker pacemaker-cli-utils corosync crmsh haproxy
+inside apt-get update -q
+inside apt-get install -y -q --no-install-recommends pacemaker pacemaker-cli-utils corosync crmsh haproxy
 chroot "$root" crm_simulate --version | head -1
