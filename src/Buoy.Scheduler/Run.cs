@@ -9,10 +9,12 @@ internal sealed class Run
     private readonly ActionFactory _actions;
     private readonly OrderBook _orders;
     private readonly Fencing _fencing;
+    private readonly SchedulerOptions _options;
     private List<Synapse> _synapses = [];
 
-    private Run(Cluster cluster, ConfigReader reader, ActionFactory actions, Fencing fencing)
+    private Run(Cluster cluster, ConfigReader reader, ActionFactory actions, Fencing fencing, SchedulerOptions o)
     {
+        _options = o;
         Cluster = cluster;
         _reader = reader;
         _actions = actions;
@@ -57,10 +59,33 @@ internal sealed class Run
         var status = new StatusReader(cluster, reader, resources, actions, fencing);
         status.ReadAll();
         CountLimits(cluster);
-        return new Run(cluster, reader, actions, fencing);
+        return new Run(cluster, reader, actions, fencing, o);
     }
 
-    public void Decide()
+    /// <summary>
+    /// Returns the run that has the decisions: another one where live migrations had to become stops and starts.
+    /// </summary>
+    public Run Decide()
+    {
+        var grounded = new HashSet<string>(StringComparer.Ordinal);
+        for (Run run = this; ; run = Unpack(_reader.Cib, Cluster.Now, _options))
+        {
+            foreach (string id in grounded)
+            {
+                run.Cluster.Find(id)?.AllowMigrate = false;
+            }
+
+            run.Plan();
+            int before = grounded.Count;
+            grounded.UnionWith(Circles.Open(run.Cluster, run._synapses));
+            if (grounded.Count == before)
+            {
+                return run;
+            }
+        }
+    }
+
+    private void Plan()
     {
         Cluster cluster = Cluster;
 

@@ -32,8 +32,6 @@ public static class Scheduler
     /// <param name="o">Options of the run; null = the CIB alone decides.</param>
     public static Transition Compute(XElement cib, DateTimeOffset now, SchedulerOptions? o = null)
     {
-        Run run = Run.Unpack(cib, now, o);
-        run.Decide();
-        return run.ToTransition();
+        return Run.Unpack(cib, now, o).Decide().ToTransition();
     }
 }

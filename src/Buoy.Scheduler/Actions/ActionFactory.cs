@@ -173,7 +173,9 @@ internal sealed class ActionFactory(Cluster cluster)
         if (node.Kind == NodeKind.Guest)
         {
             // What is on a lost guest went with the machine: there is nothing to be stopped, nor to be fenced for that.
-            if (node.NeedsReset && action.Task is ("stop" or "demote"))
+            // Nor does anything start there while no node is left to reach it from.
+            if (node.NeedsReset && (action.Task is "stop" or "demote"
+                || node is { Online: false, Connection: { IsAssigned: true, Assigned: null } }))
             {
                 action.Runnable = false;
                 return;
@@ -219,7 +221,7 @@ internal sealed class ActionFactory(Cluster cluster)
             ? ResourceRole.Unpromoted : resource.Role;
         switch (cluster.Options.Quorum)
         {
-            case QuorumPolicy.Freeze when !resource.IsActive(true) || resource.NextRole > role:
+            case QuorumPolicy.Freeze when resource.ActiveOn.Count == 0 || resource.NextRole > role:
                 action.Runnable = false;
                 action.GiveReason("quorum freeze", overwrite: true);
                 break;

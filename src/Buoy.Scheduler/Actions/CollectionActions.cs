@@ -67,7 +67,7 @@ internal sealed class CollectionActions(Cluster cluster, ActionFactory actions, 
         foreach (Resource child in clone.Bundle?.Inner?.Children ?? [])
         {
             promoting |= child.Actions.Any(a => a is { Task: "promote", Optional: false, Runnable: true });
-            demoting |= child.Actions.Any(a => a is { Task: "demote", Optional: false, Runnable: true });
+            demoting |= child.Actions.Any(a => a is { Task: "demote", Optional: false });
         }
 
         AddTask(clone, "start", "running", starting, active || starting);

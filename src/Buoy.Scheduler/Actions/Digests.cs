@@ -25,7 +25,8 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderBook 
             {
                 if (!leaf.IsInClone || leaf.IsLeafOfUnique)
                 {
-                    if (leaf.Managed)
+                    // A guest whose machine nobody knows may still be up: its connection's history stays.
+                    if (leaf is { Managed: true, Connects: not { IsMachineUnknown: true } })
                     {
                         CleanUp(leaf, node, optional: false);
                     }

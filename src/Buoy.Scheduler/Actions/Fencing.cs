@@ -104,7 +104,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
     private void TellOfMaintenance()
     {
         Node[] changed = [.. cluster.Nodes.Where(
-            n => n is { IsRemote: true, HasState: true } && n.Maintenance != n.WasInMaintenance)];
+            n => n is { IsRemote: true, HasState: true, ReadAs: > 0 } && n.Maintenance != n.WasInMaintenance)];
         if (changed.Length > 0)
         {
             PlannedAction tell = actions.Single("maintenance_nodes", "maintenance_nodes", null, optional: false);

@@ -40,8 +40,7 @@ public static class Explain
 
     private static Run Decide(XElement cib, DateTimeOffset now)
     {
-        Run run = Run.Unpack(cib, now, new SchedulerOptions { KeepNotes = true });
-        run.Decide();
+        Run run = Run.Unpack(cib, now, new SchedulerOptions { KeepNotes = true }).Decide();
         return run;
     }
 

@@ -27,6 +27,9 @@ internal sealed class Node(string id, string name, NodeKind kind)
     /// <summary>Its connection is no longer configured.</summary>
     public bool OnlyInStatus { get; set; }
 
+    /// <summary>It was a guest, and neither the configuration nor a history knows its machine.</summary>
+    public bool IsMachineUnknown { get; set; }
+
     /// <summary>Place in the node list (by name, digit runs as numbers); set once all nodes are known.</summary>
     public int Index { get; set; }
 

@@ -275,10 +275,6 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
         }
     }
 
-    public bool IsActive(bool all) => IsLeaf
-        ? ActiveOn.Any(n => n.Online || Managed == false || !n.Unclean) && ActiveOn.Count > 0
-        : all ? Children.Count > 0 && Children.All(c => c.IsActive(true)) : Children.Any(c => c.IsActive(false));
-
     public ResourceRole CurrentRole() => IsLeaf
         ? Role
         : Children.Select(c => c.CurrentRole()).DefaultIfEmpty(ResourceRole.Unknown).Max();

@@ -98,9 +98,9 @@ internal sealed class InternalOrders(Cluster cluster, ActionFactory actions, Ord
             orders.Add(bundle, "demoted", bundle, "start", OrderKinds.Sequence);
             orders.Add(bundle, "demoted", bundle, "promote", OrderKinds.Sequence);
             orders.Add(bundle, "demote", bundle, "demoted", OrderKinds.Sequence);
-            orders.Add(bundle, "promote", inner, "promote", OrderKinds.ShowFirst);
-            orders.Add(inner, "promote", bundle, "promoted", OrderKinds.ShowThen);
-            orders.Add(bundle, "demote", inner, "demote", OrderKinds.ShowFirst);
+            orders.Add(bundle, "promote", inner, "promote", OrderKinds.Sequence);
+            orders.Add(inner, "promote", bundle, "promoted", OrderKinds.Sequence);
+            orders.Add(bundle, "demote", inner, "demote", OrderKinds.Sequence);
             orders.Add(inner, "demote", bundle, "demoted", OrderKinds.ShowThen);
         }
     }

@@ -402,6 +402,12 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         var t = new ActionFlags(then);
         bool Has(OrderKinds kind) => (kinds & kind) != 0;
         ActionState thenState = StateOf(then, first.Node);
+        if (then is { Task: "stopped", Resource: { Clone: not null, Parent.Bundle: not null } })
+        {
+            // That the inner clone learns of a stop only now is no news to its bundle.
+            t = new ActionFlags(then);
+        }
+
         if (Has(OrderKinds.NeedHere) && !StateOf(first, first.Node).Optional)
         {
             Require(then, first);
@@ -685,8 +691,9 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
                 : StateOf(part, instance.IsLeaf ? null : node);
             if (!state.Optional)
             {
+                // A bundle tells of roles only where a change of one was planned, not of one that a restart brings.
                 optional = false;
-                action.Optional = false;
+                action.Optional &= clone.Bundle is not null && task is "promote" or "demote";
             }
 
             runnable |= state.Runnable;

@@ -62,7 +62,7 @@ public sealed class SimulateReport
             _run = Run.Unpack(cib, now, Saved);
         }
 
-        _run.Decide();
+        _run = _run.Decide();
         Transition = _run.ToTransition();
         Utilization = parts.Utilization ? before + UtilizationText("Remaining", _run.Cluster) : "";
         if (parts.Scores)

@@ -225,7 +225,7 @@ public static class StatusText
             text.Append(" ORPHANED");
         }
 
-        Node? node = at.ActiveOn.Count > 0 ? at.CurrentNode : leaf.LockedTo ?? leaf.PendingNode;
+        Node? node = at.ActiveOn.Count > 0 ? at.CurrentNode : leaf.LockedTo ?? at.PendingNode;
         ResourceRole role = leaf.Role == ResourceRole.Started && leaf.IsPromotable
             ? ResourceRole.Unpromoted : leaf.Role;
         if (role == ResourceRole.Unknown)

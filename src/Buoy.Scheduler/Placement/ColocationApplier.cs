@@ -229,7 +229,8 @@ internal sealed class ColocationApplier(Cluster cluster)
             return;
         }
 
-        foreach (Resource instance in clone.Instances)
+        // A surplus instance is not one that found no node.
+        foreach (Resource instance in clone.Instances.Where(i => !i.Removed))
         {
             Apply(dependent, instance, c);
         }

@@ -90,7 +90,8 @@ internal sealed class DependentMerger
             return;
         }
 
-        if (dependent.IsMerging || primary == dependent)
+        // In a circle of colocations the primary hears its own wishes once more, but not when it chooses roles.
+        if (dependent.IsMerging || (primary == dependent && primary.IsDecidingRoles))
         {
             return;
         }

@@ -77,9 +77,9 @@ internal sealed class PromotionDecider(
                 continue;
             }
 
-            bool managed = instance.Leafs().All(l => l.Managed);
+            bool stays = !instance.Managed && instance.PlannedRole() == ResourceRole.Promoted;
             instance.AssignmentValue = NodeOf(instance) is { } node
-                ? !managed && instance.PlannedRole() == ResourceRole.Promoted ? Score.Infinity : clone.Scores[node] ?? 0
+                ? stays ? Score.Infinity : clone.Scores[node] ?? 0
                 : -Score.Infinity;
         }
 
@@ -130,7 +130,7 @@ internal sealed class PromotionDecider(
 
         if (instance.Leafs().Any(l => !l.Managed))
         {
-            return instance.CurrentRole() == ResourceRole.Promoted;
+            return instance.Leafs().Last().Role == ResourceRole.Promoted;
         }
 
         if (instance.Leafs().Any(l => l.Priority < 0)

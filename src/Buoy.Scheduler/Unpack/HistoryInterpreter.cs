@@ -241,7 +241,8 @@ internal sealed class HistoryInterpreter
         }
 
         bool neverExpires = entry.IsProbe && entry.Rc is 0 or 7 or 8 or 190 or 191;
-        if (_leaf.FailureTimeout <= 0 || entry.LastRcChange <= 0
+        bool lost = _node is { Unclean: true } or { Kind: NodeKind.Remote, Online: false };
+        if (_leaf.FailureTimeout <= 0 || entry.LastRcChange <= 0 || lost
             || _failCounts.BlocksExpiry(_leaf, entry.Task, entry.IntervalMs))
         {
             return false;

@@ -99,7 +99,7 @@ internal sealed class StatusReader
 
         foreach (Node guest in cluster.Nodes.Where(n => n is { OnlyInStatus: true, Container: null }))
         {
-            // Neither the configuration nor a history knows its machine.
+            guest.IsMachineUnknown = guest.Kind == NodeKind.Guest;
             guest.Kind = NodeKind.Remote;
         }
 

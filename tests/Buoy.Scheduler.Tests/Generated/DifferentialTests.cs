@@ -14,9 +14,6 @@ public sealed class DifferentialTests(ITestOutputHelper output)
 {
     private const int SuiteCount = 200;
 
-    /// <summary>Rounds after which a cluster in which everything succeeds must have come to rest.</summary>
-    private const int RoundLimit = 10;
-
     [Fact]
     public void Compute_WideCibs_PlansAsTheOriginalDoes()
     {
@@ -83,10 +80,10 @@ public sealed class DifferentialTests(ITestOutputHelper output)
 
             XElement cib = WideCib.Generator.Generate(new PCG(seed, 1), null, out _);
             int round = 0;
-            for (; round < RoundLimit; round++)
+            for (; round < FinishedWork.RoundLimit; round++)
             {
                 Transition transition = Scheduler.Compute(cib, WideCib.Now);
-                if (!transition.Synapses.Any(ChangesSomething))
+                if (!transition.Synapses.Any(FinishedWork.ChangesSomething))
                 {
                     break;
                 }
@@ -104,7 +101,7 @@ public sealed class DifferentialTests(ITestOutputHelper output)
                 FinishedWork.Apply(cib, transition);
             }
 
-            if (round == RoundLimit)
+            if (round == FinishedWork.RoundLimit)
             {
                 Keep(cib, seed);
                 IEnumerable<string> left = Scheduler.Compute(cib, WideCib.Now).Synapses.Select(s => s.Action.Key);
@@ -123,11 +120,6 @@ public sealed class DifferentialTests(ITestOutputHelper output)
             cib.Save(Path.Combine(folder, $"rest{seed}.xml"));
         }
     }
-
-    /// <summary>Monitors may run again and again, events are nothing by themselves.</summary>
-    private static bool ChangesSomething(Synapse s) => s.Action.Kind != ActionKind.Pseudo
-        && s.Action.Task is "start" or "stop" or "promote" or "demote" or "migrate_to" or "migrate_from" or "stonith"
-            or "do_shutdown";
 
     private static HashSet<uint> Listed(string file) =>
         [.. OriginalSimulator.Known(Path.Combine(Path.GetDirectoryName(Here())!, file)).Select(uint.Parse)];

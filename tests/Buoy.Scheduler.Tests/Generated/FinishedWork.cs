@@ -8,6 +8,37 @@ namespace Buoy.Scheduler.Tests.Generated;
 /// </summary>
 internal static class FinishedWork
 {
+    /// <summary>Rounds after which a cluster in which everything succeeds must have come to rest.</summary>
+    public const int RoundLimit = 10;
+
+    /// <summary>Monitors may run again and again, events are nothing by themselves.</summary>
+    public static bool ChangesSomething(Synapse s) => s.Action.Kind != ActionKind.Pseudo
+        && s.Action.Task is "start" or "stop" or "promote" or "demote" or "migrate_to" or "migrate_from" or "stonith"
+            or "do_shutdown";
+
+    /// <summary>Whether each transition ends, and soon one has nothing to change.</summary>
+    public static bool ComesToRest(XElement cib)
+    {
+        for (int round = 0; round < RoundLimit; round++)
+        {
+            Transition transition = Scheduler.Compute(cib, WideCib.Now);
+            if (!transition.Synapses.Any(ChangesSomething))
+            {
+                return true;
+            }
+
+            (cib, IReadOnlyList<string> lines) = Simulation.Execute(cib, transition, WideCib.Now);
+            if (lines.Any(l => l.Contains("terminated")))
+            {
+                return false;
+            }
+
+            Apply(cib, transition);
+        }
+
+        return false;
+    }
+
     public static void Apply(XElement cib, Transition transition)
     {
         cib.Descendants("lrm_rsc_op").Where(o => (string?)o.Attribute("op-status") == "-1").Remove();

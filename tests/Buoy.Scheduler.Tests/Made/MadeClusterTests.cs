@@ -63,7 +63,8 @@ public sealed class MadeClusterTests(ITestOutputHelper output)
     private void Count(string which, Verdict[] all) => output.WriteLine(
         $"{which}: of {all.Count(v => v.IsJudged)} clusters {all.Count(v => v.Differences.Length > 0)} differ, "
         + $"{all.Count(v => v.DiffersInDecisions)} in decisions, {all.Count(v => v.DiffersInExecution)} in what is "
-        + $"executed; on {all.Count(v => !v.IsJudged)} more the original gives up or waits for itself");
+        + $"executed; on {all.Count(v => !v.IsJudged)} more the original gives up or waits for itself, "
+        + $"and ours comes to rest on {all.Count(v => !v.IsJudged && v.ComesToRest)} of those");
 
     private static Verdict Shrunk(Verdict whole)
     {

@@ -18,6 +18,8 @@ internal sealed record Verdict(string[] Lines, bool IsJudged, string[] Differenc
     public bool DiffersInExecution => Differences.Any(
         d => d.Split(' ') is ["node", _, "rsc_op" or "crm_event", ..] or ["crash", ..]);
 
+    public bool ComesToRest => Read(Lines) is { } cib && FinishedWork.ComesToRest(cib);
+
     public static IEnumerable<Verdict> Of(IReadOnlyList<string[]> clusters)
     {
         XElement?[] cibs = [.. clusters.Select(Read)];

@@ -347,7 +347,9 @@ internal sealed class SmallCluster
         histories.AddRange(mine.Select(h => History(h[1], node, h[2..])));
         if (_probed && state == "online")
         {
-            histories.AddRange(_resources.Descendants("primitive").Select(p => (string)p.Attribute("id")!)
+            // What is inside a bundle is never probed on a host.
+            histories.AddRange(_resources.Descendants("primitive").Where(p => p.Parent!.Name != "bundle")
+                .Select(p => (string)p.Attribute("id")!)
                 .Where(id => !mine.Any(h => h[1] == id)).Select(id => History(id, node, ["monitor=7"])));
         }
 
