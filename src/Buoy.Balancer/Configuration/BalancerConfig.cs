@@ -78,6 +78,8 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
 
     int ISampleSettings.BufferSize => Global.BufferSize;
 
+    int ISampleSettings.RewriteRoom => Math.Min(Global.Tuning.Rewrite, Global.BufferSize / 2);
+
     int ISampleSettings.CapturedHello => Global.Tuning.CapturedHello;
 
     IReadOnlyList<LogTargetConfig> ILoggingConfig.GlobalLogs => Global.Logs;

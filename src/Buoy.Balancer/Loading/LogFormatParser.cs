@@ -158,7 +158,7 @@ internal static class LogFormatParser
                     Severity.Alert, $"config : Parsing [{(shown ?? text).Place}]: failed to parse {what} : {error}.");
             }
 
-            s.IsFollowed |= format is { AsksProgress: true };
+            s.IsFollowed |= format is { NeedsStream: true };
             return format;
         }
     }

@@ -23,6 +23,9 @@ internal sealed unsafe partial class LogFormat : IFormatString
     public bool AsksProgress =>
         _samples.Any(s => s.Fetch.FollowsStream || s.Converters.Any(c => c.Entry.Name == "when"));
 
+    /// <summary>A sample asks for what is kept only of streams that rules look at.</summary>
+    public bool NeedsStream => AsksProgress || _samples.Any(s => s.Fetch.NeedsStream);
+
     /// <summary>Reads a format whose samples are parsed in that context.</summary>
     public static LogFormat? Parse(
         string text, bool http, SampleContext context, out string error, bool forMessage = false)

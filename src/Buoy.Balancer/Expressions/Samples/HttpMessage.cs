@@ -55,6 +55,12 @@ internal sealed unsafe class HttpMessage
 
     public int BodyLength { get; private set; }
 
+    /// <summary>A rule has waited for the body.</summary>
+    public bool BodyAwaited { get; set; }
+
+    /// <summary>Bytes of the head as it came.</summary>
+    public int ReceivedLength { get; private set; }
+
     /// <summary>Announced length of the body, -1 = not known.</summary>
     public long BodySize { get; set; } = -1;
 
@@ -108,7 +114,7 @@ internal sealed unsafe class HttpMessage
         Body = null;
         BodyLength = 0;
         BodySize = -1;
-        BodyComplete = false;
+        BodyComplete = BodyAwaited = false;
     }
 
     public void LoadRequest(HttpHead head, byte* data)
@@ -264,6 +270,7 @@ internal sealed unsafe class HttpMessage
     private void LoadFields(HttpHead head, byte* data)
     {
         Minor = head.Minor;
+        ReceivedLength = head.Length;
         for (int i = 0; i < head.Count; i++)
         {
             ref readonly var f = ref head.Fields[i];

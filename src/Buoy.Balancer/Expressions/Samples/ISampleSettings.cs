@@ -6,6 +6,9 @@ internal interface ISampleSettings
     /// <summary>tune.bufsize.</summary>
     int BufferSize { get; }
 
+    /// <summary>tune.maxrewrite: what a message that is received leaves free of the buffer.</summary>
+    int RewriteRoom { get; }
+
     /// <summary>tune.ssl.capture-buffer-size.</summary>
     int CapturedHello { get; }
 }

@@ -26,6 +26,9 @@ internal sealed record FetchEntry(
 
     /// <summary>Its value comes about while the stream goes on, and is kept for a log line.</summary>
     public bool FollowsStream { get; init; }
+
+    /// <summary>It reads what only a stream with rules keeps, so a log format that names it counts as a rule.</summary>
+    public bool NeedsStream { get; init; }
 }
 
 /// <summary>A converter.</summary>

@@ -137,6 +137,7 @@ internal sealed class WaitForBodyAction(int time, long atLeast) : RuleAction
     public override RuleResult Run(RuleRun run)
     {
         var m = run.Message;
+        m.BodyAwaited = true;
         if (!run.Scope.IsResponse)
         {
             AnswerExpect(run, m);

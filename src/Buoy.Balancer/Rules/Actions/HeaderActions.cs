@@ -2,6 +2,7 @@ using Buoy.Balancer.Engine.Http;
 using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Rules.Actions;
 
@@ -28,10 +29,25 @@ internal sealed unsafe class HeaderAction(string name, IFormatString format, boo
             }
         }
 
-        return RuledHead.Size(m) + _name.Length + length + ": \r\n".Length + RuledHead.Reserve <= run.Scope.BufferSize
+        int size = RuledHead.Size(m) + _name.Length + length + ": \r\n".Length;
+        return size + Math.Max(RuledHead.Reserve, HeldBody(run, m)) <= run.Scope.BufferSize
             && m.Add(_name.Data, _name.Length, value, length, _known)
             && (_known != KnownField.Host || HeaderNames.FollowHost(run, new ReadOnlySpan<byte>(value, length)))
             ? RuleResult.Continue : run.Failed();
+    }
+
+    /// <summary>
+    /// Bytes of the buffer that a body takes which was waited for. One that merely came early does not count: a request
+    /// must not fail by how its packets were cut.
+    /// </summary>
+    private static int HeldBody(RuleRun run, HttpMessage m)
+    {
+        var scope = run.Scope;
+        bool Buffers(int proxy) =>
+            !scope.IsResponse && proxy >= 0 && scope.Config?.Proxies[proxy].BufferRequest == true;
+        return m.BodyLength > 0 && scope.Settings is { } settings
+            && (m.BodyAwaited || Buffers(scope.Frontend) || Buffers(scope.Backend))
+            ? Math.Min(m.BodyLength, settings.BufferSize - settings.RewriteRoom - m.ReceivedLength) : 0;
     }
 }
 

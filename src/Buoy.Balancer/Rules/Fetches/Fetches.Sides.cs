@@ -31,16 +31,16 @@ internal static unsafe class SideFetches
         new("be_server_timeout", "", SampleType.Sint, SampleSource.Backend, ServerTimeout),
         new("be_tunnel_timeout", "", SampleType.Sint, SampleSource.Backend, TunnelTimeout),
         new("fe_defbe", "", SampleType.Str, SampleSource.Frontend, DefaultBackend),
-        new("capture.req.method", "", SampleType.Str, SampleSource.Request, KeptMethod),
-        new("capture.req.uri", "", SampleType.Str, SampleSource.Request, KeptUri),
+        new("capture.req.method", "", SampleType.Str, SampleSource.Request, KeptMethod) { NeedsStream = true },
+        new("capture.req.uri", "", SampleType.Str, SampleSource.Request, KeptUri) { NeedsStream = true },
         new("capture.req.ver", "", SampleType.Str, SampleSource.Request,
             (SampleScope c, SampleArguments _, ref Sample s) => c.ClientMajor == 2
                 ? c.Request.Present && s.SetCopy(c, "HTTP/2.0"u8)
                 : c.Stream?.Line is { Present: true } line
-                    ? Version(c, line.Minor, ref s) : Version(c, c.Request, ref s)),
+                    ? Version(c, line.Minor, ref s) : Version(c, c.Request, ref s)) { NeedsStream = true },
         new("capture.res.ver", "", SampleType.Str, SampleSource.Request,
             (SampleScope c, SampleArguments _, ref Sample s) => c.Stream?.AnswerMinor is >= 0 and var minor
-                ? Version(c, minor, ref s) : Version(c, c.Response, ref s)),
+                ? Version(c, minor, ref s) : Version(c, c.Response, ref s)) { NeedsStream = true },
     ];
 
     private static bool Version(SampleScope scope, int minor, ref Sample sample) =>

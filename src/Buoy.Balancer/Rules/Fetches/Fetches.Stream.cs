@@ -15,14 +15,16 @@ internal static class StreamFetches
     [
         new("cur_server_timeout", "", SampleType.Sint, SampleSource.Backend,
             (SampleScope c, SampleArguments _, ref Sample s) =>
-                Timeout(c, c.Stream?.ServerTimeout ?? InUse(c)?.Server, ref s)),
+                Timeout(c, c.Stream?.ServerTimeout ?? InUse(c)?.Server, ref s)) { NeedsStream = true },
         new("cur_tunnel_timeout", "", SampleType.Sint, SampleSource.Backend,
             (SampleScope c, SampleArguments _, ref Sample s) =>
-                Timeout(c, c.Stream?.TunnelTimeout ?? InUse(c)?.Tunnel, ref s)),
+                Timeout(c, c.Stream?.TunnelTimeout ?? InUse(c)?.Tunnel, ref s)) { NeedsStream = true },
         new("prio_class", "", SampleType.Sint, SampleSource.InternalState,
-            (SampleScope c, SampleArguments _, ref Sample s) => Number(c.Stream?.PriorityClass, ref s)),
+            (SampleScope c, SampleArguments _, ref Sample s) =>
+                Number(c.Stream?.PriorityClass, ref s)) { NeedsStream = true },
         new("prio_offset", "", SampleType.Sint, SampleSource.InternalState,
-            (SampleScope c, SampleArguments _, ref Sample s) => Number(c.Stream?.PriorityOffset, ref s)),
+            (SampleScope c, SampleArguments _, ref Sample s) =>
+                Number(c.Stream?.PriorityOffset, ref s)) { NeedsStream = true },
         new("last_rule_file", "", SampleType.Str, SampleSource.InternalState,
             (SampleScope c, SampleArguments _, ref Sample s) => Text(c, c.Stream?.LastRule?.File, ref s)),
         new("last_rule_line", "", SampleType.Sint, SampleSource.InternalState,
