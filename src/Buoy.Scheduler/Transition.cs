@@ -39,6 +39,13 @@ public sealed record GraphAction
     /// <summary>The key with the scheduler's own instance id, where <see cref="Key"/> uses the history's.</summary>
     public string? InternalKey { get; init; }
 
+    /// <summary>
+    /// The key by which a node records and cancels it. <see cref="Key"/> has an instance's number while the instance
+    /// has no history, and the next transition may number it otherwise.
+    /// </summary>
+    public string KeyOnNode() => Resource is null || Task == "notify" ? Key
+        : string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Resource.Id}_{Task}_{IntervalMs}");
+
     /// <summary>How people see the resource's name; null for actions of no resource.</summary>
     public string? DisplayName { get; init; }
 

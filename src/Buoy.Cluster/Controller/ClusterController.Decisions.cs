@@ -390,7 +390,7 @@ public sealed partial class ClusterController
         if (a.IntervalMs > 0)
         {
             _effects.Add(new CancelOperation(r.Id, a.Task, a.IntervalMs));
-            Forget(r.Id, a.Key);
+            Forget(r.Id, a.KeyOnNode());
         }
         else if (a.Task is not "monitor" and not "start" and not "notify" and not "reload-agent")
         {
@@ -420,7 +420,7 @@ public sealed partial class ClusterController
     private void Forget(string resource, string? key)
     {
         foreach (long call in _executing.Where(e => e.Value.Order.Action is { IntervalMs: > 0 } a
-            && a.Resource!.Id == resource && (key is null || a.Key == key)).Select(e => e.Key).ToList())
+            && a.Resource!.Id == resource && (key is null || a.KeyOnNode() == key)).Select(e => e.Key).ToList())
         {
             _executing.Remove(call);
         }
@@ -434,7 +434,7 @@ public sealed partial class ClusterController
     private void VoidRecurring(string node, string resource, string? key)
     {
         foreach (var f in _inFlight.Values.Where(f => f.Node == node && f.Action.IntervalMs > 0
-            && f.Action.Resource?.Id == resource && (key is null || f.Action.Key == key)).ToList())
+            && f.Action.Resource?.Id == resource && (key is null || f.Action.KeyOnNode() == key)).ToList())
         {
             _inFlight.Remove(f.TransitionKey);
             _deadlines.Remove(f.TransitionKey);
@@ -475,7 +475,7 @@ public sealed partial class ClusterController
             TransitionKey = order.Order.TransitionKey,
             Resource = a.Resource!,
             Task = reload ? "start" : a.Task,
-            Key = reload ? $"{a.Resource!.Id}_start_0" : a.Key,
+            Key = reload ? $"{a.Resource!.Id}_start_0" : a.KeyOnNode(),
             IntervalMs = a.IntervalMs,
             TargetRc = a.TargetRc,
             CallId = e.CallId,
@@ -534,7 +534,7 @@ public sealed partial class ClusterController
             TransitionKey = transitionKey,
             Resource = a.Resource!,
             Task = a.Task,
-            Key = a.Key,
+            Key = a.KeyOnNode(),
             IntervalMs = a.IntervalMs,
             TargetRc = a.TargetRc,
             CallId = 0,
