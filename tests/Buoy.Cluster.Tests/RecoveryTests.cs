@@ -295,7 +295,9 @@ public sealed class RecoveryTests
         foreach (string quorum in (string[])["1", "0", "0", "0"])
         {
             replica.Root.SetAttributeValue("have-quorum", quorum);
+            replica.Ring += 4;
             replica.BumpEpoch(0, "n1", "buoy", "root");
+            Assert.Equal(4ul, new CibReplica(CibDocument.Parse(replica.Persistent()).Root).QuorateRing);
         }
 
         var read = new CibReplica(CibDocument.Parse(replica.Persistent()).Root);

@@ -11,7 +11,7 @@ internal sealed class CibReplica(XElement root)
     private const string QuorateMark = "last_quorate";
     private static readonly string[] Sections = ["crm_config", "nodes", "resources", "constraints"];
 
-    private long _quorateEpoch = TakeQuorateEpoch(root);
+    private (long Epoch, ulong Ring) _quorate = TakeQuorateMark(root);
 
     public XElement Root { get; private set; } = Complete(root);
 
@@ -22,7 +22,16 @@ internal sealed class CibReplica(XElement root)
     public bool HadQuorum { get; private set; } = (string?)root.Attribute("have-quorum") != "0";
 
     /// <summary>The epoch of the last change that was made with quorum.</summary>
-    public long QuorateEpoch => HadQuorum ? Number("epoch") : _quorateEpoch;
+    public long QuorateEpoch => HadQuorum ? Number("epoch") : _quorate.Epoch;
+
+    /// <summary>
+    /// The ring in which that change was made; 0: not known. A node may apply a change in a ring that the others have
+    /// left already, so two changes with quorum can have one number: that of the later ring was promised.
+    /// </summary>
+    public ulong QuorateRing => _quorate.Ring;
+
+    /// <summary>The ring in which changes are made now.</summary>
+    public ulong Ring { get; set; }
 
     public CibVersion Version => new(Number("admin_epoch"), Number("epoch"), Number("num_updates"));
 
@@ -39,10 +48,11 @@ internal sealed class CibReplica(XElement root)
     {
         var copy = new XElement(Root);
         copy.Element("status")!.RemoveNodes();
-        if (!HadQuorum)
+        if (!HadQuorum || QuorateRing > 0)
         {
             // The schema has no place for it elsewhere.
-            copy.Element("status")!.Add(new XElement(QuorateMark, new XAttribute("epoch", _quorateEpoch)));
+            copy.Element("status")!.Add(new XElement(
+                QuorateMark, new XAttribute("epoch", QuorateEpoch), new XAttribute("ring", QuorateRing)));
         }
 
         copy.SetAttributeValue("num_updates", 0);
@@ -54,11 +64,11 @@ internal sealed class CibReplica(XElement root)
     /// <param name="hadQuorum">
     /// As <see cref="HadQuorum"/> is where it comes from; null: it is this replica's own.
     /// </param>
-    public void Replace(XElement root, bool? hadQuorum = null, long? quorateEpoch = null)
+    public void Replace(XElement root, bool? hadQuorum = null, (long Epoch, ulong Ring)? quorate = null)
     {
         Root = Complete(root);
         HadQuorum = hadQuorum ?? HadQuorum;
-        _quorateEpoch = quorateEpoch ?? _quorateEpoch;
+        _quorate = quorate ?? _quorate;
     }
 
     public void BumpUpdates() => Set("num_updates", Number("num_updates") + 1);
@@ -67,8 +77,9 @@ internal sealed class CibReplica(XElement root)
     /// <param name="above">An epoch that must not come again.</param>
     public void BumpEpoch(long at, string origin, string client, string user, long above = 0)
     {
-        _quorateEpoch = QuorateEpoch;
+        _quorate.Epoch = QuorateEpoch;
         HadQuorum = (string?)Root.Attribute("have-quorum") != "0";
+        _quorate.Ring = HadQuorum ? Ring : _quorate.Ring;
         Set("epoch", Math.Max(Number("epoch"), above) + 1);
         Set("num_updates", 0);
         // As ctime(3) writes it, which is what Pacemaker's tools read.
@@ -85,12 +96,13 @@ internal sealed class CibReplica(XElement root)
     public string? Option(string name) => Cib.ClusterProperties.Value(Root, name);
 
     /// <summary>Where the file does not say, only its last change counts as made without quorum.</summary>
-    private static long TakeQuorateEpoch(XElement root)
+    private static (long Epoch, ulong Ring) TakeQuorateMark(XElement root)
     {
         var mark = root.Element("status")?.Element(QuorateMark);
         mark?.Remove();
-        return long.TryParse((string?)mark?.Attribute("epoch"), out long epoch) ? epoch
-            : long.TryParse((string?)root.Attribute("epoch"), out epoch) ? epoch - 1 : 0;
+        return (long.TryParse((string?)mark?.Attribute("epoch"), out long epoch) ? epoch
+            : long.TryParse((string?)root.Attribute("epoch"), out epoch) ? epoch - 1 : 0,
+            ulong.TryParse((string?)mark?.Attribute("ring"), out ulong ring) ? ring : 0);
     }
 
     private static XElement Complete(XElement root)

@@ -74,6 +74,7 @@ public sealed partial class ClusterController
         // What of it runs is known from the states; what was not yet delivered is void.
         _run = null;
         _view = view;
+        _cib.Ring = view.RingId.Seq;
         _hadQuorum |= _quorate && _established;
         _quorate = view.Quorate;
         _fencing.Watchdogs.ExpectedVotes = e.ExpectedVotes;
@@ -93,6 +94,7 @@ public sealed partial class ClusterController
             Version = _cib.Version,
             ChangedAlone = !_cib.HadQuorum,
             QuorateEpoch = KeepsWithoutQuorum && IgnoresQuorum || KnownNodeIds().Count() < 2 ? null : _cib.QuorateEpoch,
+            QuorateRing = _cib.QuorateRing,
             FailedStarts = [.. _failedStarts],
             Digest = _cib.Digest(),
             Quorate = view.Quorate,
@@ -226,14 +228,7 @@ public sealed partial class ClusterController
             return;
         }
 
-        // Members of the first release do not know which of two equal numbers had quorum: then nobody asks.
-        bool knows = x.States.Values.All(static s => s.Protocol > ClusterProtocol.First);
-        bool byQuorum = x.States.Values.All(static s => s.QuorateEpoch is not null);
-        var best = x.States.OrderByDescending(static s => s.Value.Version.AdminEpoch)
-            .ThenByDescending(s => byQuorum ? s.Value.QuorateEpoch : 0)
-            .ThenByDescending(static s => s.Value.Version with { NumUpdates = 0 })
-            .ThenByDescending(s => knows && !s.Value.ChangedAlone).ThenByDescending(static s => s.Value.Version)
-            .ThenByDescending(static s => s.Value.Established).ThenBy(static s => s.Key).First();
+        var best = NewestCib.Of(x.States);
         bool differ = x.States.Values.Any(s => s.Digest != best.Value.Digest);
         if (differ && best.Key == _options.NodeId && !x.Sent)
         {
@@ -250,8 +245,8 @@ public sealed partial class ClusterController
             }
 
             changed = !XNode.DeepEquals(_cib.Configuration, x.Received.Element("configuration"));
-            _cib.Replace(
-                x.Received, !best.Value.ChangedAlone, best.Value.QuorateEpoch ?? best.Value.Version.Epoch - 1);
+            _cib.Replace(x.Received, !best.Value.ChangedAlone,
+                (best.Value.QuorateEpoch ?? best.Value.Version.Epoch - 1, best.Value.QuorateRing));
             Log(LogTopic.Configuration, $"adopted CIB {_cib.Version} from {best.Value.Name}");
         }
 

@@ -26,6 +26,7 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
     [InlineData(10544)] // Nobody yields to a start that has failed.
     [InlineData(10852)] // A take that waited for its right ends where another node has gone on.
     [InlineData(12171)] // Two owners in one view settle it while an agent hangs.
+    [InlineData(17989)] // Of two changes with one number, that of the later ring stays.
     public void Story_ThatIsRare_KeepsEveryInvariant(int seed) =>
         Assert.Null(ClusterStory.Run(seed, ClusterCommand.Setup(seed)).Failure);
 

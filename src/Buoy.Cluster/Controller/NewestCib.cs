@@ -1,0 +1,21 @@
+namespace Buoy.Cluster.Controller;
+
+/// <summary>Whose CIB all members of a new view take.</summary>
+internal static class NewestCib
+{
+    public static KeyValuePair<uint, StateMessage> Of(IReadOnlyDictionary<uint, StateMessage> states)
+    {
+        // Members of the first release do not know which of two equal numbers had quorum: then nobody asks.
+        bool knows = states.Values.All(static s => s.Protocol > ClusterProtocol.First);
+        bool byQuorum = states.Values.All(static s => s.QuorateEpoch is not null);
+        var newest = states.GroupBy(s => (s.Value.Version.AdminEpoch, byQuorum ? s.Value.QuorateEpoch : 0))
+            .MaxBy(static g => g.Key)!;
+
+        // Rings only break a tie: their numbers begin anew on a node that was set up anew, or on another engine.
+        bool byRing = byQuorum && newest.All(static s => s.Value.QuorateRing > 0);
+        return newest.OrderByDescending(s => byRing ? s.Value.QuorateRing : 0)
+            .ThenByDescending(static s => s.Value.Version with { NumUpdates = 0 })
+            .ThenByDescending(s => knows && !s.Value.ChangedAlone).ThenByDescending(static s => s.Value.Version)
+            .ThenByDescending(static s => s.Value.Established).ThenBy(static s => s.Key).First();
+    }
+}
