@@ -126,6 +126,28 @@ public sealed class KernelRelayTests
         Assert.Equal(0, b.Host.Do(() => b.Relay!.Passed));
     });
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void TwoStationsListAConnection_ItGoesToTheOneThatAnsweredLast(bool laidFirst) => Segment.Run(() =>
+    {
+        var address = IPAddress.Parse("10.9.0.20");
+        using var a = new Holder(11, address, 24);
+        using var b = new Holder(12, address, 24);
+        using var oldest = new Holder(13, address, 24);
+        a.Speak();
+        using var old = Connect(address);
+        var flows = a.Host.Do(() => a.Sockets.Flows(address)).All;
+        Action[] lay = [() => b.Prepare(a.Link, flows), () => b.PrepareForOlder(oldest.Link, flows)];
+        Array.ForEach(laidFirst ? lay : [lay[1], lay[0]], static step => step());
+        a.Drain();
+        b.Speak();
+
+        // The client asks anew who has the address, whether the announcement has come or not.
+        NetNamespace.Ip("neigh flush all");
+        Assert.Equal("a", Ask(old));
+    });
+
     /// <summary>More connections than one transaction takes, and than a socket's usual send buffer.</summary>
     [Theory]
     [InlineData("10.9.0.20", 24)]
@@ -283,6 +305,9 @@ public sealed class KernelRelayTests
             _stack.Add(_info);
             Relay = new KernelRelay(_nft, "vip", _address, Link, LinkAddress.From(old.Mac), flows, [], LongMs);
         });
+
+        public void PrepareForOlder(LinkInfo older, IReadOnlyList<FlowKey> flows) => Host.Do(() =>
+            new KernelRelay(_nft, "vip", _address, Link, LinkAddress.From(older.Mac), flows, null, LongMs));
 
         public void Speak() => Host.Do(() =>
         {

@@ -77,8 +77,10 @@ internal sealed class RelayRules
         b.AddTable(family, _table, flags);
         b.AddChangingSet(family, _table, Old, KeyBytes, MaxFlows, ms);
         b.AddChangingSet(family, _table, New, KeyBytes, MaxNew, NewMs);
-        b.AddIngressChain(_table, Pass, name, 0);
-        b.AddIngressChain(_table, Late, name, 1);
+
+        // A client may use a port again after an older holder has listed it: the list of the latest one goes first.
+        b.AddIngressChain(_table, Pass, name, here is null ? 1 : 0);
+        b.AddIngressChain(_table, Late, name, 2);
         b.AddRule(family, _table, Pass, () =>
         {
             ToAddress(b);

@@ -55,18 +55,18 @@ public sealed class HandoverPropertyTests
     [Fact]
     public void StarvedDaemons_PlannedMove_NoConnectionEnds() => Quiet.Sample(s =>
     {
-        var pick = new Random(s.Seed);
-        var sleeps = new List<(int, int, int)>();
-        for (int at = 950; at < 7000; at += pick.Next(200, 900))
-        {
-            sleeps.Add((at, pick.Next(s.Hosts), pick.Next(20, 900)));
-        }
-
-        var world = Play(s with { Faults = [.. sleeps] }, Broken.Nothing, token: 3000);
+        var world = Starved(s);
         Assert.True(world.Faults.Count == 0, string.Join('\n', world.Faults.Take(5)));
         Assert.Equal(0, world.Dual());
         Assert.All(world.Hosts, h => Assert.Equal(0, h.LateTakes));
     }, iter: 40, threads: 1);
+
+    /// <summary>
+    /// Three nodes: a client uses a port again after the oldest holder has listed it, so two former holders name it.
+    /// </summary>
+    [Fact]
+    public void Connection_ThatTwoFormerHoldersList_GoesToTheLaterOne() => Assert.Empty(Starved(
+        new Story(688022760, 3, [(72, 2, 582), (214, 2, 254), (217, 1, 193), (394, 2, 358)], [])).Faults);
 
     /// <summary>
     /// The new holder stands still right when it is to take the address: longer than its ticket and than the former one
@@ -151,6 +151,18 @@ public sealed class HandoverPropertyTests
         int lost = world.Lost;
         world.Run(6000);
         Assert.Equal(lost, world.Lost);
+    }
+
+    private static HandoverSimulation Starved(Story s)
+    {
+        var pick = new Random(s.Seed);
+        var sleeps = new List<(int, int, int)>();
+        for (int at = 950; at < 7000; at += pick.Next(200, 900))
+        {
+            sleeps.Add((at, pick.Next(s.Hosts), pick.Next(20, 900)));
+        }
+
+        return Play(s with { Faults = [.. sleeps] }, Broken.Nothing, token: 3000);
     }
 
     private static HandoverSimulation World(Func<int, int> random, Broken broken, int hosts, int token = 400)

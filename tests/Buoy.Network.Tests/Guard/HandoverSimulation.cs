@@ -206,7 +206,7 @@ internal class HandoverSimulation(Broken broken, int maxDelay, Func<int, int> ra
         private long? _wake;
         private bool _held = true;
 
-        private sealed record Relay(HashSet<FlowKey> Old, HashSet<FlowKey> New)
+        private sealed record Relay(HashSet<FlowKey> Old, HashSet<FlowKey> New, bool IsLatest)
         {
             public bool Late { get; set; }
         }
@@ -325,7 +325,7 @@ internal class HandoverSimulation(Broken broken, int maxDelay, Func<int, int> ra
             }
 
             // What is listed for one station goes before what is nobody's else for another.
-            var way = _relays.Where(r => r.Value.Old.Contains(flow))
+            var way = _relays.Where(r => r.Value.Old.Contains(flow)).OrderByDescending(static r => r.Value.IsLatest)
                 .Concat(_relays.Where(r => r.Value.Late && !r.Value.New.Contains(flow))).Select(static r => r.Key)
                 .ToList();
             if (way.Count > 0)
@@ -415,7 +415,7 @@ internal class HandoverSimulation(Broken broken, int maxDelay, Func<int, int> ra
                     Node.FeedNow(new ReleaseAsked());
                     break;
                 case BeginRelay b when !_world.Broken_.HasFlag(Broken.NoRelay):
-                    _relays[b.To] = new Relay([.. b.Flows], [.. Flows])
+                    _relays[b.To] = new Relay([.. b.Flows], [.. Flows], b.Late)
                     {
                         Late = b.Late && !_world.Broken_.HasFlag(Broken.NoLateRelay),
                     };
