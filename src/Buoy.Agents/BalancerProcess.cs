@@ -25,12 +25,14 @@ internal sealed class BalancerProcess : IDisposable
     private readonly Queue<string> _errors = new();
     private readonly HangWatch _heart;
     private readonly LineBuffer? _lines;
+    private readonly Action<string>? _log;
     private EventLoop.LoopTimer? _watch;
 
     private BalancerProcess(EventLoop loop, PidFd process, int limitMs, Action<string>? log)
     {
         _loop = loop;
         _process = process;
+        _log = log;
         _heart = new HangWatch(limitMs);
         _lines = log is null ? null : new LineBuffer(line =>
         {
@@ -260,7 +262,15 @@ internal sealed class BalancerProcess : IDisposable
     private void Look()
     {
         long now = EventLoop.Now;
-        if (_heart.Look(now, () => new ProcessProgress(ProcessTimes.WaitedMs(Pid), ProcessTimes.IsTraced(Pid))))
+        bool known = _heart.Seen is not null;
+        bool hangs = _heart.Look(now, () => ProcessProgress.Of(Pid));
+        if (hangs || (!known && _heart.Seen is not null))
+        {
+            string verdict = hangs ? "it hangs" : "the machine holds it up, so it gets more time";
+            _log?.Invoke($"process {Pid} has been silent for {_heart.SilentMs(now)} ms: {verdict} ({_heart.Seen})");
+        }
+
+        if (hangs)
         {
             HangChanged?.Invoke(true);
         }

@@ -1,16 +1,10 @@
 namespace Buoy.Agents;
 
-/// <summary>What the kernel says of a process that should have answered.</summary>
-/// <param name="WaitedMs"> Sum over its threads of the time they were ready to run and got no processor, ms since they
-/// began (<c>/proc/PID/task/*/schedstat</c>). </param>
-/// <param name="Traced">A debugger or tracer holds it.</param>
-internal readonly record struct ProcessProgress(long WaitedMs, bool Traced);
-
 /// <summary>
 /// Judges from heartbeats whether a process hangs. Pure. Silence alone proves little on a machine that is short of
 /// processor time: to accuse a process that serves costs its connections, so it gets another window while we were
-/// late ourselves (no more than <see cref="LatePatience"/> times), while it was ready to run and was not let, or while
-/// somebody traces it; in all no more than <see cref="Patience"/> windows.
+/// late ourselves (no more than <see cref="LatePatience"/> times) or while the machine holds it up
+/// (<see cref="ProcessProgress.WasHeldUp"/>); in all no more than <see cref="Patience"/> windows.
 /// </summary>
 /// <param name="limitMs">Silence, in ms, after which it is accused.</param>
 internal sealed class HangWatch(int limitMs)
@@ -24,11 +18,6 @@ internal sealed class HangWatch(int limitMs)
     /// </summary>
     public const int LatePatience = 3;
 
-    /// <summary>
-    /// Part of the second half of a window spent waiting for a processor that excuses silence: a fifth.
-    /// </summary>
-    private const int StarvedPart = 5;
-
     private long _from;
     private long _lastBeat;
     private long _lastLook;
@@ -37,6 +26,9 @@ internal sealed class HangWatch(int limitMs)
 
     /// <summary>It has been silent too long.</summary>
     public bool Hangs { get; private set; }
+
+    /// <summary>What the kernel said when this silence was judged last; null: it was not yet.</summary>
+    public ProcessProgress? Seen { get; private set; }
 
     /// <summary>Milliseconds since the last heartbeat.</summary>
     public long SilentMs(long now) => now - _lastBeat;
@@ -47,6 +39,7 @@ internal sealed class HangWatch(int limitMs)
         bool hung = Hangs;
         _lastBeat = _from = now;
         _half = null;
+        Seen = null;
         _late = 0;
         Hangs = false;
         return hung;
@@ -82,8 +75,8 @@ internal sealed class HangWatch(int limitMs)
             return false;
         }
 
-        var p = progress();
-        if (SilentMs(now) < Patience * limitMs && (p.Traced || (p.WaitedMs - then.WaitedMs) * StarvedPart > now - at))
+        var p = Seen = progress();
+        if (SilentMs(now) < Patience * limitMs && p.WasHeldUp(then, now - at))
         {
             _from = now - (limitMs / 2);
             _half = (now, p);

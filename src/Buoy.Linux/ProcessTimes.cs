@@ -2,35 +2,45 @@ using System.Globalization;
 
 namespace Buoy.Linux;
 
+/// <summary>One thread as the kernel sees it.</summary>
+/// <param name="State">As in proc(5): R runs or is ready to, D waits in the kernel, S sleeps, T is stopped.</param>
+/// <param name="RanNs">Time on a processor since it began.</param>
+/// <param name="WaitedNs">Time it was ready and had no processor. A wait counts only when it is over.</param>
+/// <param name="Channel">The kernel's function in which it waits; empty where that is not told.</param>
+public readonly record struct ThreadTimes(int Id, string Name, char State, long RanNs, long WaitedNs, string Channel);
+
 /// <summary>What the kernel tells of another process's scheduling (proc(5)).</summary>
 public static class ProcessTimes
 {
-    /// <summary>
-    /// Milliseconds that the threads of a process were ready to run and had no processor, summed; 0 where the kernel
-    /// does not count it or the process is gone.
-    /// </summary>
-    public static long WaitedMs(int pid)
+    /// <summary>The threads of a process; none where it is gone or not ours to see.</summary>
+    public static List<ThreadTimes> Threads(int pid)
     {
-        long sum = 0;
+        List<ThreadTimes> threads = [];
         try
         {
             foreach (string task in Directory.EnumerateDirectories($"/proc/{pid}/task"))
             {
-                // Time on a processor, time waiting for one (both ns), slices.
-                string[] f = File.ReadAllText(task + "/schedstat").Split(' ');
-                sum += f.Length > 1 && long.TryParse(f[1], CultureInfo.InvariantCulture, out long waited) ? waited : 0;
+                // The name stands in brackets and may have some itself.
+                string stat = Read(task + "/stat");
+                int open = stat.IndexOf('(', StringComparison.Ordinal), close = stat.LastIndexOf(')');
+                if (open < 0 || close < open || close + 2 >= stat.Length)
+                {
+                    continue;
+                }
+
+                string[] times = Read(task + "/schedstat").Split(' ');
+                string channel = Read(task + "/wchan");
+                threads.Add(new ThreadTimes(
+                    int.Parse(stat.AsSpan(0, open), CultureInfo.InvariantCulture), stat[(open + 1)..close],
+                    stat[close + 2], Number(times, 0), Number(times, 1), channel == "0" ? "" : channel));
             }
         }
-        catch (IOException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // A thread or the process ended while we read: what was read so far counts.
-        }
-        catch (UnauthorizedAccessException)
-        {
-            // Not ours to see: nothing is known.
+            // The process ended while we read: what was read so far counts.
         }
 
-        return sum / 1_000_000;
+        return threads;
     }
 
     /// <summary>A debugger or tracer is attached.</summary>
@@ -49,6 +59,22 @@ public static class ProcessTimes
         catch (UnauthorizedAccessException)
         {
             return false;
+        }
+    }
+
+    private static long Number(string[] fields, int at) =>
+        at < fields.Length && long.TryParse(fields[at], CultureInfo.InvariantCulture, out long n) ? n : 0;
+
+    /// <summary>Empty where the thread has ended, or the kernel was built without this file.</summary>
+    private static string Read(string path)
+    {
+        try
+        {
+            return File.ReadAllText(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return "";
         }
     }
 }

@@ -1,3 +1,4 @@
+using Buoy.Linux;
 using CsCheck;
 
 namespace Buoy.Agents.Tests;
@@ -22,6 +23,41 @@ public sealed class HangWatchTests
     public void Starvation_ThatNeverEnds_IsAHangAfterAll() =>
         Assert.InRange(
             AccusedAt(900, int.MaxValue, false), HangWatch.Patience * Limit, (HangWatch.Patience + 1) * Limit);
+
+    [Theory]
+    [InlineData('R', 0, "", true)] // It is ready and never gets its turn.
+    [InlineData('D', 0, "folio_wait_bit_common", true)]
+    [InlineData('D', 1, "rtnl_lock", true)]
+    [InlineData('R', 1000, "", false)] // It spins.
+    [InlineData('S', 0, "futex_wait", false)]
+    [InlineData('T', 0, "do_signal_stop", false)]
+    [InlineData('D', 0, "__refrigerator", false)]
+    public void OneThread_ThatTheMachineHoldsUp_ExcusesWhileOthersServe(
+        char state, int runsPerSecond, string channel, bool excused)
+    {
+        int at = AccusedAt(ms => new(
+            [
+                new(1, "shard 0", 'R', 1 + (ms * 500_000), 0, ""),
+                new(2, "shard 1", state, 1 + (ms * runsPerSecond * 1000), 0, channel),
+            ], false));
+        Assert.Equal(excused ? HangWatch.Patience * Limit : Limit, at);
+    }
+
+    [Fact]
+    public void Thread_ThatEnds_DoesNotHideTheStarvationOfOthers()
+    {
+        var ended = new ThreadTimes(2, "worker", 'S', 1, 9_000_000_000, "");
+        var then = new ProcessProgress([new(1, "shard 0", 'S', 1, 0, ""), ended], false);
+        Assert.True(new ProcessProgress([new(1, "shard 0", 'S', 2, 300_000_000, "")], false).WasHeldUp(then, 500));
+    }
+
+    [Fact]
+    public void Threads_OfARealProcess_AreToldWithNameAndState()
+    {
+        var own = ProcessProgress.Of(Environment.ProcessId);
+        Assert.Contains(own.Threads, static t => t.Id == Environment.ProcessId);
+        Assert.Contains(own.Threads, static t => t is { State: 'R', Name.Length: > 0 });
+    }
 
     [Fact]
     public void Tracer_Excuses() =>
@@ -76,16 +112,18 @@ public sealed class HangWatchTests
             }
         });
 
-    private static ProcessProgress Idle() => default;
+    private static ProcessProgress Idle() => new([], false);
+
+    private static int AccusedAt(int waitsPerSecond, int waitsUntil, bool traced) => AccusedAt(ms => new(
+        [new(1, "shard 0", 'S', 1, Math.Min(ms, waitsUntil) * waitsPerSecond * 1000, "")], traced));
 
     /// <summary>When a process is accused that beats once and is silent then, ms after the beat.</summary>
-    private static int AccusedAt(int waitsPerSecond, int waitsUntil, bool traced)
+    private static int AccusedAt(Func<long, ProcessProgress> after)
     {
         var w = new HangWatch(Limit);
         long now = 5000;
         w.Beat(now);
-        while (!w.Look(
-            now, () => new ProcessProgress(Math.Min(now - 5000, waitsUntil) * waitsPerSecond / 1000, traced)))
+        while (!w.Look(now, () => after(now - 5000)))
         {
             now += w.Next(now);
         }

@@ -1,0 +1,46 @@
+using Buoy.Linux;
+
+namespace Buoy.Agents;
+
+/// <summary>What the kernel says, at one moment, of a process that should have answered.</summary>
+/// <param name="Traced">A debugger or tracer holds it.</param>
+internal sealed record ProcessProgress(IReadOnlyList<ThreadTimes> Threads, bool Traced)
+{
+    /// <summary>Part of the time spent waiting for a processor that counts as starved: a fifth.</summary>
+    private const int StarvedPart = 5;
+
+    public static ProcessProgress Of(int pid) => new(ProcessTimes.Threads(pid), ProcessTimes.IsTraced(pid));
+
+    /// <summary>
+    /// Whether the machine held the process up since <paramref name="then"/>, <paramref name="elapsedMs"/> ago. A new
+    /// process would fare no better.
+    /// </summary>
+    public bool WasHeldUp(ProcessProgress then, long elapsedMs)
+    {
+        long waitedNs = 0;
+        foreach (var thread in Threads)
+        {
+            var before = then.Threads.FirstOrDefault(t => t.Id == thread.Id);
+            waitedNs += thread.WaitedNs - before.WaitedNs;
+
+            // The kernel counts a wait only when it is over, and never that for a virtual processor that stands still.
+            bool neverRan = thread is { State: 'R', RanNs: > 0 } && thread.RanNs == before.RanNs;
+
+            // A page from a slow disk, a lock that others hold. A frozen control group of version 1 looks alike.
+            bool inKernel = thread.State == 'D' && !IsFrozen(thread);
+            if (neverRan || inKernel)
+            {
+                return true;
+            }
+        }
+
+        return Traced || waitedNs / 1_000_000 * StarvedPart > elapsedMs;
+    }
+
+    /// <summary>For the log: "shard 0 D in folio_wait_bit_common, shard 1 S in ep_poll".</summary>
+    public override string ToString() => string.Join(
+        ", ", Threads.Select(static t => $"{t.Name} {t.State}{(t.Channel.Length > 0 ? " in " : "")}{t.Channel}"));
+
+    private static bool IsFrozen(ThreadTimes thread) =>
+        thread.Channel.Contains("refrigerator", StringComparison.Ordinal);
+}
