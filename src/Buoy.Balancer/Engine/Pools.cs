@@ -6,14 +6,16 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Blocks for unsent rests and incomplete heads, in four sizes; one shard's own. Kept blocks are bounded. A block is
+/// Blocks for unsent rests and incomplete heads, in a few sizes; one shard's own. Kept blocks are bounded. A block is
 /// where its first byte is; how many it has stands before it, so that who has none pays one pointer.
 /// </summary>
 internal sealed unsafe class BufferPool : IDisposable
 {
     private const int KeepPerSize = 64;
-    private static readonly int[] Sizes = [2048, 16384, 65536, 262144];
-    private readonly Stack<nint>[] _free = [new(KeepPerSize), new(KeepPerSize), new(KeepPerSize), new(KeepPerSize)];
+
+    /// <summary>The small ones are for heads of requests that wait in a queue, by the thousand.</summary>
+    private static readonly int[] Sizes = [128, 256, 512, 1024, 2048, 4096, 16384, 65536, 262144];
+    private readonly Stack<nint>[] _free = Array.ConvertAll(Sizes, static _ => new Stack<nint>(KeepPerSize));
 
     /// <summary>Before the bytes of a block, which begin at <see cref="Start"/>.</summary>
     private struct Header
