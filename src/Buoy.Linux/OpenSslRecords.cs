@@ -105,6 +105,9 @@ internal static unsafe partial class OpenSslRecords
     public static partial int SSL_shutdown(nint ssl);
 
     [LibraryImport(OpenSsl.Ssl), SuppressGCTransition]
+    public static partial void SSL_set_info_callback(nint ssl, nint callback);
+
+    [LibraryImport(OpenSsl.Ssl), SuppressGCTransition]
     public static partial nint SSL_get_rbio(nint ssl);
 
     [LibraryImport(OpenSsl.Ssl), SuppressGCTransition]

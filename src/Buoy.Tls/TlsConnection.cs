@@ -14,6 +14,7 @@ public sealed unsafe class TlsConnection : IDisposable
     private static readonly string[] UsualProtocols = ["h2", "http/1.1"];
     private readonly TlsShard _shard;
     private nint _ssl;
+    private LateMessages _late = new();
 
     private TlsConnection(nint ssl, TlsShard shard, bool isClient)
     {
@@ -146,23 +147,33 @@ public sealed unsafe class TlsConnection : IDisposable
                 (notes->CertificateError, notes->AuthorityError, notes->AuthorityDepth);
         }
 
-        return result == 1 ? HandshakeState.Done : Why(result) == OpenSsl.ErrorWantRead ? HandshakeState.Waiting
-            : HandshakeState.Failed;
+        if (result != 1)
+        {
+            return Why(result) == OpenSsl.ErrorWantRead ? HandshakeState.Waiting : HandshakeState.Failed;
+        }
+
+        LateMessages.Watch(_ssl);
+        return HandshakeState.Done;
     }
 
     /// <summary>
-    /// Clear bytes; 0 = the peer ended the session, -1 = more records are needed, -2 = an alert or a bad record.
+    /// Clear bytes; 0 = the peer ended the session, -1 = more records are needed, -2 = an alert, a bad record or
+    /// a flood.
     /// </summary>
     public int Read(byte* into, int length)
     {
+        _late.Lend(_shard.Notes);
         int count = OpenSsl.SSL_read(_ssl, into, length);
-        return count > 0
+        count = count > 0
             ? count : Why(count) switch { OpenSsl.ErrorWantRead => -1, OpenSsl.ErrorZeroReturn => 0, _ => -2 };
+        return _late.TakeBack(_shard.Notes) ? count : -2;
     }
 
     /// <summary>Makes records of all of it; false = the session is broken.</summary>
     public bool Write(byte* data, int length)
     {
+        // What we say ourselves is no flood, whatever the connection before has left in the tray.
+        _shard.Notes->MessagesLeft = int.MaxValue;
         while (length > 0)
         {
             int count = OpenSsl.SSL_write(_ssl, data, length);

@@ -56,6 +56,9 @@ public sealed unsafe class TlsShard : IDisposable
         public int CertificateError;
         public int AuthorityError;
         public int AuthorityDepth;
+
+        /// <summary>What is left of the connection's <see cref="LateMessages"/>.</summary>
+        public int MessagesLeft;
     }
 
     /// <summary>Where records are to be received; as much as <see cref="InSize"/> and a record.</summary>

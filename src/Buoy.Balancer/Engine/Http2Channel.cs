@@ -68,11 +68,12 @@ internal sealed unsafe class Http2Channel : Http2Stream, IChannel
     public void Reset()
     {
         _reset = true;
-        _came.Clear();
+        _came.Drop();
     }
 
     public nint Receive(byte* into, nint length)
     {
+        _came.Gather();
         if (_came.Length == 0)
         {
             return _refused ? -EPROTO : _reset ? -ECONNRESET
@@ -139,7 +140,7 @@ internal sealed unsafe class Http2Channel : Http2Stream, IChannel
                     : _writer.IsBegun ? ErrorCode.InternalError : ErrorCode.RefusedStream);
         }
 
-        _came.Clear();
+        _came.Drop();
         _writer = default;
         _reset = _refused = false;
         Link = null;

@@ -85,4 +85,19 @@ internal readonly record struct FrameHeader(int Length, FrameType Type, FrameFla
     }
 
     public bool Has(FrameFlags flag) => (Flags & flag) != 0;
+
+    /// <summary>Takes the padding off the payload of DATA or HEADERS. False where it has no room for that.</summary>
+    public bool TakePadding(ref ReadOnlySpan<byte> payload, out ErrorCode error)
+    {
+        error = !Has(FrameFlags.Padded) ? ErrorCode.NoError
+            : payload.IsEmpty ? ErrorCode.FrameSizeError
+            : payload[0] >= payload.Length ? ErrorCode.ProtocolError
+            : ErrorCode.NoError;
+        if (error == ErrorCode.NoError && Has(FrameFlags.Padded))
+        {
+            payload = payload[1..^payload[0]];
+        }
+
+        return error == ErrorCode.NoError;
+    }
 }

@@ -31,6 +31,7 @@ internal sealed class Http2Connection
     private readonly StreamTable _streams = new();
     private readonly ReceiveWindows _windows;
     private IdleFrames _idle;
+    private PeerSettings _peer = new();
 
     /// <summary>Bytes of the preface that are awaited.</summary>
     private int _preface = Preface.Length;
@@ -41,12 +42,6 @@ internal sealed class Http2Connection
 
     /// <summary>From which number on the peer may open no more.</summary>
     private int _end = int.MaxValue;
-
-    /// <summary>Window that the peer gives a new stream.</summary>
-    private int _peerWindow = ReceiveWindows.First;
-
-    /// <summary>The peer's decoder is to be told that we use no table, before the next field.</summary>
-    private bool _tellsNoTable;
 
     /// <param name="tools">Of the shard.</param>
     /// <param name="newStream">Makes the streams that the peer opens.</param>
@@ -98,9 +93,6 @@ internal sealed class Http2Connection
 
     private bool _peerLeaves;
 
-    /// <summary>Streams that may be open at the peer.</summary>
-    private int _peerStreams = int.MaxValue;
-
     /// <summary>The last of our streams that the peer answers, once it leaves.</summary>
     public int LastServed { get; private set; } = int.MaxValue;
 
@@ -108,13 +100,13 @@ internal sealed class Http2Connection
     public bool IsSettled => _settled;
 
     /// <summary>A server takes WebSockets (RFC 8441, 3).</summary>
-    public bool TakesWebSockets { get; private set; }
+    public bool TakesWebSockets => _peer.TakesWebSockets;
 
     /// <summary>Streams that the peer may have open.</summary>
     public int MostStreams => _limits.Streams;
 
     /// <summary>May we open another stream?</summary>
-    public bool HasRoom => !IsOver && !HasLeft && Streams.Count < Math.Min(_peerStreams, _limits.Streams)
+    public bool HasRoom => !IsOver && !HasLeft && Streams.Count < Math.Min(_peer.Streams, _limits.Streams)
         && _streams.Highest < int.MaxValue - 2;
 
     /// <summary>
@@ -207,6 +199,9 @@ internal sealed class Http2Connection
     /// <summary>A frame that brings nothing.</summary>
     private Http2Event Spare() => _idle.Take(_limits, _now) ? default : Fail(ErrorCode.EnhanceYourCalm);
 
+    /// <summary>It brings nothing unless it means this.</summary>
+    private Http2Event Unless(Http2Event met) => met.Kind == Http2EventKind.None ? Spare() : met;
+
     /// <summary>The peer broke a rule that concerns all streams (RFC 9113, 5.4.1).</summary>
     private Http2Event Fail(ErrorCode code)
     {
@@ -278,7 +273,7 @@ internal sealed class Http2Connection
             return Fail(ErrorCode.ProtocolError); // 0, or a server's number (5.1.1)
         }
 
-        if (!TakePadding(frame, ref payload, out var error))
+        if (!frame.TakePadding(ref payload, out var error))
         {
             return Fail(error);
         }
@@ -338,8 +333,16 @@ internal sealed class Http2Connection
             answer ? HeadKind.Answer : (stream ?? answered) is null ? HeadKind.Request : HeadKind.Trailers);
         _decoder.Begin();
         HpackResult result;
+        int room = _limits.Unpacked;
         while ((result = _decoder.Next(ref block, _tools.Scratch, out var name, out var value)) == HpackResult.Field)
         {
+            // One byte can stand for a whole table's worth, again and again.
+            room -= name.Length + value.Length;
+            if (room < 0)
+            {
+                return Fail(ErrorCode.EnhanceYourCalm);
+            }
+
             head.Add(name, value);
         }
 
@@ -361,7 +364,7 @@ internal sealed class Http2Connection
 
         if (_client || id <= _streams.Highest)
         {
-            return OnClosed(frame, mayBeLate: false);
+            return Unless(OnClosed(frame, mayBeLate: false));
         }
 
         if (id >= _end)
@@ -393,7 +396,7 @@ internal sealed class Http2Connection
         Opened++;
         var stream = _newStream();
         stream.Id = id;
-        stream.SendWindow = _peerWindow;
+        stream.SendWindow = _peer.Window;
         _windows.Open(stream);
         stream.Promised = head.IsConnect ? -1 : head.Length;
         stream.RemoteEnded = ended;
@@ -462,31 +465,6 @@ internal sealed class Http2Connection
         return new Http2Event(Http2EventKind.Trailers, stream, _tools.Head.Trailers, ended: true);
     }
 
-    private static bool TakePadding(FrameHeader frame, ref ReadOnlySpan<byte> payload, out ErrorCode error)
-    {
-        error = ErrorCode.NoError;
-        if (!frame.Has(FrameFlags.Padded))
-        {
-            return true;
-        }
-
-        if (payload.IsEmpty)
-        {
-            error = ErrorCode.FrameSizeError;
-            return false;
-        }
-
-        int padding = payload[0];
-        if (padding >= payload.Length)
-        {
-            error = ErrorCode.ProtocolError;
-            return false;
-        }
-
-        payload = payload[1..^padding];
-        return true;
-    }
-
     // Bodies.
 
     /// <summary>Nobody waits for it: the stream has its answer. What is wrong with it is told all the same.</summary>
@@ -516,7 +494,7 @@ internal sealed class Http2Connection
             return Fail(ErrorCode.ProtocolError);
         }
 
-        if (!TakePadding(frame, ref payload, out var error))
+        if (!frame.TakePadding(ref payload, out var error))
         {
             return Fail(error);
         }
@@ -530,11 +508,12 @@ internal sealed class Http2Connection
         if (stream is null || stream.RemoteEnded || frame.Length > stream.ReceiveWindow)
         {
             _windows.Take(frame.Length);
-            return stream is null && _streams.FindAnswered(frame.Stream) is { } answered
+            var met = stream is null && _streams.FindAnswered(frame.Stream) is { } answered
                 ? TakeRest(answered, payload.Length, frame.Has(FrameFlags.EndStream))
                 : stream is null ? OnClosed(frame, mayBeLate: false)
                 : Refuse(
                     stream.Id, stream, stream.RemoteEnded ? ErrorCode.StreamClosed : ErrorCode.FlowControlError);
+            return payload.IsEmpty ? Unless(met) : met;
         }
 
         bool ended = frame.Has(FrameFlags.EndStream);
@@ -581,7 +560,7 @@ internal sealed class Http2Connection
 
         _peerLeaves = true;
         LastServed = BinaryPrimitives.ReadInt32BigEndian(payload) & int.MaxValue;
-        return new Http2Event(Http2EventKind.Leaving);
+        return _idle.Take(_limits, _now) ? new Http2Event(Http2EventKind.Leaving) : Fail(ErrorCode.EnhanceYourCalm);
     }
 
     private Http2Event TakePriority(FrameHeader frame, ReadOnlySpan<byte> payload)
@@ -712,17 +691,11 @@ internal sealed class Http2Connection
             return Spare();
         }
 
-        int before = _peerWindow;
+        int before = _peer.Window;
         bool first = !_settled;
-        for (; !payload.IsEmpty; payload = payload[6..])
+        if (_peer.Take(payload, isServer: _client) is not ErrorCode.NoError and var error)
         {
-            var error = Set(
-                (Setting)BinaryPrimitives.ReadUInt16BigEndian(payload),
-                BinaryPrimitives.ReadUInt32BigEndian(payload[2..]));
-            if (error != ErrorCode.NoError)
-            {
-                return Fail(error);
-            }
+            return Fail(error);
         }
 
         _settled = true;
@@ -735,42 +708,14 @@ internal sealed class Http2Connection
         foreach (var stream in Streams.Concat(_streams.Answered))
         {
             // It may become negative (6.9.2).
-            stream.SendWindow += _peerWindow - before;
+            stream.SendWindow += _peer.Window - before;
             if (stream.SendWindow > int.MaxValue)
             {
                 return Fail(ErrorCode.FlowControlError);
             }
         }
 
-        return _peerWindow > before || (first && _client) ? new Http2Event(Http2EventKind.Room) : default;
-    }
-
-    /// <summary>RFC 9113, 6.5.2.</summary>
-    private ErrorCode Set(Setting name, uint value)
-    {
-        switch (name)
-        {
-            case Setting.HeaderTableSize:
-                _tellsNoTable |= value < HpackTable.Most;
-                break;
-            case Setting.MaxConcurrentStreams:
-                _peerStreams = (int)Math.Min(value, int.MaxValue);
-                break;
-            case Setting.EnablePush when value > (_client ? 0u : 1u):
-            case Setting.EnableConnectProtocol when value > 1:
-            case Setting.MaxFrameSize when value is < LargestFrame or > 0xffffff:
-                return ErrorCode.ProtocolError;
-            case Setting.InitialWindowSize when value > int.MaxValue:
-                return ErrorCode.FlowControlError;
-            case Setting.EnableConnectProtocol:
-                TakesWebSockets = value == 1;
-                break;
-            case Setting.InitialWindowSize:
-                _peerWindow = (int)value;
-                break;
-        }
-
-        return ErrorCode.NoError;
+        return _peer.Window > before || (first && _client) ? new Http2Event(Http2EventKind.Room) : default;
     }
 
     // What streams say.
@@ -780,7 +725,7 @@ internal sealed class Http2Connection
     {
         stream.Id = _streams.Highest == 0 ? 1 : _streams.Highest + 2;
         _streams.Use(stream.Id);
-        stream.SendWindow = _peerWindow;
+        stream.SendWindow = _peer.Window;
         _windows.Open(stream);
         Streams.Add(stream);
         Opened++;
@@ -794,12 +739,12 @@ internal sealed class Http2Connection
     /// <summary>What stands before the fields of a block; gives the bytes written, one at most.</summary>
     public int BeginBlock(Span<byte> into)
     {
-        if (!_tellsNoTable)
+        if (!_peer.AwaitsTableSize)
         {
             return 0;
         }
 
-        _tellsNoTable = false;
+        _peer.AwaitsTableSize = false;
         into[0] = HpackEncoder.NoTable;
         return 1;
     }

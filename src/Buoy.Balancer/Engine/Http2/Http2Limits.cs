@@ -26,6 +26,9 @@ internal sealed record Http2Limits
     /// <summary>Packed bytes of a field block with all its continuations: a head, packed badly.</summary>
     public int Block { get; init; } = 65536;
 
+    /// <summary>Bytes of a block's fields. A head that is merely too long stays below, and is answered.</summary>
+    public int Unpacked => 2 * Block;
+
     /// <summary>Frames of a field block: fewer than 16 bytes each are no way to send one.</summary>
     public int Continuations { get; init; } = 64;
 

@@ -53,6 +53,7 @@ internal sealed class SingleExchange(Http2Tools tools, bool secure)
         }
 
         _unread = input.ToArray();
+        _came.Gather();
         byte[] text = _came.Bytes.ToArray();
         _came.Clear();
         reply = TakeOutput();

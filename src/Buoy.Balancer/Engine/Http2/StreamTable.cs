@@ -39,13 +39,15 @@ internal sealed class StreamTable
     /// <summary>The last number that was used.</summary>
     public int Highest { get; private set; }
 
-    public Http2Stream? Find(int id)
+    public Http2Stream? Find(int id) => Find(Open, id);
+
+    private static Http2Stream? Find(List<Http2Stream> streams, int id)
     {
-        for (int i = Open.Count - 1; i >= 0; i--)
+        for (int i = streams.Count - 1; i >= 0; i--)
         {
-            if (Open[i].Id == id)
+            if (streams[i].Id == id)
             {
-                return Open[i];
+                return streams[i];
             }
         }
 
@@ -104,10 +106,10 @@ internal sealed class StreamTable
     public IReadOnlyList<Http2Stream> Answered => _answered ?? [];
 
     /// <summary>Such a stream; null = it is none of the last.</summary>
-    public Http2Stream? FindAnswered(int id) => _answered?.Find(s => s.Id == id);
+    public Http2Stream? FindAnswered(int id) => _answered is null ? null : Find(_answered, id);
 
     /// <summary>It broke a rule, or was reset.</summary>
-    public void ForgetAnswered(int id) => _answered?.RemoveAll(s => s.Id == id);
+    public void ForgetAnswered(int id) => _answered?.Remove(FindAnswered(id)!);
 
     /// <summary>The peer resets a stream as well that we had reset: nothing more can be on its way.</summary>
     public void NotePeersReset(int id)

@@ -14,6 +14,12 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     /// <summary>Clear bytes that are encrypted before they are sent.</summary>
     private const int Portion = 65536;
 
+    /// <summary>
+    /// Bytes of records that may stand in a row without one clear byte, and of ours that the peer may leave unread.
+    /// More are a flood: of renegotiations, say, each of which is refused with an alert.
+    /// </summary>
+    private const int MostRecords = 4 * Portion;
+
     private readonly TlsConnection _tls = tls;
     private readonly TlsShard _shard = shard;
     private readonly ISocketBelow _below = below;
@@ -171,7 +177,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
             return _isOver ? 0 : -ECONNRESET;
         }
 
-        nint got = 0, result = 1;
+        nint got = 0, records = 0, result = 1;
         _isEmpty = false;
         for (bool reads = _isPartlyRead; got < length; reads = true)
         {
@@ -190,9 +196,15 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
             }
 
             nint room = length - got;
-            if (_isEmpty || (got > 0 && room < 2 * TlsShard.LongestRecord))
+            if ((got == 0 && records >= MostRecords) || _unsent.Length >= MostRecords)
             {
-                // Nothing is there, or enough: what comes next might not fit.
+                (_isBroken, HasMore, result) = (true, true, -ECONNRESET);
+                break;
+            }
+
+            if (_isEmpty || (got > 0 && (room < 2 * TlsShard.LongestRecord || records >= 2 * length)))
+            {
+                // Nothing is there, or enough: what comes next might not fit, or it is the turn of others.
                 HasMore = !_isEmpty;
                 result = -EAGAIN;
                 break;
@@ -204,6 +216,8 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
                 HasMore = result != -EAGAIN;
                 break;
             }
+
+            records += result;
         }
 
         _isPartlyRead = got == length;

@@ -24,6 +24,47 @@ public sealed class MessageTests
     }
 
     [Theory]
+    [InlineData("be", 5, false)] // Merely too long: it gets its 400.
+    [InlineData("be", 8000, true)]
+    [InlineData("7e00", 8000, true)]
+    public void Field_OfTheTable_NamedAgainAndAgain_EndsTheConnection(string field, int times, bool ends)
+    {
+        var text = new FrameText();
+        var connection = Connect(text);
+        byte[] block =
+        [
+            0x82, 0x86, 0x84, 0x40, 0x7f, 0xa1, 0x1e, .. Enumerable.Repeat((byte)'x', 4000), 0,
+            .. Convert.FromHexString(string.Concat(Enumerable.Repeat(field, times / field.Length * 2))),
+        ];
+        ReadOnlySpan<byte> input =
+            FrameText.Frame(FrameType.Headers, FrameFlags.EndHeaders | FrameFlags.EndStream, 1, block);
+        Assert.Equal(ends ? Http2EventKind.Failed : Http2EventKind.Request, connection.Next(ref input, 0).Kind);
+        var output = connection.Output.Bytes;
+        Assert.Equal(ends ? ["GOAWAY ENHANCE_YOUR_CALM"] : [], FrameText.Read(ref output));
+    }
+
+    [Fact]
+    public void Body_InAnyPieces_WaitsInLittleMoreThanItsSize_AndComesWhole() =>
+        Gen.Frequency((20, Gen.Int[0, 3]), (1, Gen.Int[0, 200])).Array[1, 300].Sample(sizes =>
+        {
+            var reader = new MessageReader();
+            reader.TakeHead("\r\n"u8, plain: false);
+            byte[] body = [.. Enumerable.Range(0, sizes.Sum()).Select(static i => (byte)('g' + (i % 19)))];
+            int at = 0;
+            foreach (int size in sizes)
+            {
+                reader.Take(body.AsSpan(at, size), ended: false, default);
+                at += size;
+            }
+
+            reader.Take(default, ended: true, default);
+            Assert.InRange(reader.Length, body.Length, 20 + (body.Length * 5 / 4));
+            string[][] chunks = [.. Encoding.Latin1.GetString(reader.Bytes).Split("\r\n")[1..^1].Chunk(2)];
+            Assert.All(chunks, static chunk => Assert.Equal($"{chunk[1].Length:x}", chunk[0]));
+            Assert.Equal(Encoding.Latin1.GetString(body), string.Concat(chunks.Select(static chunk => chunk[1])));
+        });
+
+    [Theory]
     [InlineData("END_STREAM get x-a=b", "GET http://a.test/ HTTP/1.1|host: a.test|x-a: b||")]
     [InlineData("END_STREAM get -:authority host=b.test", "GET http://b.test/ HTTP/1.1|host: b.test||")]
     [InlineData("END_STREAM get host=b.test", "GET http://a.test/ HTTP/1.1|host: a.test||")]
