@@ -213,7 +213,13 @@ public sealed unsafe class TlsConnection : IDisposable
     private int Why(int result)
     {
         int meaning = OpenSsl.SSL_get_error(_ssl, result);
-        if (meaning is not (OpenSsl.ErrorWantRead or OpenSsl.ErrorZeroReturn))
+        if (meaning == OpenSsl.ErrorWantRead)
+        {
+            // OpenSSL says so only where the queue is empty.
+            return meaning;
+        }
+
+        if (meaning != OpenSsl.ErrorZeroReturn)
         {
             Error = ERR_peek_error();
         }

@@ -25,13 +25,14 @@ internal enum RulePhase : byte
 /// <summary>What rules keep of one client's connection and its current request. Pooled per shard.</summary>
 internal sealed class StreamRules : IDisposable
 {
-    private readonly VariableStore _session = new();
-    private readonly TrackedCounters _sessionCounters = new();
+    // Made when they are asked for: a stream of HTTP/2 has those of its connection.
+    private VariableStore? _session;
+    private TrackedCounters? _sessionCounters;
 
     /// <summary>The connection that this is a stream of; null = it is its own.</summary>
     private StreamRules? _connection;
 
-    public VariableStore Session => _connection?.Session ?? _session;
+    public VariableStore Session => _connection?.Session ?? (_session ??= new());
 
     public VariableStore Transaction { get; } = new();
 
@@ -42,7 +43,7 @@ internal sealed class StreamRules : IDisposable
     public CaptureStore Captures { get; } = new();
 
     /// <summary>What the connection tracks, and what the current stream does.</summary>
-    public TrackedCounters SessionCounters => _connection?.SessionCounters ?? _sessionCounters;
+    public TrackedCounters SessionCounters => _connection?.SessionCounters ?? (_sessionCounters ??= new());
 
     public TrackedCounters Counters { get; } = new();
 
@@ -304,7 +305,7 @@ internal sealed class StreamRules : IDisposable
     {
         NextRequest();
         _connection = null;
-        _session.Clear();
+        _session?.Clear();
         ExpectsProxy = ReceivedProxy = false;
         ExpectsNetScaler = 0;
         ProxyAuthority = ProxyUniqueId = ProxyValues = null;
@@ -316,7 +317,7 @@ internal sealed class StreamRules : IDisposable
 
     public void Dispose()
     {
-        _session.Dispose();
+        _session?.Dispose();
         Transaction.Dispose();
         Request.Dispose();
         Response.Dispose();
