@@ -31,9 +31,12 @@ for i in range(4):
     answers += 1
     s.sendall(b"GET /half"); held.append(s)
     before = open("log").read().count("Loading success")
-    p.send_signal(signal.SIGUSR2)
-    for _ in range(400):
-        if open("log").read().count("Loading success") > before: break
+    reloads = open("log").read().count("Reloading")
+    for turn in range(400):
+        said = open("log").read()
+        if said.count("Loading success") > before: break
+        # The original's master is deaf for a moment after a start.
+        if turn % 20 == 0 and said.count("Reloading") == reloads: p.send_signal(signal.SIGUSR2)
         time.sleep(0.05)
 print("answers", answers, "master", p.poll())
 p.terminate(); p.wait()

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using Buoy.Balancer.Tests.Vtc;
 using Buoy.Tests;
@@ -23,7 +24,7 @@ public sealed class ShapeTests(ShapeRuns runs) : IClassFixture<ShapeRuns>
 /// </summary>
 public sealed class ShapeRuns
 {
-    private const int Together = 6;
+    private const int Together = 4;
     private readonly Lazy<Dictionary<string, string>> _differences = new(RunAll);
 
     public static string Folder { get; } = Path.Combine(SharedData.Repository, "tests", "shapes");
@@ -43,10 +44,21 @@ public sealed class ShapeRuns
     private static Dictionary<string, string> RunAll()
     {
         string ours = VtcRuns.Ours();
-        return Directory.GetFiles(Folder, "*.cfg").Select(f => Path.GetFileNameWithoutExtension(f)).AsParallel()
-            .WithDegreeOfParallelism(Together)
-            .ToDictionary(
-                static shape => shape, shape => Play(shape, ours) is { Length: > 0 } ? Play(shape, ours) : "");
+        var waiting = new ConcurrentQueue<string>(
+            Directory.GetFiles(Folder, "*.cfg").Select(f => Path.GetFileNameWithoutExtension(f)));
+        var differences = new ConcurrentDictionary<string, string>();
+
+        // Threads of their own: those of the pool are needed by other tests.
+        Task.WaitAll(Enumerable.Range(0, Together).Select(_ => Task.Factory.StartNew(
+            () =>
+            {
+                while (waiting.TryDequeue(out string? shape))
+                {
+                    differences[shape] = Play(shape, ours).Length > 0 ? Play(shape, ours) : "";
+                }
+            },
+            CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)));
+        return new Dictionary<string, string>(differences);
     }
 
     /// <summary>
