@@ -275,16 +275,29 @@ public sealed class DataPlane : IDataPlane
     }
 
     /// <inheritdoc/>
-    public void Ping(Action allAnswered)
+    public void Ping(Action allAnswered) => PostAll(new Command(CommandKind.Ping, Payload: AfterAll(allAnswered)));
+
+    /// <inheritdoc/>
+    public void Pulse(Action allAnswered)
+    {
+        var answered = AfterAll(allAnswered);
+        foreach (var shard in _shards)
+        {
+            shard.Pulse(answered);
+        }
+    }
+
+    /// <summary>For each shard to call once; the last call does it.</summary>
+    private Action AfterAll(Action then)
     {
         int left = _shards.Length;
-        PostAll(new Command(CommandKind.Ping, Payload: (Action)(() =>
+        return () =>
         {
             if (Interlocked.Decrement(ref left) == 0)
             {
-                allAnswered();
+                then();
             }
-        })));
+        };
     }
 
     /// <inheritdoc/>

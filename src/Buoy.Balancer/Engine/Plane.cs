@@ -74,6 +74,9 @@ internal interface IShard : IMailbox, IDisposable
 
     void Start();
 
+    /// <inheritdoc cref="IDataPlane.Pulse"/>
+    void Pulse(Action answered);
+
     /// <summary>After all shards ended: closes what was lent to this one too late.</summary>
     void DropLoans();
 }

@@ -36,6 +36,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
     /// <summary>By proxy: the version of its list of servers that tables of this shard were made of.</summary>
     private readonly int[] _listed;
     private Thread? _thread;
+    private volatile Action? _pulse;
     private long _toldFault = -TellEveryMs;
     private bool _stop;
 
@@ -109,6 +110,13 @@ internal sealed unsafe class Shard<TPoller> : IShard
     /// <inheritdoc/>
     public void Post(in Command command) => _mail.Post(command);
 
+    /// <inheritdoc/>
+    public void Pulse(Action answered)
+    {
+        _pulse = answered;
+        Post(new Command(CommandKind.Ping));
+    }
+
     /// <summary>Ends the thread, closes every connection and frees all memory.</summary>
     public void Dispose()
     {
@@ -167,12 +175,14 @@ internal sealed unsafe class Shard<TPoller> : IShard
             for (int i = 0; i < n; i++)
             {
                 Serve((Link*)events[i].Key, Cause.Event, events[i].Events);
+                AnswerPulse();
             }
 
             foreach (nint p in _runQueue.TakeAll())
             {
                 ((Link*)p)->Flags &= ~LinkFlags.InRunQueue;
                 Serve((Link*)p, Cause.Share);
+                AnswerPulse();
             }
 
             Link* due;
@@ -201,6 +211,16 @@ internal sealed unsafe class Shard<TPoller> : IShard
         _acceptor.Close(watched: true);
         _wire.CloseAll();
         _wire.End();
+    }
+
+    /// <summary>Only from loops that end by themselves: one that spins must not look alive.</summary>
+    private void AnswerPulse()
+    {
+        if (_pulse is { } answered)
+        {
+            _pulse = null;
+            answered();
+        }
     }
 
     private enum Cause

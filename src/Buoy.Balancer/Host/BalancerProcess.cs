@@ -318,7 +318,7 @@ internal sealed class BalancerProcess : IDisposable
         if (!_pinging)
         {
             _pinging = true;
-            _plane.Ping(() => _loop.Post(Answered));
+            _plane.Pulse(() => _loop.Post(Answered));
         }
 
         _loop.Schedule(HeartbeatInterval, Beat);

@@ -139,8 +139,14 @@ public interface IDataPlane : IDisposable
     /// <summary>Connections open now, clients' side.</summary>
     int ActiveConnections { get; }
 
-    /// <summary>Asks every shard to answer; the callback runs (on any thread) when all did: the heartbeat.</summary>
+    /// <summary>The callback runs, on any thread, when every shard has done what it was asked before.</summary>
     void Ping(Action allAnswered);
+
+    /// <summary>
+    /// The heartbeat, one at a time: a shard answers between two connections, however long its turn is. One that has
+    /// too much to do does not hang.
+    /// </summary>
+    void Pulse(Action allAnswered) => Ping(allAnswered);
 }
 
 /// <summary>

@@ -98,6 +98,46 @@ public sealed class ChannelTests
         Assert.Equal("192.0.2.1:1234", h.Logs.Next().Client?.ToString());
     }
 
+    [Fact]
+    public void Heartbeat_InALongTurn_IsAnsweredBetweenTwoConnections()
+    {
+        const int Patience = 30_000;
+        using SemaphoreSlim entered = new(0), mayGoOn = new(0);
+        using ManualResetEventSlim slow = new(), answered = new();
+        var stopped = new HashSet<IChannel>();
+        using var server = Backend.Echo();
+        using var h = new Harness([server.Port], channels: new RecordChannels(clients: true, servers: false, channel =>
+        {
+            if (slow.IsSet && stopped.Add(channel))
+            {
+                entered.Release();
+                _ = mayGoOn.Wait(Patience);
+            }
+        }));
+        using Socket first = h.Connect(), second = h.Connect(), third = h.Connect();
+        Records[] clients = [new(first), new(second), new(third)];
+        foreach (var client in clients)
+        {
+            client.Write("a"u8);
+            _ = client.ReadExactly(1);
+        }
+
+        // While the first keeps the shard, the others speak: they are of one turn.
+        slow.Set();
+        clients[0].Write("b"u8);
+        Assert.True(entered.Wait(Patience));
+        clients[1].Write("b"u8);
+        clients[2].Write("b"u8);
+        mayGoOn.Release();
+        Assert.True(entered.Wait(Patience));
+        h.Plane.Pulse(answered.Set);
+        mayGoOn.Release();
+        Assert.True(entered.Wait(Patience));
+        bool inTheTurn = answered.IsSet;
+        mayGoOn.Release();
+        Assert.True(inTheTurn);
+    }
+
     private static byte[] Pattern(int length)
     {
         byte[] data = new byte[length];
@@ -201,10 +241,10 @@ public sealed class ChannelTests
         }
     }
 
-    private sealed class RecordChannels(bool clients, bool servers) : IChannels
+    private sealed class RecordChannels(bool clients, bool servers, Action<IChannel>? reading = null) : IChannels
     {
         public IChannel? Accept(BindConfig bind, ISocketBelow below, ReadOnlySpan<byte> first) =>
-            clients ? new RecordChannel(below, first) : null;
+            clients ? new RecordChannel(below, first) { Reading = reading } : null;
 
         public IChannel? Connect(ServerConfig server, ISocketBelow below, string? name) =>
             servers ? new RecordChannel(below, default) : null;
@@ -230,6 +270,9 @@ public sealed class ChannelTests
             _have = first.Length;
         }
 
+        /// <summary>Called on the shard before each read.</summary>
+        public Action<IChannel>? Reading { get; init; }
+
         public bool MaySplice => false;
 
         public string? Protocol => null;
@@ -244,6 +287,7 @@ public sealed class ChannelTests
 
         public nint Receive(byte* into, nint length)
         {
+            Reading?.Invoke(this);
             int given = 0;
             while (given < length)
             {
