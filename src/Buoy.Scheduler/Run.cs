@@ -63,22 +63,16 @@ internal sealed class Run
     }
 
     /// <summary>
-    /// Returns the run that has the decisions: another one where live migrations had to become stops and starts.
+    /// Returns the run that has the decisions: another one where this one's plan waits for itself.
     /// </summary>
     public Run Decide()
     {
-        var grounded = new HashSet<string>(StringComparer.Ordinal);
+        var opener = new CircleOpener();
         for (Run run = this; ; run = Unpack(_reader.Cib, Cluster.Now, _options))
         {
-            foreach (string id in grounded)
-            {
-                run.Cluster.Find(id)?.AllowMigrate = false;
-            }
-
+            opener.Prepare(run.Cluster);
             run.Plan();
-            int before = grounded.Count;
-            grounded.UnionWith(Circles.Open(run.Cluster, run._synapses));
-            if (grounded.Count == before)
+            if (opener.Open(run.Cluster, run._synapses))
             {
                 return run;
             }

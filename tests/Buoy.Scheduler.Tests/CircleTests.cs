@@ -4,7 +4,7 @@ using Buoy.Scheduler.Tests.Rules;
 
 namespace Buoy.Scheduler.Tests;
 
-/// <summary>Clusters on which the original's transition waits for itself (scheduler.md, "The graph").</summary>
+/// <summary>Clusters on which the original's transition waits for itself (scheduler.md, "Circles").</summary>
 public sealed class CircleTests
 {
     private const string Machine = "primitive vm allow-migrate=true; ";
@@ -29,7 +29,58 @@ public sealed class CircleTests
     public void RemoteNode_ThatComesAfterWhatWaitsForIt_IsNotWaitedFor(string lines) =>
         Assert.True(FinishedWork.ComesToRest(SmallCluster.Read(lines.Split("; "))));
 
+    [Theory]
+    [InlineData("primitive a; primitive r remote; location a r INFINITY; order a r")]
+    [InlineData("primitive a; clone c a; primitive vm remote-node=r; order c vm")]
+    [InlineData("primitive a op monitor/10s; primitive r remote; location a n2 9; order a r; on n1 r running; "
+        + "on r a running")]
+    public void Resource_ThatARemoteNodeIsOrderedAfter_RunsElsewhere(string lines)
+    {
+        XElement cib = SmallCluster.Read(lines.Split("; "));
+        GraphAction[] actions = Actions(cib);
+        Assert.DoesNotContain(actions, a => a is { Resource.Id: "a", Node: "r" } and not { Task: "stop" }
+            and not { Task: "monitor", IntervalMs: 0 });
+        Assert.Contains(actions, a => a is { Resource.Id: "a", Task: "start" });
+        Assert.Contains(actions, a => a is { Resource.Id: "r", Task: "start" });
+        Assert.True(FinishedWork.ComesToRest(cib));
+    }
+
     [Fact]
-    public void Orders_ThatContradictEachOther_AreBothKept() => Assert.False(FinishedWork.ComesToRest(SmallCluster.Read(
-        ["primitive a", "primitive b", "primitive r remote", "order a b", "order b a"])));
+    public void RemoteNode_ThatIsOrderedToStopFirst_IsEmptiedFirst() => Assert.Equal(
+        ["a_stop_0", "r_stop_0"],
+        Executed("primitive a target-role=Stopped; primitive r remote; order a r; on n1 r running; on r a running"));
+
+    [Fact]
+    public void Machine_OfAFencedGuest_StopsBeforeWhatWasOnItStartsAgain()
+    {
+        string[] keys = Executed("primitive a; clone c a; primitive vm remote-node=g; order vm c; "
+            + "on n1 vm start monitor/10s=7; on n1 g start; on g a running");
+        Assert.InRange(Array.IndexOf(keys, "vm_stop_0"), 0, Array.IndexOf(keys, "a_start_0"));
+    }
+
+    [Fact]
+    public void Orders_ThatContradictEachOther_BlockWhatTheyAreAboutAndNoMore()
+    {
+        XElement cib = SmallCluster.Read(
+            ["primitive a", "primitive b", "primitive c", "primitive d", "order a b", "order b a", "order b c"]);
+        Transition transition = Scheduler.Compute(cib, WideCib.Now);
+        Synapse only = Assert.Single(transition.Synapses);
+        Assert.Equal((0, "d_start_0"), (only.Id, only.Action.Key));
+        Assert.Contains("a start, b start;", Assert.Single(transition.Problems));
+        Assert.Equal(3, transition.Summary.Count(l => l.EndsWith("due to a circle of orders (blocked)")));
+        Assert.True(FinishedWork.ComesToRest(cib));
+    }
+
+    private static GraphAction[] Actions(XElement cib) =>
+        [.. Scheduler.Compute(cib, WideCib.Now).Synapses.Select(s => s.Action)];
+
+    /// <summary>The starts and stops that agents do, in their order.</summary>
+    private static string[] Executed(string lines)
+    {
+        XElement cib = SmallCluster.Read(lines.Split("; "));
+        IReadOnlyList<string> done = Simulation.Execute(cib, Scheduler.Compute(cib, WideCib.Now), WideCib.Now).Lines;
+        Assert.DoesNotContain(done, l => l.Contains("terminated"));
+        return [.. done.Select(l => l.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .Where(w => w is [_, "Resource", _, _, "start" or "stop", ..]).Select(w => $"{w[3]}_{w[4]}_0")];
+    }
 }

@@ -285,6 +285,7 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf, Func<string,
             ["required", var other, var task] => $"it follows {other}, which has to {task}",
             ["unrunnable", var other, var task] => $"it needs {other}, which cannot {task}",
             ["colocation", "with", var other] => $"it must be with {other}, which cannot start",
+            ["a", "circle", ..] => "it waits for actions whose orders contradict each other",
             ["unrunnable", ..] => "what it needs first cannot be done",
             _ => null,
         };

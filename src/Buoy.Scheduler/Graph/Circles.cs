@@ -1,64 +1,107 @@
 namespace Buoy.Scheduler;
 
 /// <summary>
-/// Actions of a graph that wait for themselves, so that the transition would never end (scheduler.md, "The graph").
+/// Finds the actions of a graph that wait for themselves, so that the transition would never end (scheduler.md,
+/// "Circles"). One walk along the inputs does it, as Tarjan's for strongly connected components.
 /// </summary>
-internal static class Circles
+internal sealed class Circles
 {
-    /// <summary>
-    /// Ends the waiting for remote nodes where it closes a circle. Returns the leafs whose live migration is in one.
-    /// </summary>
-    public static IReadOnlyList<string> Open(Cluster cluster, List<Synapse> synapses)
+    private const int Finished = int.MaxValue;
+    private readonly Cluster _cluster;
+    private readonly List<Synapse> _synapses;
+
+    /// <summary>By synapse: its number on the walk, from 1, and the lowest number that it leads back to.</summary>
+    private readonly int[] _number, _lowest;
+    private readonly Stack<int> _unfinished = [];
+    private readonly Stack<(int Synapse, int Input)> _path = [];
+    private int _visited;
+
+    public Circles(Cluster cluster, List<Synapse> synapses)
     {
-        // Any other circle is one of orders that contradict each other, and only the operator can end that.
-        if (!cluster.Nodes.Exists(n => n.IsRemote) && !synapses.Exists(s => s.Action.Task == "migrate_from"))
+        (_cluster, _synapses) = (cluster, synapses);
+        (_number, _lowest) = (new int[synapses.Count], new int[synapses.Count]);
+        for (int i = 0; i < synapses.Count; i++)
         {
-            return [];
-        }
-
-        Dictionary<int, PlannedAction> caught = Caught(synapses);
-        foreach (PlannedAction then in caught.Values)
-        {
-            then.GraphInputs = [.. then.GraphInputs.Where(
-                id => !caught.TryGetValue(id, out PlannedAction? first) || !IsForRemote(first, then))];
-            synapses[then.SynapseId] = synapses[then.SynapseId] with { Inputs = then.GraphInputs };
-        }
-
-        return caught.Count == 0 ? []
-            : [.. Caught(synapses).Values.Where(a => a.Task == "migrate_from").Select(a => a.Resource!.Id)];
-    }
-
-    /// <summary>A remote node is asked first, and reached before something leaves for it, where that can be.</summary>
-    private static bool IsForRemote(PlannedAction first, PlannedAction then) =>
-        first is { Task: "monitor", IntervalMs: 0, Node.IsRemote: true }
-        || (first is { Task: "start", Resource.Connects: { } remote } && then.Task == "stop" && then.Node != remote);
-
-    /// <summary>What is left when all is taken away that has nothing before it, or nothing after it.</summary>
-    private static Dictionary<int, PlannedAction> Caught(List<Synapse> synapses)
-    {
-        Dictionary<int, PlannedAction> left = synapses.ToDictionary(s => s.Action.Id, s => s.Action.Planned!);
-        (int From, int To)[] Edges() =>
-            [.. left.Values.SelectMany(a => a.GraphInputs.Where(left.ContainsKey).Select(id => (id, a.Id)))];
-        Peel(left, Edges());
-        Peel(left, [.. Edges().Select(e => (e.To, e.From))]);
-        return left;
-    }
-
-    private static void Peel(Dictionary<int, PlannedAction> left, (int From, int To)[] edges)
-    {
-        ILookup<int, int> followers = edges.ToLookup(e => e.From, e => e.To);
-        Dictionary<int, int> waiting = edges.CountBy(e => e.To).ToDictionary();
-        var free = new Stack<int>(left.Keys.Where(id => !waiting.ContainsKey(id)));
-        while (free.TryPop(out int id))
-        {
-            left.Remove(id);
-            foreach (int follower in followers[id])
+            if (_number[i] == 0)
             {
-                if (--waiting[follower] == 0)
-                {
-                    free.Push(follower);
-                }
+                Walk(i);
             }
         }
+    }
+
+    /// <summary>In each, every action waits for every other one.</summary>
+    public List<PlannedAction[]> All { get; } = [];
+
+    /// <summary>The actions in circles, and those that wait for one.</summary>
+    public HashSet<PlannedAction> Stuck { get; } = [];
+
+    /// <summary>The action that an input names.</summary>
+    public PlannedAction Input(int id) => _cluster.Actions[id - 1];
+
+    private void Walk(int start)
+    {
+        Enter(start);
+        while (_path.TryPop(out (int Synapse, int Input) at))
+        {
+            IReadOnlyList<int> inputs = _synapses[at.Synapse].Inputs;
+            if (at.Input == inputs.Count)
+            {
+                Leave(at.Synapse);
+                continue;
+            }
+
+            int before = Input(inputs[at.Input]).SynapseId;
+            if (before >= 0 && _number[before] == 0)
+            {
+                _path.Push(at);
+                Enter(before);
+                continue;
+            }
+
+            _lowest[at.Synapse] = Math.Min(_lowest[at.Synapse], before >= 0 ? _lowest[before] : Finished);
+            _path.Push((at.Synapse, at.Input + 1));
+        }
+    }
+
+    private void Enter(int synapse)
+    {
+        _number[synapse] = _lowest[synapse] = ++_visited;
+        _unfinished.Push(synapse);
+        _path.Push((synapse, 0));
+    }
+
+    private void Leave(int synapse)
+    {
+        if (_lowest[synapse] < _number[synapse])
+        {
+            return;
+        }
+
+        if (_unfinished.Peek() == synapse)
+        {
+            PlannedAction alone = Finish();
+            if (Stuck.Count > 0 && alone.GraphInputs.Select(Input).Any(Stuck.Contains))
+            {
+                Stuck.Add(alone);
+            }
+
+            return;
+        }
+
+        var circle = new List<PlannedAction>();
+        while (_lowest[synapse] != Finished)
+        {
+            circle.Add(Finish());
+        }
+
+        All.Add([.. circle]);
+        Stuck.UnionWith(circle);
+    }
+
+    private PlannedAction Finish()
+    {
+        int synapse = _unfinished.Pop();
+        _lowest[synapse] = Finished;
+        return _synapses[synapse].Action.Planned!;
     }
 }

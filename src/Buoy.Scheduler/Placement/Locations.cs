@@ -287,7 +287,8 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader)
         AddTo(resource, node, score);
     }
 
-    private static void AddTo(Resource resource, Node node, int score)
+    /// <summary>Adds to a node's score for a resource and for the parts that choose for it.</summary>
+    public static void AddTo(Resource resource, Node node, int score)
     {
         resource.Scores.Add(node, score);
         if (resource.Kind == ResourceKind.Clone)

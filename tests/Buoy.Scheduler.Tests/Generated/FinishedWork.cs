@@ -4,7 +4,8 @@ namespace Buoy.Scheduler.Tests.Generated;
 
 /// <summary>
 /// What a cluster does after a transition and a simulation does not: cancelled operations, cleaned-up histories and
-/// fail counts are gone, pending operations have ended, nodes that were to shut down are down.
+/// fail counts are gone, pending operations have ended, nodes that were to shut down are down, and a guest that was
+/// reset remembers no failure.
 /// </summary>
 internal static class FinishedWork
 {
@@ -42,6 +43,10 @@ internal static class FinishedWork
     public static void Apply(XElement cib, Transition transition)
     {
         cib.Descendants("lrm_rsc_op").Where(o => (string?)o.Attribute("op-status") == "-1").Remove();
+
+        // A node keeps one last result of a resource; made-up histories number theirs.
+        cib.Descendants("lrm_resource").Where(r => r.Elements().Any(o => Id(o).EndsWith("_last_0")))
+            .Elements().Where(o => Id(o).Split("_last_") is [_, [>= '1' and <= '9', ..]]).Remove();
         foreach (GraphAction action in transition.Synapses.Select(s => s.Action))
         {
             XElement? state = cib.Descendants("node_state")
@@ -62,6 +67,10 @@ internal static class FinishedWork
                     break;
                 case "clear_failcount":
                     Forgive(state, action);
+                    break;
+                case "stonith" when action.Kind == ActionKind.Pseudo:
+                    state.Descendants("lrm_rsc_op").Where(o => Id(o).EndsWith("_last_failure_0")).Remove();
+                    state.Elements("transient_attributes").Remove();
                     break;
                 case "do_shutdown":
                     state.SetAttributeValue("in_ccm", "false");
@@ -87,6 +96,8 @@ internal static class FinishedWork
             .Where(o => ((string?)o.Attribute("id"))?.EndsWith("_last_failure_0", StringComparison.Ordinal) == true)
             .Remove();
     }
+
+    private static string Id(XElement e) => (string?)e.Attribute("id") ?? "";
 
     private static bool Names(XElement history, GraphAction action) =>
         (string?)history.Attribute("id") is { } id && (id == action.Resource?.Id || id == action.Resource?.LongId);
