@@ -178,7 +178,7 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderBook 
     /// <summary>What failed was another definition.</summary>
     private void ForgetFailures(Resource leaf, Node node)
     {
-        if (_failCounts.Get(leaf, node, effective: true).Count > 0)
+        if (_failCounts.Own(leaf, node, effective: true).Count > 0)
         {
             actions.ClearFailCount(leaf, node, "action definition changed");
         }

@@ -285,7 +285,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
     {
         foreach (PlannedAction action in leaf.Actions.ToArray())
         {
-            if ((action.Pseudo && !action.Migratable) || action.Task is not ("start" or "promote" or "migrate_to"))
+            if (action.Task is not ("start" or "promote" or "migrate_to"))
             {
                 continue;
             }
@@ -337,7 +337,9 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
             {
                 action.Pseudo = true;
                 action.Runnable = true;
-                if (leaf.InBundle is null || node.Kind != NodeKind.Guest)
+                // Whatever a promotable one requires, no other instance is promoted before the fencing.
+                if (node.Kind == NodeKind.Guest ? leaf.InBundle is null
+                    : leaf.Requires >= Requirement.Fencing || leaf.IsPromotable)
                 {
                     orders.Relate(fence, action, OrderKinds.Sequence);
                 }

@@ -174,9 +174,11 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
             return;
         }
 
-        bool starting = Required(leaf, "start"), stopping = Required(leaf, "stop");
+        bool starting = Required(leaf, "start");
+        bool IsGone(Node node) => node is { Unclean: true } or { Online: false } or { NeedsReset: true }
+            && leaf.Actions.Exists(a => a is { Task: "stop", Pseudo: true } && a.Node == node);
         if (!events.ConfirmedPost.Optional
-            && !(starting && (events.Task == "stop" || (events.Task == "demote" && leaf.ActiveOn.Count == 0))))
+            && !(starting && (events.Task == "stop" || (events.Task == "demote" && leaf.ActiveOn.TrueForAll(IsGone)))))
         {
             foreach (PlannedAction recurring in leaf.Actions.Where(a => a.IntervalMs > 0 && a.Task != "cancel")
                 .ToArray())
@@ -189,8 +191,7 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
         {
             foreach (Node node in leaf.ActiveOn)
             {
-                if (node is { Online: true, Unclean: true } or { Online: false }
-                    && leaf.Actions.Any(a => a is { Task: "stop", Pseudo: true } && a.Node == node))
+                if (IsGone(node))
                 {
                     continue;
                 }
@@ -205,10 +206,10 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
             return;
         }
 
-        if (leaf.Assigned is { } at && (starting || !stopping)
+        if (leaf.Assigned is { } at
             && !(at.IsRemote && ActionFactory.Find(leaf, "start", at) is { Runnable: false }))
         {
-            if (!starting || events.Task == "promote")
+            if (events.Task == "promote" || !leaf.Actions.Exists(a => a is { Task: "start", Optional: false }))
             {
                 Operation(leaf, at, events.Task, events.Pre, events.ConfirmedPre);
             }
@@ -266,7 +267,7 @@ internal sealed class NotifyFacts
                 foreach (PlannedAction action in
                     leaf.Actions.Where(a => a.Task == task && !a.Optional && a.Node is not null))
                 {
-                    if (action.Runnable || (task == "stop" && action.Node!.Unclean))
+                    if (action.Runnable || task == "stop")
                     {
                         happening.Add((leaf.Id, action.Node!.Name));
                         _tasks.Add(task);

@@ -136,7 +136,8 @@ internal sealed class RemoteOrders(Cluster cluster, Fencing fencing, OrderBook o
             case "stop" or "demote" or "migrate_to" or "migrate_from":
                 if (!container.Failed)
                 {
-                    Before(action, connection, OrderKinds.Sequence);
+                    // More than a sequence: it holds for the stop that ends a migration too.
+                    Before(action, connection, OrderKinds.Sequence | OrderKinds.GuestAllowed);
                 }
 
                 break;

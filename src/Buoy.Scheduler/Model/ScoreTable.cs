@@ -46,13 +46,15 @@ internal sealed class ScoreTable(List<Node> nodes)
     }
 
     /// <summary>The highest score among the available nodes whose place has this value of an attribute.</summary>
-    public int Best(string attribute, string value)
+    /// <param name="byHost">Whether a bundle's guest stands for its host.</param>
+    public int Best(string attribute, string value, bool byHost)
     {
         int best = -Score.Infinity;
         foreach (Node node in nodes)
         {
             if (this[node] is int score && score > best && node.Available
-                && string.Equals(node.Place.Attribute(attribute), value, StringComparison.OrdinalIgnoreCase))
+                && string.Equals(
+                    (byHost ? node.Place : node).Attribute(attribute), value, StringComparison.OrdinalIgnoreCase))
             {
                 best = score;
             }

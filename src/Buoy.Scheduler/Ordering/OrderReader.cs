@@ -54,7 +54,7 @@ internal sealed class OrderReader(Cluster cluster, ConfigReader reader, ActionFa
         }
 
         OrderKinds kinds = Forward(kind, firstAction, symmetrical);
-        int minimum = first.Kind == ResourceKind.Clone && firstAction is "start" or "promote"
+        int minimum = first.Kind == ResourceKind.Clone
             ? first.Clone?.Min > 0 ? first.Clone.Min : Values.Bool(requireAll) == false ? 1 : 0
             : 0;
         if (minimum > 0 && first.Kind == ResourceKind.Clone)

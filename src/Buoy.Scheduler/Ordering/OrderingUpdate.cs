@@ -33,13 +33,14 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
             Update(action);
         }
 
-        // An inner clone's start sums up what came after it was looked at: where others come before the bundle's own
-        // start, that hears of it once more.
+        // An inner clone's start sums up what came after it was looked at: where other collections come before the
+        // bundle's own start, that hears of it once more.
         foreach (Resource bundle in cluster.Resources.Where(r => r.Bundle?.Inner is not null))
         {
             if (ActionFactory.Find(bundle, "start", null) is { } start
                 && start.Inputs.Exists(
-                    i => i.Kinds != OrderKinds.None && i.First.Resource?.HasAncestor(bundle) == false)
+                    i => i is { Kinds: not OrderKinds.None, First.Resource: { IsLeaf: false } other }
+                        && !other.HasAncestor(bundle))
                 && ActionFactory.Find(bundle.Bundle!.Inner!, "start", null) is { } inner)
             {
                 Update(inner);
@@ -301,7 +302,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
             // An instance that gets no node hears of a partner all the same: on the first of its nodes that has one.
             Resource? partner = node is not null ? On(node)
                 : current ? null
-                : NodeChoice.Sorted(cluster, instance.Leafs().First()).Select(c => On(c.Node))
+                : NodeChoice.Sorted(cluster, instance).Select(c => On(c.Node))
                 .FirstOrDefault(p => p is not null);
             if (partner is null)
             {
@@ -323,7 +324,9 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
 
             string firstTask = PartTask(happened), thenTask = PartTask(then.Task);
             Resource? from = PartInBundle(other, partner, firstTask, first: true);
-            Resource? to = PartInBundle(clone, instance, thenTask, first: false);
+            // The stop of a plain clone's instance comes before the container's, not before what is inside.
+            Resource? to = thenTask == "stop" && other.Bundle is null
+                ? instance : PartInBundle(clone, instance, thenTask, first: false);
             if (from is null || to is null)
             {
                 continue;
@@ -402,9 +405,11 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         var t = new ActionFlags(then);
         bool Has(OrderKinds kind) => (kinds & kind) != 0;
         ActionState thenState = StateOf(then, first.Node);
-        if (then is { Task: "stopped", Resource: { Clone: not null, Parent.Bundle: not null } })
+        if (then is { Task: "stopped", Resource: { Clone: not null, Parent.Bundle: not null } }
+            or { Task: "running", Resource: { Bundle: not null, Managed: false } })
         {
-            // That the inner clone learns of a stop only now is no news to its bundle.
+            // That the inner clone learns of a stop only now is no news to its bundle, and what an unmanaged bundle
+            // could not start is none to what follows it.
             t = new ActionFlags(then);
         }
 
@@ -421,6 +426,12 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         if (Has(OrderKinds.Restart))
         {
             Restart(first, then);
+        }
+
+        if (Has(OrderKinds.NeedFirst) && then is { Optional: false, Resource.Clone: not null })
+        {
+            // Whichever node the instance is on.
+            Unmigrate(first, then);
         }
 
         if (Has(OrderKinds.NeedFirst) && !StateOf(then, first.Node).Optional)
@@ -724,6 +735,11 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
             return;
         }
 
+        if ((resource.InBundle ?? resource) is { Bundle: not null } bundle && !IsUnable(bundle, action.Task))
+        {
+            return;
+        }
+
         for (Resource? part = resource; part is not null; part = part.Parent)
         {
             IEnumerable<Resource> acting = part.Kind == ResourceKind.Clone ? part.Children : part.Leafs();
@@ -735,6 +751,11 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
             BlockDependents(part, action);
         }
     }
+
+    /// <summary>A bundle is judged as a whole: none of its parts can start, nor can the clone inside.</summary>
+    private static bool IsUnable(Resource bundle, string task) =>
+        (bundle.Bundle!.Inner is null || (bundle.Managed && task == "start"))
+        && !bundle.Children.Exists(part => part.Actions.Exists(a => a.Task == task && a.Runnable));
 
     private void BlockDependents(Resource primary, PlannedAction action)
     {

@@ -72,7 +72,7 @@ internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
             return;
         }
 
-        OrderKinds kinds = OrderKinds.Sequence
+        OrderKinds kinds = (order.Kinds == OrderKinds.Anti ? OrderKinds.None : OrderKinds.Sequence)
             | (order.Kinds & (OrderKinds.IfUnmigratable | OrderKinds.SameNode | OrderKinds.Anti | OrderKinds.Load));
         PlannedAction[] thens = order.Then.Action is { } single
             ? [single]
@@ -117,8 +117,9 @@ internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
         Resource? neighbour = interleaved ? NodeChoice.Partner(cluster, probed, after.Resource!) : null;
         foreach (Relation relation in after.Outputs)
         {
+            // What is inside a bundle is reached through its container.
             bool toPart = relation.Then.Resource is { Parent: { } parent } part && parent == after.Resource
-                && parent != probed.Parent && (!interleaved || part == neighbour)
+                && part != parent.Bundle?.Inner && parent != probed.Parent && (!interleaved || part == neighbour)
                 && relation.Then is not { Node: null, Pseudo: false, Optional: true, Shown: false };
             if (toPart || relation.Has(OrderKinds.NeedThen))
             {

@@ -118,7 +118,7 @@ internal static class TransitionSummary
             }
             else if (leaf.Failed)
             {
-                Add("Recover", stop, stop, currentOnly: true);
+                Add("Recover", stop, stop ?? Find(leaf, "stop", null), currentOnly: true);
             }
             else
             {

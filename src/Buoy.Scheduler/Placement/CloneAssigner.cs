@@ -85,7 +85,7 @@ internal sealed partial class CloneAssigner(
         }
 
         Node? nodeA = a.CurrentNode, nodeB = b.CurrentNode;
-        bool allowedA = nodeA is null || a.Scores[nodeA] is >= 0, allowedB = nodeB is null || b.Scores[nodeB] is >= 0;
+        bool allowedA = MayStay(a), allowedB = MayStay(b);
         if (allowedA != allowedB)
         {
             return allowedA ? -1 : 1;
@@ -97,7 +97,12 @@ internal sealed partial class CloneAssigner(
             return priorityB.CompareTo(priorityA);
         }
 
-        if (!allowedA || (nodeA is null && nodeB is null))
+        if (!allowedA)
+        {
+            return IsHeldBack(a).CompareTo(IsHeldBack(b));
+        }
+
+        if (nodeA is null && nodeB is null)
         {
             return 0;
         }
@@ -118,13 +123,15 @@ internal sealed partial class CloneAssigner(
             return failedA ? 1 : -1;
         }
 
-        if (nodeA.ShuttingDown != nodeB.ShuttingDown)
-        {
-            return nodeA.ShuttingDown ? 1 : -1;
-        }
-
         return merger.WishesFor(cluster, clone, b, nodeB).CompareTo(merger.WishesFor(cluster, clone, a, nodeA));
     }
+
+    private static bool MayStay(Resource instance) => instance.CurrentNode is not { } node
+        || (instance.Scores[node] is >= 0 && instance is not { InBundle: not null, TargetRole: ResourceRole.Stopped });
+
+    /// <summary>A group whose first member would take another node, though a later one cannot be stopped.</summary>
+    private static bool IsHeldBack(Resource instance) =>
+        instance.Children is [{ Blocked: false }, ..] && instance.Children.Exists(m => m.Blocked);
 
     private void AssignInstances(Resource clone, List<Resource> instances)
     {

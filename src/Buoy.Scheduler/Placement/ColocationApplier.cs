@@ -177,7 +177,10 @@ internal sealed class ColocationApplier(Cluster cluster)
             return;
         }
 
-        if (clone.Clone!.Promotable && c.PrimaryRole != ResourceRole.Unknown)
+        // Instances find their places beside a bundle's containers, which have no roles.
+        bool byContainers = clone.Bundle is not null && dependent.Collection is not null
+            && !(dependent.IsAssigned && c.DependentRole >= ResourceRole.Unpromoted);
+        if (clone.Clone!.Promotable && c.PrimaryRole != ResourceRole.Unknown && !byContainers)
         {
             ApplyPromotedPrimary(dependent, clone, c);
             return;
@@ -200,6 +203,7 @@ internal sealed class ColocationApplier(Cluster cluster)
                     leaf.Assigned = null;
                     leaf.IsAssigned = true;
                     leaf.NextRole = ResourceRole.Stopped;
+                    Assigner.MarkActionsOfUnassigned(leaf);
                 }
             }
 

@@ -40,10 +40,11 @@ internal static class ColocationLists
 
             foreach (Resource p in Ancestors(resource))
             {
-                // Containers have no roles: where a bundle's instances shall have one is for those inside.
+                // Containers have no roles: between two bundles, where instances shall have one is for those inside.
                 bool container = byPrimary && p.Bundle is not null && resource.IsLeaf && !resource.IsInClone;
                 AddAll(list, Own(p, byPrimary)
-                    .Where(c => !container || c.DependentRole == ResourceRole.Unknown), byPrimary);
+                    .Where(c => !container || c.DependentRole == ResourceRole.Unknown || c.Primary.Bundle is null),
+                    byPrimary);
             }
         }
 

@@ -13,7 +13,7 @@ internal static class ContainerPlacement
 
     public static void Apply(Cluster cluster, ColocationReader colocations)
     {
-        foreach (Resource leaf in cluster.AllLeafs().ToArray())
+        foreach (Resource leaf in cluster.AllLeafs().Where(l => l.Managed).ToArray())
         {
             if (leaf.IsFenceDevice || leaf.Connects is not null || (leaf.Guest is not null && leaf.InBundle is null))
             {

@@ -29,15 +29,16 @@ internal sealed class DependentMerger
 
     /// <summary>
     /// How much what the clone goes with, and what goes with the clone, like an instance to be where it is. Its own
-    /// score there does not count (scheduler case clone-recover-no-shuffle-8).
+    /// score there does not count, a node that is gone or going does (scheduler case clone-recover-no-shuffle-8).
     /// </summary>
     public int WishesFor(Cluster cluster, Resource clone, Resource instance, Node current)
     {
-        var table = new ScoreTable(cluster.Nodes) { [current] = current.BaseScore };
+        bool leaves = current is { IsRemote: false } and ({ ShuttingDown: true } or { Online: false });
+        var table = new ScoreTable(cluster.Nodes) { [current] = leaves ? -Score.Infinity : current.BaseScore };
         foreach (Colocation c in ColocationLists.With(clone))
         {
             Resource primary = c.Primary is { Kind: ResourceKind.Group, Children.Count: > 0 }
-                ? c.Primary.Children[^1] : c.Primary;
+                ? c.Primary.Children[0] : c.Primary;
             AddBest(table, primary, c, instance, c.Score / (float)Score.Infinity, onlyNonNegative: false);
         }
 
@@ -135,7 +136,9 @@ internal sealed class DependentMerger
                 continue;
             }
 
-            int best = table.Best(c.NodeAttribute, node.Place.Attribute(c.NodeAttribute));
+            // A container that is offered a bundle's guest would be on that, not on its host.
+            bool byHost = primary is not { InBundle: not null, IsInClone: false };
+            int best = table.Best(c.NodeAttribute, (byHost ? node.Place : node).Attribute(c.NodeAttribute), byHost);
             if (factor < 0 && best < 0)
             {
                 if (!(primary.Stickiness < -best && AllowedOnExactlyOne(c.Dependent) && c.HasInfluence(dependent)))

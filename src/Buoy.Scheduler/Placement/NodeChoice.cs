@@ -39,6 +39,12 @@ internal static class NodeChoice
     {
         Resource? On(Node node) => clone.Instances.FirstOrDefault(
             i => i.Leafs().First().Assigned == node && !i.Leafs().Any(l => l.Blocked));
+        if (leaf.Assigned is { InBundle: true, Container: { IsAssigned: true, Assigned: null } })
+        {
+            // What is inside a container that gets no node is beside nothing.
+            return null;
+        }
+
         return leaf.Assigned is { } assigned ? On(assigned.Place)
             : Sorted(cluster, leaf).Select(e => On(e.Node)).FirstOrDefault(p => p is not null);
     }

@@ -7,11 +7,18 @@ internal sealed class FailCounts(Cluster cluster)
     /// The count and the time of the last failure; effective counts are 0 once failure-timeout is over, and hold
     /// those of a container's contents.
     /// </summary>
-    public (int Count, DateTimeOffset? Last) Get(Resource leaf, Node node, bool effective)
+    public (int Count, DateTimeOffset? Last) Get(Resource leaf, Node node, bool effective) =>
+        Sum(leaf, node, effective, withContents: effective);
+
+    /// <summary>As <see cref="Get"/>, without what a container holds.</summary>
+    public (int Count, DateTimeOffset? Last) Own(Resource leaf, Node node, bool effective) =>
+        Sum(leaf, node, effective, withContents: false);
+
+    private (int Count, DateTimeOffset? Last) Sum(Resource leaf, Node node, bool effective, bool withContents)
     {
         int count = 0;
         DateTimeOffset? last = null;
-        if (effective && leaf.Contents.Count > 0)
+        if (withContents && leaf.Contents.Count > 0)
         {
             // What fails inside a container, or cannot be reached, speaks against the container.
             foreach (Resource content in leaf.Contents)

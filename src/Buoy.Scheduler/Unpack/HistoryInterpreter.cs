@@ -113,7 +113,9 @@ internal sealed class HistoryInterpreter
         }
 
         bool expired = Expired(entry, rc);
-        if (expired && rc != entry.ExpectedRc && entry.ExpectedRc >= 0)
+
+        // On a node that is to be fenced no monitor can be asked again, so what it found there still counts.
+        if (expired && rc != entry.ExpectedRc && entry.ExpectedRc >= 0 && !(_node.Unclean && entry.IntervalMs > 0))
         {
             entry.DigestSpoilt = entry.IntervalMs > 0;
             Judge(entry, rc, expired);
@@ -241,7 +243,7 @@ internal sealed class HistoryInterpreter
         }
 
         bool neverExpires = entry.IsProbe && entry.Rc is 0 or 7 or 8 or 190 or 191;
-        bool lost = _node is { Unclean: true } or { Kind: NodeKind.Remote, Online: false };
+        bool lost = _node is { Kind: NodeKind.Remote, Online: false };
         if (_leaf.FailureTimeout <= 0 || entry.LastRcChange <= 0 || lost
             || _failCounts.BlocksExpiry(_leaf, entry.Task, entry.IntervalMs))
         {
@@ -254,7 +256,7 @@ internal sealed class HistoryInterpreter
             (int count, _) = _failCounts.Get(_leaf, _node, effective: false);
             (int effective, _) = _failCounts.Get(_leaf, _node, effective: true);
             over = effective == 0;
-            if (over && count > 0)
+            if (over && count > 0 && !_node.Unclean)
             {
                 actions.ClearFailCount(_leaf, _node, "it expired");
             }

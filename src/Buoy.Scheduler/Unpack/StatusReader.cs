@@ -67,7 +67,7 @@ internal sealed class StatusReader
         {
             Node? node = cluster.NodeById((string?)state.Attribute(Id))
                 ?? cluster.NodeByName((string?)state.Attribute("uname"));
-            if (node is not null && (node.IsRemote || node.Online || cluster.FencingOn || cluster.Options.ShutdownLock))
+            if (node is not null && Counts(node))
             {
                 open.Add((state, node));
             }
@@ -112,6 +112,10 @@ internal sealed class StatusReader
         }
     }
 
+    /// <summary>Without fencing, a node that is gone is taken to run nothing.</summary>
+    private bool Counts(Node node) =>
+        node.IsRemote || node.Online || cluster.FencingOn || cluster.Options.ShutdownLock;
+
     private void ReadHistories(XElement state, Node node)
     {
         foreach (XElement history in state.Elements("lrm").Elements("lrm_resources").Elements("lrm_resource"))
@@ -129,7 +133,7 @@ internal sealed class StatusReader
                 .Where(s => (string?)s.Attribute(Id) == node.Id || (string?)s.Attribute("uname") == node.Name)
                 .Elements("lrm").Elements("lrm_resources").Elements("lrm_resource")
                 .FirstOrDefault(e => (string?)e.Attribute(Id) == id);
-            entries = history is null
+            entries = history is null || !Counts(node)
                 ? []
                 : History.Sort(RecordedOperations.Of(history, id));
             _recorded[(id, node)] = entries;
