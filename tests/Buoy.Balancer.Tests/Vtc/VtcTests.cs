@@ -110,7 +110,11 @@ public sealed partial class VtcRuns
     {
         int from = log.IndexOf($"TEST {program} starting", StringComparison.Ordinal);
         int to = from < 0 ? -1 : log.IndexOf("#    top  TEST", from, StringComparison.Ordinal);
-        return from < 0 ? "" : log[from..(to < 0 ? log.Length : to)];
+        string about = from < 0 ? "" : log[from..(to < 0 ? log.Length : to)];
+
+        // Reports are cut, so what failed comes first.
+        var errors = about.Split('\n').Where(static line => line.StartsWith("----", StringComparison.Ordinal));
+        return string.Join('\n', errors.Append(about));
     }
 
     [GeneratedRegex(@"^#    top  TEST (\S+) (passed|FAILED|skipped).*$", RegexOptions.Multiline)]
