@@ -1,7 +1,6 @@
-namespace Buoy.Scheduler;
+using static Buoy.Scheduler.ActionStates;
 
-/// <summary>What an action's state looks like to an ordering; a collection's is a summary of its parts.</summary>
-internal readonly record struct ActionState(bool Optional, bool Runnable);
+namespace Buoy.Scheduler;
 
 /// <summary>Applies all relations until no flag changes (scheduler.md, "Applying relations").</summary>
 internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
@@ -362,14 +361,6 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
     }
 
     /// <summary>
-    /// The parts whose actions make up a collection's task: roles belong to what is inside a bundle's containers.
-    /// </summary>
-    private static IEnumerable<Resource> PartsFor(Resource collection, string task) =>
-        PartTask(task) is "promote" or "demote" && collection.Bundle is { } bundle
-            ? bundle.Replicas.Select(r => r.Child).OfType<Resource>()
-            : collection.Instances;
-
-    /// <summary>
     /// Of a bundle's replica: up is done when what is inside is up, and begins with the container; down the other way
     /// round: in a bundle without a primitive, nothing begins.
     /// </summary>
@@ -633,99 +624,6 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
             action.GiveReason($"{word} {because.Name}");
         }
     }
-
-    /// <summary>
-    /// An action's own flags, or a collection's summary, which it then keeps (scheduler.md, "Collections").
-    /// </summary>
-    private static ActionState StateOf(PlannedAction action, Node? node)
-    {
-        switch (action.Resource?.Kind)
-        {
-            case ResourceKind.Group:
-                return StateOfGroup(action, action.Resource, null);
-            case ResourceKind.Clone or ResourceKind.Bundle:
-                ActionState anywhere = StateOfClone(action, action.Resource, null);
-                return node is null
-                    ? anywhere
-                    : StateOfClone(action, action.Resource, node) with { Runnable = anywhere.Runnable };
-            default:
-                return new ActionState(action.Optional, action.Runnable);
-        }
-    }
-
-    private static ActionState StateOfGroup(PlannedAction action, Resource group, Node? node)
-    {
-        bool optional = true, runnable = true;
-        string task = PartTask(action.Task);
-        foreach (Resource member in group.Children)
-        {
-            if (ActionFactory.Find(member, task, node, 0, exact: false) is { } part)
-            {
-                if (!part.Optional)
-                {
-                    optional = false;
-                    action.Optional = false;
-                }
-
-                if (task != action.Task && !part.Runnable)
-                {
-                    runnable = false;
-                    action.Runnable = false;
-                }
-            }
-            else if (task is not ("stop" or "demote"))
-            {
-                runnable = false;
-            }
-        }
-
-        return new ActionState(optional, runnable);
-    }
-
-    private static ActionState StateOfClone(PlannedAction action, Resource clone, Node? node)
-    {
-        bool optional = true, runnable = false;
-        string happened = action.Confirms ?? action.Task;
-        string task = PartTask(happened);
-        foreach (Resource instance in PartsFor(clone, happened))
-        {
-            Node? here = instance.IsLeaf && instance.Container is null
-                && instance.InBundle is null ? node : null;
-            string partTask = instance.IsLeaf ? task : happened;
-            if (ActionFactory.Find(instance, partTask, here, 0, exact: false) is not { } part)
-            {
-                continue;
-            }
-
-            ActionState state = instance.Kind == ResourceKind.Group
-                ? StateOfGroup(part, instance, node)
-                : StateOf(part, instance.IsLeaf ? null : node);
-            if (!state.Optional)
-            {
-                // A bundle tells of roles only where a change of one was planned, not of one that a restart brings.
-                optional = false;
-                action.Optional &= clone.Bundle is not null && task is "promote" or "demote";
-            }
-
-            runnable |= state.Runnable;
-        }
-
-        if (!runnable && node is null)
-        {
-            action.Runnable = false;
-        }
-
-        return new ActionState(optional, runnable);
-    }
-
-    private static string PartTask(string task) => task switch
-    {
-        "running" => "start",
-        "stopped" => "stop",
-        "promoted" => "promote",
-        "demoted" => "demote",
-        _ => task,
-    };
 
     /// <summary>What must go with a resource that cannot start cannot start either (scheduler.md, "Reasons").</summary>
     private void BlockDependents(PlannedAction action)
