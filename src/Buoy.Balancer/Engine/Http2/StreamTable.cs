@@ -109,7 +109,13 @@ internal sealed class StreamTable
     public Http2Stream? FindAnswered(int id) => _answered is null ? null : Find(_answered, id);
 
     /// <summary>It broke a rule, or was reset.</summary>
-    public void ForgetAnswered(int id) => _answered?.Remove(FindAnswered(id)!);
+    public void ForgetAnswered(int id)
+    {
+        if (FindAnswered(id) is { } answered)
+        {
+            _ = _answered!.Remove(answered);
+        }
+    }
 
     /// <summary>The peer resets a stream as well that we had reset: nothing more can be on its way.</summary>
     public void NotePeersReset(int id)
