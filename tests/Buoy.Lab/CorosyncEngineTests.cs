@@ -32,9 +32,8 @@ public sealed class CorosyncEngineTests
 
         // A machine dies: the other takes over; it comes back and nothing moves.
         string active = c.Holder(), other = c.Other(active);
-        int downs = c.Client.Downs;
         c.World.Crash(active);
-        Assert.True(c.Client.WaitDownAndUp(downs, 30_000), "no answer after the crash\n" + c.Logs());
+        Assert.True(c.Client.WaitUp(30_000), "no answer after the crash\n" + c.Logs());
         Assert.True(other == c.Holder(), "it moved back\n" + c.Logs());
         c.World.Boot(active);
         StartNode(c, active);

@@ -10,11 +10,8 @@ public sealed class FailoverTests
     {
         using var c = LabCluster.Running(LabCluster.WithToken(300));
         string active = c.Holder();
-        int downs = c.Client!.Downs;
         c.World.Crash(active);
-        Assert.True(c.Client.WaitDownAndUp(downs, CrashPatienceMs), "no answer after the crash\n" + c.Logs());
-
-        // An answer that was under way when the node died may have come last.
+        Assert.True(c.Client!.WaitUp(CrashPatienceMs), "no answer after the crash\n" + c.Logs());
         c.WaitFor(() => c.World.Holders().Count == 1, "somebody has the address");
         Assert.Equal(c.Other(active), c.Holder());
         string history = "";
@@ -164,9 +161,9 @@ public sealed class FailoverTests
         using var c = LabCluster.Running(LabCluster.WithToken(300));
         string active = c.Holder(), other = c.Other(active);
         string daemon = c.World.InNode(active, ["cat", "/run/buoy/cluster.pid"]).Output.Trim();
-        int downs = c.Client!.Downs;
         c.World.Signal(active, "STOP", daemon).Require("stop");
-        Assert.True(c.Client.WaitDownAndUp(downs, CrashPatienceMs), "nobody took over\n" + c.Logs());
+        c.WaitFor(() => !c.Online(other).Contains(active) && c.World.Holders().Contains(other), "the other takes over");
+        Assert.True(c.Client!.WaitUp(CrashPatienceMs), "no answer from the other\n" + c.Logs());
         c.World.Buoy(other, null, "crm_resource", "--wait").Require("idle without the sleeper");
         string balancer = c.BalancerPid(other);
         c.World.Signal(active, "CONT", daemon).Require("continue");

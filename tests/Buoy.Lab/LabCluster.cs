@@ -150,7 +150,11 @@ internal sealed class LabCluster : IDisposable
         var clock = Stopwatch.StartNew();
         while (!condition())
         {
-            Assert.True(clock.ElapsedMilliseconds < milliseconds, $"not within {milliseconds} ms: {what()}\n{Logs()}");
+            if (clock.ElapsedMilliseconds >= milliseconds)
+            {
+                Assert.Fail($"not within {milliseconds} ms: {what()}\n{Logs()}");
+            }
+
             Thread.Sleep(50);
         }
     }
@@ -173,7 +177,8 @@ internal sealed class LabCluster : IDisposable
     /// <summary>Last lines of every running daemon, for messages.</summary>
     public string Logs() => string.Join('\n', World.Nodes.Where(World.IsUp).Select(n =>
         $"--- {n}\n"
-        + World.InNode(n, ["sh", "-c", "tail -n 30 /var/log/corosync/corosync.log /var/log/buoy.out"]).Output));
+        + World.InNode(n, ["sh", "-c", "tail -n 30 /var/log/corosync/corosync.log /var/log/buoy.out"]).Output))
+        + (Client is null ? "" : $"\n--- the client: {Client.State}");
 
     public void Dispose()
     {

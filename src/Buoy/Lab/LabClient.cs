@@ -29,7 +29,7 @@ internal sealed record LabInterval(
     IReadOnlyList<string> Via, IReadOnlyList<string> Servers, int LongAlive, int LongEnded);
 
 /// <summary>A line of the client's output: a change of the service as it sees it, or a finished interval.</summary>
-internal sealed record LabClientEvent(string Kind, LabInterval? Interval = null);
+internal sealed record LabClientEvent(string Kind, LabInterval? Interval = null, string? Error = null);
 
 /// <summary>Source-generated JSON of the lab.</summary>
 [JsonSerializable(typeof(LabClientEvent))]
@@ -40,7 +40,7 @@ internal sealed partial class LabJson : JsonSerializerContext;
 /// <summary>
 /// The client on the segment: a new TLS connection with <c>GET /readyz</c> every 10 ms, and watch streams held open. It
 /// prints <c>up</c> and <c>down</c> as the service changes, and an interval's figures for every line "mark NAME" on its
-/// standard input.
+/// standard input. After the line "ask" it prints <c>asked</c>, and <c>up</c> when a request begun later is answered.
 /// </summary>
 internal sealed class LabClient
 {
@@ -64,7 +64,9 @@ internal sealed class LabClient
     private int _alive;
     private int _ended;
     private bool? _up;
-    private long _lastFailedStart;
+
+    /// <summary>When the latest failed request began, or the owner asked. Older successes say nothing of now.</summary>
+    private long _doubtedAt;
 
     private LabClient(IPEndPoint target, int streams, int patienceMs)
     {
@@ -90,6 +92,10 @@ internal sealed class LabClient
             if (line.StartsWith("mark ", StringComparison.Ordinal))
             {
                 client.Print(new LabClientEvent("interval", client.Interval(line[5..])));
+            }
+            else if (line == "ask")
+            {
+                client.Ask();
             }
         }
 
@@ -194,11 +200,10 @@ internal sealed class LabClient
             Monitor.PulseAll(_gate);
             if (error is not null)
             {
-                _lastFailedStart = Math.Max(_lastFailedStart, start);
+                _doubtedAt = Math.Max(_doubtedAt, start);
             }
 
-            // A success that began before the latest failure says nothing of now.
-            if (error is null && start < _lastFailedStart)
+            if (error is null && start < _doubtedAt)
             {
                 return;
             }
@@ -206,8 +211,18 @@ internal sealed class LabClient
             if (_up != (error is null))
             {
                 _up = error is null;
-                Print(new LabClientEvent(_up.Value ? "up" : "down"));
+                Print(new LabClientEvent(_up.Value ? "up" : "down", Error: error));
             }
+        }
+    }
+
+    private void Ask()
+    {
+        lock (_gate)
+        {
+            _doubtedAt = Stopwatch.GetTimestamp();
+            _up = null;
+            Print(new LabClientEvent("asked"));
         }
     }
 

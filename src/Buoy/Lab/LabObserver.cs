@@ -11,7 +11,8 @@ internal sealed class LabObserver : IDisposable
     private readonly object _gate = new();
     private readonly Queue<LabInterval> _intervals = new();
     private bool _up;
-    private int _downs;
+    private int _unansweredAsks;
+    private string? _error;
     private bool _ended;
 
     /// <summary>Starts the client in the world's client host.</summary>
@@ -28,42 +29,42 @@ internal sealed class LabObserver : IDisposable
         _reader.Start();
     }
 
-    /// <summary>Does the service answer, as far as the client knows?</summary>
-    public bool Up
+    /// <summary>What the client knows of the service, for messages.</summary>
+    public string State
     {
         get
         {
             lock (_gate)
             {
-                return _up;
+                return _ended ? "ended" : _up ? "served" : $"not served ({_error ?? "no request has ended"})";
             }
         }
     }
 
-    /// <summary>Waits until the service answers. False: not within <paramref name="milliseconds"/>.</summary>
-    public bool WaitUp(int milliseconds) => Wait(() => _up, milliseconds);
-
-    /// <summary>Waits until the service failed since <paramref name="downsBefore"/> and answers again.</summary>
-    public bool WaitDownAndUp(int downsBefore, int milliseconds) =>
-        Wait(() => _downs > downsBefore && _up, milliseconds);
-
-    /// <summary>How often the service went away so far.</summary>
-    public int Downs
+    /// <summary>
+    /// Waits until a request that begins after this call is answered. False: not within
+    /// <paramref name="milliseconds"/>.
+    /// </summary>
+    public bool WaitUp(int milliseconds)
     {
-        get
+        lock (_gate)
         {
-            lock (_gate)
+            if (_ended)
             {
-                return _downs;
+                return false;
             }
+
+            _unansweredAsks++;
         }
+
+        Tell("ask");
+        return Wait(() => _unansweredAsks == 0 && _up, milliseconds);
     }
 
     /// <summary>Ends the interval, and returns its figures when all requests that began in it have ended.</summary>
     public LabInterval Mark(string name)
     {
-        _process.StandardInput.WriteLine("mark " + name);
-        _process.StandardInput.Flush();
+        Tell("mark " + name);
         if (!Wait(() => _intervals.Count > 0, 30_000))
         {
             throw new LabException("the lab's client does not answer");
@@ -86,6 +87,12 @@ internal sealed class LabObserver : IDisposable
                 _process.Kill(entireProcessTree: true);
             }
         }
+    }
+
+    private void Tell(string line)
+    {
+        _process.StandardInput.WriteLine(line);
+        _process.StandardInput.Flush();
     }
 
     private bool Wait(Func<bool> condition, int milliseconds)
@@ -122,7 +129,11 @@ internal sealed class LabObserver : IDisposable
                         break;
                     case "down":
                         _up = false;
-                        _downs++;
+                        _error = e.Error;
+                        break;
+                    case "asked":
+                        _up = false;
+                        _unansweredAsks--;
                         break;
                     case "interval" when e.Interval is not null:
                         _intervals.Enqueue(e.Interval);
