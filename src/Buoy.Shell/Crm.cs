@@ -301,6 +301,9 @@ public sealed class Crm : IDisposable
     /// <summary>Asks the one at the terminal; null where there is none, or where -F answers.</summary>
     internal bool? Ask(string question) => Force ? null : _terminal?.Ask(question);
 
+    /// <summary>Asks the person at the terminal, also where the command came as arguments.</summary>
+    internal bool AskAtTerminal(string question) => (_terminal ?? new PromptingReader(this)).Ask(question);
+
     private bool EndAll()
     {
         bool good = true;

@@ -156,7 +156,7 @@ public sealed partial class ConfigureSession
     }
 
     /// <summary>Primitives that are active somewhere.</summary>
-    private HashSet<string> Running() => [.. StatusNow().Resources.SelectMany(r => r.Primitives())
+    internal HashSet<string> Running() => [.. StatusNow().Resources.SelectMany(r => r.Primitives())
         .Where(p => p.On.Count > 0).Select(p => p.Id)];
 
     /// <summary>rename OLD NEW</summary>
@@ -534,6 +534,7 @@ public sealed partial class ConfigureSession
 
         try
         {
+            _named.Add(KeyOf(e));
             string section = e.Name == "cluster_property_set" ? "crm_config" : SectionName(e);
             if (update && e.Name != "cluster_property_set" && Find(IdOf(e)) is { } old)
             {

@@ -193,7 +193,7 @@ public sealed partial class ConfigureSession
         }
         else if (a[0] == "push" && !xml)
         {
-            foreach (XElement e in Objects(_cib).Where(o => !_named.Contains(IdOf(o))
+            foreach (XElement e in Objects(_cib).Where(o => !_named.Contains(KeyOf(o))
                 && o.Name.LocalName != "node").ToList())
             {
                 if (e.Parent is not null)
@@ -238,13 +238,28 @@ public sealed partial class ConfigureSession
         return good;
     }
 
-    private bool LoadXml(string text)
+    private bool LoadXml(string text) => ConfigurationOf(text) is { } configuration && LoadXml(configuration);
+
+    /// <summary>Null after an error, which has been told.</summary>
+    private XElement? ConfigurationOf(string text)
     {
         try
         {
             XElement root = XElement.Parse(text);
-            XElement configuration = root.Name == "configuration" ? root : root.Element("configuration")
+            return root.Name == "configuration" ? root : root.Element("configuration")
                 ?? throw new CibException(78, "the XML has no <configuration>");
+        }
+        catch (Exception e) when (e is System.Xml.XmlException or CibException)
+        {
+            _messages.Error(e.Message);
+            return null;
+        }
+    }
+
+    private bool LoadXml(XElement configuration)
+    {
+        try
+        {
             foreach (XElement section in configuration.Elements())
             {
                 _cib.Apply([new CibOperation(CibOperationKind.Modify, Xml: CibText.Compact(section),
@@ -253,7 +268,7 @@ public sealed partial class ConfigureSession
 
             return true;
         }
-        catch (Exception e) when (e is System.Xml.XmlException or CibException)
+        catch (CibException e)
         {
             _messages.Error(e.Message);
             return false;
@@ -267,6 +282,10 @@ public sealed partial class ConfigureSession
             && (string?)d.Attribute("id") == id)
         || (e.Name.LocalName is "primitive" or "template" && (id == Agent(e) || id == (string?)e.Attribute("type")));
 
+    /// <summary>A member is shown in the whole that it is part of.</summary>
+    private static XElement UnitOf(XElement e) => e.AncestorsAndSelf()
+        .First(x => x.Name == "fencing-topology" || x.Parent?.Parent?.Name == "configuration");
+
     /// <summary>A CIB with the chosen objects only.</summary>
     private XElement Part(HashSet<XElement> objects)
     {
@@ -274,9 +293,7 @@ public sealed partial class ConfigureSession
         var configuration = new XElement("configuration", new XElement("crm_config"), new XElement("nodes"),
             new XElement("resources"), new XElement("constraints"));
         root.Add(configuration);
-        // A member is shown in the whole that it is part of.
-        foreach (XElement e in objects.Select(o => o.AncestorsAndSelf().First(x => x.Name == "fencing-topology"
-            || x.Parent?.Parent?.Name == "configuration")).Distinct())
+        foreach (XElement e in objects.Select(UnitOf).Distinct())
         {
             string section = e.Name.LocalName switch
             {

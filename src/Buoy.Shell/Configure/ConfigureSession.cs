@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Cib.Schema;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Language;
 using Buoy.Shell.Status;
@@ -27,7 +28,7 @@ public sealed partial class ConfigureSession
     }
 
     /// <summary>Objects that the text which is loaded has named.</summary>
-    private readonly HashSet<string> _named = [];
+    private readonly HashSet<(bool IsNode, string Id)> _named = [];
 
     /// <summary>Commit in spite of warnings and complaints (-F).</summary>
     public bool Force { get; set; }
@@ -43,6 +44,31 @@ public sealed partial class ConfigureSession
     {
         _base = _source.Query();
         _cib = _base.Clone();
+    }
+
+    /// <summary>The working copy with the cluster's present status, for a simulation.</summary>
+    public CibDocument WithStatus()
+    {
+        CibDocument whole = _source.Query();
+        whole.Edit(root => root.Element("configuration")?.ReplaceWith(new XElement(_cib.Section("configuration")!)));
+        return whole;
+    }
+
+    /// <summary>upgrade [force]: the newest schema.</summary>
+    public bool Upgrade(bool force)
+    {
+        string? schema = (string?)_cib.Root.Attribute("validate-with");
+        if (!force && CibSchema.VersionOf(schema) is { Major: >= 3 })
+        {
+            return true;
+        }
+
+        if (!_cib.Upgrade())
+        {
+            _messages.Info("the configuration is of the newest schema already");
+        }
+
+        return true;
     }
 
     /// <summary>Takes one object-defining command. False after an error, which has been told.</summary>
@@ -86,7 +112,7 @@ public sealed partial class ConfigureSession
     /// <summary>Adds (or, for nodes and options, merges) an element that a command or XML gave.</summary>
     private bool Put(XElement e, string word, bool update)
     {
-        _named.Add(IdOf(e));
+        _named.Add(KeyOf(e));
         switch (e.Name.LocalName)
         {
             case "cluster_property_set":
@@ -422,10 +448,13 @@ public sealed partial class ConfigureSession
         var n => n,
     };
 
-    private static IEnumerable<XElement> Members(XElement e) => e.Elements().Where(c =>
+    internal static string Agent(XElement e) => string.Join(':', new[] { "class", "provider", "type" }
+        .Select(a => (string?)e.Attribute(a)).OfType<string>());
+
+    internal static IEnumerable<XElement> Members(XElement e) => e.Elements().Where(c =>
         c.Name.LocalName is "primitive" or "group");
 
-    private XElement? Resource(string id) => Ids.Resource(id);
+    internal XElement? Resource(string id) => Ids.Resource(id);
 
     /// <summary>The working copy's elements by id.</summary>
     private IdIndex Ids => _ids?.Root == _cib.Section("configuration") ? _ids!
@@ -450,6 +479,9 @@ public sealed partial class ConfigureSession
         "fencing-topology" => "fencing_topology",
         _ => (string?)e.Attribute("id") ?? "",
     };
+
+    /// <summary>A node and a resource may have the same name.</summary>
+    private static (bool IsNode, string Id) KeyOf(XElement e) => (e.Name == "node", IdOf(e));
 
     /// <summary>All objects in the order that show prints them.</summary>
     internal static IEnumerable<XElement> Objects(CibDocument cib)

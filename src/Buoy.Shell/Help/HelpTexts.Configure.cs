@@ -95,10 +95,10 @@ internal static partial class HelpTexts
           > show related:vip
           > show type:primitive and tag:web
         edit [xml] [ID …]
-          Opens the configuration, or the objects named, in $EDITOR.
+          Opens the configuration, or the objects named, in $EDITOR. What you remove there is deleted.
           > edit vip
         filter PROGRAM [ID …]
-          Sends the text through a program and takes what comes back.
+          Sends the text through a program and takes what comes back, as edit does.
           > filter "sed 's/10s/20s/'" vip
         set ID.[OP.][INTERVAL.]NAME VALUE
           Changes one value that is there.

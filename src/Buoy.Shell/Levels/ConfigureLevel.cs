@@ -10,6 +10,8 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
     private ConfigureSession Session =>
         field ??= new ConfigureSession(Crm.Source, Crm.Services, Crm.Messages) { Force = Crm.Force };
 
+    private AgentTrial Trial => new(Session, Crm.Services.Agents, Crm.Messages);
+
     public override string Name => "configure";
 
     public override void Begin() => _ = Session;
@@ -113,7 +115,8 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
                     return false;
                 }
 
-                return Session.Edit(a, Crm.Editor);
+                return Session.Edit(a, Crm.Editor,
+                    () => Crm.AskAtTerminal("Edit or discard changes (yes to edit, no to discard)"));
             case "refresh":
                 Session.Refresh();
                 return true;
@@ -136,11 +139,11 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
             case "upgrade":
                 return Session.Upgrade(Crm.Force || a is ["force"]);
             case "graph":
-                return Session.Graph(a, Crm.Output);
+                return ConfigurationGraph.Write(Session.Cib, a, Crm.Output);
             case "rsctest":
-                return Session.Test(a);
+                return Trial.Test(a);
             case "validate-all" or "validate_all":
-                return a.Count == 1 ? Session.ValidateAll(a[0]) : Arguments("validate-all", "rsc",
+                return a.Count == 1 ? Trial.ValidateAll(a[0]) : Arguments("validate-all", "rsc",
                     "takes exactly 1 arguments", a.Count);
             default:
                 return CrmParser.Commands.Contains(command) ? Session.Define([command, .. a]) : NotSupported(command);
