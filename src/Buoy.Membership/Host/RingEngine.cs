@@ -44,6 +44,7 @@ public sealed partial class RingEngine : IClusterEngine
     private readonly LinkHandler _feed;
     private readonly ulong _incarnation;
     private readonly string _folder;
+    private readonly ExpectedVotesFile _expectedVotes;
     private readonly SpareLink _spare;
     private readonly string _hostName;
     private CorosyncConfig _config;
@@ -86,6 +87,7 @@ public sealed partial class RingEngine : IClusterEngine
         _incarnation = ((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() << 20)
             | (BitConverter.ToUInt32(random) & 0xFFFFF);
         _folder = options.StateFolder ?? Environment.GetEnvironmentVariable("BUOY_STATE") ?? "/var/lib/corosync";
+        _expectedVotes = new ExpectedVotesFile(_folder, line => options.Log(true, line));
         _spare = new SpareLink(_folder, options.Log);
         _transport = new RingTransport(loop, _config, options.Log, a => AddressSegment.IsFloating(_spare.Floating, a))
         {
@@ -283,7 +285,8 @@ public sealed partial class RingEngine : IClusterEngine
         bool alone = _config.Nodes.Count <= 1 && !_config.Quorum.TwoNode;
         _quorum = new VoteQuorum(
             _config.Quorum, LocalNodeId, _self?.Votes ?? _config.Quorum.DefaultVotes,
-            alone ? 0 : EventLoop.Now + _config.Totem.Token, LoadExpected(_folder));
+            alone ? 0 : EventLoop.Now + _config.Totem.Token,
+            _config.Quorum.ExpectedVotesTracking ? _expectedVotes.Load() : 0);
         HearAgain();
         _sync = new ViewSync(LocalNodeId, _quorum);
         _core = new TotemCore(
@@ -694,6 +697,14 @@ public sealed partial class RingEngine : IClusterEngine
         {
             _sink?.OnQuorum(_quorum.Quorate);
             _device?.OnQuorum(_quorum.Quorate);
+        }
+    }
+
+    private void TrackExpected()
+    {
+        if (_config.Quorum.ExpectedVotesTracking)
+        {
+            _expectedVotes.Raise(_quorum!.HighestEver);
         }
     }
 

@@ -1,0 +1,47 @@
+using System.Globalization;
+
+namespace Buoy.Membership.Host;
+
+/// <summary>
+/// expected_votes_tracking (votequorum(5)): the highest expected votes ever seen, in <c>ev_tracking</c> of the state
+/// folder.
+/// </summary>
+internal sealed class ExpectedVotesFile(string folder, Action<string> warn)
+{
+    private readonly string _path = Path.Combine(folder, "ev_tracking");
+    private int _stored;
+
+    /// <summary>0 where there is no file yet.</summary>
+    public int Load()
+    {
+        if (!File.Exists(_path))
+        {
+            return 0;
+        }
+
+        string text = File.ReadAllText(_path).Trim();
+        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _stored) ? _stored
+            : throw new IOException($"{_path}: '{text}'; expected a number of votes. Remove it to begin anew");
+    }
+
+    /// <summary>Stores a number that is higher than the stored one.</summary>
+    public void Raise(int votes)
+    {
+        if (votes <= _stored)
+        {
+            return;
+        }
+
+        try
+        {
+            string beside = _path + ".new";
+            File.WriteAllText(beside, votes.ToString(CultureInfo.InvariantCulture) + "\n");
+            File.Move(beside, _path, overwrite: true);
+            _stored = votes;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            warn($"{_path}: {e.Message} Expected votes are not tracked.");
+        }
+    }
+}
