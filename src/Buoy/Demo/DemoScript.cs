@@ -371,8 +371,8 @@ internal sealed class DemoScript : IDisposable
         _console.Write(table);
         if (_starved)
         {
-            Say("[yellow]The processors of this machine were busy with other work: repeat the demo on a free one for "
-                + "figures that count.[/]");
+            Say("[yellow]The processors of this machine were busy, with the demo's own hosts or with other work. For "
+                + "figures that count, repeat the demo on a free machine or on a larger one.[/]");
         }
 
         if (!_options.Keep)
