@@ -53,6 +53,7 @@ public sealed class EarlyTakeoverTests
     [Fact]
     public void HolderIsCutOffForASecond_StandbyAnswers_GivesBack_AndNoConnectionEnds()
     {
+        // After 1.4 s TCP repeats so late that the client takes a stream for dead.
         const int Streams = 5, CutMs = 1000;
         using var c = LabCluster.Running(streams: Streams);
         string active = c.Holder(), other = c.Other(active);
@@ -61,9 +62,7 @@ public sealed class EarlyTakeoverTests
         c.WaitFor(() => Waits(c, other), "a balancer waits");
         Thread.Sleep(2000);
         _ = c.Client!.Mark("before");
-        c.World.Block(active, true);
-        Thread.Sleep(CutMs);
-        c.World.Block(active, false);
+        c.World.BlockFor(active, CutMs);
         Assert.True(c.Client.WaitUp(PatienceMs), "no answer after the cut\n" + c.Logs());
         c.WaitFor(() => c.World.InNode(other, ["cat", "/var/log/corosync/corosync.log"]).Output
             .Contains("is given back", StringComparison.Ordinal), "the address is given back");

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -327,6 +328,12 @@ internal sealed class LabClient
                 TargetHost = "kubernetes",
                 // The lab's servers make their certificates themselves; the client measures reachability, not identity.
                 RemoteCertificateValidationCallback = static (_, _, _, _) => true,
+                CertificateChainPolicy = new X509ChainPolicy
+                {
+                    TrustMode = X509ChainTrustMode.CustomRootTrust,
+                    RevocationMode = X509RevocationMode.NoCheck,
+                    DisableCertificateDownloads = true,
+                },
             },
             cancel).ConfigureAwait(false);
         return stream;

@@ -22,8 +22,11 @@ internal sealed class LabObserver : IDisposable
     /// <param name="patience">How long it waits for an answer, ms; null: its own.</param>
     public LabObserver(LabWorld world, string program, int streams, int? patience = null)
     {
+        // With OpenSSL's defaults the key exchange is X25519, as kubectl's. Where the machine prefers P-384, a
+        // hundred handshakes a second take two processors, and the client would measure itself.
         _process = world.StartInHost("client",
-            [program, "lab", "client", $"{world.Network.Vip}:{world.Network.Port}", $"{streams}",
+            ["env", "OPENSSL_CONF=/dev/null",
+                program, "lab", "client", $"{world.Network.Vip}:{world.Network.Port}", $"{streams}",
                 .. patience is null ? Array.Empty<string>() : [$"{patience}"]]);
         _reader = new Thread(Read) { IsBackground = true };
         _reader.Start();

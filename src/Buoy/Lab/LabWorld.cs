@@ -218,6 +218,18 @@ internal sealed class LabWorld : IDisposable
     public void Block(string node, bool on) => Script("ip netns exec \"$1\" bridge link set dev \"$2\" state \"$3\"",
         LanName, $"p-n{NumberOf(node)}", on ? "0" : "3");
 
+    /// <summary>
+    /// Blocks a node's port for a while. One process does both steps: on a busy machine the start of a second one
+    /// would make the while much longer.
+    /// </summary>
+    public void BlockFor(string node, int milliseconds) => Script(
+        """
+        ip netns exec "$1" sh -c '
+            { echo "link set dev $1 state 0"; sleep "$2"; echo "link set dev $1 state 3"; } | bridge -batch -
+        ' sh "$2" "$3"
+        """,
+        LanName, $"p-n{NumberOf(node)}", (milliseconds / 1000.0).ToString(CultureInfo.InvariantCulture));
+
     /// <summary>Nodes cannot see each other; client and servers see all of them.</summary>
     public void Split(bool on)
     {
