@@ -63,16 +63,19 @@ internal sealed class Run
     }
 
     /// <summary>
-    /// Returns the run that has the decisions: another one where this one's plan waits for itself.
+    /// Returns the run that has the decisions: another one where this one's plan waits for itself, or restarts
+    /// something for nothing.
     /// </summary>
     public Run Decide()
     {
         var opener = new CircleOpener();
+        var restarts = new NeedlessRestarts();
         for (Run run = this; ; run = Unpack(_reader.Cib, Cluster.Now, _options))
         {
             opener.Prepare(run.Cluster);
+            restarts.Prepare(run.Cluster);
             run.Plan();
-            if (opener.Open(run.Cluster, run._synapses))
+            if (!restarts.Find(run.Cluster) && opener.Open(run.Cluster, run._synapses))
             {
                 return run;
             }

@@ -179,6 +179,9 @@ internal sealed class Resource(string id, string xmlId, ResourceKind kind, Resou
 
     /// <summary>Of a promotable clone: the nodes are chosen, the roles are not.</summary>
     public bool IsDecidingRoles { get; set; }
+    /// <summary>Of a clone: an earlier run found that none of the starts that it plans can happen.</summary>
+    public bool StartsNothing { get; set; }
+
     public int AssignmentValue { get; set; }
 
     // Actions, in the order of creation

@@ -16,6 +16,9 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
     /// </summary>
     private readonly List<PlannedAction> _changedParts = [];
 
+    /// <summary>Actions that cannot run because of a colocation.</summary>
+    private readonly List<PlannedAction> _blocked = [];
+
     public void Run()
     {
         foreach (PlannedAction action in Enumerable.Reverse(cluster.Actions))
@@ -43,6 +46,18 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
                 && ActionFactory.Find(bundle.Bundle!.Inner!, "start", null) is { } inner)
             {
                 Update(inner);
+            }
+        }
+
+        // Nothing may go ahead without what it needs: it would start alone, and again in every transition.
+        for (int i = 0; i < _blocked.Count; i++)
+        {
+            foreach (Relation output in _blocked[i].Outputs.ToArray())
+            {
+                if (output.Has(OrderKinds.Gate) && output.Then is { Runnable: true, Optional: false, Pseudo: false })
+                {
+                    Update(output.Then);
+                }
             }
         }
     }
@@ -293,7 +308,9 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         bool f = false, t = false;
         foreach (Resource instance in clone.Instances)
         {
-            Node? node = current ? instance.CurrentNode : instance.Leafs().First().Assigned;
+            // One that is yet to start waits for what ends on the node that it comes to.
+            Node? node = current && (instance.CurrentNode is not null || then.Task != "start")
+                ? instance.CurrentNode : instance.Leafs().First().Assigned;
             Resource? On(Node place) => other.Instances.FirstOrDefault(
                 i => (current ? i.CurrentNode : i.Leafs().First().Assigned) == place
                     && !i.Leafs().Any(l => l.Blocked));
@@ -305,17 +322,15 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
                 .FirstOrDefault(p => p is not null);
             if (partner is null)
             {
-                if (!current && (kinds & (OrderKinds.NeedThen | OrderKinds.Gate)) != 0
-                    && instance.Leafs().First().Assigned is not null)
+                if (!current && (kinds & (OrderKinds.NeedThen | OrderKinds.Gate)) != 0)
                 {
+                    t |= instance.Leafs().First().Assigned is not null;
                     foreach (Resource leaf in instance.Leafs())
                     {
                         leaf.Assigned = null;
                         leaf.NextRole = ResourceRole.Stopped;
                         Assigner.MarkActionsOfUnassigned(leaf);
                     }
-
-                    t = true;
                 }
 
                 continue;
@@ -409,7 +424,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
             Require(then, first);
         }
 
-        if (Has(OrderKinds.NeedThen) && !state.Optional && !first.Migratable)
+        if (Has(OrderKinds.NeedThen) && !state.Optional && !first.Migratable
+            && !(first.Resource is { StartsNothing: true } && (first.Confirms ?? first.Task) == "running"))
         {
             Require(then, first);
         }
@@ -676,7 +692,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
             action.Runnable = false;
             action.GiveReason($"colocation with {because.Resource!.Id}");
 
-            // What comes after it does not hear of this.
+            // What comes after it hears of this last, when all other reasons are given.
+            _blocked.Add(action);
             BlockDependents(action);
             Update(action);
         }

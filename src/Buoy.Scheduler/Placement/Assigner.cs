@@ -317,6 +317,11 @@ internal sealed class Assigner
             {
                 _merger.Merge(leaf, c, c.Score / (float)Score.Infinity, onlyNonNegative: false);
             }
+            else if (c is { Score: >= Score.Infinity, Dependent.Guest: { } guest })
+            {
+                // Even a machine that has no say cannot follow it onto its own guest.
+                leaf.Scores[guest] = -Score.Infinity;
+            }
         }
     }
 

@@ -34,7 +34,9 @@ internal sealed partial class CloneAssigner(
 
         LogAll(clone);
         List<Resource> instances = Sort(clone, clone.Children);
+        PlaceSwaps? swaps = clone.Clone.NodeMax > 1 ? new PlaceSwaps(instances) : null;
         AssignInstances(clone, instances);
+        swaps?.Undo();
         clone.IsAssigning = false;
         clone.IsAssigned = true;
         if (clone.Clone.Promotable)
@@ -169,10 +171,14 @@ internal sealed partial class CloneAssigner(
                 continue;
             }
 
-            if (count >= options.Max && instance is { Removed: true, IsLeaf: true })
+            if (count >= options.Max && instance.Removed)
             {
                 // One too many has no place, and weighs on no node, even where it cannot be stopped.
-                assigner.Settle(instance, null);
+                foreach (Resource leaf in instance.Leafs())
+                {
+                    assigner.Settle(leaf, null);
+                }
+
                 continue;
             }
 

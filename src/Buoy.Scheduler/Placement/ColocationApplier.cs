@@ -180,14 +180,18 @@ internal sealed class ColocationApplier(Cluster cluster)
         // Instances find their places beside a bundle's containers, which have no roles.
         bool byContainers = clone.Bundle is not null && dependent.Collection is not null
             && !(dependent.IsAssigned && c.DependentRole >= ResourceRole.Unpromoted);
-        if (clone.Clone!.Promotable && c.PrimaryRole != ResourceRole.Unknown && !byContainers)
+
+        // Once it has its node, an instance is asked about roles only where the constraint names one of its own.
+        if (clone.Clone!.Promotable && c.PrimaryRole != ResourceRole.Unknown && !byContainers
+            && !(dependent.IsAssigned && c.DependentRole < ResourceRole.Unpromoted))
         {
             ApplyPromotedPrimary(dependent, clone, c);
             return;
         }
 
+        // What must not be with a bundle avoids all containers: it would flee from one to the next for ever.
         bool paired = clone.Kind == ResourceKind.Bundle
-            ? dependent.Collection is not null
+            ? dependent.Collection is not null && (c.Score > -Score.Infinity || dependent.IsAssigned)
             : dependent.Collection?.Clone is { Interleave: true } mine && mine.NodeMax == clone.Clone.NodeMax;
         if (paired)
         {
@@ -215,7 +219,7 @@ internal sealed class ColocationApplier(Cluster cluster)
             var nodes = new HashSet<Node>();
             foreach (Resource instance in clone.Instances)
             {
-                if (instance.Leafs().First().Assigned is { } node && !instance.Leafs().Any(l => l.Blocked))
+                if (instance.Assigned is { } node && !instance.Leafs().Any(l => l.Blocked))
                 {
                     nodes.Add(node);
                 }
@@ -247,7 +251,7 @@ internal sealed class ColocationApplier(Cluster cluster)
             if (c.DependentRole >= ResourceRole.Unpromoted)
             {
                 Resource? partner = WithRoles(clone).FirstOrDefault(
-                    i => i.PlannedRole() == c.PrimaryRole && i.Leafs().First().Assigned is { } at
+                    i => i.PlannedRole() == c.PrimaryRole && i.Assigned is { } at && !i.Leafs().Any(l => l.Blocked)
                     && dependent.Assigned is { } here && IsSamePlace(at, here, c));
                 if (partner is not null)
                 {

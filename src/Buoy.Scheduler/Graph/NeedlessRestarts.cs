@@ -1,0 +1,39 @@
+namespace Buoy.Scheduler;
+
+/// <summary>
+/// Finds clones that make others restart though none of their instances starts or stops (scheduler.md, "Coming to
+/// rest"). The start that was planned turns out to be impossible, and would be planned again in every transition.
+/// </summary>
+internal sealed class NeedlessRestarts
+{
+    private readonly HashSet<string> _clones = new(StringComparer.Ordinal);
+
+    /// <summary>Tells a run what the earlier ones found.</summary>
+    public void Prepare(Cluster cluster)
+    {
+        foreach (string id in _clones)
+        {
+            cluster.Find(id)?.StartsNothing = true;
+        }
+    }
+
+    /// <summary>Whether the plan has such restarts, which another run leaves out.</summary>
+    public bool Find(Cluster cluster)
+    {
+        int known = _clones.Count;
+        _clones.UnionWith(cluster.Resources
+            .Where(r => r.Clone is not null && !Changes(r).Any() && r.Actions.Exists(RestartsOthers))
+            .Select(r => r.Id));
+        return _clones.Count > known;
+    }
+
+    private static bool RestartsOthers(PlannedAction done) =>
+        done is { Optional: false, Runnable: true } && (done.Confirms ?? done.Task) == "running"
+        && done.Outputs.Exists(o => o.Has(OrderKinds.NeedThen) && o.Then.Resource is { } other
+            && Changes(other).Any(a => a.Task == "start" && a.Resource!.ActiveOn.Contains(a.Node!)
+                && a.Reason == $"required {done.Name}"));
+
+    /// <summary>The starts and stops that will happen.</summary>
+    private static IEnumerable<PlannedAction> Changes(Resource resource) => resource.Leafs().Where(l => l.Managed)
+        .SelectMany(l => l.Actions).Where(a => a is { Task: "start" or "stop", Optional: false, Runnable: true });
+}
