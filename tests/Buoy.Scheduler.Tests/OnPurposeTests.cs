@@ -26,6 +26,22 @@ public sealed class OnPurposeTests
         Plan("option no-quorum-policy=demote", "no quorum", "primitive a", "on n1 a promoted")
             .Select(s => s.Action.Task).Order(StringComparer.Ordinal));
 
+    [Theory]
+    [InlineData("op monitor/10s on-fail=stop")]
+    [InlineData("multiple-active=block op monitor/10s")]
+    public void ExpiredMonitor_WhoseFailureWouldCostMoreThanARestart_IsNotRenewedOnTheOldNode(string words) =>
+        Assert.Equal(
+            ["n2"],
+            Plan($"primitive a failure-timeout=10 {words}", "location a n2 100", "on n1 a start monitor/10s=5")
+                .Where(s => s.Action.IntervalMs > 0).Select(s => s.Action.Node));
+
+    [Fact]
+    public void Clone_UnderWhatCannotBeStopped_IsNotDemoted() => Assert.DoesNotContain(
+        Plan(
+            "primitive a", "clone c a promotable=true", "primitive b",
+            "order c b first-action=promote then-action=start", "on n1 a promoted", "on n1 b stop=1"),
+        s => s.Action.Key == "a_demote_0");
+
     private static IReadOnlyList<Synapse> Plan(params string[] lines) =>
         Scheduler.Compute(SmallCluster.Read(lines), WideCib.Now).Synapses;
 }

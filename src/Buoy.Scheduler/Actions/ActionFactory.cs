@@ -225,8 +225,10 @@ internal sealed class ActionFactory(Cluster cluster)
                 action.Runnable = false;
                 action.GiveReason("quorum freeze", overwrite: true);
                 break;
-            case QuorumPolicy.Demote when resource.IsPromotable && resource.Role > ResourceRole.Stopped
-                && resource.NextRole <= ResourceRole.Unpromoted:
+            case QuorumPolicy.Demote when resource.IsPromotable && resource.Role >= ResourceRole.Unpromoted:
+                // Roles were chosen as with quorum; what runs may go on, but not as promoted.
+                resource.NextRole = resource.NextRole > ResourceRole.Unpromoted
+                    ? ResourceRole.Unpromoted : resource.NextRole;
                 action.Runnable = true;
                 break;
             case QuorumPolicy.Stop or QuorumPolicy.Demote:

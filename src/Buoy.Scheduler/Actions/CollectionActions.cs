@@ -46,6 +46,13 @@ internal sealed class CollectionActions(Cluster cluster, ActionFactory actions, 
         {
             actions.PlanPseudo(group, task, optional: true, runnable: true);
         }
+
+        // A recovery on a node in maintenance is begun, though nobody carries it out.
+        if (group.Children.Exists(m => m is { Failed: true, Blocked: false, Assigned.Maintenance: true }
+            && m.Role <= m.NextRole && ActionFactory.Find(m, "start", m.Assigned) is { Runnable: true }))
+        {
+            ActionFactory.Find(group, "start", null)!.Shown = true;
+        }
     }
 
     private void CreateClone(Resource clone)

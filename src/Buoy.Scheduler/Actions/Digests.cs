@@ -155,7 +155,8 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderBook 
         {
             case DigestVerdict.Reschedule:
                 PlannedAction recurring = actions.Plan(
-                    leaf, entry.Task, entry.Status == OpStatus.Pending ? null : node, optional: true, entry.IntervalMs);
+                    leaf, entry.Task, entry.Status == OpStatus.Pending ? null : node,
+                    optional: !(entry.DigestSpoilt && FailsMildly(leaf, entry)), entry.IntervalMs);
                 recurring.Reschedule = true;
                 recurring.Expired = entry.DigestSpoilt;
                 break;
@@ -174,6 +175,15 @@ internal sealed class Digests(Cluster cluster, ActionFactory actions, OrderBook 
 
         ForgetFailures(leaf, node);
     }
+
+    /// <summary>
+    /// The original renews an expired monitor also on a node that the leaf leaves, where it then finds nothing. That is
+    /// followed only where such a failure costs a restart at most.
+    /// </summary>
+    private bool FailsMildly(Resource leaf, HistoryEntry entry) =>
+        leaf.MultipleActive is MultipleActive.StopStart or MultipleActive.StopUnexpected
+        && OnFailPolicy.Of(cluster, leaf, entry.Task, entry.IntervalMs)
+            is OnFail.Ignore or OnFail.Demote or OnFail.Restart;
 
     /// <summary>What failed was another definition.</summary>
     private void ForgetFailures(Resource leaf, Node node)

@@ -119,13 +119,12 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader)
             $"it failed there {(count >= Score.Infinity ? "for good" : $"{count} times")}, and "
                 + $"{leaf.MigrationThreshold} "
             + "failures are the limit (migration-threshold)", $"crm resource cleanup {leaf.Top.XmlId}");
-        if (alone && !leaf.InGroup)
+        AddTo(alone ? leaf : leaf.Top, node, -Score.Infinity);
+
+        // Unlike a location, this reaches the later members too: their promotion scores there count for nothing.
+        foreach (Resource member in leaf is { InGroup: true, IsPromotable: true } && !alone ? leaf.Top.Leafs() : [])
         {
-            leaf.Scores.Add(node, -Score.Infinity);
-        }
-        else
-        {
-            AddTo(alone ? leaf : leaf.Top, node, -Score.Infinity);
+            member.Scores.Add(node, -Score.Infinity);
         }
     }
 

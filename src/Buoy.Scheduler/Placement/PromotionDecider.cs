@@ -102,7 +102,9 @@ internal sealed class PromotionDecider(
             {
                 if (promote)
                 {
-                    leaf.NextRole = ResourceRole.Promoted;
+                    // What its target role or its being unmanaged has settled for a member stays.
+                    leaf.NextRole = leaf.NextRole == ResourceRole.Unknown || instance.IsLeaf
+                        ? ResourceRole.Promoted : leaf.NextRole;
                 }
                 else if (leaf.NextRole != ResourceRole.Stopped || leaf.Assigned is not null)
                 {
@@ -130,7 +132,7 @@ internal sealed class PromotionDecider(
 
         if (instance.Leafs().Any(l => !l.Managed))
         {
-            return instance.Leafs().Last().Role == ResourceRole.Promoted;
+            return instance.Leafs().All(l => l.Managed || l.Role == ResourceRole.Promoted);
         }
 
         if (instance.Leafs().Any(l => l.Priority < 0)
@@ -140,12 +142,8 @@ internal sealed class PromotionDecider(
             return false;
         }
 
-        return cluster.HasQuorum || cluster.Options.Quorum switch
-        {
-            QuorumPolicy.Demote => false,
-            QuorumPolicy.Freeze => instance.CurrentRole() == ResourceRole.Promoted,
-            _ => true,
-        };
+        return cluster.HasQuorum || cluster.Options.Quorum != QuorumPolicy.Freeze
+            || instance.CurrentRole() == ResourceRole.Promoted;
     }
 
     private int Value(Resource clone, Resource instance)
@@ -174,9 +172,10 @@ internal sealed class PromotionDecider(
         }
 
         instance.Priority = priority;
-        // One that must be with a bundle and finds no container loses its place here.
+        // One that must be with a bundle or an interleaved clone, and finds no partner, loses its place here.
         foreach (Colocation c in ColocationLists.With(clone)
-            .Where(c => c.DependentRole >= ResourceRole.Unpromoted || c.Primary.Bundle is not null))
+            .Where(c => c.DependentRole >= ResourceRole.Unpromoted || c.Primary.Bundle is not null
+                || (clone.Clone!.Interleave && c is { Score: >= Score.Infinity, Primary.Clone: not null })))
         {
             Resource leaf = instance.Leafs().First();
             int saved = leaf.Priority;
@@ -194,7 +193,8 @@ internal sealed class PromotionDecider(
         return next == ResourceRole.Promoted ? Score.Infinity : instance.Priority;
     }
 
-    private static Node? NodeOf(Resource instance) => instance.Leafs().First().Assigned;
+    private static Node? NodeOf(Resource instance) =>
+        instance.Leafs().Select(l => l.Assigned).FirstOrDefault(n => n is not null);
 
     /// <summary>
     /// The promotion score of an instance on a node, where it counts; null where the attribute is missing.
@@ -222,7 +222,7 @@ internal sealed class PromotionDecider(
         {
             Resource clone = instance.Top;
             here = clone.KnownOn.Contains(node)
-                && !clone.Children.Any(i => i.ActiveNodes().Contains(node));
+                && !clone.Leafs().Any(l => l.XmlId == instance.XmlId && l.ActiveOn.Contains(node));
         }
 
         here |= instance.ActiveOn.Count == 0 && instance.KnownOn.IsEmpty;

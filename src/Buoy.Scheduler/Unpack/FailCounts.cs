@@ -65,13 +65,15 @@ internal sealed class FailCounts(Cluster cluster)
         return (count, last);
     }
 
-    /// <summary>A failure of an operation with on-fail=block never expires.</summary>
-    public bool BlocksExpiry(Resource leaf, string task, long intervalMs) =>
-        leaf.Operations.Find(task, intervalMs) is not null
-        && leaf.Operations.Meta(task, intervalMs).GetValueOrDefault("on-fail") == "block";
+    /// <summary>
+    /// A failure of an operation with on-fail=block never expires, unless it is recorded under an instance's number.
+    /// </summary>
+    public static bool BlocksExpiry(History history, HistoryEntry entry) =>
+        entry.Status != OpStatus.Pending && history.Id == history.Resource.XmlId
+        && history.Resource.Operations is var operations && operations.Find(entry.Task, entry.IntervalMs) is not null
+        && operations.Meta(entry.Task, entry.IntervalMs).GetValueOrDefault("on-fail") == "block";
 
     private bool BlocksExpiry(Resource leaf, Node node) => cluster.Histories
         .Where(h => h.Resource == leaf && h.Node == node)
-        .SelectMany(h => h.Entries)
-        .Any(e => e.Rc != e.ExpectedRc && e.Status != OpStatus.Pending && BlocksExpiry(leaf, e.Task, e.IntervalMs));
+        .Any(h => h.Entries.Any(e => e.Rc != e.ExpectedRc && BlocksExpiry(h, e)));
 }

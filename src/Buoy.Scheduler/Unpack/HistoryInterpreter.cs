@@ -245,7 +245,7 @@ internal sealed class HistoryInterpreter
         bool neverExpires = entry.IsProbe && entry.Rc is 0 or 7 or 8 or 190 or 191;
         bool lost = _node is { Kind: NodeKind.Remote, Online: false };
         if (_leaf.FailureTimeout <= 0 || entry.LastRcChange <= 0 || lost
-            || _failCounts.BlocksExpiry(_leaf, entry.Task, entry.IntervalMs))
+            || FailCounts.BlocksExpiry(_history, entry))
         {
             return false;
         }
