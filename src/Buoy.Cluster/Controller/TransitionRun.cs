@@ -14,6 +14,8 @@ internal readonly record struct RunLimits(Func<string, int> OnNode, int Migratio
 /// </summary>
 internal sealed class TransitionRun
 {
+    private const int NotRunning = 7;
+
     private readonly Dictionary<int, GraphAction> _waiting = [];
     private readonly HashSet<int> _confirmed = [];
     private readonly Transition _transition;
@@ -25,6 +27,9 @@ internal sealed class TransitionRun
     private readonly int[] _missing;
     private readonly SortedSet<int> _ready = [];
     private readonly Dictionary<string, int> _onNode = new(StringComparer.Ordinal);
+
+    /// <summary>Resources that this transition stops on a node and does not bring back there.</summary>
+    private readonly HashSet<(string? Resource, string? Node)> _leaving;
     private int _fired;
 
     public TransitionRun(int number, Transition transition, RunLimits limits)
@@ -32,6 +37,7 @@ internal sealed class TransitionRun
         Number = number;
         _transition = transition;
         _limits = limits;
+        _leaving = [.. Places("stop").Except(Places("start")).Except(Places("migrate_from"))];
         _missing = new int[transition.Synapses.Count];
         foreach (var s in transition.Synapses)
         {
@@ -105,7 +111,7 @@ internal sealed class TransitionRun
         while (Aborted is null && Next(from) is { } position)
         {
             var action = _transition.Synapses[position].Action;
-            if (action.Kind == ActionKind.Pseudo)
+            if (action.Kind == ActionKind.Pseudo || WouldMissItsResource(action))
             {
                 _ready.Remove(position);
                 _fired++;
@@ -157,6 +163,18 @@ internal sealed class TransitionRun
         Abort(why);
         return true;
     }
+
+    private IEnumerable<(string? Resource, string? Node)> Places(string task) => _transition.Synapses
+        .Select(static s => s.Action).Where(a => a.Kind == ActionKind.Resource && a.Task == task)
+        .Select(static a => (a.Resource?.Id, a.Node));
+
+    /// <summary>
+    /// The plan renews a monitor whose failure has expired also on a node that the resource leaves, as Pacemaker's
+    /// does. After the stop it would report a failure that is none.
+    /// </summary>
+    private bool WouldMissItsResource(GraphAction a) =>
+        a is { Kind: ActionKind.Resource, Task: "monitor", IntervalMs: > 0, TargetRc: not NotRunning }
+        && _leaving.Contains((a.Resource?.Id, a.Node));
 
     private int? Next(int from)
     {
