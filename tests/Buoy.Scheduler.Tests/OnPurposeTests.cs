@@ -6,6 +6,12 @@ namespace Buoy.Scheduler.Tests;
 /// <summary>Where the original takes a risk that we do not (scheduler.md, "Differences to Pacemaker 3.0.3").</summary>
 public sealed class OnPurposeTests
 {
+    private static readonly string[] s_tooLargeGroup =
+    [
+        "option placement-strategy=minimal", "primitive a", "primitive b needs cpu=2", "group g a b", "node n1 cpu:1",
+        "node n2 cpu:1",
+    ];
+
     [Theory]
     [InlineData("quorum")]
     [InlineData("nothing")]
@@ -41,6 +47,16 @@ public sealed class OnPurposeTests
             "primitive a", "clone c a promotable=true", "primitive b",
             "order c b first-action=promote then-action=start", "on n1 a promoted", "on n1 b stop=1"),
         s => s.Action.Key == "a_demote_0");
+
+    [Theory]
+    [InlineData("n1")]
+    [InlineData("n2")]
+    public void Group_ThatFitsNowhere_KeepsItsNode(string node) =>
+        Assert.DoesNotContain(Plan([.. s_tooLargeGroup, $"on {node} a running"]), s => s.Action.Task == "stop");
+
+    [Fact]
+    public void Group_ThatFitsNowhereAndIsStopped_TakesTheFirstNode() =>
+        Assert.Equal("n1", Plan(s_tooLargeGroup).Single(s => s.Action.Key == "a_start_0").Action.Node);
 
     private static IReadOnlyList<Synapse> Plan(params string[] lines) =>
         Scheduler.Compute(SmallCluster.Read(lines), WideCib.Now).Synapses;

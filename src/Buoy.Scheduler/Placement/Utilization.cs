@@ -72,7 +72,7 @@ internal static class Utilization
                     CultureInfo.InvariantCulture, $"the node has no room: {wanted} {name} needed, {free} free"));
             }
             else if (!anyForAll && score >= 0
-                && (best is null || (CompareCapacity(node, best), Lot(best)).CompareTo((0, Lot(node))) > 0))
+                && (best is null || CompareCapacity(node, best) >= (node == leaf.CurrentNode ? 0 : 1)))
             {
                 best = node;
             }
@@ -80,12 +80,6 @@ internal static class Utilization
 
         return best;
     }
-
-    /// <summary>
-    /// Decides between nodes of equal room, the lowest first. Among up to seven nodes the original is seen to choose
-    /// by their ids in this way, so a cluster that is taken over keeps its resources where they are.
-    /// </summary>
-    private static uint Lot(Node node) => node.Id.Aggregate(0u, (hash, c) => (hash * 31) + c) * 11 % 7;
 
     /// <summary>What the node has too little of; null: it has room.</summary>
     private static (string Name, int Wanted, int Free)? Lack(Node node, Dictionary<string, int> needed)
