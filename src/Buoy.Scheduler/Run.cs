@@ -24,7 +24,8 @@ internal sealed class Run
 
     public Cluster Cluster { get; }
 
-    public static Run Unpack(XElement cib, DateTimeOffset now, SchedulerOptions? o)
+    public static Run Unpack(
+        XElement cib, DateTimeOffset now, SchedulerOptions? o, IReadOnlySet<string>? offGuests = null)
     {
         o ??= new SchedulerOptions();
         var reader = new ConfigReader(cib);
@@ -56,7 +57,7 @@ internal sealed class Run
         NodeReader.ReadConfiguration(cluster, reader);
         var resources = new ResourceReader(cluster, reader);
         resources.ReadAll();
-        var status = new StatusReader(cluster, reader, resources, actions, fencing);
+        var status = new StatusReader(cluster, reader, resources, actions, fencing) { OffGuests = offGuests };
         status.ReadAll();
         CountLimits(cluster);
         return new Run(cluster, reader, actions, fencing, o);
@@ -70,12 +71,14 @@ internal sealed class Run
     {
         var opener = new CircleOpener();
         var restarts = new NeedlessRestarts();
-        for (Run run = this; ; run = Unpack(_reader.Cib, Cluster.Now, _options))
+        var guests = new OffGuests();
+        for (Run run = this; ; run = Unpack(_reader.Cib, Cluster.Now, _options, guests.Names))
         {
             opener.Prepare(run.Cluster);
             restarts.Prepare(run.Cluster);
             run.Plan();
-            if (!restarts.Find(run.Cluster) && opener.Open(run.Cluster, run._synapses))
+            if (!guests.Find(run.Cluster) && !restarts.Find(run.Cluster)
+                && opener.Open(run.Cluster, run._synapses))
             {
                 return run;
             }

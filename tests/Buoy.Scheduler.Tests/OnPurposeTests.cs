@@ -58,6 +58,20 @@ public sealed class OnPurposeTests
     public void Group_ThatFitsNowhereAndIsStopped_TakesTheFirstNode() =>
         Assert.Equal("n1", Plan(s_tooLargeGroup).Single(s => s.Action.Key == "a_start_0").Action.Node);
 
+    [Fact]
+    public void Address_OfAContainerOnAGuest_IsOnTheSameGuest() => Assert.Single(
+        Plan(
+            "nodes n1", "primitive f", "primitive a remote-node=ga",
+            """<bundle id="u"><podman image="i" replicas="2"/><network ip-range-start="10.0.0.1"/></bundle>""",
+            "primitive b remote-node=gb")
+            .Where(s => s.Action.Key is "u-podman-1_start_0" or "u-ip-10.0.0.2_start_0")
+            .GroupBy(s => s.Action.Node), g => g.Count() == 2);
+
+    [Fact]
+    public void Resource_OfARemoteNodeThatIsDown_IsRecoveredUnderShutdownLockToo() => Assert.Contains(
+        Plan("option shutdown-lock=true", "primitive r remote target-role=Stopped", "primitive a", "on r a running"),
+        s => s.Action.Key == "a_start_0");
+
     private static IReadOnlyList<Synapse> Plan(params string[] lines) =>
         Scheduler.Compute(SmallCluster.Read(lines), WideCib.Now).Synapses;
 }

@@ -32,6 +32,17 @@ public sealed class RestTests
         "primitive m remote-node=guest critical=false", "primitive a", "location a guest 100",
         "colocation m a INFINITY");
 
+    [Fact]
+    public void Clone_AfterAStartThatAColocationBlocks_DoesNotRestartForIt() => ComesToRest(
+        "primitive a", "primitive z", "primitive b1", "primitive b2", "group g b1 b2", "primitive d", "clone c d",
+        "colocation a g INFINITY", "order a c", "on n2 b1", "on n2 b2 stop=1");
+
+    [Fact]
+    public void Resource_RecoveredFromAGuestThatStaysOff_IsRecoveredOnce() => ComesToRest(
+        "option stonith-enabled=true", "primitive f stonith:fence_xvm",
+        "primitive m remote-node=guest target-role=Stopped", "primitive a", "on n1 m start monitor/10s=1",
+        "on n1 guest start", "on guest a start");
+
     [Theory]
     [InlineData(202035)]
     [InlineData(306361)]
@@ -40,6 +51,10 @@ public sealed class RestTests
     [InlineData(402989)]
     [InlineData(404256)]
     [InlineData(416506)]
+    [InlineData(508813)]
+    [InlineData(516255)]
+    [InlineData(518084)]
+    [InlineData(518791)]
     public void MadeUpCluster_OnWhichTheOriginalGivesUp_ComesToRest(int seed) => ComesToRest(ClusterMaker.Make(seed));
 
     private static void ComesToRest(params string[] lines) =>

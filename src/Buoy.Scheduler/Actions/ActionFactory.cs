@@ -104,7 +104,9 @@ internal sealed class ActionFactory(Cluster cluster)
             action.Meta["call-id"] = id.ToString(CultureInfo.InvariantCulture);
         }
 
-        if (!node.Online)
+        // The guest of a healthy machine stays in reach while its connection is left as it is.
+        if (!node.Online && node is not
+            { Container: { Failed: false, ActiveOn.Count: > 0 }, Connection: { Managed: false, ActiveOn.Count: > 0 } })
         {
             action.Runnable = false;
         }

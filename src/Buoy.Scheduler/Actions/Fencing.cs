@@ -85,7 +85,7 @@ internal sealed class Fencing(Cluster cluster, ActionFactory actions)
     }
 
     private bool CanFenceHosts(Node guest, List<Node> inside) =>
-        guest.Container?.ActiveOn.All(host => (host.Online && !host.Unclean) || CanFence(host, inside)) ?? false;
+        guest.Container?.ActiveOn.All(host => host.Online || CanFence(host, inside)) ?? false;
 
     public PlannedAction Plan(Node node, bool optional, string? reason, string? action = null)
     {

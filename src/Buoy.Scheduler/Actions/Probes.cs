@@ -108,7 +108,8 @@ internal sealed class Probes(
         if (machine.Role <= ResourceRole.Stopped)
         {
             if (machine.Assigned is not null && (machine.KnownOn.IsEmpty || cluster.Nodes.Exists(
-                n => n is { IsRemote: false, Online: true, Pending: false } && !machine.KnownOn.Contains(n))))
+                n => n is { IsRemote: false, Online: true, Pending: false, Unclean: false }
+                    && !machine.KnownOn.Contains(n))))
             {
                 orders.Add(machine, "monitor", leaf.Top, "start", OrderKinds.Sequence);
             }

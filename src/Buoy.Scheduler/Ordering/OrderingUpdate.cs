@@ -33,6 +33,11 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         foreach (PlannedAction action in Enumerable.Reverse(cluster.Actions))
         {
             Update(action);
+            if (action is { IsFencing: true, Pseudo: true, Runnable: false })
+            {
+                // That a guest cannot be reset is the first reason for all that waits for it.
+                UpdateOutputs(action);
+            }
         }
 
         // An inner clone's start sums up what came after it was looked at: where other collections come before the
@@ -54,13 +59,18 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         {
             foreach (Relation output in _blocked[i].Outputs.ToArray())
             {
-                if (output.Has(OrderKinds.Gate) && output.Then is { Runnable: true, Optional: false, Pseudo: false })
+                if (output.Has(OrderKinds.Gate) && GoesAhead(output.Then))
                 {
                     Update(output.Then);
                 }
             }
         }
     }
+
+    /// <summary>Whether it will be executed; of a collection's event, whether that of a part will.</summary>
+    private static bool GoesAhead(PlannedAction action) => action.Resource is { IsLeaf: false } collection
+        ? action.Runnable && collection.Leafs().Any(l => l.Actions.Exists(a => a.Task == action.Task && GoesAhead(a)))
+        : action is { Runnable: true, Optional: false, Pseudo: false };
 
     private void Update(PlannedAction then)
     {
@@ -412,7 +422,8 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
         bool Has(OrderKinds kind) => (kinds & kind) != 0;
         ActionState thenState = StateOf(then, first.Node);
         if (then is { Task: "stopped", Resource: { Clone: not null, Parent.Bundle: not null } }
-            or { Task: "running", Resource: { Bundle: not null, Managed: false } })
+            || (then is { Task: "running", Resource: { Bundle: not null } bundle }
+                && (!bundle.Managed || cluster is { FencingOn: true, HasFenceDevice: false })))
         {
             // That the inner clone learns of a stop only now is no news to its bundle, and what an unmanaged bundle
             // could not start is none to what follows it.

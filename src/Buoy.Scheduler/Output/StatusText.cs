@@ -395,7 +395,9 @@ public static class StatusText
                     || instance.Leafs().All(l => l.Managed)));
 
             // What ran on a guest that is gone is neither here nor there.
-            bool isActive = instance.ActiveNodes().Any(n => !n.IsRemote || n.Online || n.Unclean || !instance.Managed);
+            bool isActive = instance.ActiveNodes()
+                .Any(n => !n.IsRemote || n.Online || n.Unclean || !instance.Managed
+                    || instance.Leafs().Any(l => l.Blocked));
             if (instance.Removed && !isActive)
             {
                 continue;

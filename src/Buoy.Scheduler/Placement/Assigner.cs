@@ -142,8 +142,7 @@ internal sealed class Assigner
     {
         if (!up)
         {
-            // What is in a bundle stays at its guest, and stops with that.
-            remote.ShuttingDown |= !remote.InBundle;
+            remote.ShuttingDown = true;
             return;
         }
 
@@ -317,13 +316,17 @@ internal sealed class Assigner
             {
                 _merger.Merge(leaf, c, c.Score / (float)Score.Infinity, onlyNonNegative: false);
             }
-            else if (c is { Score: >= Score.Infinity, Dependent.Guest: { } guest })
+            else if (c is { Score: >= Score.Infinity, Dependent.Guest: { } guest } && !HasInstanceOnHost(leaf))
             {
                 // Even a machine that has no say cannot follow it onto its own guest.
                 leaf.Scores[guest] = -Score.Infinity;
             }
         }
     }
+
+    /// <summary>Whether another instance of the leaf's clone has a cluster node, where a machine can join it.</summary>
+    private static bool HasInstanceOnHost(Resource leaf) => leaf.Top.Kind == ResourceKind.Clone
+        && leaf.Top.Children.Exists(i => i.Leafs().All(l => l.Assigned is { IsRemote: false }));
 
     /// <summary>Without a node it stops wherever it is, and neither starts nor is watched.</summary>
     public static void MarkActionsOfUnassigned(Resource leaf)

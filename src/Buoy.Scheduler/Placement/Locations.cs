@@ -198,7 +198,7 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader)
             }
 
             // Where no node fits the rule or the role, exclusive discovery leaves none.
-            MarkExclusive(resource, DiscoveryOf(discovery));
+            MarkExclusive(resource, DiscoveryOf(discovery), role);
 
             foreach ((Node n, int score) in scores)
             {
@@ -339,9 +339,11 @@ internal sealed class Locations(Cluster cluster, ConfigReader reader)
         }
     }
 
-    private static void MarkExclusive(Resource resource, Discovery mode)
+    private static void MarkExclusive(Resource resource, Discovery mode, ResourceRole? role)
     {
-        foreach (Resource part in Parts(resource))
+        // Containers and addresses have no roles: what is said of one does not keep them from being probed.
+        bool whole = resource.Bundle is null || role != ResourceRole.Promoted;
+        foreach (Resource part in whole ? Parts(resource) : [resource])
         {
             part.ExclusiveDiscovery |= mode == Discovery.Exclusive;
         }

@@ -81,7 +81,7 @@ internal static class RemoteState
             }
         }
 
-        if (node.ReadAs > 0 && (connection.ActiveOn.Count > 0 || node.InBundle) && !connection.Managed)
+        if (node.ReadAs > 0 && (connection.ActiveOn.Count > 0 || node.Kind == NodeKind.Guest) && !connection.Managed)
         {
             node.Maintenance = true;
         }

@@ -26,6 +26,9 @@ internal sealed class StatusReader
 
     private int _read;
 
+    /// <summary>Guests whose histories are out of date, by name.</summary>
+    public IReadOnlySet<string>? OffGuests { get; init; }
+
     public void ReadAll()
     {
         XElement? status = reader.Cib.Element("status");
@@ -67,7 +70,7 @@ internal sealed class StatusReader
         {
             Node? node = cluster.NodeById((string?)state.Attribute(Id))
                 ?? cluster.NodeByName((string?)state.Attribute("uname"));
-            if (node is not null && Counts(node))
+            if (node is not null && Counts(node) && OffGuests?.Contains(node.Name) != true)
             {
                 open.Add((state, node));
             }
@@ -103,12 +106,14 @@ internal sealed class StatusReader
             guest.Kind = NodeKind.Remote;
         }
 
-        foreach ((XElement state, Node node) in cluster.FencingOn ? open : [])
+        // A remote node that is down may hold locks; a guest holds none.
+        foreach ((XElement state, Node node) in
+            open.Where(o => cluster.FencingOn || (cluster.Options.ShutdownLock && o.Node.Kind == NodeKind.Remote)))
         {
             node.ReadAs = ++_read;
             NodeReader.ReadAttributes(cluster, reader, state, node);
             RemoteState.Finish(cluster, node, fencing);
-            ReadHistories(state, node);
+            ReadHistories(state, node, onlyStopped: !cluster.FencingOn);
         }
     }
 
@@ -116,11 +121,11 @@ internal sealed class StatusReader
     private bool Counts(Node node) =>
         node.IsRemote || node.Online || cluster.FencingOn || cluster.Options.ShutdownLock;
 
-    private void ReadHistories(XElement state, Node node)
+    private void ReadHistories(XElement state, Node node, bool onlyStopped = false)
     {
         foreach (XElement history in state.Elements("lrm").Elements("lrm_resources").Elements("lrm_resource"))
         {
-            ReadHistory(history, node);
+            ReadHistory(history, node, onlyStopped);
         }
     }
 
@@ -154,7 +159,7 @@ internal sealed class StatusReader
         }
     }
 
-    private void ReadHistory(XElement e, Node node)
+    private void ReadHistory(XElement e, Node node, bool onlyStopped)
     {
         string id = (string?)e.Attribute(Id) ?? "";
         IReadOnlyList<HistoryEntry> entries = History.Sort(RecordedOperations.Of(e, id));
@@ -164,7 +169,9 @@ internal sealed class StatusReader
             _locks.Restore(locked, node, time);
         }
 
-        if (entries.Count == 0)
+        // What seemed to run on a node that is neither reached nor fenced could never be recovered.
+        if (entries.Count == 0
+            || (onlyStopped && entries[^1] is not ({ Task: "stop", Rc: 0 } or { IsProbe: true, Rc: 7 })))
         {
             return;
         }
