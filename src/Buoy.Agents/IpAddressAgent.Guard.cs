@@ -24,8 +24,8 @@ internal sealed partial class IpAddressAgent
     private readonly Dictionary<int, LinkAddress> _stations = [];
     private HashSet<string> _leftRules = [];
 
-    /// <summary>Resources whose old connections, and their balancer, were a former daemon's.</summary>
-    private readonly HashSet<string> _relieved = [];
+    /// <summary>Resources whose old connections were a former daemon's, with the balancers that have them.</summary>
+    private readonly Dictionary<string, IReadOnlyList<int>> _relieved = [];
     private EarlyAddresses? _early;
     private bool _opened;
     private bool _wasSuspicious;
@@ -95,9 +95,9 @@ internal sealed partial class IpAddressAgent
         var waiting = new Waiting(end);
         var guard = Guard(id, p, link, prefix, serves);
         var passage = Passage(id);
-        if (_relieved.Remove(id))
+        if (_relieved.Remove(id, out var balancers))
         {
-            passage.ForgetListeners();
+            passage.ForgetListeners(balancers);
         }
 
         waiting.GivenUp = () => passage.Stop(moves: false, 0);
@@ -176,10 +176,11 @@ internal sealed partial class IpAddressAgent
         }
 
         _leftRules.Remove(id);
+        var drain = KeptDrain.All(options.StateDirectory).FirstOrDefault(k => k.Resource == id);
         bool serves = DrainKeeper.Relieve(options.StateDirectory, id);
         if (serves)
         {
-            _relieved.Add(id);
+            _relieved[id] = drain?.Balancers ?? [];
         }
 
         var guard = new AddressGuardHost(loop, new GuardHostOptions

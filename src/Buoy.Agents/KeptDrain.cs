@@ -25,6 +25,10 @@ public sealed class KeptDrain
 
     public IPAddress Address { get; }
 
+    /// <summary>Numbers of the processes that have the connections.</summary>
+    internal IReadOnlyList<int> Balancers => [.. _balancers.Split(',', StringSplitOptions.RemoveEmptyEntries)
+        .Select(static n => int.Parse(n, CultureInfo.InvariantCulture))];
+
     /// <summary>When the connections are closed at the latest.</summary>
     public long LeftMs => Math.Max(0, DrainTerms.Read(_pidFile) is { } terms ? terms.Until - EventLoop.Now
         : _limitMs - (long)(DateTime.UtcNow - File.GetLastWriteTimeUtc(_pidFile)).TotalMilliseconds);
@@ -64,10 +68,10 @@ public sealed class KeptDrain
     public bool End()
     {
         using var keeper = PidFd.Open(_pid);
-        foreach (string number in _balancers.Split(',', StringSplitOptions.RemoveEmptyEntries))
+        foreach (int pid in Balancers)
         {
             // The number may be another program's by now.
-            using var balancer = PidFd.Open(int.Parse(number, CultureInfo.InvariantCulture));
+            using var balancer = PidFd.Open(pid);
             if (balancer is not null
                 && CommandLine(balancer.Pid).Take(2).Any(static w => Path.GetFileName(w) is "haproxy" or "balancer"))
             {

@@ -56,8 +56,30 @@ public sealed class PlannedMoveTests
         client.AssertNothingLost(c, "it is back");
         c.World.Buoy(other, null, "crm", "node", "standby", other).Require("standby");
         c.WaitIdle();
-        Assert.Equal(active, c.Holder());
+        c.WaitFor(() => c.World.Holders().SequenceEqual([active]), "the address is back");
         client.AssertNothingLost(c, "moved back to a daemon that knows nothing of the old connections");
+    }
+
+    [Fact]
+    public void MoveBack_WhileAFormerDaemonsBalancerStillListens_WaitsForIt()
+    {
+        using var c = Start(out var client);
+        using var _ = client;
+        string active = c.Holder(), other = c.Other(active);
+        c.World.InNode(
+            active,
+            ["sh", "-c", "p=$(cat /run/buoy/cluster.pid); kill $p; while kill -0 $p 2>/dev/null; do sleep 0.02; done"])
+            .Require("stop");
+        c.World.StartDaemon(active);
+        c.WaitFor(() => c.Online(other).Length == 2, "it is back");
+        c.WaitIdle();
+
+        // The keeper would tell its balancer to stop listening: it stands still, as on a busy machine.
+        c.World.InNode(active, ["sh", "-c", "kill -STOP $(cat /run/buoy/drain-*.pid)"]).Require("the keeper");
+        c.World.Buoy(other, null, "crm", "node", "standby", other).Require("standby");
+        c.WaitFor(() => c.Logs().Contains("handover: taken, though", StringComparison.Ordinal),
+            "the address waits as long as it may");
+        c.WaitFor(() => c.World.Holders().SequenceEqual([active]), "the address is back");
     }
 
     [Fact]

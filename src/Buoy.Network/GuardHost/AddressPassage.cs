@@ -59,6 +59,7 @@ public sealed class AddressPassage : IDisposable
     private readonly EventQueue<HandoverEvent> _events;
     private readonly Dictionary<LinkAddress, KernelRelay> _relays = [];
     private readonly List<Action> _settled = [];
+    private readonly List<int> _formerBalancers = [];
     private readonly ClientLedger _ledger = new();
     private readonly IdleConnections _idle;
     private EventLoop.LoopTimer? _ledgerTimer;
@@ -400,16 +401,25 @@ public sealed class AddressPassage : IDisposable
 
     private void Look(bool busy) => Try("open ports", () =>
     {
+        _formerBalancers.RemoveAll(pid => _options.Sockets.ListenersOf(pid).Count == 0);
         var ports = _options.Sockets.OpenPorts(_guard!.Address.Address);
         bool closed = _core.Peers.Values.SelectMany(static p => p.Ports).Any(p => !ports.Contains(p));
         _formerListens &= !closed;
-        Feed(new PortsSeen(_formerListens ? [] : ports, busy));
+        Feed(new PortsSeen(_formerListens || _formerBalancers.Count > 0 ? [] : ports, busy));
     });
 
     /// <summary>
     /// What listens here now is of a daemon before this one and has been told to stop it: it does not count.
     /// </summary>
-    public void ForgetListeners() => _formerListens = true;
+    /// <param name="balancers">
+    /// Its processes. While one listens the kernel gives it a share of new connections, and resets those that it has
+    /// not accepted when it stops.
+    /// </param>
+    public void ForgetListeners(IEnumerable<int> balancers)
+    {
+        _formerListens = true;
+        _formerBalancers.AddRange(balancers);
+    }
 
     private void List()
     {
