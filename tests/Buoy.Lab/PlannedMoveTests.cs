@@ -44,10 +44,7 @@ public sealed class PlannedMoveTests
         using var c = Start(out var client);
         using var _ = client;
         string active = c.Holder(), other = c.Other(active);
-        c.World.InNode(
-            active,
-            ["sh", "-c", "p=$(cat /run/buoy/cluster.pid); kill $p; while kill -0 $p 2>/dev/null; do sleep 0.02; done"])
-            .Require("stop");
+        StopDaemon(c, active);
         Assert.Equal(other, c.Holder());
         client.AssertNothingLost(c, "the cluster is stopped on the active node");
         c.World.StartDaemon(active);
@@ -66,10 +63,7 @@ public sealed class PlannedMoveTests
         using var c = Start(out var client);
         using var _ = client;
         string active = c.Holder(), other = c.Other(active);
-        c.World.InNode(
-            active,
-            ["sh", "-c", "p=$(cat /run/buoy/cluster.pid); kill $p; while kill -0 $p 2>/dev/null; do sleep 0.02; done"])
-            .Require("stop");
+        StopDaemon(c, active);
         c.World.StartDaemon(active);
         c.WaitFor(() => c.Online(other).Length == 2, "it is back");
         c.WaitIdle();
@@ -115,10 +109,7 @@ public sealed class PlannedMoveTests
         using var c = Start(out var client);
         using var _ = client;
         string active = c.Holder(), other = c.Other(active);
-        c.World.InNode(
-            active,
-            ["sh", "-c", "p=$(cat /run/buoy/cluster.pid); kill $p; while kill -0 $p 2>/dev/null; do sleep 0.02; done"])
-            .Require("stop");
+        StopDaemon(c, active);
         Assert.Matches($@"\(on {active}\):\t draining, \d+ connections, 9:\d\d left", Drain("--limit", "599"));
         Drain("--idle");
         c.World.StartDaemon(active);
@@ -265,6 +256,11 @@ public sealed class PlannedMoveTests
             throw;
         }
     }
+
+    private static void StopDaemon(LabCluster c, string node) => c.World.InNode(
+        node,
+        ["sh", "-c", "p=$(cat /run/buoy/cluster.pid); kill $p; while kill -0 $p 2>/dev/null; do sleep 0.02; done"])
+        .Require("stop");
 
     internal sealed class Client : IDisposable
     {
