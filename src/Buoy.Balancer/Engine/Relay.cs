@@ -56,6 +56,10 @@ internal sealed unsafe class Relay<TPoller>(
     private readonly bool[] _free =
         [.. shard.Config.Proxies.Select(p => shard.Plane.State.Reach is not null && Hedges<TPoller>.IsFree(p))];
 
+    /// <summary>The count towards <see cref="SpliceAfter"/> after a copy's read.</summary>
+    /// <param name="first">It was the first read of its turn.</param>
+    public static int FullReadsAfter(int count, bool full, bool first) => full ? count + 1 : first ? 0 : count;
+
     /// <summary>Moves what a link has to its peer until one of them has no more to give or to take.</summary>
     /// <param name="src">The link that is read.</param>
     /// <param name="c">The stream.</param>
@@ -191,15 +195,7 @@ internal sealed unsafe class Relay<TPoller>(
             return Moved.All;
         }
 
-        if (r == want)
-        {
-            src->FullReads++;
-        }
-        else if (first)
-        {
-            src->FullReads = 0;
-        }
-
+        src->FullReads = FullReadsAfter(src->FullReads, full: r == want, first);
         CountReceived(src, c, r);
         int n = (int)r;
         if (src->Mode == InMode.Raw && (c->Hold != null || c->BytesIn == r) && !c->Has(StreamFlags.Http))

@@ -110,27 +110,18 @@ public sealed class TcpTests
         Assert.True(h.Frontend(Counter.BytesSpliced) > 0);
     }
 
-    [Fact]
-    public void Bursts_OfABufferAndAHalf_AreSpliced()
+    /// <summary>Without sockets: how much of a burst a read finds depends on when the sender has a processor.</summary>
+    /// <param name="turns">The reads of each turn: F fills the buffer, h does not.</param>
+    [Theory]
+    [InlineData("FFF", true)]
+    [InlineData("Fh Fh Fh", true)]
+    [InlineData("Fh Fh", false)]
+    [InlineData("Fh Fh h Fh", false)]
+    public void Bursts_ThatFillTheBufferTurnAfterTurn_AreSpliced(string turns, bool spliced)
     {
-        const int burst = 96 * 1024;
-        using var backend = new Backend(s =>
-        {
-            var block = new byte[burst];
-            while (s.Receive(new byte[1]) == 1)
-            {
-                s.Send(block);
-            }
-        });
-        using var h = new Harness([backend.Port]);
-        using var c = h.Connect();
-        for (int i = 0; i < 100; i++)
-        {
-            c.Send([1]);
-            Assert.Equal(burst, Harness.ReadExactly(c, burst).Length);
-        }
-
-        Assert.True(h.Frontend(Counter.BytesSpliced) > 0);
+        int count = turns.Split(' ').SelectMany(static turn => turn.Index()).Aggregate(0, static (before, read) =>
+            Relay<EpollPoller>.FullReadsAfter(before, full: read.Item == 'F', first: read.Index == 0));
+        Assert.Equal(spliced, count >= Relay<EpollPoller>.SpliceAfter);
     }
 
     private static long Largest(string sysctl) =>
