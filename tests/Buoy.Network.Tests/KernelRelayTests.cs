@@ -68,6 +68,37 @@ public sealed class KernelRelayTests
         Assert.Equal("b", Ask(young));
     });
 
+    [Theory]
+    [InlineData("10.9.0.20", 24, "10.9.0.13")]
+    [InlineData("fd09::20", 64, "fd09::13")]
+    public void NewHolder_ThatConnectsFromTheAddress_GetsItsServersAnswers(string text, int bits, string server) =>
+        Segment.Run(() =>
+        {
+            var address = IPAddress.Parse(text);
+            using var a = new Holder(11, address, bits);
+            using var b = new Holder(12, address, bits);
+            using var c = new Holder(13, address, bits);
+            a.Speak();
+            using var old = ConnectFrom(a);
+            b.Prepare(a.Link, a.Host.Do(() => a.Sockets.Flows(address)).All);
+            a.Drain();
+            b.Speak();
+
+            // The server asks anew who has the address, whether the announcement has come or not.
+            c.Host.Do(() => NetNamespace.Ip("neigh flush all"));
+            using var young = ConnectFrom(b);
+            Assert.Equal(["c", "c"], new[] { old, young }.Select(Ask));
+
+            Socket ConnectFrom(Holder holder)
+            {
+                var s = holder.Host.Do(() => new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp));
+                s.ReceiveTimeout = s.SendTimeout = 5000;
+                s.Bind(new IPEndPoint(address, holder == a ? 4000 : 4001));
+                s.Connect(IPAddress.Parse(server), 80);
+                return s;
+            }
+        });
+
     [Fact]
     public void PacketsPassedOn_AreCountedAtBothEnds() => Segment.Run(() =>
     {

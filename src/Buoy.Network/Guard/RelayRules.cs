@@ -14,13 +14,14 @@ namespace Buoy.Network.Guard;
 ///     first packet of a connection: delete it from @old
 ///     in @old: to the station }
 ///   chain late { hook ingress, after pass:      empty once the station has listed everything
-///     first packet of a connection: add it to @new, accept
+///     first packet of a connection, or the answer to one: add it to @new, accept
 ///     in @new: accept
 ///     any other: to the station }
 /// }
 /// </code>
 /// The second chain is for connections that the old holder accepted between its list and the moment in which their
-/// client learnt of the new one: whoever began with this node was seen to begin.
+/// client learnt of the new one: whoever began with this node was seen to begin. Of a connection that this node begins
+/// from the address (<c>source</c>, splicing), the ingress sees the server's answer first.
 /// </summary>
 internal sealed class RelayRules
 {
@@ -84,7 +85,7 @@ internal sealed class RelayRules
         b.AddRule(family, _table, Pass, () =>
         {
             ToAddress(b);
-            First(b);
+            Flags(b, among: Syn | Ack, set: Syn);
             LoadKey(b);
             b.Change(NftBatch.SetChange.Delete, Old, 0);
         });
@@ -107,7 +108,7 @@ internal sealed class RelayRules
         b.AddRule(family, _table, Late, () =>
         {
             ToAddress(b);
-            First(b);
+            Flags(b, among: Syn, set: Syn);
             LoadKey(b);
             b.Change(NftBatch.SetChange.Update, New, 0);
             b.End(NftBatch.Verdict.Accept);
@@ -178,12 +179,11 @@ internal sealed class RelayRules
         b.Compare(0, _to.ToBytes(), equal: false);
     }
 
-    /// <summary>SYN without ACK.</summary>
-    private static void First(NftBatch b)
+    private static void Flags(NftBatch b, byte among, byte set)
     {
         b.Load(NftBase.Transport, FlagsAt, 1, 0);
-        b.Mask(0, [Syn | Ack]);
-        b.Compare(0, [Syn]);
+        b.Mask(0, [among]);
+        b.Compare(0, [set]);
     }
 
     private void LoadKey(NftBatch b)
