@@ -118,11 +118,13 @@ internal sealed partial class HaproxyAgent
         EndSoftly(kept.Process);
     }
 
+    private Kept? Listening(string resourceId) =>
+        _kept.LastOrDefault(k => k.ResourceId == resourceId && k is { Ending: false, Replaced: false });
+
     /// <summary>The balancer that was kept goes on, where it would be started from the same files.</summary>
     private bool Resume(AgentRequest request, HaproxyParameters p)
     {
-        var kept = _kept.LastOrDefault(k => k.ResourceId == request.ResourceId
-            && k is { Ending: false, Replaced: false });
+        var kept = Listening(request.ResourceId);
         if (kept is null || kept.Files.Length == 0 || kept.Files != Files(p) || kept.Process.HangsForMs is not null)
         {
             return false;
@@ -214,7 +216,7 @@ internal sealed partial class HaproxyAgent
     {
         _files[process] = Files(p);
         process.Ended += _ => _files.Remove(process);
-        if (former is not null)
+        if (former is not null && former.Signal(0) && !_kept.Exists(k => k.Process == former))
         {
             var replaced = new Kept(resourceId, former, "");
             _kept.Add(replaced);

@@ -156,7 +156,9 @@ internal sealed partial class HaproxyAgent(EventLoop loop, AgentExecutorOptions 
 
         if (p.BinPath is null)
         {
-            return Launch(request, p, end);
+            // The address may be back already: whoever waits at the kept balancer's sockets would be reset with them.
+            var kept = Listening(request.ResourceId)?.Process;
+            return Launch(request, p, end, kept?.HangsForMs is null ? kept : null);
         }
 
         // A real HAProxy checks its file first: its own message is the exit reason.

@@ -50,20 +50,48 @@ public sealed class HaproxyAgentTests
             MayKeep = static () => true,
             StillNeeded = () => ++looks > 0 && needed,
         };
-        foreach (var request in (AgentRequest[])[Bench.Request(AgentCatalog.Haproxy, "start", attributes: [at]),
-            Bench.Request(AgentCatalog.Haproxy, "stop", attributes: [at, (AddressMove.Successor, "true")])])
-        {
-            Outcome? outcome = null;
-            agent.Start(request, o => outcome = o);
-            bench.Loop.Until(() => outcome is not null);
-            Assert.Equal(0, outcome!.Value.Rc);
-        }
-
+        Succeed(bench, agent, "start", at);
+        Succeed(bench, agent, "stop", at, (AddressMove.Successor, "true"));
         bench.Loop.Until(() => looks > 3);
         Assert.Single(agent.KeptProcesses);
         needed = false;
         bench.Loop.Until(() => File.Exists(at.Value + ".soft"));
         Assert.Empty(agent.KeptProcesses);
+    }
+
+    [Fact]
+    public void Start_FromAChangedFileBesideAKeptBalancer_TakesItsListenersOver()
+    {
+        using var bench = new Bench(Balancer.Replace("trap 'exit 0' TERM",
+            "trap 'exit 0' TERM; trap 'touch \"$3.soft\"' USR1; echo \"$@\" > \"$3.words\""));
+        var at = Configuration(bench, "good");
+        using var agent = new HaproxyAgent(bench.Loop, bench.Options, static (_, _) => { })
+        {
+            MayKeep = static () => true,
+            StillNeeded = static () => true,
+        };
+        Succeed(bench, agent, "start", at);
+        Succeed(bench, agent, "stop", at, (AddressMove.Successor, "true"));
+        int former = Assert.Single(agent.KeptProcesses);
+        File.AppendAllText(at.Value, " and more");
+        Succeed(bench, agent, "start", at);
+        bench.Loop.Until(() => File.Exists(at.Value + ".soft"));
+        Succeed(bench, agent, "stop", at, (AddressMove.Successor, "true"));
+        int[] kept = [.. agent.KeptProcesses];
+        bool gone = false;
+        agent.EndKept(connections: 1, () => gone = true);
+        bench.Loop.Until(() => gone);
+
+        Assert.Contains(" -x ", File.ReadAllText(at.Value + ".words"), StringComparison.Ordinal);
+        Assert.Equal((2, former), (kept.Length, kept[0]));
+    }
+
+    private static void Succeed(Bench bench, HaproxyAgent agent, string task, params (string, string)[] attributes)
+    {
+        Outcome? outcome = null;
+        agent.Start(Bench.Request(AgentCatalog.Haproxy, task, attributes: attributes), o => outcome = o);
+        bench.Loop.Until(() => outcome is not null);
+        Assert.Equal(0, outcome!.Value.Rc);
     }
 
     [Fact]
