@@ -76,7 +76,16 @@ others() {
     case "$p" in */Buoy.Balancer.Tests.csproj | */Buoy.Lab.csproj) ;; *) run "$p" "$(basename "$p" .csproj)" ;; esac
   done
 }
-lab() { for p in "${projects[@]}"; do case "$p" in */Buoy.Lab.csproj) run "$p" Buoy.Lab ;; esac; done; }
+# The lanes are those of tests/Buoy.Lab/Calm.cs.
+lab() {
+  for p in "${projects[@]}"; do
+    case "$p" in */Buoy.Lab.csproj)
+      run "$p" Buoy.Lab --filter-not-trait Lane=1 Lane=2
+      run "$p" Buoy.Lab.lane1 --filter-trait Lane=1 & beside=$!
+      run "$p" Buoy.Lab.lane2 --filter-trait Lane=2; wait; beside= ;;
+    esac
+  done
+}
 
 # The balancer's tests take as long as those of all other rooms together, and both mostly wait: side by side.
 # The lab last: real processes in namespaces want the machine for themselves.

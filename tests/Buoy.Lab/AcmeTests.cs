@@ -3,7 +3,7 @@ using Buoy.Tests;
 namespace Buoy.LabTests;
 
 /// <summary>A pair gets its certificate from Pebble, the test authority of ACME, in a chroot and as nobody.</summary>
-[Collection(Alone.Name)]
+[Collection(Calm.FirstLane)]
 public sealed class AcmeTests
 {
     [Fact]

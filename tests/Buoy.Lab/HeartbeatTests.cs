@@ -7,7 +7,7 @@ namespace Buoy.LabTests;
 /// The heartbeat role among real processes, at a token of 300 ms. That it stops vouching for a daemon that hangs, and
 /// takes leave of one that is killed, is seen in <see cref="GuardTests"/>.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(Calm.SecondLane)]
 public sealed class HeartbeatTests
 {
     private const int Token = 300;

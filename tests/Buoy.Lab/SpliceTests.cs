@@ -7,7 +7,7 @@ namespace Buoy.LabTests;
 /// <summary>
 /// Streams whose bytes are checked, through real clusters: what only passes bytes does not notice who dies.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(Calm.SecondLane)]
 public sealed class SpliceTests
 {
     private const int PatienceMs = 30_000;
