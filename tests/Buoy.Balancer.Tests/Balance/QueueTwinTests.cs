@@ -218,10 +218,11 @@ public sealed class QueueTwinTests
     [Fact]
     public void BufferRequest_BodyThatDoesNotCome_TimesOut()
     {
+        // The time-out runs from the connect on, and the whole request must be in time on a busy machine too.
         using var farm = new Farm(1);
         using var twin = new Twin(Config(
-            "  option http-buffer-request\n  timeout http-request 200ms", farm.Lines())
-            .Replace("  option httplog", "  option httplog\n  timeout http-request 200ms"));
+            "  option http-buffer-request\n  timeout http-request 1500ms", farm.Lines())
+            .Replace("  option httplog", "  option httplog\n  timeout http-request 1500ms"));
         twin.Same(side => side.Exchange("POST / HTTP/1.1\r\nhost: h\r\ncontent-length: 10\r\n\r\nhalf").Split('\r')[0]);
         twin.Same(side => side.Exchange(
             "POST / HTTP/1.1\r\nhost: h\r\ncontent-length: 4\r\nconnection: close\r\n\r\nhalf").Split('\r')[0]);

@@ -1,12 +1,12 @@
-using System.Net;
-using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
+using Buoy.Balancer.Tests.Engine;
 
 namespace Buoy.Balancer.Tests.Control;
 
 /// <summary>The installed HAProxy and our control plane on the same configuration must say the same.</summary>
+[Collection(Alone.Name)]
 public sealed class DifferentialTests
 {
     private const string Defaults = """
@@ -22,13 +22,6 @@ public sealed class DifferentialTests
         $"global\n  nbthread 2\n  maxconn 9980\n  log {d["hlog"]} local0\n" +
         $"  stats socket {d["hs"]} mode 600 level admin\n  stats timeout 30s\n{more}";
 
-    private static int FreePort()
-    {
-        using var s = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        s.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        return ((IPEndPoint)s.LocalEndPoint!).Port;
-    }
-
     /// <summary>Both programs on one configuration with a TCP and an HTTP backend.</summary>
     private sealed class Pair : IDisposable
     {
@@ -40,7 +33,7 @@ public sealed class DifferentialTests
         {
             HaproxyLog = new LogListener(_scratch["hlog"]);
             OurLog = new LogListener(_scratch["olog"]);
-            int fe = FreePort();
+            int fe = Harness.FreePort();
             string logs = healthLogs ? "  option log-health-checks\n" : "";
             string global = Global(_scratch, $"  stats socket {_scratch["hs2"]} mode 600 level user\n");
             _haproxy = new HaproxyRig(_scratch, _scratch["hs"], global + Defaults + $"""

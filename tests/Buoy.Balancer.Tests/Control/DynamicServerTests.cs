@@ -149,7 +149,7 @@ public sealed class DynamicServerTests
         using var scratch = new Scratch();
         using var stays = new Rules.AnsweringServer("stays");
         using var comes = new Rules.AnsweringServer("comes");
-        int port = Rules.RulePair.FreePort();
+        int port = Engine.Harness.FreePort();
         string file = scratch["cfg"];
         File.WriteAllText(file, $"""
             global

@@ -95,19 +95,39 @@ internal sealed class Harness : IDisposable
 
     public long Server(int s, Counter c) => _counters.Sum(_counters.Server(s), c);
 
+    /// <summary>
+    /// A port that nobody has, below those that the kernel gives out: one of these could go to the server or the client
+    /// of another test before it is bound, or while it is to refuse.
+    /// </summary>
     public static int FreePort()
     {
-        while (true)
+        const int First = 20_001, KernelsFirst = 32_768;
+        for (int tries = 0; tries < 100_000; tries++)
         {
-            using var s = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            s.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-            int port = ((IPEndPoint)s.LocalEndPoint!).Port;
+            // By chance, so that two runs on one machine do not go in step.
+            int port = Random.Shared.Next(First, KernelsFirst);
 
             // Listeners share ports (SO_REUSEPORT): two tests with the same one would get each other's connections.
-            if (PortsGiven.TryAdd(port, true))
+            if (PortsGiven.TryAdd(port, true) && CanBind(port))
             {
                 return port;
             }
+        }
+
+        throw new InvalidOperationException("no port is left");
+    }
+
+    private static bool CanBind(int port)
+    {
+        using var s = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            s.Bind(new IPEndPoint(IPAddress.Any, port));
+            return true;
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        {
+            return false;
         }
     }
 
@@ -119,6 +139,14 @@ internal sealed class Harness : IDisposable
         var t = new Thread(() => work()) { IsBackground = true };
         t.Start();
         return t;
+    }
+
+    /// <summary>Returns when every shard has finished what it was doing, and what it was told before.</summary>
+    public void Ping()
+    {
+        var answered = new TaskCompletionSource();
+        Plane.Ping(answered.SetResult);
+        Assert.True(answered.Task.Wait(15_000), "a shard does not answer");
     }
 
     public Socket Connect(int? receiveBuffer = null)

@@ -343,6 +343,9 @@ public sealed class HttpTests
         string end = how == "request" ? "" : "\r\n";
         Assert.StartsWith(status, h.Exchange("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n" + end));
         Assert.Equal(termination, h.Logs.Next().Termination);
+
+        // The line is written while the session still counts.
+        h.Ping();
         Assert.Equal(0, h.Backend(Counter.SessionsCurrent));
     }
 
@@ -511,7 +514,11 @@ public sealed class HttpTests
             return c;
         }).ToArray();
         SpinWait.SpinUntil(() => h.Backend(Counter.QueueCurrent) == Waiting - 1, 15_000);
+        h.Ping();
         Assert.Equal(Waiting - 1, h.Backend(Counter.QueueMax));
+
+        // A connection that the server has not taken yet would be reset with its listener.
+        Assert.True(SpinWait.SpinUntil(() => backend.Connections == 1, 15_000));
         backend.StopAccepting();
         go.Set();
         var answers = clients.Select(c => Harness.ReadToEnd(c)[9..12]).CountBy(a => a).ToDictionary();

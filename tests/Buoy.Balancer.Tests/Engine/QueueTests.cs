@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.State;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Tests.Engine;
 
@@ -26,9 +27,9 @@ public sealed class QueueTests
         Harness.ReadExactly(clients[0], 1);
         for (int i = 1; i <= Count; i++)
         {
-            // Who comes in the same millisecond has no order.
-            long before = Environment.TickCount64;
-            SpinWait.SpinUntil(() => Environment.TickCount64 > before + 1);
+            // Who comes in the same millisecond has no order. By the shards' clock: TickCount64 goes in leaps.
+            long before = DataSyscalls.MonotonicMs();
+            SpinWait.SpinUntil(() => DataSyscalls.MonotonicMs() > before + 1);
             clients.Add(h.Connect());
             clients[i].Send("x"u8);
             SpinWait.SpinUntil(() => h.Backend(Counter.QueueCurrent) == i, 15_000);

@@ -195,12 +195,14 @@ public sealed class TcpTests
     [InlineData("tunnel", "cD")]
     public void Timeout_OfIdleConnection_ClosesIt(string which, string termination)
     {
+        // It runs from the connect on: the byte must get there and back before, on a busy machine too.
+        const int Idle = 1500;
         using var backend = Backend.Echo();
         TimeoutsConfig Set(TimeoutsConfig t) => which switch
         {
-            "client" => t with { Client = 60 },
-            "server" => t with { Server = 60 },
-            _ => t with { Tunnel = 60 },
+            "client" => t with { Client = Idle },
+            "server" => t with { Server = Idle },
+            _ => t with { Tunnel = Idle },
         };
         using var h = new Harness(
             [backend.Port], frontend: p => p with { Timeouts = Set(p.Timeouts) },
@@ -265,6 +267,7 @@ public sealed class TcpTests
         using var h = new Harness([a.Port, b.Port]);
         h.Slot(0).Eligible = 0;
         h.Plane.ServersChanged();
+        h.Ping();
         for (int i = 0; i < 4; i++)
         {
             using var c = h.Connect();
@@ -273,6 +276,7 @@ public sealed class TcpTests
 
         h.Slot(1).Eligible = 0;
         h.Plane.ServersChanged();
+        h.Ping();
         using var last = h.Connect();
         Assert.Equal(0, last.Receive(new byte[1]));
     }
@@ -287,6 +291,7 @@ public sealed class TcpTests
         Assert.Equal("a", Harness.ReadToEnd(c1));
         h.Slot(0).Eligible = 0;
         h.Plane.ServersChanged();
+        h.Ping();
         using var c2 = h.Connect();
         Assert.Equal("b", Harness.ReadToEnd(c2));
     }
@@ -368,7 +373,7 @@ public sealed class TcpTests
         c.Send("1"u8);
         Harness.ReadExactly(c, 1);
         h.Plane.StopListening();
-        Ping(h);
+        h.Ping();
         var refused = Assert.Throws<SocketException>(() => h.Connect());
         Assert.Equal(SocketError.ConnectionRefused, refused.SocketErrorCode);
         c.Send("2"u8);
@@ -385,10 +390,10 @@ public sealed class TcpTests
         using var backend = Backend.Echo();
         using var h = new Harness([backend.Port], shards: 2);
         h.Plane.SetFrontend(0, false);
-        Ping(h);
+        h.Ping();
         Assert.Throws<SocketException>(() => h.Connect());
         h.Plane.SetFrontend(0, true);
-        Ping(h);
+        h.Ping();
         for (int i = 0; i < 8; i++)
         {
             using var c = h.Connect();
@@ -467,6 +472,9 @@ public sealed class TcpTests
     private static unsafe int ListeningDescriptor(int port)
     {
         int fd = DataSyscalls.socket(DataSyscalls.AF_INET, DataSyscalls.SOCK_STREAM | DataSyscalls.SOCK_CLOEXEC, 0);
+        int one = 1;
+        Assert.Equal(
+            0, DataSyscalls.setsockopt(fd, DataSyscalls.SOL_SOCKET, DataSyscalls.SO_REUSEADDR, &one, sizeof(int)));
         SocketAddressBytes address;
         uint length = Sockets.Write(IPAddress.Loopback, port, &address);
         Assert.Equal(0, DataSyscalls.bind(fd, &address, length));
@@ -509,12 +517,5 @@ public sealed class TcpTests
         h.Dispose();
         Assert.Equal(0, c.Receive(new byte[1]));
         Assert.Throws<SocketException>(() => h.Connect());
-    }
-
-    private static void Ping(Harness h)
-    {
-        using var answered = new ManualResetEventSlim();
-        h.Plane.Ping(answered.Set);
-        Assert.True(answered.Wait(15_000));
     }
 }

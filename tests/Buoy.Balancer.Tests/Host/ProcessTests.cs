@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using Buoy.Balancer.Tests.Engine;
 using Buoy.Linux;
 using Buoy.Tests;
 
@@ -12,7 +13,7 @@ public sealed class ProcessTests : IDisposable
 {
     private const int BadConfiguration = 1;
     private readonly string _folder = Directory.CreateTempSubdirectory("buoy-host").FullName;
-    private readonly int _port = FreePort();
+    private readonly int _port = Harness.FreePort();
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
@@ -139,7 +140,7 @@ public sealed class ProcessTests : IDisposable
         Assert.Equal('R', Fifo("ready").ReadByte());
         string second = Config().Replace("cfg", "second");
         File.WriteAllText(
-            second, File.ReadAllText(Path.Combine(_folder, "cfg")).Replace($":{_port}", $":{FreePort()}"));
+            second, File.ReadAllText(Path.Combine(_folder, "cfg")).Replace($":{_port}", $":{Harness.FreePort()}"));
         using var next = Start(second, $"-db -sf {old.Id}");
         Assert.Equal(0, End(old).Code);
         ProcessControl.Kill(next.Id, ProcessControl.SigTerm);
@@ -167,13 +168,6 @@ public sealed class ProcessTests : IDisposable
         string[] args = arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(code, Buoy.Balancer.Host.BalancerProgram.Run(args, new FakeParts(), [], text, text));
         Assert.Contains(said, text.ToString());
-    }
-
-    private static int FreePort()
-    {
-        using var l = new TcpListener(IPAddress.Loopback, 0);
-        l.Start();
-        return ((IPEndPoint)l.LocalEndpoint).Port;
     }
 
     private static string[] Stopped(string error) =>

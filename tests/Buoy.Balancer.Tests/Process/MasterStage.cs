@@ -24,7 +24,7 @@ internal sealed partial class MasterStage : IDisposable
     private MasterStage(string? original)
     {
         _original = original;
-        Port = Stage.FreePort();
+        Port = Engine.Harness.FreePort();
         Echo = new EchoServer("echo");
         WriteConfig();
     }

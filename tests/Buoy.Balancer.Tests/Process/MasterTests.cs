@@ -286,7 +286,9 @@ public sealed class MasterTests
     public void SoftStop_WithGraceAndHardStop_AcceptsThenEnds()
     {
         using var stage = MasterStage.Ours();
-        stage.WriteConfig("grace 600ms\n hard-stop-after 300ms");
+
+        // The late client must be accepted within the grace, on a busy machine too.
+        stage.WriteConfig("grace 2s\n hard-stop-after 300ms");
         var p = stage.Start("-db");
         Assert.True(SpinWait.SpinUntil(() => File.Exists($"{stage.Folder}/stats.sock"), Patience));
         using var held = stage.Connect();

@@ -6,6 +6,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
+using Buoy.Balancer.Tests.Engine;
 using Buoy.Linux;
 using Buoy.Tests;
 
@@ -58,7 +59,7 @@ internal sealed partial class Stage : IDisposable
             Answers[name + ".buoy.invalid"] = true;
         }
 
-        (ApiPort, StatsPort, HttpPort) = (FreePort(), FreePort(), FreePort());
+        (ApiPort, StatsPort, HttpPort) = (Harness.FreePort(), Harness.FreePort(), Harness.FreePort());
         _own = _own.AddRange(
             [(Folder, "DIR"), ($":{ApiPort}", ":API"), ($":{StatsPort}", ":STATS"), ($":{HttpPort}", ":HTTP")]);
         _own = _own.AddRange(Names.Select(n => ($"{_servers[n].Port}", n.ToUpperInvariant())));
@@ -264,13 +265,6 @@ internal sealed partial class Stage : IDisposable
         }
 
         Directory.Delete(Folder, recursive: true);
-    }
-
-    public static int FreePort()
-    {
-        using var l = new TcpListener(IPAddress.Loopback, 0);
-        l.Start();
-        return ((IPEndPoint)l.LocalEndpoint).Port;
     }
 
     private string Rewritten(string seed)

@@ -21,7 +21,7 @@ internal sealed class Victim : IDisposable
 
     public Victim(string config, string global = "")
     {
-        HttpPort = Stage.FreePort();
+        HttpPort = Engine.Harness.FreePort();
         string text = $"""
             global
              nbthread 2

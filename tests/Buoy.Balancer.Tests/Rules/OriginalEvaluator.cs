@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Balancer.Tests.Control;
+using Buoy.Balancer.Tests.Engine;
 using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Rules;
@@ -95,7 +96,7 @@ internal sealed partial class OriginalEvaluator
     private void Run(
         IReadOnlyList<ExpressionCase> cases, List<int> good, Scratch scratch, string request, string[] results)
     {
-        int port = FreePort();
+        int port = Harness.FreePort();
         var lines = Head(port).ToList();
         foreach (int i in good)
         {
@@ -202,13 +203,6 @@ internal sealed partial class OriginalEvaluator
 
         string text = s.ToString();
         return text.EndsWith(' ') ? text[..^1] + "%20" : text;
-    }
-
-    private static int FreePort()
-    {
-        using var s = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        s.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        return ((IPEndPoint)s.LocalEndPoint!).Port;
     }
 
     [GeneratedRegex(@"ALERT\].*?parsing \[[^]]*:(\d+)\] : error detected (?:while parsing ACL 'a'|in frontend 'f' while parsing '[^']*' rule) : (.*)")]

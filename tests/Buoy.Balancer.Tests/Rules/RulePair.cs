@@ -7,6 +7,7 @@ using Buoy.Balancer.Engine;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.State;
+using Buoy.Balancer.Tests.Engine;
 using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Rules;
@@ -103,10 +104,10 @@ internal sealed partial class RulePair
         using var two = new AnsweringServer("s2");
         try
         {
-            int port = FreePort();
+            int port = Harness.FreePort();
             string Filled(string text) => text.Replace("@PORT@", $"{port}").Replace("@S1@", $"127.0.0.1:{one.Port}")
                 .Replace("@S2@", $"127.0.0.1:{two.Port}").Replace("@DIR@", folder)
-                .Replace("@MAPS@", ExpressionFile.Files).Replace("@CLOSED@", $"127.0.0.1:{FreePort()}");
+                .Replace("@MAPS@", ExpressionFile.Files).Replace("@CLOSED@", $"127.0.0.1:{Harness.FreePort()}");
             foreach (var (file, text) in _files)
             {
                 File.WriteAllText(
@@ -265,13 +266,6 @@ internal sealed partial class RulePair
             ReceiveTimeout = Patience };
         s.Connect(IPAddress.Loopback, port);
         return s;
-    }
-
-    public static int FreePort()
-    {
-        using var l = new TcpListener(IPAddress.Loopback, 0);
-        l.Start();
-        return ((IPEndPoint)l.LocalEndpoint).Port;
     }
 
     [GeneratedRegex(@"(?<=x-volatile: )[^\r]*")]

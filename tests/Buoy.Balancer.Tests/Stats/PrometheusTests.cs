@@ -5,6 +5,7 @@ using System.Text.RegularExpressions;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.State;
 using Buoy.Balancer.Tests.Control;
+using Buoy.Balancer.Tests.Engine;
 using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Stats;
@@ -28,7 +29,7 @@ public sealed partial class PrometheusTests
     public void Metrics_OfAConfiguration_AreTheOriginals(string target)
     {
         using var scratch = new Scratch();
-        int port = FreePort();
+        int port = Harness.FreePort();
         string text = $"""
             global
              maxconn 100
@@ -45,7 +46,7 @@ public sealed partial class PrometheusTests
              http-request use-service prometheus-exporter
             frontend ft
              mode tcp
-             bind 127.0.0.1:{FreePort()}
+             bind 127.0.0.1:{Harness.FreePort()}
              stick-table type ip size 1k
              default_backend bt
             backend bb
@@ -141,13 +142,6 @@ public sealed partial class PrometheusTests
             s.Append(body.AsSpan(line + 2, length));
             body = body[(line + 2 + length + 2)..];
         }
-    }
-
-    private static int FreePort()
-    {
-        using var l = new TcpListener(IPAddress.Loopback, 0);
-        l.Start();
-        return ((IPEndPoint)l.LocalEndpoint).Port;
     }
 
     /// <summary>Values of the process, of the asking frontend, and those that time or the platform decides.</summary>

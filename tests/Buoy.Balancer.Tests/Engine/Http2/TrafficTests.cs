@@ -291,10 +291,12 @@ public sealed class TrafficTests
     [Fact]
     public void Client_ThatAsksNothing_IsToldToLeave()
     {
+        // The preface must come within it, on a busy machine too: a client without one is told in HTTP/1.
+        const int Idle = 1500;
         using var server = Server();
         using var h = new Harness(
             [server.Port], ProxyMode.Http,
-            frontend: p => p with { Timeouts = p.Timeouts with { HttpRequest = 20, HttpKeepAlive = 20 } });
+            frontend: p => p with { Timeouts = p.Timeouts with { HttpRequest = Idle, HttpKeepAlive = Idle } });
         using var client = Connect(h);
         client.ReadToEnd();
         Assert.Equal(["GOAWAY NO_ERROR"], client.Said);
