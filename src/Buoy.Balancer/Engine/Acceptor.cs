@@ -386,18 +386,20 @@ internal sealed unsafe class Acceptor<TPoller>(
         foreach (nint p in _listeners)
         {
             var l = (Listener*)p;
-            if (!l->IsShared)
-            {
-                _wire.Close(&l->Link);
-                continue;
-            }
-
             if (watched)
             {
+                // Closing is not enough: the socket may live on in the next balancer.
                 _wire.Unwatch(&l->Link);
             }
 
-            _wire.Bury(&l->Link);
+            if (l->IsShared)
+            {
+                _wire.Bury(&l->Link);
+            }
+            else
+            {
+                _wire.Close(&l->Link);
+            }
         }
 
         _listeners.Clear();

@@ -57,7 +57,13 @@ internal unsafe struct EpollPoller : IPoller
 
     public readonly bool Settle(int fd) => true;
 
-    public readonly void CloseDescriptor(int fd) => _ = close(fd);
+    public readonly void CloseDescriptor(int fd)
+    {
+        // While another process has the socket too (an external check before its exec, the daemon that ends an idle
+        // connection) it would stay in the set, and its events would go to whoever has its key next.
+        Unwatch(fd);
+        _ = close(fd);
+    }
 
     public readonly int Wait(Readiness* into, int max, int timeoutMs)
     {

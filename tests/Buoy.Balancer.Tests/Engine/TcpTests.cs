@@ -374,8 +374,7 @@ public sealed class TcpTests
         Harness.ReadExactly(c, 1);
         h.Plane.StopListening();
         h.Ping();
-        var refused = Assert.Throws<SocketException>(() => h.Connect());
-        Assert.Equal(SocketError.ConnectionRefused, refused.SocketErrorCode);
+        AwaitRefusal(h);
         c.Send("2"u8);
         Harness.ReadExactly(c, 1);
         Assert.Equal(1, h.Plane.ActiveConnections);
@@ -516,6 +515,20 @@ public sealed class TcpTests
         Harness.ReadExactly(c, 1);
         h.Dispose();
         Assert.Equal(0, c.Receive(new byte[1]));
-        Assert.Throws<SocketException>(() => h.Connect());
+        AwaitRefusal(h);
     }
+
+    /// <summary>A program that another test starts has every socket of this process until its exec.</summary>
+    private static void AwaitRefusal(Harness h) => Assert.True(SpinWait.SpinUntil(() =>
+    {
+        try
+        {
+            h.Connect().Dispose();
+            return false;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode == SocketError.ConnectionRefused;
+        }
+    }, 15_000));
 }
