@@ -206,7 +206,7 @@ public sealed class FailoverTests
             ["sh", "-c", "p=$(cat /run/buoy/cluster.pid); kill $p; while kill -0 $p 2>/dev/null; do sleep 0.02; done"])
             .Require("stop");
         c.WaitFor(() => c.World.Holders() is [var h] && h == c.Other(active), "the other holds the address");
-        Assert.Equal([c.Other(active)], c.Online(c.Other(active)));
+        c.WaitFor(() => c.Online(c.Other(active)) is [var n] && n == c.Other(active), "the other is alone");
         Assert.True(c.Client!.WaitUp(10_000), c.Logs());
     }
 }

@@ -74,6 +74,9 @@ internal sealed class LabCluster : IDisposable
         {
             cluster.StartServers();
             cluster.StartDaemons();
+
+            // A node serves alone when the other one is later than its start-up window.
+            cluster.WaitFor(() => cluster.World.Nodes.All(n => cluster.Online(n).Length == 2), "both are online");
             cluster.Configure(files.ClusterCrm);
             cluster.StartClient(streams);
             Assert.True(cluster.Client!.WaitUp(DefaultPatienceMs), "the service does not answer\n" + cluster.Logs());

@@ -97,7 +97,8 @@ public sealed class PlannedMoveTests
         Assert.True(client.Total is { Failed: 0, Ended: Streams + Idle }, $"{client.Total}\n{c.Logs()}");
         c.WaitFor(
             () => c.World.InNode(active, [c.Program, "lab", "rules"]).Output.Trim().Length == 0, "no rule is left");
-        Assert.DoesNotContain("Draining", c.Status(other), StringComparison.Ordinal);
+        c.WaitFor(() => c.Status(other) is { Length: > 0 } s && !s.Contains("Draining", StringComparison.Ordinal),
+            "the other node knows that the drain is over");
         Assert.DoesNotContain(
             c.World.Network.Vip.ToString(), c.World.InNode(active, ["ip", "route", "show", "table", "local"]).Output,
             StringComparison.Ordinal);

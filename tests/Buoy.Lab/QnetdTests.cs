@@ -137,9 +137,10 @@ public sealed class QnetdTests
         c.WaitFor(() => c.World.Nodes.All(n => IsQuorate(c, n) && Votes(c, n) == 3), () => "three votes: "
             + string.Join('\n', c.World.Nodes.Select(n => Quorum(c, n))) + Said(server));
         c.World.Split(true);
-        c.WaitFor(() => c.World.Nodes.Count(n => IsQuorate(c, n)) == 1 && c.World.Nodes.All(
-            n => c.Online(n).Length == 1), "one half has quorum");
-        Assert.True(IsQuorate(c, c.First));
+
+        // The views first: until a node has seen the split, it has the quorum of before.
+        c.WaitFor(() => c.World.Nodes.All(n => c.Online(n).Length == 1), "each node alone in its view");
+        c.WaitFor(() => IsQuorate(c, c.First) && !IsQuorate(c, c.Second), "only the first half has quorum");
         Assert.Contains("State:\t\t\tConnected", c.World.Buoy(c.First, null, "corosync-qdevice-tool", "-s").Output);
         c.World.Split(false);
         c.WaitFor(() => c.World.Nodes.All(n => IsQuorate(c, n) && Votes(c, n) == 3), "three votes again");

@@ -23,7 +23,9 @@ public sealed class ReloadTests
         Reload(c, active, way);
         c.WaitFor(() => c.World.InNode(active, ["sh", "-c", "ss -Hltn sport = :32701"]).Output.Length > 0,
             "the new file is in effect");
-        Assert.NotEqual(before, c.BalancerPid(active));
+
+        // The daemon writes the pid file after the new balancer has said that it listens.
+        c.WaitFor(() => c.BalancerPid(active) != before, "the pid file names the new balancer");
         client.AssertNothingLost(c, way);
         Assert.Equal("haproxy\n", c.World.InNode(active, ["cat", $"/proc/{c.BalancerPid(active)}/comm"]).Output);
 

@@ -90,9 +90,17 @@ public sealed class WriterTests
             }
         });
         Assert.Empty(wrong);
-        string cib = c.World.Buoy(c.First, null, "cibadmin", "-Q").Output;
-        Assert.All(Enumerable.Range(0, Each * 3), i => Assert.All(
-            [$"<primitive id=\"r{i}\"", $"name=\"x{i}\"", $"<rsc_location id=\"l{i}\""], s => Assert.Contains(s, cib)));
+
+        // A change is acknowledged by the node that was asked; the first one may apply it a moment later.
+        string[] all = [.. Enumerable.Range(0, Each * 3).SelectMany(
+            i => (string[])[$"<primitive id=\"r{i}\"", $"name=\"x{i}\"", $"<rsc_location id=\"l{i}\""])];
+        string[] missing = [];
+        c.WaitFor(() =>
+        {
+            string cib = c.World.Buoy(c.First, null, "cibadmin", "-Q").Output;
+            missing = [.. all.Where(s => !cib.Contains(s, StringComparison.Ordinal))];
+            return missing.Length == 0;
+        }, () => "the first node has " + string.Join(", ", missing));
     }
 
     /// <summary>Writes until it is acknowledged; who loses its daemon asks the next node.</summary>
