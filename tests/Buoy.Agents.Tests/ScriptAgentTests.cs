@@ -54,7 +54,8 @@ public sealed class ScriptAgentTests
     public void Execute_BeyondItsTimeout_KillsTheWholeGroupAndSaysSo()
     {
         using var bench = new Bench();
-        var agent = bench.Agent("Thing", "trap '' TERM; sleep 100 & echo $! > \"$HA_RSCTMP/pid\"; wait; wait");
+        var agent = bench.Agent("Thing",
+            "[ $1 = meta-data ] && exit; trap '' TERM; sleep 100 & echo $! > \"$HA_RSCTMP/pid\"; wait; wait");
         string written = Path.Combine(bench.Options.AgentStateDirectory, "pid");
         int given = 0;
         var result = bench.RunOut(timeout => Bench.Request(agent, "start", given = timeout), written);
@@ -62,8 +63,20 @@ public sealed class ScriptAgentTests
             (1, OperationStatus.Timeout, $"Resource agent did not complete within {given}ms"),
             (result.Rc, result.Status, result.ExitReason));
         int pid = int.Parse(File.ReadAllText(written));
-        string stat = $"/proc/{pid}/stat";
-        bench.Loop.Until(() => !File.Exists(stat) || File.ReadAllText(stat).Contains(") Z "), outside: true);
+        bench.Loop.Until(HasEnded, outside: true);
+
+        bool HasEnded()
+        {
+            try
+            {
+                return File.ReadAllText($"/proc/{pid}/stat").Contains(") Z ");
+            }
+            catch (IOException)
+            {
+                // It is reaped, perhaps while its file was read.
+                return true;
+            }
+        }
     }
 
     [Fact]
@@ -164,7 +177,8 @@ public sealed class ScriptAgentTests
         using var bench = new Bench();
         var agent = bench.Agent(
             "Thing",
-            "cd $HA_RSCTMP; n=$(cat n 2>/dev/null || echo 0); echo $((n+1)) > n; test $n -lt 3 || exit 7");
+            "[ $1 = meta-data ] && exit; " // It is asked beside the first monitor, and must not touch the count.
+            + "cd $HA_RSCTMP; n=$(cat n 2>/dev/null || echo 0); echo $((n+1)) > n; test $n -lt 3 || exit 7");
         var results = new List<int>();
         bench.Executor.Execute(Bench.Request(agent, "monitor", intervalMs: 10), r => results.Add(r.Rc));
         bench.Loop.Until(() => results.Count == 2);

@@ -4,7 +4,12 @@ using Buoy.Linux;
 
 namespace Buoy.Agents.Tests;
 
-/// <summary>What new clients find while no balancer runs.</summary>
+/// <summary>
+/// What new clients find while no balancer runs.
+/// These tests run alone: a child that another test forks keeps a closed listener listening until its exec.
+/// </summary>
+[CollectionDefinition(nameof(StandInListenersTests), DisableParallelization = true)]
+[Collection(nameof(StandInListenersTests))]
 public sealed class StandInListenersTests
 {
     [Theory]

@@ -80,15 +80,22 @@ public sealed class TransientFailureTests
     [Fact]
     public void Note_OfAFailureThatComesBackAtOnce_WaitsLongerEachTime()
     {
-        using var bench = new Bench();
+        long now = 0;
+        var looks = new Queue<(long At, Action Look)>();
         var said = new List<long>();
-        using var failures = new TransientFailures(static () => Linux.EventLoop.Now,
-            (ms, look) => _ = bench.Loop.Schedule(ms, look), (_, _) => said.Add(Linux.EventLoop.Now));
+        using var failures = new TransientFailures(
+            () => now, (ms, look) => looks.Enqueue((now + ms, look)), (_, _) => said.Add(now));
         for (int i = 1; i <= 3; i++)
         {
             failures.Note("r", TransientFailure.Until(static () => true));
             failures.Look();
-            bench.Loop.Until(() => said.Count == i);
+            while (said.Count < i)
+            {
+                Assert.InRange(now, 0, 20_000);
+                var next = looks.Dequeue();
+                now = next.At;
+                next.Look();
+            }
         }
 
         Assert.True(said[2] - said[1] > said[1] - said[0], string.Join(' ', said));

@@ -42,7 +42,8 @@ public sealed partial class EventLoopTests : IDisposable
     [Fact]
     public void Schedule_OfSeveral_RunInOrderOfDeadlineThenOfScheduling()
     {
-        _loop.Schedule(20, () => _seen.Add("late"));
+        // Each time counts from its own call: a thread that is held up between them must not change the order.
+        _loop.Schedule(2000, () => _seen.Add("late"));
         _loop.Schedule(-5, () => _seen.Add("past"));
         _loop.Schedule(0, () => _seen.Add("now"));
         _loop.Schedule(10, () => _seen.Add("middle"));

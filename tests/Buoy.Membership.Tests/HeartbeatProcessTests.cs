@@ -86,7 +86,9 @@ public sealed class HeartbeatProcessTests
         Assert.True(allocating < 10, $"{allocating} of 100 steps allocated");
 
         ProcessControl.Close(daemon);
-        Assert.False(process.Step(0));
+
+        // A child that another test forks holds the closed end until its exec.
+        Assert.True(SpinWait.SpinUntil(() => !process.Step(0), 20_000));
         Assert.Equal((1, 99), (receiver.Receive(into, out _), into[0]));
 
         void Send(ReadOnlySpan<byte> bytes, params int[] descriptors) =>
