@@ -49,7 +49,7 @@ public sealed class KernelLeaseTests
         var lease = new KernelLease(session, "vip", Address);
         NetNamespace.Ip("addr add 10.9.0.20/24 dev v0");
         lease.PlaceTicket(1000);
-        Assert.True(lease.Grant(500));
+        Assert.True(lease.Grant(2000));
         Assert.True(Answers());
         using var asker = new AddressAsker(Address);
         Until(() => !asker.Answers());

@@ -200,8 +200,8 @@ internal sealed class LabWorld : IDisposable
             throw new LabException($"{node}'s process {pid} cannot be killed");
         }
 
+        // Not disposed: fencing crashes a node on one thread while another one asks whether it is up.
         process.WaitForExit();
-        process.Dispose();
         _machines.TryRemove(node, out _);
     }
 
