@@ -184,7 +184,7 @@ public abstract class ConformanceTests(string engine)
 }
 
 /// <summary>The suite on our ring, whose token of a second is not to be lost to other tests.</summary>
-[Collection(Calm.FirstLane)]
+[Collection(Calm.SecondLane)]
 public sealed class RingConformanceTests() : ConformanceTests("ring");
 
 /// <summary>The suite on Debian's corosync; skipped where it is not installed or we are not root.</summary>
