@@ -99,6 +99,49 @@ public sealed class KernelRelayTests
             }
         });
 
+    /// <summary>
+    /// A packet that is between two rules when a transaction ends goes on with the old rules, but meets the new sets.
+    /// </summary>
+    [Fact]
+    public void RulesChange_WhilePacketsRunThroughThem_NoneOfTheHoldersOwnIsPassedOn() => Segment.Run(() =>
+    {
+        var address = IPAddress.Parse("10.9.0.20");
+        using var a = new Holder(11, address, 24);
+        using var b = new Holder(12, address, 24);
+        b.Speak();
+        b.Drain();
+        b.CountFrom(a.Link);
+        a.Speak();
+        using var client = new RawTcpSocket(IPAddress.Parse("10.9.0.30"));
+        using var stop = new CancellationTokenSource();
+        var flood = new Thread(() =>
+        {
+            while (!stop.IsCancellationRequested)
+            {
+                _ = client.Provoke(4000, address, 80);
+            }
+        });
+        a.PassOn(b.Link, here: [FlowKey.Of([10, 9, 0, 30], 4000, 80)]);
+        flood.Start();
+        try
+        {
+            for (int round = 0; round < 500; round++)
+            {
+                a.Host.Do(() => a.Relay!.Settle());
+                a.PassOn(b.Link, here: [FlowKey.Of([10, 9, 0, 30], 4000, 80)]);
+            }
+        }
+        finally
+        {
+            stop.Cancel();
+            flood.Join();
+        }
+
+        Assert.Equal(0, b.Arrived());
+        Assert.Equal(0, client.Provoke(4001, address, 80));
+        Assert.True(SpinWait.SpinUntil(() => b.Arrived() > 0, 20_000), "another connection's packet is passed on");
+    });
+
     [Fact]
     public void PacketsPassedOn_AreCountedAtBothEnds() => Segment.Run(() =>
     {
@@ -336,6 +379,9 @@ public sealed class KernelRelayTests
             _stack.Add(_info);
             Relay = new KernelRelay(_nft, "vip", _address, Link, LinkAddress.From(old.Mac), flows, [], LongMs);
         });
+
+        public void PassOn(LinkInfo to, IReadOnlyList<FlowKey> here) => Host.Do(() =>
+            Relay = new KernelRelay(_nft, "vip", _address, Link, LinkAddress.From(to.Mac), [], here, LongMs));
 
         public void PrepareForOlder(LinkInfo older, IReadOnlyList<FlowKey> flows) => Host.Do(() =>
             new KernelRelay(_nft, "vip", _address, Link, LinkAddress.From(older.Mac), flows, null, LongMs));

@@ -138,11 +138,14 @@ internal sealed class RelayRules
     }
 
     /// <summary>The station has listed everything: from now on only what is listed is passed on.</summary>
+    /// <remarks>
+    /// The set <c>new</c> runs out by itself. A packet that is between two rules at this moment goes on with the old
+    /// rules: if it found the set empty, it would be passed on, and the station would reset its connection.
+    /// </remarks>
     public NftBatch Settle(uint sequence)
     {
         var b = new NftBatch(sequence);
         b.ClearChain(NftBatch.FamilyNetdev, _table, Late);
-        b.Flush(NftBatch.FamilyNetdev, _table, New);
         return b;
     }
 
