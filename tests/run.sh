@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds and runs every test program (or those named: Membership, Shell, Lab …), prints what failed and what was skipped
-# with its reason, and ends with the line "N passed, N failed, N skipped".
+# with its reason, repeats the failures in short, and ends with the line "N passed, N failed, N skipped".
 #   tests/run.sh [ROOM…] [--filter NAME]     NAME: part of a test's full name, in any case
 set -uo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
@@ -54,6 +54,16 @@ run() { # run PROJECT TITLE [FILTER…]: prints its report in one piece, for ano
     echo "$p_ $f_ $s_" >>"$work/counts"
   } >"$work/$name.report"
   cat "$work/$name.report"
+  [ "$f_" = 0 ] || in_short "$name" "$rc" <"$out" >"$work/$name.failures"
+}
+# Of each failure its name, the beginning of its message and where it was thrown: a CI keeps only the end of a log.
+in_short() { # in_short TITLE STATUS
+  awk -v title="$1" -v status="$2" '
+    /^(passed|skipped) |^Test run summary/ { inside = 0 }
+    /^failed / { inside = found = 1; lines = frames = 0 }
+    inside && /^ +at / { if (/ at Buoy\./ && frames++ < 3) print substr($0, 1, 300); lines = 99; next }
+    inside && lines++ < 12 { print substr($0, 1, 300) }
+    END { if (!found) print "failed " title ": it ended with status " status }'
 }
 # The engine's tests once more with the other poller, where the kernel has it.
 other_poller() {
@@ -94,5 +104,6 @@ balancer & beside=$!
 others; wait; beside=; lab
 [ -z "$filter" ] || [ -s "$work/counts" ] || { echo "no test's name contains $filter"; echo "0 1 0" >>"$work/counts"; }
 read -r passed failed skipped < <(awk '{p += $1; f += $2; s += $3} END {print p + 0, f + 0, s + 0}' "$work/counts")
+[ "$failed" = 0 ] || { echo "--- the failures, in short"; cat "$work"/*.failures 2>/dev/null; }
 echo "$passed passed, $failed failed, $skipped skipped"
 [ "$failed" = 0 ]
