@@ -6,6 +6,7 @@ namespace Buoy.LabTests;
 /// The seed's cluster, whose token is 3 s, with an address that the standby may answer for early. <c>BUOY_ROUNDS</c>
 /// says how many crashes are compared, by turns with and without; the test's output has the figures.
 /// </summary>
+[Collection(Calm.SecondLane)]
 public sealed class EarlyTakeoverTests
 {
     private const int PatienceMs = 30_000;
@@ -65,7 +66,10 @@ public sealed class EarlyTakeoverTests
         c.World.BlockFor(active, CutMs);
         Assert.True(c.Client.WaitUp(PatienceMs), "no answer after the cut\n" + c.Logs());
         c.WaitFor(() => c.World.InNode(other, ["cat", "/var/log/corosync/corosync.log"]).Output
-            .Contains("is given back", StringComparison.Ordinal), "the address is given back");
+            .Contains("is answered here for now", StringComparison.Ordinal), "the standby has answered");
+
+        // It gives way to the holder's beat or to its announcement, whichever it hears first.
+        c.WaitFor(() => c.World.Holders().SequenceEqual([active]), "the address is given back");
         Thread.Sleep(4000);
         c.WaitIdle();
         var seen = c.Client.Mark("cut");
