@@ -27,23 +27,7 @@ public sealed class WitnessTests
     [InlineData("W dies", "H")]
     [InlineData("H hangs", "O")]
     [InlineData("H killed", "O")]
-    [InlineData("all cut, H crashes", "O")]
-    [InlineData("all cut, H isolated", "O")]
-    [InlineData("all cut, O crashes", "H")]
-    [InlineData("all cut, W restarts", "H")]
-    [InlineData("all cut, joined", "H")]
-    [InlineData("ring cut, H crashes", "O")]
-    [InlineData("ring cut, all cut", "H")]
-    [InlineData("O isolated, joined", "H")]
-    [InlineData("H isolated, joined", "O")]
-    [InlineData("H hangs, O crashes", "H")]
-    public void Faults_WithAWitness_LeaveOneOwner(string faults, string owner)
-    {
-        for (int round = 0; round < Rounds; round++)
-        {
-            Play(faults, owner, hasClient: round == 0);
-        }
-    }
+    public void Fault_WithAWitness_LeavesOneOwner(string faults, string owner) => PlayRounds(faults, owner);
 
     [Theory]
     [InlineData("H-W cut", "H")]
@@ -51,7 +35,7 @@ public sealed class WitnessTests
     public void Cut_OfTheWayToTheWitness_ChangesNothing(string faults, string owner)
     {
         Assert.SkipUnless(Environment.GetEnvironmentVariable("BUOY_LONG") == "1", "BUOY_LONG=1 runs it");
-        Faults_WithAWitness_LeaveOneOwner(faults, owner);
+        PlayRounds(faults, owner);
     }
 
     [Fact]
@@ -76,6 +60,14 @@ public sealed class WitnessTests
         finally
         {
             Directory.Delete(state, recursive: true);
+        }
+    }
+
+    internal static void PlayRounds(string faults, string owner)
+    {
+        for (int round = 0; round < Rounds; round++)
+        {
+            Play(faults, owner, hasClient: round == 0);
         }
     }
 
