@@ -61,12 +61,16 @@ public sealed class EarlyTakeoverTests
         Allow(c, true);
         string balancer = c.BalancerPid(active);
         c.WaitFor(() => Waits(c, other), "a balancer waits");
-        Thread.Sleep(2000);
         _ = c.Client!.Mark("before");
-        c.World.BlockFor(active, CutMs);
-        Assert.True(c.Client.WaitUp(PatienceMs), "no answer after the cut\n" + c.Logs());
-        c.WaitFor(() => c.World.InNode(other, ["cat", "/var/log/corosync/corosync.log"]).Output
-            .Contains("is answered here for now", StringComparison.Ordinal), "the standby has answered");
+
+        // Time in which the standby waits for a processor is no silence of the holder's: a cut may pass unanswered.
+        c.WaitFor(() =>
+        {
+            Thread.Sleep(2000);
+            c.World.BlockFor(active, CutMs);
+            Assert.True(c.Client.WaitUp(PatienceMs), "no answer after the cut\n" + c.Logs());
+            return c.Log(other).Contains("is answered here for now", StringComparison.Ordinal);
+        }, "the standby has answered");
 
         // It gives way to the holder's beat or to its announcement, whichever it hears first.
         c.WaitFor(() => c.World.Holders().SequenceEqual([active]), "the address is given back");

@@ -177,6 +177,9 @@ internal sealed class LabCluster : IDisposable
 
     public string Status(string node) => World.Buoy(node, null, "crm", "status").Output;
 
+    /// <summary>The whole log of a node's daemon.</summary>
+    public string Log(string node) => World.InNode(node, ["cat", "/var/log/corosync/corosync.log"]).Output;
+
     /// <summary>Last lines of every running daemon, for messages.</summary>
     public string Logs() => string.Join('\n', World.Nodes.Where(World.IsUp).Select(n =>
         $"--- {n}\n"

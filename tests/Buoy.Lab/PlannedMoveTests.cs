@@ -93,7 +93,7 @@ public sealed class PlannedMoveTests
         Assert.NotEqual(0, c.World.Buoy(other, null, "drain", "--now").Status);
         client.AssertNothingLost(c, "standby");
         c.World.Buoy(active, null, "drain", "--now").Require("drain --now");
-        c.WaitFor(() => client.Read() is { Ended: 0, Alive: Streams + Idle }, "every connection has been opened anew");
+        client.AwaitOpenedAnew(c, Streams + Idle);
         Assert.True(client.Total is { Failed: 0, Ended: Streams + Idle }, $"{client.Total}\n{c.Logs()}");
         c.WaitFor(
             () => c.World.InNode(active, [c.Program, "lab", "rules"]).Output.Trim().Length == 0, "no rule is left");
@@ -121,8 +121,8 @@ public sealed class PlannedMoveTests
         Assert.DoesNotContain(
             c.World.Network.Vip.ToString(), c.World.InNode(active, ["ip", "route", "show", "table", "local"]).Output,
             StringComparison.Ordinal);
-        c.WaitFor(() => client.Read().Alive == Streams + Idle && client.Total.Ended == Streams + Idle,
-            () => $"every connection has been opened anew: {client.Total}");
+        client.AwaitOpenedAnew(c, Streams + Idle);
+        Assert.Equal(Streams + Idle, client.Total.Ended);
 
         string Drain(params string[] words) => c.World.Buoy(active, null, ["drain", .. words]).Require("drain").Output;
     }
@@ -138,7 +138,7 @@ public sealed class PlannedMoveTests
         c.WaitFor(() => c.World.Buoy(
             active, null, "drain", "--json").Output.Contains($"\"Connections\":{Streams},", StringComparison.Ordinal),
             "only those that carry something are left");
-        c.WaitFor(() => client.Read() is { Ended: 0, Alive: Streams + Idle }, "every connection has been opened anew");
+        client.AwaitOpenedAnew(c, Idle);
         Assert.True(client.Total is { Failed: 0, Wrong: 0, Ended: Idle }, $"{client.Total}\n{c.Logs()}");
     }
 
@@ -202,7 +202,7 @@ public sealed class PlannedMoveTests
         string other = c.Other(active);
         c.World.Crash(active);
         c.WaitFor(() => c.Status(other).Contains("OFFLINE", StringComparison.Ordinal), "the crash is seen");
-        c.WaitFor(() => client.Read() is { Ended: 0, Alive: Streams + Idle }, "every connection has been opened anew");
+        client.AwaitOpenedAnew(c, Streams + Idle);
         var seen = client.Total;
         Assert.True(seen is { Failed: 0, Wrong: 0, Ended: Streams + Idle }, $"{seen}\n{c.Logs()}");
         Assert.DoesNotContain("time-out", seen.Errors, StringComparison.Ordinal);
@@ -289,6 +289,10 @@ public sealed class PlannedMoveTests
             Total = Total.And(f);
             return f;
         }
+
+        public void AwaitOpenedAnew(LabCluster c, int ended) => c.WaitFor(
+            () => Read() is { Ended: 0, Alive: Streams + Idle } && Total.Ended >= ended,
+            () => $"{ended} connections have ended and are open again: {Total}");
 
         /// <summary>Two seconds later everything has shown itself that a move leaves behind.</summary>
         public void AssertNothingLost(LabCluster c, string what)
