@@ -147,9 +147,16 @@ public static unsafe partial class Bpf
 
     /// <summary>
     /// Waits until no processor is at a packet any more that arrived before (membarrier(2), an RCU grace period):
-    /// milliseconds, so not for a loop's thread.
+    /// milliseconds, so not for a loop's thread. Kernels with nohz_full refuse the call: there it waits for some
+    /// thousand times as long as a packet takes.
     /// </summary>
-    public static void WaitForPacketsUnderWay() => _ = syscall(Arm ? 283 : 324, GlobalBarrier, 0, 0);
+    public static void WaitForPacketsUnderWay()
+    {
+        if (syscall(Arm ? 283 : 324, GlobalBarrier, 0, 0) < 0)
+        {
+            Thread.Sleep(50);
+        }
+    }
 
     private static int Element(int command, int map, void* key, void* value)
     {

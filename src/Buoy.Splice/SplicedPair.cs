@@ -255,9 +255,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         if (TcpNumbers.Unread(_client.Fd) != 0 || TcpNumbers.Unread(_server.Fd) != 0 || HasEndToRead(_client)
             || HasEndToRead(_server))
         {
-            NoteExpected();
-            kernel.Switch(place, KernelState.Overlap);
-            State = PairState.Overlap;
+            OverlapAgain();
             Due = now;
             return;
         }
@@ -265,6 +263,14 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         _client.Close(silently: true);
         _server.Close(silently: true);
         State = PairState.Spliced;
+    }
+
+    /// <summary>A socket has taken something after all: it stays until that is delivered.</summary>
+    private void OverlapAgain()
+    {
+        NoteExpected();
+        kernel.Switch(place, KernelState.Overlap);
+        State = PairState.Overlap;
     }
 
     private static bool HasEndToRead(SocketEnd end) => !end.Ended && TcpNumbers.Info(end.Fd, out var info)
@@ -288,6 +294,11 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
             if (n == 0 && !from.Ended)
             {
                 return true;
+            }
+
+            if (State == PairState.Settling)
+            {
+                OverlapAgain();
             }
 
             // Whoever acknowledges these bytes speaks to this socket: the kernel's part must know before they leave.
