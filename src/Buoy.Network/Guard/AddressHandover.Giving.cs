@@ -179,7 +179,8 @@ public sealed partial class AddressHandover
 
     private void OnCounted()
     {
-        if (State == HandoverState.Draining && Alive == 0 && _later >= parameters.LaterMs.Count)
+        // None at two counts: the last one may have been spliced, and its record not be at the new holder yet.
+        if (State == HandoverState.Draining && Alive == 0 && _said == 0 && _later >= parameters.LaterMs.Count)
         {
             End("its last old connection has ended");
         }

@@ -12,7 +12,7 @@ namespace Buoy.Network.Guard;
 /// <code>
 ///   new holder                                    former holder
 ///   packets were passed on:   Passed n ------->  some came: Arrived --> nothing is asked again
-///                                                none of three: Dropped --> its old connections end, clients are told
+///                                                none of three, nor later ones: Dropped --> its old connections end
 /// </code>
 /// </remarks>
 internal sealed class RelayProof(HandoverParameters parameters)
@@ -83,6 +83,9 @@ internal sealed class ArrivalProof(HandoverParameters parameters)
     private int? _before;
     private int _packets;
 
+    /// <summary>Enough packets were missing at the last question.</summary>
+    private bool _missed;
+
     /// <summary>Who asked last.</summary>
     public uint From { get; private set; }
 
@@ -98,11 +101,14 @@ internal sealed class ArrivalProof(HandoverParameters parameters)
     {
         if (arrived is null || _before is not { } before || _packets < before)
         {
-            _before = _packets;
+            (_before, _missed) = (_packets, false);
             return null;
         }
 
-        return arrived > 0 ? HandoverWordKind.Arrived
-            : _packets - before >= parameters.ProofPackets ? HandoverWordKind.Dropped : null;
+        // Packets of a connection that is being spliced arrive uncounted, until the new holder has its record. So more
+        // must be missing at the next question.
+        bool again = _missed;
+        _missed = _packets - before >= parameters.ProofPackets;
+        return arrived > 0 ? HandoverWordKind.Arrived : again ? HandoverWordKind.Dropped : null;
     }
 }

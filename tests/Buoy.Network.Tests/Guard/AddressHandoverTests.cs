@@ -32,6 +32,20 @@ public sealed class AddressHandoverTests
         Assert.DoesNotContain(new CloseIdle(), Pass(core, 30 * Minute - 2000));
     }
 
+    /// <summary>The last connection may have been spliced, and its record be on its way to the new holder.</summary>
+    [Fact]
+    public void LastOldConnection_IsGone_WhatIsPassedOnEndsOneCountLater()
+    {
+        var core = Draining(idleMs: 5 * Minute);
+        Pass(core, 5000);
+        foreach (var state in (HandoverState[])[HandoverState.Draining, HandoverState.Quiet])
+        {
+            core.Handle(new HandoverTick(), _now = core.NextAt!.Value);
+            core.Handle(new FlowsSeen([], 0), _now);
+            Assert.Equal(state, core.State);
+        }
+    }
+
     [Fact]
     public void FormerHoldersLinkAddressChanges_ItsConnectionsArePassedOnToTheNewOne()
     {
@@ -56,6 +70,11 @@ public sealed class AddressHandoverTests
         Assert.Contains(new CountArrived(s_next), core.Handle(Passed(2), _now));
         Assert.Equal(arrived > 0, core.Handle(new ArrivedCounted(arrived), _now).Any(static e => e is SayWord));
         core.Handle(Passed(3), _now);
+        core.Handle(new ArrivedCounted(arrived), _now);
+
+        // The kernel may have spliced the first ones before they were counted.
+        Assert.Equal(HandoverState.Draining, core.State);
+        core.Handle(Passed(4), _now);
         var effects = core.Handle(new ArrivedCounted(arrived), _now);
         Assert.Contains(effects, e => e is SayWord { Word: { To: 2 } w } && w.Kind == answer);
         Assert.Equal(arrived == 0, core.State == HandoverState.Quiet);
