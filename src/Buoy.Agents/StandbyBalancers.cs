@@ -20,7 +20,10 @@ internal sealed class StandbyBalancers(
     /// <summary>The signal at which a balancer that waits begins to listen.</summary>
     public const int Begin = 21;
 
-    private const int SigTtou = 22, AgainMs = 10_000, AtOnceMs = 100;
+    private const int SigTtou = 22, AgainMs = 10_000, AtOnceMs = 100, FirstReminderMs = 10;
+
+    /// <summary>So long a signal may wait for a process that gets no processor time.</summary>
+    private const int SignalMs = 2000;
     private readonly Dictionary<string, Standby> _there = [];
     private HashSet<string> _wanted = [];
     private EventLoop.LoopTimer? _next;
@@ -33,6 +36,11 @@ internal sealed class StandbyBalancers(
         public bool IsReady { get; set; }
 
         public bool Ends { get; set; }
+
+        /// <summary>When it was last told to wait again.</summary>
+        public long? PausedAt { get; set; }
+
+        public EventLoop.LoopTimer? Reminder { get; set; }
     }
 
     /// <summary>These resources' balancers are to wait here; no others.</summary>
@@ -56,7 +64,16 @@ internal sealed class StandbyBalancers(
     {
         if (resource is not null && _there.TryGetValue(resource, out var s))
         {
-            s.Process.Signal(listens ? Begin : SigTtou);
+            s.Reminder?.Cancel();
+            if (listens)
+            {
+                TellToListen(s, FirstReminderMs);
+            }
+            else
+            {
+                s.PausedAt = EventLoop.Now;
+                s.Process.Signal(SigTtou);
+            }
         }
     }
 
@@ -97,6 +114,15 @@ internal sealed class StandbyBalancers(
 
         _there.Clear();
         _wanted = [];
+    }
+
+    /// <summary>Signals that wait have no order: soon after a pause it is told more than once.</summary>
+    private void TellToListen(Standby s, int againMs)
+    {
+        if (!s.Ends && s.Process.Signal(Begin) && EventLoop.Now - s.PausedAt < SignalMs)
+        {
+            s.Reminder = loop.Schedule(againMs, () => TellToListen(s, 2 * againMs));
+        }
     }
 
     private static void End(Standby s)
