@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds and runs every test program (or those named: Membership, Shell, Lab …), prints what failed and what was skipped
 # with its reason, repeats the failures in short, and ends with the line "N passed, N failed, N skipped".
-#   tests/run.sh [ROOM…] [--filter NAME] [--build-only]     NAME: part of a test's full name, in any case
+#   tests/run.sh [ROOM…] [--filter NAME]     NAME: part of a test's full name, in any case
 set -uo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 BUOY_PROGRAM="$root/out/buoy"
@@ -9,13 +9,12 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 BUOY_PROGRAM="$root/out/buo
 export DOTNET_ROOT="${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")}"
 work="$(mktemp -d)"; beside=; trap '[ -z "$beside" ] || kill "$beside" 2>/dev/null; rm -rf "$work"' EXIT
 
-rooms=() filter= build_only=
+rooms=() filter=
 while [ $# -gt 0 ]; do
   case "$1" in
   --filter=?*) filter="${1#*=}"; shift ;;
   --filter) filter="${2:-}"; [ -n "$filter" ] || { echo "--filter wants a part of a test's name" >&2; exit 2; }; shift 2 ;;
-  --build-only) build_only=1; shift ;;
-  -*) echo "unknown option $1; usage: ./buoy test [ROOM…] [--filter NAME] [--build-only]" >&2; exit 2 ;;
+  -*) echo "unknown option $1; usage: ./buoy test [ROOM…] [--filter NAME]" >&2; exit 2 ;;
   *) rooms+=("$1"); shift ;;
   esac
 done
@@ -31,17 +30,13 @@ for p in "$root"/tests/*/*.csproj; do
 done
 
 # Some rooms test the native program itself: their sources name BUOY_PROGRAM.
-# Much of its build uses one processor only: the tests are built beside it.
-if grep -rq BUOY_PROGRAM --include='*.cs' "${projects[@]%/*}"; then "$root/buoy" build --if-older & beside=$!; fi
+if grep -rq BUOY_PROGRAM --include='*.cs' "${projects[@]%/*}"; then "$root/buoy" build --if-older || exit 1; fi
 echo "building the tests"
 building=("$root/Buoy.slnx"); [ ${#rooms[@]} = 0 ] || building=("${projects[@]}")
 for p in "${building[@]}"; do
   dotnet build "$p" --tl:off -v q -clp:ErrorsOnly >"$work/build.log" 2>&1 && continue
-  cat "$work/build.log"; wait; beside=; echo "0 passed, 1 failed, 0 skipped"; exit 1
+  cat "$work/build.log"; echo "0 passed, 1 failed, 0 skipped"; exit 1
 done
-[ -z "$beside" ] || wait "$beside" || { beside=; exit 1; }
-beside=
-[ -z "$build_only" ] || exit 0
 only=(); [ -z "$filter" ] || only=(--filter-method "*$filter*")
 
 run() { # run PROJECT TITLE [FILTER…]: prints its report in one piece, for another suite may run beside it
