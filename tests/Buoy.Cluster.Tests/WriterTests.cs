@@ -105,6 +105,36 @@ public sealed class WriterTests
     }
 
     [Fact]
+    public void Change_AtADaemonThatHasJustRestarted_WaitsForTheOthersAndIsKept()
+    {
+        var c = Start();
+        c.RestartDaemon(1);
+        c.View(2, 3);
+        c.View(1);
+        c.Apply(2, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(2)));
+        long id = c.Apply(1, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(1)));
+        c.Run(100);
+        c.View(1, 2, 3);
+        c.Run(100);
+        Assert.Equal(ControlStatus.Ok, c.Answers[id].Status);
+        c.AssertReplicasEqual();
+        Assert.Equal(["w2", "w1"], c.Nodes[3].Controller.Cib.Descendants("cluster_property_set")
+            .Select(static s => (string)s.Attribute("id")!).Where(static s => s[0] == 'w'));
+    }
+
+    [Fact]
+    public void Change_AtADaemonThatStaysAlone_IsMadeAfterAMoment()
+    {
+        var c = Start();
+        c.RestartDaemon(1);
+        c.View(2, 3);
+        c.View(1);
+        long id = c.Apply(1, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(1)));
+        c.Run(2100);
+        Assert.Equal(ControlStatus.Ok, c.Answers[id].Status);
+    }
+
+    [Fact]
     public void Change_IsAcknowledgedOnceMostHaveItOnDisk()
     {
         var c = Start();

@@ -27,6 +27,9 @@ public sealed class WriterTests
         var writers = Enumerable.Range(0, Writers).Select(w => new Thread(() =>
         {
             begin.Wait();
+
+            // Some come just when their node's daemon is back, and has not met the others yet.
+            Thread.Sleep(w % 2 * w * 5);
             Write(w, sockets, acknowledged, wrong);
         }) { IsBackground = true }).ToList();
         writers.ForEach(w => w.Start());
@@ -49,7 +52,11 @@ public sealed class WriterTests
         var there = XElement.Parse(c.AwaitSameCib()).Descendants("cluster_property_set")
             .Select(s => (string?)s.Attribute("id")).ToHashSet();
         Assert.Equal(Writers, acknowledged.Distinct().Count());
-        Assert.All(acknowledged, w => Assert.Contains($"w{w}", there));
+        int[] lost = [.. acknowledged.Where(w => !there.Contains($"w{w}"))];
+        if (lost.Length > 0)
+        {
+            Assert.Fail($"lost: writers {string.Join(' ', lost)}\n{string.Join('\n', c.World.Nodes.Select(c.Log))}");
+        }
     }
 
     /// <summary>Operators, playbooks and the cluster itself change different things at once, from its first moment on.

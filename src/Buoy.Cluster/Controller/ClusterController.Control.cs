@@ -116,9 +116,17 @@ public sealed partial class ClusterController
             return;
         }
 
-        Send(new ApplyMessage(_options.NodeId, id, operations, r.Arguments.GetValueOrDefault("expect"),
+        var change = new ApplyMessage(_options.NodeId, id, operations, r.Arguments.GetValueOrDefault("expect"),
             StatusWriter.XmlText(r.Arguments.GetValueOrDefault("client", "buoy")),
-            StatusWriter.XmlText(r.Arguments.GetValueOrDefault("user", "root")), WallSeconds));
+            StatusWriter.XmlText(r.Arguments.GetValueOrDefault("user", "root")), WallSeconds);
+        if (RejoinsUntil is { } until)
+        {
+            _heldChanges.Hold(change, until);
+        }
+        else
+        {
+            Send(change);
+        }
     }
 
     /// <summary>The access rules that hold for the one who asks; null where he may do everything.</summary>

@@ -95,6 +95,7 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
     private readonly FencingManager _fencing;
     private readonly AttributeManager _attributes;
     private readonly ShutdownLocks _locks;
+    private readonly HeldChanges _heldChanges;
     private long? _wakeAt;
     private ControllerTime _now;
     private bool _turnRequested;
@@ -123,6 +124,7 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
         _fencing = new FencingManager(_desk, _alerts, this);
         _attributes = new AttributeManager(_desk, _alerts, this);
         _locks = new ShutdownLocks(_cib);
+        _heldChanges = new HeldChanges(_desk);
         // A status of a former life says nothing.
         _cib.Status.RemoveNodes();
         if (_cib.Option("dc-version") is null)
@@ -223,6 +225,11 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
                 throw new ArgumentException($"unknown event {e.GetType().Name}", nameof(e));
         }
 
+        if (_heldChanges.Any && RejoinsUntil is null)
+        {
+            _heldChanges.Release();
+        }
+
         UpdateWake();
         return _effects.ToArray();
     }
@@ -244,6 +251,10 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
 
     /// <inheritdoc/>
     bool IAttributeCluster.IsDc => IsDc;
+
+    /// <summary>Until when a daemon that has just started expects its cluster's other nodes; null: no more.</summary>
+    private long? RejoinsUntil =>
+        !_established && !_quorate && _firstEvent + HeldChanges.MostMs is { } until && _now.Ms < until ? until : null;
 
     private bool IsDc => _dc == _options.NodeId && !Syncing;
 
@@ -429,6 +440,9 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
                     break;
                 case EscalationDeadline:
                     OnShutdownEscalation();
+                    break;
+                case HeldChanges.Deadline:
+                    _heldChanges.Release();
                     break;
                 case WaitersDeadline:
                     OnWaitersDeadline();
