@@ -26,7 +26,8 @@ public static class ControlCommand
 
     /// <summary>
     /// Body: a list of <c>CibOperation</c> (JSON, Buoy.Cib). Argument <c>expect</c> (optional): admin_epoch.epoch that
-    /// the CIB must still have, else status <see cref="ControlStatus.OldData"/>. Answered when this node applied it.
+    /// the CIB must still have, else status <see cref="ControlStatus.OldData"/>. Answered when this node applied it;
+    /// a daemon that has just started waits for the other nodes first, two seconds at most.
     /// Argument <c>client</c>: the tool's name, for <c>update-client</c>. Refused with
     /// <see cref="ControlStatus.NotSupported"/> and one line per reason when the scheduler cannot honour the result.
     /// </summary>

@@ -11,8 +11,7 @@ public sealed class FailoverTests
         using var c = LabCluster.Running(LabCluster.WithToken(300));
 
         // The record leaves out a first answer that the daemon noticed too late to know its time.
-        c.WaitFor(() => CrashHolderAndBoot(c).Contains("first answer on", StringComparison.Ordinal),
-            "a record has the first answer");
+        c.WaitFor(() => CrashHolderAndBoot(c), "a record has the first answer");
     }
 
     [Fact]
@@ -199,8 +198,8 @@ public sealed class FailoverTests
         Assert.True(c.Client!.WaitUp(10_000), c.Logs());
     }
 
-    /// <returns>The record of the failover.</returns>
-    private static string CrashHolderAndBoot(LabCluster c)
+    /// <returns>Whether the failover's record has the new holder's first answer.</returns>
+    private static bool CrashHolderAndBoot(LabCluster c)
     {
         string active = c.Holder(), other = c.Other(active);
         c.World.Crash(active);
@@ -215,7 +214,7 @@ public sealed class FailoverTests
         Assert.Equal(other, c.Holder());
         string history = History();
         TestContext.Current.TestOutputHelper?.WriteLine(history);
-        return history;
+        return history.Contains($"first answer on {other}", StringComparison.Ordinal);
 
         string History() => c.World.Buoy(other, null, "history").Output;
     }

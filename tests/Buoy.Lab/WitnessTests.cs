@@ -87,7 +87,7 @@ public sealed class WitnessTests
     {
         // A holder that waits for a processor for as long as the token rightly loses to the other node. Who asks for
         // figures has a quiet machine.
-        using var c = LabCluster.Running(LabCluster.WithToken(owner == "H" && Rounds == 1 ? PatientTokenMs : TokenMs));
+        using var c = LabCluster.Running(LabCluster.WithToken(Rounds == 1 ? PatientTokenMs : TokenMs));
         string state = Directory.CreateTempSubdirectory("buoy-witness").FullName;
         try
         {
@@ -189,6 +189,7 @@ public sealed class WitnessTests
             case "H hangs":
                 Signal(c, h, "STOP");
                 Thread.Sleep(Settled);
+                c.WaitFor(() => c.World.Holders().Contains(o), "the other node has the address");
                 Signal(c, h, "CONT");
                 break;
             default:

@@ -138,8 +138,8 @@ public sealed class KernelRelayTests
         }
 
         Assert.Equal(0, b.Arrived());
-        Assert.Equal(0, client.Provoke(4001, address, 80));
-        Assert.True(SpinWait.SpinUntil(() => b.Arrived() > 0, 20_000), "another connection's packet is passed on");
+        Assert.True(SpinWait.SpinUntil(() => client.Provoke(4001, address, 80) == 0 && b.Arrived() > 0, 20_000),
+            "another connection's packet is passed on");
     });
 
     [Fact]

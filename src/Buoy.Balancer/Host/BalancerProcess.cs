@@ -161,9 +161,10 @@ internal sealed class BalancerProcess : IDisposable
 
     private void SetPaused(bool paused)
     {
+        bool resumes = _paused && !paused;
         _paused = paused;
         _state.StandsBy = paused;
-        if (IsStandby && !paused)
+        if (IsStandby && resumes)
         {
             _control.BeginServing(() => _loop.Post(SetFrontends));
         }

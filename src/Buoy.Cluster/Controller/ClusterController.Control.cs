@@ -125,6 +125,7 @@ public sealed partial class ClusterController
         }
         else
         {
+            _heldChanges.Release();
             Send(change);
         }
     }

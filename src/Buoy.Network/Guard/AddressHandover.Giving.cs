@@ -156,11 +156,12 @@ public sealed partial class AddressHandover
             return;
         }
 
+        bool noneTwice = Alive == 0 && f.Alive == 0;
         Alive = f.Alive;
         Clients = f.Clients;
         if (purpose == HandoverWordKind.Drains)
         {
-            OnCounted();
+            OnCounted(noneTwice);
             return;
         }
 
@@ -177,10 +178,10 @@ public sealed partial class AddressHandover
         }
     }
 
-    private void OnCounted()
+    private void OnCounted(bool noneTwice)
     {
-        // None at two counts: the last one may have been spliced, and its record not be at the new holder yet.
-        if (State == HandoverState.Draining && Alive == 0 && _said == 0 && _later >= parameters.LaterMs.Count)
+        // Once is not enough: the last one may have been spliced, and its record not be at the new holder yet.
+        if (State == HandoverState.Draining && noneTwice && _said == 0 && _later >= parameters.LaterMs.Count)
         {
             End("its last old connection has ended");
         }

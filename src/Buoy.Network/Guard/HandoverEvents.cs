@@ -41,8 +41,8 @@ public sealed record HandoverParameters
     public int CountMs { get; init; } = 1000;
 
     /// <summary>
-    /// Packets in a row that the former holder must have missed before its old connections are given up: a client that
-    /// gets no answer has sent so many after two seconds.
+    /// Packets in a row that the former holder must have missed; if it misses later ones too, its old connections are
+    /// given up. A client that gets no answer has sent so many after two seconds.
     /// </summary>
     public int ProofPackets { get; init; } = 3;
 
