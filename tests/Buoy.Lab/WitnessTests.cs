@@ -87,11 +87,15 @@ public sealed class WitnessTests
     {
         // A holder that waits for a processor for as long as the token rightly loses to the other node. Who asks for
         // figures has a quiet machine.
-        using var c = LabCluster.Running(LabCluster.WithToken(Rounds == 1 ? PatientTokenMs : TokenMs));
+        int token = Rounds == 1 ? PatientTokenMs : TokenMs;
+        using var c = LabCluster.Running(LabCluster.WithToken(token));
         string state = Directory.CreateTempSubdirectory("buoy-witness").FullName;
         try
         {
             var witness = Begin(c, state);
+
+            // For a token after its start a witness grants nothing (W2), and no sign tells the end of that.
+            Thread.Sleep(token);
             string h = c.Holder(), o = c.Other(h);
             using var owners = new GuardTests.Owners(c);
             c.Client!.Mark("faults");
