@@ -87,7 +87,7 @@ public sealed class AcmeTests
         }
 
         c.StartDaemons();
-        c.WaitFor(() => c.Online(c.First).Length == 2, "both are there");
+        c.AwaitAllOnline();
         c.Configure(Demo.SeedFiles.Load().ClusterCrm);
         c.WaitIdle();
         return authority;

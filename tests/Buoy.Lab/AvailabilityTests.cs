@@ -8,7 +8,7 @@ public sealed class AvailabilityTests
     {
         using var c = LabCluster.Bare();
         c.StartDaemons();
-        c.WaitFor(() => c.Online(c.First).Length == 2, "both online");
+        c.AwaitAllOnline();
         const string File = "/run/managed";
         c.World.InNode(
             c.First,

@@ -17,7 +17,7 @@ public sealed class CorosyncEngineTests
             StartNode(c, node);
         }
 
-        c.WaitFor(() => c.Online(c.First).Length == 2, "both online");
+        c.AwaitAllOnline();
         c.Configure(SeedFiles.Load().ClusterCrm);
         c.StartClient(0);
         Assert.True(c.Client!.WaitUp(30_000), "the service does not answer\n" + c.Logs());
@@ -37,7 +37,7 @@ public sealed class CorosyncEngineTests
         Assert.True(other == c.Holder(), "it moved back\n" + c.Logs());
         c.World.Boot(active);
         StartNode(c, active);
-        c.WaitFor(() => c.Online(other).Length == 2, "the crashed node is online again");
+        c.AwaitAllOnline("the crashed node is online again");
         c.WaitIdle();
         Assert.True(other == c.Holder(), "it moved back\n" + c.Logs());
 
@@ -47,7 +47,7 @@ public sealed class CorosyncEngineTests
         c.WaitFor(() => c.Online(active).Length == 0, "the daemon has ended");
         Assert.Contains("the connection to corosync is lost", c.Logs(), StringComparison.Ordinal);
         StartNode(c, active);
-        c.WaitFor(() => c.Online(other).Length == 2 && c.Online(active).Length == 2, "both online again");
+        c.AwaitAllOnline("both online again");
         c.WaitIdle();
         Assert.True(other == c.Holder(), "it moved\n" + c.Logs());
         Assert.True(c.Client.WaitUp(10_000), c.Logs());

@@ -79,7 +79,7 @@ public sealed class CrmshTests
         Assert.All(c.World.Nodes, n => c.World.InNode(n, ["sh", "-ec", Preparation])
             .Require("agents and the web server's file"));
         c.StartDaemons();
-        c.WaitFor(() => c.Online(c.First).Length == 3, "all three online");
+        c.AwaitAllOnline();
         Crm("configure", Configuration);
         c.WaitIdle();
         Assert.Contains("clone states state", Crm("configure show").Output);

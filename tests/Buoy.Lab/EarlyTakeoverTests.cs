@@ -45,7 +45,7 @@ public sealed class EarlyTakeoverTests
 
             c.World.Boot(active);
             c.World.StartDaemon(active);
-            c.WaitFor(() => c.Online(other).Length == 2, "the crashed node is online again");
+            c.AwaitAllOnline("the crashed node is online again");
             c.WaitIdle();
             Assert.Equal(other, c.Holder());
         }

@@ -113,7 +113,7 @@ public sealed class FailoverTests
         c.World.Split(true);
         c.WaitFor(() => c.World.Nodes.All(n => c.Online(n).Length == 1), "each node alone in its view");
         c.World.Split(false);
-        c.WaitFor(() => c.World.Nodes.All(n => c.Online(n).Length == 2), "one view again");
+        c.AwaitAllOnline("one view again");
         c.WaitIdle();
         c.WaitFor(() => c.World.Holders().Count == 1, "one holder");
         Assert.True(c.Client!.WaitUp(15_000), c.Logs());
@@ -137,7 +137,7 @@ public sealed class FailoverTests
             c.World.CutLink(node, down: false);
         }
 
-        c.WaitFor(() => c.World.Nodes.All(n => c.Online(n).Length == 2), "one view again");
+        c.AwaitAllOnline("one view again");
         c.WaitFor(() => c.World.Holders().Count == 1, "one holder");
         Assert.True(c.Client!.WaitUp(15_000), c.Logs());
     }
@@ -155,7 +155,7 @@ public sealed class FailoverTests
         string balancer = c.BalancerPid(other);
         int logged = c.Log(other).Length;
         c.World.Signal(active, "CONT", daemon).Require("continue");
-        c.WaitFor(() => c.Online(other).Length == 2, "the sleeper is back");
+        c.AwaitAllOnline("the sleeper is back");
         c.WaitIdle();
         Assert.Equal(other, c.Holder());
         Assert.Equal(balancer, c.BalancerPid(other));
@@ -209,7 +209,7 @@ public sealed class FailoverTests
         Assert.Equal(other, c.Holder());
         c.World.Boot(active);
         c.World.StartDaemon(active);
-        c.WaitFor(() => c.Online(other).Length == 2, "the crashed node is online again");
+        c.AwaitAllOnline("the crashed node is online again");
         c.WaitIdle();
         Assert.Equal(other, c.Holder());
         string history = History();

@@ -145,7 +145,7 @@ public sealed class FaultTests
             }
 
             c.StartDaemons();
-            c.WaitFor(() => c.World.Nodes.All(n => c.Online(n).Length == 3), "all three online");
+            c.AwaitAllOnline();
             foreach (var (device, broken) in ((string, string)[])[("ipmi", "1"), ("switch", "0")])
             {
                 c.World.Buoy(c.First, null, "cibadmin", "-C", "-o", "resources", "-X", $"""

@@ -26,7 +26,7 @@ public sealed class FencingTests
         try
         {
             c.StartDaemons();
-            c.WaitFor(() => c.Online(c.First).Length == 2, "both online");
+            c.AwaitAllOnline();
             foreach (string device in devices)
             {
                 c.World.Buoy(c.First, null, "cibadmin", "-C", "-o", "resources", "-X",
@@ -71,7 +71,7 @@ public sealed class FencingTests
                 return c.World.Power.Done.Count > 0;
             }, "one of them is fenced");
         c.World.Split(false);
-        c.WaitFor(() => c.World.Nodes.All(c.World.IsUp) && c.Online(c.First).Length == 2, "it is back");
+        c.AwaitAllOnline("it is back");
         c.WaitIdle();
         Assert.Single(Runner(c));
         Assert.Equal(Runner(c), c.World.Holders());
@@ -122,7 +122,7 @@ public sealed class FencingTests
             "//instance_attributes[@id='slow']").Require("mended");
         c.World.Boot(from);
         c.World.StartDaemon(from);
-        c.WaitFor(() => c.World.IsUp(from) && c.Online(other).Length == 2, "it is back");
+        c.AwaitAllOnline("it is back");
         c.WaitIdle();
         if (File.Exists("/usr/sbin/crm_simulate"))
         {

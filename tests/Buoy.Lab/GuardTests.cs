@@ -33,7 +33,7 @@ public sealed class GuardTests
                 .Contains("only the ring has failed", StringComparison.Ordinal), "the refusal is shown");
             Assert.Equal([active], c.World.Holders());
             Cut(c, "mend");
-            c.WaitFor(() => c.World.Nodes.All(n => c.Online(n).Length == 2), "one view again");
+            c.AwaitAllOnline("one view again");
             c.WaitFor(() => !c.Status(other)
                 .Contains("only the ring has failed", StringComparison.Ordinal), "the refusal is forgotten");
             c.WaitIdle();
@@ -63,7 +63,7 @@ public sealed class GuardTests
         {
             // It wakes, finds its lease over, and gives the address up for good.
             c.World.Signal(active, "CONT", daemon).Require("CONT");
-            c.WaitFor(() => c.World.Nodes.All(n => c.Online(n).Length == 2), "one view again");
+            c.AwaitAllOnline("one view again");
 
             // Nothing failed on it: with migration-threshold=2 it would take the address twice more, and then never
             // again.

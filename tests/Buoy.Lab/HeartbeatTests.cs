@@ -32,7 +32,7 @@ public sealed class HeartbeatTests
         const int Stops = 4;
         using var c = LabCluster.Bare(LabCluster.WithToken(Token));
         c.StartDaemons();
-        c.WaitFor(() => c.World.Nodes.All(n => c.Online(n).Length == 2), "one view");
+        c.AwaitAllOnline("one view");
         c.WaitFor(() => c.Logs().Split("vouches for this daemon").Length == 3, "both have a heartbeat process");
         string ring = Ring(c);
         var loads = c.World.Nodes.Select(n => LabProcess.Start(

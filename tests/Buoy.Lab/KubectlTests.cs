@@ -98,7 +98,7 @@ public sealed class KubectlTests
             pauses.Add(clock.ElapsedMilliseconds.ToString(CultureInfo.InvariantCulture));
             c.World.Boot(active);
             c.World.StartDaemon(active);
-            c.WaitFor(() => c.Online(active).Length == 2, "the crashed node is online again");
+            c.AwaitAllOnline("the crashed node is online again");
             c.WaitIdle();
         }
 

@@ -76,7 +76,7 @@ internal sealed class LabCluster : IDisposable
             cluster.StartDaemons();
 
             // A node serves alone when the other one is later than its start-up window.
-            cluster.WaitFor(() => cluster.World.Nodes.All(n => cluster.Online(n).Length == 2), "both are online");
+            cluster.AwaitAllOnline();
             cluster.Configure(files.ClusterCrm);
             cluster.StartClient(streams);
             Assert.True(cluster.Client!.WaitUp(DefaultPatienceMs), "the service does not answer\n" + cluster.Logs());
@@ -125,6 +125,13 @@ internal sealed class LabCluster : IDisposable
         int at = text.IndexOf("Online: [ ", StringComparison.Ordinal);
         return at < 0 ? [] : text[(at + 10)..text.IndexOf(" ]", at, StringComparison.Ordinal)].Split(' ');
     }
+
+    /// <summary>
+    /// Waits until every node sees every node online. One node's view is not enough: it lists a node that has crashed
+    /// until the token is lost, and the address has moved long before that.
+    /// </summary>
+    public void AwaitAllOnline(string what = "all nodes are online") =>
+        WaitFor(() => World.Nodes.All(n => World.IsUp(n) && Online(n).Length == World.Nodes.Count), what);
 
     /// <summary>Waits until nothing is left to do.</summary>
     public void WaitIdle()

@@ -17,7 +17,7 @@ public sealed class NewcomerTests
         Buoy.Tests.SharedData.Require("/usr/lib/ocf/resource.d/heartbeat/IPaddr2");
         using var c = LabCluster.Bare();
         c.StartDaemons();
-        c.WaitFor(() => c.Online(c.First).Length == 2, "both online");
+        c.AwaitAllOnline();
         string socket = $"buoy-{Environment.ProcessId}";
         Tmux("-f", "/dev/null", "new-session", "-d", "-x", "110", "-y", "60",
             string.Join(' ', c.World.NodePrefix(c.First)

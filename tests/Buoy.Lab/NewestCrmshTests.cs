@@ -34,7 +34,7 @@ public sealed class NewestCrmshTests(ITestOutputHelper output)
         string root = SharedData.NewestOriginals;
         using var c = LabCluster.Bare();
         c.StartDaemons();
-        c.WaitFor(() => c.Online(c.First).Length == 2, "both online");
+        c.AwaitAllOnline();
         c.World.InNode(c.First, ["sh", "-ec", Preparation, "sh", root, c.Program]).Require("our tools in the root");
         string[] lines = [.. File.ReadLines(Path.Combine(SharedData.Repository, "tests/Buoy.Lab/crmsh-commands.txt"))
             .Where(l => !l.StartsWith('#') && (live || !l.StartsWith("live: ", StringComparison.Ordinal)))

@@ -30,7 +30,7 @@ public sealed class OriginalTests
         string crm = Buoy.Tests.SharedData.RequireProgram("crm");
         using var c = LabCluster.Bare();
         c.StartDaemons();
-        c.WaitFor(() => c.Online(c.First).Length == 2, "both online");
+        c.AwaitAllOnline();
         string folder = Directory.CreateTempSubdirectory("buoy-crm-").FullName;
         try
         {

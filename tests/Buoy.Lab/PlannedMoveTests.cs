@@ -48,7 +48,7 @@ public sealed class PlannedMoveTests
         Assert.Equal(other, c.Holder());
         client.AssertNothingLost(c, "the cluster is stopped on the active node");
         c.World.StartDaemon(active);
-        c.WaitFor(() => c.Online(other).Length == 2, "it is back");
+        c.AwaitAllOnline("it is back");
         c.WaitIdle();
         client.AssertNothingLost(c, "it is back");
         c.World.Buoy(other, null, "crm", "node", "standby", other).Require("standby");
@@ -65,7 +65,7 @@ public sealed class PlannedMoveTests
         string active = c.Holder(), other = c.Other(active);
         StopDaemon(c, active);
         c.World.StartDaemon(active);
-        c.WaitFor(() => c.Online(other).Length == 2, "it is back");
+        c.AwaitAllOnline("it is back");
         c.WaitIdle();
 
         // The keeper would tell its balancer to stop listening: it stands still, as on a busy machine.
@@ -114,7 +114,7 @@ public sealed class PlannedMoveTests
         Assert.Matches($@"\(on {active}\):\t draining, \d+ connections, 9:\d\d left", Drain("--limit", "599"));
         Drain("--idle");
         c.World.StartDaemon(active);
-        c.WaitFor(() => c.Online(other).Length == 2, "it is back");
+        c.AwaitAllOnline("it is back");
         c.WaitFor(() => Drain().Contains($" {Streams} connections", StringComparison.Ordinal), () => Drain());
 
         Assert.Equal("no address has old connections elsewhere\n", Drain("--now", "virtual-ip-resource"));

@@ -69,7 +69,7 @@ public sealed class ReloadTests
         c.World.InNode(good, ["rm", "-r", "/run/haproxy"]).Require("as after a boot");
         c.StartServers();
         c.StartDaemons();
-        c.WaitFor(() => c.Online(c.First).Length == 2, "both are there");
+        c.AwaitAllOnline();
         c.Configure(SeedFiles.Load().ClusterCrm.Replace(
             "commit", $"location here haproxy-resource 1000: {bad}\ncommit", StringComparison.Ordinal));
         c.WaitFor(() => c.World.Holders() is [var h] && h == good, "the other node serves");

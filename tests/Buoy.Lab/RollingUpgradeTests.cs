@@ -57,7 +57,7 @@ public sealed class RollingUpgradeTests
 
         void Both()
         {
-            c.WaitFor(() => c.World.Nodes.All(n => c.Online(n).Length == 2), "both are online");
+            c.AwaitAllOnline();
             Same();
         }
 

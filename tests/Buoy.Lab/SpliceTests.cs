@@ -42,7 +42,7 @@ public sealed class SpliceTests
         c.World.StartDaemon(c.First);
         c.World.InNode(c.Second, ["sh", "-c", "BUOY_SPLICE=yes setsid \"$0\" cluster </dev/null >/dev/null 2>&1 &",
             c.Program]).Require("start of the daemon");
-        c.WaitFor(() => c.Online(c.Second).Length == 2, "both nodes are online");
+        c.AwaitAllOnline();
         c.Configure(SeedFiles.Load().ClusterCrm);
         c.WaitIdle();
 

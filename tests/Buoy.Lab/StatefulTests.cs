@@ -73,7 +73,7 @@ public sealed class StatefulTests
         try
         {
             c.StartDaemons();
-            c.WaitFor(() => c.Online(c.First).Length == 2, "both online");
+            c.AwaitAllOnline();
             c.Configure(crm);
             return c;
         }

@@ -19,7 +19,7 @@ public sealed class WriterTests
     {
         using var c = LabCluster.Bare(SeedFiles.Load(), nodes: 3);
         c.StartDaemons();
-        c.WaitFor(() => c.Online(c.First).Length == 3, "all online");
+        c.AwaitAllOnline();
         var acknowledged = new ConcurrentBag<int>();
         var wrong = new ConcurrentBag<string>();
         string[] sockets = [.. c.World.Nodes.Select(n => $"/proc/{c.World.NodePid(n)}/root/run/buoy/cluster.sock")];
@@ -43,7 +43,7 @@ public sealed class WriterTests
             c.World.Signal(node, "9", c.World.InNode(node, ["cat",
                 "/run/buoy/cluster.pid"]).Output.Trim()).Require("kill");
             c.World.StartDaemon(node);
-            c.WaitFor(() => c.World.Nodes.All(n => c.Online(n).Length == 3), $"{node}'s daemon is back");
+            c.AwaitAllOnline($"{node}'s daemon is back");
         }
 
         writers.ForEach(w => w.Join());
@@ -76,7 +76,7 @@ public sealed class WriterTests
         c.WaitFor(() => c.Online(c.First).Length == 1, "the first node is established");
         c.World.StartDaemon(c.Second);
         c.World.StartDaemon(c.World.Nodes[2]);
-        c.WaitFor(() => c.Online(c.First).Length == 3, "all online");
+        c.AwaitAllOnline();
         session.StandardInput.Write("property stonith-enabled=no\nprimitive vip Dummy\ncommit\n");
         session.StandardInput.Close();
         Assert.Equal("", session.StandardOutput.ReadToEnd() + session.StandardError.ReadToEnd());
