@@ -14,7 +14,9 @@ public abstract class ConformanceTests(string engine)
     [Fact]
     public void Views_StartOrderQuorumRestartLeave_AgreedEverywhere()
     {
-        using var w = World();
+        // A token lost in a stall would add a view. Corosync sees an engine's death at once; our ring needs the token.
+        int token = engine == "corosync" ? ConformanceWorld.LongToken : ConformanceWorld.ShortToken;
+        using var w = ConformanceWorld.Create(engine, token);
         var all = w.StartAll();
         SameView(all);
         Assert.All(all, n => Assert.True(n.Last.Quorate));
@@ -87,7 +89,8 @@ public abstract class ConformanceTests(string engine)
         all[1].Leave();
         Together([all[0], all[2]], 1, 3);
         Assert.Equal("2", all[0].Last.Left);
-        Assert.True(clock.ElapsedMilliseconds < 1000, $"a leave took {clock.ElapsedMilliseconds} ms, a token is 1000");
+        long took = clock.ElapsedMilliseconds;
+        Assert.True(took < token, $"a leave took {took} ms, a token is {token}");
     }
 
     [Fact]

@@ -11,8 +11,15 @@ namespace Buoy.LabTests;
 /// </summary>
 internal sealed class ConformanceWorld : IDisposable
 {
-    private const int PatienceMs = 20_000;
-    private const int Token = 1000;
+    /// <summary>Tokens, ms: for tests that wait for its loss, and one that outlasts a busy machine's stall.</summary>
+    public const int ShortToken = 1000, LongToken = 3000;
+
+    private const int PatienceMs = 20_000, PollMs = 50;
+
+    /// <summary>knet's links come up after some pings, which a long token would make rare.</summary>
+    private const string QuickLinks =
+        "\n  interface {\n    linknumber: 0\n    knet_ping_interval: 200\n    knet_ping_timeout: 3000\n  }";
+
     private readonly LabCluster _lab;
     private readonly List<ConformanceNode> _nodes = [];
 
@@ -25,13 +32,13 @@ internal sealed class ConformanceWorld : IDisposable
     public string Program => _lab.Program;
 
     /// <summary>corosync.conf for both: knet's place, three nodes, encrypted.</summary>
-    public static string Conf() => $$"""
+    public static string Conf(int token = ShortToken, string moreTotem = "") => $$"""
         totem {
           version: 2
           cluster_name: conformance
-          token: {{Token}}
+          token: {{token}}
           crypto_cipher: aes256
-          crypto_hash: sha256
+          crypto_hash: sha256{{moreTotem}}
         }
         nodelist {
         {{string.Join('\n', Enumerable.Range(1, 3).Select(i => $"  node {{\n    ring0_addr: {LabNetwork.Seed.Node(i)}\n    "
@@ -49,7 +56,10 @@ internal sealed class ConformanceWorld : IDisposable
         """;
 
     /// <summary>The machines, with corosync running where the engine needs it. Skips where that cannot be.</summary>
-    public static ConformanceWorld Create(string engine)
+    /// <param name="engine">ring or corosync.</param>
+    /// <param name="token">As in corosync.conf, ms.</param>
+    /// <param name="running">On how many of the machines corosync is started.</param>
+    public static ConformanceWorld Create(string engine, int token = ShortToken, int running = 3)
     {
         if (engine == "corosync")
         {
@@ -57,16 +67,18 @@ internal sealed class ConformanceWorld : IDisposable
             Assert.SkipUnless(Environment.IsPrivilegedProcess, "Debian's corosync in namespaces needs root");
         }
 
-        var lab = LabCluster.Bare(SeedFiles.Load() with { CorosyncConf = Conf() }, nodes: 3);
+        string conf = Conf(token, token > ShortToken ? QuickLinks : "");
+        var lab = LabCluster.Bare(SeedFiles.Load() with { CorosyncConf = conf }, nodes: 3);
         var world = new ConformanceWorld(lab, engine);
         try
         {
-            foreach (string host in engine == "corosync" ? lab.World.Nodes : [])
+            string[] hosts = [.. lab.World.Nodes.Take(engine == "corosync" ? running : 0)];
+            foreach (string host in hosts)
             {
                 lab.World.InNode(host, ["corosync"]).Require("corosync");
             }
 
-            foreach (string host in engine == "corosync" ? lab.World.Nodes : [])
+            foreach (string host in hosts)
             {
                 world.WaitForCorosync(host);
             }
@@ -88,6 +100,7 @@ internal sealed class ConformanceWorld : IDisposable
         {
             Assert.True(clock.ElapsedMilliseconds < PatienceMs, "corosync does not answer: "
                 + World.InNode(host, ["cat", "/var/log/corosync/corosync.log"]).Output);
+            Thread.Sleep(PollMs);
         }
     }
 
@@ -119,6 +132,7 @@ internal sealed class ConformanceWorld : IDisposable
         while (!condition())
         {
             Assert.True(clock.ElapsedMilliseconds < PatienceMs, $"not reached: {what}\n{Everything()}");
+            Thread.Sleep(PollMs);
         }
     }
 

@@ -14,7 +14,8 @@ public sealed class CorosyncEngineTests
         c.StartServers();
         foreach (string node in c.World.Nodes)
         {
-            StartNode(c, node);
+            StartCorosync(c, node);
+            StartDaemon(c, node);
         }
 
         c.AwaitAllOnline();
@@ -24,11 +25,15 @@ public sealed class CorosyncEngineTests
         c.WaitIdle();
         c.Client.Mark("start");
 
-        // Their tool and ours tell the same of the quorum.
-        var theirs = c.World.InNode(c.First, ["/usr/sbin/corosync-quorumtool", "-s"]);
-        var ours = c.World.Buoy(c.First, null, "corosync-quorumtool", "-s");
-        Assert.Equal((0, 0), (theirs.Status, ours.Status));
-        Assert.Equal(WithoutDate(theirs.Output), WithoutDate(ours.Output));
+        // Their tool and ours tell the same of the quorum, unless corosync forms a new ring between the questions.
+        string told = "";
+        c.WaitFor(() =>
+        {
+            var theirs = c.World.InNode(c.First, ["/usr/sbin/corosync-quorumtool", "-s"]);
+            var ours = c.World.Buoy(c.First, null, "corosync-quorumtool", "-s");
+            told = $"--- theirs: {theirs.Status}\n{theirs.Output}--- ours: {ours.Status}\n{ours.Output}";
+            return theirs.Status == 0 && ours.Status == 0 && WithoutDate(theirs.Output) == WithoutDate(ours.Output);
+        }, () => "both tools tell the same\n" + told);
 
         // A machine dies: the other takes over; it comes back and nothing moves.
         string active = c.Holder(), other = c.Other(active);
@@ -36,17 +41,18 @@ public sealed class CorosyncEngineTests
         Assert.True(c.Client.WaitUp(30_000), "no answer after the crash\n" + c.Logs());
         Assert.True(other == c.Holder(), "it moved back\n" + c.Logs());
         c.World.Boot(active);
-        StartNode(c, active);
+        Rejoin(c, active);
         c.AwaitAllOnline("the crashed node is online again");
         c.WaitIdle();
         Assert.True(other == c.Holder(), "it moved back\n" + c.Logs());
 
         // corosync itself is killed on the idle node: the daemon there says so and ends, as Pacemaker's do.
+        string daemon = c.World.InNode(active, ["cat", "/run/buoy/cluster.pid"]).Require("pid file").Output.Trim();
         c.World.InNode(active, ["sh", "-c", "kill -9 $(cat /run/corosync.pid)"]).Require("kill corosync");
         c.WaitFor(() => c.Online(other).Length == 1, "the node is gone");
-        c.WaitFor(() => c.Online(active).Length == 0, "the daemon has ended");
+        c.WaitFor(() => c.World.Signal(active, "0", daemon).Status != 0, "the daemon has ended");
         Assert.Contains("the connection to corosync is lost", c.Logs(), StringComparison.Ordinal);
-        StartNode(c, active);
+        Rejoin(c, active);
         c.AwaitAllOnline("both online again");
         c.WaitIdle();
         Assert.True(other == c.Holder(), "it moved\n" + c.Logs());
@@ -85,9 +91,23 @@ public sealed class CorosyncEngineTests
         }
         """;
 
-    private static void StartNode(LabCluster c, string node)
+    /// <summary>
+    /// The daemon starts when corosync has found the other node, as its quorum shows: a daemon that is alone for two
+    /// seconds starts the resources.
+    /// </summary>
+    private static void Rejoin(LabCluster c, string node)
     {
+        StartCorosync(c, node);
+        c.WaitFor(() => c.World.InNode(node, ["/usr/sbin/corosync-quorumtool", "-s"]).Output
+            .Contains("Quorate:          Yes", StringComparison.Ordinal), "corosync has found the other node");
+        StartDaemon(c, node);
+    }
+
+    private static void StartCorosync(LabCluster c, string node) =>
         c.World.InNode(node, ["corosync"]).Require("corosync");
+
+    private static void StartDaemon(LabCluster c, string node)
+    {
         c.World.InNode(node, ["sh", "-c", """
             until corosync-cmapctl -g runtime.config.totem.token >/dev/null 2>&1; do sleep 0.05; done
             setsid "$1" cluster --engine corosync </dev/null >>/var/log/buoy.out 2>&1 &

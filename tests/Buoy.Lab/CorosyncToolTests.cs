@@ -50,7 +50,9 @@ public sealed class CorosyncToolTests
     public void Tools_OnTheSameCorosync_SameWordsAndStatuses()
     {
         Buoy.Tests.SharedData.RequireProgram("corosync");
-        using var w = ConformanceWorld.Create("corosync");
+
+        // The third machine stays off: corosync would remember it as a member, and our daemon has never seen it.
+        using var w = ConformanceWorld.Create("corosync", running: 2);
         string[] hosts = [.. w.World.Nodes.Take(2)];
         foreach (string host in hosts)
         {
@@ -63,8 +65,6 @@ public sealed class CorosyncToolTests
         w.World.InNode(first, ["sh", "-c", "printf 'ab\\001c' > /etc/buoy-bytes; printf 'test.a u32 1\\n# "
             + "c\\n\\ntest.b str x y z\\n^test.a\\nbad\\n' > /etc/buoy-settings"])
             .Require("files");
-        // A third machine without our daemon is in corosync's ring, not in our view: leave it out.
-        w.World.InNode(w.World.Nodes[2], ["sh", "-c", "kill $(cat /run/corosync.pid)"]).Require("stop");
         w.Until(() => w.World.Buoy(
             first, null, "corosync-quorumtool", "-s").Output.Contains("Nodes:            2", StringComparison.Ordinal)
             && w.World.InNode(first, ["/usr/sbin/corosync-quorumtool", "-s"]).Output.Contains(

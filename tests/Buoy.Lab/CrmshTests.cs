@@ -32,7 +32,7 @@ public sealed class CrmshTests
         primitive disk ocf:heartbeat:Filesystem params device=tmpfs directory=/var/lib/disk fstype=tmpfs op monitor interval=20s
         primitive state ocf:pacemaker:Stateful op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted
         clone states state meta promotable=true notify=true interleave=true
-        primitive reach ocf:pacemaker:ping params host_list=127.0.0.1 op monitor interval=10s timeout=60s
+        primitive reach ocf:pacemaker:ping params host_list=127.0.0.1 attempts=1 op monitor interval=10s timeout=60s
         clone reaches reach meta interleave=true
         group service one address disk
         commit
@@ -53,9 +53,10 @@ public sealed class CrmshTests
     public void CrmMon_InTheBackground_HoldsNoStreamOfItsCaller()
     {
         string folder = Directory.CreateTempSubdirectory("buoy-mon").FullName, pid = Path.Combine(folder, "pid");
+        string page = Path.Combine(folder, "page");
         using var p =
             LabProcess.Start(["env", $"BUOY_RUN={folder}", LabCluster.Binary(), "crm_mon", "-d", "-i", "600", "-p", pid,
-            "-h", Path.Combine(folder, "page")], redirectInput: true);
+            "-h", page], redirectInput: true);
         try
         {
             Task output = p.StandardOutput.ReadToEndAsync(), errors = p.StandardError.ReadToEndAsync();
@@ -63,7 +64,8 @@ public sealed class CrmshTests
         }
         finally
         {
-            SpinWait.SpinUntil(() => File.Exists(pid) && File.ReadAllText(pid).Trim().Length > 0, 60_000);
+            // The page is the last thing that the monitor writes into the folder, even after a signal.
+            SpinWait.SpinUntil(() => File.Exists(page), 60_000);
             LabProcess.Run(["kill", File.ReadAllText(pid).Trim()]);
             Directory.Delete(folder, recursive: true);
         }
@@ -75,7 +77,8 @@ public sealed class CrmshTests
         string crm = Buoy.Tests.SharedData.RequireProgram("crm");
         Buoy.Tests.SharedData.RequireProgram("nginx");
         Buoy.Tests.SharedData.Require("/usr/lib/ocf/resource.d/pacemaker/Stateful");
-        using var c = LabCluster.Bare(SeedFiles.Load() with { CorosyncConf = ConformanceWorld.Conf() }, nodes: 3);
+        string conf = ConformanceWorld.Conf(ConformanceWorld.LongToken);
+        using var c = LabCluster.Bare(SeedFiles.Load() with { CorosyncConf = conf }, nodes: 3);
         Assert.All(c.World.Nodes, n => c.World.InNode(n, ["sh", "-ec", Preparation])
             .Require("agents and the web server's file"));
         c.StartDaemons();

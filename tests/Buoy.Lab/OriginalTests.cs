@@ -13,10 +13,12 @@ public sealed class OriginalTests
         using var c = LabCluster.Running();
         NothingToDo(simulate, c, "after the start");
         string active = c.Holder();
-        c.World.Buoy(active, null, "crm", "node", "standby", active).Require("standby");
+
+        // At the node that is asked afterwards: it may still be idle when another one has acknowledged a change.
+        c.World.Buoy(c.First, null, "crm", "node", "standby", active).Require("standby");
         c.WaitIdle();
         NothingToDo(simulate, c, "after a standby");
-        c.World.Buoy(active, null, "crm", "node", "online", active).Require("online");
+        c.World.Buoy(c.First, null, "crm", "node", "online", active).Require("online");
         c.World.Signal(c.Holder(), "9", c.BalancerPid(c.Holder())).Require("kill");
         c.WaitFor(() => c.Status(c.First)
             .Contains("haproxy-resource 20s-interval monitor", StringComparison.Ordinal), "the failure is recorded");
