@@ -24,8 +24,12 @@ public sealed class EarlyTakeoverTests
             string active = c.Holder(), other = c.Other(active);
             Allow(c, early);
             c.WaitFor(() => Waits(c, other) == early, early ? "a balancer waits" : "none waits");
-            // Its servers are known, and it is heard.
-            Thread.Sleep(2000);
+            if (early)
+            {
+                // Its servers are known, and it is heard.
+                Thread.Sleep(2000);
+            }
+
             string waiting = early ? Waiting(c, other) : "";
             _ = c.Client!.Mark("before");
             c.World.Crash(active);

@@ -56,6 +56,10 @@ public sealed class FailoverTests
         string active = c.Holder();
         c.World.InNode(active, ["ip", "addr", "del", $"{c.World.Network.Vip}/{c.World.Network.Bits}", "dev",
             c.World.Network.Nic]).Require("ip addr del");
+
+        // The failure first: while the holder's daemon is late, the standby may answer and the cluster is still idle.
+        c.WaitFor(() => c.Status(active).Contains("virtual-ip-resource 20s-interval monitor", StringComparison.Ordinal),
+            "the failure is recorded", 10_000);
         c.WaitFor(() => c.World.Holders().Count == 1, "the address is back", 10_000);
         Assert.True(c.Client!.WaitUp(10_000), c.Logs());
         c.WaitIdle();
@@ -178,6 +182,7 @@ public sealed class FailoverTests
         }
 
         c.StartDaemons();
+        c.AwaitAllOnline();
         c.WaitFor(() => c.World.Holders().Count == 1, "the address is up again");
         Assert.True(c.Client!.WaitUp(15_000), c.Logs());
         c.WaitIdle();

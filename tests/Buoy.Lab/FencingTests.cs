@@ -33,8 +33,9 @@ public sealed class FencingTests
                     device).Require("a fence device");
             }
 
+            // A node that boots and is alone for longer than dc-deadtime fences the one that lived.
             c.Configure($"""
-                property stonith-enabled=true no-quorum-policy=ignore stonith-timeout=20
+                property stonith-enabled=true no-quorum-policy=ignore stonith-timeout=20 dc-deadtime=20s
                 primitive vip ocf:heartbeat:IPaddr2 params ip={net.Vip} cidr_netmask={net.Bits} nic={net.Nic} op monitor interval=5s
                 primitive thing ocf:pacemaker:Dummy op monitor interval=5s
                 group served vip thing
@@ -61,35 +62,44 @@ public sealed class FencingTests
     [Fact]
     public void CutOffNode_IsFenced_AndItsResourceNeverRunsTwice()
     {
-        using var c = Running("", Device("switch", ("pcmk_delay_base", "hapx-node01:2s;hapx-node02:0s")));
+        using var c = Running("", Device("switch", ("pcmk_delay_base", "hapx-node01:10s;hapx-node02:0s")));
         // Both want the other's power; the delay lets the first node live.
         c.World.Split(true);
         c.WaitFor(
             () =>
             {
-                Assert.True(Runner(c).Length <= 1 && c.World.Holders().Count <= 1, c.Logs());
+                if (Runner(c).Length > 1 || c.World.Holders().Count > 1)
+                {
+                    Assert.Fail("it runs twice\n" + c.Logs());
+                }
+
                 return c.World.Power.Done.Count > 0;
             }, "one of them is fenced");
         c.World.Split(false);
         c.AwaitAllOnline("it is back");
+
+        // The node may be back, and the cluster idle, before the fence agent has ended.
+        string success = $"reboot of {c.Second} successful: delegate={c.First}, client=pacemaker-controld";
+        c.WaitFor(() => History().Contains(success, StringComparison.Ordinal), () => $"it is on record: {History()}");
         c.WaitIdle();
         Assert.Single(Runner(c));
         Assert.Equal(Runner(c), c.World.Holders());
         Assert.Equal(["reboot hapx-node02"], c.World.Power.Done);
-        string history = c.World.Buoy(c.First, null, "stonith_admin", "-H", "*").Output;
-        Assert.Contains($"reboot of {c.Second} successful: delegate={c.First}, client=pacemaker-controld", history);
+
+        string History() => c.World.Buoy(c.First, null, "stonith_admin", "-H", "*").Output;
     }
 
     [Fact]
     public void FirstLevelFails_SecondFences()
     {
-        using var c = Running(
-            "fencing_topology ipmi switch", Device("ipmi", ("broken", "1")), Device("switch"));
+        // Off: a node that reboots may be back before anything has started elsewhere, and gets it again.
+        using var c = Running("property stonith-action=off\nfencing_topology ipmi switch",
+            Device("ipmi", ("broken", "1")), Device("switch"));
         string from = Runner(c)[0], other = c.Other(from);
         c.World.Crash(from);
         c.WaitFor(() => c.World.Power.Done.Count > 0, "the second level fences");
         c.WaitFor(() => Runner(c).SequenceEqual([other]), "it runs on the other node");
-        Assert.Equal([$"reboot {from}"], c.World.Power.Done);
+        Assert.Equal([$"off {from}"], c.World.Power.Done);
         Assert.Contains("the switch does not answer", c.World.InNode(other, ["cat",
             "/var/log/corosync/corosync.log"]).Output);
     }
@@ -120,6 +130,9 @@ public sealed class FencingTests
         Assert.Equal([$"off {from}"], c.World.Power.Done);
         c.World.Buoy(other, null, "cibadmin", "--delete", "--xpath",
             "//instance_attributes[@id='slow']").Require("mended");
+
+        // It may move back, and a stop that is merely slow must not cost the other node.
+        c.World.Buoy(other, null, "cibadmin", "--delete", "--xpath", "//op[@id='thing-stop']").Require("time to stop");
         c.World.Boot(from);
         c.World.StartDaemon(from);
         c.AwaitAllOnline("it is back");
