@@ -75,6 +75,7 @@ public sealed class GuardTests
             // The address was left behind, silent: the daemon that is started next takes it off.
             Assert.Contains(active, c.World.Holders());
             c.World.StartDaemon(active);
+            c.AwaitAllOnline("it is back");
         }
 
         c.WaitFor(() => c.World.Holders().Count == 1, "one holder is left");
@@ -112,6 +113,9 @@ public sealed class GuardTests
             }
 
             c.StartDaemons();
+
+            // One node may have the address before the other one's daemon listens.
+            c.AwaitAllOnline();
             c.WaitFor(() => c.World.Holders().Count == 1, "the address is up");
             c.WaitIdle();
         }
@@ -178,7 +182,11 @@ public sealed class GuardTests
     [Fact]
     public void FormerHoldersDaemon_KilledWhileOldConnectionsDrain_NextOneLeavesOneOwner()
     {
-        using var c = LabCluster.Running(streams: 5);
+        const int Streams = 5;
+        using var c = LabCluster.Running(streams: Streams);
+
+        // Streams that were begun before the address was up open later than the first answer comes.
+        c.WaitFor(() => c.Client!.Mark("streams").LongAlive == Streams, "the streams are open");
         string former = c.Holder(), holder = c.Other(former), vip = $"{c.World.Network.Vip}";
         c.World.Buoy(former, null, "crm", "node", "standby", former).Require("standby");
         c.WaitIdle();

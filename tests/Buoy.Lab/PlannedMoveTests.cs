@@ -27,7 +27,9 @@ public sealed class PlannedMoveTests
         {
             string active = c.Holder(), other = c.Other(active);
             c.World.Buoy(active, null, "crm", "node", "standby", active).Require("standby");
-            c.WaitIdle();
+
+            // The other node is idle for as long as it has not heard of the change.
+            c.World.Buoy(active, null, "crm_resource", "--wait").Require("crm_resource --wait");
             Assert.Equal(other, c.Holder());
             Assert.Contains($"Node {active}: standby", c.Status(active));
             client.AssertNothingLost(c, $"{round}: {active} to {other}");
@@ -189,7 +191,7 @@ public sealed class PlannedMoveTests
         c.World.Crash(other);
         // Nothing may run on a node in standby, as the cluster sees it: yet it still has its connections.
         c.WaitFor(() => c.World.Holders() is [var h] && h == active, "the former holder has the address again");
-        c.WaitFor(() => client.Read().Failed == 0, "new connections are answered");
+        c.WaitFor(() => client.Read() is { Failed: 0, New: > 0 }, "new connections are answered");
         var seen = client.Total;
         Assert.True(seen is { Ended: 0, Wrong: 0 }, $"{seen}\n{c.Logs()}");
     }
@@ -245,6 +247,9 @@ public sealed class PlannedMoveTests
             }
 
             c.StartDaemons();
+
+            // A node serves alone when the other one is late: the address would have nowhere to move.
+            c.AwaitAllOnline();
             c.Configure(files.ClusterCrm);
             c.WaitFor(() => c.World.Holders().Count == 1, "the address is up");
             c.WaitIdle();

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Buoy.Lab;
+using Buoy.Membership.Witness;
 
 namespace Buoy.LabTests;
 
@@ -76,6 +77,10 @@ public sealed class WitnessTests
     {
         var witness = Witness(c, state);
         string code = Code(witness);
+
+        // It prints the code before it opens its port, and a closed port ends "witness add" at once.
+        c.WaitFor(() => c.World.InHost(Host, ["cat", "/proc/net/udp"]).Output
+            .Contains($":{WitnessCodec.Port:X4} ", StringComparison.Ordinal), "the witness listens");
         c.World.Buoy(c.First, null, "crm", "cluster", "witness", "add", c.World.Network.Dns, code)
             .Require("witness add");
         c.WaitFor(() => c.World.Nodes.All(
@@ -88,10 +93,11 @@ public sealed class WitnessTests
         // A holder that waits for a processor for as long as the token rightly loses to the other node. Who asks for
         // figures has a quiet machine.
         int token = Rounds == 1 ? PatientTokenMs : TokenMs;
-        using var c = LabCluster.Running(LabCluster.WithToken(token));
         string state = Directory.CreateTempSubdirectory("buoy-witness").FullName;
         try
         {
+            // The witness ends with the world, before the folder that it writes to is removed.
+            using var c = LabCluster.Running(LabCluster.WithToken(token));
             var witness = Begin(c, state);
 
             // For a token after its start a witness grants nothing (W2), and no sign tells the end of that.
@@ -109,6 +115,12 @@ public sealed class WitnessTests
                 string expected = fault == faults.Split(", ")[^1] ? owner : "";
                 witness = Make(c, fault, h, o, witness, state);
                 Thread.Sleep(Settled);
+                if (fault == "H isolated")
+                {
+                    // If they were joined before that, H would rightly keep the address.
+                    c.WaitFor(() => c.World.Holders().Contains(o), "the other node has the address");
+                }
+
                 if (!hasClient)
                 {
                     continue;
@@ -180,12 +192,10 @@ public sealed class WitnessTests
                 c.World.Block(o, false);
                 break;
             case "W dies":
-                witness.Kill(entireProcessTree: true);
-                witness.WaitForExit();
+                Kill(witness);
                 break;
             case "W restarts":
-                witness.Kill(entireProcessTree: true);
-                witness.WaitForExit();
+                Kill(witness);
                 return Witness(c, state);
             case "H killed":
                 Signal(c, h, "KILL");
@@ -201,6 +211,18 @@ public sealed class WitnessTests
         }
 
         return witness;
+    }
+
+    /// <summary>
+    /// Returns when the witness's folder and port are free. The process that was started is nsenter: left alone, it
+    /// ends after its child, the witness.
+    /// </summary>
+    private static void Kill(Process witness)
+    {
+        string children = File.ReadAllText($"/proc/{witness.Id}/task/{witness.Id}/children");
+        using var child = Process.GetProcessById(int.Parse(children.Trim(), CultureInfo.InvariantCulture));
+        child.Kill();
+        Assert.True(witness.WaitForExit(30_000), "the witness does not end");
     }
 
     private static void Signal(LabCluster c, string node, string signal) => c.World.Signal(node, signal,
