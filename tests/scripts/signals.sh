@@ -4,6 +4,7 @@ listen 8001 > haproxy.cfg
 "$HAPROXY" -db -f haproxy.cfg 2>log & p=$!
 up 8001
 exec 3<>/dev/tcp/127.0.0.1/8001
+up 8001 # so the connection before it is accepted: a pause resets those that still wait
 kill -USR2 $p; kill -ALRM $p; kill -TTOU $p
 until_true grep -q 'Paused proxy a' log
 get 127.0.0.1:8001

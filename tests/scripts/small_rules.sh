@@ -21,6 +21,7 @@ defaults
   timeout client 9s
   timeout server 9s
   timeout connect 9s
+  timeout check 9s
   option abortonclose
 http-errors pages
   errorfile 503 set.http
@@ -124,7 +125,7 @@ for way in strict lax; do get -H "big: $(printf %014500d 0)" -w '%{http_code}\n'
 api show stat typed | grep -E 'wrew.*:[1-9]$' | cut -d. -f1,2 | say "failed rewrites"
 get $f/much >/dev/null
 api show stat typed | grep -E 'spliced.*:[1-9][0-9]*$' | cut -d. -f1,5 | say spliced
-echo get var proc.v | socat - ./sock | wc -l | say "lines of get var"
+echo get var proc.v | socat -t 20 - ./sock | wc -l | say "lines of get var"
 curl -s $f/held?1 & first=$!; until_true test -e held
 curl -s $f/held?2 & second=$!; until_true eval 'api show stat | grep -q ^held,BACKEND,1'
 kill $second; until_true grep -q 'held?2' lines; kill $first; until_true grep -q 'held?1' lines

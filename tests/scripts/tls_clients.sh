@@ -19,6 +19,7 @@ openssl ca -config ca.conf -gencrl -crldays 30 -cert ca.pem -keyfile ca.pem -out
 proxy() { # proxy VERIFY OPTIONS of bind
   cat > haproxy.cfg <<L
 global
+  nbthread 1 # on two threads the lines of two clients may change places
   log stdout format raw local0
   ssl-default-bind-curves X25519:P-256
 defaults
@@ -57,7 +58,7 @@ kill -USR1 $p; wait $p; lines
 proxy crt-list list
 hello -servername closed.test
 for version in tls1_2 tls1_3; do
-  (printf 'GET / HTTP/1.0\r\n\r\n'; sleep 0.5) | openssl s_client -ign_eof -$version -connect 127.0.0.1:8443 -servername open.test -sess_out session >/dev/null 2>&1
+  printf 'GET / HTTP/1.0\r\n\r\n' | openssl s_client -ign_eof -$version -connect 127.0.0.1:8443 -servername open.test -sess_out session >/dev/null 2>&1
   hello -$version -servername open.test -sess_in session >/dev/null; grep -oE '^(New|Reused)' seen
 done
 kill -USR1 $p; wait $p

@@ -36,7 +36,7 @@ say 'del ssl ca-file n.pem'; say 'del ssl ca-file n.pem'; say 'del ssl ca-file c
 say 'new ssl crl-file n'; say "set ssl crl-file n <<\n$(cat crl.pem)\n"; say 'commit ssl crl-file n'; say 'show ssl crl-file'; say 'show ssl crl-file n'; say 'del ssl crl-file n'; say 'del ssl crl-file crl.pem'
 say 'show tls-keys'; say 'show tls-keys #0' | sed 1,2d | cut -d' ' -f2 | cmp - keys; say 'show tls-keys 0'; say 'set ssl tls-key #0 abc'
 next=$(openssl rand 80 | base64 -w0); say "set ssl tls-key keys $next"; say 'show tls-keys keys' | grep -cF "$next"
-say 'show ssl ocsp-response'; id=$(printf 'show ssl ocsp-response\n' | socat ./sock - | sed -n 's/.*ID key : //p' | tail -1)
+say 'show ssl ocsp-response'; id=$(printf 'show ssl ocsp-response\n' | socat -t 20 ./sock - | sed -n 's/.*ID key : //p' | tail -1)
 say "show ssl ocsp-response $id" | head -12; say 'show ssl cert one.pem.ocsp' | head -2; say 'show ssl cert one.pem' | tail -1; say 'show ssl ocsp-response abcd'
 say "set ssl ocsp-response <<\n$(base64 later)\n"; say 'set ssl ocsp-response abc'; say 'set ssl ocsp-response'
 get 127.0.0.1:8002; say 'show ssl cert'; say "set ssl cert user.pem <<\n$(cat two.pem)\n"; say 'commit ssl cert user.pem'; get 127.0.0.1:8002

@@ -3,6 +3,7 @@
 certificate one ec /CN=one
 cat > haproxy.cfg <<'L'
 global
+  nbthread 1 # on two threads the lines of two clients may change places
   log stdout format raw local0
   ssl-default-bind-curves X25519:P-256
 defaults

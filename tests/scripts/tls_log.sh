@@ -3,11 +3,12 @@
 certificate server rsa /CN=server
 cat > haproxy.cfg <<'L'
 global
+  nbthread 1 # on two threads the lines of two clients may change places
   log stdout format raw local0
   ssl-default-bind-curves X25519:P-256
 defaults
   mode http
-  timeout client 1s
+  timeout client 10s
   timeout server 5s
   timeout connect 5s
 listen up
@@ -19,6 +20,11 @@ listen web
   bind 127.0.0.1:8443 name in ssl crt server.pem
   bind 127.0.0.1:8002
   http-request return status 200 content-type text/plain string "hello\n"
+listen hasty
+  log global
+  option httpslog
+  timeout client 500
+  bind 127.0.0.1:8444 name in ssl crt server.pem
 L
 "$HAPROXY" -db -f haproxy.cfg >lines 2>log & p=$!
 up 8001
@@ -28,7 +34,7 @@ get 127.0.0.1:8002/three
 hello -tls1_1 -cipher ALL:@SECLEVEL=0
 timeout 5 bash -c 'exec 3<>/dev/tcp/127.0.0.1/8443; printf "GET / HTTP/1.0\r\n\r\n" >&3; od -An -tx1 <&3 | head -1'
 timeout 5 bash -c 'exec 3<>/dev/tcp/127.0.0.1/8443; exec 3>&-'
-timeout 5 bash -c 'exec 3<>/dev/tcp/127.0.0.1/8443; cat <&3'
+timeout 5 bash -c 'exec 3<>/dev/tcp/127.0.0.1/8444; cat <&3'
 get -k https://127.0.0.1:8443/four
 kill -USR1 $p; wait $p
 grep -v '^Proxy .* stopped' lines | sed -E 's/^[^ ]+ \[[^]]*\]/CLIENT [TIME]/; s/ \(error:.*//; s!/<NOSRV> [-0-9/]+ !/<NOSRV> TIMES !'
@@ -43,5 +49,5 @@ grep -v '^Proxy .* stopped' lines | sed -E 's/^[^ ]+ \[[^]]*\]/CLIENT [TIME]/; s
 #> CLIENT [TIME] web/in: SSL handshake failure
 #> CLIENT [TIME] web/in: SSL handshake failure
 #> CLIENT [TIME] web/in: Connection closed during SSL handshake
-#> CLIENT [TIME] web/in: Timeout during SSL handshake
+#> CLIENT [TIME] hasty/in: Timeout during SSL handshake
 #> CLIENT [TIME] web~ web/<NOSRV> TIMES 200 77 - - LR-- 1/1/0/0/0 0/0 "GET /four HTTP/1.1" 0/0000000000000000/0/0/0 -/TLSv1.3/TLS_AES_256_GCM_SHA384

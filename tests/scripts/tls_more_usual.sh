@@ -76,7 +76,7 @@ backend app
   option httpchk
   http-check send meth GET uri / ver HTTP/1.1 hdr host app.test
   http-check expect status 200
-  default-server ssl verify required ca-file ca.pem sni req.hdr(host),field(1,:) check check-sni app.test inter 2s
+  default-server ssl verify required ca-file ca.pem sni req.hdr(host),field(1,:) check check-sni app.test inter 10s
   server a 127.0.0.1:9002
   server b 127.0.0.1:9002 backup
 L
@@ -107,7 +107,7 @@ listen tls
   option ssl-hello-chk
   server a 127.0.0.1:9002
 L
-ask https://app.test:8443/; printf 'show table tls\n' | socat - ./sock | grep '^#'; end
+ask https://app.test:8443/; printf 'show table tls\n' | socat -t 20 - ./sock | grep '^#'; end
 run 'old options' <<'L'
 frontend web
   bind 127.0.0.1:8443 ssl crt site.pem no-sslv3 no-tlsv10 no-tlsv11 ciphers ECDHE-ECDSA-AES128-GCM-SHA256 force-tlsv12

@@ -7,6 +7,8 @@ l = socket.create_server(("127.0.0.1", 9001))
 while True:
     s, _ = l.accept(); data = s.recv(65536)
     if not data: continue
+    # The request may come after the header; a close before it is read would be a reset.
+    while not data[16:].endswith(b"\r\n\r\n") and (more := s.recv(65536)): data += more
     n = int.from_bytes(data[14:16], "big"); at = 28; out = []
     def walk(b, depth):
         while b:

@@ -36,7 +36,7 @@ defaults
   http-reuse always
   timeout client 10s
   timeout server 10s
-  timeout connect 2s
+  timeout connect 5s
   retries 0
 listen up
   bind 127.0.0.1:8001

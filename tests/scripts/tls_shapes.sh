@@ -22,6 +22,7 @@ until_true bash -c 'exec 3<>/dev/tcp/127.0.0.1/9002' 2>/dev/null
 run() { # run NAME: the sections on standard input, then the clients' requests
   { cat <<L; cat; } > haproxy.cfg
 global
+  nbthread 1 # on two threads the lines of two clients may change places
   log stdout format raw local0
   stats socket $PWD/sock level admin
   ssl-default-bind-ciphers ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256:ECDHE-ECDSA-AES256-GCM-SHA384

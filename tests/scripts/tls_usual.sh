@@ -85,7 +85,8 @@ backend app
   mode tcp
   server a 127.0.0.1:9002
 L
-ask https://app.test:8443/; ask https://other.test:8443/; end
+# The first line is written only when the server has closed, too.
+ask https://app.test:8443/; until_true grep -q app/a lines; ask https://other.test:8443/; end
 run 'behind another balancer' <<'L'
 listen web
   bind 127.0.0.1:8443 ssl crt site.pem accept-proxy
