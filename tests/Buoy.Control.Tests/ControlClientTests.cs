@@ -66,7 +66,9 @@ public sealed class ControlClientTests : IDisposable
                 },
                 new ControlRequest(command, arguments, body));
             Assert.Equal(Clean(command), seen!.Command);
-            Assert.Equal(arguments.Count, seen.Arguments.Count);
+
+            // Names that differ only in lone surrogates arrive as one.
+            Assert.Equal(arguments.Keys.Select(Clean).Distinct().Count(), seen.Arguments.Count);
             Assert.Equal((ControlStatus.Exists, Clean(body), "it exists"),
                 (response.Status, response.Output, response.Error));
         }, iter: 50, threads: 1);

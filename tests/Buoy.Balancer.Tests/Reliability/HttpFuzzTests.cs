@@ -243,7 +243,8 @@ public sealed unsafe partial class HttpFuzzTests
     [GeneratedRegex(@"^HTTP/1\.[01] \d\d\d ")]
     private static partial Regex Status();
 
-    [GeneratedRegex(@"^[!#$%&'*+\-.^_`|~0-9A-Za-z]+ [\x21-\x7e]+ HTTP/1\.[01]$")]
+    /// <summary>A version before 1.0 is passed on as it came; one after 1.1 becomes 1.1.</summary>
+    [GeneratedRegex(@"^[!#$%&'*+\-.^_`|~0-9A-Za-z]+ [\x21-\x7e]+ HTTP/(?:0\.[0-9]|1\.[01])$")]
     private static partial Regex RequestLine();
 
     /// <summary>
