@@ -44,6 +44,17 @@ public sealed class FencingTests
     }
 
     [Fact]
+    public void CutOffNode_IsBackBeforeItsFencingEnds_ClusterIsIdleOnlyAfterIt()
+    {
+        var w = new FencedWorld(Device + Thing) { FenceMs = 2_000 };
+        w.Split([3], [1, 2]);
+        w.Cluster.Run(500);
+        w.Cluster.View(1, 2, 3);
+        w.Rest();
+        Assert.Equal(["node3 by power"], w.Fenced);
+    }
+
+    [Fact]
     public void Topology_FirstLevelFails_SecondFences()
     {
         string second = Device.Replace("power", "ipmi", StringComparison.Ordinal);

@@ -78,7 +78,7 @@ public sealed class FencingTests
         c.World.Split(false);
         c.AwaitAllOnline("it is back");
 
-        // The node may be back, and the cluster idle, before the fence agent has ended.
+        // The node may be back before the fence agent has ended.
         string success = $"reboot of {c.Second} successful: delegate={c.First}, client=pacemaker-controld";
         c.WaitFor(() => History().Contains(success, StringComparison.Ordinal), () => $"it is on record: {History()}");
         c.WaitIdle();

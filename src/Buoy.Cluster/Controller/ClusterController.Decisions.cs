@@ -133,6 +133,12 @@ public sealed partial class ClusterController
 
     private void SendIdle()
     {
+        if (_fencing.IsUnderWay)
+        {
+            // The node may be back, but it is still going to lose its power. The fencing's end brings the next look.
+            return;
+        }
+
         TryAgain();
         _idleSent = true;
         Send(new IdleMessage(_view!.RingId.Seq, _view.RingId.Rep, _applied, _cib.Version, _cib.Digest()));

@@ -57,6 +57,9 @@ internal sealed class FencingManager(ControllerDesk desk, AlertSender alerts, IF
     /// <summary>What is counted on where no device fences.</summary>
     public WatchdogRules Watchdogs { get; } = new(desk);
 
+    /// <summary>A fencing that a transition began has not ended. It outlives a transition that is aborted.</summary>
+    public bool IsUnderWay => _fencings.Values.Any(static f => f.Wish.RequestId == 0);
+
     /// <summary>All fencings that are known, the newest first.</summary>
     public IReadOnlyList<FencingReport> History =>
     [
