@@ -104,8 +104,10 @@ public sealed class WriterTests
         Assert.All(acknowledged, w => Assert.Contains($"w{w}", there));
     }
 
-    [Fact]
-    public void Change_AtADaemonThatHasJustRestarted_WaitsForTheOthersAndIsKept()
+    [Theory]
+    [InlineData(100)]
+    [InlineData(9000)]
+    public void Change_AtADaemonThatHasJustRestarted_WaitsForTheOthersAndIsKept(int aloneMs)
     {
         var c = Start();
         c.RestartDaemon(1);
@@ -113,7 +115,7 @@ public sealed class WriterTests
         c.View(1);
         c.Apply(2, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(2)));
         long id = c.Apply(1, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(1)));
-        c.Run(100);
+        c.Run(aloneMs);
         c.View(1, 2, 3);
         c.Run(100);
         Assert.Equal(ControlStatus.Ok, c.Answers[id].Status);
@@ -123,15 +125,19 @@ public sealed class WriterTests
     }
 
     [Fact]
-    public void Change_AtADaemonThatStaysAlone_IsMadeAfterAMoment()
+    public void Change_AtADaemonThatStaysAlone_IsMadeAfterAWhileAndItsLossIsLogged()
     {
         var c = Start();
         c.RestartDaemon(1);
         c.View(2, 3);
         c.View(1);
         long id = c.Apply(1, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(1)));
-        c.Run(2100);
+        c.Apply(2, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(2)));
+        c.Run(10_100);
         Assert.Equal(ControlStatus.Ok, c.Answers[id].Status);
+        c.View(1, 2, 3);
+        c.Run(100);
+        Assert.Single(c.Log, static l => l.Contains("without quorum (1) may be lost", StringComparison.Ordinal));
     }
 
     [Fact]

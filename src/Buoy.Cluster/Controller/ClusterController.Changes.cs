@@ -96,6 +96,10 @@ public sealed partial class ClusterController
         if (mine)
         {
             _unwritten.Add((sequence, a.RequestId, Written));
+            if (!_quorate)
+            {
+                _heldChanges.MadeWithoutQuorum();
+            }
         }
 
         OpenRecord($"configuration changed by {a.Client} on {NameOf(a.Origin)}", _now.ExactMs, tentative: true);

@@ -119,15 +119,8 @@ public sealed partial class ClusterController
         var change = new ApplyMessage(_options.NodeId, id, operations, r.Arguments.GetValueOrDefault("expect"),
             StatusWriter.XmlText(r.Arguments.GetValueOrDefault("client", "buoy")),
             StatusWriter.XmlText(r.Arguments.GetValueOrDefault("user", "root")), WallSeconds);
-        if (RejoinsUntil is { } until)
-        {
-            _heldChanges.Hold(change, until);
-        }
-        else
-        {
-            _heldChanges.Release();
-            Send(change);
-        }
+        _heldChanges.Add(change);
+        _heldChanges.WaitUntil(RejoinsUntil);
     }
 
     /// <summary>The access rules that hold for the one who asks; null where he may do everything.</summary>

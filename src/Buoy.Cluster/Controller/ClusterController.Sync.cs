@@ -250,6 +250,11 @@ public sealed partial class ClusterController
             Log(LogTopic.Configuration, $"adopted CIB {_cib.Version} from {best.Value.Name}");
         }
 
+        if (x.States.Count > 1)
+        {
+            _heldChanges.Met(changed ? best.Value.Name : null);
+        }
+
         CompleteSync(x, changed);
     }
 

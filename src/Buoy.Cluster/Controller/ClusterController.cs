@@ -225,9 +225,9 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
                 throw new ArgumentException($"unknown event {e.GetType().Name}", nameof(e));
         }
 
-        if (_heldChanges.Any && RejoinsUntil is null)
+        if (_heldChanges.Any)
         {
-            _heldChanges.Release();
+            _heldChanges.WaitUntil(RejoinsUntil);
         }
 
         UpdateWake();
@@ -253,8 +253,11 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
     bool IAttributeCluster.IsDc => IsDc;
 
     /// <summary>Until when a daemon that has just started expects its cluster's other nodes; null: no more.</summary>
-    private long? RejoinsUntil =>
-        !_established && !_quorate && _firstEvent + HeldChanges.MostMs is { } until && _now.Ms < until ? until : null;
+    private long? RejoinsUntil => !_quorate && !_hadQuorum && _firstEvent + RejoinMs is { } until && _now.Ms < until
+        ? until : null;
+
+    private int RejoinMs => KnownNodeIds().Any(id => id != _options.NodeId && !_names.ContainsKey(id))
+        ? HeldChanges.MostForKnownMs : _established ? 0 : HeldChanges.MostMs;
 
     private bool IsDc => _dc == _options.NodeId && !Syncing;
 
@@ -442,7 +445,7 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
                     OnShutdownEscalation();
                     break;
                 case HeldChanges.Deadline:
-                    _heldChanges.Release();
+                    _heldChanges.WaitUntil(RejoinsUntil);
                     break;
                 case WaitersDeadline:
                     OnWaitersDeadline();

@@ -11,23 +11,47 @@ internal sealed class HeldChanges(ControllerDesk desk)
     /// <summary>Members that are there answer within a tenth of this. After it the node is alone indeed.</summary>
     public const int MostMs = 2000;
 
+    /// <summary>
+    /// Instead of <see cref="MostMs"/> while nodes that the CIB names are away: a busy machine or a port that a switch
+    /// still blocks makes them late, and they are likely to have the newer CIB.
+    /// </summary>
+    public const int MostForKnownMs = 10_000;
+
     private readonly List<ApplyMessage> _held = [];
+    private int _madeWithoutQuorum;
 
     /// <summary>Whether changes wait.</summary>
     public bool Any => _held.Count > 0;
 
-    /// <summary>The change waits for <see cref="Release"/>, which is due at <paramref name="until"/>.</summary>
-    public void Hold(ApplyMessage change, long until)
-    {
-        _held.Add(change);
-        desk.Deadlines[Deadline] = until;
-    }
+    /// <summary>The change goes out with <see cref="WaitUntil"/>.</summary>
+    public void Add(ApplyMessage change) => _held.Add(change);
 
-    /// <summary>Sends what waits, in the order in which it came.</summary>
-    public void Release()
+    /// <summary>Sets the end of the wait. Null: it is over, and the changes go out in their order.</summary>
+    public void WaitUntil(long? until)
     {
+        if (until is not null)
+        {
+            desk.Deadlines[Deadline] = until.Value;
+            return;
+        }
+
         _held.ForEach(desk.Send);
         _held.Clear();
         desk.Deadlines.Remove(Deadline);
+    }
+
+    /// <summary>A change that was asked for here has been made, though the quorum is missing.</summary>
+    public void MadeWithoutQuorum() => _madeWithoutQuorum++;
+
+    /// <summary>Other nodes are met. If the configuration of one replaces this node's, the log warns.</summary>
+    public void Met(string? replacedBy)
+    {
+        if (replacedBy is not null && _madeWithoutQuorum > 0)
+        {
+            desk.Log(LogTopic.Problem, $"the configuration of {replacedBy} replaces this node's, and changes made here "
+                + $"without quorum ({_madeWithoutQuorum}) may be lost: look for them in crm configure show");
+        }
+
+        _madeWithoutQuorum = 0;
     }
 }
