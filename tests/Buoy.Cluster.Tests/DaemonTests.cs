@@ -384,8 +384,10 @@ public sealed class DaemonTests : IDisposable
         }
     }
 
-    [Fact]
-    public void Lock_OfOneThatIsEnding_IsWaitedFor()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Lock_OfOneThatIsEnding_IsWaitedFor(bool hasPidFile)
     {
         string run = Directory.CreateDirectory(Path.Combine(_folder, "run")).FullName;
         using var ending =
@@ -395,7 +397,10 @@ public sealed class DaemonTests : IDisposable
             RedirectStandardOutput = true,
         })!;
         Assert.Equal("", ending.StandardOutput.ReadLine());
-        File.WriteAllText(Path.Combine(run, "cluster.pid"), $"{ending.Id}\n");
+        if (hasPidFile)
+        {
+            File.WriteAllText(Path.Combine(run, "cluster.pid"), $"{ending.Id}\n");
+        }
 
         // The kernel gives it only when the other process is gone.
         using var mine = new NodeLock(run);

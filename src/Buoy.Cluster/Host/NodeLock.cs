@@ -1,5 +1,3 @@
-using Buoy.Linux;
-
 namespace Buoy.Cluster.Host;
 
 /// <summary>
@@ -14,6 +12,8 @@ internal sealed class NodeLock : IDisposable
     /// </summary>
     private const int LastBreathMs = 2000;
 
+    private const int LookMs = 10;
+
     /// <summary>errno(3) of a file that another process has locked.</summary>
     private const int WouldBlock = 11;
 
@@ -22,13 +22,12 @@ internal sealed class NodeLock : IDisposable
     /// <summary>Throws <see cref="IOException"/> that says who holds it, or which folder cannot be used.</summary>
     public NodeLock(string runFolder, string? stateFolder = null)
     {
-        int? holder = null;
         try
         {
             foreach (string folder in stateFolder is null ? (string[])[runFolder] : [runFolder, stateFolder])
             {
                 Make(folder, onlyOwner: folder == stateFolder);
-                _files.Add(Lock(Path.Combine(folder, "cluster.lock"), runFolder, ref holder));
+                _files.Add(Lock(Path.Combine(folder, "cluster.lock"), runFolder));
             }
         }
         catch
@@ -41,8 +40,9 @@ internal sealed class NodeLock : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _files.ForEach(static f => f.Dispose());
 
-    private static FileStream Lock(string path, string runFolder, ref int? holder)
+    private static FileStream Lock(string path, string runFolder)
     {
+        long until = Environment.TickCount64 + LastBreathMs;
         while (true)
         {
             try
@@ -51,14 +51,16 @@ internal sealed class NodeLock : IDisposable
             }
             catch (IOException e) when (e.HResult == WouldBlock)
             {
-                bool waited = holder is not null;
-                holder ??= Holder(runFolder);
-                if (waited || holder is not { } pid || !Ends(pid))
+                int? holder = Holder(runFolder);
+                if (holder == Environment.ProcessId || Environment.TickCount64 >= until)
                 {
                     throw new IOException(
                         $"a cluster daemon{(holder is null ? "" : $" (process {holder})")} runs on this "
                         + $"node already: {path} is locked", e);
                 }
+
+                // No event tells the release: a daemon that ends removes its pid file before it.
+                Thread.Sleep(LookMs);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -90,20 +92,16 @@ internal sealed class NodeLock : IDisposable
     private static IOException Unusable(string folder, Exception e) =>
         new($"the folder {folder} cannot be written, and the daemon needs it: {e.Message}", e);
 
-    private static bool Ends(int pid)
-    {
-        if (pid == Environment.ProcessId)
-        {
-            return false;
-        }
-
-        using var process = PidFd.Open(pid);
-        return process is null || process.WaitForEnd(LastBreathMs);
-    }
-
     private static int? Holder(string runFolder)
     {
-        string pidFile = Path.Combine(runFolder, "cluster.pid");
-        return File.Exists(pidFile) && int.TryParse(File.ReadAllText(pidFile), out int pid) && pid > 0 ? pid : null;
+        try
+        {
+            string text = File.ReadAllText(Path.Combine(runFolder, "cluster.pid"));
+            return int.TryParse(text, out int pid) && pid > 0 ? pid : null;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
     }
 }
