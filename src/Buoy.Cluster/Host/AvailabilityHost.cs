@@ -213,8 +213,13 @@ internal sealed class AvailabilityHost : IAvailabilitySink, IDisposable
         _timer = _manager.NextDeadline is var due && due == long.MaxValue ? null
             : _loop.Schedule(due - EventLoop.Now, () =>
         {
-            _manager.OnTimers(EventLoop.Now);
-            Rearm();
+            // A turn later: if this daemon stood still, what the processes said meanwhile is not read yet.
+            long now = EventLoop.Now;
+            _loop.Schedule(0, () =>
+            {
+                _manager.OnTimers(now);
+                Rearm();
+            });
         });
     }
 }

@@ -13,7 +13,7 @@ internal static class LabManaged
     public static int Run(string[] args)
     {
         using var client = ServiceClient.TryConnect() ?? throw new LabException("no daemon answers");
-        client.Register("managed", args[0], 1000, 15, Environment.ProcessPath!, "lab", "managed", args[0], args[1]);
+        client.Register("managed", args[0], 3000, 15, Environment.ProcessPath!, "lab", "managed", args[0], args[1]);
         bool runs = false;
         while (true)
         {
