@@ -278,6 +278,9 @@ internal sealed class HaproxyAgentReadiness(
                 || s.Files.Any(f => f.StartsWith(path + "/", StringComparison.Ordinal)))
             {
                 s.Explained = true;
+
+                // The verdict of a check that runs is about the former file, and would put the next look off.
+                s.LookAgain |= s.Looks;
                 Plan(s, SettleMs);
             }
         }
