@@ -175,7 +175,7 @@ public sealed partial class ControlPlane : IDisposable
     internal IDataPlane? DataPlane => _dataPlane;
 
     /// <summary>A shard that takes longer for its turn, ms, is not waited for.</summary>
-    private const int TurnLimit = 100;
+    private const int TurnLimit = 1000;
 
     /// <summary>
     /// Calls back on this loop when every shard has ended the turn that it is in: a shard counts what it did after it

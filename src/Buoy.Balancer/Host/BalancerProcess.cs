@@ -182,7 +182,9 @@ internal sealed class BalancerProcess : IDisposable
             _plane.SetFrontend(p.Index, !paused);
             if (!IsStandby)
             {
-                _messages.Write(Severity.Warning, $"{(paused ? "Paused" : "Resumed")} proxy {p.Name}.");
+                // It is said when it is true of every shard.
+                string text = $"{(paused ? "Paused" : "Resumed")} proxy {p.Name}.";
+                _plane.Ping(() => _loop.Post(() => _messages.Write(Severity.Warning, text)));
             }
         }
     }
