@@ -96,6 +96,13 @@ internal static class WitnessCommand
         try
         {
             using var store = WitnessStore.Open(folder);
+            if (keys is not null)
+            {
+                store?.Learn(keys, File.ReadAllLines(keys));
+            }
+
+            // The port is open before the code is printed: a script uses it at once.
+            using var server = store is null ? null : new WitnessServer(port, store, plain);
             if (invites)
             {
                 var code = JoinCode.Create();
@@ -107,7 +114,7 @@ internal static class WitnessCommand
                     + $"  crm cluster witness add {at} {code}\n");
             }
 
-            if (store is null)
+            if (server is null)
             {
                 if (!invites || keys is not null)
                 {
@@ -118,12 +125,6 @@ internal static class WitnessCommand
                 return 0;
             }
 
-            if (keys is not null)
-            {
-                store.Learn(keys, File.ReadAllLines(keys));
-            }
-
-            using var server = new WitnessServer(port, store, plain);
             _ = SystemdNotifier.Send("READY=1\n");
             server.Run();
             return 0;
