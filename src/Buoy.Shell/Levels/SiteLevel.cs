@@ -45,7 +45,7 @@ internal sealed class SiteLevel(Crm crm) : Level(crm)
             }
 
             Crm.Output.Write(a[0] == "time" && long.TryParse(value, out long seconds)
-                ? $"{DateTimeOffset.FromUnixTimeSeconds(seconds).ToLocalTime():ddd MMM d HH:mm:ss yyyy}\n"
+                ? Cib.CibDocument.CTime(DateTimeOffset.FromUnixTimeSeconds(seconds)) + "\n"
                 : $"ticket {a[1]} is {(Status.CrmBoolean.IsTrue(value) ? "granted" : "revoked")}\n");
             return true;
         }

@@ -186,10 +186,7 @@ internal sealed class StonithAdmin(ShellServices services)
                 var newest = Reports(Ask).Where(r => r.Target == last && r.State == "success" && r.Action != "on")
                     .MaxBy(r => r.At);
                 answer.Text(newest is null ? $"Node {last} has never been fenced\n"
-                    : $"Node {last} last fenced at: " + Local(newest.At).ToString(
-                        "ddd MMM ", CultureInfo.InvariantCulture)
-                            + Local(newest.At).Day.ToString(CultureInfo.InvariantCulture)
-                        .PadLeft(2) + Local(newest.At).ToString(" HH:mm:ss yyyy\n", CultureInfo.InvariantCulture));
+                    : $"Node {last} last fenced at: {Cib.CibDocument.CTime(Local(newest.At))}\n");
                 return 0;
             }
 
