@@ -204,8 +204,10 @@ public sealed class FaultTests
         var random = new Random(seed);
         var w = new FencedWorld(Two);
         uint[] all = [1, 2, 3];
+
+        // FNV-1, for the hash codes of .NET differ from process to process, and a seed must be played again.
         w.Cluster.AgentMs = r => r.Task is "reboot" or "off"
-            ? 80 : 2 + (Math.Abs(HashCode.Combine(seed, r.ResourceId, r.Task)) % 20);
+            ? 80 : 2 + ($"{r.ResourceId} {r.Task} {seed}".Aggregate(0u, static (h, c) => (h * 16777619) ^ c) % 20);
         int troubled = 0;
         w.Fault = (_, r) => troubled > 0 && random.Next(6) == 0 && r.Task is "start" or "stop" or "monitor"
             && troubled-- > 0 ? 1 : null;

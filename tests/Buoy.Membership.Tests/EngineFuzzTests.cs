@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Membership.Configuration;
@@ -193,7 +192,7 @@ public sealed class EngineFuzzTests
                 message = random.Next(2) == 0 ? new MergeDetectMessage(3, ring) : new HoldCancelMessage(3, ring);
                 break;
             case 6:
-                RandomNumberGenerator.Fill(to.AsSpan(0, 200));
+                random.NextBytes(to.AsSpan(0, 200));
                 return random.Next(200);
             default:
                 message = new RegularMessage
