@@ -17,7 +17,7 @@ public sealed class EarlyTakeoverTests
     [Fact]
     public void NodeCrashes_StandbyAnswersBeforeTheToken_AndTheStartChangesNothing()
     {
-        using var c = LabCluster.Running();
+        using var c = LabCluster.Running(measures: true);
         for (int round = 0; round < 2 * Rounds; round++)
         {
             bool early = round % 2 == 0;
@@ -60,7 +60,7 @@ public sealed class EarlyTakeoverTests
     {
         // After 1.4 s TCP repeats so late that the client takes a stream for dead.
         const int Streams = 5, CutMs = 1000;
-        using var c = LabCluster.Running(streams: Streams);
+        using var c = LabCluster.Running(streams: Streams, measures: true);
         string active = c.Holder(), other = c.Other(active);
         Allow(c, true);
         string balancer = c.BalancerPid(active);

@@ -204,7 +204,7 @@ public sealed class FaultTests
         {
             c.World.StartDaemon(node);
         }
-        catch (Exception e) when (e is LabException or KeyNotFoundException)
+        catch (LabException e)
         {
             c.WaitFor(() => c.World.Power.Done.Count > before, $"{node} was fenced: {e.Message}");
         }

@@ -10,7 +10,13 @@ namespace Buoy.LabTests;
 /// </summary>
 internal sealed class LabCluster : IDisposable
 {
-    private const int DefaultPatienceMs = 30_000;
+    private const int DefaultPatienceMs = 30_000, TwoHoldersMs = 2000;
+
+    /// <summary>
+    /// Time between two looks of a wait, and between two requests of a client that only tells whether the service
+    /// answers. A look starts processes and a request shakes hands: more of them would starve what they look at.
+    /// </summary>
+    private const int LookMs = 100;
 
     private LabCluster(LabWorld world, string program)
     {
@@ -66,7 +72,10 @@ internal sealed class LabCluster : IDisposable
     /// <summary>
     /// Servers, daemons, client, the seed's configuration; returns when the service answers and the cluster is idle.
     /// </summary>
-    public static LabCluster Running(LabFiles? files = null, int streams = 0)
+    /// <param name="files">Null: the seed's.</param>
+    /// <param name="streams">Long-lived streams that the client holds.</param>
+    /// <param name="measures">The client's figures are wanted: it asks a hundred times a second.</param>
+    public static LabCluster Running(LabFiles? files = null, int streams = 0, bool measures = false)
     {
         files ??= SeedFiles.Load();
         var cluster = Bare(files);
@@ -78,7 +87,7 @@ internal sealed class LabCluster : IDisposable
             // A node serves alone when the other one is later than its start-up window.
             cluster.AwaitAllOnline();
             cluster.Configure(files.ClusterCrm);
-            cluster.StartClient(streams);
+            cluster.StartClient(streams, measures);
             Assert.True(cluster.Client!.WaitUp(DefaultPatienceMs), "the service does not answer\n" + cluster.Logs());
             cluster.WaitIdle();
             cluster.Client.Mark("start");
@@ -107,7 +116,8 @@ internal sealed class LabCluster : IDisposable
         }
     }
 
-    public void StartClient(int streams) => Client = new LabObserver(World, Program, streams);
+    public void StartClient(int streams, bool measures = false) =>
+        Client = new LabObserver(World, Program, streams, every: measures ? LabClient.UsualEveryMs : LookMs);
 
     public void Configure(string crm)
     {
@@ -137,7 +147,10 @@ internal sealed class LabCluster : IDisposable
     public void WaitIdle()
     {
         var r = World.Buoy(World.Nodes.First(World.IsUp), null, "crm_resource", "--wait");
-        Assert.True(r.Status == 0, $"crm_resource --wait: {r.Status} {r.Output}{r.Errors}\n{Logs()}");
+        if (r.Status != 0)
+        {
+            Assert.Fail($"crm_resource --wait: {r.Status} {r.Output}{r.Errors}\n{Logs()}");
+        }
     }
 
     /// <summary>The CIB that all nodes have. They are read at different moments, so a change may lie between.</summary>
@@ -165,15 +178,22 @@ internal sealed class LabCluster : IDisposable
                 Assert.Fail($"not within {milliseconds} ms: {what()}\n{Logs()}");
             }
 
-            Thread.Sleep(50);
+            Thread.Sleep(LookMs);
         }
     }
 
     /// <summary>The one node that holds the floating address.</summary>
     public string Holder()
     {
-        var holders = World.Holders();
-        Assert.True(holders.Count == 1, $"the address is held by [{string.Join(' ', holders)}]\n{Logs()}");
+        // While the holder's daemon waits for a processor the standby takes the address early, and then gives it back.
+        // Tests that forbid two at any moment watch the owners.
+        IReadOnlyList<string> holders = [];
+        WaitFor(() => (holders = World.Holders()).Count <= 1, "the address is on one node", TwoHoldersMs);
+        if (holders.Count == 0)
+        {
+            Assert.Fail($"nobody holds the address\n{Logs()}");
+        }
+
         return holders[0];
     }
 

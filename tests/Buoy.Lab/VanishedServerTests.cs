@@ -26,9 +26,6 @@ public sealed class VanishedServerTests
             ClusterCrm = files.ClusterCrm.Replace(
                 "cidr_netmask=27", "cidr_netmask=27 guard=off early_takeover=false", StringComparison.Ordinal),
         });
-
-        // Its handshakes would only take the processors from the patient client.
-        c.Client!.Dispose();
         using var client = new LabObserver(c.World, c.Program, streams: 0, PatienceMs);
         Assert.True(client.WaitUp(15_000));
         c.World.CutServer(3, down: true);

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using Buoy.Lab;
-using Buoy.Membership.Witness;
 
 namespace Buoy.LabTests;
 
@@ -77,10 +76,6 @@ public sealed class WitnessTests
     {
         var witness = Witness(c, state);
         string code = Code(witness);
-
-        // It prints the code before it opens its port, and a closed port ends "witness add" at once.
-        c.WaitFor(() => c.World.InHost(Host, ["cat", "/proc/net/udp"]).Output
-            .Contains($":{WitnessCodec.Port:X4} ", StringComparison.Ordinal), "the witness listens");
         c.World.Buoy(c.First, null, "crm", "cluster", "witness", "add", c.World.Network.Dns, code)
             .Require("witness add");
         c.WaitFor(() => c.World.Nodes.All(
@@ -97,7 +92,7 @@ public sealed class WitnessTests
         try
         {
             // The witness ends with the world, before the folder that it writes to is removed.
-            using var c = LabCluster.Running(LabCluster.WithToken(token));
+            using var c = LabCluster.Running(LabCluster.WithToken(token), measures: Rounds > 1);
             var witness = Begin(c, state);
 
             // For a token after its start a witness grants nothing (W2), and no sign tells the end of that.
@@ -138,7 +133,7 @@ public sealed class WitnessTests
 
             if (!hasClient)
             {
-                c.StartClient(0);
+                c.StartClient(0, measures: Rounds > 1);
                 Assert.True(c.Client.WaitUp(20_000), c.Logs());
             }
 

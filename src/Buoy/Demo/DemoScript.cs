@@ -140,6 +140,14 @@ internal sealed class DemoScript : IDisposable
 
         Say(string.Create(CultureInfo.InvariantCulture, $"  first answer through the floating address "
             + $"{clock.ElapsedMilliseconds} ms after the first daemon was started"));
+
+        // One node serves alone when the other one is late.
+        if (!WaitBothOnline())
+        {
+            _cancel.Token.ThrowIfCancellationRequested();
+            throw new LabException("the nodes do not find each other");
+        }
+
         Idle();
         Show(World.Nodes[0], "crm", "status");
         ShowStats();

@@ -39,14 +39,14 @@ internal sealed record LabClientEvent(string Kind, LabInterval? Interval = null,
 internal sealed partial class LabJson : JsonSerializerContext;
 
 /// <summary>
-/// The client on the segment: a new TLS connection with <c>GET /readyz</c> every 10 ms, and watch streams held open. It
-/// prints <c>up</c> and <c>down</c> as the service changes, and an interval's figures for every line "mark NAME" on its
-/// standard input. After the line "ask" it prints <c>asked</c>, and <c>up</c> when a request begun later is answered.
+/// The client on the segment: a new TLS connection with <c>GET /readyz</c> at intervals, and watch streams held open.
+/// It prints <c>up</c> and <c>down</c> as the service changes, and an interval's figures for every line "mark NAME" on
+/// its standard input. After "ask" it prints <c>asked</c>, and <c>up</c> when a request begun later is answered.
 /// </summary>
 internal sealed class LabClient
 {
-    private const int EveryMs = 10;
-    private const int UsualPatienceMs = 400;
+    /// <summary>Time between two requests, and the longest wait for an answer, where none is given.</summary>
+    public const int UsualEveryMs = 10, UsualPatienceMs = 400;
 
     /// <summary>
     /// Where the processors are busy with other work, requests that all want one at once would keep each other from
@@ -62,6 +62,7 @@ internal sealed class LabClient
     private readonly List<long> _underWay = [];
     private readonly int _streams;
     private readonly int _patienceMs;
+    private readonly int _everyMs;
     private int _alive;
     private int _ended;
     private bool? _up;
@@ -69,18 +70,20 @@ internal sealed class LabClient
     /// <summary>When the latest failed request began, or the owner asked. Older successes say nothing of now.</summary>
     private long _doubtedAt;
 
-    private LabClient(IPEndPoint target, int streams, int patienceMs)
+    private LabClient(IPEndPoint target, int streams, int patienceMs, int everyMs)
     {
         _target = target;
         _streams = streams;
         _patienceMs = patienceMs;
+        _everyMs = everyMs;
     }
 
-    /// <summary><c>lab client ADDRESS:PORT STREAMS [PATIENCE]</c>, in ms</summary>
+    /// <summary><c>lab client ADDRESS:PORT STREAMS [PATIENCE [EVERY]]</c>, in ms</summary>
     public static int Run(string[] args)
     {
         var client = new LabClient(IPEndPoint.Parse(args[0]), int.Parse(args[1], CultureInfo.InvariantCulture),
-            args.Length > 2 ? int.Parse(args[2], CultureInfo.InvariantCulture) : UsualPatienceMs);
+            args.Length > 2 ? int.Parse(args[2], CultureInfo.InvariantCulture) : UsualPatienceMs,
+            args.Length > 3 ? int.Parse(args[3], CultureInfo.InvariantCulture) : UsualEveryMs);
         var requests = new Thread(client.Requests) { IsBackground = true };
         requests.Start();
         for (int i = 0; i < client._streams; i++)
@@ -114,7 +117,7 @@ internal sealed class LabClient
     private void Requests()
     {
         long next = Stopwatch.GetTimestamp();
-        long step = Stopwatch.Frequency * EveryMs / 1000;
+        long step = Stopwatch.Frequency * _everyMs / 1000;
         var processors = new ProcessorUse();
         bool busy = true;
         for (int i = 1; ; i++)

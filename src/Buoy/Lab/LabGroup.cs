@@ -183,7 +183,13 @@ internal abstract class LabGroup : IDisposable
             }
         }
 
-        public override void Leave() => _session.Leave(_group);
+        public override void Leave()
+        {
+            while (_session.Leave(_group) == CorosyncStatus.TryAgain)
+            {
+                _loop.RunOnce(10);
+            }
+        }
 
         public override bool Send(ReadOnlySpan<byte> payload) =>
             _session.Multicast(payload, default) == CorosyncStatus.Ok;

@@ -19,15 +19,17 @@ internal sealed class LabObserver : IDisposable
     /// <param name="world">Its world.</param>
     /// <param name="program">The program under test, which has the client.</param>
     /// <param name="streams">Long-lived streams that it holds.</param>
-    /// <param name="patience">How long it waits for an answer, ms; null: its own.</param>
-    public LabObserver(LabWorld world, string program, int streams, int? patience = null)
+    /// <param name="patience">How long it waits for an answer, ms.</param>
+    /// <param name="every">Time between two requests, ms.</param>
+    public LabObserver(LabWorld world, string program, int streams, int patience = LabClient.UsualPatienceMs,
+        int every = LabClient.UsualEveryMs)
     {
         // With OpenSSL's defaults the key exchange is X25519, as kubectl's. Where the machine prefers P-384, a
         // hundred handshakes a second take two processors, and the client would measure itself.
         _process = world.StartInHost("client",
             ["env", "OPENSSL_CONF=/dev/null",
                 program, "lab", "client", $"{world.Network.Vip}:{world.Network.Port}", $"{streams}",
-                .. patience is null ? Array.Empty<string>() : [$"{patience}"]]);
+                $"{patience}", $"{every}"]);
         _reader = new Thread(Read) { IsBackground = true };
         _reader.Start();
     }

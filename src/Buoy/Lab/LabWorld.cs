@@ -116,13 +116,17 @@ internal sealed class LabWorld : IDisposable
     }
 
     /// <summary>Command prefix that enters a running node.</summary>
-    public IReadOnlyList<string> NodePrefix(string node) =>
-        ["nsenter", .. _userNamespace ? ["-U", "--preserve-credentials"] : Array.Empty<string>(),
-         "-t", _machines[node].Pid.ToString(CultureInfo.InvariantCulture), "-m", "-u", "-i", "-n", "-p", "--"];
+    public IReadOnlyList<string> NodePrefix(string node) => PrefixOf(_machines[node].Pid);
 
-    /// <summary>Runs a command in a node.</summary>
+    private string[] PrefixOf(int pid) =>
+        ["nsenter", .. _userNamespace ? ["-U", "--preserve-credentials"] : Array.Empty<string>(),
+         "-t", pid.ToString(CultureInfo.InvariantCulture), "-m", "-u", "-i", "-n", "-p", "--"];
+
+    /// <summary>Runs a command in a node. It fails where the node is off: fencing cuts power at any moment.</summary>
     public LabResult InNode(string node, IEnumerable<string> command, string? input = null, int timeoutMs = 60_000) =>
-        LabProcess.Run([.. NodePrefix(node), .. command], input, timeoutMs);
+        _machines.TryGetValue(node, out var machine)
+            ? LabProcess.Run([.. PrefixOf(machine.Pid), .. command], input, timeoutMs)
+            : new LabResult(1, "", $"{node} is off");
 
     /// <summary>
     /// Signals a process of a node, by its number there. By the shell's own kill: a bare machine has no other.

@@ -107,7 +107,7 @@ internal sealed class FailoverLab : IDisposable
 
             lab.Configure(files.ClusterCrm);
             lab.Until(() => lab.World.Holders().Count == 1, "the address is up");
-            lab.WaitIdle();
+            lab.AwaitBoth();
             lab.Watch(lab.World.Network.Vip, held);
             lab.StartOwners();
             return lab;
