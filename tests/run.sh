@@ -7,6 +7,8 @@ root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 BUOY_PROGRAM="$root/out/buoy"
 # A test program finds the runtime by this, wherever the SDK was installed.
 export DOTNET_ROOT="${DOTNET_ROOT:-$(dirname "$(readlink -f "$(command -v dotnet)")")}"
+# Compilers and tests live for a minute: much of it would go into mapping the code that the JIT writes twice.
+export DOTNET_EnableWriteXorExecute=0
 work="$(mktemp -d)"; beside=; trap '[ -z "$beside" ] || kill "$beside" 2>/dev/null; rm -rf "$work"' EXIT
 
 rooms=() filter=
@@ -39,11 +41,21 @@ for p in "${building[@]}"; do
 done
 only=(); [ -z "$filter" ] || only=(--filter-method "*$filter*")
 
+# The original balancer reads all the machine's CA certificates at each start, a tenth of a second, and the balancer's
+# tests start it a thousand times. Where a mount namespace can be had they see only one certificate.
+few_authorities=()
+mkdir "$work/certs"
+if cp -L "$(compgen -G '/etc/ssl/certs/*.pem' | head -1)" "$work/certs" 2>/dev/null; then
+  few_authorities=(unshare -m sh -c 'mount --bind "$0" /etc/ssl/certs && exec "$@"' "$work/certs")
+  "${few_authorities[@]}" true 2>/dev/null || few_authorities=()
+fi
+
 run() { # run PROJECT TITLE [FILTER…]: prints its report in one piece, for another suite may run beside it
-  local p="$1" name="$2" out start rc p_ f_ s_; shift 2
+  local p="$1" name="$2" before=() out start rc p_ f_ s_; shift 2
+  case "$name" in Buoy.Balancer.*) before=("${few_authorities[@]}") ;; esac
   out="$work/$name.log"; start=$SECONDS
   # A shell in the background ignores signals and hands that on; tests that send them want them taken.
-  env --default-signal=INT,HUP,QUIT,TERM,USR1,USR2 "${p%/*}/bin/Debug/net10.0/$(basename "$p" .csproj)" --output Detailed --progress off --no-ansi "${only[@]}" "$@" >"$out" 2>&1; rc=$?
+  env --default-signal=INT,HUP,QUIT,TERM,USR1,USR2 "${before[@]}" "${p%/*}/bin/Debug/net10.0/$(basename "$p" .csproj)" --output Detailed --progress off --no-ansi "${only[@]}" "$@" >"$out" 2>&1; rc=$?
   n() { awk -v k="$1" '$1 == k":" {v = $2} END {print v + 0}' "$out"; }
   p_="$(n succeeded)"; f_="$(n failed)"; s_="$(n skipped)"
   [ $rc = 8 ] && [ -n "$filter" ] && return
@@ -80,12 +92,23 @@ other_poller() {
 }
 balancer() {
   for p in "${projects[@]}"; do
-    case "$p" in */Buoy.Balancer.Tests.csproj) run "$p" Buoy.Balancer.Tests; other_poller "$p" ;; esac
+    case "$p" in */Buoy.Balancer.Tests.csproj) run "$p" Buoy.Balancer.Tests ;; esac
   done
 }
+# Rooms that compute come first. Those that mostly wait come last, beside the balancer's last tests, which want calm
+# (tests/Buoy.Balancer.Tests/Alone.cs).
 others() {
+  local waiting=()
   for p in "${projects[@]}"; do
-    case "$p" in */Buoy.Balancer.Tests.csproj | */Buoy.Lab.csproj) ;; *) run "$p" "$(basename "$p" .csproj)" ;; esac
+    case "$p" in
+    */Buoy.Balancer.Tests.csproj | */Buoy.Lab.csproj) ;;
+    */Buoy.Agents.* | */Buoy.Membership.* | */Buoy.Splice.*) waiting+=("$p") ;;
+    *) run "$p" "$(basename "$p" .csproj)" ;;
+    esac
+  done
+  for p in "${waiting[@]}"; do run "$p" "$(basename "$p" .csproj)"; done
+  for p in "${projects[@]}"; do
+    case "$p" in */Buoy.Balancer.Tests.csproj) other_poller "$p" ;; esac
   done
 }
 # The lanes are those of tests/Buoy.Lab/Calm.cs.

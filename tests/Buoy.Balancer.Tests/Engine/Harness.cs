@@ -101,11 +101,14 @@ internal sealed class Harness : IDisposable
     /// </summary>
     public static int FreePort()
     {
-        const int First = 20_001, KernelsFirst = 32_768;
+        const int First = 20_002, KernelsFirst = 32_768;
+
+        // tests/run.sh runs the engine's tests with the other poller beside all tests: they take the odd ports.
+        int odd = Environment.GetEnvironmentVariable("BUOY_POLLER") is null ? 0 : 1;
         for (int tries = 0; tries < 100_000; tries++)
         {
             // By chance, so that two runs on one machine do not go in step.
-            int port = Random.Shared.Next(First, KernelsFirst);
+            int port = (Random.Shared.Next(First, KernelsFirst) & ~1) + odd;
 
             // Listeners share ports (SO_REUSEPORT): two tests with the same one would get each other's connections.
             if (PortsGiven.TryAdd(port, true) && CanBind(port))

@@ -105,7 +105,21 @@ internal sealed partial class Stage : IDisposable
         Assert.SkipUnless(ProcessControl.EffectiveUser == 0, "chroot and user of the seed's configuration need root");
         using var ours = Ours();
         using var original = Original();
-        Assert.Equal(scene(original), scene(ours));
+
+        // Side by side: a scene mostly waits for the seed's health checks.
+        var theirs = Task.Factory.StartNew(
+            () => scene(original), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        string said;
+        try
+        {
+            said = scene(ours);
+        }
+        finally
+        {
+            Task.WaitAny(theirs);
+        }
+
+        Assert.Equal(theirs.GetAwaiter().GetResult(), said);
     }
 
     /// <summary>Runs to the end: exit code, output and messages, made comparable.</summary>
@@ -163,9 +177,14 @@ internal sealed partial class Stage : IDisposable
     /// <summary>Waits until the servers' states are these.</summary>
     public void WaitForStatus(string wanted)
     {
-        string seen = "";
-        Assert.True(SpinWait.SpinUntil(() => (seen = Status()) == wanted, Patience),
-            $"servers are {seen}, not {wanted}");
+        var clock = Stopwatch.StartNew();
+        while (Status() is var seen && seen != wanted)
+        {
+            Assert.True(clock.Elapsed < Patience, $"servers are {seen}, not {wanted}");
+
+            // The checks take seconds, and questions without a pause would take a processor for as long.
+            Thread.Sleep(25);
+        }
     }
 
     /// <summary>States of the three servers as the runtime API tells them.</summary>
