@@ -10,17 +10,26 @@ public sealed class WriterTests
 {
     private const int Writers = 200;
 
-    private static SimulatedCluster Start()
+    private static SimulatedCluster Start(string noQuorumPolicy = "ignore")
     {
         var c = new SimulatedCluster { ExpectedVotes = 3, Editor = CibEditing.Apply };
         foreach (uint n in (uint[])[1, 2, 3])
         {
-            c.Disk[n] = DangerTests.Disk("", 1, 2, 3);
+            c.Disk[n] = DangerTests.Disk("", 1, 2, 3).Replace("value=\"ignore\"", $"value=\"{noQuorumPolicy}\"");
             c.Boot(n);
         }
 
         c.View(1, 2, 3);
         c.Run(50);
+        return c;
+    }
+
+    private static SimulatedCluster RestartedAlone(string noQuorumPolicy)
+    {
+        var c = Start(noQuorumPolicy);
+        c.RestartDaemon(1);
+        c.View(2, 3);
+        c.View(1);
         return c;
     }
 
@@ -105,14 +114,11 @@ public sealed class WriterTests
     }
 
     [Theory]
-    [InlineData(100)]
-    [InlineData(9000)]
-    public void Change_AtADaemonThatHasJustRestarted_WaitsForTheOthersAndIsKept(int aloneMs)
+    [InlineData("ignore", 100)]
+    [InlineData("stop", 9000)]
+    public void Change_AtADaemonThatHasJustRestarted_WaitsForTheOthersAndIsKept(string policy, int aloneMs)
     {
-        var c = Start();
-        c.RestartDaemon(1);
-        c.View(2, 3);
-        c.View(1);
+        var c = RestartedAlone(policy);
         c.Apply(2, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(2)));
         long id = c.Apply(1, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(1)));
         c.Run(aloneMs);
@@ -124,20 +130,48 @@ public sealed class WriterTests
             .Select(static s => (string)s.Attribute("id")!).Where(static s => s[0] == 'w'));
     }
 
-    [Fact]
-    public void Change_AtADaemonThatStaysAlone_IsMadeAfterAWhileAndItsLossIsLogged()
+    [Theory]
+    [InlineData("ignore", 2100)]
+    [InlineData("stop", 10_100)]
+    public void Change_AtADaemonThatStaysAlone_IsMadeAfterAWhile(string policy, int ms)
     {
-        var c = Start();
-        c.RestartDaemon(1);
-        c.View(2, 3);
-        c.View(1);
+        var c = RestartedAlone(policy);
         long id = c.Apply(1, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(1)));
+        c.Run(ms);
+        Assert.Equal(ControlStatus.Ok, c.Answers[id].Status);
+    }
+
+    [Fact]
+    public void Change_WithoutQuorum_ThatTheOthersReplace_IsNamedInTheLog()
+    {
+        var c = RestartedAlone("stop");
+        c.Apply(1, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(1)));
         c.Apply(2, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(2)));
         c.Run(10_100);
-        Assert.Equal(ControlStatus.Ok, c.Answers[id].Status);
         c.View(1, 2, 3);
         c.Run(100);
         Assert.Single(c.Log, static l => l.Contains("without quorum (1) may be lost", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Change_OfTheStatusOnceAgentsRun_DoesNotWait()
+    {
+        var c = RestartedAlone("stop");
+        c.Run(2100);
+        long id = c.Apply(1, new CibOperation(CibOperationKind.Modify, "status", Xml: "<node_state id='1'/>"));
+        c.Run(100);
+        Assert.Equal(ControlStatus.Ok, c.Answers[id].Status);
+    }
+
+    [Fact]
+    public void Change_ThatWaitsWhileItsClientGivesUp_IsNotMade()
+    {
+        var c = RestartedAlone("stop");
+        long id = c.Apply(1, new CibOperation(CibOperationKind.Create, "crm_config", Xml: Mark(1)));
+        c.Run(100);
+        c.Nodes[1].Feed(new ControlGone(id));
+        c.Run(10_100);
+        Assert.DoesNotContain("w1-x", c.Nodes[1].Controller.Cib.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -119,6 +119,13 @@ public sealed partial class ClusterController
         var change = new ApplyMessage(_options.NodeId, id, operations, r.Arguments.GetValueOrDefault("expect"),
             StatusWriter.XmlText(r.Arguments.GetValueOrDefault("client", "buoy")),
             StatusWriter.XmlText(r.Arguments.GetValueOrDefault("user", "root")), WallSeconds);
+        if (_established && operations.All(static o => o.Section == "status"))
+        {
+            // Agents run by now, and their node attributes are wanted within their operation's time.
+            Send(change);
+            return;
+        }
+
         _heldChanges.Add(change);
         _heldChanges.WaitUntil(RejoinsUntil);
     }

@@ -250,11 +250,7 @@ public sealed partial class ClusterController
             Log(LogTopic.Configuration, $"adopted CIB {_cib.Version} from {best.Value.Name}");
         }
 
-        if (x.States.Count > 1)
-        {
-            _heldChanges.Met(changed ? best.Value.Name : null);
-        }
-
+        _heldChanges.Met(changed ? best.Value.Name : null, _quorate);
         CompleteSync(x, changed);
     }
 

@@ -199,6 +199,7 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
                 break;
             case ControlGone g:
                 _waiters.RemoveAll(w => w.RequestId == g.RequestId);
+                _heldChanges.Forget(g.RequestId);
                 break;
             case ShutdownAsked:
                 OnShutdown(null);
@@ -256,7 +257,8 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
     private long? RejoinsUntil => !_quorate && !_hadQuorum && _firstEvent + RejoinMs is { } until && _now.Ms < until
         ? until : null;
 
-    private int RejoinMs => KnownNodeIds().Any(id => id != _options.NodeId && !_names.ContainsKey(id))
+    /// <summary>A node that ignores the quorum is the cluster once its start-up window is over.</summary>
+    private int RejoinMs => !IgnoresQuorum && KnownNodeIds().Any(id => id != _options.NodeId && !_names.ContainsKey(id))
         ? HeldChanges.MostForKnownMs : _established ? 0 : HeldChanges.MostMs;
 
     private bool IsDc => _dc == _options.NodeId && !Syncing;

@@ -26,6 +26,9 @@ internal sealed class HeldChanges(ControllerDesk desk)
     /// <summary>The change goes out with <see cref="WaitUntil"/>.</summary>
     public void Add(ApplyMessage change) => _held.Add(change);
 
+    /// <summary>Who asked has given up, and believes that the change is not made.</summary>
+    public void Forget(long request) => _held.RemoveAll(c => c.RequestId == request);
+
     /// <summary>Sets the end of the wait. Null: it is over, and the changes go out in their order.</summary>
     public void WaitUntil(long? until)
     {
@@ -43,8 +46,8 @@ internal sealed class HeldChanges(ControllerDesk desk)
     /// <summary>A change that was asked for here has been made, though the quorum is missing.</summary>
     public void MadeWithoutQuorum() => _madeWithoutQuorum++;
 
-    /// <summary>Other nodes are met. If the configuration of one replaces this node's, the log warns.</summary>
-    public void Met(string? replacedBy)
+    /// <summary>A view is agreed on. If another node's configuration replaces this node's, the log warns.</summary>
+    public void Met(string? replacedBy, bool quorate)
     {
         if (replacedBy is not null && _madeWithoutQuorum > 0)
         {
@@ -52,6 +55,9 @@ internal sealed class HeldChanges(ControllerDesk desk)
                 + $"without quorum ({_madeWithoutQuorum}) may be lost: look for them in crm configure show");
         }
 
-        _madeWithoutQuorum = 0;
+        if (replacedBy is not null || quorate)
+        {
+            _madeWithoutQuorum = 0;
+        }
     }
 }
