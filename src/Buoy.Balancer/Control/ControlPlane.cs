@@ -174,8 +174,11 @@ public sealed partial class ControlPlane : IDisposable
 
     internal IDataPlane? DataPlane => _dataPlane;
 
-    /// <summary>A shard that takes longer for its turn, ms, is not waited for.</summary>
-    private const int TurnLimit = 1000;
+    /// <summary>
+    /// A shard that takes longer for its turn, ms, is not waited for. Clients wait little longer: the top view 300 ms,
+    /// socat 500, a process that takes the sockets over 1000.
+    /// </summary>
+    private const int TurnLimit = 250;
 
     /// <summary>
     /// Calls back on this loop when every shard has ended the turn that it is in: a shard counts what it did after it
