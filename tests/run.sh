@@ -64,7 +64,7 @@ run() { # run PROJECT TITLE [FILTER…]: prints its report in one piece, for ano
     if [ $rc -ne 0 ] && [ $rc -ne 8 ] && [ "$f_" = 0 ]; then f_=1; echo "--- $name ended with status $rc"; tail -40 "$out"; fi
     printf '%-26s %5d passed %3d failed %3d skipped  %4d s\n' "$name" "$p_" "$f_" "$s_" $((SECONDS - start))
     [ "$f_" -gt 0 ] && sed -n '/^failed /,/^\(passed\|skipped\) /p' "$out" | head -120
-    [ "$s_" -gt 0 ] && grep -A2 '^skipped ' "$out" | grep -v '^--' | head -30
+    [ "$s_" -gt 0 ] && grep -A2 '^skipped ' "$out" | grep -v '^--\|^passed ' | head -30
     echo "$p_ $f_ $s_" >>"$work/counts"
   } >"$work/$name.report"
   cat "$work/$name.report"
@@ -86,7 +86,7 @@ other_poller() {
   *"will use io_uring"*) other=epoll ;;
   *io_uring*"result OK"*epoll*) other=io_uring ;;
   esac
-  if [ -n "$other" ]; then BUOY_POLLER=$other run "$1" "Buoy.Balancer.Tests.$other" --filter-namespace Buoy.Balancer.Tests.Engine
+  if [ -n "$other" ]; then BUOY_POLLER=$other BUOY_ODD_PORTS=1 run "$1" "Buoy.Balancer.Tests.$other" --filter-namespace Buoy.Balancer.Tests.Engine
   elif [ -z "$filter" ]; then echo "0 0 1" >>"$work/counts"; echo "skipped the engine's tests with io_uring: this kernel does not allow it"
   fi
 }
@@ -106,10 +106,10 @@ others() {
     *) run "$p" "$(basename "$p" .csproj)" ;;
     esac
   done
-  for p in "${waiting[@]}"; do run "$p" "$(basename "$p" .csproj)"; done
   for p in "${projects[@]}"; do
     case "$p" in */Buoy.Balancer.Tests.csproj) other_poller "$p" ;; esac
   done
+  for p in "${waiting[@]}"; do run "$p" "$(basename "$p" .csproj)"; done
 }
 # The lanes are those of tests/Buoy.Lab/Calm.cs.
 lab() {

@@ -10,7 +10,7 @@ namespace Buoy.LabTests;
 /// </summary>
 internal sealed class LabCluster : IDisposable
 {
-    private const int DefaultPatienceMs = 30_000, TwoHoldersMs = 2000;
+    private const int DefaultPatienceMs = 30_000;
 
     /// <summary>
     /// Time between two looks of a wait, and between two requests of a client that only tells whether the service
@@ -185,13 +185,10 @@ internal sealed class LabCluster : IDisposable
     /// <summary>The one node that holds the floating address.</summary>
     public string Holder()
     {
-        // While the holder's daemon waits for a processor the standby takes the address early, and then gives it back.
-        // Tests that forbid two at any moment watch the owners.
-        IReadOnlyList<string> holders = [];
-        WaitFor(() => (holders = World.Holders()).Count <= 1, "the address is on one node", TwoHoldersMs);
-        if (holders.Count == 0)
+        var holders = World.Holders();
+        if (holders.Count != 1)
         {
-            Assert.Fail($"nobody holds the address\n{Logs()}");
+            Assert.Fail($"the address is held by [{string.Join(' ', holders)}]\n{Logs()}");
         }
 
         return holders[0];

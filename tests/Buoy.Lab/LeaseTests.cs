@@ -23,7 +23,7 @@ public sealed class LeaseTests(ITestOutputHelper output) : IDisposable
     [Fact]
     public void Lease_ThroughACutAHungServerAndACrash_LeavesOneOwner()
     {
-        using var c = LabCluster.Running(LabCluster.WithToken(1000));
+        using var c = LabCluster.Running(LabCluster.WithToken(1000), measures: true);
         string at = c.World.Network.Dns;
         var servers = Start(c, at);
         string secret = File.ReadAllText(Path.Combine(_folder, "secret.json"));

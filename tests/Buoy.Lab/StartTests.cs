@@ -25,18 +25,21 @@ public sealed class StartTests
         }
 
         c.StartDaemons();
-        c.WaitFor(() => Holders() == 1, "somebody takes the address", 20_000);
+        var clock = Stopwatch.StartNew();
+        while (Holders() == 0)
+        {
+            Assert.True(clock.ElapsedMilliseconds < 20_000, "nobody takes the address");
+        }
 
         // The time in which a second, late decision would show.
-        var clock = Stopwatch.StartNew();
-        while (clock.ElapsedMilliseconds < 3000)
+        for (clock.Restart(); clock.ElapsedMilliseconds < 3000;)
         {
             _ = Holders();
-            Thread.Sleep(20);
         }
 
         int Holders()
         {
+            Thread.Sleep(10);
             int count = c.World.Holders().Count;
             if (count > 1)
             {

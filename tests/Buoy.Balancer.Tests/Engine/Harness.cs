@@ -104,7 +104,7 @@ internal sealed class Harness : IDisposable
         const int First = 20_002, KernelsFirst = 32_768;
 
         // tests/run.sh runs the engine's tests with the other poller beside all tests: they take the odd ports.
-        int odd = Environment.GetEnvironmentVariable("BUOY_POLLER") is null ? 0 : 1;
+        int odd = Environment.GetEnvironmentVariable("BUOY_ODD_PORTS") is null ? 0 : 1;
         for (int tries = 0; tries < 100_000; tries++)
         {
             // By chance, so that two runs on one machine do not go in step.
