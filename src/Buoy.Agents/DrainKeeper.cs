@@ -164,15 +164,14 @@ public static class DrainKeeper
 
     private static PidFd? Keeper(string folder, string resource)
     {
-        string file = PathOf(folder, resource);
-        if (!File.Exists(file) || !int.TryParse(File.ReadAllText(file), out int pid) || pid <= 1
+        if (!int.TryParse(KeptDrain.TextOf(PathOf(folder, resource)), out int pid) || pid <= 1
             || PidFd.Open(pid) is not { } keeper)
         {
             return null;
         }
 
         // The number may be another's by now.
-        string line = File.Exists($"/proc/{pid}/cmdline") ? File.ReadAllText($"/proc/{pid}/cmdline") : "";
+        string line = KeptDrain.TextOf($"/proc/{pid}/cmdline");
         if (line.Contains($"\0{resource}\0", StringComparison.Ordinal) && keeper.Signal(0))
         {
             return keeper;

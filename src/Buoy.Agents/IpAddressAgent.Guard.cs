@@ -451,8 +451,13 @@ internal sealed partial class IpAddressAgent
             () => loop.Schedule(IdleGuardMs, DropIdle)),
         (id, text) => options.Log(new AgentLogLine(id, "early", false, text)));
 
+    /// <summary>
+    /// A guard in case the holder is lost. There is none beside a keeper: it would relieve the keeper, and end the old
+    /// connections when the holder turns out to have been late only.
+    /// </summary>
     private (AddressGuardHost Guard, LinkInfo Link)? MakeGuard(string id) =>
-        _known.TryGetValue(id, out var p) && Place(p, out var link, out byte prefix) is null
+        !DrainKeeper.Serves(options.StateDirectory, id) && _known.TryGetValue(id, out var p)
+            && Place(p, out var link, out byte prefix) is null
             && IsGuarded(p, link) && link is { IsUp: true, HasCarrier: true }
             ? (_guards.GetValueOrDefault(id) ?? Guard(id, p, link, prefix), link) : null;
 

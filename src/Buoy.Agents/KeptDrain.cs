@@ -86,7 +86,7 @@ public sealed class KeptDrain
     private static string[] CommandLine(int pid) => TextOf($"/proc/{pid}/cmdline").Split('\0')[..^1];
 
     /// <summary>Empty where the file or its process has just gone.</summary>
-    private static string TextOf(string file)
+    internal static string TextOf(string file)
     {
         try
         {

@@ -100,5 +100,5 @@ public sealed class EarlyTakeoverTests
     private static string Waiting(LabCluster c, string node) =>
         c.World.InNode(node, ["sh", "-c", "cat /run/buoy/balancer-haproxy-resource.standby"]).Output.Trim();
 
-    private static bool Waits(LabCluster c, string node) => Waiting(c, node).Length > 0;
+    internal static bool Waits(LabCluster c, string node) => Waiting(c, node).Length > 0;
 }

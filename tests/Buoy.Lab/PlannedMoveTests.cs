@@ -60,6 +60,26 @@ public sealed class PlannedMoveTests
     }
 
     [Fact]
+    public void Drain_LeftByAFormerDaemon_OutlastsAHolderThatIsLateForAMoment()
+    {
+        using var c = Start(out var client);
+        using var _ = client;
+        string active = c.Holder(), other = c.Other(active);
+        StopDaemon(c, active);
+        c.World.StartDaemon(active);
+        c.AwaitAllOnline("it is back");
+        c.WaitIdle();
+        c.WaitFor(() => EarlyTakeoverTests.Waits(c, active), "a balancer waits for an early takeover");
+
+        // Longer than the standby's patience, shorter than the holder's lease.
+        c.World.InNode(other, ["sh", "-c", "p=$(cat /run/buoy/cluster.pid); kill -STOP $p; sleep 0.35; kill -CONT $p"])
+            .Require("the holder's daemon stands still");
+        c.WaitIdle();
+        client.AssertNothingLost(c, "the holder was late");
+        Assert.Contains($"(on {active}):\t draining", c.World.Buoy(active, null, "drain").Output);
+    }
+
+    [Fact]
     public void MoveBack_WhileAFormerDaemonsBalancerStillListens_WaitsForIt()
     {
         using var c = Start(out var client);

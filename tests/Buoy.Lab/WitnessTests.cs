@@ -97,6 +97,9 @@ public sealed class WitnessTests
 
             // For a token after its start a witness grants nothing (W2), and no sign tells the end of that.
             Thread.Sleep(token);
+
+            // Until the witness is added a holder that is late shares the address with the standby for a moment.
+            c.WaitFor(() => c.World.Holders().Count == 1, "one holder");
             string h = c.Holder(), o = c.Other(h);
             using var owners = new GuardTests.Owners(c);
             c.Client!.Mark("faults");
