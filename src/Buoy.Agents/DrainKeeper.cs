@@ -81,7 +81,9 @@ public static class DrainKeeper
             return 64;
         }
 
-        int[] balancers = [.. args[6].Split(',', StringSplitOptions.RemoveEmptyEntries).Select(p => int.Parse(p, c))];
+        // Held from now on: one that ends early must not have passed its number on when it is signalled.
+        PidFd[] balancers = [.. args[6].Split(',', StringSplitOptions.RemoveEmptyEntries)
+            .Select(p => PidFd.Open(int.Parse(p, c))).OfType<PidFd>()];
         using var loop = new EventLoop();
         bool relieved = false;
         using var signal = PosixSignalRegistration.Create(PosixSignal.SIGTERM, s =>
@@ -115,11 +117,11 @@ public static class DrainKeeper
 
         if (relieved)
         {
-            Array.ForEach(balancers, static b => ProcessControl.Kill(b, SigUsr1));
+            Array.ForEach(balancers, static b => b.Signal(SigUsr1));
             return 0;
         }
 
-        Array.ForEach(balancers, b => ProcessControl.Kill(b, alive > 0 ? PidFd.SigTerm : SigUsr1));
+        Array.ForEach(balancers, b => b.Signal(alive > 0 ? PidFd.SigTerm : SigUsr1));
         // Their last words to clients need the address.
         for (long end = EventLoop.Now + (alive > 0 ? EndMs : 0); EventLoop.Now < end && !relieved;)
         {
