@@ -22,6 +22,7 @@ internal sealed partial class HaproxyAgent
     private readonly List<Kept> _kept = [];
     private readonly Dictionary<BalancerProcess, string> _files = [];
     private StandbyBalancers? _standby;
+    private KeptMarks? _marks;
 
     private sealed record Kept(string ResourceId, BalancerProcess Process, string Files)
     {
@@ -40,6 +41,9 @@ internal sealed partial class HaproxyAgent
 
     /// <summary>Numbers of the processes that were kept.</summary>
     public IReadOnlyList<int> KeptProcesses => [.. _kept.Where(Leaves).Select(static k => k.Process.Pid)];
+
+    private KeptMarks Marks => _marks ??= new KeptMarks(
+        loop, options.StateDirectory, text => options.Log(new AgentLogLine("haproxy", "drain", true, text)));
 
     /// <summary>It is here for the connections of an address that has moved.</summary>
     private bool Leaves(Kept k) => !k.Ending && !(k.Replaced && _running.ContainsKey(k.ResourceId));
@@ -92,7 +96,12 @@ internal sealed partial class HaproxyAgent
     {
         var kept = new Kept(resourceId, process, _files.GetValueOrDefault(process, ""));
         _kept.Add(kept);
-        process.Ended += _ => _kept.Remove(kept);
+        process.Ended += _ =>
+        {
+            _kept.Remove(kept);
+            Marks.Remove(process.Pid);
+        };
+        Marks.Set(process.Pid);
         Forget(p.PidFile);
         _ = loop.Schedule(options.KeptLookMs, () => EndUnneeded(kept));
     }
@@ -131,6 +140,7 @@ internal sealed partial class HaproxyAgent
         }
 
         _kept.Remove(kept);
+        Marks.Remove(kept.Process.Pid);
         _running[request.ResourceId] = kept.Process;
         WritePidFile(request, p, kept.Process.Pid);
         return true;

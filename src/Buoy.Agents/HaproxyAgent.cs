@@ -64,6 +64,7 @@ internal sealed partial class HaproxyAgent(EventLoop loop, AgentExecutorOptions 
         }
 
         p = p.BinPath is { } program && IsOurs(program) ? p with { BinPath = null } : p;
+        Marks.EndLeftovers();
         Readiness.Know(request, p);
         switch (request.Task)
         {

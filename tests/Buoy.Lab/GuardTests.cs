@@ -188,8 +188,9 @@ public sealed class GuardTests
         // Streams that were begun before the address was up open later than the first answer comes.
         c.WaitFor(() => c.Client!.Mark("streams").LongAlive == Streams, "the streams are open");
         string former = c.Holder(), holder = c.Other(former), vip = $"{c.World.Network.Vip}";
-        c.World.Buoy(former, null, "crm", "node", "standby", former).Require("standby");
+        c.World.Buoy(c.First, null, "crm", "node", "standby", former).Require("standby");
         c.WaitIdle();
+        Assert.True(Listens(c, former), "the balancer is not kept");
         Assert.Contains(vip, LocalRoutes(c, former), StringComparison.Ordinal);
         using var owners = new Owners(c);
         c.World.Signal(former, "KILL", c.World.InNode(former, ["cat", "/run/buoy/cluster.pid"])
@@ -200,8 +201,12 @@ public sealed class GuardTests
         c.WaitIdle();
         c.WaitFor(() => Rules(c, former).Length == 0, "no rule of the former daemon is left");
         Assert.DoesNotContain(vip, LocalRoutes(c, former), StringComparison.Ordinal);
+        c.WaitFor(() => !Listens(c, former), "the former daemon's balancer has stopped listening");
         owners.AssertOneAtATime();
     }
+
+    private static bool Listens(LabCluster c, string node) => c.World.InNode(
+        node, ["ss", "-Hltn", $"sport = :{c.World.Network.Port}"]).Require("ss").Output.Length > 0;
 
     private static string LocalRoutes(LabCluster c, string node) =>
         c.World.InNode(node, ["ip", "route", "show", "table", "local"]).Require("ip route").Output;
