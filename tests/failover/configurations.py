@@ -1,0 +1,101 @@
+"""The configurations that are tested: the example's three files, each time with one change."""
+import re
+from dataclasses import dataclass, replace
+
+from machines import PREFIX6, REPOSITORY
+
+IP, BALANCER = "virtual-ip-resource", "haproxy-resource"
+FLOATING_IP = "192.168.4.20"
+CERTIFICATE = "/etc/haproxy/site.pem"
+PORTS = {"tcp": 6443, "http": 8080, "tls": 8443}
+
+
+@dataclass(frozen=True)
+class Configuration:
+    haproxy_cfg: str
+    corosync_conf: str
+    crm: str
+    addresses: tuple = (FLOATING_IP,)
+    protocols: tuple = ("tcp",)
+    nodes: int = 2
+    interfaces: int = 1
+    package: str = "buoy"
+    bpf: bool = True
+    arbiter: str = None  # "witness" or "lease"
+    history: str = None  # what has just happened: "draining" or "returned"
+    movable: str = BALANCER  # what an operator names in `crm resource move`
+    reload: str = f"crm resource reload {BALANCER}"
+
+    @property
+    def ipv6(self):
+        return any(":" in address for address in self.addresses)
+
+    def protects(self, protocol):
+        """Whether such connections are promised to outlive their node."""
+        return protocol == "tcp" and self.bpf and self.package == "buoy"
+
+
+def edited(text, *changes):
+    """Pairs of pattern and replacement. One that does not match would silently test the example again."""
+    for pattern, replacement in zip(changes[::2], changes[1::2]):
+        text, count = re.subn(pattern, replacement, text)
+        if not count:
+            raise ValueError(f"the example no longer has {pattern!r}")
+    return text
+
+
+def example_file(name):
+    return (REPOSITORY / "examples/seed" / name).read_text()
+
+
+def floating_ip(name, address, nic):
+    return (f"primitive {name} ocf:heartbeat:IPaddr2 params ip={address} nic={nic} cidr_netmask=27"
+            f" op monitor interval=20 timeout=60\n"
+            f"colocation with-{name} inf: {name} {BALANCER}\norder after-{name} inf: {name} {BALANCER}\n")
+
+
+EXAMPLE = Configuration(example_file("haproxy.cfg"), example_file("corosync.conf"),
+                        edited(example_file("cluster.crm"), "commit\nquit\n", ""))
+CFG, CRM = EXAMPLE.haproxy_cfg, EXAMPLE.crm
+CONSTRAINTS = r"colocation .*\norder .*\n"
+WEB = CFG + f"""
+listen web
+  bind *:{PORTS['http']}
+  server kube-mast01 192.168.4.21:{PORTS['http']} check
+  server kube-mast02 192.168.4.22:{PORTS['http']} check
+
+frontend tls
+  bind *:{PORTS['tls']} ssl crt {CERTIFICATE}
+  mode tcp
+  default_backend kubernetes-master-nodes
+"""
+
+CONFIGURATIONS = {
+    "example": EXAMPLE,
+    "bind-ip": replace(EXAMPLE, haproxy_cfg=edited(CFG, r"bind \*:6443", f"bind {FLOATING_IP}:6443")),
+    "group": replace(EXAMPLE, crm=edited(CRM, CONSTRAINTS, f"group service {IP} {BALANCER}\n"), movable="service"),
+    "clone": replace(EXAMPLE, movable=IP, crm=edited(
+        CRM, CONSTRAINTS, f"clone balancers {BALANCER}\ncolocation loc inf: {IP} balancers\n")),
+    "systemd": replace(EXAMPLE, package="buoy-cluster", reload="systemctl reload haproxy",
+                       crm=edited(CRM, "ocf:heartbeat:haproxy", "systemd:haproxy")),
+    "witness": replace(EXAMPLE, arbiter="witness"),
+    "lease": replace(EXAMPLE, arbiter="lease"),
+    "three-nodes": replace(
+        EXAMPLE, nodes=3, crm=edited(CRM, "policy=ignore", "policy=stop"),
+        corosync_conf=edited(EXAMPLE.corosync_conf, r" *two_node: 1\n", "", "expected_votes: 2", "expected_votes: 3")),
+    "three-ips": replace(
+        EXAMPLE, addresses=(FLOATING_IP, "192.168.4.28", "192.168.4.29"),
+        crm=CRM + floating_ip("ip2", "192.168.4.28", "enp0s3.41") + floating_ip("ip3", "192.168.4.29", "enp0s3.41")),
+    "two-interfaces": replace(EXAMPLE, interfaces=2, addresses=(FLOATING_IP, "192.168.5.20"),
+                              crm=CRM + floating_ip("ip2", "192.168.5.20", "enp0s8")),
+    "no-check": replace(EXAMPLE, haproxy_cfg=edited(CFG, r" check resolvers dns .*", " resolvers dns")),
+    "ipv6": replace(
+        EXAMPLE, addresses=(PREFIX6 + "20",),
+        haproxy_cfg=edited(CFG, r"bind \*:6443", "bind :::6443",
+                           r"kube-mast0(\d):6443 check resolvers dns", rf"[{PREFIX6}2\1]:6443 check"),
+        crm=edited(CRM, r'ip="\S+" broadcast=\S+', f"ip={PREFIX6}20", "cidr_netmask=27", "cidr_netmask=64")),
+    "http-tls": replace(EXAMPLE, haproxy_cfg=WEB, protocols=("tcp", "http", "tls")),
+    "draining": replace(EXAMPLE, haproxy_cfg=WEB, history="draining"),
+    "returned": replace(EXAMPLE, history="returned"),
+    "no-bpf": replace(EXAMPLE, bpf=False),
+}

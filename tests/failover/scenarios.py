@@ -1,0 +1,72 @@
+"""The nemesis's scenarios: how they are drawn and written, and what is promised in them. Nothing here does I/O."""
+import random
+import re
+from dataclasses import dataclass
+
+# The methods of Faults, with their weights.
+PLANNED = dict(standby=10, move=6, restart=6, stop=3, reinstall=2, reload_unit=3, reload=3, bad_edit=1, maintenance=2,
+               extra_ip=2, refresh=1, disk_full=1, clock_step=1, flush_firewall=1)
+UNPLANNED = dict(reboot=3, poweroff=2, powercut=8, kill_daemon=4, kill_balancer=3, pause_daemon=3, pause_balancer=2,
+                 freeze=2, unplug=4, drop_all=4, drop_in=2, drop_out=2, drop_some=1)
+BOOTS = {"reboot", "poweroff", "powercut"}
+NETWORK = {"unplug", "drop_all", "drop_in", "drop_out", "drop_some"}
+ABSENT = {"standby", "restart", "stop", "reinstall", "bad_edit", "kill_daemon", *BOOTS}
+# How long after its fault a node may still be unable to serve.
+BOOT_TIME, START_TIME = 8, 1
+
+
+@dataclass
+class Step:
+    fault: str  # or "wait"
+    node: str  # A is active at the start, B is the next node
+    seconds: float
+    began: float = None
+    ended: float = None
+
+
+def draw(seed, nodes):
+    """Two to four faults with waits between them."""
+    dice = random.Random(seed)
+    faults = PLANNED if dice.random() < 0.35 else PLANNED | UNPLANNED
+    steps = []
+    for _ in range(dice.choice((2, 2, 3, 3, 4))):
+        fault = dice.choices(list(faults), list(faults.values()))[0]
+        node = dice.choice("ABC"[:nodes]) if steps or dice.random() < 0.2 else "A"
+        steps += [f"{fault} {node} {dice.choice((0.2, 0.5, 1, 1.5, 2.5, 3.5, 5, 10))}",
+                  f"wait {dice.choice((0, 0.05, 0.2, 0.5, 1, 2, 4))}"]
+    return "; ".join(steps[:-1])
+
+
+def parse(scenario, nodes):
+    steps = []
+    for number, text in enumerate(scenario.split(";"), 1):
+        words = re.fullmatch(rf"\s*(?:wait|(\w+) +([{'ABC'[:nodes]}])) +(\d+(?:\.\d+)?)\s*", text)
+        if not words or words[1] not in (None, *PLANNED, *UNPLANNED):
+            raise ValueError(f"step {number}, '{text.strip()}': expected 'wait SECONDS' or 'FAULT NODE SECONDS' with "
+                             f"a node from A to {'ABC'[nodes - 1]}; --help lists the faults")
+        steps.append(Step(words[1] or "wait", words[2], float(words[3])))
+    return steps
+
+
+def too_few_nodes(steps):
+    """Whether at some moment two nodes were absent, so that none, or no majority, could serve."""
+    absent = [step for step in steps if step.fault in ABSENT]
+    return any(len({other.node for other in absent if other.began <= step.began <= other.ended
+                    + (BOOT_TIME if other.fault in BOOTS else START_TIME)}) > 1 for step in absent)
+
+
+def is_planned(steps):
+    return all(step.fault in PLANNED for step in steps) and not too_few_nodes(steps)
+
+
+def is_promised(opened, is_protected, steps):
+    """Whether the manual says that a connection survives these faults. It errs on the side of no."""
+    faults, unplanned = {step.fault for step in steps}, [step for step in steps if step.fault in UNPLANNED]
+    if too_few_nodes(steps):
+        return False
+    if not unplanned:
+        # A daemon that restarts in maintenance mode closes the draining connections.
+        return not ("maintenance" in faults and faults & {"restart", "stop", "reinstall"})
+    if {step.fault for step in unplanned} <= NETWORK and {step.node for step in steps} == {"B"}:
+        return True
+    return is_protected and opened < unplanned[0].began - 1

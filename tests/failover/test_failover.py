@@ -1,0 +1,142 @@
+"""Tests of what judges the promise matrix and the nemesis. They need no machines and no clock."""
+import asyncio
+import unittest
+
+import known
+import scenarios
+import traffic
+from faults import Faults
+from verdict import EVENTS, broken, measure, prediction
+
+BEGAN = 100
+REPORT = """What a client notices, at worst
+  planned move, cluster stop         nothing: old connections go on, new ones are never refused
+  a node dies                        3.08 s (token 3000 ms)
+    with ip1 early                   0.38 s (its parameter early_takeover)
+  a node's cluster daemon hangs      3.2 s (token, or the address's lease of 1 s)
+  the balancer dies                  its restart, some 0.1 s: its death is seen at once
+"""
+
+
+def seen(outage=0, failed=(), connections=(), two_owners=0):
+    """What a client saw that was served every 10 ms but for the outage."""
+    times = [BEGAN - 1 + i / 100 for i in range(1000)]
+    return dict(
+        end=times[-1], interval=0.01, stalls=[], failed=[(BEGAN + at, why) for at, why in failed],
+        served={"calm": times, "hit": [t for t in times if not BEGAN < t < BEGAN + outage]},
+        connections=[dict(protocol="tcp", why=None, wait=0.1) | each for each in connections],
+        owners={"ip": [[BEGAN - 1, BEGAN, [1]], [BEGAN, BEGAN + two_owners, [1, 2]]]})
+
+
+def verdict(event, predicted=None, witness=False, **what):
+    return broken(measure(seen(**what), BEGAN, lambda protocol: protocol == "tcp"), EVENTS[event], predicted, witness)
+
+
+class Verdicts(unittest.TestCase):
+    def test_a_calm_run_breaks_nothing(self):
+        for event in EVENTS:
+            self.assertEqual([], verdict(event, 0, connections=[{}]))
+
+    def test_an_outage_is_bounded(self):
+        self.assertEqual([], verdict("powercut", outage=0.35))
+        self.assertEqual(["outage"], verdict("powercut", outage=0.45))
+        self.assertEqual([], verdict("powercut", outage=0.9, witness=True))
+        self.assertEqual(["outage"], verdict("standby", outage=0.9, witness=True))
+
+    def test_a_service_that_never_returns_is_an_outage(self):
+        self.assertEqual(["outage"], verdict("powercut", outage=60))
+
+    def test_requests_may_fail_only_during_the_outage_of_a_crash(self):
+        self.assertEqual([], verdict("powercut", failed=[(0.2, "ConnectionResetError")]))
+        self.assertEqual(["failed"], verdict("powercut", failed=[(3, "ConnectionResetError")]))
+        self.assertEqual(["failed"], verdict("poweroff", failed=[(0.2, "ConnectionResetError")]))
+
+    def test_only_unprotected_connections_may_end_with_their_node(self):
+        http, tcp = dict(protocol="http", why="ConnectionResetError"), dict(why="ConnectionResetError")
+        self.assertEqual([], verdict("poweroff", connections=[http]))
+        self.assertEqual(["ended"], verdict("poweroff", connections=[tcp]))
+        self.assertEqual(["ended"], verdict("standby", connections=[http]))
+
+    def test_a_connection_hangs_if_it_is_told_late_or_never(self):
+        for connection in dict(why="hangs"), dict(why="ConnectionResetError", wait=3):
+            connections = [connection | {"protocol": "tls"}]
+            self.assertEqual(["hanging"], verdict("powercut", outage=0.3, connections=connections))
+
+    def test_two_owners_and_wrong_bytes_show(self):
+        self.assertEqual(["two-owners"], verdict("active-in", two_owners=0.2))
+        self.assertEqual(["wrong-bytes"], verdict("powercut", failed=[(0, "WrongBytes")]))
+
+    def test_a_wrong_prediction_is_a_failure_of_its_own(self):
+        self.assertEqual(["outage"], verdict("powercut", 3.08, outage=3))
+        self.assertEqual(["outage", "prediction"], verdict("powercut", 0.38, outage=3))
+        self.assertEqual(["ended", "prediction"], verdict("standby", 0, connections=[dict(why="OSError")]))
+
+
+class Predictions(unittest.TestCase):
+    def test_each_event_gets_its_line(self):
+        wanted = {"standby": 0, "powercut": 0.38, "kill-daemon": 3.2, "kill-balancer": 0.1, "passive-in": None}
+        self.assertEqual(wanted, {event: prediction(REPORT, EVENTS[event]) for event in wanted})
+
+    def test_the_slowest_address_counts(self):
+        self.assertEqual(3.08, prediction(REPORT + "    with ip2 early    not possible: why\n", EVENTS["powercut"]))
+
+    def test_a_missing_line_is_an_error(self):
+        self.assertRaises(ValueError, prediction, "buoy check: no such file", EVENTS["powercut"])
+
+
+class KnownFailures(unittest.TestCase):
+    def test_the_list_is_well_formed(self):
+        self.assertLessEqual(set(known.load()), {*known.CELLS, known.BROWSER})
+
+    def test_a_bad_line_is_named(self):
+        for line in ("nothing/move always outage", "example/move", "example/move always", "clone/move always ended",
+                     "example/move always wrong-bytes"):
+            self.assertRaisesRegex(ValueError, ":2: expected", known.parse, f"clone/move always ended\n{line}")
+
+    def test_only_the_listed_promises_are_excused(self):
+        entry = known.Entry(True, {"hanging"})
+        self.assertTrue(known.judge(entry, ["hanging"], 0)[1])
+        self.assertFalse(known.judge(entry, ["outage", "hanging"], 0)[1])
+        self.assertFalse(known.judge(None, ["hanging"], 0)[1])
+
+    def test_a_listed_cell_that_passes_fails_the_run(self):
+        entry = known.Entry(True, {"hanging"})
+        self.assertIsNone(known.judge(entry, [], 1))
+        self.assertFalse(known.judge(entry, [], known.PASSES)[1])
+
+
+class Scenarios(unittest.TestCase):
+    @staticmethod
+    def played(scenario):
+        """Each fault begins a second after the one before."""
+        steps = scenarios.parse(scenario, 2)
+        for i, step in enumerate(steps):
+            step.began, step.ended = BEGAN + i, BEGAN + i + step.seconds
+        return steps
+
+    def test_every_drawn_fault_exists(self):
+        drawn = {step.fault for seed in range(500) for step in scenarios.parse(scenarios.draw(seed, 3), 3)}
+        self.assertEqual({"wait", *scenarios.PLANNED, *scenarios.UNPLANNED}, drawn)
+        self.assertEqual([], [fault for fault in drawn - {"wait"} if not hasattr(Faults, fault)])
+
+    def test_a_bad_step_is_named(self):
+        for step in "powercut C 1", "explode A 1", "wait", "powercut A":
+            self.assertRaisesRegex(ValueError, "step 2", scenarios.parse, f"wait 1; {step}", 2)
+
+    def test_what_is_promised(self):
+        for scenario, is_protected, wanted in [
+                ("standby A 5", False, True), ("standby A 5; stop B 1", True, False), ("drop_all B 5", False, True),
+                ("powercut A 1", True, True), ("powercut A 1", False, False)]:
+            self.assertEqual(wanted, scenarios.is_promised(BEGAN - 2, is_protected, self.played(scenario)), scenario)
+
+
+class Bytes(unittest.IsolatedAsyncioTestCase):
+    async def test_one_wrong_bit_shows(self):
+        connection = traffic.Connection("http@192.0.2.1", "watch", 7)
+        connection.reader, connection.writer = asyncio.StreamReader(), object()
+        data = bytearray(traffic.piece(7, 400))
+        data[-1] ^= 1
+        connection.reader.feed_data(data)
+        await connection.exchange()
+        with self.assertRaises(traffic.WrongBytes):
+            await connection.exchange()

@@ -1,0 +1,116 @@
+"""From what the client saw to figures, and from figures to broken promises. Nothing here does I/O."""
+import re
+from dataclasses import dataclass
+
+OUTAGE, OUTAGE_WITH_WITNESS = 0.4, 1.0
+HANG = 1.0
+# A late reply to one probe is counted with the next, so a clean takeover can look like two owners for one probe.
+TWO_OWNERS = 0.05
+STALL = 0.1
+
+
+@dataclass(frozen=True)
+class Event:
+    fault: str
+    node: str  # "active" or "passive"
+    kind: str  # "unnoticed", "shutdown" (unprotected connections may end) or "crash" (and there may be an outage)
+    predicted_by: str = None  # the line of `buoy check`; None: it has none
+    seconds: float = None
+
+
+PLANNED = "planned move, cluster stop"
+NODE_DIES = "a node dies"
+EVENTS = {
+    "standby": Event("standby", "active", "unnoticed", PLANNED),
+    "move": Event("move", "active", "unnoticed", PLANNED),
+    "restart": Event("restart", "active", "unnoticed", PLANNED),
+    "reload": Event("reload", "active", "unnoticed"),
+    "poweroff": Event("poweroff", "active", "shutdown", PLANNED),
+    "kill-balancer": Event("kill_balancer", "active", "crash", "the balancer dies"),
+    "powercut": Event("powercut", "active", "crash", NODE_DIES),
+    "kill-daemon": Event("kill_daemon", "active", "crash", "a node's cluster daemon hangs"),
+    # To all others, a node whose packets do not get out has died.
+    "active-out": Event("drop_out", "active", "crash", NODE_DIES, 5),
+    "active-in": Event("drop_in", "active", "crash", None, 5),
+    "passive-out": Event("drop_out", "passive", "unnoticed", None, 5),
+    "passive-in": Event("drop_in", "passive", "unnoticed", None, 5),
+}
+
+
+def prediction(report, event):
+    """The outage in seconds that `buoy check` reports for the event. 0: clients notice nothing. None: it is silent."""
+    if not event.predicted_by:
+        return None
+
+    def seconds(text):
+        number = re.search(r"\b(\d[\d.]*) s\b", text)
+        return 0 if text.startswith("nothing") else number and float(number[1])
+
+    line = re.search(rf"(?m)^  {re.escape(event.predicted_by)} +(.*)", report)
+    if not line or (outage := seconds(line[1])) is None:
+        raise ValueError(f"buoy check has no time for '{event.predicted_by}':\n{report}")
+    early = re.findall(r"(?m)^    with \S+ early +(.*)", report)
+    if event.predicted_by == NODE_DIES and early and all("(its parameter early_takeover)" in each for each in early):
+        return max(map(seconds, early))
+    return outage
+
+
+@dataclass(frozen=True)
+class Figures:
+    outage: float  # the longest time without a served request, at the worst target
+    failed: int
+    failed_late: float  # seconds from the event to the start of the last request that failed
+    ended: int
+    ended_protected: int
+    hanging: int
+    connections: int
+    two_owners: float
+    wrong_bytes: int
+    stall: float  # the longest that the client itself was late
+    interval: float  # between two requests to one target
+
+
+def measure(seen, began, protects):
+    """Figures of the time from `began` on. `protects` says of a protocol whether it should outlive a node."""
+    def longest_gap(served):
+        times = [max((t for t in served if t <= began), default=began), *(t for t in served if t > began), seen["end"]]
+        return max(b - a for a, b in zip(times, times[1:]))
+
+    outage = max(map(longest_gap, seen["served"].values()))
+    # A request that began just before the event can fail because of it.
+    failed = [(at, why) for at, why in seen["failed"] if at > began - STALL]
+    connections = seen["connections"]
+    # TCP's back-off can make a connection wait twice as long as the outage. Only what is beyond that is a hang.
+    hanging = [c for c in connections if c["why"] == "hangs" or c["wait"] > 2 * outage + HANG]
+    ended = [c for c in connections if c["why"] not in (None, "hangs")]
+    return Figures(
+        outage=outage, failed=len(failed), failed_late=max((at - began for at, _ in failed), default=0),
+        ended=len(ended), ended_protected=sum(protects(c["protocol"]) for c in ended), hanging=len(hanging),
+        connections=len(connections),
+        two_owners=max(sum(b - a for a, b, nodes in history if len(nodes) > 1 and b > began)
+                       for history in seen["owners"].values()),
+        wrong_bytes=[*(why for _, why in seen["failed"]), *(c["why"] for c in connections)].count("WrongBytes"),
+        stall=max((late for at, late in seen["stalls"] if at + late > began), default=0), interval=seen["interval"])
+
+
+PROMISES = ("outage", "failed", "ended", "hanging", "two-owners", "prediction")
+
+
+def broken(figures, event, predicted, has_witness):
+    """The names of the promises that the figures break."""
+    f, is_crash = figures, event.kind == "crash"
+    allowed = OUTAGE_WITH_WITNESS if has_witness and is_crash else OUTAGE
+    # The client cannot see a gap more exactly than it asks.
+    outage = f.outage - f.interval - f.stall
+    lost = f.ended if event.kind == "unnoticed" else f.ended_protected
+    noticed = outage > OUTAGE or f.failed or lost or f.hanging
+    checks = {
+        "outage": outage > allowed,
+        "failed": f.failed_late > allowed if is_crash else f.failed,
+        "ended": lost,
+        "hanging": f.hanging,
+        "two-owners": f.two_owners > TWO_OWNERS + f.stall,
+        "wrong-bytes": f.wrong_bytes,
+        "prediction": predicted is not None and (outage > predicted if predicted else noticed),
+    }
+    return [name for name, is_broken in checks.items() if is_broken]
