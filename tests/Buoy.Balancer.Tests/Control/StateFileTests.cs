@@ -159,7 +159,7 @@ public sealed class StateFileTests
     public void Parse_OfAnything_NeverFails() =>
         Gen.OneOf(Gen.String, Gen.Select(Gen.Int[-5, 300].Array[25], n => string.Join(' ', n)),
                 Gen.Select(Gen.Int[0, 4].Array[15, 27], n => string.Join(' ', n)))
-            .Sample(line => ServerStateFile.Parse(line) is null
+            .SampleFixed(line => ServerStateFile.Parse(line) is null
                 or { State: >= 0 and <= 3, UserWeight: >= 0 and <= 256 });
 
     /// <summary>Without times, and without what a check under way changes.</summary>

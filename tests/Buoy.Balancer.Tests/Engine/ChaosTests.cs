@@ -20,7 +20,7 @@ public sealed class ChaosTests
     [InlineData(ProxyMode.Http, 1)]
     [InlineData(ProxyMode.Http, 2)]
     public void BadEndsOnBothSides_LeaveNothingBehind(ProxyMode mode, int shards) =>
-        Gen.Int[0, int.MaxValue - 1].Sample(seed => Round(mode, shards, seed), iter: 4, threads: 1);
+        Gen.Int[0, int.MaxValue - 1].SampleFixed(seed => Round(mode, shards, seed), iterations: 4);
 
     private static void Round(ProxyMode mode, int shards, int seed)
     {

@@ -102,16 +102,11 @@ internal sealed class Harness : IDisposable
     public static int FreePort()
     {
         const int First = 20_002, KernelsFirst = 32_768;
-
-        // tests/run.sh runs the engine's tests with the other poller beside all tests: they take the odd ports.
-        int odd = Environment.GetEnvironmentVariable("BUOY_ODD_PORTS") is null ? 0 : 1;
-        for (int tries = 0; tries < 100_000; tries++)
+        for (int tries = First; tries < KernelsFirst; tries++)
         {
-            // By chance, so that two runs on one machine do not go in step.
-            int port = (Random.Shared.Next(First, KernelsFirst) & ~1) + odd;
-
             // Listeners share ports (SO_REUSEPORT): two tests with the same one would get each other's connections.
-            if (PortsGiven.TryAdd(port, true) && CanBind(port))
+            int port = First + (Interlocked.Increment(ref _portsGiven) % (KernelsFirst - First));
+            if (CanBind(port))
             {
                 return port;
             }
@@ -134,7 +129,7 @@ internal sealed class Harness : IDisposable
         }
     }
 
-    private static readonly System.Collections.Concurrent.ConcurrentDictionary<int, bool> PortsGiven = new();
+    private static int _portsGiven;
 
     /// <summary>Runs beside the test; join it.</summary>
     public static Thread Spawn(Action work)

@@ -42,7 +42,8 @@ public sealed unsafe class ProxyProtocolTests
 
     [Fact]
     public void Read_OfWhatWasWritten_GivesTheAddresses() =>
-        Gen.Select(Ends, Gen.Int[1, 2], Gen.Int[0, 7], Gen.Byte.Array[0, 40]).Sample((ends, version, options, rest) =>
+        Gen.Select(Ends, Gen.Int[1, 2], Gen.Int[0, 7], Gen.Byte.Array[0, 40]).SampleFixed(
+            (ends, version, options, rest) =>
         {
             byte[] header = Write(ends.From, ends.To, version, (ProxyHeaderOptions)options);
             var (result, length, from, to) = Read([.. header, .. rest]);
@@ -50,19 +51,19 @@ public sealed unsafe class ProxyProtocolTests
             Assert.Equal(header.Length, length);
             Assert.Equal(Plain(ends.From), from);
             Assert.Equal(Plain(ends.To), to);
-        }, iter: 2000, threads: 1);
+        }, iterations: 2000);
 
     [Fact]
-    public void Read_OfAnyPart_IsTruncated() => Gen.Select(Headers, Gen.Double[0, 0.999]).Sample((header, part) =>
+    public void Read_OfAnyPart_IsTruncated() => Gen.Select(Headers, Gen.Double[0, 0.999]).SampleFixed((header, part) =>
     {
         int n = Math.Max(1, (int)(header.Length * part));
         Assert.Equal(ProxyHeaderResult.Truncated, Read(header[..n]).Result);
-    }, iter: 2000, threads: 1);
+    }, iterations: 2000);
 
     [Fact]
     public void Read_OfDamage_NeverReadsBeyondOrThrows() =>
         Gen.Select(Headers, Gen.Select(Gen.Double[0, 0.999], Gen.Byte).Array[1, 6], Gen.Byte.Array[0, 300])
-        .Sample((header, damage, rest) =>
+        .SampleFixed((header, damage, rest) =>
         {
             byte[] data = [.. header, .. rest];
             foreach (var (at, value) in damage)
@@ -73,11 +74,11 @@ public sealed unsafe class ProxyProtocolTests
             var (result, length, _, _) = Read(data);
             Assert.InRange(length, 0, data.Length);
             Assert.Equal(result is ProxyHeaderResult.Addresses or ProxyHeaderResult.Own, length > 0);
-        }, iter: 4000, threads: 1);
+        }, iterations: 4000);
 
     [Fact]
     public void Read_OfAnyBytes_NeverThrows() =>
-        Gen.Byte.Array[0, 200].Sample(data => _ = Read(data), iter: 4000, threads: 1);
+        Gen.Byte.Array[0, 200].SampleFixed(data => _ = Read(data), iterations: 4000);
 
     /// <summary>What the original answers to each, tried on its wire.</summary>
     [Theory]

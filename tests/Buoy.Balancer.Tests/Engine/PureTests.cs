@@ -12,7 +12,8 @@ public sealed unsafe class PureTests
 {
     [Fact]
     public void Wheel_RandomDeadlines_NeverEarlyAndAtMostOneTickLate() =>
-        Gen.Select(Gen.Long[0, 5000], Gen.Int[0, 12_000].Array[1, 60], Gen.Int[1, 40]).Sample((start, delays, step) =>
+        Gen.Select(Gen.Long[0, 5000], Gen.Int[0, 12_000].Array[1, 60], Gen.Int[1, 40]).SampleFixed(
+            (start, delays, step) =>
         {
             using var slab = new LinkSlab(sizeof(Balancer.Engine.Stream));
             var wheel = new TimerWheel(start);
@@ -43,7 +44,7 @@ public sealed unsafe class PureTests
 
             Assert.Equal(-1, wheel.NextWait(now));
             return wheel.Count == 0;
-        }, iter: 200);
+        }, iterations: 200);
 
     [Fact]
     public void Wheel_Removed_DoesNotFireAndEarlierFilingStands()
@@ -63,7 +64,8 @@ public sealed unsafe class PureTests
 
     [Fact]
     public void Chunks_SplitAnywhere_EndAtTheSamePlace() =>
-        Gen.Select(Gen.Int[0, 300].Array[0, 6], Gen.Int[1, 50].Array[1, 40], Gen.Bool).Sample((sizes, cuts, trailer) =>
+        Gen.Select(Gen.Int[0, 300].Array[0, 6], Gen.Int[1, 50].Array[1, 40], Gen.Bool).SampleFixed(
+            (sizes, cuts, trailer) =>
         {
             var text = new StringBuilder();
             foreach (int n in sizes.Where(n => n > 0))
@@ -100,7 +102,7 @@ public sealed unsafe class PureTests
             OneOf(
                 ("", ""), ("A:b", "a: b\r\n"), ("a: b\r\n c", "a: b   c\r\n"), ("Content-Length: 9\r\nc:d", "c: d\r\n"),
                 ("content-lengthy:", "content-lengthy: \r\n")),
-            Gen.Int[1, 30].Array[1, 40], Gen.Bool).Sample((chunks, trailer, cuts, bare) =>
+            Gen.Int[1, 30].Array[1, 40], Gen.Bool).SampleFixed((chunks, trailer, cuts, bare) =>
         {
             var sent = new StringBuilder();
             var right = new StringBuilder();
@@ -162,7 +164,7 @@ public sealed unsafe class PureTests
     public void Head_EveryPrefix_IsIncompleteAndTheWholeIsRead() =>
         Gen.Select(
             Gen.Char["abcXYZ-"].Array[1, 12].Select(c => new string(c)),
-            Gen.Char["abc ,;=/\"\t"].Array[0, 30].Select(c => new string(c))).Array[0, 12].Sample(fields =>
+            Gen.Char["abc ,;=/\"\t"].Array[0, 30].Select(c => new string(c))).Array[0, 12].SampleFixed(fields =>
         {
             var text = new StringBuilder("GET /path?q=1 HTTP/1.1\r\n");
             foreach (var (name, value) in fields)
@@ -192,12 +194,12 @@ public sealed unsafe class PureTests
                         fields[i].Item2.Trim(' ', '\t'), Encoding.ASCII.GetString(HttpHead.Value(p, parser.Fields[i])));
                 }
             }
-        }, iter: 300);
+        }, iterations: 300);
 
     [Fact]
     public void Head_RandomBytes_NeverReadsBeyondAndNeverThrows() =>
         Gen.OneOf(Gen.Byte.Array[0, 200], Gen.Char["GET HTP/1.0\r\n:chunked, \t"].Array[0, 200]
-            .Select(c => Encoding.ASCII.GetBytes(c))).Sample(bytes =>
+            .Select(c => Encoding.ASCII.GetBytes(c))).SampleFixed(bytes =>
         {
             var parser = new HttpHead();
             var exact = bytes.ToArray();
@@ -213,11 +215,11 @@ public sealed unsafe class PureTests
                     parser.ParseResponse(p, exact.Length);
                 }
             }
-        }, iter: 5000);
+        }, iterations: 5000);
 
     [Fact]
     public void Turn_AnyWeights_GivesEachItsShareAndSpreadsThem() =>
-        Gen.Select(Gen.Int[1, 256].Array[1, 12], Gen.Bool).Sample((weights, dynamic) =>
+        Gen.Select(Gen.Int[1, 256].Array[1, 12], Gen.Bool).SampleFixed((weights, dynamic) =>
         {
             var servers = weights.Select((w, i) => new Candidate(i, w, i + 1)).ToArray();
             int loop = 0;
@@ -239,7 +241,7 @@ public sealed unsafe class PureTests
                     Assert.True(Math.Abs(given[i] - ((double)n * weights[i] / total)) < weights.Length);
                 }
             }
-        }, iter: 100);
+        }, iterations: 100);
 
     [Fact]
     public void Picker_UnknownAlgorithm_IsRefusedByName()

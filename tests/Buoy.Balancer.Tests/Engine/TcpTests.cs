@@ -18,7 +18,7 @@ public sealed class TcpTests
     {
         using var backend = Backend.Echo();
         using var h = new Harness([backend.Port]);
-        Gen.Select(Gen.OneOf(Gen.Int[1, 300], Gen.Int[1, 200_000], Gen.Int[1, 3_000_000]), Gen.Int).Sample(
+        Gen.Select(Gen.OneOf(Gen.Int[1, 300], Gen.Int[1, 200_000], Gen.Int[1, 3_000_000]), Gen.Int).SampleFixed(
             (size, seed) =>
             {
                 var data = new byte[size];
@@ -34,7 +34,7 @@ public sealed class TcpTests
                 sender.Join();
                 return data.AsSpan().SequenceEqual(back);
             },
-            iter: 60, threads: 1);
+            iterations: 60);
         Assert.Equal(0, h.Server(0, Counter.ConnectErrors));
     }
 

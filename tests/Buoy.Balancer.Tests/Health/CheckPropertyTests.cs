@@ -65,7 +65,7 @@ public sealed class CheckPropertyTests
 
     [Fact]
     public void Run_OnAnyBytes_EndsWithAReport() =>
-        Gen.Select(OneOf(Kinds), Noise.Array[0, 4]).Sample((kind, pieces) =>
+        Gen.Select(OneOf(Kinds), Noise.Array[0, 4]).SampleFixed((kind, pieces) =>
         {
             var report = Play(CheckScript.Of(Proxy(kind), 256), pieces);
             return report.Status.Result() != CheckResult.Unknown && report.Info.Length <= CheckRun.MaxInfo;
@@ -74,7 +74,7 @@ public sealed class CheckPropertyTests
     [Fact]
     public void Run_OnTheSameBytesInOtherPieces_EndsTheSame() =>
         Gen.Select(OneOf(CheckKind.Http, CheckKind.Ldap, CheckKind.SslHello), Noise, Gen.Int[0, 60])
-            .Sample((kind, bytes, cut) =>
+            .SampleFixed((kind, bytes, cut) =>
             {
                 int at = Math.Min(cut, bytes.Length);
                 var script = CheckScript.Of(Proxy(kind), 4096);
@@ -84,7 +84,7 @@ public sealed class CheckPropertyTests
     [Fact]
     public void Agent_OnAnyLine_NeverFailsAndIsBounded() =>
         Gen.OneOf(Gen.String, OneOf("up", "down", "50%", "maxconn:3", "#x", "drain", ",", "-1%", "maxconn:")
-            .Array[0, 6].Select(w => string.Join(' ', w))).Sample(line =>
+            .Array[0, 6].Select(w => string.Join(' ', w))).SampleFixed(line =>
         {
             var reply = AgentReply.Read(line);
             return reply.Percent is null or >= 0 && reply.MaxConn is null or >= 0

@@ -127,7 +127,7 @@ public sealed class ServerHealthTests
     /// </summary>
     [Fact]
     public void AnyHistory_KeepsCounterAndStateInStep() =>
-        Gen.Select(Gen.Int[1, 5], Gen.Int[1, 5], Gen.Int[0, 8].Array[0, 60]).Sample(
+        Gen.Select(Gen.Int[1, 5], Gen.Int[1, 5], Gen.Int[0, 8].Array[0, 60]).SampleFixed(
         (rise, fall, steps) =>
         {
             var h = New(rise, fall);

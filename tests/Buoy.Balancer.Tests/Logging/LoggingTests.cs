@@ -240,8 +240,11 @@ public sealed class LoggingTests
     private static readonly string[] Heads = ["", "<134>", "<13>1 ", "<1>Nov  2 14:02:15 "];
 
     [Fact]
-    public void Syslog_OfAnyBytes_NeverThrows() => Check.Sample(
-        Gen.Select(Gen.Int[0, 3].Select(i => Heads[i]), Gen.Byte.Array[0, 120]),
-        t => SyslogMessage.Parse([.. Encoding.ASCII.GetBytes(t.Item1), .. t.Item2]).Write("rfc5424", 1, 5, At),
-        iter: 3000, threads: 1);
+    public void Syslog_OfAnyBytes_NeverThrows() =>
+        Gen.Select(Gen.Int[0, 3].Select(i => Heads[i]), Gen.Byte.Array[0, 120]).SampleFixed(
+            (head, rest) =>
+            {
+                _ = SyslogMessage.Parse([.. Encoding.ASCII.GetBytes(head), .. rest]).Write("rfc5424", 1, 5, At);
+            },
+            iterations: 3000);
 }

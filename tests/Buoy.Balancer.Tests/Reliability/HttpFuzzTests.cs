@@ -43,7 +43,7 @@ public sealed unsafe partial class HttpFuzzTests
 
     [Fact]
     public void Head_OfAnyBytes_HasOneVerdictHoweverItIsCut() =>
-        Gen.Select(Gen.Int[0, Requests.Length + Responses.Length - 1], Damage).Sample(
+        Gen.Select(Gen.Int[0, Requests.Length + Responses.Length - 1], Damage).SampleFixed(
             (which, damage) =>
             {
                 bool request = which < Requests.Length;
@@ -65,11 +65,11 @@ public sealed unsafe partial class HttpFuzzTests
                     Assert.True(part != ParseResult.Complete || partLength == length);
                 }
             },
-            iter: Victim.Long ? 200_000 : 3000, threads: 1);
+            iterations: Victim.Long ? 200_000 : 3000);
 
     [Fact]
     public void Body_OfAnyBytes_EndsAtTheSamePlaceHoweverItIsCut() =>
-        Gen.Select(Gen.Int[0, 1], Damage, Gen.Int[1, 20].Array[1, 30]).Sample(
+        Gen.Select(Gen.Int[0, 1], Damage, Gen.Int[1, 20].Array[1, 30]).SampleFixed(
             (which, damage, cuts) =>
             {
                 string text = which == 0 ? "3\r\nabc\r\n1a;e=f\r\nabcdefghijklmnopqrstuvwxyz\r\n0\r\nT: v\r\n\r\nGET /"
@@ -78,7 +78,7 @@ public sealed unsafe partial class HttpFuzzTests
                 var whole = Body(message, [message.Length]);
                 Assert.Equal(whole, Body(message, cuts));
             },
-            iter: Victim.Long ? 200_000 : 5000, threads: 1);
+            iterations: Victim.Long ? 200_000 : 5000);
 
     [Fact]
     public void Forwarded_OfAnyRequest_IsWellFormed()
@@ -110,7 +110,7 @@ public sealed unsafe partial class HttpFuzzTests
         using var h = new Harness(
             [backend.Port], ProxyMode.Http, frontend: f => f with { Timeouts = timeouts },
             backend: b => b with { Timeouts = timeouts, Retries = 0, HttpReuse = HttpReuse.Never });
-        Gen.Select(Gen.Int[0, Requests.Length - 1], Damage, Gen.Int[1, 60].Array[1, 4]).Sample(
+        Gen.Select(Gen.Int[0, Requests.Length - 1], Damage, Gen.Int[1, 60].Array[1, 4]).SampleFixed(
             (which, damage, cuts) =>
             {
                 byte[] message = Broken(Requests[which], damage);
@@ -131,7 +131,7 @@ public sealed unsafe partial class HttpFuzzTests
                     // Refused with bytes of ours unread: a reset.
                 }
             },
-            iter: Victim.Long ? 5000 : 150, threads: 1);
+            iterations: Victim.Long ? 5000 : 150);
         Assert.True(SpinWait.SpinUntil(() => h.Plane.ActiveConnections == 0, 20_000));
         lock (received)
         {

@@ -166,7 +166,7 @@ public sealed class DnsMessageTests
     }
 
     [Fact]
-    public void Read_AnyBytes_NeverThrowsAndNeverInventsAddresses() => Gen.Byte.Array[0, 80].Sample(noise =>
+    public void Read_AnyBytes_NeverThrowsAndNeverInventsAddresses() => Gen.Byte.Array[0, 80].SampleFixed(noise =>
     {
         byte[] good = ScriptedDns.Answer(Query, 0, IPAddress.Parse("192.0.2.1"));
         byte[] mixed = [.. good.Select((b, i) => i < noise.Length && noise[i] > 200 ? noise[i] : b)];
@@ -177,7 +177,7 @@ public sealed class DnsMessageTests
             var a = DnsMessage.Read(m, "kube-mast01", DnsType.A);
             Assert.True(a.Addresses.Count == 0 || a.Outcome == DnsOutcome.Valid);
         }
-    }, iter: 5000);
+    }, iterations: 5000);
 }
 
 public sealed class ResolutionTests

@@ -234,7 +234,7 @@ public sealed class ServiceTests
     {
         byte[] query = DnsMessage.Query(7, "_a._tcp.x", DnsType.Srv, 512);
         byte[] good = ServiceDns.Answer(query, [(5, 80, "h1"), (6, 81, "h2")]);
-        Gen.Select(Gen.Int[0, good.Length - 1], Gen.Byte, Gen.Int[0, good.Length]).Sample((at, value, length) =>
+        Gen.Select(Gen.Int[0, good.Length - 1], Gen.Byte, Gen.Int[0, good.Length]).SampleFixed((at, value, length) =>
         {
             byte[] bad = [.. good];
             bad[at] = value;

@@ -221,7 +221,7 @@ public sealed class TcpTests
 
     [Fact]
     public void Frames_InAnyPieces_AreTheSameMessages() =>
-        Gen.Select(Gen.Byte.Array[0, 700].Array[0, 5], Gen.Int[1, 50]).Sample((messages, size) =>
+        Gen.Select(Gen.Byte.Array[0, 700].Array[0, 5], Gen.Int[1, 50]).SampleFixed((messages, size) =>
         {
             byte[] all = [.. messages.SelectMany(m => DnsFrames.Frame(m))];
             var frames = new DnsFrames();

@@ -47,7 +47,7 @@ public sealed class PatternIndexTests
     public void Find_OfText_IsWhatAPlainSearchFinds(string name, bool ignoreCase)
     {
         var method = MatchMethods.Find(name)!.Value;
-        Gen.Select(Word.Array[0, 12], Word.Array[0, 4], Word.Array[1, 12]).Sample((patterns, removed, texts) =>
+        Gen.Select(Word.Array[0, 12], Word.Array[0, 4], Word.Array[1, 12]).SampleFixed((patterns, removed, texts) =>
         {
             var (reference, set) = New(method, ignoreCase);
             foreach (string p in patterns)
@@ -68,7 +68,7 @@ public sealed class PatternIndexTests
                     ? matches.MaxBy(p => p.Length) : matches.FirstOrDefault();
                 Assert.Equal(expected, set.Index.Find(Encoding.Latin1.GetBytes(text))?.Element.Pattern);
             }
-        }, seed: "0000000000001", iter: 2000, threads: 1);
+        }, iterations: 2000);
     }
 
     [Fact]
@@ -76,7 +76,7 @@ public sealed class PatternIndexTests
     {
         var network = Gen.Select(Gen.UInt[0, 15], Gen.Int[0, 32]).Select(
             (a, bits) => (Address: a << 28 | a << 4, Bits: bits));
-        Gen.Select(network.Array[0, 12], Gen.UInt[0, 15].Array[1, 8]).Sample((networks, addresses) =>
+        Gen.Select(network.Array[0, 12], Gen.UInt[0, 15].Array[1, 8]).SampleFixed((networks, addresses) =>
         {
             var (reference, set) = New(MatchMethod.Ip, ignoreCase: false);
             foreach (var (a, bits) in networks)
@@ -92,7 +92,7 @@ public sealed class PatternIndexTests
                 var entry = set.Index.Find(IPAddress.Parse(Text(address)).GetAddressBytes());
                 Assert.Equal(best, entry?.Bits);
             }
-        }, seed: "0000000000001", iter: 2000, threads: 1);
+        }, iterations: 2000);
 
         static string Text(uint a) => $"{a >> 24}.{(a >> 16) & 255}.{(a >> 8) & 255}.{a & 255}";
     }
@@ -100,7 +100,7 @@ public sealed class PatternIndexTests
     [Fact]
     public void Find_OfANumber_IsTheFirstRangeThatHasIt()
     {
-        Gen.Select(Gen.Select(Gen.Int[0, 9], Gen.Int[0, 3]).Array[0, 8], Gen.Int[-1, 12].Array[1, 8]).Sample(
+        Gen.Select(Gen.Select(Gen.Int[0, 9], Gen.Int[0, 3]).Array[0, 8], Gen.Int[-1, 12].Array[1, 8]).SampleFixed(
             (ranges, numbers) =>
         {
             var (reference, set) = New(MatchMethod.Int, ignoreCase: false);
@@ -117,7 +117,7 @@ public sealed class PatternIndexTests
                 var entry = set.Index.Find((long)n);
                 Assert.Equal(first, entry is null ? null : (((RangeEntry)entry).Low, ((RangeEntry)entry).High));
             }
-        }, seed: "0000000000001", iter: 2000, threads: 1);
+        }, iterations: 2000);
     }
 
     [Theory]

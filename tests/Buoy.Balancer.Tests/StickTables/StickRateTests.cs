@@ -56,7 +56,7 @@ public sealed class StickRateTests
 
     [Fact]
     public void Read_AnyTraffic_IsBetweenNothingAndTwoPeriods() =>
-        Gen.Select(Gen.Int[1, 3000], Gen.Int[0, 400].Array[1, 100], Gen.Int[0, 9].Array[100]).Sample(
+        Gen.Select(Gen.Int[1, 3000], Gen.Int[0, 400].Array[1, 100], Gen.Int[0, 9].Array[100]).SampleFixed(
             (period, gaps, counts) =>
         {
             Span<long> rate = stackalloc long[StickRate.Width];

@@ -15,7 +15,7 @@ public sealed class StickTableTests
 
     [Fact]
     public void Table_RandomUse_IsADictionaryWithExpiry() =>
-        Gen.Select(Gen.Int[1, 20].Array[1, 200], Gen.Int[0, 30].Array[200]).Sample((keys, steps) =>
+        Gen.Select(Gen.Int[1, 20].Array[1, 200], Gen.Int[0, 30].Array[200]).SampleFixed((keys, steps) =>
         {
             var table = Table(1000, expire: 50);
             var model = new Dictionary<int, (int Server, long Until)>();
@@ -39,7 +39,7 @@ public sealed class StickTableTests
 
                 Assert.Equal(model.Count(m => m.Value.Until > now), table.Snapshot(now).Count);
             }
-        }, iter: 100);
+        }, iterations: 100);
 
     [Fact]
     public void Table_Full_PurgesTheOldestOrRefuses()

@@ -84,7 +84,7 @@ public sealed class HpackTests
 
     [Fact]
     public void Blocks_OfAnyEncoder_AreRead() =>
-        Gen.Select(Gen.Int[-20, 4096], Field.Array[0, 12]).Array[1, 20].Sample(blocks =>
+        Gen.Select(Gen.Int[-20, 4096], Field.Array[0, 12]).Array[1, 20].SampleFixed(blocks =>
         {
             var writer = new HpackWriter();
             var decoder = new HpackDecoder();
@@ -107,7 +107,7 @@ public sealed class HpackTests
         });
 
     [Fact]
-    public void Blocks_OfOurs_AreRead() => Field.Array[0, 12].Sample(fields =>
+    public void Blocks_OfOurs_AreRead() => Field.Array[0, 12].SampleFixed(fields =>
     {
         byte[] block = new byte[20_000];
         int at = 0;
@@ -153,7 +153,7 @@ public sealed class HpackTests
 
     [Fact]
     public void Blocks_OfAnyBytes_EndOrAreRefused() =>
-        Gen.Byte.Array[0, 300].Array[1, 5].Sample(blocks =>
+        Gen.Byte.Array[0, 300].Array[1, 5].SampleFixed(blocks =>
         {
             var decoder = new HpackDecoder();
             foreach (byte[] block in blocks)
@@ -164,7 +164,7 @@ public sealed class HpackTests
         });
 
     [Fact]
-    public void Strings_OfAnyBytes_ComeBackFromTheirCode() => Gen.Byte.Array[0, 400].Sample(text =>
+    public void Strings_OfAnyBytes_ComeBackFromTheirCode() => Gen.Byte.Array[0, 400].SampleFixed(text =>
     {
         byte[] packed = HpackWriter.Pack(text);
         byte[] back = new byte[text.Length];

@@ -45,7 +45,7 @@ public sealed class MessageTests
 
     [Fact]
     public void Body_InAnyPieces_WaitsInLittleMoreThanItsSize_AndComesWhole() =>
-        Gen.Frequency((20, Gen.Int[0, 3]), (1, Gen.Int[0, 200])).Array[1, 300].Sample(sizes =>
+        Gen.Frequency((20, Gen.Int[0, 3]), (1, Gen.Int[0, 200])).Array[1, 300].SampleFixed(sizes =>
         {
             var reader = new MessageReader();
             reader.TakeHead("\r\n"u8, plain: false);
@@ -122,7 +122,7 @@ public sealed class MessageTests
         byte[] data = Encoding.Latin1.GetBytes(answer.Replace("|", "\r\n"));
         int head = data.AsSpan().LastIndexOf("\r\n\r\n"u8);
         head = answer.Contains("chunked") ? data.AsSpan().IndexOf("\r\n\r\n"u8) : head;
-        Gen.Int[1, 7].Array[1, 20].Sample(cuts =>
+        Gen.Int[1, 7].Array[1, 20].SampleFixed(cuts =>
         {
             var text = new FrameText();
             var connection = Connect(
@@ -247,7 +247,7 @@ public sealed class MessageTests
     [Fact]
     public void Frames_OfAnyKindAndDamage_HaveOneVerdictHoweverTheyAreCut() =>
         Gen.Select(Gen.Int[0, Frames.Length - 1].Array[1, 12], Gen.Select(Gen.Int[0, 500], Gen.Byte).Array[0, 4],
-            Gen.Int[1, 60]).Sample((which, damage, cut) =>
+            Gen.Int[1, 60]).SampleFixed((which, damage, cut) =>
         {
             var text = new FrameText();
             byte[] data = [.. Http2Connection.Preface, .. text.Write("SETTINGS"),
@@ -258,7 +258,7 @@ public sealed class MessageTests
             }
 
             Assert.Equal(Play(data, data.Length), Play(data, cut));
-        }, iter: 20_000);
+        }, iterations: 20_000);
 
     private static string Play(byte[] data, int cut)
     {
