@@ -5,6 +5,7 @@ using Buoy.Balancer.Tests.Engine;
 namespace Buoy.Balancer.Tests.Balance;
 
 /// <summary>For the same input the same server as the original: per algorithm, hash and change of the farm.</summary>
+[Long(Tier.Compare)]
 public sealed class BalanceTwinTests
 {
     private static string Get(string target, string more = "") => $"GET {target} HTTP/1.1\r\nhost: h\r\n{more}\r\n";

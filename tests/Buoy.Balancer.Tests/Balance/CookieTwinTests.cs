@@ -7,6 +7,7 @@ using Buoy.Balancer.Logging;
 namespace Buoy.Balancer.Tests.Balance;
 
 /// <summary>Persistence cookies: what servers and clients get, and what the log says, is the original's.</summary>
+[Long(Tier.Compare)]
 public sealed partial class CookieTwinTests
 {
     private static string Date(int ago)

@@ -8,6 +8,7 @@ using Buoy.Balancer.Tests.Engine;
 namespace Buoy.Balancer.Tests.Balance;
 
 /// <summary>Limits, queues, retries and kept connections as in the original.</summary>
+[Long(Tier.Compare)]
 public sealed class QueueTwinTests
 {
     private static string Get(string target, string more = "") => $"GET {target} HTTP/1.1\r\nhost: h\r\n{more}\r\n";

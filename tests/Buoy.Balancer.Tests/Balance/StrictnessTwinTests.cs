@@ -7,6 +7,7 @@ namespace Buoy.Balancer.Tests.Balance;
 /// <summary>
 /// Requests and responses that parsers may read differently (smuggling): the original's verdict and head.
 /// </summary>
+[Long(Tier.Compare)]
 public sealed class StrictnessTwinTests
 {
     public static IReadOnlyList<string> Requests { get; } =

@@ -41,6 +41,7 @@ public sealed class CaseTests
 
     [Theory]
     [MemberData(nameof(CommonCases))]
+    [Long(Tier.Compare)]
     public void Load_OfCaseFile_SaysWhatTheOriginalSays(string name)
     {
         string path = Path.Combine(ConfigurationCase.Folder, name + ".cfg");
@@ -48,6 +49,7 @@ public sealed class CaseTests
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Load_OfTheSeed_SaysWhatTheOriginalSays()
     {
         string text = File.ReadAllText(SharedData.Require("seed/haproxy.cfg"));

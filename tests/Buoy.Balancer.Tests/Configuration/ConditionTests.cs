@@ -5,6 +5,7 @@ using Buoy.Tests;
 namespace Buoy.Balancer.Tests.Configuration;
 
 /// <summary>Conditions of <c>-cc</c>, judged as the original judges them (configuration manual 2.4).</summary>
+[Long(Tier.Compare)]
 public sealed partial class ConditionTests
 {
     public static TheoryData<string> Conditions =>

@@ -7,6 +7,7 @@ namespace Buoy.Balancer.Tests.Configuration;
 /// Configurations made of rules, ACLs and settings of their surroundings, right and slightly wrong: the verdict and the
 /// place of the first alert are the original's. BUOY_SEEDS=N compares the first N.
 /// </summary>
+[Long(Tier.Compare)]
 public sealed partial class GeneratedRuleTests
 {
     private const int Compared = 60;

@@ -80,9 +80,11 @@ public sealed partial class GeneratedTests
         select Mutate(text, kind, at);
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Load_OfGenerated_AgreesWithTheOriginal() => Compare(Valid);
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Load_OfMutated_AgreesWithTheOriginal() => Compare(Mutated);
 
     [Fact]

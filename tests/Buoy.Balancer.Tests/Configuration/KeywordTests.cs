@@ -25,6 +25,7 @@ public sealed class KeywordTests
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public async Task Tables_HoldEveryKeywordTheOriginalRegisters()
     {
         string haproxy = SharedData.RequireProgram("haproxy");

@@ -53,6 +53,7 @@ public sealed partial class TlsLineTests : IDisposable
     });
 
     [Fact]
+    [Long(Tier.Reference)]
     public void Original_SaysOfEachLine_WhatIsWritten()
     {
         string program = SharedData.RequireProgram("haproxy");

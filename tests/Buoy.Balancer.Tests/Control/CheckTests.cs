@@ -7,6 +7,7 @@ namespace Buoy.Balancer.Tests.Control;
 
 /// <summary>What each way to fail is called; HAProxy is asked too.</summary>
 [Collection(Alone.Name)]
+[Long(Tier.Compare)]
 public sealed class CheckTests
 {
     private static readonly string[] Modes = ["garbage", "close", "partial", "404", "304", "silent"];

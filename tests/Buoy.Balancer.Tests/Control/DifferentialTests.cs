@@ -7,6 +7,7 @@ namespace Buoy.Balancer.Tests.Control;
 
 /// <summary>The installed HAProxy and our control plane on the same configuration must say the same.</summary>
 [Collection(Alone.Name)]
+[Long(Tier.Compare)]
 public sealed class DifferentialTests
 {
     private const string Defaults = """

@@ -114,6 +114,7 @@ public sealed class DynamicServerTests
         """;
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Commands_OnBoth_SayTheSame()
     {
         using var checkedServer = new ScriptedServer();

@@ -13,6 +13,7 @@ public sealed class ObserveTests
     [InlineData("fail-check", "status: 2/3 UP", 1)]
     [InlineData("sudden-death", "status: 1/3 UP", 1)]
     [InlineData("mark-down", "backend b has no server available", 1)]
+    [Long(Tier.Compare)]
     public void Errors_AtTheLimit_AreLoggedTheSame(string action, string line, int failedChecks)
     {
         using var closed = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

@@ -38,6 +38,7 @@ public sealed class StateFileTests
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
+    [Long(Tier.Compare)]
     public void State_WrittenByOne_IsReadAlikeByBoth(int writer)
     {
         using var folder = new Scratch();
@@ -78,6 +79,7 @@ public sealed class StateFileTests
     ];
 
     [Fact]
+    [Long(Tier.Compare)]
     public void State_OfAChangedConfiguration_IsComparedWithItOnBoth()
     {
         string saved = Save(Edited, "set server b/set addr 127.0.0.9", "set server b/last addr 127.0.0.9",
@@ -114,6 +116,7 @@ public sealed class StateFileTests
 
     /// <summary>HAProxy leaves these down for ever.</summary>
     [Fact]
+    [Long(Tier.Compare)]
     public void State_ThatNothingCouldEnd_IsNotRestored()
     {
         (string Name, string Before, string After)[] servers =

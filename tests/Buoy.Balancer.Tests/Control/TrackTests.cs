@@ -4,6 +4,7 @@ namespace Buoy.Balancer.Tests.Control;
 
 /// <summary>Servers that track others: the same lines, the same columns as the original's.</summary>
 [Collection(Alone.Name)]
+[Long(Tier.Compare)]
 public sealed class TrackTests
 {
     [Fact]

@@ -13,6 +13,7 @@ public sealed partial class HttpTwinTests
     private static string Get(string target) => $"GET {target} HTTP/1.1\r\nhost: h\r\n\r\n";
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Buffer_Above64KB_HoldsHeadAndBody()
     {
         using var twin = new Twin(
@@ -28,6 +29,7 @@ public sealed partial class HttpTwinTests
 
     /// <summary>A listener for both families: such a client has an address of IPv6 everywhere.</summary>
     [Fact]
+    [Long(Tier.Compare)]
     public void Client_OfIPv4AtIPv6_HasItsMappedAddress()
     {
         Assert.SkipUnless(Socket.OSSupportsIPv6, "this machine has no IPv6");
@@ -58,6 +60,7 @@ public sealed partial class HttpTwinTests
     [InlineData("gone", "  option abortonclose\n")]
     [InlineData("queued", "  option abortonclose\n")]
     [InlineData("redirected", "")]
+    [Long(Tier.Compare)]
     public void Log_OfWhatNoServerAnswered_IsTheSame(string how, string options)
     {
         using var silent = new Backend(s =>
@@ -106,6 +109,7 @@ public sealed partial class HttpTwinTests
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Reject_OfAConnection_ResetsIt()
     {
         using var twin = new Twin(

@@ -100,6 +100,7 @@ public sealed class TcpMannersTests
 
     [Theory]
     [MemberData(nameof(Cases))]
+    [Long(Tier.Compare)]
     public void Session_EndsOnBothSides_AsInTheOriginal(string manner, string options)
     {
         using var accepted = new BlockingCollection<Socket>();
@@ -166,6 +167,7 @@ public sealed class TcpMannersTests
     [Theory]
     [InlineData("timeout server 400", true)]
     [InlineData("timeout client 400", false)]
+    [Long(Tier.Compare)]
     public void Pause_OfOneSide_IsNotTheOthers(string timeout, bool download)
     {
         using var accepted = new BlockingCollection<Socket>();

@@ -5,6 +5,7 @@ namespace Buoy.Balancer.Tests.Health;
 
 /// <summary>Agents and programs as checks: what they say means the same to HAProxy and to ours.</summary>
 [Collection(Alone.Name)]
+[Long(Tier.Compare)]
 public sealed class AgentDifferentialTests
 {
     private static readonly string[] Replies =

@@ -9,6 +9,7 @@ namespace Buoy.Balancer.Tests.Health;
 /// same, and say the same of it.
 /// </summary>
 [Collection(Alone.Name)]
+[Long(Tier.Compare)]
 public sealed class CheckDifferentialTests
 {
     private const string Ok = "HTTP/1.0 200 OK\r\nX-A: one,two\r\nX-B: z\r\n\r\nhello world";

@@ -5,6 +5,7 @@ namespace Buoy.Balancer.Tests.Health;
 
 /// <summary>Checks over TLS: HAProxy and ours must ask the same, and say the same of it.</summary>
 [Collection(Alone.Name)]
+[Long(Tier.Compare)]
 public sealed class TlsCheckTests
 {
     private const string Ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";

@@ -30,6 +30,7 @@ public sealed class ProcessTests : IDisposable
     [InlineData(ProcessControl.SigInt)]
     [InlineData(ProcessControl.SigTerm)]
     [InlineData(ProcessControl.SigUsr1)]
+    [Long(Tier.Compare)]
     public void Run_StoppedBySignal_EndsAsTheOriginal(int signal)
     {
         string original = SharedData.RequireProgram("haproxy");

@@ -16,6 +16,7 @@ public sealed class MasterTests
     [InlineData(ProcessControl.SigTerm)]
     [InlineData(ProcessControl.SigInt)]
     [InlineData(ProcessControl.SigUsr1)]
+    [Long(Tier.Compare)]
     public void Master_Signalled_EndsAsTheOriginal(int signal) => MasterStage.Compare(stage =>
     {
         var p = stage.StartMaster();
@@ -27,6 +28,7 @@ public sealed class MasterTests
     [InlineData(ProcessControl.SigKill)]
     [InlineData(ProcessControl.SigTerm)]
     [InlineData(ProcessControl.SigUsr1)]
+    [Long(Tier.Compare)]
     public void Worker_Ends_MasterFollowsAsTheOriginal(int signal) => MasterStage.Compare(stage =>
     {
         var p = stage.StartMaster();
@@ -35,6 +37,7 @@ public sealed class MasterTests
     });
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Reload_WithAndWithoutErrors_ShowsProcessesAsTheOriginal() => MasterStage.Compare(stage =>
     {
         var told = new StringBuilder();
@@ -55,6 +58,7 @@ public sealed class MasterTests
     });
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Cli_OfMaster_AnswersAsTheOriginal() => MasterStage.Compare(stage =>
     {
         var p = stage.StartMaster();
@@ -74,6 +78,7 @@ public sealed class MasterTests
     });
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Start_OnBadAddress_FailsAsTheOriginal() => MasterStage.Compare(stage =>
     {
         File.WriteAllText(
@@ -83,6 +88,7 @@ public sealed class MasterTests
     });
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Notify_OverALife_SaysWhatTheOriginalSays() => MasterStage.Compare(stage =>
     {
         using var socket =
@@ -188,6 +194,7 @@ public sealed class MasterTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Long(Tier.Compare)]
     public void Transfer_BetweenOursAndTheOriginal_KeepsTheSocket(bool toOriginal)
     {
         using var original = MasterStage.Original();

@@ -38,6 +38,7 @@ public sealed class ScriptTests
         [.. Scripts.Select(static s => s.Data).Where(static s => !s.StartsWith("ours_", StringComparison.Ordinal))];
 
     [Theory, MemberData(nameof(CommonScripts))]
+    [Long(Tier.Reference)]
     public void Original(string script) => Check(script, script.StartsWith("new_", StringComparison.Ordinal)
         ? NewestOriginal.Require() : SharedData.RequireProgram("haproxy"));
 

@@ -13,9 +13,11 @@ public sealed partial class SeedTests
     private const string Login = "Authorization: Basic YWRtaW46YWRtaW4=\r\n";
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Check_OfTheSeed_SaysTheSame() => Stage.Compare(s => s.Run("-c", "-f", s.Config));
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Check_OfTheSeedInTwoFiles_SaysTheSame() => Stage.Compare(s =>
     {
         string[] parts = File.ReadAllText(s.Config).Split("defaults\n", 2);
@@ -37,6 +39,7 @@ public sealed partial class SeedTests
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Daemon_OfTheSeed_ChrootsAndGivesUpRoot() => Stage.Compare(s =>
     {
         int pid = s.Daemon();
@@ -58,6 +61,7 @@ public sealed partial class SeedTests
     });
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Traffic_ThroughTheSeed_IsTheSame() => Stage.Compare(s =>
     {
         s.Daemon();
@@ -99,6 +103,7 @@ public sealed partial class SeedTests
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Names_GoneAndBack_TakeServersDownAndUp() => Stage.Compare(s =>
     {
         s.Daemon();
@@ -119,6 +124,7 @@ public sealed partial class SeedTests
     });
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Server_StoppedAndBack_IsReportedTheSame() => Stage.Compare(s =>
     {
         s.Daemon();
@@ -131,6 +137,7 @@ public sealed partial class SeedTests
     });
 
     [Fact]
+    [Long(Tier.Compare)]
     public void SoftStop_WithAnOpenConnection_FinishesIt() => Stage.Compare(s =>
     {
         int pid = s.Daemon();
@@ -151,6 +158,7 @@ public sealed partial class SeedTests
     [InlineData("defaults\n timeout client 5x\n")]
     [InlineData("defaults\n errorfile 503 /nonexistent/503.http\n")]
     [InlineData("frontend f\n bind 127.0.0.1:1 zork\n")]
+    [Long(Tier.Compare)]
     public void Daemon_OfBadFile_SaysTheSameAndStartsNothing(string text) => Stage.Compare(s =>
     {
         string path = Path.Combine(s.Folder, "bad.cfg");
@@ -160,6 +168,7 @@ public sealed partial class SeedTests
     });
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Daemon_OnTakenPort_SaysTheSameAndStartsNothing() => Stage.Compare(s =>
     {
         using var taken = new TcpListener(IPAddress.Loopback, s.StatsPort);
@@ -172,6 +181,7 @@ public sealed partial class SeedTests
     [Theory]
     [InlineData(ProcessControl.SigTerm)]
     [InlineData(ProcessControl.SigInt)]
+    [Long(Tier.Compare)]
     public void Foreground_Stopped_EndsByTheSignal(int signal) => Stage.Compare(s =>
     {
         using var process = s.Start("-db", "-f", s.Config);
@@ -208,6 +218,7 @@ public sealed partial class SeedTests
     [InlineData("show cli sockets")]
     [InlineData("clear counters")]
     [InlineData("disable frontend kubernetes-apiserver-https")]
+    [Long(Tier.Compare)]
     public void RuntimeApi_OfTheSeed_AnswersTheSame(string commands) => Stage.Compare(s =>
     {
         s.Daemon();

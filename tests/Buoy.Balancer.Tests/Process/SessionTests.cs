@@ -10,6 +10,7 @@ public sealed partial class SessionTests
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Sessions_ListedAndShutDown_AsTheOriginal() => MasterStage.Compare(stage =>
     {
         var p = stage.StartMaster();

@@ -273,6 +273,7 @@ public sealed class ResolverScenarioTests
 
     /// <summary>The same script for HAProxy and for us: the lines must be equal, and in the same order.</summary>
     [Fact]
+    [Long(Tier.Compare)]
     public void Names_ThatChangeAndFail_AreLoggedAsHaproxyDoes()
     {
         using var d = new Scratch();

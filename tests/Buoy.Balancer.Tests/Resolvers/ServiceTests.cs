@@ -122,6 +122,7 @@ public sealed class ServiceTests
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Services_ThatComeAndGo_TakeServersAsHaproxyDoes()
     {
         using var dns = new ServiceDns { Services = [(10, 8080, "h1"), (20, 8081, "h2")] };
@@ -178,6 +179,7 @@ public sealed class ServiceTests
         """;
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Addresses_ThatComeWithServices_AreTakenOnBoth()
     {
         using var dns = new ServiceDns { Services = [(10, 8080, "h1"), (20, 8081, "h2")], Additional = true };
@@ -192,6 +194,7 @@ public sealed class ServiceTests
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Answer_OfThousandAddresses_IsTakenWholeOnBoth()
     {
         using var dns = new ServiceDns { Many = 1000 };

@@ -160,6 +160,7 @@ public sealed class TcpTests
         """;
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Server_OverTcp_IsAskedAsTheOriginalDoes()
     {
         using var one = new StreamDns();
@@ -181,6 +182,7 @@ public sealed class TcpTests
 
     /// <summary>The original has nothing but the truncated answer here, and goes without an address.</summary>
     [Fact]
+    [Long(Tier.Compare)]
     public void Answer_ThatDoesNotFitIntoADatagram_IsAskedForOverTcp()
     {
         using var one = new StreamDns();
@@ -195,6 +197,7 @@ public sealed class TcpTests
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Answer_ThatDoesNotFitAndNoTcp_IsAnErrorAsInTheOriginal()
     {
         using var one = new StreamDns(tcp: false);
@@ -210,6 +213,7 @@ public sealed class TcpTests
 
     /// <summary>Without a section of that name, that of the system is there.</summary>
     [Fact]
+    [Long(Tier.Compare)]
     public void Section_Default_IsThereAsInTheOriginal()
     {
         using var dns = new StreamDns();

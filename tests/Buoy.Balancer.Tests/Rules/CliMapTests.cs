@@ -9,6 +9,7 @@ namespace Buoy.Balancer.Tests.Rules;
 
 /// <summary>The runtime API's commands for maps and ACLs: the original and ours answer the same to one
 /// dialogue.</summary>
+[Long(Tier.Compare)]
 public sealed partial class CliMapTests
 {
     private const int FirstLine = 9;

@@ -17,6 +17,7 @@ public sealed unsafe class ExpressionTests
 
     [Theory]
     [MemberData(nameof(Files))]
+    [Long(Tier.Reference)]
     public void Expressions_InTheOriginal_GiveWhatTheFileSays(string name)
     {
         var file = ExpressionFile.Open(name);

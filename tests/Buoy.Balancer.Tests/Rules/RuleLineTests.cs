@@ -11,6 +11,7 @@ namespace Buoy.Balancer.Tests.Rules;
 public sealed class RuleLineTests
 {
     [Fact]
+    [Long(Tier.Compare)]
     public void Load_OfEachLine_SaysWhatTheOriginalSays()
     {
         SharedData.RequireProgram("haproxy");

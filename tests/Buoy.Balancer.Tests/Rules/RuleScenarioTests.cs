@@ -1,6 +1,7 @@
 namespace Buoy.Balancer.Tests.Rules;
 
 /// <summary>Scenario files: what rules do to traffic, compared with the original over real sockets.</summary>
+[Long(Tier.Compare)]
 public sealed class RuleScenarioTests
 {
     public static TheoryData<string> Scenarios() =>

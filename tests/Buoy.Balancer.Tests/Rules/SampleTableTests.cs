@@ -6,6 +6,7 @@ using Buoy.Tests;
 namespace Buoy.Balancer.Tests.Rules;
 
 /// <summary>Our fetches and converters against the tables the original prints (<c>haproxy -dKsmp,cnv</c>).</summary>
+[Long(Tier.Compare)]
 public sealed class SampleTableTests
 {
     [Fact]

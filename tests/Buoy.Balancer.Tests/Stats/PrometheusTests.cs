@@ -26,6 +26,7 @@ public sealed partial class PrometheusTests
     [InlineData("/metrics?scope=nonsense")]
     [InlineData("/metrics?other&extra-counters&scope=frontend")]
     [InlineData("/metrics?scope=sticktable")]
+    [Long(Tier.Compare)]
     public void Metrics_OfAConfiguration_AreTheOriginals(string target)
     {
         using var scratch = new Scratch();

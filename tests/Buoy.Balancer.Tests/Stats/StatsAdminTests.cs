@@ -11,6 +11,7 @@ namespace Buoy.Balancer.Tests.Stats;
 /// <summary>
 /// The form of the statistics page beside the original: what it answers, what it does, what it says then.
 /// </summary>
+[Long(Tier.Compare)]
 public sealed partial class StatsAdminTests
 {
     private static readonly string[] Forms =

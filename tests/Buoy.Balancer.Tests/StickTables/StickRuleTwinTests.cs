@@ -9,6 +9,7 @@ namespace Buoy.Balancer.Tests.StickTables;
 /// <summary>
 /// stick rules on any sample, and the runtime API on tables with all kinds of data, as in the original.
 /// </summary>
+[Long(Tier.Compare)]
 public sealed class StickRuleTwinTests
 {
     private static string Get(string path, string cookie = "", string more = "") =>

@@ -164,6 +164,7 @@ public sealed class StickTableTests
     [InlineData("stick match src", 1)]
     [InlineData("stick store-request src", 1)]
     [InlineData("stick store-request src table other\n  stick match src table other", 2)]
+    [Long(Tier.Compare)]
     public void StickOnSource_SameClients_GoToTheOriginalsServers(string rules, int shards)
     {
         using var farm = new Farm(3);
@@ -190,6 +191,7 @@ public sealed class StickTableTests
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public void StickOnSource_Tcp_KeepsTheServer()
     {
         using var one = Buoy.Balancer.Tests.Engine.Backend.Named("one");
@@ -211,6 +213,7 @@ public sealed class StickTableTests
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Api_TableCommands_AnswerAsTheOriginal()
     {
         using var farm = new Farm(1);

@@ -9,6 +9,7 @@ namespace Buoy.Balancer.Tests.StickTables;
 /// What tracking counts and when, told by "show table" of the original and ours: every place where a rule can begin to
 /// track, by every way in which a request can end.
 /// </summary>
+[Long(Tier.Compare)]
 public sealed partial class TrackingTwinTests
 {
     /// <summary>

@@ -10,6 +10,7 @@ namespace Buoy.Balancer.Tests.Traffic;
 /// what clients, servers, the log and the statistics see is the same with ours and with the original. By hand:
 /// tests/shapes/run.sh.
 /// </summary>
+[Long(Tier.Compare)]
 public sealed class ShapeTests(ShapeRuns runs) : IClassFixture<ShapeRuns>
 {
     public static TheoryData<string> Shapes => [.. Directory.GetFiles(ShapeRuns.Folder, "*.cfg")

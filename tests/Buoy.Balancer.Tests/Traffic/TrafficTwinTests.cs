@@ -13,6 +13,7 @@ namespace Buoy.Balancer.Tests.Traffic;
 /// HTTP/1.0 (73). <c>BUOY_TRAFFIC=SEED</c> plays one seed, <c>BUOY_TRAFFIC=FROM-TO</c> many and tells of all that
 /// differ.
 /// </summary>
+[Long(Tier.Compare)]
 public sealed partial class TrafficTwinTests
 {
     /// <summary>Seeds of every test run.</summary>

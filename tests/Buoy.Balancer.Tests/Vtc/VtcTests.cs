@@ -18,6 +18,7 @@ public sealed class VtcTests(VtcRuns runs) : IClassFixture<VtcRuns>
     public void Ours(string program) => runs.Require(ours: true, program);
 
     [Theory, MemberData(nameof(Programs))]
+    [Long(Tier.Reference)]
     public void Original(string program) => runs.Require(ours: false, program);
 }
 
