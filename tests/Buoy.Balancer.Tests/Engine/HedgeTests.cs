@@ -269,6 +269,7 @@ public sealed class HedgeTests
 
     /// <summary>A farm that is dead as a whole is not asked more often than its clients come.</summary>
     [Fact]
+    [Long(Tier.RealTime)]
     public void AllServersSilent_AreAskedOncePerClient()
     {
         const int Count = 30;

@@ -317,7 +317,7 @@ public sealed class HttpTests
     }
 
     [Theory]
-    [InlineData("request", "HTTP/1.1 408 Request Time-out", "cR--")]
+    [InlineData("request", "HTTP/1.1 408 Request Time-out", "cR--", Traits = [LongAttribute.Trait, "realtime"])]
     [InlineData("server", "HTTP/1.1 504 Gateway Time-out", "sH--")]
     [InlineData("junk", "HTTP/1.1 502 Bad Gateway", "PH--")]
     [InlineData("close", "HTTP/1.1 502 Bad Gateway", "SH--")]

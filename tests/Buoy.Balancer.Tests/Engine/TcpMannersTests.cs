@@ -137,6 +137,7 @@ public sealed class TcpMannersTests
     /// The original waits for the server's time-out here, and the session holds its place until then.
     /// </summary>
     [Fact]
+    [Long(Tier.RealTime)]
     public void Client_GoneWhileItsUploadWaits_EndsTheSession()
     {
         using var accepted = new BlockingCollection<Socket>();

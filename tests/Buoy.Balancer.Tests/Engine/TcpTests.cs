@@ -193,6 +193,7 @@ public sealed class TcpTests
     [InlineData("client", "cD")]
     [InlineData("server", "sD")]
     [InlineData("tunnel", "cD")]
+    [Long(Tier.RealTime)]
     public void Timeout_OfIdleConnection_ClosesIt(string which, string termination)
     {
         // It runs from the connect on: the byte must get there and back before, on a busy machine too.

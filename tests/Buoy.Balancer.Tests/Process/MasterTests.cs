@@ -290,6 +290,7 @@ public sealed class MasterTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void SoftStop_WithGraceAndHardStop_AcceptsThenEnds()
     {
         using var stage = MasterStage.Ours();

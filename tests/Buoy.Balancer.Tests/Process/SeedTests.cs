@@ -93,6 +93,7 @@ public sealed partial class SeedTests
     /// The original uses its built-in texts for these two whatever the errorfile, so only ours is asked.
     /// </summary>
     [Fact]
+    [Long(Tier.RealTime)]
     public void BadRequests_OfTheSeed_GetTheErrorFiles()
     {
         Assert.SkipUnless(ProcessControl.EffectiveUser == 0, "chroot and user of the seed's configuration need root");
@@ -236,6 +237,7 @@ public sealed partial class SeedTests
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Start_WithNamesOnlyResolversKnow_TurnsNobodyAway()
     {
         using var s = Stage.Ours();

@@ -20,6 +20,7 @@ public sealed class ReliabilityTests
     private const string Reply = "HTTP/1.1 200 OK\r\nContent-Length: 12\r\nX: y\r\n\r\nhello world!";
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Slowloris_HoldsNobodyElseUp()
     {
         int count = Victim.Long ? 3000 : 300;
@@ -200,6 +201,7 @@ public sealed class ReliabilityTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Servers_DyingUnderLoad_CostRequestsButNothingElse()
     {
         int rounds = Victim.Long ? 100 : 6;
@@ -346,6 +348,7 @@ public sealed class ReliabilityTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Reload_EverySecondUnderLoad_RefusesAndResetsNothing()
     {
         int seconds = Victim.Long ? 60 : 5;

@@ -261,6 +261,7 @@ public sealed class TrafficTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void SoftStop_OfAClientWithARequest_IsToldAndAnswered()
     {
         using var asked = new ManualResetEventSlim();
@@ -289,6 +290,7 @@ public sealed class TrafficTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Client_ThatAsksNothing_IsToldToLeave()
     {
         // The preface must come within it, on a busy machine too: a client without one is told in HTTP/1.
