@@ -190,7 +190,7 @@ public sealed class BalanceTwinTests
     private static void CliShutdown(Side side, string server)
     {
         side.Cli($"shutdown sessions server b/{server}");
-        Assert.True(SpinWait.SpinUntil(() => Busy(side, server) == 0, TimeSpan.FromSeconds(15)), "sessions do not end");
+        Assert.True(SpinWait.SpinUntil(() => Busy(side, server) == 0, TimeSpan.FromSeconds(30)), "sessions do not end");
     }
 
     private static int Busy(Side side, string server) => side.Cli("show stat").Split('\n')

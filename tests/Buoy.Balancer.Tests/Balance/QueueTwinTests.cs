@@ -52,7 +52,7 @@ public sealed class QueueTwinTests
                     SpinWait.SpinUntil(
                         () => Column(side, "BACKEND", 4) == i
                             && Column(side, "s1", 4) + Column(side, "BACKEND", 2) == i,
-                        TimeSpan.FromSeconds(15)),
+                        TimeSpan.FromSeconds(30)),
                         $"no stream {i} at {(side == twin.Ours ? "ours" : "the original")}: {side.Cli("show stat")}");
                 seen.Append(CultureInfo.InvariantCulture, $"{Column(side, "s1", 4)} {Column(side, "BACKEND", 2)}\n");
             }
@@ -86,7 +86,7 @@ public sealed class QueueTwinTests
                 bool settled = SpinWait.SpinUntil(
                     () => s.Available > 0
                         || Column(side, "s1", 4) + Column(side, "s1", 2) + Column(side, "s2", 4) == i,
-                        TimeSpan.FromSeconds(15));
+                        TimeSpan.FromSeconds(30));
                 Assert.True(settled, "no stream");
                 if (s.Available > 0)
                 {

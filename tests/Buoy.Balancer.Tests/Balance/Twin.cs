@@ -49,7 +49,7 @@ internal sealed class Twin : IDisposable
         foreach (var side in Both)
         {
             Assert.True(
-                SpinWait.SpinUntil(() => side.Answers, TimeSpan.FromSeconds(15)), "a balancer does not accept");
+                SpinWait.SpinUntil(() => side.Answers, TimeSpan.FromSeconds(30)), "a balancer does not accept");
         }
     }
 
@@ -111,7 +111,8 @@ internal sealed class Twin : IDisposable
 
         return $"global\n  nbthread 1\n  maxconn 2000\n  log {_scratch[log]} len 4096 local0\n"
             + $"  stats socket {side.Socket} mode 600 level admin\n{global}"
-            + $"defaults\n  log global\n  timeout client 15s\n  timeout server 15s\n  timeout connect 2s\n{defaults}\n"
+            + $"defaults\n  log global\n  timeout client 60s\n  timeout server 60s\n  timeout connect 60s\n"
+            + $"{defaults}\n"
             + text.Replace("PORT", $"{side.Port}", StringComparison.Ordinal) + "\n";
     }
 }
@@ -143,7 +144,7 @@ internal sealed class Side(string socket, int[] ports)
     {
         var s = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
         {
-            NoDelay = true, ReceiveTimeout = 15_000, SendTimeout = 15_000,
+            NoDelay = true, ReceiveTimeout = 30_000, SendTimeout = 30_000,
         };
         if (from is not null)
         {

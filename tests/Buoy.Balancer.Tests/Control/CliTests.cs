@@ -21,7 +21,7 @@ public sealed class CliTests
 
     private static Socket Connect(string path)
     {
-        var s = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { ReceiveTimeout = 15000 };
+        var s = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { ReceiveTimeout = 30_000 };
         s.Connect(new UnixDomainSocketEndPoint(path));
         return s;
     }
@@ -252,7 +252,7 @@ public sealed class CliTests
         }
 
         using var client =
-            new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 15000 };
+            new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 30_000 };
         client.Connect(listener.LocalEndPoint!);
         client.Send("show cli level\n"u8);
         Assert.Equal("user\n\n", CliClient.ReadAll(client));

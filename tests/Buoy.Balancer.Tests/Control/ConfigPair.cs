@@ -93,7 +93,7 @@ internal sealed class ConfigPair : IDisposable
 /// <summary>A syslog server over UDP: hundreds of lines at once fit into its buffer, a Unix socket takes ten.</summary>
 internal sealed class UdpLog : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
     private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
     private readonly List<string> _lines = [];
     private readonly Thread _thread;

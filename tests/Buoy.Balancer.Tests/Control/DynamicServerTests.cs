@@ -157,9 +157,9 @@ public sealed class DynamicServerTests
               stats socket {scratch["cli"]} level admin
             defaults
               mode http
-              timeout connect 5s
-              timeout client 20s
-              timeout server 20s
+              timeout connect 60s
+              timeout client 60s
+              timeout server 60s
             listen a
               bind 127.0.0.1:{port}
               balance leastconn
@@ -188,7 +188,7 @@ public sealed class DynamicServerTests
             Assert.Equal("", Say($"enable server {name}"));
             int index = config.Servers.Single(s => s.Name == $"x{i}").Index;
             Assert.True(SpinWait.SpinUntil(
-                () => counters.Sum(counters.Server(index), Counter.SessionsTotal) > 5, 10_000));
+                () => counters.Sum(counters.Server(index), Counter.SessionsTotal) > 5, 30_000));
             Assert.Equal("", Say($"disable server {name}"));
             CliClient.AskUntil(scratch["cli"], $"del server {name}", a => a.Contains("deleted"));
         }

@@ -132,7 +132,7 @@ internal sealed class HaproxyRig : IDisposable
         _process.BeginErrorReadLine();
         _process.OutputDataReceived += (_, _) => { };
         _process.BeginOutputReadLine();
-        bool up = SpinWait.SpinUntil(() => _process.HasExited || Listens(socket), TimeSpan.FromSeconds(15))
+        bool up = SpinWait.SpinUntil(() => _process.HasExited || Listens(socket), TimeSpan.FromSeconds(30))
             && !_process.HasExited;
         if (!up)
         {

@@ -70,7 +70,7 @@ internal sealed class LogListener : IDisposable
     public List<string> Lines { get; } = [];
 
     /// <summary>How long a line is waited for, ms.</summary>
-    public int Patience { get; set; } = 15_000;
+    public int Patience { get; set; } = 30_000;
 
     /// <summary>Receives until a line contains the text; fails after a generous deadline.</summary>
     public string WaitFor(string text, int from = 0)
@@ -181,7 +181,7 @@ internal static class CliClient
     public static string Ask(string path, string command)
     {
         using var s =
-            new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { ReceiveTimeout = 15000 };
+            new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { ReceiveTimeout = 30_000 };
         s.Connect(new UnixDomainSocketEndPoint(path));
         s.Send(Encoding.UTF8.GetBytes(command + "\n"));
         return ReadAll(s);
@@ -203,7 +203,7 @@ internal static class CliClient
     public static string AskUntil(string path, string command, Func<string, bool> wanted)
     {
         string last = "";
-        bool good = SpinWait.SpinUntil(() => wanted(last = Ask(path, command)), TimeSpan.FromSeconds(15));
+        bool good = SpinWait.SpinUntil(() => wanted(last = Ask(path, command)), TimeSpan.FromSeconds(30));
         Assert.True(good, $"'{command}' never answered as wanted; last: {last}");
         return last;
     }

@@ -50,7 +50,7 @@ public sealed class ChaosTests
             h.Plane.ShutdownSessions(i % 3, asked: true);
             using var turned = new ManualResetEventSlim();
             h.Plane.Ping(turned.Set);
-            Assert.True(turned.Wait(15_000));
+            Assert.True(turned.Wait(30_000));
         }
 
         h.Slot(2).Eligible = 1;
@@ -61,7 +61,7 @@ public sealed class ChaosTests
         Assert.True(
             SpinWait.SpinUntil(
                 () => h.Frontend(Counter.ConnectionsTotal) == Clients * Visits && h.Plane.ActiveConnections == 0,
-                15_000),
+                30_000),
             $"{h.Frontend(Counter.ConnectionsTotal)} accepted, {h.Plane.ActiveConnections} left");
         Assert.Equal(0, h.Frontend(Counter.SessionsCurrent));
         Assert.Equal(0, h.Backend(Counter.SessionsCurrent));

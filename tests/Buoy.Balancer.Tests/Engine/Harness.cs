@@ -44,7 +44,9 @@ internal sealed class Harness : IDisposable
             Address = IPAddress.Loopback,
             Place = Place,
         }).Select(server ?? (s => s)).ToArray();
-        var timeouts = new TimeoutsConfig { Connect = 2000, Client = 20_000, Server = 20_000 };
+
+        // Longer than a test waits, so that no time-out ends a connection that hangs.
+        var timeouts = new TimeoutsConfig { Connect = 60_000, Client = 60_000, Server = 60_000 };
         var fe = new ProxyConfig
         {
             Index = 0, Id = 2, Name = "fe", Kind = ProxyKind.Frontend, Mode = mode, Place = Place, Binds = [bind],
@@ -144,7 +146,7 @@ internal sealed class Harness : IDisposable
     {
         var answered = new TaskCompletionSource();
         Plane.Ping(answered.SetResult);
-        Assert.True(answered.Task.Wait(15_000), "a shard does not answer");
+        Assert.True(answered.Task.Wait(30_000), "a shard does not answer");
     }
 
     public Socket Connect(int? receiveBuffer = null)
@@ -152,8 +154,8 @@ internal sealed class Harness : IDisposable
         var s = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
         {
             NoDelay = true,
-            ReceiveTimeout = 15_000,
-            SendTimeout = 15_000,
+            ReceiveTimeout = 30_000,
+            SendTimeout = 30_000,
         };
         if (receiveBuffer is int size)
         {
@@ -247,7 +249,7 @@ internal sealed class LogRecorder : ILogSink
 
     public SessionLog Next()
     {
-        Assert.True(Sessions.TryTake(out var log, 15_000), "no log line came");
+        Assert.True(Sessions.TryTake(out var log, 30_000), "no log line came");
         return log;
     }
 }

@@ -336,7 +336,7 @@ public sealed class HedgeTests
         using var h = new Harness([.. all.Select(s => s.Port)], backend: Patient, server: s => s with { MaxConn = 5 });
         using (var c = h.Connect())
         {
-            SpinWait.SpinUntil(() => h.Backend(Counter.ConnectAttempts) == 2, 15_000);
+            SpinWait.SpinUntil(() => h.Backend(Counter.ConnectAttempts) == 2, 30_000);
             Assert.Equal(2, h.Backend(Counter.ConnectAttempts));
             Sockets.Reset(c);
         }
@@ -356,7 +356,7 @@ public sealed class HedgeTests
         Assert.Equal("good", NameOf(h.Connect()));
         silent.Serve("back");
         var seen = new HashSet<string>();
-        SpinWait.SpinUntil(() => seen.Add(NameOf(h.Connect())) && seen.Contains("back"), 15_000);
+        SpinWait.SpinUntil(() => seen.Add(NameOf(h.Connect())) && seen.Contains("back"), 30_000);
         Assert.Contains("back", seen);
     }
 

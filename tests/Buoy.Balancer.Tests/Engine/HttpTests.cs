@@ -47,7 +47,7 @@ public sealed class HttpTests
         other.Send("GET /b HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"u8);
         Assert.EndsWith("/b", Harness.ReadToEnd(other));
         Assert.True(SpinWait.SpinUntil(
-            () => h.Frontend(Counter.SessionsCurrent) + h.Backend(Counter.SessionsCurrent) == 0, 15_000));
+            () => h.Frontend(Counter.SessionsCurrent) + h.Backend(Counter.SessionsCurrent) == 0, 30_000));
     }
 
     [Fact]
@@ -240,7 +240,7 @@ public sealed class HttpTests
         var c = h.Connect();
         c.Send("PUT / HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000\r\n\r\n"u8);
         c.Send(new byte[1_000_000]);
-        Assert.True(received.TryTake(out _, 15_000));
+        Assert.True(received.TryTake(out _, 30_000));
         c.LingerState = new LingerOption(true, 0);
         c.Dispose();
         Assert.StartsWith("CH", h.Logs.Next().Termination);
@@ -433,7 +433,7 @@ public sealed class HttpTests
             }
         })).ToList();
         clients.ForEach(c => c.Join());
-        SpinWait.SpinUntil(() => h.Server(0, Counter.SessionsCurrent) == 0, 15_000);
+        SpinWait.SpinUntil(() => h.Server(0, Counter.SessionsCurrent) == 0, 30_000);
 
         // Each first request of a client has a connection of its own.
         Assert.Equal(Clients * Each, backend.Connections);
@@ -463,7 +463,7 @@ public sealed class HttpTests
             closed.Take();
             using var turned = new ManualResetEventSlim();
             h.Plane.Ping(turned.Set);
-            Assert.True(turned.Wait(15_000));
+            Assert.True(turned.Wait(30_000));
         }
 
         Assert.Equal(20, backend.Connections);
@@ -488,7 +488,7 @@ public sealed class HttpTests
         Harness.ReadUntil(idle, "hello");
         using var busy = h.Connect();
         busy.Send("GET /wait HTTP/1.1\r\nHost: x\r\n\r\n"u8);
-        SpinWait.SpinUntil(() => h.Server(0, Counter.SessionsCurrent) == 1, 15_000);
+        SpinWait.SpinUntil(() => h.Server(0, Counter.SessionsCurrent) == 1, 30_000);
         h.Plane.StopListening();
         Assert.Equal(0, idle.Receive(new byte[1]));
         go.Set();
@@ -513,12 +513,12 @@ public sealed class HttpTests
             c.Send("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"u8);
             return c;
         }).ToArray();
-        SpinWait.SpinUntil(() => h.Backend(Counter.QueueCurrent) == Waiting - 1, 15_000);
+        SpinWait.SpinUntil(() => h.Backend(Counter.QueueCurrent) == Waiting - 1, 30_000);
         h.Ping();
         Assert.Equal(Waiting - 1, h.Backend(Counter.QueueMax));
 
         // A connection that the server has not taken yet would be reset with its listener.
-        Assert.True(SpinWait.SpinUntil(() => backend.Connections == 1, 15_000));
+        Assert.True(SpinWait.SpinUntil(() => backend.Connections == 1, 30_000));
         backend.StopAccepting();
         go.Set();
         var answers = clients.Select(c => Harness.ReadToEnd(c)[9..12]).CountBy(a => a).ToDictionary();

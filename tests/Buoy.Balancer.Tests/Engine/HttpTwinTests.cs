@@ -90,13 +90,13 @@ public sealed partial class HttpTwinTests
                 return Shape(log.WaitFor(name));
             }
 
-            Assert.True(SpinWait.SpinUntil(() => side.Cli("show stat").Contains("\nb,s1,0,0,1,"), 15_000));
+            Assert.True(SpinWait.SpinUntil(() => side.Cli("show stat").Contains("\nb,s1,0,0,1,"), 30_000));
             if (how == "queued")
             {
                 using var second = side.Open();
                 name = $"{second.LocalEndPoint} ";
                 second.Send(Encoding.ASCII.GetBytes(Get("/b2")));
-                Assert.True(SpinWait.SpinUntil(() => side.Cli("show stat").Contains("\nb,BACKEND,1,"), 15_000));
+                Assert.True(SpinWait.SpinUntil(() => side.Cli("show stat").Contains("\nb,BACKEND,1,"), 30_000));
                 second.Shutdown(SocketShutdown.Send);
             }
             else

@@ -32,7 +32,7 @@ public sealed class QueueTests
             SpinWait.SpinUntil(() => DataSyscalls.MonotonicMs() > before + 1);
             clients.Add(h.Connect());
             clients[i].Send("x"u8);
-            SpinWait.SpinUntil(() => h.Backend(Counter.QueueCurrent) == i, 15_000);
+            SpinWait.SpinUntil(() => h.Backend(Counter.QueueCurrent) == i, 30_000);
             Assert.Equal(i, h.Backend(Counter.QueueCurrent));
         }
 

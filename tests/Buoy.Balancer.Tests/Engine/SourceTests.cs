@@ -51,7 +51,7 @@ public sealed class SourceTests
     private static Socket From(string address, int port)
     {
         var client = new Socket(
-            AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 15_000 };
+            AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 30_000 };
         client.Bind(new IPEndPoint(IPAddress.Parse(address), 0));
         client.Connect(IPAddress.Loopback, port);
         return client;

@@ -28,7 +28,7 @@ public sealed class TcpMannersTests
         ["client closes with an answer unread"] = (client, server) =>
         {
             server.Send(new byte[9]);
-            Assert.True(client.Poll(15_000_000, SelectMode.SelectRead));
+            Assert.True(client.Poll(30_000_000, SelectMode.SelectRead));
             client.Dispose();
             ReadAll(server);
         },
@@ -76,7 +76,7 @@ public sealed class TcpMannersTests
         {
             server.Send("bye"u8);
             server.Dispose();
-            Assert.True(client.Poll(15_000_000, SelectMode.SelectRead));
+            Assert.True(client.Poll(30_000_000, SelectMode.SelectRead));
             SendUntilBroken(client);
         },
         ["server resets"] = (client, server) =>
@@ -122,10 +122,10 @@ public sealed class TcpMannersTests
             using var client = side.Open();
             string name = $"{client.LocalEndPoint} ";
             client.Send([1]);
-            Assert.True(accepted.TryTake(out var server, 15_000));
+            Assert.True(accepted.TryTake(out var server, 30_000));
             Manners[manner](client, server!);
             Assert.True(
-                SpinWait.SpinUntil(() => Column(side, 4) == 0, TimeSpan.FromSeconds(15)),
+                SpinWait.SpinUntil(() => Column(side, 4) == 0, TimeSpan.FromSeconds(30)),
                 $"the session stays with {(side == twin.Ours ? "ours" : "the original")}");
             return $"{log.WaitFor(name).Split(" f/s1 ")[1].Split(' ')[2]}, client aborted {Column(side, 49) > 0}, "
                 + $"server aborted {Column(side, 50) > 0}";
@@ -150,7 +150,7 @@ public sealed class TcpMannersTests
         using var h = new Harness([backend.Port]);
         var client = h.Connect();
         Fill(client);
-        Assert.True(accepted.TryTake(out var server, 15_000));
+        Assert.True(accepted.TryTake(out var server, 30_000));
         Reset(client);
         Assert.Equal("CD", h.Logs.Next().Termination);
 
@@ -187,7 +187,7 @@ public sealed class TcpMannersTests
         {
             using var client = side.Open();
             client.Send([1]);
-            Assert.True(accepted.TryTake(out var server, 15_000));
+            Assert.True(accepted.TryTake(out var server, 30_000));
             var (sender, reader) = download ? (server!, client) : (client, server!);
             long sent = Fill(sender);
             Thread.Sleep(1200); // three times the time-out: the pause is what this is about
@@ -231,7 +231,7 @@ public sealed class TcpMannersTests
     private static void SendUntilBroken(Socket s)
     {
         s.Blocking = true;
-        s.SendTimeout = 15_000; // a session that stays is found by its count
+        s.SendTimeout = 30_000; // a session that stays is found by its count
         try
         {
             while (true)
@@ -247,7 +247,7 @@ public sealed class TcpMannersTests
     private static long ReadAll(Socket s)
     {
         s.Blocking = true;
-        s.ReceiveTimeout = 15_000;
+        s.ReceiveTimeout = 30_000;
         var buffer = new byte[65536];
         long all = 0;
         try

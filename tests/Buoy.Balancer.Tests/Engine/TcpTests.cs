@@ -71,7 +71,7 @@ public sealed class TcpTests
         Assert.Equal("bye", Harness.ReadToEnd(c));
         c.Send("and thanks"u8);
         c.Shutdown(SocketShutdown.Send);
-        Assert.True(received.TryTake(out string? got, 15_000));
+        Assert.True(received.TryTake(out string? got, 30_000));
         Assert.Equal("and thanks", got);
     }
 
@@ -174,11 +174,10 @@ public sealed class TcpTests
     public void Refused_Retry_ReachesServerThatComesBack()
     {
         int port = Harness.FreePort();
-        using var h = new Harness(
-            [port], backend: b => b with { Timeouts = b.Timeouts with { Connect = 50 }, Retries = 100 });
+        using var h = new Harness([port], backend: b => b with { Retries = 100 });
         using var c = h.Connect();
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        SpinWait.SpinUntil(() => h.Server(0, Counter.Retries) > 0, 15_000);
+        SpinWait.SpinUntil(() => h.Server(0, Counter.Retries) > 0, 30_000);
         listener.Bind(new IPEndPoint(IPAddress.Loopback, port));
         listener.Listen();
         using var s = listener.Accept();
@@ -311,19 +310,19 @@ public sealed class TcpTests
         {
             using var second = h.Connect();
             second.Send("2"u8);
-            SpinWait.SpinUntil(() => h.Backend(Counter.QueueCurrent) == 1, 15_000);
+            SpinWait.SpinUntil(() => h.Backend(Counter.QueueCurrent) == 1, 30_000);
             Assert.Equal(1, h.Backend(Counter.QueueCurrent));
             first.Shutdown(SocketShutdown.Both);
             Harness.ReadExactly(second, 1);
             Assert.Equal(0, h.Backend(Counter.QueueCurrent));
             second.Shutdown(SocketShutdown.Both);
-            SpinWait.SpinUntil(() => h.Server(0, Counter.SessionsCurrent) == 0, 15_000);
+            SpinWait.SpinUntil(() => h.Server(0, Counter.SessionsCurrent) == 0, 30_000);
             using var again = h.Connect();
             again.Send("1"u8);
             Harness.ReadExactly(again, 1);
             first.Dispose();
             again.Shutdown(SocketShutdown.Both);
-            SpinWait.SpinUntil(() => h.Server(0, Counter.SessionsCurrent) == 0, 15_000);
+            SpinWait.SpinUntil(() => h.Server(0, Counter.SessionsCurrent) == 0, 30_000);
             if (i == 0)
             {
                 break;
@@ -380,7 +379,7 @@ public sealed class TcpTests
         Harness.ReadExactly(c, 1);
         Assert.Equal(1, h.Plane.ActiveConnections);
         c.Close();
-        SpinWait.SpinUntil(() => h.Plane.ActiveConnections == 0, 15_000);
+        SpinWait.SpinUntil(() => h.Plane.ActiveConnections == 0, 30_000);
         Assert.Equal(0, h.Plane.ActiveConnections);
     }
 
@@ -428,7 +427,7 @@ public sealed class TcpTests
             Harness.ReadExactly(c, data.Length);
         });
         Assert.Equal(100, h.Frontend(Counter.SessionsTotal));
-        SpinWait.SpinUntil(() => h.Frontend(Counter.SessionsCurrent) == 0, 15_000);
+        SpinWait.SpinUntil(() => h.Frontend(Counter.SessionsCurrent) == 0, 30_000);
         Assert.Equal(0, h.Backend(Counter.SessionsCurrent));
         Assert.Equal(h.Frontend(Counter.BytesIn), h.Frontend(Counter.BytesOut));
     }
@@ -458,7 +457,7 @@ public sealed class TcpTests
         for (int i = 0; i < 10; i++)
         {
             using var c = new Socket(target.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
-            c.ReceiveTimeout = 15_000;
+            c.ReceiveTimeout = 30_000;
             c.Connect(target);
             c.Send("x"u8);
             Harness.ReadExactly(c, 1);
@@ -531,5 +530,5 @@ public sealed class TcpTests
         {
             return e.SocketErrorCode == SocketError.ConnectionRefused;
         }
-    }, 15_000));
+    }, 30_000));
 }

@@ -30,7 +30,7 @@ public sealed class AgentDifferentialTests
         foreach (int which in (int[])[0, 1])
         {
             // Each agent has been asked twice: what the first answer changed is seen.
-            Assert.True(SpinWait.SpinUntil(() => agents.All(a => a[which].Heard.Count > 1), TimeSpan.FromSeconds(15)));
+            Assert.True(SpinWait.SpinUntil(() => agents.All(a => a[which].Heard.Count > 1), TimeSpan.FromSeconds(30)));
         }
 
         string[][] both = [.. Enumerable.Range(0, 2).Select(w => Rows(pair.Sockets(w)))];

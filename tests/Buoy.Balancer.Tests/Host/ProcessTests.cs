@@ -211,7 +211,7 @@ public sealed class ProcessTests : IDisposable
     private FileStream Fifo(string name)
     {
         string path = Path.Combine(_folder, name);
-        Assert.True(SpinWait.SpinUntil(() => File.Exists(path), TimeSpan.FromSeconds(20)), "the shell made no pipe");
+        Assert.True(SpinWait.SpinUntil(() => File.Exists(path), TimeSpan.FromSeconds(30)), "the shell made no pipe");
         return new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
     }
 
@@ -222,14 +222,14 @@ public sealed class ProcessTests : IDisposable
                 using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
                 return File.ReadLines("/proc/net/tcp").Any(l => l.Contains($"0100007F:{_port:X4} 00000000:0000 0A"));
             },
-            TimeSpan.FromSeconds(20)),
+            TimeSpan.FromSeconds(30)),
         "the original does not listen");
 
     private static (int Code, string Error) End(Process p)
     {
         var output = p.StandardOutput.ReadToEndAsync();
         string error = p.StandardError.ReadToEnd();
-        if (!p.WaitForExit(TimeSpan.FromSeconds(20)))
+        if (!p.WaitForExit(TimeSpan.FromSeconds(30)))
         {
             p.Kill();
             Assert.Fail("the process did not end: " + error);

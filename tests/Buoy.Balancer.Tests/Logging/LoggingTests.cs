@@ -185,7 +185,7 @@ public sealed class LoggingTests
     public void Udp_AndLongLines_AreSentAndCut()
     {
         using var s =
-            new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp) { ReceiveTimeout = 15000 };
+            new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp) { ReceiveTimeout = 30_000 };
         s.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         using var t =
             new LogTarget(

@@ -44,13 +44,13 @@ public sealed class RingServerTests
 
     private static Socket Accept(TcpListener listener)
     {
-        Assert.True(listener.Server.Poll(TimeSpan.FromSeconds(15), SelectMode.SelectRead), "the ring did not connect");
+        Assert.True(listener.Server.Poll(TimeSpan.FromSeconds(30), SelectMode.SelectRead), "the ring did not connect");
         return listener.AcceptSocket();
     }
 
     private static string Read(Socket connection)
     {
-        connection.ReceiveTimeout = 15_000;
+        connection.ReceiveTimeout = 30_000;
         byte[] buffer = new byte[100];
         return Encoding.ASCII.GetString(buffer, 0, connection.Receive(buffer));
     }

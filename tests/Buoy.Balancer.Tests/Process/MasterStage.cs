@@ -14,7 +14,7 @@ namespace Buoy.Balancer.Tests.RealProcess;
 /// </summary>
 internal sealed partial class MasterStage : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
     private readonly string? _original;
     private readonly List<string> _lines = [];
     private readonly List<Process> _processes = [];
@@ -57,9 +57,9 @@ internal sealed partial class MasterStage : IDisposable
          {global}
         defaults
          mode tcp
-         timeout client 20s
-         timeout server 20s
-         timeout connect 3s
+         timeout client 60s
+         timeout server 60s
+         timeout connect 60s
         frontend fa
          bind 127.0.0.1:{Port}
          bind unix@{Unix}
@@ -190,7 +190,7 @@ internal sealed partial class MasterStage : IDisposable
     /// <summary>One exchange through the TCP listener.</summary>
     public static string Talk(Socket socket)
     {
-        socket.ReceiveTimeout = 20_000;
+        socket.ReceiveTimeout = 30_000;
         socket.Send("x"u8);
         var buffer = new byte[16];
         return Encoding.ASCII.GetString(buffer, 0, socket.Receive(buffer));
@@ -248,7 +248,7 @@ internal sealed partial class MasterStage : IDisposable
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
         {
-            ReceiveTimeout = 20_000,
+            ReceiveTimeout = 30_000,
         };
         socket.Connect(new UnixDomainSocketEndPoint(Path.Combine(Folder, name)));
         socket.Send(Encoding.ASCII.GetBytes(command + "\n"));

@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Tests.RealProcess;
 /// </summary>
 public sealed class MasterTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     [Theory]
     [InlineData(ProcessControl.SigTerm)]
@@ -92,7 +92,7 @@ public sealed class MasterTests
     public void Notify_OverALife_SaysWhatTheOriginalSays() => MasterStage.Compare(stage =>
     {
         using var socket =
-            new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 20_000 };
+            new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 30_000 };
         string path = Path.Combine(stage.Folder, "notify");
         socket.Bind(new UnixDomainSocketEndPoint(path));
         var p = stage.Start($"-Ws -S {stage.Folder}/m.sock", path);

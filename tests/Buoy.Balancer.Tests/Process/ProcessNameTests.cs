@@ -9,7 +9,7 @@ namespace Buoy.Balancer.Tests.RealProcess;
 /// </summary>
 public sealed class ProcessNameTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     [Theory]
     [InlineData("-D")]

@@ -36,7 +36,7 @@ public sealed class RuntimeFolderTests : IDisposable
         }
 
         string admin = $"{_folder}/sockets/admin.sock";
-        Assert.True(SpinWait.SpinUntil(() => File.Exists(admin) && Directory.Exists($"{_folder}/root"), 20_000),
+        Assert.True(SpinWait.SpinUntil(() => File.Exists(admin) && Directory.Exists($"{_folder}/root"), 30_000),
             string.Join('\n', stage.Lines()));
         string owner = ProcessAccounts.FindUser("haproxy") is null ? "4242 4243" : "haproxy haproxy";
         string format = ProcessAccounts.FindUser("haproxy") is null ? "%a %u %g" : "%a %U %G";

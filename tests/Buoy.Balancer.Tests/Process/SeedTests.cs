@@ -243,7 +243,7 @@ public sealed partial class SeedTests
         using var s = Stage.Ours();
         using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
         {
-            ReceiveTimeout = 20_000,
+            ReceiveTimeout = 30_000,
         };
         s.FirstQuestion = () =>
         {
@@ -254,7 +254,7 @@ public sealed partial class SeedTests
             client.Poll(TimeSpan.FromMilliseconds(200), SelectMode.SelectRead);
         };
         using var p = s.Start("-db", "-f", s.Config);
-        Assert.True(SpinWait.SpinUntil(() => client.Connected, TimeSpan.FromSeconds(20)), "nobody asks for names");
+        Assert.True(SpinWait.SpinUntil(() => client.Connected, TimeSpan.FromSeconds(30)), "nobody asks for names");
         var buffer = new byte[64];
         Assert.EndsWith(":x", Encoding.ASCII.GetString(buffer, 0, client.Receive(buffer)));
         ProcessControl.Kill(p.Id, ProcessControl.SigTerm);

@@ -7,7 +7,7 @@ namespace Buoy.Balancer.Tests.RealProcess;
 /// <summary>Streams and limits on the runtime API of a whole balancer, beside the original.</summary>
 public sealed partial class SessionTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     [Fact]
     [Long(Tier.Compare)]
@@ -44,14 +44,14 @@ public sealed partial class SessionTests
         two.Send("x"u8);
         Assert.Contains(" 1\n", Current(stage));
         Assert.Equal("\n", stage.Stats("set maxconn frontend fa 9"));
-        two.ReceiveTimeout = 20_000;
+        two.ReceiveTimeout = 30_000;
         Assert.Equal(6, two.Receive(new byte[16]));
         Assert.Equal("\n", stage.Stats("set maxconn global 2"));
         using var three = stage.Connect();
         three.Send("x"u8);
         Assert.Contains(" 2\n", Current(stage));
         one.Dispose();
-        three.ReceiveTimeout = 20_000;
+        three.ReceiveTimeout = 30_000;
         Assert.Equal(6, three.Receive(new byte[16]));
         Assert.True(SpinWait.SpinUntil(() => Current(stage) == "CurrConns: 2\n", Patience));
         ProcessControl.Kill(p.Id, ProcessControl.SigTerm);

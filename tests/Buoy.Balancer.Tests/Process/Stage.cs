@@ -19,7 +19,7 @@ namespace Buoy.Balancer.Tests.RealProcess;
 /// </summary>
 internal sealed partial class Stage : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
     private readonly string _program;
     private readonly string[] _first;
     private readonly Socket _dns = new(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
@@ -210,7 +210,7 @@ internal sealed partial class Stage : IDisposable
     public static Socket Connect(int port)
     {
         var socket =
-            new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 20_000 };
+            new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 30_000 };
         socket.Connect(IPAddress.Loopback, port);
         return socket;
     }
@@ -312,7 +312,7 @@ internal sealed partial class Stage : IDisposable
 
     private static string Exchange(Socket socket, string request)
     {
-        socket.ReceiveTimeout = 20_000;
+        socket.ReceiveTimeout = 30_000;
         socket.Send(Encoding.ASCII.GetBytes(request));
         var all = new MemoryStream();
         var buffer = new byte[65536];

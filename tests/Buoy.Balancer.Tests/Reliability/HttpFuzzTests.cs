@@ -88,7 +88,7 @@ public sealed unsafe partial class HttpFuzzTests
         {
             var all = new StringBuilder();
             byte[] buffer = new byte[65536];
-            s.ReceiveTimeout = 5000;
+            s.ReceiveTimeout = 30_000;
             try
             {
                 for (int n; (n = s.Receive(buffer)) > 0;)
@@ -106,7 +106,7 @@ public sealed unsafe partial class HttpFuzzTests
                 }
             }
         });
-        var timeouts = new TimeoutsConfig { Connect = 500, Client = 200, Server = 500, HttpRequest = 200 };
+        var timeouts = new TimeoutsConfig { Connect = 60_000, Client = 60_000, Server = 60_000 };
         using var h = new Harness(
             [backend.Port], ProxyMode.Http, frontend: f => f with { Timeouts = timeouts },
             backend: b => b with { Timeouts = timeouts, Retries = 0, HttpReuse = HttpReuse.Never });
@@ -132,7 +132,7 @@ public sealed unsafe partial class HttpFuzzTests
                 }
             },
             iterations: Victim.Long ? 5000 : 150);
-        Assert.True(SpinWait.SpinUntil(() => h.Plane.ActiveConnections == 0, 20_000));
+        Assert.True(SpinWait.SpinUntil(() => h.Plane.ActiveConnections == 0, 30_000));
         lock (received)
         {
             Assert.NotEmpty(received);

@@ -243,10 +243,10 @@ public sealed class ReliabilityTests
             using (new Mortal(port))
             {
                 v.Ask("show info");
-                Assert.True(SpinWait.SpinUntil(() => Status(v) == "UP", 20_000));
+                Assert.True(SpinWait.SpinUntil(() => Status(v) == "UP", 30_000));
             }
 
-            Assert.True(SpinWait.SpinUntil(() => Status(v) == "DOWN", 20_000));
+            Assert.True(SpinWait.SpinUntil(() => Status(v) == "DOWN", 30_000));
         }
 
         stop = true;
@@ -264,7 +264,7 @@ public sealed class ReliabilityTests
 
         // UDP: of a Unix socket's queue, ten lines long, the line in question may be the eleventh.
         using var log =
-            new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp) { ReceiveTimeout = 20_000 };
+            new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp) { ReceiveTimeout = 30_000 };
         log.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         using var v = new Victim(" log global\n"
             + Tcp(echo.Port), $"maxconn 1000\n ulimit-n {Limit}\n log {log.LocalEndPoint} local0");
@@ -281,7 +281,7 @@ public sealed class ReliabilityTests
         v.MustBeAsBefore();
 
         // Those that were still in the listener's queue, and are gone already, may use it up for a moment once more.
-        Assert.True(SpinWait.SpinUntil(() => Serves(v.TcpPort), 20_000), "it does not serve again");
+        Assert.True(SpinWait.SpinUntil(() => Serves(v.TcpPort), 30_000), "it does not serve again");
         log.ReceiveTimeout = 1;
         Assert.DoesNotContain(Rest(log), l => l.Contains("FD limit"));
     }
@@ -338,7 +338,7 @@ public sealed class ReliabilityTests
             }
 
             v.MustBeAsBefore();
-            Assert.True(SpinWait.SpinUntil(() => v.Info("DroppedLogs") > 0, 20_000),
+            Assert.True(SpinWait.SpinUntil(() => v.Info("DroppedLogs") > 0, 30_000),
                 "nothing was dropped: the target did not hang");
         }
         finally
@@ -388,13 +388,13 @@ public sealed class ReliabilityTests
             // As fast as once a second, not faster; and there is traffic between any two.
             Assert.True(SpinWait.SpinUntil(
                 () => errors.Count > 0 || (clock.ElapsedMilliseconds >= i * 1000
-                    && Interlocked.Read(ref done) > from), 20_000));
+                    && Interlocked.Read(ref done) > from), 30_000));
         }
 
         stop = true;
         Array.ForEach(clients, c => c.Join());
         Assert.Empty(errors);
-        Assert.True(SpinWait.SpinUntil(() => !stage.Master("show proc").Contains("old workers"), 20_000),
+        Assert.True(SpinWait.SpinUntil(() => !stage.Master("show proc").Contains("old workers"), 30_000),
             "old workers stay");
         ProcessControl.Kill(p.Id, ProcessControl.SigTerm);
         stage.End(p);

@@ -28,9 +28,9 @@ internal sealed class Victim : IDisposable
              stats socket {_stage.Folder}/stats.sock level admin
              {global}
             defaults
-             timeout client 20s
-             timeout server 20s
-             timeout connect 2s
+             timeout client 60s
+             timeout server 60s
+             timeout connect 60s
             {config}
             """;
         File.WriteAllText(

@@ -358,7 +358,7 @@ public sealed class ResolverScenarioTests
             .Resolvers(new ResolversConfig
             {
                 Name = "dns", Place = new SourcePlace("t", 1), NameServers = [("n1", dns.Address)], TimeoutResolve =
-                    60_000,
+                    60_000, TimeoutRetry = 60_000,
             })
             .Proxy("b", ProxyKind.Backend, null, ModelBuilder.Named("s1", "pair", 80),
                 ModelBuilder.Named("s2", "pair", 80));

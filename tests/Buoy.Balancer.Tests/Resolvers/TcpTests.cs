@@ -173,7 +173,7 @@ public sealed class TcpTests
             Assert.Contains(" s1 127.0.0.7 2 0 ", answer);
         }
 
-        Assert.True(SpinWait.SpinUntil(() => one.Questions > 4 && two.Questions > 4, 20_000));
+        Assert.True(SpinWait.SpinUntil(() => one.Questions > 4 && two.Questions > 4, 30_000));
         foreach (string answer in pair.Ask("show resolvers dns"))
         {
             Assert.Matches(@"snd_error: +0\n +valid: +[1-9]", answer);

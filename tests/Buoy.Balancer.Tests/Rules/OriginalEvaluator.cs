@@ -147,7 +147,7 @@ internal sealed partial class OriginalEvaluator
     private static string Ask(int port, string request, Func<string?> ended)
     {
         using var socket = new Socket(
-            AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 15000 };
+            AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 30_000 };
         bool connected = SpinWait.SpinUntil(() =>
         {
             try
@@ -159,7 +159,7 @@ internal sealed partial class OriginalEvaluator
             {
                 return ended() is { } why ? throw new InvalidOperationException(why) : false;
             }
-        }, TimeSpan.FromSeconds(15));
+        }, TimeSpan.FromSeconds(30));
         Assert.True(connected, "the original does not listen");
         socket.Send(Encoding.Latin1.GetBytes(request));
         var all = new MemoryStream();

@@ -96,7 +96,7 @@ public sealed partial class PrometheusTests
                 said = Plain(Encoding.UTF8.GetString(bytes));
                 answered.Set();
             });
-        Assert.True(answered.Wait(TimeSpan.FromSeconds(20)));
+        Assert.True(answered.Wait(TimeSpan.FromSeconds(30)));
         return said;
     }
 
@@ -115,7 +115,7 @@ public sealed partial class PrometheusTests
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
         {
-            ReceiveTimeout = 20_000,
+            ReceiveTimeout = 30_000,
         };
         socket.Connect(IPAddress.Loopback, port);
         socket.Send(Encoding.ASCII.GetBytes($"GET {target} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"));

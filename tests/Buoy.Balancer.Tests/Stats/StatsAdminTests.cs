@@ -104,7 +104,7 @@ public sealed partial class StatsAdminTests
                 said = Encoding.UTF8.GetString(bytes);
                 answered.Set();
             });
-        Assert.True(answered.Wait(TimeSpan.FromSeconds(20)));
+        Assert.True(answered.Wait(TimeSpan.FromSeconds(30)));
         return said;
     }
 

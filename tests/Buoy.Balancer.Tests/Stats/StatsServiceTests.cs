@@ -39,7 +39,7 @@ public sealed class StatsServiceTests
             got = (bytes, close);
             done.Set();
         });
-        Assert.True(done.Wait(TimeSpan.FromSeconds(15)));
+        Assert.True(done.Wait(TimeSpan.FromSeconds(30)));
         string text = Encoding.UTF8.GetString(got.Bytes);
         int cut = text.IndexOf("\r\n\r\n", StringComparison.Ordinal) + 4;
         return (text[..cut], text[cut..], got.Close);

@@ -50,7 +50,7 @@ internal sealed partial class TrafficFarm : IDisposable
 
     private void Serve(Socket socket, int server)
     {
-        socket.ReceiveTimeout = 20_000;
+        socket.ReceiveTimeout = 30_000;
         using var wire = new Wire(socket);
         for (bool kept = false; wire.ReadHead() is { } head; kept = true)
         {

@@ -71,7 +71,7 @@ public sealed class ServerTests
             request =>
             {
                 _ = both.Signal();
-                return both.Wait(15_000) ? "HTTP/1.1 204 None\r\n\r\n" : "HTTP/1.1 500 Alone\r\n\r\n";
+                return both.Wait(30_000) ? "HTTP/1.1 204 None\r\n\r\n" : "HTTP/1.1 500 Alone\r\n\r\n";
             },
             streams: 1);
         using var h = Start(server);

@@ -215,7 +215,7 @@ public sealed class TrafficTests
         using var client = Connect(h);
         client.Send("HEADERS 1 END_STREAM get", "PING 12345678").ReadUntil(() => client.Said.Count > 0);
         client.Send("RST_STREAM 1 CANCEL");
-        Assert.True(left.Wait(15_000), "the server still has its connection");
+        Assert.True(left.Wait(30_000), "the server still has its connection");
         var log = h.Logs.Next();
         Assert.Equal("CH--", log.Termination);
     }
@@ -278,7 +278,7 @@ public sealed class TrafficTests
         using var idle = Connect(h);
         idle.Send("PING 12345678").ReadUntil(() => idle.Said.Count > 0);
         client.Send("HEADERS 1 END_STREAM get");
-        Assert.True(asked.Wait(15_000));
+        Assert.True(asked.Wait(30_000));
         h.Plane.StopListening();
         client.ReadUntil(() => client.Said.Count == 2);
         idle.ReadUntil(() => idle.Said.Count == 3);
