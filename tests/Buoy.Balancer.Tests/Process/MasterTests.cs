@@ -129,6 +129,7 @@ public sealed class MasterTests
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Reload_UnderLoad_RefusesAndResetsNothing()
     {
         const int Reloads = 3;
@@ -224,6 +225,7 @@ public sealed class MasterTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Reload_PastMaxReloads_EndsTheOldest()
     {
         using var stage = MasterStage.Ours();

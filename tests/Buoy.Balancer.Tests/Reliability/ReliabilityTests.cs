@@ -257,6 +257,7 @@ public sealed class ReliabilityTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Descriptors_Exhausted_OneLineAndServiceReturns()
     {
         const int Limit = 90;
