@@ -9,6 +9,7 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Tests.Control;
 
+[Collection(Alone.Name)]
 public sealed class CliTests
 {
     private static readonly SourcePlace Here = new("h.cfg", 3);
@@ -268,6 +269,9 @@ public sealed class CliTests
         Assert.InRange(rig.State.Servers[0].Weight, 10, 160);
         Assert.Equal(16, rig.State.Servers[1].Weight);
         log.WaitFor("Server b/s1 is UP. 2 active");
+
+        // The control thread answers only after the turn that wrote the line.
+        CliClient.Ask(d["s"], "show cli level");
         Assert.Equal(160, rig.State.Servers[0].Weight);
     }
 

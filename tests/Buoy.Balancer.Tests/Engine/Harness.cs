@@ -91,11 +91,18 @@ internal sealed class Harness : IDisposable
 
     public ref ServerSlot Slot(int server) => ref _table[server];
 
-    public long Frontend(Counter c) => _counters.Sum(_counters.Frontend(0), c);
+    public long Frontend(Counter c) => Settled(_counters.Frontend(0), c);
 
-    public long Backend(Counter c) => _counters.Sum(_counters.Backend(1), c);
+    public long Backend(Counter c) => Settled(_counters.Backend(1), c);
 
-    public long Server(int s, Counter c) => _counters.Sum(_counters.Server(s), c);
+    public long Server(int s, Counter c) => Settled(_counters.Server(s), c);
+
+    /// <summary>A shard may send a response or a log line first, and count it later in the same turn.</summary>
+    private long Settled(int entity, Counter c)
+    {
+        Ping();
+        return _counters.Sum(entity, c);
+    }
 
     /// <summary>
     /// A port that nobody has, below those that the kernel gives out: one of these could go to the server or the client

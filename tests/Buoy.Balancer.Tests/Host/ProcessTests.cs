@@ -14,14 +14,21 @@ public sealed class ProcessTests : IDisposable
     private const int BadConfiguration = 1;
     private readonly string _folder = Directory.CreateTempSubdirectory("buoy-host").FullName;
     private readonly int _port = Harness.FreePort();
+    private readonly List<FileStream> _pipes = [];
+    private FileStream? _beat;
+    private FileStream? _ready;
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose()
+    {
+        _pipes.ForEach(pipe => pipe.Dispose());
+        Directory.Delete(_folder, recursive: true);
+    }
 
     [Fact]
     public void Run_InForeground_SaysReadyAndDiesByTerm()
     {
         using var p = Start(Config(), "-db");
-        Assert.Equal('R', Fifo("ready").ReadByte());
+        Assert.Equal('R', _ready!.ReadByte());
         Assert.True(ProcessControl.Kill(p.Id, ProcessControl.SigTerm));
         Assert.Equal(128 + ProcessControl.SigTerm, End(p).Code);
     }
@@ -36,7 +43,7 @@ public sealed class ProcessTests : IDisposable
         string original = SharedData.RequireProgram("haproxy");
         string config = Config();
         using var ours = Start(config, "-db");
-        Assert.Equal('R', Fifo("ready").ReadByte());
+        Assert.Equal('R', _ready!.ReadByte());
         ProcessControl.Kill(ours.Id, signal);
         var said = End(ours);
         using var theirs = Shell($"exec {original} -db -f {config}");
@@ -52,8 +59,7 @@ public sealed class ProcessTests : IDisposable
     public void Run_WithHeartbeat_WritesBytesUntilItEnds()
     {
         using var p = Start(Config(), "-db");
-        using var beat = Fifo("beat");
-        Assert.Equal("...", string.Concat(Enumerable.Range(0, 3).Select(_ => (char)beat.ReadByte())));
+        Assert.Equal("...", string.Concat(Enumerable.Range(0, 3).Select(_ => (char)_beat!.ReadByte())));
         ProcessControl.Kill(p.Id, ProcessControl.SigUsr1);
         Assert.Equal(0, End(p).Code);
     }
@@ -63,8 +69,7 @@ public sealed class ProcessTests : IDisposable
     {
         string pidFile = Path.Combine(_folder, "no-such-folder", "pid");
         using var p = Start(Config(), $"-db -p {pidFile}");
-        using var beat = Fifo("beat");
-        Assert.Equal('.', (char)beat.ReadByte());
+        Assert.Equal('.', (char)_beat!.ReadByte());
         ProcessControl.Kill(p.Id, ProcessControl.SigUsr1);
         Assert.Equal(0, End(p).Code);
         Assert.False(File.Exists(pidFile));
@@ -75,7 +80,6 @@ public sealed class ProcessTests : IDisposable
     {
         string pidFile = Path.Combine(_folder, "pid");
         using var p = Start(Config(), $"-D -p {pidFile}");
-        using var beat = Fifo("beat"); // open from the start: a heartbeat that nobody reads is given up
         Assert.Equal(0, End(p).Code);
         int pid = int.Parse(File.ReadAllText(pidFile), CultureInfo.InvariantCulture);
         Assert.NotEqual(p.Id, pid);
@@ -86,7 +90,7 @@ public sealed class ProcessTests : IDisposable
 
         Assert.Equal("/dev/null", new FileInfo($"/proc/{pid}/fd/2").LinkTarget);
         Assert.True(ProcessControl.Kill(pid, ProcessControl.SigTerm));
-        while (beat.ReadByte() >= 0)
+        while (_beat!.ReadByte() >= 0)
         {
             // until its last writer, the daemon, is gone
         }
@@ -122,7 +126,7 @@ public sealed class ProcessTests : IDisposable
     {
         Assert.SkipUnless(ProcessControl.EffectiveUser == 0, "changing the user needs root");
         using var p = Start(Config("global\n uid 4242\n gid 4243\n"), "-db");
-        Assert.Equal('R', Fifo("ready").ReadByte());
+        Assert.Equal('R', _ready!.ReadByte());
         foreach (string task in Directory.GetDirectories($"/proc/{p.Id}/task"))
         {
             string status = File.ReadAllText(Path.Combine(task, "status"));
@@ -138,7 +142,7 @@ public sealed class ProcessTests : IDisposable
     public void Run_WithOldPid_LetsTheOldOneStop()
     {
         using var old = Start(Config(), "-db");
-        Assert.Equal('R', Fifo("ready").ReadByte());
+        Assert.Equal('R', _ready!.ReadByte());
         string second = Config().Replace("cfg", "second");
         File.WriteAllText(
             second, File.ReadAllText(Path.Combine(_folder, "cfg")).Replace($":{_port}", $":{Harness.FreePort()}"));
@@ -197,10 +201,15 @@ public sealed class ProcessTests : IDisposable
     private Process Start(string config, string options)
     {
         string program = Path.Combine(AppContext.BaseDirectory, "Buoy.Balancer.Tests");
-        return Shell(
-            $"cd {_folder}; [ -p ready ] || mkfifo ready beat; exec 8<>beat 9<>ready; exec 6>beat 7>ready 8>&- 9>&-; "
+        var process = Shell(
+            $"cd {_folder}; [ -p ready ] || mkfifo ready beat; exec 6>beat 7>ready; "
             + $"BUOY_TEST_BALANCER=1 BUOY_HEARTBEAT_FD=6 BUOY_READY_FD=7 exec {program} balancer {options} -f "
             + $"{config}");
+
+        // The shell waits for these readers: the balancer gives up a pipe that nobody reads.
+        _beat = Fifo("beat");
+        _ready = Fifo("ready");
+        return process;
     }
 
     private static Process Shell(string script) => Process.Start(new ProcessStartInfo("/bin/sh", ["-c", script])
@@ -212,7 +221,8 @@ public sealed class ProcessTests : IDisposable
     {
         string path = Path.Combine(_folder, name);
         Assert.True(SpinWait.SpinUntil(() => File.Exists(path), TimeSpan.FromSeconds(30)), "the shell made no pipe");
-        return new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
+        _pipes.Add(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0));
+        return _pipes[^1];
     }
 
     private void WaitForListener() => Assert.True(

@@ -7,6 +7,7 @@ using Buoy.Balancer.Loading;
 namespace Buoy.Balancer.Tests.Host;
 
 /// <summary>What a cluster must know of a node before a failover: more than that its file is valid.</summary>
+[Collection(Alone.Name)]
 public sealed class StartCheckTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("buoy-start").FullName;

@@ -10,6 +10,7 @@ using CsCheck;
 
 namespace Buoy.Balancer.Tests.Logging;
 
+[Collection(Alone.Name)]
 public sealed class LoggingTests
 {
     private static readonly DateTimeOffset At = new(2026, 11, 2, 14, 2, 15, 67, TimeSpan.Zero);

@@ -6,6 +6,7 @@ using Buoy.Balancer.Logging;
 namespace Buoy.Balancer.Tests.Logging;
 
 /// <summary>A ring and the log server behind it.</summary>
+[Collection(Alone.Name)]
 public sealed class RingServerTests
 {
     [Fact]

@@ -204,16 +204,19 @@ public sealed class TrafficTests
     [Fact]
     public void Client_ThatCancels_FreesItsServer()
     {
+        using var asked = new ManualResetEventSlim();
         using var left = new ManualResetEventSlim();
         using var server = new Backend(s =>
         {
             _ = Harness.ReadUntil(s, "\r\n\r\n");
+            asked.Set();
             _ = s.Receive(new byte[1]);
             left.Set();
         });
         using var h = new Harness([server.Port], ProxyMode.Http);
         using var client = Connect(h);
         client.Send("HEADERS 1 END_STREAM get", "PING 12345678").ReadUntil(() => client.Said.Count > 0);
+        Assert.True(asked.Wait(30_000));
         client.Send("RST_STREAM 1 CANCEL");
         Assert.True(left.Wait(30_000), "the server still has its connection");
         var log = h.Logs.Next();
