@@ -17,20 +17,22 @@ namespace Buoy.Balancer.Tests.Balance;
 internal sealed class Twin : IDisposable
 {
     private readonly Scratch _scratch = new();
-    private readonly HaproxyRig _haproxy;
+    private readonly HaproxyRig? _haproxy;
     private readonly Counters _counters;
     private readonly ServerTable _table;
     private readonly ControlPlane _control;
     private readonly DataPlane _plane;
 
-    public Twin(string text, int shards = 1, string global = "", string defaults = "  mode http\n")
+    /// <param name="alone">HAProxy is not started, and nothing is compared.</param>
+    public Twin(string text, int shards = 1, string global = "", string defaults = "  mode http\n", bool alone = false)
     {
         HaproxyLog = new LogListener(_scratch["hlog"]);
         OurLog = new LogListener(_scratch["olog"]);
         int ports = Enumerable.Range(2, 8).Count(i => text.Contains($"PORT{i}", StringComparison.Ordinal)) + 1;
         Haproxy = new Side(_scratch["hs"], [.. Enumerable.Range(0, ports).Select(_ => Harness.FreePort())]);
         Ours = new Side(_scratch["os"], [.. Enumerable.Range(0, ports).Select(_ => Harness.FreePort())]);
-        _haproxy = new HaproxyRig(_scratch, _scratch["hs"], Text(Haproxy, "hlog", text, global, defaults));
+        _haproxy = alone
+            ? null : new HaproxyRig(_scratch, _scratch["hs"], Text(Haproxy, "hlog", text, global, defaults));
         string file = _scratch["ours.cfg"];
         File.WriteAllText(file, Text(Ours, "olog", text, global, defaults));
         var loaded = ConfigurationLoader.Load([file]);
@@ -55,13 +57,18 @@ internal sealed class Twin : IDisposable
 
     public Side Haproxy { get; }
     public Side Ours { get; }
-    public Side[] Both => [Haproxy, Ours];
+    public Side[] Both => _haproxy is null ? [Ours] : [Haproxy, Ours];
     public LogListener HaproxyLog { get; }
     public LogListener OurLog { get; }
 
     /// <summary>Both sides do the same; what they tell must be equal.</summary>
     public string Same(Func<Side, string> scene)
     {
+        if (_haproxy is null)
+        {
+            return scene(Ours);
+        }
+
         string theirs = scene(Haproxy);
         string ours = scene(Ours);
         if (theirs != ours)
@@ -92,7 +99,7 @@ internal sealed class Twin : IDisposable
 
     public void Dispose()
     {
-        _haproxy.Dispose();
+        _haproxy?.Dispose();
         _control.Dispose();
         _plane.Dispose();
         _counters.Dispose();

@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Tests.Control;
 internal sealed class ConfigPair : IDisposable
 {
     private readonly Scratch _scratch = new();
-    private readonly HaproxyRig _haproxy;
+    private readonly HaproxyRig? _haproxy;
     private readonly ControlRig _rig;
 
     /// <summary>Starts both.</summary>
@@ -18,9 +18,10 @@ internal sealed class ConfigPair : IDisposable
     /// The sections after global and defaults; the argument is 0 for HAProxy, 1 for ours.
     /// </param>
     /// <param name="global">More lines of the global section.</param>
-    public ConfigPair(Func<int, string> sections, string global = "")
+    /// <param name="alone">HAProxy is not started: only <see cref="Running"/> can be asked.</param>
+    public ConfigPair(Func<int, string> sections, string global = "", bool alone = false)
     {
-        _haproxy = new HaproxyRig(_scratch, Sockets(0), Text(0, sections, global));
+        _haproxy = alone ? null : new HaproxyRig(_scratch, Sockets(0), Text(0, sections, global));
         try
         {
             string file = _scratch["ours.cfg"];
@@ -31,7 +32,7 @@ internal sealed class ConfigPair : IDisposable
         }
         catch
         {
-            _haproxy.Dispose();
+            _haproxy?.Dispose();
             throw;
         }
     }
@@ -40,6 +41,9 @@ internal sealed class ConfigPair : IDisposable
     public UdpLog[] Log { get; } = [new UdpLog(), new UdpLog()];
 
     public ControlRig Ours => _rig;
+
+    /// <summary>HAProxy (0), where it runs, and ours (1).</summary>
+    public int[] Running => _haproxy is null ? [1] : [0, 1];
 
     /// <summary>Path of the stats socket of HAProxy (0) or ours (1).</summary>
     public string Sockets(int which) => _scratch[which == 0 ? "hs" : "os"];
@@ -66,7 +70,7 @@ internal sealed class ConfigPair : IDisposable
 
     public void Dispose()
     {
-        _haproxy.Dispose();
+        _haproxy?.Dispose();
         _rig.Dispose();
         Array.ForEach(Log, l => l.Dispose());
         _scratch.Dispose();

@@ -144,7 +144,7 @@ public sealed class HedgeTests
         using var folder = new Control.Scratch();
         using var certificate = new Health.TestAuthority(folder.Folder).Issue("s", ["two.test"]);
         using var good = new Health.TlsServer(certificate, "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok");
-        using var twin = new Balance.Twin(Servers(Harness.FreePort(), good.Port));
+        using var twin = new Balance.Twin(Servers(Harness.FreePort(), good.Port), alone: true);
         for (int i = 0; i < 2; i++)
         {
             Assert.EndsWith("ok", twin.Ours.Exchange(Request), StringComparison.Ordinal);
@@ -162,7 +162,7 @@ public sealed class HedgeTests
         using var certificate = new Health.TestAuthority(folder.Folder).Issue("s", ["two.test"]);
         using var good = new Health.TlsServer(certificate, "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok");
         using var plain = Backend.Named("no TLS\r\n\r\n");
-        using var twin = new Balance.Twin(Servers(plain.Port, good.Port));
+        using var twin = new Balance.Twin(Servers(plain.Port, good.Port), alone: true);
         Assert.StartsWith("HTTP/1.1 503", twin.Ours.Exchange(Request), StringComparison.Ordinal);
         Assert.Empty(good.Heard);
     }

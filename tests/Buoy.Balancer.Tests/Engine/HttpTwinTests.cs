@@ -14,13 +14,18 @@ public sealed partial class HttpTwinTests
 
     [Fact]
     [Long(Tier.Compare)]
-    public void Buffer_Above64KB_HoldsHeadAndBody()
+    public void Buffer_Above64KB_HoldsHeadAndBody() => LargeBuffer(alone: false);
+
+    [Fact]
+    public void Buffer_Above64KBWithoutHaproxy_HoldsHeadAndBody() => LargeBuffer(alone: true);
+
+    private static void LargeBuffer(bool alone)
     {
         using var twin = new Twin(
             "frontend f\n  bind 127.0.0.1:PORT\n  option http-buffer-request\n"
             + "  http-request return status 200 content-type text/plain lf-string \"%[req.body_len] "
             + "%[req.hdr(x),length]\"\n",
-            global: "  tune.bufsize 131072\n");
+            global: "  tune.bufsize 131072\n", alone: alone);
         string seen = twin.Same(side => side.Exchange(
             $"POST / HTTP/1.1\r\nhost: h\r\nx: {new string('x', 30_000)}\r\ncontent-length: 70000\r\nconnection: "
                 + $"close\r\n\r\n{new string('y', 70_000)}"));
@@ -30,7 +35,12 @@ public sealed partial class HttpTwinTests
     /// <summary>A listener for both families: such a client has an address of IPv6 everywhere.</summary>
     [Fact]
     [Long(Tier.Compare)]
-    public void Client_OfIPv4AtIPv6_HasItsMappedAddress()
+    public void Client_OfIPv4AtIPv6_HasItsMappedAddress() => MappedAddress(alone: false);
+
+    [Fact]
+    public void Client_OfIPv4AtIPv6WithoutHaproxy_HasItsMappedAddress() => MappedAddress(alone: true);
+
+    private static void MappedAddress(bool alone)
     {
         Assert.SkipUnless(Socket.OSSupportsIPv6, "this machine has no IPv6");
         using var backend = Backend.Http(head =>
@@ -42,7 +52,7 @@ public sealed partial class HttpTwinTests
             $"listen f\n  bind :::PORT v4v6\n  option forwardfor except 127.0.0.0/8\n  http-request set-header x-src "
                 + $"%[src]\n"
             + $"  http-request set-header x-in %[src,ipmask(8)]\n  server s1 127.0.0.1:{backend.Port}\n",
-            defaults: Logged);
+            defaults: Logged, alone: alone);
         string seen = twin.Same(side =>
         {
             using var s = side.Open();
@@ -110,11 +120,16 @@ public sealed partial class HttpTwinTests
 
     [Fact]
     [Long(Tier.Compare)]
-    public void Reject_OfAConnection_ResetsIt()
+    public void Reject_OfAConnection_ResetsIt() => Reject(alone: false);
+
+    [Fact]
+    public void Reject_OfAConnectionWithoutHaproxy_ResetsIt() => Reject(alone: true);
+
+    private static void Reject(bool alone)
     {
         using var twin = new Twin(
             "frontend f\n  bind 127.0.0.1:PORT\n  bind 127.0.0.1:PORT2\n  tcp-request connection reject if { dst_port "
-                + "PORT2 }\n");
+                + "PORT2 }\n", alone: alone);
         Assert.Equal("(reset)", twin.Same(side =>
         {
             try
@@ -145,7 +160,7 @@ public sealed partial class HttpTwinTests
         using var twin = new Twin(
             $"listen f\n  bind 127.0.0.1:PORT\n  retry-on empty-response\n  retries 1\n  server s1 "
                 + $"127.0.0.1:{backend.Port}\n",
-            defaults: Logged);
+            defaults: Logged, alone: true);
         using var s = twin.Ours.Open();
         Assert.Equal("ok", Side.Ask(s, Get("/good")).Body);
         Assert.StartsWith("HTTP/1.1 502 ", Side.Ask(s, Get("/bad")).Head);

@@ -180,12 +180,18 @@ public sealed class ServiceTests
 
     [Fact]
     [Long(Tier.Compare)]
-    public void Addresses_ThatComeWithServices_AreTakenOnBoth()
+    public void Addresses_ThatComeWithServices_AreTakenOnBoth() => AdditionalAddresses(alone: false);
+
+    [Fact]
+    public void Addresses_ThatComeWithServices_AreTaken() => AdditionalAddresses(alone: true);
+
+    private static void AdditionalAddresses(bool alone)
     {
         using var dns = new ServiceDns { Services = [(10, 8080, "h1"), (20, 8081, "h2")], Additional = true };
         using var pair = new ConfigPair(_ => Section(dns)
-            + "backend b\n  server-template a 2 _http._tcp.x resolvers r resolve-prefer ipv4\n");
-        foreach (int which in (int[])[0, 1])
+            + "backend b\n  server-template a 2 _http._tcp.x resolvers r resolve-prefer ipv4\n",
+            alone: alone);
+        foreach (int which in pair.Running)
         {
             CliClient.AskUntil(
                 pair.Sockets(which), "show servers state b", t => t.Contains(" 127.0.0.11 2 ", StringComparison.Ordinal)
@@ -195,12 +201,18 @@ public sealed class ServiceTests
 
     [Fact]
     [Long(Tier.Compare)]
-    public void Answer_OfThousandAddresses_IsTakenWholeOnBoth()
+    public void Answer_OfThousandAddresses_IsTakenWholeOnBoth() => ThousandAddresses(alone: false);
+
+    [Fact]
+    public void Answer_OfThousandAddresses_IsTakenWhole() => ThousandAddresses(alone: true);
+
+    private static void ThousandAddresses(bool alone)
     {
         using var dns = new ServiceDns { Many = 1000 };
         using var pair = new ConfigPair(_ => Section(dns)
-            + "backend b\n  server-template a 600 h1.x:80 resolvers r resolve-prefer ipv4 init-addr none\n");
-        foreach (int which in (int[])[0, 1])
+            + "backend b\n  server-template a 600 h1.x:80 resolvers r resolve-prefer ipv4 init-addr none\n",
+            alone: alone);
+        foreach (int which in pair.Running)
         {
             CliClient.AskUntil(
                 pair.Sockets(which), "show servers state b", t => Regex.Count(t, @" 127\.1\.\d+\.\d+ 2 0 ") == 600);

@@ -197,6 +197,15 @@ public sealed class TcpTests
     }
 
     [Fact]
+    public void Answer_ThatIsTruncated_ComesOverTcp()
+    {
+        using var dns = new StreamDns();
+        using var pair = new ConfigPair(_ => Sections($"{dns.Address}"), alone: true);
+        pair.Log[1].WaitFor("administratively READY thanks to valid DNS answer");
+        Assert.Contains(" s1 127.0.0.7 2 0 ", CliClient.Ask(pair.Sockets(1), "show servers state b"));
+    }
+
+    [Fact]
     [Long(Tier.Compare)]
     public void Answer_ThatDoesNotFitAndNoTcp_IsAnErrorAsInTheOriginal()
     {

@@ -16,8 +16,7 @@ public sealed class RuleLineTests
     {
         SharedData.RequireProgram("haproxy");
         string folder = Directory.CreateTempSubdirectory("buoy-lines").FullName;
-        string[] lines = [.. File.ReadLines(Path.Combine(Path.GetDirectoryName(RulePair.Folder)!, "lines.txt"))
-            .Where(l => l.Trim().Length > 0 && l[0] != '#')];
+        string[] lines = Lines();
         string[] wrong = new string[lines.Length];
         try
         {
@@ -40,6 +39,19 @@ public sealed class RuleLineTests
 
         Assert.Equal("", all);
     }
+
+    [Fact]
+    public void Load_OfEachUnsupportedLine_RefusesIt()
+    {
+        using var scratch = new Control.Scratch();
+        string[] lines = [.. Lines().Where(l => l.StartsWith("ours:", StringComparison.Ordinal))];
+        Assert.NotEmpty(lines);
+        Assert.All(lines, line => Assert.Equal("", Compare(line, scratch["cfg"])));
+    }
+
+    private static string[] Lines() =>
+        [.. File.ReadLines(Path.Combine(Path.GetDirectoryName(RulePair.Folder)!, "lines.txt"))
+            .Where(l => l.Trim().Length > 0 && l[0] != '#')];
 
     private static string Compare(string line, string path)
     {
