@@ -10,47 +10,52 @@ namespace Buoy.Balancer.Tests.RealProcess;
 /// <c>new_…</c> what 3.2 can. By hand:
 /// <c>HAPROXY=… tests/scripts/run.sh NAME</c>.
 /// </summary>
-public sealed class ScriptTests
+public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
 {
-    private static readonly string Folder = Path.Combine(SharedData.Repository, "tests", "scripts");
-    private static readonly string[] Helpers = ["lib", "run", "tls_lib", "tls_shapes"];
+    private static readonly CaseFiles Files = new("scripts", ".sh", "lib", "run", "tls_lib", "tls_shapes");
 
-    public static TheoryData<string> Scripts => [.. Directory.GetFiles(Folder, "*.sh")
-        .Select(f => Path.GetFileNameWithoutExtension(f)).Except(Helpers).Order(StringComparer.Ordinal)];
+    public static TheoryData<string> Scripts => Files.Rows;
 
     [Theory, MemberData(nameof(Scripts))]
     public void Ours(string script)
     {
-        string folder = Directory.CreateTempSubdirectory("buoy").FullName;
-        string link = Path.Combine(folder, "haproxy");
-        File.CreateSymbolicLink(link, VtcRuns.Ours());
-        try
+        RequireTools();
+        string ours = VtcRuns.Ours();
+        runs.Require($"ours {Files.IsRealTime(script)}", Files.InTierOf(script), script, name =>
         {
-            Check(script, link);
-        }
-        finally
-        {
-            Directory.Delete(folder, recursive: true);
-        }
+            using var scratch = new Control.Scratch();
+            File.CreateSymbolicLink(scratch["haproxy"], ours);
+            return Difference(name, scratch["haproxy"]);
+        });
     }
 
-    public static TheoryData<string> CommonScripts =>
-        [.. Scripts.Select(static s => s.Data).Where(static s => !s.StartsWith("ours_", StringComparison.Ordinal))];
+    public static TheoryData<string> CommonScripts => [.. Common];
+
+    private static IEnumerable<string> Common =>
+        Files.Names.Where(static s => !s.StartsWith("ours_", StringComparison.Ordinal));
 
     [Theory, MemberData(nameof(CommonScripts))]
     [Long(Tier.Reference)]
-    public void Original(string script) => Check(script, script.StartsWith("new_", StringComparison.Ordinal)
-        ? NewestOriginal.Require() : SharedData.RequireProgram("haproxy"));
+    public void Original(string script)
+    {
+        static bool IsNew(string name) => name.StartsWith("new_", StringComparison.Ordinal);
+        RequireTools();
+        string haproxy = IsNew(script) ? NewestOriginal.Require() : SharedData.RequireProgram("haproxy");
+        runs.Require(haproxy, Common.Where(s => IsNew(s) == IsNew(script)), script, s => Difference(s, haproxy));
+    }
 
-    private static void Check(string script, string haproxy)
+    private static void RequireTools()
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "a network of its own needs root");
         foreach (string needed in (string[])["unshare", "curl", "openssl", "socat", "python3", "prlimit", "setpriv"])
         {
             _ = SharedData.RequireProgram(needed);
         }
+    }
 
-        var start = new ProcessStartInfo(Path.Combine(Folder, "run.sh"), [script])
+    private static string Difference(string script, string haproxy)
+    {
+        var start = new ProcessStartInfo(Files["run"], [script])
         {
             RedirectStandardOutput = true, RedirectStandardError = true, Environment = { ["HAPROXY"] = haproxy },
         };
@@ -59,8 +64,8 @@ public sealed class ScriptTests
         string said = p.StandardOutput.ReadToEnd();
         p.WaitForExit();
         string expected = string.Concat(
-            File.ReadLines(Path.Combine(Folder, script + ".sh")).Where(static l => l.StartsWith("#> ")).Select(
+            File.ReadLines(Files[script]).Where(static l => l.StartsWith("#> ")).Select(
                 static l => l[3..] + "\n"));
-        Assert.True(said == expected, $"expected:\n{expected}\nsaid:\n{said}\n{errors.Result}");
+        return said == expected ? "" : $"expected:\n{expected}\nsaid:\n{said}\n{errors.Result}";
     }
 }

@@ -1,6 +1,4 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Text.RegularExpressions;
 using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Vtc;
@@ -9,40 +7,35 @@ namespace Buoy.Balancer.Tests.Vtc;
 /// The programs of tests/vtc under Debian's varnishtest, with ours and with the original: a program that the original
 /// does not pass says nothing about ours. By hand: tests/vtc/run.sh.
 /// </summary>
-public sealed class VtcTests(VtcRuns runs) : IClassFixture<VtcRuns>
+public sealed class VtcTests(SideBySide runs) : IClassFixture<SideBySide>
 {
-    public static TheoryData<string> Programs => [.. Directory.GetFiles(VtcRuns.Folder, "*.vtc")
-        .Select(f => Path.GetFileNameWithoutExtension(f)).Order(StringComparer.Ordinal)];
+    private static readonly CaseFiles Files = new("vtc", ".vtc");
+
+    public static TheoryData<string> Programs => Files.Rows;
+
+    public static TheoryData<string> Names => [.. Files.Names];
 
     [Theory, MemberData(nameof(Programs))]
-    public void Ours(string program) => runs.Require(ours: true, program);
+    public void Ours(string program) =>
+        Require($"ours {Files.IsRealTime(program)}", Files.InTierOf(program), program, VtcRuns.Ours());
 
-    [Theory, MemberData(nameof(Programs))]
+    [Theory, MemberData(nameof(Names))]
     [Long(Tier.Reference)]
-    public void Original(string program) => runs.Require(ours: false, program);
-}
+    public void Original(string program) =>
+        Require("haproxy", Files.Names, program, SharedData.RequireProgram("haproxy"));
 
-/// <summary>All programs, run once for each balancer, two at a time.</summary>
-public sealed partial class VtcRuns
-{
-    /// <summary>Seconds that one program may take.</summary>
-    private const int Limit = 30;
-
-    private readonly ConcurrentDictionary<bool, Lazy<Dictionary<string, string>>> _results = new();
-
-    public static string Folder { get; } = Path.Combine(SharedData.Repository, "tests", "vtc");
-
-    /// <summary>
-    /// Fails with the program's log where it did not pass; a program that skipped itself did not pass either.
-    /// </summary>
-    public void Require(bool ours, string program)
+    private void Require(string group, IEnumerable<string> programs, string program, string balancer)
     {
         string driver = SharedData.RequireProgram("varnishtest");
-        string balancer = ours ? Ours() : SharedData.RequireProgram("haproxy");
-        var all = _results.GetOrAdd(ours, _ => new(() => RunAll(driver, balancer))).Value;
-        Assert.True(all.TryGetValue(program, out string? said), $"{program} was not run");
-        Assert.True(said == "passed", said);
+        runs.Require(group, programs, program, name => VtcRuns.Run(driver, balancer, Files[name]));
     }
+}
+
+/// <summary>Runs programs of varnishtest.</summary>
+internal static class VtcRuns
+{
+    /// <summary>Seconds that one program may take. varnishtest waits half of it for a message.</summary>
+    private const int Limit = 100;
 
     /// <summary>BUOY_PROGRAM; else the native program, where no source is newer; else what the build made.</summary>
     internal static string Ours()
@@ -66,22 +59,23 @@ public sealed partial class VtcRuns
         return built;
     }
 
-    private static Dictionary<string, string> RunAll(string driver, string balancer)
+    /// <summary>The program's log where it did not pass; a program that skipped itself did not pass either.</summary>
+    internal static string Run(string driver, string balancer, string program)
     {
         string folder = Directory.CreateTempSubdirectory("vtc").FullName; // short: a socket's path ends at 107 bytes
         string link = Path.Combine(folder, "haproxy");
         File.CreateSymbolicLink(link, balancer);
-        var results = new Dictionary<string, string>();
         try
         {
-            var log = Run(driver, link, folder, Directory.GetFiles(Folder, "*.vtc"));
-            foreach (Match m in Result().Matches(log))
+            string log = Log(driver, link, folder, program);
+            if (log.Contains($"#    top  TEST {program} passed", StringComparison.Ordinal))
             {
-                results[Path.GetFileNameWithoutExtension(m.Groups[1].Value)] =
-                    m.Groups[2].Value == "passed" ? "passed" : About(log, m.Groups[1].Value) + m.Value;
+                return "";
             }
 
-            return results;
+            // Reports are cut, so what failed comes first.
+            var errors = log.Split('\n').Where(static line => line.StartsWith("----", StringComparison.Ordinal));
+            return string.Join('\n', [$"{program} did not pass", .. errors, log]);
         }
         finally
         {
@@ -89,10 +83,9 @@ public sealed partial class VtcRuns
         }
     }
 
-    private static string Run(string driver, string balancer, string folder, string[] programs)
+    private static string Log(string driver, string balancer, string folder, string program)
     {
-        var start = new ProcessStartInfo(
-            "env", ["--default-signal=INT,TERM", driver, "-k", "-j", "2", "-t", $"{Limit}", .. programs])
+        var start = new ProcessStartInfo("env", ["--default-signal=INT,TERM", driver, "-t", $"{Limit}", program])
         {
             RedirectStandardOutput = true, RedirectStandardError = true,
         };
@@ -105,19 +98,4 @@ public sealed partial class VtcRuns
         process.WaitForExit();
         return log + error.Result;
     }
-
-    /// <summary>The part of the log that is about this program.</summary>
-    private static string About(string log, string program)
-    {
-        int from = log.IndexOf($"TEST {program} starting", StringComparison.Ordinal);
-        int to = from < 0 ? -1 : log.IndexOf("#    top  TEST", from, StringComparison.Ordinal);
-        string about = from < 0 ? "" : log[from..(to < 0 ? log.Length : to)];
-
-        // Reports are cut, so what failed comes first.
-        var errors = about.Split('\n').Where(static line => line.StartsWith("----", StringComparison.Ordinal));
-        return string.Join('\n', errors.Append(about));
-    }
-
-    [GeneratedRegex(@"^#    top  TEST (\S+) (passed|FAILED|skipped).*$", RegexOptions.Multiline)]
-    private static partial Regex Result();
 }

@@ -1,0 +1,24 @@
+namespace Buoy.Balancer.Tests;
+
+/// <summary>
+/// The files of one directory as rows of a theory. A file with a line <c># RealTime: REASON</c> is of that tier when
+/// Buoy runs it.
+/// </summary>
+internal sealed class CaseFiles(string directory, string extension, params string[] except)
+{
+    private readonly string _directory = Path.Combine(SharedData.Repository, "tests", directory);
+
+    public IEnumerable<string> Names => Directory.GetFiles(_directory, "*" + extension)
+        .Select(f => Path.GetFileNameWithoutExtension(f)).Except(except).Order(StringComparer.Ordinal);
+
+    /// <summary>All files, each with its tier.</summary>
+    public TheoryData<string> Rows => [.. Names.Select(name => IsRealTime(name)
+        ? new TheoryDataRow<string>(name).WithTrait(LongAttribute.Trait, "realtime") : new(name))];
+
+    public string this[string name] => Path.Combine(_directory, name + extension);
+
+    public bool IsRealTime(string name) =>
+        File.ReadLines(this[name]).Any(line => line.StartsWith("# RealTime: ", StringComparison.Ordinal));
+
+    public IEnumerable<string> InTierOf(string name) => Names.Where(other => IsRealTime(other) == IsRealTime(name));
+}
