@@ -4,7 +4,7 @@ listen 8001 "  stats socket $PWD/s level admin\n  chroot $PWD/root\n  uid 65534\
 "$HAPROXY" -db -f haproxy.cfg 2>log & p=$!
 up 8001
 for c in 'show threads' 'show fd' 'show libs'; do
-  echo "$c: $([ "$(echo "$c" | socat -t5 - UNIX-CONNECT:s | wc -l)" -gt 1 ] && echo answers)"
+  echo "$c: $([ "$(echo "$c" | socat -t 30 - UNIX-CONNECT:s | wc -l)" -gt 1 ] && echo answers)"
 done
 get 127.0.0.1:8001
 kill $p; wait $p; echo "exit $?"

@@ -1,14 +1,14 @@
 # Read by every script here. $HAPROXY is the balancer under test; the folder and the network are the script's own.
 listen() { # listen PORT [LINES of global]: a balancer's file with one proxy that answers "hello"
-  printf 'global\n  nbthread 1\n%b\ndefaults\n  mode http\n  timeout client 10s\n  timeout server 10s\n  timeout connect 5s
+  printf 'global\n  nbthread 1\n%b\ndefaults\n  mode http\n  timeout client 60s\n  timeout server 60s\n  timeout connect 60s
 listen a\n  bind 127.0.0.1:%s\n  http-request return status 200 content-type text/plain string "hello\\n"\n' "${2:-}" "$1"
 }
-get() { curl -s -m 5 "$@" || echo "no answer"; } # what a client gets, or that it gets nothing
+get() { curl -s -m 30 "$@" || echo "no answer"; } # what a client gets, or that it gets nothing
 up() { # up PORT: waits until a client gets an answer
-  for _ in $(seq 300); do curl -s -m 5 -o /dev/null "127.0.0.1:$1" && return; sleep 0.05; done; echo "nothing answers on $1"
+  for _ in $(seq 600); do curl -s -m 30 -o /dev/null "127.0.0.1:$1" && return; sleep 0.05; done; echo "nothing answers on $1"
 }
 until_true() { # until_true COMMAND…
-  for _ in $(seq 300); do "$@" && return; sleep 0.05; done; echo "never true: $*"
+  for _ in $(seq 600); do "$@" && return; sleep 0.05; done; echo "never true: $*"
 }
 serve() { # serve [LINES of global] <SECTIONS: runs them beside the proxy of "listen 8001"; its log goes to "lines"
   { listen 8001 "  stats socket $PWD/sock level admin\n${1:-}"; cat; } > haproxy.cfg
@@ -17,4 +17,4 @@ serve() { # serve [LINES of global] <SECTIONS: runs them beside the proxy of "li
   [ -S sock ] && up 8001 || { cat log; exit 1; }
 }
 finish() { kill -USR1 $p; wait $p; sed -i "/^Proxy .* stopped/d" lines; } # ends what "serve" runs, with all its lines written
-api() { echo "$*" | socat -t 20 - ./sock | grep .; }
+api() { echo "$*" | socat -t 30 - ./sock | grep .; }

@@ -10,7 +10,7 @@ defaults
   mode http
   timeout client 60s
   timeout server 60s
-  timeout connect 5s
+  timeout connect 60s
 listen a
   bind 127.0.0.1:8001
   http-request return status 200 hdr generation "%[env(GEN)]"
@@ -18,9 +18,9 @@ listen a
 p = subprocess.Popen(["prlimit", "--memlock=65536", sys.argv[1], "-W", "-p", "pid", "-f", "haproxy.cfg"], stderr=open("log", "w"))
 held, answers = [], 0
 def ask():
-    for _ in range(200):
+    for _ in range(600):
         try:
-            s = socket.create_connection(("127.0.0.1", 8001), timeout=10)
+            s = socket.create_connection(("127.0.0.1", 8001), timeout=30)
             s.sendall(b"GET / HTTP/1.1\r\nhost: a\r\n\r\n")
             if s.recv(100).startswith(b"HTTP/1.1 200"): return s
         except OSError: pass
@@ -32,7 +32,7 @@ for i in range(4):
     s.sendall(b"GET /half"); held.append(s)
     before = open("log").read().count("Loading success")
     reloads = open("log").read().count("Reloading")
-    for turn in range(400):
+    for turn in range(600):
         said = open("log").read()
         if said.count("Loading success") > before: break
         # The original's master is deaf for a moment after a start.

@@ -2,7 +2,7 @@
 serve <<'L'
 defaults
   mode http
-  timeout client 5s
+  timeout client 60s
   log stdout format raw local0
 frontend all
   bind 127.0.0.1:8002

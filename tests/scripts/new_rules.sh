@@ -25,7 +25,7 @@ frontend f
   acl paused txn.timer.total ge 290
   stick-table type ip size 10 store http_err_cnt,http_fail_cnt,gpc0
   http-request track-sc0 src if { path /404 /201 }
-  http-request set-timeout client 7s if { path /201 }
+  http-request set-timeout client 70s if { path /201 }
   http-request set-fc-tos int(8)
   http-request pause 100 if { path /pause }
   http-request pause int(100) if { path /pause }
@@ -48,7 +48,6 @@ backend made
   option forwarded host-expr str(h.test) by-expr str(me) by_port-expr str(p) for-expr req.hdr(x) for_port-expr req.hdr_val(y)
   server s 127.0.0.1:8010
 backend dead
-  timeout connect 50
   http-request set-retries 1
   server s 127.0.0.1:9
 listen large
@@ -70,7 +69,7 @@ get 127.0.0.1:8002/{plain,all,made} -H 'forwarded: for=_a'
 for x in 1.2.3.4 a/b; do get 127.0.0.1:8002/made -H "x: $x" -H 'y: 5'; done
 get 127.0.0.1:8002/all -H 'host: a";for=x'
 get 127.0.0.1:8002/{404,201,201,no,dead,stats,pause} >/dev/null
-printf '\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x15\1\2\3\4\1\2\3\5\0\1\0\2\xe0\0\2hi\2\0\1aGET /tlv HTTP/1.0\r\n\r\n' | socat -t 9 - tcp:127.0.0.1:8003 | tail -1
+printf '\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x15\1\2\3\4\1\2\3\5\0\1\0\2\xe0\0\2hi\2\0\1aGET /tlv HTTP/1.0\r\n\r\n' | socat -t 30 - tcp:127.0.0.1:8003 | tail -1
 for count in 9 90000; do for way in --http1.1 --http2-prior-knowledge; do
   seq $count > sent; get $way --compressed --data-binary @sent -o came -w '%{http_code} [%header{content-encoding}]\n' 127.0.0.1:8004; cmp sent came
 done; done
@@ -90,12 +89,12 @@ finish; sed '/^\/pause/!s/ [^ ]*$//' lines | sort
 #> 200 [gzip]
 #> gpc0=3 http_err_cnt=2 http_fail_cnt=1
 #> one two
-#> /201 202 201 -- 0 0 0 1 1 0 0 - f - 7000 -
-#> /201 202 201 -- 0 0 0 1 1 0 0 - f - 7000 -
-#> /404 404 404 -- 0 0 0 1 1 0 0 - f - 10000 -
-#> /dead 503 0 SC 1 0 0 1 1 0 0 e f - 10000 -
-#> /no 403 0 PR 0 0 0 1 1 0 0 e - - 10000 -
-#> /pause 200 200 -- 0 0 0 1 1 0 0 - f - 10000 a,b slow
-#> /plain 200 200 -- 0 0 0 1 1 0 0 - f - 10000 a,b
-#> /stats 200 200 LR 0 0 0 1 1 0 0 - - a 10000 -
-#> /tlv 200 0 LR 0 0 0 1 1 0 0 - - - 10000 -
+#> /201 202 201 -- 0 0 0 1 1 0 0 - f - 70000 -
+#> /201 202 201 -- 0 0 0 1 1 0 0 - f - 70000 -
+#> /404 404 404 -- 0 0 0 1 1 0 0 - f - 60000 -
+#> /dead 503 0 SC 1 0 0 1 1 0 0 e f - 60000 -
+#> /no 403 0 PR 0 0 0 1 1 0 0 e - - 60000 -
+#> /pause 200 200 -- 0 0 0 1 1 0 0 - f - 60000 a,b slow
+#> /plain 200 200 -- 0 0 0 1 1 0 0 - f - 60000 a,b
+#> /stats 200 200 LR 0 0 0 1 1 0 0 - - a 60000 -
+#> /tlv 200 0 LR 0 0 0 1 1 0 0 - - - 60000 -

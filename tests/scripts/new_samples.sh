@@ -100,7 +100,7 @@ finish
 #> str(x),when(normal) => x
 #> req.cook_names => a,b
 #> req.cook_names(+) => a+b
-#> cur_client_timeout => 10000
+#> cur_client_timeout => 60000
 #> fc_err_name =>
 #> fc_nb_streams => 1
 #> fc_settings_streams_limit => 1

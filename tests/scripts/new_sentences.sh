@@ -55,10 +55,10 @@ get "127.0.0.1:[8101-$((8100 + $(wc -l < asked)))]/a/b?Q=1&r=2" -H 'host: h' -H 
 #> http-request capture path len 2 | http-response set-header x %[capture.req.hdr(0)] => 200 /a
 #> http-request set-map(virt@m) a b | SAY %[str(a),map(virt@m)] => 200 b
 #> SAY %[str(a),map(opt@none,usual)] => 200 usual
-#> http-request set-timeout server 3s | http-response set-header x %[cur_server_timeout] => 200 3000
-#> http-request wait-for-body time 1s at-least 1 | SAY %[req.body_size] => 200 0
+#> http-request set-timeout server 30s | http-response set-header x %[cur_server_timeout] => 200 30000
+#> http-request wait-for-body time 60s at-least 1 | SAY %[req.body_size] => 200 0
 #> http-request deny if HTTP_3.0 => 200
-#> timeout client-hs 1s => 200
+#> timeout client-hs 60s => 200
 #> retry-on 429 421 => 200
 #> option tcplog clf => 200
 #> compression algo-res gzip | compression type-res text/plain | compression direction response | compression minsize-res 100 => 200

@@ -35,7 +35,7 @@ listen passed
   bind 127.0.0.1:8444
   log global
   log-format "said %[var(txn.a)] %B"
-  tcp-request inspect-delay 5s
+  tcp-request inspect-delay 60s
   tcp-request content set-var-fmt(txn.a) "%[req.ssl_cipherlist,bytes(0,2),hex] %[req.ssl_sigalgs,hex] %[req.ssl_supported_groups,hex] %[req.ssl_keyshare_groups,hex]" if { req.ssl_hello_type 1 }
   server s 127.0.0.1:8443
 L

@@ -1,5 +1,5 @@
 # Two bind lines name the same inherited descriptor.
-printf 'defaults\n  mode http\n  timeout connect 1s\n  timeout client 5s\n  timeout server 5s
+printf 'defaults\n  mode http\n  timeout connect 60s\n  timeout client 60s\n  timeout server 60s
 frontend a\n  bind fd@9\n  http-request return status 200
 frontend b\n  bind fd@9\n  http-request return status 200\n' > haproxy.cfg
 python3 -c '

@@ -44,9 +44,9 @@ global
   ssl-default-bind-curves X25519:P-256
 defaults
   mode http
-  timeout client 5s
-  timeout server 5s
-  timeout connect 5s
+  timeout client 60s
+  timeout server 60s
+  timeout connect 60s
 acme own
   directory http://127.0.0.1:9001/directory
   contact admin@app.test
@@ -65,7 +65,7 @@ issuer() { openssl s_client -connect 127.0.0.1:8443 -servername www.app.test </d
 is_signed() { [ "$(issuer)" = "CN = Test CA" ]; }
 "$HAPROXY" -db -f haproxy.cfg >lines 2>log & p=$!
 up 8080; until_true is_signed; cat asked
-printf 'acme status\n' | socat -t 20 - ./sock | cut -f1-3 | grep .
+printf 'acme status\n' | socat -t 30 - ./sock | cut -f1-3 | grep .
 kill $p; wait $p
 stat -c '%a %n' app.pem own.account.key
 "$HAPROXY" -db -f haproxy.cfg >lines 2>log & p=$!

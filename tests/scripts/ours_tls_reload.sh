@@ -1,4 +1,5 @@
 # A reload ends no client's TLS session: the next worker has the former one's ticket keys. A balancer without TLS loads no OpenSSL.
+# RealTime: the new worker waits only 1 s for the ticket keys of the previous one.
 . "$0/tls_lib.sh"
 certificate one ec /CN=one
 listen 8001 '  ssl-default-bind-curves X25519:P-256' > haproxy.cfg

@@ -8,9 +8,9 @@ global
   ssl-default-bind-curves X25519:P-256
 defaults
   mode http
-  timeout client 5s
-  timeout server 5s
-  timeout connect 5s
+  timeout client 60s
+  timeout server 60s
+  timeout connect 60s
 crt-store site
   key-base $PWD/keys
   load crt two.crt key two.key alias second

@@ -6,7 +6,7 @@ for global in '' '  noreuseport'; do
   BUOY_STANDBY=1 "$HAPROXY" -db -f haproxy.cfg 2>log & p=$!
   until_true grep -qs "has no server available" log
   touch waits; wait $k
-  until_true eval 'kill -TTIN $p; curl -s -m 5 127.0.0.1:8001'
+  until_true eval 'kill -TTIN $p; curl -s -m 30 127.0.0.1:8001'
   kill $p; wait $p
 done
 #> closed

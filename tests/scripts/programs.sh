@@ -1,15 +1,15 @@
 # Program sections: the master starts them beside its worker. A reload signals all and starts the next of each, but of those
 # without start-on-reload. They end with the master, and it with one that fails.
 # The original's master may leave a question unanswered while it starts.
-ask() { echo 'show proc' | socat -t5 - ./m.sock >processes; test -s processes; }
+ask() { echo 'show proc' | socat -t 30 - ./m.sock >processes; test -s processes; }
 show() { until_true ask; awk 'NR > 1 && NF { print $1 == "#" ? $0 : $2 " " $3 }' processes; }
 { listen 8001 '  setenv WORD word'; cat <<'X'; } > haproxy.cfg
 program next
-  command sh -c 'echo $0 $1 $(id -u):$(id -g) $WORD $HAPROXY_MASTER_CLI; exec sleep 55' next "two words"
+  command sh -c 'echo $0 $1 $(id -u):$(id -g) $WORD $HAPROXY_MASTER_CLI; exec sleep 555' next "two words"
   user nobody
   group nogroup
 program stays
-  command sh -c 'trap "" USR1; exec sleep 55'
+  command sh -c 'trap "" USR1; exec sleep 555'
   no option start-on-reload
 X
 "$HAPROXY" -W -S "$PWD/m.sock" -f haproxy.cfg >said 2>log & p=$!

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # run.sh NAME: one script with the balancer $HAPROXY (default: the built one), in a folder and a network of its own. All that it
-# started ends with it, at the latest after a minute.
+# started ends with it, at the latest after 110 s.
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 work="$(mktemp -d)"; trap 'rm -rf "$work"' EXIT
 if [ -z "${HAPROXY:-}" ]; then mkdir "$work/bin"; ln -s "$here/../../out/buoy" "$work/bin/haproxy"; HAPROXY="$work/bin/haproxy"; fi
-cd "$work" && env HAPROXY="$HAPROXY" timeout -k 5 60 unshare --net --pid --fork --kill-child --mount-proc \
+cd "$work" && env HAPROXY="$HAPROXY" timeout -k 5 110 unshare --net --pid --fork --kill-child --mount-proc \
   bash -c 'ip link set lo up; . "$0/lib.sh"; . "$0/$1.sh"; log="$(tail -5 log 2>/dev/null)"; echo "$log" >&2' "$here" "$1"

@@ -1,5 +1,6 @@
 # Signals that operators and other programs send by habit end no connection: USR2 (reload), ALRM, and TTOU and TTIN, by
 # which a younger process asks an older one for its addresses.
+# RealTime: when a stalled process is continued, the kernel discards a pending TTOU or TTIN.
 listen 8001 > haproxy.cfg
 "$HAPROXY" -db -f haproxy.cfg 2>log & p=$!
 up 8001

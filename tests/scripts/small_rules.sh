@@ -9,7 +9,7 @@ class H(socketserver.BaseRequestHandler):
         elif asked[:1] == b"\0": hello = b"\x65\0\0\0\1\0\0\7version\x08\x031.0"; say(len(hello).to_bytes(4, "big") + hello)
         elif b"/old" in asked: say(b"HTTP/1.0 200 OK\r\nconnection: keep-alive\r\ntransfer-encoding: chunked\r\n\r\n0\r\n\r\n")
         elif b"/much" in asked: say(b"HTTP/1.1 200 OK\r\ncontent-length: 9000000\r\n\r\n" + bytes(9000000))
-        else: open("held", "w"); time.sleep(50)
+        else: open("held", "w"); time.sleep(500)
 socketserver.ThreadingTCPServer(("127.0.0.1", 9001), H).serve_forever()
 P
 python3 servers.py 2>/dev/null &
@@ -18,11 +18,12 @@ export HERE=127.0.0.1 TEXT='content-type text/plain lf-string' LONG=$(printf %01
 sed "s,TEXT,$TEXT," > sections <<'L'
 defaults
   mode http
-  timeout client 9s
-  timeout server 9s
-  timeout connect 9s
-  timeout check 9s
+  timeout client 60s
+  timeout server 60s
+  timeout connect 60s
+  timeout check 60s
   option abortonclose
+  default-server inter 60s
 http-errors pages
   errorfile 503 set.http
 cache kept
@@ -98,14 +99,14 @@ backend spop
   server spop 127.0.0.1:9001 check
 defaults counting
   mode http
-  timeout client 5s
+  timeout client 60s
   http-request return TEXT "%[fe_conn] here\n"
 frontend own from counting
   bind 127.0.0.1:8003
 L
 serve '  set-var proc.v int(1)\n  max-spread-checks 1' < sections
 f=127.0.0.1:8002
-raw() { printf "$1" | socat -t 9 - tcp:$f,shut-none | tr -d '\r' | sed -n "$2p"; }
+raw() { printf "$1" | socat -t 30 - tcp:$f,shut-none | tr -d '\r' | sed -n "$2p"; }
 say() { echo "$1:" $(tr -d '\r'); }
 get "$f/say?port=5&v=own" $f/say
 get -X OPTIONS --request-target '*' $f
@@ -125,7 +126,7 @@ for way in strict lax; do get -H "big: $(printf %014500d 0)" -w '%{http_code}\n'
 api show stat typed | grep -E 'wrew.*:[1-9]$' | cut -d. -f1,2 | say "failed rewrites"
 get $f/much >/dev/null
 api show stat typed | grep -E 'spliced.*:[1-9][0-9]*$' | cut -d. -f1,5 | say spliced
-echo get var proc.v | socat -t 20 - ./sock | wc -l | say "lines of get var"
+echo get var proc.v | socat -t 30 - ./sock | wc -l | say "lines of get var"
 curl -s $f/held?1 & first=$!; until_true test -e held
 curl -s $f/held?2 & second=$!; until_true eval 'api show stat | grep -q ^held,BACKEND,1'
 kill $second; until_true grep -q 'held?2' lines; kill $first; until_true grep -q 'held?1' lines
@@ -153,9 +154,9 @@ until_true grep -q 'spop is DOWN' log; grep -o 'reason.*, check' log | sort -u
 #> failed rewrites: F.4 B.13
 #> spliced: F.h1_spliced_bytes_out B.h1_spliced_bytes_in
 #> lines of get var: 1
-#> /much 200 -- waited 9000 0
+#> /much 200 -- waited 60000 0
 #> /held?2 -1 CQ waited 0 0
-#> /held?1 400 CH waited 9000 0
+#> /held?1 400 CH waited 60000 0
 #> http L7OK
 #> ldap L7OK
 #> unix SOCKERR

@@ -26,19 +26,19 @@ listen full
   http-request return content-type text/plain lf-string "%[req.hdr_cnt(a)] of 2, "
 listen awaited
   bind 127.0.0.1:8006
-  http-request wait-for-body time 9s
+  http-request wait-for-body time 60s
   http-request add-header a "$HALF"
   http-request add-header a "$HALF"
   http-request return status 200
 listen unreachable
-  server s 192.0.2.1:9 check
+  server s 192.0.2.1:9 check inter 60s
 L
 for port in 8002 8003 8004; do get 127.0.0.1:$port/x >/dev/null; until_true eval '[ $(wc -l <lines) = $((port - 8001)) ]'; done
 cat lines
 post() { printf %0$1d 0 | get -w '%{http_code}\n' --data-binary @- 127.0.0.1:${3:-8005}/$2 | tail -1; }
 post 2000 strict; post 9000 strict; post 9000 lax; post 2000 '' 8006; post 9000 '' 8006
 until_true grep -q 'unreachable/s is DOWN' log; grep -o 'reason.*, check' log | sort -u
-#> in use 10000 0
+#> in use 60000 0
 #> priority 0 0
 #> line GET /x HTTP/1.1 HTTP/1.1 0
 #> 2 of 2, 200

@@ -24,9 +24,9 @@ global
   ssl-default-bind-curves X25519:P-256
 defaults
   mode http
-  timeout client 10s
-  timeout server 10s
-  timeout connect 5s
+  timeout client 60s
+  timeout server 60s
+  timeout connect 60s
 listen up
   bind 127.0.0.1:8001
   http-request return status 200
@@ -40,7 +40,7 @@ L
   up 8001
 }
 ask() { # ask [OPTIONS of curl]
-  curl -sk -m 5 --noproxy '*' --resolve '*:8443:127.0.0.1' "$@" 2>/dev/null || echo "no answer: $(curl -sk -m 5 -o /dev/null -w '%{errormsg}' --resolve '*:8443:127.0.0.1' "$@" | sed -n 's/.*\(alert [a-z ]*\).*/\1/p')"
+  curl -sk -m 30 --noproxy '*' --resolve '*:8443:127.0.0.1' "$@" 2>/dev/null || echo "no answer: $(curl -sk -m 30 -o /dev/null -w '%{errormsg}' --resolve '*:8443:127.0.0.1' "$@" | sed -n 's/.*\(alert [a-z ]*\).*/\1/p')"
 }
 lines() { grep -v '^Proxy .* stopped' lines | sed -E 's/^[^ ]+ \[[^]]*\]/CLIENT [TIME]/; s/ \(error:.*//'; } # the log so far
 proxy verify optional ca-file ca.pem

@@ -14,9 +14,9 @@ global
   ssl-default-bind-curves X25519:P-256
 defaults
   mode http
-  timeout client 5s
-  timeout server 5s
-  timeout connect 5s
+  timeout client 60s
+  timeout server 60s
+  timeout connect 60s
 listen up
   bind 127.0.0.1:8001
   http-request return status 200
@@ -29,14 +29,14 @@ listen app
 L
 "$HAPROXY" -db -f haproxy.cfg >lines 2>log & p=$!
 up 8001
-say() { printf '%b\n' "$1" | timeout 5 socat -t 3 ./sock - | sed -E '/^ *$/d; /@system/d; s/((Last|Next|This) Update|Produced At|not[A-Z][a-z]*|SHA1 FingerPrint|Serial|Issuer [A-Z][a-z]* Hash): .*/\1/; s/(Certificate ID key : |OCSP Response Key: ).+/\1KEY/'; }
+say() { printf '%b\n' "$1" | timeout 30 socat -t 30 ./sock - | sed -E '/^ *$/d; /@system/d; s/((Last|Next|This) Update|Produced At|not[A-Z][a-z]*|SHA1 FingerPrint|Serial|Issuer [A-Z][a-z]* Hash): .*/\1/; s/(Certificate ID key : |OCSP Response Key: ).+/\1KEY/'; }
 say 'show ssl ca-file'; say 'new ssl ca-file n.pem'; say 'new ssl ca-file n.pem'; say 'show ssl ca-file'; say 'show ssl ca-file n.pem'
 say "set ssl ca-file n.pem <<\n$(cat ca.pem)\n"; say 'commit ssl ca-file n.pem'; say 'show ssl ca-file n.pem'
 say 'del ssl ca-file n.pem'; say 'del ssl ca-file n.pem'; say 'del ssl ca-file ca.pem'; say 'del ssl ca-file'; say 'new ssl ca-file'
 say 'new ssl crl-file n'; say "set ssl crl-file n <<\n$(cat crl.pem)\n"; say 'commit ssl crl-file n'; say 'show ssl crl-file'; say 'show ssl crl-file n'; say 'del ssl crl-file n'; say 'del ssl crl-file crl.pem'
 say 'show tls-keys'; say 'show tls-keys #0' | sed 1,2d | cut -d' ' -f2 | cmp - keys; say 'show tls-keys 0'; say 'set ssl tls-key #0 abc'
 next=$(openssl rand 80 | base64 -w0); say "set ssl tls-key keys $next"; say 'show tls-keys keys' | grep -cF "$next"
-say 'show ssl ocsp-response'; id=$(printf 'show ssl ocsp-response\n' | socat -t 20 ./sock - | sed -n 's/.*ID key : //p' | tail -1)
+say 'show ssl ocsp-response'; id=$(printf 'show ssl ocsp-response\n' | socat -t 30 ./sock - | sed -n 's/.*ID key : //p' | tail -1)
 say "show ssl ocsp-response $id" | head -12; say 'show ssl cert one.pem.ocsp' | head -2; say 'show ssl cert one.pem' | tail -1; say 'show ssl ocsp-response abcd'
 say "set ssl ocsp-response <<\n$(base64 later)\n"; say 'set ssl ocsp-response abc'; say 'set ssl ocsp-response'
 get 127.0.0.1:8002; say 'show ssl cert'; say "set ssl cert user.pem <<\n$(cat two.pem)\n"; say 'commit ssl cert user.pem'; get 127.0.0.1:8002

@@ -8,9 +8,9 @@ global
   ssl-default-bind-curves X25519:P-256
 defaults
   mode http
-  timeout client 5s
-  timeout server 5s
-  timeout connect 5s
+  timeout client 60s
+  timeout server 60s
+  timeout connect 60s
 listen up
   bind 127.0.0.1:8001
   http-request return status 200

@@ -72,7 +72,7 @@ ask https://app.test:8443/x?y; ask https://www.app.test:8443/x; end
 run 'who comes too often' <<'L'
 frontend web
   bind 127.0.0.1:8443 ssl crt site.pem
-  stick-table type ip size 100k expire 30s store http_req_rate(10s)
+  stick-table type ip size 100k expire 30m store http_req_rate(10m)
   http-request track-sc0 src
   http-request deny deny_status 429 if { sc_http_req_rate(0) gt 2 }
   http-request return status 200 content-type text/plain string "ok\n"

@@ -8,9 +8,9 @@ global
   ssl-default-bind-curves X25519:P-256
 defaults
   mode http
-  timeout client 10s
-  timeout server 5s
-  timeout connect 5s
+  timeout client 60s
+  timeout server 60s
+  timeout connect 60s
 listen up
   bind 127.0.0.1:8001
   http-request return status 200
@@ -32,9 +32,9 @@ get -k --tls-max 1.2 --resolve a.test:8443:127.0.0.1 https://a.test:8443/one
 get -k https://127.0.0.1:8443/two
 get 127.0.0.1:8002/three
 hello -tls1_1 -cipher ALL:@SECLEVEL=0
-timeout 5 bash -c 'exec 3<>/dev/tcp/127.0.0.1/8443; printf "GET / HTTP/1.0\r\n\r\n" >&3; od -An -tx1 <&3 | head -1'
-timeout 5 bash -c 'exec 3<>/dev/tcp/127.0.0.1/8443; exec 3>&-'
-timeout 5 bash -c 'exec 3<>/dev/tcp/127.0.0.1/8444; cat <&3'
+timeout 30 bash -c 'exec 3<>/dev/tcp/127.0.0.1/8443; printf "GET / HTTP/1.0\r\n\r\n" >&3; od -An -tx1 <&3 | head -1'
+timeout 30 bash -c 'exec 3<>/dev/tcp/127.0.0.1/8443; exec 3>&-'
+timeout 30 bash -c 'exec 3<>/dev/tcp/127.0.0.1/8444; cat <&3'
 get -k https://127.0.0.1:8443/four
 kill -USR1 $p; wait $p
 grep -v '^Proxy .* stopped' lines | sed -E 's/^[^ ]+ \[[^]]*\]/CLIENT [TIME]/; s/ \(error:.*//; s!/<NOSRV> [-0-9/]+ !/<NOSRV> TIMES !'

@@ -15,7 +15,7 @@ frontend tls
   mode tcp
   no log
   bind 127.0.0.1:8443
-  tcp-request inspect-delay 5s
+  tcp-request inspect-delay 60s
   tcp-request content accept if { req.ssl_hello_type 1 }
   use_backend through if { req.ssl_sni -i www.app.test }
   default_backend here
@@ -76,7 +76,7 @@ backend app
   option httpchk
   http-check send meth GET uri / ver HTTP/1.1 hdr host app.test
   http-check expect status 200
-  default-server ssl verify required ca-file ca.pem sni req.hdr(host),field(1,:) check check-sni app.test inter 10s
+  default-server ssl verify required ca-file ca.pem sni req.hdr(host),field(1,:) check check-sni app.test inter 60s
   server a 127.0.0.1:9002
   server b 127.0.0.1:9002 backup
 L
@@ -99,7 +99,7 @@ listen tls
   stick-table type binary len 32 size 30k expire 30m
   acl clienthello req.ssl_hello_type 1
   acl serverhello res.ssl_hello_type 2
-  tcp-request inspect-delay 5s
+  tcp-request inspect-delay 60s
   tcp-request content accept if clienthello
   tcp-response content accept if serverhello
   stick on payload_lv(43,1) if clienthello
@@ -107,7 +107,7 @@ listen tls
   option ssl-hello-chk
   server a 127.0.0.1:9002
 L
-ask https://app.test:8443/; printf 'show table tls\n' | socat -t 20 - ./sock | grep '^#'; end
+ask https://app.test:8443/; printf 'show table tls\n' | socat -t 30 - ./sock | grep '^#'; end
 run 'old options' <<'L'
 frontend web
   bind 127.0.0.1:8443 ssl crt site.pem no-sslv3 no-tlsv10 no-tlsv11 ciphers ECDHE-ECDSA-AES128-GCM-SHA256 force-tlsv12

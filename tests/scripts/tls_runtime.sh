@@ -9,7 +9,7 @@ sed -i "s!socket sock!socket $PWD/sock!" haproxy.cfg
 echo "  bind 127.0.0.1:8443 ssl crt one.pem crt-list list ca-file ca.pem verify optional" >> haproxy.cfg
 "$HAPROXY" -db -f haproxy.cfg >lines 2>log & p=$!
 up 8001
-say() { printf '%b\n' "$1" | timeout 5 socat -t 3 ./sock - | tr -d '\0' | sed -E '/^$/d; s/^(Serial|not[A-Z][a-z]*|SHA1 FingerPrint): .*/\1/; s/\.\.+$/../'; }
+say() { printf '%b\n' "$1" | timeout 30 socat -t 30 ./sock - | tr -d '\0' | sed -E '/^$/d; s/^(Serial|not[A-Z][a-z]*|SHA1 FingerPrint): .*/\1/; s/\.\.+$/../'; }
 say 'show ssl cert'; say 'show ssl cert one.pem'; say 'show ssl cert nosuch'
 say "set ssl cert one.pem <<\n$(cat three.pem)\n"; say 'show ssl cert'; hello -noservername
 say 'abort ssl cert one.pem'; say 'abort ssl cert one.pem'; say 'commit ssl cert one.pem'

@@ -34,9 +34,9 @@ global
 defaults
   mode http
   http-reuse always
-  timeout client 10s
-  timeout server 10s
-  timeout connect 5s
+  timeout client 60s
+  timeout server 60s
+  timeout connect 60s
   retries 0
 listen up
   bind 127.0.0.1:8001

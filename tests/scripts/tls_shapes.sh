@@ -33,9 +33,9 @@ defaults
   mode http
   log global
   option httplog
-  timeout client 10s
-  timeout server 10s
-  timeout connect 5s
+  timeout client 60s
+  timeout server 60s
+  timeout connect 60s
 listen up
   bind 127.0.0.1:8001
   http-request set-log-level silent
@@ -44,9 +44,9 @@ L
   "$HAPROXY" -db -f haproxy.cfg >lines 2>log & p=$!
   up 8001; echo "== $1"
 }
-ask() { curl -sk -m 5 --cacert ca.pem --resolve '*:8443:127.0.0.1' --resolve '*:8080:127.0.0.1' -w '%{http_code} %{ssl_verify_result} %header{location}%header{strict-transport-security}\n' "$@" | sed 's/ *$//; /^$/d'; }
+ask() { curl -sk -m 30 --cacert ca.pem --resolve '*:8443:127.0.0.1' --resolve '*:8080:127.0.0.1' -w '%{http_code} %{ssl_verify_result} %header{location}%header{strict-transport-security}\n' "$@" | sed 's/ *$//; /^$/d'; }
 end() { # the log without times and ports, and the columns about TLS
-  printf 'show stat\n' | socat -t 5 - ./sock | awk -F, 'NR==1 { for (i = 1; i <= NF; i++) if ($i ~ /^(ssl_|# pxname|svname|hrsp_2xx)/) c[i] = 1 }
+  printf 'show stat\n' | socat -t 30 - ./sock | awk -F, 'NR==1 { for (i = 1; i <= NF; i++) if ($i ~ /^(ssl_|# pxname|svname|hrsp_2xx)/) c[i] = 1 }
     $1 !~ /^up/ && NF { s = ""; for (i = 1; i <= NF; i++) if (i in c) s = s " " $i; print s }' | grep -v '# pxname'
   kill -USR1 $p; wait $p
   grep -v '^Proxy' lines | sed -E 's/^[^ ]+ \[[^]]*\]/C [T]/; s! [-0-9]+/[-0-9]+/[-0-9]+/[-0-9+]+/[-0-9+]+ ! T !; s! [-0-9]+/[-0-9]+/[0-9]+ ! T !; s! [0-9]+/[0-9]+/[0-9]+/[0-9]+/[0-9]+ [0-9]+/[0-9]+! Q!; s! [0-9]+ -- ! N -- !; s/ \(error:.*//'

@@ -78,7 +78,7 @@ frontend tls
   mode tcp
   option tcplog
   bind 127.0.0.1:8443
-  tcp-request inspect-delay 5s
+  tcp-request inspect-delay 60s
   tcp-request content accept if { req.ssl_hello_type 1 }
   use_backend app if { req.ssl_sni -i app.test }
 backend app

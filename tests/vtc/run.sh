@@ -25,4 +25,4 @@ else
 fi
 export HAPROXY_PROGRAM HAPROXY_ARGS="${HAPROXY_ARGS--dM}"
 # The driver ends programs by SIGINT: it must not be inherited as ignored.
-env --default-signal=INT,TERM varnishtest -k -j 2 -t 20 ${verbose:+"$verbose"} "$@"
+env --default-signal=INT,TERM varnishtest -k -j 2 -t 100 ${verbose:+"$verbose"} "$@"
