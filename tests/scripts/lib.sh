@@ -18,3 +18,7 @@ serve() { # serve [LINES of global] <SECTIONS: runs them beside the proxy of "li
 }
 finish() { kill -USR1 $p; wait $p; sed -i "/^Proxy .* stopped/d" lines; } # ends what "serve" runs, with all its lines written
 api() { echo "$*" | socat -t 30 - ./sock | grep .; }
+idle() { # waits until all connections are closed and counted: a client has its response before that
+  until_true eval 'api show info | grep -qx "CurrConns: 0"'
+}
+sorted() { LC_ALL=C sort; } # for logs: two threads may write the lines of two clients in either order

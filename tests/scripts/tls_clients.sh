@@ -19,7 +19,6 @@ openssl ca -config ca.conf -gencrl -crldays 30 -cert ca.pem -keyfile ca.pem -out
 proxy() { # proxy VERIFY OPTIONS of bind
   cat > haproxy.cfg <<L
 global
-  nbthread 1 # on two threads the lines of two clients may change places
   log stdout format raw local0
   ssl-default-bind-curves X25519:P-256
 defaults
@@ -42,7 +41,9 @@ L
 ask() { # ask [OPTIONS of curl]
   curl -sk -m 30 --noproxy '*' --resolve '*:8443:127.0.0.1' "$@" 2>/dev/null || echo "no answer: $(curl -sk -m 30 -o /dev/null -w '%{errormsg}' --resolve '*:8443:127.0.0.1' "$@" | sed -n 's/.*\(alert [a-z ]*\).*/\1/p')"
 }
-lines() { grep -v '^Proxy .* stopped' lines | sed -E 's/^[^ ]+ \[[^]]*\]/CLIENT [TIME]/; s/ \(error:.*//'; } # the log so far
+lines() { # the log so far
+  grep -v '^Proxy .* stopped' lines | sed -E 's/^[^ ]+ \[[^]]*\]/CLIENT [TIME]/; s/ \(error:.*//' | sorted
+}
 proxy verify optional ca-file ca.pem
 ask --cert user.pem --http1.1 https://a.test:8443/ | sed -E 's/\|[0-9]+(\|13\|)/|N\1/'
 ask --tls-max 1.2 --http1.1 https://a.test:8443/
@@ -65,16 +66,16 @@ kill -USR1 $p; wait $p
 #> 1,1,a.test,,TLSv1.3,256/256|/C=NL/O=Org/OU=One/OU=Two/CN=user one|user one|Two|Two||Test CA|81AA|1|id-ecPublicKey|ecdsa-with-SHA256|/CN=server|1|40|N|13|96
 #> 1,0,a.test,,TLSv1.2,256/256|||||||||||/CN=server|1||||96
 #> no answer: alert unknown ca
-#> tls~ TLSv1.3 TLS_AES_256_GCM_SHA384 used=1 verify=0 err=0/0/0 resumed=0
+#> CLIENT [TIME] tls/in: SSL client certificate not trusted
+#> CLIENT [TIME] tls/in: SSL client certificate not trusted
 #> tls~ TLSv1.2 ECDHE-ECDSA-AES256-GCM-SHA384 used=0 verify=0 err=0/0/0 resumed=0
-#> CLIENT [TIME] tls/in: SSL client certificate not trusted
-#> CLIENT [TIME] tls/in: SSL client certificate not trusted
+#> tls~ TLSv1.3 TLS_AES_256_GCM_SHA384 used=1 verify=0 err=0/0/0 resumed=0
 #> no answer: alert handshake failure
 #> no answer: alert certificate revoked
-#> CLIENT [TIME] tls/in: SSL handshake failure
-#> CLIENT [TIME] tls/in: SSL handshake failure
 #> CLIENT [TIME] tls/in: SSL client certificate not trusted
 #> CLIENT [TIME] tls/in: SSL client certificate not trusted
+#> CLIENT [TIME] tls/in: SSL handshake failure
+#> CLIENT [TIME] tls/in: SSL handshake failure
 #> /CN=stranger
 #> tls~ TLSv1.3 TLS_AES_256_GCM_SHA384 used=1 verify=21 err=20/0/0 resumed=0
 #> CN=server ECDSA

@@ -3,7 +3,6 @@
 certificate one ec /CN=one
 cat > haproxy.cfg <<'L'
 global
-  nbthread 1 # on two threads the lines of two clients may change places
   log stdout format raw local0
   ssl-default-bind-curves X25519:P-256
 defaults
@@ -26,7 +25,7 @@ for version in --http2 --http1.1 --no-alpn; do
   get -k -w '%{http_version}\n' $version --resolve a.test:8443:127.0.0.1 https://a.test:8443/ https://a.test:8443/
 done
 kill -USR1 $p; wait $p
-grep -v '^Proxy .* stopped' lines
+grep -v '^Proxy .* stopped' lines | sorted
 #> 1 h2 a.test 2
 #> 2
 #> 1 h2 a.test 2
@@ -39,9 +38,9 @@ grep -v '^Proxy .* stopped' lines
 #> 1.1
 #> 1  a.test 1
 #> 1.1
+#> web~ TLSv1.3 HTTP/1.1 200
+#> web~ TLSv1.3 HTTP/1.1 200
+#> web~ TLSv1.3 HTTP/1.1 200
+#> web~ TLSv1.3 HTTP/1.1 200
 #> web~ TLSv1.3 HTTP/2.0 200
 #> web~ TLSv1.3 HTTP/2.0 200
-#> web~ TLSv1.3 HTTP/1.1 200
-#> web~ TLSv1.3 HTTP/1.1 200
-#> web~ TLSv1.3 HTTP/1.1 200
-#> web~ TLSv1.3 HTTP/1.1 200

@@ -127,8 +127,8 @@ kill $server
 #>  grpc a 2 0 0 0
 #>  grpc BACKEND 2 0 0 0
 #>  server FRONTEND 2 0 0 0
-#> C [T] web~ grpc/a T 200 90 - - ---- Q "GET https://app.test:8443/a HTTP/2.0"
 #> C [T] web~ grpc/a T 200 83 - - ---- Q "POST /b HTTP/1.1"
+#> C [T] web~ grpc/a T 200 90 - - ---- Q "GET https://app.test:8443/a HTTP/2.0"
 #> == servers in HTTP/2 over TLS
 #> 2.0 h2
 #> 200 20
@@ -153,16 +153,16 @@ kill $server
 #>  www BACKEND 1 0 0 0
 #>  none BACKEND 0 0 0 0
 #> C [T] web~ app/<NOSRV> T 200 75 - - LR-- Q "GET / HTTP/1.1"
-#> C [T] web~ www/<NOSRV> T 200 75 - - LR-- Q "GET / HTTP/1.1"
 #> C [T] web~ none/<NOSRV> T 404 182 - - PR-- Q "GET / HTTP/1.1"
+#> C [T] web~ www/<NOSRV> T 200 75 - - LR-- Q "GET / HTTP/1.1"
 #> == one name for the site
 #> 301 20 https://www.app.test/x?y
 #> 200 20
 #>  web FRONTEND 1 2 0 0
 #>  app a 1 0 0 0
 #>  app BACKEND 1 0 0 0
-#> C [T] web~ web/<NOSRV> T 301 96 - - LR-- Q "GET /x?y HTTP/1.1"
 #> C [T] web~ app/a T 200 115 - - ---- Q "GET /x HTTP/1.1"
+#> C [T] web~ web/<NOSRV> T 301 96 - - LR-- Q "GET /x?y HTTP/1.1"
 #> == who comes too often
 #> 200 20
 #> ok
@@ -186,9 +186,9 @@ kill $server
 #> 421 20
 #> 000 1
 #>  web FRONTEND 1 2 0 1
+#> C [T] web/1: SSL handshake failure
 #> C [T] web~ web/<NOSRV> T 200 74 - - LR-- Q "GET / HTTP/1.1"
 #> C [T] web~ web/<NOSRV> T 421 214 - - PR-- Q "GET / HTTP/1.1"
-#> C [T] web/1: SSL handshake failure
 #> == pages made smaller
 #> aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa
 #> 200 20
@@ -206,6 +206,6 @@ kill $server
 #>  old BACKEND 1 0 0 0
 #>  two BACKEND 1 0 0 0
 #>  one BACKEND 1 0 0 0
-#> C [T] web~ two/<NOSRV> T 200 75 - - LR-- Q "GET https://app.test:8443/ HTTP/2.0"
-#> C [T] web~ one/<NOSRV> T 200 75 - - LR-- Q "GET / HTTP/1.1"
 #> C [T] web~ old/<NOSRV> T 200 75 - - LR-- Q "GET https://app.test:8443/ HTTP/2.0"
+#> C [T] web~ one/<NOSRV> T 200 75 - - LR-- Q "GET / HTTP/1.1"
+#> C [T] web~ two/<NOSRV> T 200 75 - - LR-- Q "GET https://app.test:8443/ HTTP/2.0"

@@ -134,9 +134,9 @@ kill $server
 #>  web FRONTEND 3 2 0 0
 #>  app a 3 0 0 0
 #>  app BACKEND 3 0 0 0
+#> C [T] web~ app/a T 200 153 - - ---- Q "GET / HTTP/1.1"
 #> C [T] web~ app/a T 200 153 - - ---- Q "GET https://app.test:8443/a HTTP/2.0"
 #> C [T] web~ app/a T 200 153 - - ---- Q "GET https://app.test:8443/b HTTP/2.0"
-#> C [T] web~ app/a T 200 153 - - ---- Q "GET / HTTP/1.1"
 #> == names are looked at first: some pass through, some end here
 #> 200 20
 #> x-from=127.0.0.1
@@ -172,9 +172,9 @@ kill $server
 #>  web FRONTEND 3 3 0 0
 #>  app a 3 0 0 0
 #>  app BACKEND 3 0 0 0
+#> C [T] web~ app/a T 200 193 - - ---- Q "GET / HTTP/1.1"
 #> C [T] web~ app/a T 200 231 - - ---- Q "GET / HTTP/1.1"
 #> C [T] web~ app/a T 200 233 - - ---- Q "GET / HTTP/1.1"
-#> C [T] web~ app/a T 200 193 - - ---- Q "GET / HTTP/1.1"
 #> == a list: one name for members only, HTTP/2 for the rest
 #> app.test user one 1.1
 #> 200 20
@@ -183,10 +183,10 @@ kill $server
 #> 200 18
 #> 000 1
 #>  web FRONTEND 2 2 0 2
-#> C [T] web~ web/<NOSRV> T 200 94 - - LR-- Q "GET / HTTP/1.1"
+#> C [T] web/1: SSL handshake failure
 #> C [T] web/1: SSL handshake failure
 #> C [T] web~ web/<NOSRV> T 200 88 - - LR-- Q "GET https://other.test:8443/ HTTP/2.0"
-#> C [T] web/1: SSL handshake failure
+#> C [T] web~ web/<NOSRV> T 200 94 - - LR-- Q "GET / HTTP/1.1"
 #> == servers by their own names, and checked
 #> 200 20
 #> 200 20
@@ -216,13 +216,13 @@ kill $server
 #> 200 20
 #> 000 1
 #>  web FRONTEND 1 1 0 1
-#> C [T] web~ web/<NOSRV> T 200 110 - - LR-- Q "GET / HTTP/1.1"
 #> C [T] web/1: SSL handshake failure
+#> C [T] web~ web/<NOSRV> T 200 110 - - LR-- Q "GET / HTTP/1.1"
 #> == a log format of its own
 #> 200 20
 #> 200 20
 #>  web FRONTEND 2 2 0 0
 #>  app a 2 0 0 0
 #>  app BACKEND 2 0 0 0
-#> web~ app/a 200 "GET / HTTP/1.1" sni=app.test TLSv1.3 TLS_AES_128_GCM_SHA256 alpn=- resumed=0 cert=app.test
 #> web~ app/a 200 "GET / HTTP/1.1" sni=- TLSv1.3 TLS_AES_128_GCM_SHA256 alpn=- resumed=0 cert=app.test
+#> web~ app/a 200 "GET / HTTP/1.1" sni=app.test TLSv1.3 TLS_AES_128_GCM_SHA256 alpn=- resumed=0 cert=app.test

@@ -22,7 +22,6 @@ until_true bash -c 'exec 3<>/dev/tcp/127.0.0.1/9002' 2>/dev/null
 run() { # run NAME: the sections on standard input, then the clients' requests
   { cat <<L; cat; } > haproxy.cfg
 global
-  nbthread 1 # on two threads the lines of two clients may change places
   log stdout format raw local0
   stats socket $PWD/sock level admin
   ssl-default-bind-ciphers ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256:ECDHE-ECDSA-AES256-GCM-SHA384
@@ -46,8 +45,10 @@ L
 }
 ask() { curl -sk -m 30 --cacert ca.pem --resolve '*:8443:127.0.0.1' --resolve '*:8080:127.0.0.1' -w '%{http_code} %{ssl_verify_result} %header{location}%header{strict-transport-security}\n' "$@" | sed 's/ *$//; /^$/d'; }
 end() { # the log without times and ports, and the columns about TLS
+  idle
   printf 'show stat\n' | socat -t 30 - ./sock | awk -F, 'NR==1 { for (i = 1; i <= NF; i++) if ($i ~ /^(ssl_|# pxname|svname|hrsp_2xx)/) c[i] = 1 }
     $1 !~ /^up/ && NF { s = ""; for (i = 1; i <= NF; i++) if (i in c) s = s " " $i; print s }' | grep -v '# pxname'
   kill -USR1 $p; wait $p
-  grep -v '^Proxy' lines | sed -E 's/^[^ ]+ \[[^]]*\]/C [T]/; s! [-0-9]+/[-0-9]+/[-0-9]+/[-0-9+]+/[-0-9+]+ ! T !; s! [-0-9]+/[-0-9]+/[0-9]+ ! T !; s! [0-9]+/[0-9]+/[0-9]+/[0-9]+/[0-9]+ [0-9]+/[0-9]+! Q!; s! [0-9]+ -- ! N -- !; s/ \(error:.*//'
+  grep -v '^Proxy' lines | sed -E 's/^[^ ]+ \[[^]]*\]/C [T]/; s! [-0-9]+/[-0-9]+/[-0-9]+/[-0-9+]+/[-0-9+]+ ! T !; s! [-0-9]+/[-0-9]+/[0-9]+ ! T !; s! [0-9]+/[0-9]+/[0-9]+/[0-9]+/[0-9]+ [0-9]+/[0-9]+! Q!; s! [0-9]+ -- ! N -- !; s/ \(error:.*//' |
+    sorted
 }

@@ -113,9 +113,9 @@ kill $server
 #>  web FRONTEND 2 2 0 1
 #>  app a 2 0 0 0
 #>  app BACKEND 2 0 0 0
+#> C [T] web/1: SSL handshake failure
 #> C [T] web~ app/a T 200 131 - - ---- Q "GET / HTTP/1.1"
 #> C [T] web~ app/a T 200 133 - - ---- Q "GET / HTTP/1.1"
-#> C [T] web/1: SSL handshake failure
 #> == a list, and a backend by name
 #> app
 #> 200 20
@@ -133,8 +133,8 @@ kill $server
 #>  web FRONTEND 1 1 0 1
 #>  app a 1 0 0 0
 #>  app BACKEND 1 0 0 0
-#> C [T] web~ app/a T 200 155 - - ---- Q "GET / HTTP/1.1"
 #> C [T] web/1: SSL handshake failure
+#> C [T] web~ app/a T 200 155 - - ---- Q "GET / HTTP/1.1"
 #> == clients that may have one
 #> x-verify=0
 #> 200 20
@@ -148,8 +148,8 @@ kill $server
 #>  app a 2 0 0 0
 #>  app BACKEND 2 0 0 0
 #> C [T] web~ app/a T 200 126 - - ---- Q "GET / HTTP/1.1"
-#> C [T] web~ web/<NOSRV> T 403 192 - - PR-- Q "GET /admin HTTP/1.1"
 #> C [T] web~ app/a T 200 126 - - ---- Q "GET /admin HTTP/1.1"
+#> C [T] web~ web/<NOSRV> T 403 192 - - PR-- Q "GET /admin HTTP/1.1"
 #> == TLS ends here, bytes go on
 #> 200 20
 #>  tcp FRONTEND  1 0 0
