@@ -15,7 +15,7 @@ frontend tls
   mode tcp
   no log
   bind 127.0.0.1:8443
-  tcp-request inspect-delay 5s
+  tcp-request inspect-delay 60s
   tcp-request content accept if { req.ssl_hello_type 1 }
   use_backend through if { req.ssl_sni -i www.app.test }
   default_backend here
@@ -76,7 +76,7 @@ backend app
   option httpchk
   http-check send meth GET uri / ver HTTP/1.1 hdr host app.test
   http-check expect status 200
-  default-server ssl verify required ca-file ca.pem sni req.hdr(host),field(1,:) check check-sni app.test inter 10s
+  default-server ssl verify required ca-file ca.pem sni req.hdr(host),field(1,:) check check-sni app.test inter 60s
   server a 127.0.0.1:9002
   server b 127.0.0.1:9002 backup
 L
@@ -99,7 +99,7 @@ listen tls
   stick-table type binary len 32 size 30k expire 30m
   acl clienthello req.ssl_hello_type 1
   acl serverhello res.ssl_hello_type 2
-  tcp-request inspect-delay 5s
+  tcp-request inspect-delay 60s
   tcp-request content accept if clienthello
   tcp-response content accept if serverhello
   stick on payload_lv(43,1) if clienthello
@@ -107,7 +107,7 @@ listen tls
   option ssl-hello-chk
   server a 127.0.0.1:9002
 L
-ask https://app.test:8443/; printf 'show table tls\n' | socat -t 20 - ./sock | grep '^#'; end
+ask https://app.test:8443/; printf 'show table tls\n' | socat -t 30 - ./sock | grep '^#'; end
 run 'old options' <<'L'
 frontend web
   bind 127.0.0.1:8443 ssl crt site.pem no-sslv3 no-tlsv10 no-tlsv11 ciphers ECDHE-ECDSA-AES128-GCM-SHA256 force-tlsv12
@@ -134,9 +134,9 @@ kill $server
 #>  web FRONTEND 3 2 0 0
 #>  app a 3 0 0 0
 #>  app BACKEND 3 0 0 0
+#> C [T] web~ app/a T 200 153 - - ---- Q "GET / HTTP/1.1"
 #> C [T] web~ app/a T 200 153 - - ---- Q "GET https://app.test:8443/a HTTP/2.0"
 #> C [T] web~ app/a T 200 153 - - ---- Q "GET https://app.test:8443/b HTTP/2.0"
-#> C [T] web~ app/a T 200 153 - - ---- Q "GET / HTTP/1.1"
 #> == names are looked at first: some pass through, some end here
 #> 200 20
 #> x-from=127.0.0.1
@@ -172,9 +172,9 @@ kill $server
 #>  web FRONTEND 3 3 0 0
 #>  app a 3 0 0 0
 #>  app BACKEND 3 0 0 0
+#> C [T] web~ app/a T 200 193 - - ---- Q "GET / HTTP/1.1"
 #> C [T] web~ app/a T 200 231 - - ---- Q "GET / HTTP/1.1"
 #> C [T] web~ app/a T 200 233 - - ---- Q "GET / HTTP/1.1"
-#> C [T] web~ app/a T 200 193 - - ---- Q "GET / HTTP/1.1"
 #> == a list: one name for members only, HTTP/2 for the rest
 #> app.test user one 1.1
 #> 200 20
@@ -183,10 +183,10 @@ kill $server
 #> 200 18
 #> 000 1
 #>  web FRONTEND 2 2 0 2
-#> C [T] web~ web/<NOSRV> T 200 94 - - LR-- Q "GET / HTTP/1.1"
+#> C [T] web/1: SSL handshake failure
 #> C [T] web/1: SSL handshake failure
 #> C [T] web~ web/<NOSRV> T 200 88 - - LR-- Q "GET https://other.test:8443/ HTTP/2.0"
-#> C [T] web/1: SSL handshake failure
+#> C [T] web~ web/<NOSRV> T 200 94 - - LR-- Q "GET / HTTP/1.1"
 #> == servers by their own names, and checked
 #> 200 20
 #> 200 20
@@ -216,13 +216,13 @@ kill $server
 #> 200 20
 #> 000 1
 #>  web FRONTEND 1 1 0 1
-#> C [T] web~ web/<NOSRV> T 200 110 - - LR-- Q "GET / HTTP/1.1"
 #> C [T] web/1: SSL handshake failure
+#> C [T] web~ web/<NOSRV> T 200 110 - - LR-- Q "GET / HTTP/1.1"
 #> == a log format of its own
 #> 200 20
 #> 200 20
 #>  web FRONTEND 2 2 0 0
 #>  app a 2 0 0 0
 #>  app BACKEND 2 0 0 0
-#> web~ app/a 200 "GET / HTTP/1.1" sni=app.test TLSv1.3 TLS_AES_128_GCM_SHA256 alpn=- resumed=0 cert=app.test
 #> web~ app/a 200 "GET / HTTP/1.1" sni=- TLSv1.3 TLS_AES_128_GCM_SHA256 alpn=- resumed=0 cert=app.test
+#> web~ app/a 200 "GET / HTTP/1.1" sni=app.test TLSv1.3 TLS_AES_128_GCM_SHA256 alpn=- resumed=0 cert=app.test

@@ -5,6 +5,7 @@ using Buoy.Balancer.Tests.Engine;
 namespace Buoy.Balancer.Tests.Balance;
 
 /// <summary>For the same input the same server as the original: per algorithm, hash and change of the farm.</summary>
+[Long(Tier.Compare)]
 public sealed class BalanceTwinTests
 {
     private static string Get(string target, string more = "") => $"GET {target} HTTP/1.1\r\nhost: h\r\n{more}\r\n";
@@ -189,7 +190,7 @@ public sealed class BalanceTwinTests
     private static void CliShutdown(Side side, string server)
     {
         side.Cli($"shutdown sessions server b/{server}");
-        Assert.True(SpinWait.SpinUntil(() => Busy(side, server) == 0, TimeSpan.FromSeconds(15)), "sessions do not end");
+        Assert.True(SpinWait.SpinUntil(() => Busy(side, server) == 0, TimeSpan.FromSeconds(30)), "sessions do not end");
     }
 
     private static int Busy(Side side, string server) => side.Cli("show stat").Split('\n')

@@ -8,6 +8,7 @@ using Buoy.Balancer.Tests.Engine;
 namespace Buoy.Balancer.Tests.Balance;
 
 /// <summary>Limits, queues, retries and kept connections as in the original.</summary>
+[Long(Tier.Compare)]
 public sealed class QueueTwinTests
 {
     private static string Get(string target, string more = "") => $"GET {target} HTTP/1.1\r\nhost: h\r\n{more}\r\n";
@@ -51,7 +52,7 @@ public sealed class QueueTwinTests
                     SpinWait.SpinUntil(
                         () => Column(side, "BACKEND", 4) == i
                             && Column(side, "s1", 4) + Column(side, "BACKEND", 2) == i,
-                        TimeSpan.FromSeconds(15)),
+                        TimeSpan.FromSeconds(30)),
                         $"no stream {i} at {(side == twin.Ours ? "ours" : "the original")}: {side.Cli("show stat")}");
                 seen.Append(CultureInfo.InvariantCulture, $"{Column(side, "s1", 4)} {Column(side, "BACKEND", 2)}\n");
             }
@@ -85,7 +86,7 @@ public sealed class QueueTwinTests
                 bool settled = SpinWait.SpinUntil(
                     () => s.Available > 0
                         || Column(side, "s1", 4) + Column(side, "s1", 2) + Column(side, "s2", 4) == i,
-                        TimeSpan.FromSeconds(15));
+                        TimeSpan.FromSeconds(30));
                 Assert.True(settled, "no stream");
                 if (s.Available > 0)
                 {

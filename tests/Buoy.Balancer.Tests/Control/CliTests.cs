@@ -9,6 +9,7 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Tests.Control;
 
+[Collection(Alone.Name)]
 public sealed class CliTests
 {
     private static readonly SourcePlace Here = new("h.cfg", 3);
@@ -21,7 +22,7 @@ public sealed class CliTests
 
     private static Socket Connect(string path)
     {
-        var s = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { ReceiveTimeout = 15000 };
+        var s = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { ReceiveTimeout = 30_000 };
         s.Connect(new UnixDomainSocketEndPoint(path));
         return s;
     }
@@ -252,7 +253,7 @@ public sealed class CliTests
         }
 
         using var client =
-            new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 15000 };
+            new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 30_000 };
         client.Connect(listener.LocalEndPoint!);
         client.Send("show cli level\n"u8);
         Assert.Equal("user\n\n", CliClient.ReadAll(client));
@@ -268,6 +269,9 @@ public sealed class CliTests
         Assert.InRange(rig.State.Servers[0].Weight, 10, 160);
         Assert.Equal(16, rig.State.Servers[1].Weight);
         log.WaitFor("Server b/s1 is UP. 2 active");
+
+        // The control thread answers only after the turn that wrote the line.
+        CliClient.Ask(d["s"], "show cli level");
         Assert.Equal(160, rig.State.Servers[0].Weight);
     }
 

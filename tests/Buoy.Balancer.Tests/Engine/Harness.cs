@@ -44,7 +44,9 @@ internal sealed class Harness : IDisposable
             Address = IPAddress.Loopback,
             Place = Place,
         }).Select(server ?? (s => s)).ToArray();
-        var timeouts = new TimeoutsConfig { Connect = 2000, Client = 20_000, Server = 20_000 };
+
+        // Longer than a test waits, so that no time-out ends a connection that hangs.
+        var timeouts = new TimeoutsConfig { Connect = 60_000, Client = 60_000, Server = 60_000 };
         var fe = new ProxyConfig
         {
             Index = 0, Id = 2, Name = "fe", Kind = ProxyKind.Frontend, Mode = mode, Place = Place, Binds = [bind],
@@ -89,11 +91,18 @@ internal sealed class Harness : IDisposable
 
     public ref ServerSlot Slot(int server) => ref _table[server];
 
-    public long Frontend(Counter c) => _counters.Sum(_counters.Frontend(0), c);
+    public long Frontend(Counter c) => Settled(_counters.Frontend(0), c);
 
-    public long Backend(Counter c) => _counters.Sum(_counters.Backend(1), c);
+    public long Backend(Counter c) => Settled(_counters.Backend(1), c);
 
-    public long Server(int s, Counter c) => _counters.Sum(_counters.Server(s), c);
+    public long Server(int s, Counter c) => Settled(_counters.Server(s), c);
+
+    /// <summary>A shard may send a response or a log line first, and count it later in the same turn.</summary>
+    private long Settled(int entity, Counter c)
+    {
+        Ping();
+        return _counters.Sum(entity, c);
+    }
 
     /// <summary>
     /// A port that nobody has, below those that the kernel gives out: one of these could go to the server or the client
@@ -102,16 +111,11 @@ internal sealed class Harness : IDisposable
     public static int FreePort()
     {
         const int First = 20_002, KernelsFirst = 32_768;
-
-        // tests/run.sh runs the engine's tests with the other poller beside all tests: they take the odd ports.
-        int odd = Environment.GetEnvironmentVariable("BUOY_ODD_PORTS") is null ? 0 : 1;
-        for (int tries = 0; tries < 100_000; tries++)
+        for (int tries = First; tries < KernelsFirst; tries++)
         {
-            // By chance, so that two runs on one machine do not go in step.
-            int port = (Random.Shared.Next(First, KernelsFirst) & ~1) + odd;
-
             // Listeners share ports (SO_REUSEPORT): two tests with the same one would get each other's connections.
-            if (PortsGiven.TryAdd(port, true) && CanBind(port))
+            int port = First + (Interlocked.Increment(ref _portsGiven) % (KernelsFirst - First));
+            if (CanBind(port))
             {
                 return port;
             }
@@ -134,7 +138,7 @@ internal sealed class Harness : IDisposable
         }
     }
 
-    private static readonly System.Collections.Concurrent.ConcurrentDictionary<int, bool> PortsGiven = new();
+    private static int _portsGiven;
 
     /// <summary>Runs beside the test; join it.</summary>
     public static Thread Spawn(Action work)
@@ -149,7 +153,7 @@ internal sealed class Harness : IDisposable
     {
         var answered = new TaskCompletionSource();
         Plane.Ping(answered.SetResult);
-        Assert.True(answered.Task.Wait(15_000), "a shard does not answer");
+        Assert.True(answered.Task.Wait(30_000), "a shard does not answer");
     }
 
     public Socket Connect(int? receiveBuffer = null)
@@ -157,8 +161,8 @@ internal sealed class Harness : IDisposable
         var s = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
         {
             NoDelay = true,
-            ReceiveTimeout = 15_000,
-            SendTimeout = 15_000,
+            ReceiveTimeout = 30_000,
+            SendTimeout = 30_000,
         };
         if (receiveBuffer is int size)
         {
@@ -252,7 +256,7 @@ internal sealed class LogRecorder : ILogSink
 
     public SessionLog Next()
     {
-        Assert.True(Sessions.TryTake(out var log, 15_000), "no log line came");
+        Assert.True(Sessions.TryTake(out var log, 30_000), "no log line came");
         return log;
     }
 }

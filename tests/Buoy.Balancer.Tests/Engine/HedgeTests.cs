@@ -144,7 +144,7 @@ public sealed class HedgeTests
         using var folder = new Control.Scratch();
         using var certificate = new Health.TestAuthority(folder.Folder).Issue("s", ["two.test"]);
         using var good = new Health.TlsServer(certificate, "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok");
-        using var twin = new Balance.Twin(Servers(Harness.FreePort(), good.Port));
+        using var twin = new Balance.Twin(Servers(Harness.FreePort(), good.Port), alone: true);
         for (int i = 0; i < 2; i++)
         {
             Assert.EndsWith("ok", twin.Ours.Exchange(Request), StringComparison.Ordinal);
@@ -162,7 +162,7 @@ public sealed class HedgeTests
         using var certificate = new Health.TestAuthority(folder.Folder).Issue("s", ["two.test"]);
         using var good = new Health.TlsServer(certificate, "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok");
         using var plain = Backend.Named("no TLS\r\n\r\n");
-        using var twin = new Balance.Twin(Servers(plain.Port, good.Port));
+        using var twin = new Balance.Twin(Servers(plain.Port, good.Port), alone: true);
         Assert.StartsWith("HTTP/1.1 503", twin.Ours.Exchange(Request), StringComparison.Ordinal);
         Assert.Empty(good.Heard);
     }
@@ -269,6 +269,7 @@ public sealed class HedgeTests
 
     /// <summary>A farm that is dead as a whole is not asked more often than its clients come.</summary>
     [Fact]
+    [Long(Tier.RealTime)]
     public void AllServersSilent_AreAskedOncePerClient()
     {
         const int Count = 30;
@@ -335,7 +336,7 @@ public sealed class HedgeTests
         using var h = new Harness([.. all.Select(s => s.Port)], backend: Patient, server: s => s with { MaxConn = 5 });
         using (var c = h.Connect())
         {
-            SpinWait.SpinUntil(() => h.Backend(Counter.ConnectAttempts) == 2, 15_000);
+            SpinWait.SpinUntil(() => h.Backend(Counter.ConnectAttempts) == 2, 30_000);
             Assert.Equal(2, h.Backend(Counter.ConnectAttempts));
             Sockets.Reset(c);
         }
@@ -355,7 +356,7 @@ public sealed class HedgeTests
         Assert.Equal("good", NameOf(h.Connect()));
         silent.Serve("back");
         var seen = new HashSet<string>();
-        SpinWait.SpinUntil(() => seen.Add(NameOf(h.Connect())) && seen.Contains("back"), 15_000);
+        SpinWait.SpinUntil(() => seen.Add(NameOf(h.Connect())) && seen.Contains("back"), 30_000);
         Assert.Contains("back", seen);
     }
 

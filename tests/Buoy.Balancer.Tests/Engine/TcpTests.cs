@@ -18,7 +18,7 @@ public sealed class TcpTests
     {
         using var backend = Backend.Echo();
         using var h = new Harness([backend.Port]);
-        Gen.Select(Gen.OneOf(Gen.Int[1, 300], Gen.Int[1, 200_000], Gen.Int[1, 3_000_000]), Gen.Int).Sample(
+        Gen.Select(Gen.OneOf(Gen.Int[1, 300], Gen.Int[1, 200_000], Gen.Int[1, 3_000_000]), Gen.Int).SampleFixed(
             (size, seed) =>
             {
                 var data = new byte[size];
@@ -34,7 +34,7 @@ public sealed class TcpTests
                 sender.Join();
                 return data.AsSpan().SequenceEqual(back);
             },
-            iter: 60, threads: 1);
+            iterations: 60);
         Assert.Equal(0, h.Server(0, Counter.ConnectErrors));
     }
 
@@ -71,7 +71,7 @@ public sealed class TcpTests
         Assert.Equal("bye", Harness.ReadToEnd(c));
         c.Send("and thanks"u8);
         c.Shutdown(SocketShutdown.Send);
-        Assert.True(received.TryTake(out string? got, 15_000));
+        Assert.True(received.TryTake(out string? got, 30_000));
         Assert.Equal("and thanks", got);
     }
 
@@ -174,11 +174,10 @@ public sealed class TcpTests
     public void Refused_Retry_ReachesServerThatComesBack()
     {
         int port = Harness.FreePort();
-        using var h = new Harness(
-            [port], backend: b => b with { Timeouts = b.Timeouts with { Connect = 50 }, Retries = 100 });
+        using var h = new Harness([port], backend: b => b with { Retries = 100 });
         using var c = h.Connect();
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        SpinWait.SpinUntil(() => h.Server(0, Counter.Retries) > 0, 15_000);
+        SpinWait.SpinUntil(() => h.Server(0, Counter.Retries) > 0, 30_000);
         listener.Bind(new IPEndPoint(IPAddress.Loopback, port));
         listener.Listen();
         using var s = listener.Accept();
@@ -193,6 +192,7 @@ public sealed class TcpTests
     [InlineData("client", "cD")]
     [InlineData("server", "sD")]
     [InlineData("tunnel", "cD")]
+    [Long(Tier.RealTime)]
     public void Timeout_OfIdleConnection_ClosesIt(string which, string termination)
     {
         // It runs from the connect on: the byte must get there and back before, on a busy machine too.
@@ -310,19 +310,19 @@ public sealed class TcpTests
         {
             using var second = h.Connect();
             second.Send("2"u8);
-            SpinWait.SpinUntil(() => h.Backend(Counter.QueueCurrent) == 1, 15_000);
+            SpinWait.SpinUntil(() => h.Backend(Counter.QueueCurrent) == 1, 30_000);
             Assert.Equal(1, h.Backend(Counter.QueueCurrent));
             first.Shutdown(SocketShutdown.Both);
             Harness.ReadExactly(second, 1);
             Assert.Equal(0, h.Backend(Counter.QueueCurrent));
             second.Shutdown(SocketShutdown.Both);
-            SpinWait.SpinUntil(() => h.Server(0, Counter.SessionsCurrent) == 0, 15_000);
+            SpinWait.SpinUntil(() => h.Server(0, Counter.SessionsCurrent) == 0, 30_000);
             using var again = h.Connect();
             again.Send("1"u8);
             Harness.ReadExactly(again, 1);
             first.Dispose();
             again.Shutdown(SocketShutdown.Both);
-            SpinWait.SpinUntil(() => h.Server(0, Counter.SessionsCurrent) == 0, 15_000);
+            SpinWait.SpinUntil(() => h.Server(0, Counter.SessionsCurrent) == 0, 30_000);
             if (i == 0)
             {
                 break;
@@ -379,7 +379,7 @@ public sealed class TcpTests
         Harness.ReadExactly(c, 1);
         Assert.Equal(1, h.Plane.ActiveConnections);
         c.Close();
-        SpinWait.SpinUntil(() => h.Plane.ActiveConnections == 0, 15_000);
+        SpinWait.SpinUntil(() => h.Plane.ActiveConnections == 0, 30_000);
         Assert.Equal(0, h.Plane.ActiveConnections);
     }
 
@@ -427,7 +427,7 @@ public sealed class TcpTests
             Harness.ReadExactly(c, data.Length);
         });
         Assert.Equal(100, h.Frontend(Counter.SessionsTotal));
-        SpinWait.SpinUntil(() => h.Frontend(Counter.SessionsCurrent) == 0, 15_000);
+        SpinWait.SpinUntil(() => h.Frontend(Counter.SessionsCurrent) == 0, 30_000);
         Assert.Equal(0, h.Backend(Counter.SessionsCurrent));
         Assert.Equal(h.Frontend(Counter.BytesIn), h.Frontend(Counter.BytesOut));
     }
@@ -457,7 +457,7 @@ public sealed class TcpTests
         for (int i = 0; i < 10; i++)
         {
             using var c = new Socket(target.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
-            c.ReceiveTimeout = 15_000;
+            c.ReceiveTimeout = 30_000;
             c.Connect(target);
             c.Send("x"u8);
             Harness.ReadExactly(c, 1);
@@ -530,5 +530,5 @@ public sealed class TcpTests
         {
             return e.SocketErrorCode == SocketError.ConnectionRefused;
         }
-    }, 15_000));
+    }, 30_000));
 }

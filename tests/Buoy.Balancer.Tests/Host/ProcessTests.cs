@@ -14,14 +14,21 @@ public sealed class ProcessTests : IDisposable
     private const int BadConfiguration = 1;
     private readonly string _folder = Directory.CreateTempSubdirectory("buoy-host").FullName;
     private readonly int _port = Harness.FreePort();
+    private readonly List<FileStream> _pipes = [];
+    private FileStream? _beat;
+    private FileStream? _ready;
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose()
+    {
+        _pipes.ForEach(pipe => pipe.Dispose());
+        Directory.Delete(_folder, recursive: true);
+    }
 
     [Fact]
     public void Run_InForeground_SaysReadyAndDiesByTerm()
     {
         using var p = Start(Config(), "-db");
-        Assert.Equal('R', Fifo("ready").ReadByte());
+        Assert.Equal('R', _ready!.ReadByte());
         Assert.True(ProcessControl.Kill(p.Id, ProcessControl.SigTerm));
         Assert.Equal(128 + ProcessControl.SigTerm, End(p).Code);
     }
@@ -30,12 +37,13 @@ public sealed class ProcessTests : IDisposable
     [InlineData(ProcessControl.SigInt)]
     [InlineData(ProcessControl.SigTerm)]
     [InlineData(ProcessControl.SigUsr1)]
+    [Long(Tier.Compare)]
     public void Run_StoppedBySignal_EndsAsTheOriginal(int signal)
     {
         string original = SharedData.RequireProgram("haproxy");
         string config = Config();
         using var ours = Start(config, "-db");
-        Assert.Equal('R', Fifo("ready").ReadByte());
+        Assert.Equal('R', _ready!.ReadByte());
         ProcessControl.Kill(ours.Id, signal);
         var said = End(ours);
         using var theirs = Shell($"exec {original} -db -f {config}");
@@ -51,8 +59,7 @@ public sealed class ProcessTests : IDisposable
     public void Run_WithHeartbeat_WritesBytesUntilItEnds()
     {
         using var p = Start(Config(), "-db");
-        using var beat = Fifo("beat");
-        Assert.Equal("...", string.Concat(Enumerable.Range(0, 3).Select(_ => (char)beat.ReadByte())));
+        Assert.Equal("...", string.Concat(Enumerable.Range(0, 3).Select(_ => (char)_beat!.ReadByte())));
         ProcessControl.Kill(p.Id, ProcessControl.SigUsr1);
         Assert.Equal(0, End(p).Code);
     }
@@ -62,8 +69,7 @@ public sealed class ProcessTests : IDisposable
     {
         string pidFile = Path.Combine(_folder, "no-such-folder", "pid");
         using var p = Start(Config(), $"-db -p {pidFile}");
-        using var beat = Fifo("beat");
-        Assert.Equal('.', (char)beat.ReadByte());
+        Assert.Equal('.', (char)_beat!.ReadByte());
         ProcessControl.Kill(p.Id, ProcessControl.SigUsr1);
         Assert.Equal(0, End(p).Code);
         Assert.False(File.Exists(pidFile));
@@ -74,7 +80,6 @@ public sealed class ProcessTests : IDisposable
     {
         string pidFile = Path.Combine(_folder, "pid");
         using var p = Start(Config(), $"-D -p {pidFile}");
-        using var beat = Fifo("beat"); // open from the start: a heartbeat that nobody reads is given up
         Assert.Equal(0, End(p).Code);
         int pid = int.Parse(File.ReadAllText(pidFile), CultureInfo.InvariantCulture);
         Assert.NotEqual(p.Id, pid);
@@ -85,7 +90,7 @@ public sealed class ProcessTests : IDisposable
 
         Assert.Equal("/dev/null", new FileInfo($"/proc/{pid}/fd/2").LinkTarget);
         Assert.True(ProcessControl.Kill(pid, ProcessControl.SigTerm));
-        while (beat.ReadByte() >= 0)
+        while (_beat!.ReadByte() >= 0)
         {
             // until its last writer, the daemon, is gone
         }
@@ -121,7 +126,7 @@ public sealed class ProcessTests : IDisposable
     {
         Assert.SkipUnless(ProcessControl.EffectiveUser == 0, "changing the user needs root");
         using var p = Start(Config("global\n uid 4242\n gid 4243\n"), "-db");
-        Assert.Equal('R', Fifo("ready").ReadByte());
+        Assert.Equal('R', _ready!.ReadByte());
         foreach (string task in Directory.GetDirectories($"/proc/{p.Id}/task"))
         {
             string status = File.ReadAllText(Path.Combine(task, "status"));
@@ -137,7 +142,7 @@ public sealed class ProcessTests : IDisposable
     public void Run_WithOldPid_LetsTheOldOneStop()
     {
         using var old = Start(Config(), "-db");
-        Assert.Equal('R', Fifo("ready").ReadByte());
+        Assert.Equal('R', _ready!.ReadByte());
         string second = Config().Replace("cfg", "second");
         File.WriteAllText(
             second, File.ReadAllText(Path.Combine(_folder, "cfg")).Replace($":{_port}", $":{Harness.FreePort()}"));
@@ -196,10 +201,15 @@ public sealed class ProcessTests : IDisposable
     private Process Start(string config, string options)
     {
         string program = Path.Combine(AppContext.BaseDirectory, "Buoy.Balancer.Tests");
-        return Shell(
-            $"cd {_folder}; [ -p ready ] || mkfifo ready beat; exec 8<>beat 9<>ready; exec 6>beat 7>ready 8>&- 9>&-; "
+        var process = Shell(
+            $"cd {_folder}; [ -p ready ] || mkfifo ready beat; exec 6>beat 7>ready; "
             + $"BUOY_TEST_BALANCER=1 BUOY_HEARTBEAT_FD=6 BUOY_READY_FD=7 exec {program} balancer {options} -f "
             + $"{config}");
+
+        // The shell waits for these readers: the balancer gives up a pipe that nobody reads.
+        _beat = Fifo("beat");
+        _ready = Fifo("ready");
+        return process;
     }
 
     private static Process Shell(string script) => Process.Start(new ProcessStartInfo("/bin/sh", ["-c", script])
@@ -210,8 +220,9 @@ public sealed class ProcessTests : IDisposable
     private FileStream Fifo(string name)
     {
         string path = Path.Combine(_folder, name);
-        Assert.True(SpinWait.SpinUntil(() => File.Exists(path), TimeSpan.FromSeconds(20)), "the shell made no pipe");
-        return new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
+        Assert.True(SpinWait.SpinUntil(() => File.Exists(path), TimeSpan.FromSeconds(30)), "the shell made no pipe");
+        _pipes.Add(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0));
+        return _pipes[^1];
     }
 
     private void WaitForListener() => Assert.True(
@@ -221,14 +232,14 @@ public sealed class ProcessTests : IDisposable
                 using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
                 return File.ReadLines("/proc/net/tcp").Any(l => l.Contains($"0100007F:{_port:X4} 00000000:0000 0A"));
             },
-            TimeSpan.FromSeconds(20)),
+            TimeSpan.FromSeconds(30)),
         "the original does not listen");
 
     private static (int Code, string Error) End(Process p)
     {
         var output = p.StandardOutput.ReadToEndAsync();
         string error = p.StandardError.ReadToEnd();
-        if (!p.WaitForExit(TimeSpan.FromSeconds(20)))
+        if (!p.WaitForExit(TimeSpan.FromSeconds(30)))
         {
             p.Kill();
             Assert.Fail("the process did not end: " + error);

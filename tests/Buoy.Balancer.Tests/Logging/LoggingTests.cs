@@ -10,6 +10,7 @@ using CsCheck;
 
 namespace Buoy.Balancer.Tests.Logging;
 
+[Collection(Alone.Name)]
 public sealed class LoggingTests
 {
     private static readonly DateTimeOffset At = new(2026, 11, 2, 14, 2, 15, 67, TimeSpan.Zero);
@@ -185,7 +186,7 @@ public sealed class LoggingTests
     public void Udp_AndLongLines_AreSentAndCut()
     {
         using var s =
-            new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp) { ReceiveTimeout = 15000 };
+            new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp) { ReceiveTimeout = 30_000 };
         s.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         using var t =
             new LogTarget(
@@ -240,8 +241,11 @@ public sealed class LoggingTests
     private static readonly string[] Heads = ["", "<134>", "<13>1 ", "<1>Nov  2 14:02:15 "];
 
     [Fact]
-    public void Syslog_OfAnyBytes_NeverThrows() => Check.Sample(
-        Gen.Select(Gen.Int[0, 3].Select(i => Heads[i]), Gen.Byte.Array[0, 120]),
-        t => SyslogMessage.Parse([.. Encoding.ASCII.GetBytes(t.Item1), .. t.Item2]).Write("rfc5424", 1, 5, At),
-        iter: 3000, threads: 1);
+    public void Syslog_OfAnyBytes_NeverThrows() =>
+        Gen.Select(Gen.Int[0, 3].Select(i => Heads[i]), Gen.Byte.Array[0, 120]).SampleFixed(
+            (head, rest) =>
+            {
+                _ = SyslogMessage.Parse([.. Encoding.ASCII.GetBytes(head), .. rest]).Write("rfc5424", 1, 5, At);
+            },
+            iterations: 3000);
 }

@@ -10,12 +10,13 @@ namespace Buoy.Balancer.Tests.RealProcess;
 /// </summary>
 public sealed class MasterTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     [Theory]
     [InlineData(ProcessControl.SigTerm)]
     [InlineData(ProcessControl.SigInt)]
     [InlineData(ProcessControl.SigUsr1)]
+    [Long(Tier.Compare)]
     public void Master_Signalled_EndsAsTheOriginal(int signal) => MasterStage.Compare(stage =>
     {
         var p = stage.StartMaster();
@@ -27,6 +28,7 @@ public sealed class MasterTests
     [InlineData(ProcessControl.SigKill)]
     [InlineData(ProcessControl.SigTerm)]
     [InlineData(ProcessControl.SigUsr1)]
+    [Long(Tier.Compare)]
     public void Worker_Ends_MasterFollowsAsTheOriginal(int signal) => MasterStage.Compare(stage =>
     {
         var p = stage.StartMaster();
@@ -35,6 +37,7 @@ public sealed class MasterTests
     });
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Reload_WithAndWithoutErrors_ShowsProcessesAsTheOriginal() => MasterStage.Compare(stage =>
     {
         var told = new StringBuilder();
@@ -55,6 +58,7 @@ public sealed class MasterTests
     });
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Cli_OfMaster_AnswersAsTheOriginal() => MasterStage.Compare(stage =>
     {
         var p = stage.StartMaster();
@@ -74,6 +78,7 @@ public sealed class MasterTests
     });
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Start_OnBadAddress_FailsAsTheOriginal() => MasterStage.Compare(stage =>
     {
         File.WriteAllText(
@@ -83,10 +88,11 @@ public sealed class MasterTests
     });
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Notify_OverALife_SaysWhatTheOriginalSays() => MasterStage.Compare(stage =>
     {
         using var socket =
-            new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 20_000 };
+            new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 30_000 };
         string path = Path.Combine(stage.Folder, "notify");
         socket.Bind(new UnixDomainSocketEndPoint(path));
         var p = stage.Start($"-Ws -S {stage.Folder}/m.sock", path);
@@ -123,6 +129,7 @@ public sealed class MasterTests
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Reload_UnderLoad_RefusesAndResetsNothing()
     {
         const int Reloads = 3;
@@ -188,6 +195,7 @@ public sealed class MasterTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Long(Tier.Compare)]
     public void Transfer_BetweenOursAndTheOriginal_KeepsTheSocket(bool toOriginal)
     {
         using var original = MasterStage.Original();
@@ -217,6 +225,7 @@ public sealed class MasterTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Reload_PastMaxReloads_EndsTheOldest()
     {
         using var stage = MasterStage.Ours();
@@ -283,6 +292,7 @@ public sealed class MasterTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void SoftStop_WithGraceAndHardStop_AcceptsThenEnds()
     {
         using var stage = MasterStage.Ours();

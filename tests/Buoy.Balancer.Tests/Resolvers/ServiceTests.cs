@@ -122,6 +122,7 @@ public sealed class ServiceTests
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Services_ThatComeAndGo_TakeServersAsHaproxyDoes()
     {
         using var dns = new ServiceDns { Services = [(10, 8080, "h1"), (20, 8081, "h2")] };
@@ -178,12 +179,19 @@ public sealed class ServiceTests
         """;
 
     [Fact]
-    public void Addresses_ThatComeWithServices_AreTakenOnBoth()
+    [Long(Tier.Compare)]
+    public void Addresses_ThatComeWithServices_AreTakenOnBoth() => AdditionalAddresses(alone: false);
+
+    [Fact]
+    public void Addresses_ThatComeWithServices_AreTaken() => AdditionalAddresses(alone: true);
+
+    private static void AdditionalAddresses(bool alone)
     {
         using var dns = new ServiceDns { Services = [(10, 8080, "h1"), (20, 8081, "h2")], Additional = true };
         using var pair = new ConfigPair(_ => Section(dns)
-            + "backend b\n  server-template a 2 _http._tcp.x resolvers r resolve-prefer ipv4\n");
-        foreach (int which in (int[])[0, 1])
+            + "backend b\n  server-template a 2 _http._tcp.x resolvers r resolve-prefer ipv4\n",
+            alone: alone);
+        foreach (int which in pair.Running)
         {
             CliClient.AskUntil(
                 pair.Sockets(which), "show servers state b", t => t.Contains(" 127.0.0.11 2 ", StringComparison.Ordinal)
@@ -192,12 +200,19 @@ public sealed class ServiceTests
     }
 
     [Fact]
-    public void Answer_OfThousandAddresses_IsTakenWholeOnBoth()
+    [Long(Tier.Compare)]
+    public void Answer_OfThousandAddresses_IsTakenWholeOnBoth() => ThousandAddresses(alone: false);
+
+    [Fact]
+    public void Answer_OfThousandAddresses_IsTakenWhole() => ThousandAddresses(alone: true);
+
+    private static void ThousandAddresses(bool alone)
     {
         using var dns = new ServiceDns { Many = 1000 };
         using var pair = new ConfigPair(_ => Section(dns)
-            + "backend b\n  server-template a 600 h1.x:80 resolvers r resolve-prefer ipv4 init-addr none\n");
-        foreach (int which in (int[])[0, 1])
+            + "backend b\n  server-template a 600 h1.x:80 resolvers r resolve-prefer ipv4 init-addr none\n",
+            alone: alone);
+        foreach (int which in pair.Running)
         {
             CliClient.AskUntil(
                 pair.Sockets(which), "show servers state b", t => Regex.Count(t, @" 127\.1\.\d+\.\d+ 2 0 ") == 600);
@@ -234,7 +249,7 @@ public sealed class ServiceTests
     {
         byte[] query = DnsMessage.Query(7, "_a._tcp.x", DnsType.Srv, 512);
         byte[] good = ServiceDns.Answer(query, [(5, 80, "h1"), (6, 81, "h2")]);
-        Gen.Select(Gen.Int[0, good.Length - 1], Gen.Byte, Gen.Int[0, good.Length]).Sample((at, value, length) =>
+        Gen.Select(Gen.Int[0, good.Length - 1], Gen.Byte, Gen.Int[0, good.Length]).SampleFixed((at, value, length) =>
         {
             byte[] bad = [.. good];
             bad[at] = value;

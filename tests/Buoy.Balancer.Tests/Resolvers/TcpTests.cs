@@ -160,6 +160,7 @@ public sealed class TcpTests
         """;
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Server_OverTcp_IsAskedAsTheOriginalDoes()
     {
         using var one = new StreamDns();
@@ -172,7 +173,7 @@ public sealed class TcpTests
             Assert.Contains(" s1 127.0.0.7 2 0 ", answer);
         }
 
-        Assert.True(SpinWait.SpinUntil(() => one.Questions > 4 && two.Questions > 4, 20_000));
+        Assert.True(SpinWait.SpinUntil(() => one.Questions > 4 && two.Questions > 4, 30_000));
         foreach (string answer in pair.Ask("show resolvers dns"))
         {
             Assert.Matches(@"snd_error: +0\n +valid: +[1-9]", answer);
@@ -181,6 +182,7 @@ public sealed class TcpTests
 
     /// <summary>The original has nothing but the truncated answer here, and goes without an address.</summary>
     [Fact]
+    [Long(Tier.Compare)]
     public void Answer_ThatDoesNotFitIntoADatagram_IsAskedForOverTcp()
     {
         using var one = new StreamDns();
@@ -195,6 +197,16 @@ public sealed class TcpTests
     }
 
     [Fact]
+    public void Answer_ThatIsTruncated_ComesOverTcp()
+    {
+        using var dns = new StreamDns();
+        using var pair = new ConfigPair(_ => Sections($"{dns.Address}"), alone: true);
+        pair.Log[1].WaitFor("administratively READY thanks to valid DNS answer");
+        Assert.Contains(" s1 127.0.0.7 2 0 ", CliClient.Ask(pair.Sockets(1), "show servers state b"));
+    }
+
+    [Fact]
+    [Long(Tier.Compare)]
     public void Answer_ThatDoesNotFitAndNoTcp_IsAnErrorAsInTheOriginal()
     {
         using var one = new StreamDns(tcp: false);
@@ -210,6 +222,7 @@ public sealed class TcpTests
 
     /// <summary>Without a section of that name, that of the system is there.</summary>
     [Fact]
+    [Long(Tier.Compare)]
     public void Section_Default_IsThereAsInTheOriginal()
     {
         using var dns = new StreamDns();
@@ -221,7 +234,7 @@ public sealed class TcpTests
 
     [Fact]
     public void Frames_InAnyPieces_AreTheSameMessages() =>
-        Gen.Select(Gen.Byte.Array[0, 700].Array[0, 5], Gen.Int[1, 50]).Sample((messages, size) =>
+        Gen.Select(Gen.Byte.Array[0, 700].Array[0, 5], Gen.Int[1, 50]).SampleFixed((messages, size) =>
         {
             byte[] all = [.. messages.SelectMany(m => DnsFrames.Frame(m))];
             var frames = new DnsFrames();

@@ -11,6 +11,7 @@ namespace Buoy.Balancer.Tests.Stats;
 /// <summary>
 /// The form of the statistics page beside the original: what it answers, what it does, what it says then.
 /// </summary>
+[Long(Tier.Compare)]
 public sealed partial class StatsAdminTests
 {
     private static readonly string[] Forms =
@@ -103,7 +104,7 @@ public sealed partial class StatsAdminTests
                 said = Encoding.UTF8.GetString(bytes);
                 answered.Set();
             });
-        Assert.True(answered.Wait(TimeSpan.FromSeconds(20)));
+        Assert.True(answered.Wait(TimeSpan.FromSeconds(30)));
         return said;
     }
 

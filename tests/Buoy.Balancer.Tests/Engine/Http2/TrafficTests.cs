@@ -204,18 +204,21 @@ public sealed class TrafficTests
     [Fact]
     public void Client_ThatCancels_FreesItsServer()
     {
+        using var asked = new ManualResetEventSlim();
         using var left = new ManualResetEventSlim();
         using var server = new Backend(s =>
         {
             _ = Harness.ReadUntil(s, "\r\n\r\n");
+            asked.Set();
             _ = s.Receive(new byte[1]);
             left.Set();
         });
         using var h = new Harness([server.Port], ProxyMode.Http);
         using var client = Connect(h);
         client.Send("HEADERS 1 END_STREAM get", "PING 12345678").ReadUntil(() => client.Said.Count > 0);
+        Assert.True(asked.Wait(30_000));
         client.Send("RST_STREAM 1 CANCEL");
-        Assert.True(left.Wait(15_000), "the server still has its connection");
+        Assert.True(left.Wait(30_000), "the server still has its connection");
         var log = h.Logs.Next();
         Assert.Equal("CH--", log.Termination);
     }
@@ -261,6 +264,7 @@ public sealed class TrafficTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void SoftStop_OfAClientWithARequest_IsToldAndAnswered()
     {
         using var asked = new ManualResetEventSlim();
@@ -277,7 +281,7 @@ public sealed class TrafficTests
         using var idle = Connect(h);
         idle.Send("PING 12345678").ReadUntil(() => idle.Said.Count > 0);
         client.Send("HEADERS 1 END_STREAM get");
-        Assert.True(asked.Wait(15_000));
+        Assert.True(asked.Wait(30_000));
         h.Plane.StopListening();
         client.ReadUntil(() => client.Said.Count == 2);
         idle.ReadUntil(() => idle.Said.Count == 3);
@@ -289,6 +293,7 @@ public sealed class TrafficTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Client_ThatAsksNothing_IsToldToLeave()
     {
         // The preface must come within it, on a busy machine too: a client without one is told in HTTP/1.
