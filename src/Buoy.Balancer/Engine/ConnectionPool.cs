@@ -71,6 +71,12 @@ internal sealed unsafe class ConnectionPool<TPoller>(
             NoteBelonging(c->ServerLink, c);
         }
 
+        if (c->Has(StreamFlags.Authenticates))
+        {
+            // The pool's limits would log the client out.
+            return !c->Client.Has(LinkFlags.CloseAfter);
+        }
+
         if (server.PoolMaxConn >= 0 && c->ServerCounters[(int)Counter.IdleConnections]
             >= (server.PoolMaxConn + _plane.State.Shards - 1) / _plane.State.Shards)
         {
@@ -110,8 +116,9 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     /// <summary>May others use the connection that a stream makes, at the same time?</summary>
     public bool Shares(Stream* c) => !IsPrivate(c) && !_sockets.IsClientsOwn(c->Server);
 
-    /// <summary>http-reuse never: a connection is not shared, but its client may use it again.</summary>
-    private bool IsPrivate(Stream* c) => _config.Proxies[c->Backend].HttpReuse == HttpReuse.Never;
+    /// <summary>A connection is not shared, but its client may use it again.</summary>
+    private bool IsPrivate(Stream* c) =>
+        c->Has(StreamFlags.Authenticates) || _config.Proxies[c->Backend].HttpReuse == HttpReuse.Never;
 
     /// <summary>A server's connection is about to be kept.</summary>
     private void NoteBelonging(Link* s, Stream* c)
@@ -169,7 +176,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         }
 
         var reuse = _config.Proxies[c->Backend].HttpReuse;
-        int owner = reuse == HttpReuse.Never ? c->Client.Index + 1 : 0;
+        int owner = IsPrivate(c) ? c->Client.Index + 1 : 0;
         while (s->Owner != owner || !Serves(s, c))
         {
             s = s->ListNext;
@@ -198,6 +205,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         {
             // Only its client may have it again.
             s->Owner = c->Client.Index + 1;
+            s->Set(LinkFlags.Authenticated, c->Has(StreamFlags.Authenticates));
             c->Flags |= StreamFlags.OwnsServers;
         }
 
@@ -263,7 +271,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
     public void OnTimer(Link* s)
     {
-        if (!s->Has(LinkFlags.Idle))
+        if (!s->Has(LinkFlags.Idle) || s->Has(LinkFlags.Authenticated))
         {
             return;
         }
@@ -330,7 +338,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         var reuse = _config.Proxies[c->Backend].HttpReuse;
         bool first = !c->Has(StreamFlags.NotFirst);
         var server = _config.Servers[c->Server];
-        if (!_plane.SharesIdle || reuse == HttpReuse.Never || (first && reuse == HttpReuse.Safe)
+        if (!_plane.SharesIdle || IsPrivate(c) || (first && reuse == HttpReuse.Safe)
             || _sockets.IsClientsOwn(c->Server) || server.Tls.IsOn)
         {
             // The last: a TLS connection stays with the thread that made it.
@@ -374,7 +382,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     {
         for (var s = (Link*)_idle[loan.Server]; s != null; s = s->ListNext)
         {
-            if ((loan.Proven && !s->Has(LinkFlags.Reused)) || !_wire.Release(s))
+            if (s->Owner != 0 || (loan.Proven && !s->Has(LinkFlags.Reused)) || !_wire.Release(s))
             {
                 continue;
             }

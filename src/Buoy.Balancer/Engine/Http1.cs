@@ -219,6 +219,7 @@ internal sealed unsafe class Http1<TPoller>(
         c->Set(StreamFlags.UpgradeRequest, _head.HasUpgrade && _head.UpgradeToken);
         c->Set(StreamFlags.WebSocketRequest, _head.IsWebSocket);
         c->Flags &= ~(StreamFlags.Answered | StreamFlags.Complete);
+        c->Flags |= _head.AuthenticatesConnection ? StreamFlags.Authenticates : StreamFlags.None;
         c->RequestBody = _head.RequestBody;
     }
 
@@ -391,6 +392,7 @@ internal sealed unsafe class Http1<TPoller>(
     /// <param name="held">It is looked at again, after rules waited for more of it.</param>
     public void TakeResponse(Stream* c, Link* s, bool held)
     {
+        c->Flags |= _head.AuthenticatesConnection ? StreamFlags.Authenticates : StreamFlags.None;
         c->ResponseBody = IsTunnel(c) || IsBodiless(c) ? BodyTracker.None
             : _head.Chunked ? BodyTracker.Chunks
             : _head.ContentLength >= 0 ? BodyTracker.OfLength(_head.ContentLength) : BodyTracker.UntilClose;

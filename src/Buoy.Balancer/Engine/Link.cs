@@ -128,6 +128,9 @@ internal enum LinkFlags : uint
 
     /// <summary>Of a TCP stream. It is never kept and has no memory for what that takes.</summary>
     Plain = 0x80000,
+
+    /// <summary>It may carry a login, so it is kept for as long as its client stays.</summary>
+    Authenticated = 0x800000,
 }
 
 /// <summary>

@@ -183,12 +183,14 @@ internal sealed unsafe class ServerChooser
 
     /// <summary>
     /// option prefer-last-server: the server of the request before. As in the original only with http-reuse never: else
-    /// the connection goes back to the pool and no session holds it.
+    /// the connection goes back to the pool and no session holds it. A client that logs in with NTLM or Negotiate holds
+    /// its connection in any case, and needs no option.
     /// </summary>
     private bool PrefersLast(Stream* c)
     {
         int server = c->LastServer - 1;
-        return _config.Proxies[c->Backend] is { PreferLastServer: true, HttpReuse: HttpReuse.Never } && !c->HasKey
+        return (_config.Proxies[c->Backend] is { PreferLastServer: true, HttpReuse: HttpReuse.Never }
+                || c->Has(StreamFlags.Authenticates)) && !c->HasKey
             && _config.Servers[server].Proxy == c->Backend
             && Volatile.Read(ref _servers[server].Eligible) == 1
             && (_plane.Limit(server) is 0 || _plane.Connections(server) < _plane.Limit(server));

@@ -115,6 +115,12 @@ internal enum StreamFlags : uint
 
     /// <summary>The upgrade that the request asks for is a WebSocket.</summary>
     WebSocketRequest = 0x200000,
+
+    /// <summary>
+    /// The client has met NTLM or Negotiate. From then on its server connections stand for its login: it stays with
+    /// them, and nobody else gets them.
+    /// </summary>
+    Authenticates = 0x400000,
 }
 
 /// <summary>What the connections of one listener have in common: in memory once, and as long as their shard.</summary>

@@ -12,6 +12,7 @@ internal sealed unsafe partial class HttpHead
         _otherCoding = false;
         ErrorStatus = 400;
         Chunked = Close = KeepAlive = UpgradeToken = HasUpgrade = OtherTokens = IsWebSocket = IsEmpty = false;
+        AuthenticatesConnection = false;
         while (true)
         {
             int lf = new ReadOnlySpan<byte>(data + at, length - at).IndexOf((byte)'\n');
@@ -164,9 +165,31 @@ internal sealed unsafe partial class HttpHead
                 return Length10(value, ref f);
             case 17 when name.SequenceEqual("transfer-encoding"u8):
                 return Coding(value, ref f);
+            case 13 when name.SequenceEqual("authorization"u8):
+            case 16 when name.SequenceEqual("www-authenticate"u8):
+            case 18 when name.SequenceEqual("proxy-authenticate"u8):
+            case 19 when name.SequenceEqual("proxy-authorization"u8):
+                AuthenticatesConnection |= NamesConnectionScheme(value);
+                return true;
             default:
                 return true;
         }
+    }
+
+    private static bool NamesConnectionScheme(ReadOnlySpan<byte> challenges)
+    {
+        foreach (var range in challenges.Split((byte)','))
+        {
+            var challenge = Trim(challenges[range]);
+            var scheme = challenge.IndexOfAny(" \t"u8) is >= 0 and var end ? challenge[..end] : challenge;
+            if (System.Text.Ascii.EqualsIgnoreCase(scheme, "NTLM"u8)
+                || System.Text.Ascii.EqualsIgnoreCase(scheme, "Negotiate"u8))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>

@@ -95,6 +95,9 @@ internal sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     /// <summary>A Connection field has tokens other than close and keep-alive.</summary>
     public bool OtherTokens { get; private set; }
 
+    /// <summary>It offers or uses NTLM or Negotiate, which authenticate a connection and not a request.</summary>
+    public bool AuthenticatesConnection { get; private set; }
+
     /// <summary>A length of 0 is to be written with it.</summary>
     public bool IsEmpty { get; private set; }
 
