@@ -58,6 +58,9 @@ public sealed partial class ControlPlane
 
         State.Observer?.Add(config);
         _dataPlane?.ServerAdded(config);
+
+        // The slot may have been another server's.
+        State.Servers.RetireConnections(config.Index);
         if (config.UnixPath is not null)
         {
             State.Servers.SetUnix(config.Index);

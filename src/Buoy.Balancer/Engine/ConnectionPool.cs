@@ -60,9 +60,10 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     {
         var server = _config.Servers[c->Server];
         if (_servers[c->Server].Eligible == 0 || c->ServerLink->Has(LinkFlags.Stream)
+            || _sockets.IsRetired(c->ServerLink)
             || (server.SendProxy == 2 && (server.ProxyOptions & ProxyHeaderOptions.UniqueId) != 0))
         {
-            // The second: its PROXY header named one request.
+            // The last: its PROXY header named one request.
             return false;
         }
 
@@ -162,7 +163,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         if (_http2.HasServers && Shares(c) && !(webSocket && _config.Servers[c->Server].WebSocketsInHttp1))
         {
             // Whoever comes gets a stream of a connection that is open.
-            var stream = _http2.Take(c, _names);
+            var stream = _http2.Take(c, _names, _sockets);
             if (stream != null)
             {
                 return stream;
@@ -177,9 +178,15 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
         var reuse = _config.Proxies[c->Backend].HttpReuse;
         int owner = IsPrivate(c) ? c->Client.Index + 1 : 0;
-        while (s->Owner != owner || !Serves(s, c))
+        while (s->Owner != owner || _sockets.IsRetired(s) || !Serves(s, c))
         {
+            var unfit = s;
             s = s->ListNext;
+            if (_sockets.IsRetired(unfit))
+            {
+                Close(unfit);
+            }
+
             if (s == null)
             {
                 return null;
@@ -382,13 +389,14 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     {
         for (var s = (Link*)_idle[loan.Server]; s != null; s = s->ListNext)
         {
-            if (s->Owner != 0 || (loan.Proven && !s->Has(LinkFlags.Reused)) || !_wire.Release(s))
+            if (s->Owner != 0 || _sockets.IsRetired(s) || (loan.Proven && !s->Has(LinkFlags.Reused))
+                || !_wire.Release(s))
             {
                 continue;
             }
 
             Unlink(s, CountersOf(loan.Server));
-            (loan.Fd, loan.Uses) = (s->Fd, s->Uses);
+            (loan.Fd, loan.Uses, loan.Epoch) = (s->Fd, s->Uses, _sockets.EpochOf(s));
             _wire.Bury(s);
             break;
         }
@@ -408,6 +416,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
         var s = _wire.TakeServer(loan.Fd, loan.Server, kept: true);
         s->Uses = loan.Uses;
+        _sockets.SetEpoch(s, loan.Epoch);
         s->Flags = LinkFlags.Connected | LinkFlags.WriteReady | LinkFlags.Reused | LinkFlags.Spoke;
         if (_wire.Watch(s))
         {

@@ -202,6 +202,7 @@ internal sealed unsafe class Hedges<TPoller>(
         }
 
         var s = _wire.TakeServer(fd, server, kept: c->Has(StreamFlags.Http));
+        _sockets.SetEpoch(s, _sockets.LastEpoch);
         s->Peer = &c->Client;
         s->OwnerFlags = (uint)leaves;
         if (!_wire.Watch(s, connecting: true))

@@ -121,12 +121,12 @@ internal sealed unsafe class Http2Streams<TPoller>(
     public bool HasServers => _servers.Count > 0;
 
     /// <summary>A stream of an open connection to the server that was chosen; null = there is none with room.</summary>
-    public Link* Take(Stream* c, ServerNames names)
+    public Link* Take(Stream* c, ServerNames names, ServerSockets sockets)
     {
         foreach (var session in _servers)
         {
             if (session.Carrier->Server == c->Server && !session.IsSingle && names.Serves(session.Carrier, c)
-                && !session.HasEnded && session.Connection.HasRoom)
+                && !session.HasEnded && session.Connection.HasRoom && !sockets.IsRetired(session.Carrier))
             {
                 return Open(session, c);
             }

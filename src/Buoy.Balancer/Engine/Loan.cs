@@ -22,4 +22,7 @@ internal sealed class Loan
 
     /// <summary>How often it was used again.</summary>
     public int Uses { get; set; }
+
+    /// <summary>Its server's epoch when it was opened.</summary>
+    public int Epoch { get; set; }
 }

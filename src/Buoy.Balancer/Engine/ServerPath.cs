@@ -291,6 +291,7 @@ internal sealed unsafe class ServerPath<TPoller>(
         }
 
         var s = _wire.TakeServer(fd, c->Server, kept: c->Has(StreamFlags.Http));
+        _sockets.SetEpoch(s, _sockets.LastEpoch);
         s->Peer = &c->Client;
         c->ServerLink = s;
         if (!_wire.Watch(s, connecting: true))

@@ -27,6 +27,32 @@ internal sealed unsafe class ServerSockets(ShardContext shard, ClientDestination
     /// <summary>Until then (ms) a refusal of the kernel is not logged again.</summary>
     private long _sourceQuietUntil;
 
+    /// <summary>By connection that may be kept: its server's epoch when it was opened.</summary>
+    private int[] _epochs = [];
+
+    /// <summary>The epoch of the socket that was opened last.</summary>
+    public int LastEpoch { get; private set; }
+
+    public int EpochOf(Link* s) => _epochs[s->Index];
+
+    public void SetEpoch(Link* s, int epoch)
+    {
+        if (s->Has(LinkFlags.Plain))
+        {
+            return;
+        }
+
+        if (_epochs.Length <= s->Index)
+        {
+            Array.Resize(ref _epochs, Math.Max(s->Index + 1, 2 * _epochs.Length));
+        }
+
+        _epochs[s->Index] = epoch;
+    }
+
+    /// <summary>Its server's address or TLS settings have changed since it was opened.</summary>
+    public bool IsRetired(Link* s) => EpochOf(s) != Volatile.Read(ref _servers[s->Server].Epoch);
+
     /// <summary>
     /// The address to connect to for a server that takes its port, or its address, from where the client connected to;
     /// 0 where there is none (a Unix socket's client).
@@ -57,6 +83,9 @@ internal sealed unsafe class ServerSockets(ShardContext shard, ClientDestination
     public int Open(Stream* c, out bool resources)
     {
         ref var slot = ref _servers[c->Server];
+
+        // Before the address is read: an old address must never get the new epoch.
+        LastEpoch = Volatile.Read(ref slot.Epoch);
         SocketAddressBytes address = default;
         uint size = 0;
         int family = slot.Family;

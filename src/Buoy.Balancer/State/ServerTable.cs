@@ -49,6 +49,12 @@ public unsafe struct ServerSlot
     /// <summary>1 = the address is the one that the client connected to.</summary>
     [FieldOffset(48)]
     public int AnyAddress;
+
+    /// <summary>
+    /// Grows when open connections must serve no new request: the address or the TLS settings have changed.
+    /// </summary>
+    [FieldOffset(52)]
+    public int Epoch;
 }
 
 /// <summary>The slots of all servers, by <c>ServerConfig.Index</c>.</summary>
@@ -81,6 +87,8 @@ public sealed unsafe class ServerTable : IDisposable
     public void SetAddress(int server, IPAddress? address, int port)
     {
         ref var s = ref _slots[server];
+        bool moves = port != s.Port || !(address?.GetAddressBytes() ?? []).AsSpan()
+            .SequenceEqual(AddressOf(server)?.GetAddressBytes());
         s.Family = address is null ? 0 : address.AddressFamily == AddressFamily.InterNetworkV6 ? 10 : 2;
         s.Port = port;
         s.AnyAddress = IPAddress.Any.Equals(address) || IPAddress.IPv6Any.Equals(address) ? 1 : 0;
@@ -90,7 +98,14 @@ public sealed unsafe class ServerTable : IDisposable
         }
 
         Interlocked.Increment(ref s.Generation);
+        if (moves)
+        {
+            RetireConnections(server);
+        }
     }
+
+    /// <summary>Control thread only, after the change: connections that are open now get no new request.</summary>
+    public void RetireConnections(int server) => Interlocked.Increment(ref _slots[server].Epoch);
 
     /// <summary>Control thread only: the server is a Unix socket, whose path its configuration has.</summary>
     public void SetUnix(int server)

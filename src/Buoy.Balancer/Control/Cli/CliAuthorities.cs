@@ -122,7 +122,7 @@ internal sealed record CliAuthorities(string Word, string Kind)
         foreach (var server in c.Plane.State.Config.Servers.Where(s => s.Tls.Exit is not null
             && (Word == "ca-file" ? s.Tls.Authorities : s.Tls.Revocations) == w[3]))
         {
-            server.Tls.Exit!.Renew();
+            CliCertificates.RenewContext(c, server);
             renewed++;
         }
 

@@ -122,8 +122,15 @@ internal static class CliCertificates
         }
 
         var servers = Servers(c, w[3]).ToList();
-        servers.ForEach(static s => s.Tls.Exit!.Renew());
+        servers.ForEach(s => RenewContext(c, s));
         return CliReply.Note($"Committing {w[3]}{new string('.', entries.Count + servers.Count)}\nSuccess!");
+    }
+
+    /// <summary>A file of the server's TLS settings has new content. No connection keeps the old one in use.</summary>
+    public static void RenewContext(CliContext c, Configuration.ServerConfig server)
+    {
+        server.Tls.Exit!.Renew();
+        c.Plane.State.Servers.RetireConnections(server.Index);
     }
 
     public static CliReply Abort(CliContext c, string[] w)

@@ -14,8 +14,11 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannels, IDispos
     {
         public TlsShard Trays { get; } = new();
 
-        /// <summary>What the last connection to each server left, by the name that was asked for.</summary>
-        public Dictionary<(int Server, string? Name), TlsSession> Sessions { get; } = [];
+        /// <summary>
+        /// What the last connection to each server left, by the name that was asked for. A session stands for the
+        /// certificates that were shown and trusted then, so it is resumed only with the same context.
+        /// </summary>
+        public Dictionary<(int Server, string? Name, TlsClientContext Context), TlsSession> Sessions { get; } = [];
     }
 
     /// <summary>What the lines of a configuration need; null = all connections are plain ones.</summary>
@@ -46,7 +49,7 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannels, IDispos
         }
 
         var shard = _shards.Value!;
-        var key = (server.Index, name);
+        var key = (server.Index, name, context);
         _ = shard.Sessions.TryGetValue(key, out var earlier);
         var connection = TlsConnection.Connect(
             context, shard.Trays, name, name ?? tls.VerifyName, tls.TrafficWire, tls.NoReuse ? null : earlier);
@@ -68,7 +71,7 @@ internal sealed class TlsChannels(bool keepsHellos = false) : IChannels, IDispos
         _shards.Dispose();
     }
 
-    private static void Keep(OfShard shard, (int, string?) key, TlsSession session)
+    private static void Keep(OfShard shard, (int, string?, TlsClientContext) key, TlsSession session)
     {
         const int Most = 1000;
         if (shard.Sessions.Count >= Most)
