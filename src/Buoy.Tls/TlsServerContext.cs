@@ -187,24 +187,33 @@ public sealed unsafe class TlsServerContext : SafeHandle
             return SetSessionContext("");
         }
 
+        // Ticket keys outlive a reload, so a session counts only while the files hold what it was verified with.
+        var trusted = new StringBuilder();
+        IReadOnlyList<byte[]> Read(string file)
+        {
+            var texts = read(file);
+            trusted.AppendJoin(' ', texts.Select(static t => Convert.ToHexString(SHA256.HashData(t)))).Append('\n');
+            return texts;
+        }
+
         OpenSsl.SSL_CTX_set_verify(handle, VerifyMode, OnVerifyPointer);
         nint names = OPENSSL_sk_new_null();
-        if (Settings.Authorities is { } authorities && !Trust(read(authorities), Settings.TellsNoAuthorities
+        if (Settings.Authorities is { } authorities && !Trust(Read(authorities), Settings.TellsNoAuthorities
             ? Off : names))
         {
             return ServerProblem.Authorities;
         }
 
         SSL_CTX_set_client_CA_list(handle, names);
-        if (Settings.UntoldAuthorities is { } more && !Trust(read(more), Off))
+        if (Settings.UntoldAuthorities is { } more && !Trust(Read(more), Off))
         {
             return ServerProblem.Authorities;
         }
 
-        return Settings.Revocations is { } revocations && !Revoke(read(revocations)) ? ServerProblem.Revocations
+        return Settings.Revocations is { } revocations && !Revoke(Read(revocations)) ? ServerProblem.Revocations
             : SetSessionContext(
                 $"{Settings.Verification}\n{Settings.Authorities}\n{Settings.UntoldAuthorities}\n"
-                + $"{Settings.Revocations}\n{Settings.IgnoredErrors}\n{Settings.IgnoredAuthorityErrors}");
+                + $"{Settings.Revocations}\n{Settings.IgnoredErrors}\n{Settings.IgnoredAuthorityErrors}\n{trusted}");
     }
 
     private bool SetList(int command, string? list) =>
