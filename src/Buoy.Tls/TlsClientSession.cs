@@ -89,6 +89,7 @@ public sealed unsafe class TlsClientSession : IDisposable
     /// </summary>
     public int Read(Span<byte> into)
     {
+        TlsLibrary.ClearErrors();
         int count;
         fixed (byte* p = into)
         {

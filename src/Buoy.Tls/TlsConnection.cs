@@ -162,6 +162,7 @@ public sealed unsafe class TlsConnection : IDisposable
     /// </summary>
     public int Read(byte* into, int length)
     {
+        TlsLibrary.ClearErrors();
         _late.Lend(_shard.Notes);
         int count = OpenSsl.SSL_read(_ssl, into, length);
         count = count > 0

@@ -16,6 +16,18 @@ public static class TlsLibrary
     public static unsafe string? Version =>
         Problem is null ? Marshal.PtrToStringUTF8((nint)OpenSsl.OpenSSL_version(6)) : null;
 
+    /// <summary>
+    /// Before SSL_read. The runtime's cryptography leaves its errors in the same queue, and OpenSSL would take one of
+    /// them for a failure of this connection (SSL_get_error(3)). Looking is cheaper than clearing.
+    /// </summary>
+    internal static void ClearErrors()
+    {
+        if (OpenSslRecords.ERR_peek_error() != 0)
+        {
+            OpenSsl.ERR_clear_error();
+        }
+    }
+
     /// <summary>Makes the first call of a library, which loads it.</summary>
     internal static string? Load(Func<int> first)
     {
