@@ -9,9 +9,6 @@ internal static unsafe class BufferFetches
     /// <summary>Bytes of a length field at most.</summary>
     private const int LongestLength = 4;
 
-    [ThreadStatic]
-    private static HttpHead? _parser;
-
     public static IEnumerable<FetchEntry> Entries() =>
     [
         new("req.len", "", SampleType.Sint, SampleSource.RequestBuffer, RequestLength),
@@ -191,16 +188,13 @@ internal static unsafe class BufferFetches
             return true;
         }
 
-        var parser = _parser ??= new HttpHead();
-        byte* copy = scope.RequestBytes == null ? null : scope.Temporary.Take(Math.Max(1, scope.RequestLength));
-        if (copy == null)
+        if (scope.RequestBytes == null)
         {
             Open(scope, ref sample);
             return false;
         }
 
-        Buffer.MemoryCopy(scope.RequestBytes, copy, scope.RequestLength, scope.RequestLength);
-        var result = scope.RequestLength == 0 ? ParseResult.Incomplete : parser.ParseRequest(copy, scope.RequestLength);
+        var result = scope.WaitingRequest.Load(scope);
         if (result == ParseResult.Incomplete && !scope.Final)
         {
             sample.Flags |= SampleFlags.MayChange;

@@ -442,7 +442,14 @@ internal static unsafe class HttpFetches
     /// <summary>Is the head there? If not, it may still come in TCP content rules.</summary>
     public static bool Ready(SampleScope scope, HttpMessage message, ref Sample sample)
     {
-        if (!message.Present && !scope.Final)
+        if (message.Present)
+        {
+            return true;
+        }
+
+        var result = !scope.Http && message == scope.Request
+            ? scope.WaitingRequest.Load(scope) : ParseResult.Incomplete;
+        if (result == ParseResult.Incomplete && !scope.Final)
         {
             sample.Flags |= SampleFlags.MayChange;
         }

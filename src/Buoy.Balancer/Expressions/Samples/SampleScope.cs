@@ -84,6 +84,9 @@ internal unsafe class SampleScope : IDisposable
 
     public HttpMessage Response { get; } = new();
 
+    /// <summary>Made for the first TCP rule that looks at HTTP.</summary>
+    public WaitingRequest WaitingRequest => field ??= new();
+
     /// <summary>
     /// What was received of the client and not yet sent on (TCP content rules); HTTP: the request's body.
     /// </summary>

@@ -88,7 +88,7 @@ internal static class StreamFetches
     /// <summary>Each name and value behind its length, and two empty texts at the end.</summary>
     private static unsafe bool Headers(SampleScope scope, HttpMessage m, ref Sample sample)
     {
-        if (!m.Present)
+        if (!HttpFetches.Ready(scope, m, ref sample))
         {
             return false;
         }
