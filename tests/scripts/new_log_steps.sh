@@ -67,7 +67,8 @@ frontend both
   default_backend b
 L
 get 127.0.0.1:8002/{1,2,no} 127.0.0.1:800{3,4,5,6,7,8,9}/x >/dev/null
-for port in 8002 8003 8006; do printf 'no\r\n\r\n' | socat -t 30 - tcp:127.0.0.1:$port >/dev/null; done
+# No half-close: if it arrives with the request, HAProxy logs a client's abort.
+for port in 8002 8003 8006; do printf 'no\r\n\r\n' | socat -t 30 - tcp:127.0.0.1:$port,shut-none >/dev/null; done
 finish; sort -s -k1,1 lines
 #> all txn_accept all/<NOSRV> 0 -- "<BADREQ>"
 #> all txn_request all/<NOSRV> -1 -- "GET /1 HTTP/1.1"
