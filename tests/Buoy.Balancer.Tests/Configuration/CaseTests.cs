@@ -52,7 +52,8 @@ public sealed class CaseTests
     [Long(Tier.Compare)]
     public void Load_OfTheSeed_SaysWhatTheOriginalSays()
     {
-        string text = File.ReadAllText(SharedData.Require("seed/haproxy.cfg"));
+        // HAProxy warns of a name server that it has no route to.
+        string text = File.ReadAllText(SharedData.Require("seed/haproxy.cfg")).Replace("192.168.4.1:", "127.0.0.1:");
         SharedData.RequireProgram("haproxy");
         string folder = Directory.CreateTempSubdirectory("buoy-seed").FullName;
         try
