@@ -177,7 +177,7 @@ public sealed class ReliabilityTests
         using var server = Backend.Http(_ => Reply);
         using var v = new Victim(
             Http(server.Port, "http-reuse always").Replace("option http-server-close", "timeout client 5m"),
-            $"maxconn {count + 100}");
+            $"maxconn {count + 100}\n ulimit-n {count + Spare}");
         v.Remember();
         var open = new List<Socket>(count);
         for (int i = 0; i < count; i++)
