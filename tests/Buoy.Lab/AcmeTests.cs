@@ -3,13 +3,12 @@ using Buoy.Tests;
 namespace Buoy.LabTests;
 
 /// <summary>A pair gets its certificate from Pebble, the test authority of ACME, in a chroot and as nobody.</summary>
-[Collection(Calm.FirstLane)]
 public sealed class AcmeTests
 {
     [Fact]
+    [Long(Tier.Soak)]
     public void Certificate_ThatOneNodeGot_IsServedAndRenewedByTheOther()
     {
-        Assert.SkipUnless(Environment.GetEnvironmentVariable("BUOY_LONG") == "1", "it takes a minute: BUOY_LONG=1");
         using var c = LabCluster.Bare();
         var authority = Start(c);
         string one = c.Holder(), two = c.Other(one);
@@ -49,6 +48,7 @@ public sealed class AcmeTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Node_OfAnOlderRelease_StaysAMemberAndGetsAllWhenItIsUpgraded()
     {
         string? older = Environment.GetEnvironmentVariable("BUOY_FIRST");

@@ -1,6 +1,7 @@
 namespace Buoy.LabTests;
 
 /// <summary>The availability manager with real processes: one that dies and one that hangs come again.</summary>
+[Long(Tier.RealTime)]
 public sealed class AvailabilityTests
 {
     [Fact]

@@ -4,8 +4,9 @@ namespace Buoy.LabTests;
 
 /// <summary>
 /// Two machines boot a plain Debian, install the package, serve an address, reboot, and one is powered off
-/// (<c>tests/boot/run.sh</c>). Minutes each: with BUOY_LONG=1 only.
+/// (<c>tests/boot/run.sh</c>). Minutes each.
 /// </summary>
+[Long(Tier.Soak)]
 public sealed class BootTests
 {
     private const int LongestMs = 1_200_000, CannotBoot = 77;
@@ -25,7 +26,6 @@ public sealed class BootTests
     [InlineData("cloud")]
     public void Machines_ThatInstallThePackage_ServeTheAddressThroughReboots(string way)
     {
-        Assert.SkipUnless(Environment.GetEnvironmentVariable("BUOY_LONG") == "1", "takes minutes: BUOY_LONG=1");
         string program = LabCluster.Binary(), repository = Buoy.Tests.SharedData.Repository;
         string folder = Directory.CreateTempSubdirectory("buoy-boot-").FullName;
         try

@@ -40,6 +40,7 @@ public sealed class CheckTests
     [Theory]
     [InlineData("option httpchk GET /readyz", "check check-ssl verify none")]
     [InlineData("option ssl-hello-chk", "check")]
+    [Long(Tier.Compare)]
     public void Advice_Followed_StartsAndLeavesNothingOfTheServersToSay(string option, string check)
     {
         string seed = Path.Combine(Buoy.Tests.SharedData.Repository, "examples", "seed");

@@ -7,8 +7,8 @@ namespace Buoy.LabTests;
 public sealed class ConformanceGroupTests
 {
     [Theory]
-    [InlineData("ring")]
-    [InlineData("corosync")]
+    [InlineData("ring", Traits = [LongAttribute.Trait, "realtime"])]
+    [InlineData("corosync", Traits = [LongAttribute.Trait, "compare"])]
     public void Groups_JoinSayLeaveDieCrash_MembersReasonsAndOrder(string engine)
     {
         using var w = ConformanceWorld.Create(engine);

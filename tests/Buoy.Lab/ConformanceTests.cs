@@ -187,8 +187,10 @@ public abstract class ConformanceTests(string engine)
 }
 
 /// <summary>The suite on our ring, whose token of a second is not to be lost to other tests.</summary>
-[Collection(Calm.SecondLane)]
+[Long(Tier.RealTime)]
+[Collection(Alone.Name)]
 public sealed class RingConformanceTests() : ConformanceTests("ring");
 
 /// <summary>The suite on Debian's corosync; skipped where it is not installed or we are not root.</summary>
+[Long(Tier.Compare)]
 public sealed class CorosyncConformanceTests() : ConformanceTests("corosync");

@@ -42,6 +42,7 @@ public sealed class ConsoleTests
         Assert.Equal("<p><b>&lt;&quot;&amp;</b></p>", Html.Of($"<p>{Html.Of($"<b>{"<\"&"}</b>")}</p>").Text);
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Pages_OfALivingPair_SayWhetherTheOtherNodeCanTakeOver()
     {
         _ = Buoy.Tests.SharedData.RequireProgram("curl");
@@ -78,9 +79,9 @@ public sealed class ConsoleTests
     }
 
     [Fact]
+    [Long(Tier.Soak)]
     public void Pages_InABrowser_FollowAMoveAndACrash()
     {
-        Assert.SkipUnless(Environment.GetEnvironmentVariable("BUOY_LONG") == "1", "takes a minute: BUOY_LONG=1");
         string chromium = Buoy.Tests.SharedData.RequireProgram("chromium");
         using var c = LabCluster.Running(streams: 5);
         string first = c.Holder(), second = c.Other(first), console = StartConsole(c, second);

@@ -3,6 +3,7 @@ using Buoy.Demo;
 namespace Buoy.LabTests;
 
 /// <summary>The whole cluster daemon on Debian's corosync: <c>buoy cluster --engine corosync</c>.</summary>
+[Long(Tier.Compare)]
 public sealed class CorosyncEngineTests
 {
     [Fact]

@@ -4,6 +4,7 @@ namespace Buoy.LabTests;
 /// Our corosync tools against Debian's, on one node whose daemon stands on the real corosync: both tell of the same
 /// cluster, in the same words, with the same status.
 /// </summary>
+[Long(Tier.Compare)]
 public sealed class CorosyncToolTests
 {
     /// <summary>Calls that may differ in nothing.</summary>

@@ -72,6 +72,7 @@ public sealed class CrmshTests
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public void RealCrmsh_OnThreeNodes_ConfiguresMovesCleansUpAndShows()
     {
         string crm = Buoy.Tests.SharedData.RequireProgram("crm");

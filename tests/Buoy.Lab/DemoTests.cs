@@ -12,6 +12,7 @@ public sealed class DemoTests
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
 
     [Fact]
+    [Long(Tier.RealTime)]
     public async Task Demo_KeptAndInterrupted_RecoversFromEveryEventAndCleansUp()
     {
         using var probe = LabCluster.Bare();

@@ -4,6 +4,7 @@ namespace Buoy.LabTests;
 /// The stories of <see cref="WitnessTests"/> with two faults. The tests of one class run one after the other, so these
 /// have a class of their own.
 /// </summary>
+[Long(Tier.RealTime)]
 public sealed class DoubleFaultWitnessTests
 {
     [Theory]

@@ -6,7 +6,7 @@ namespace Buoy.LabTests;
 /// The seed's cluster, whose token is 3 s, with an address that the standby may answer for early. <c>BUOY_ROUNDS</c>
 /// says how many crashes are compared, by turns with and without; the test's output has the figures.
 /// </summary>
-[Collection(Calm.SecondLane)]
+[Long(Tier.RealTime)]
 public sealed class EarlyTakeoverTests
 {
     private const int PatienceMs = 30_000;

@@ -1,6 +1,7 @@
 namespace Buoy.LabTests;
 
 /// <summary>The seed's cluster, real processes in namespaces, one fault each.</summary>
+[Long(Tier.RealTime)]
 public sealed class FailoverTests
 {
     private const int CrashPatienceMs = 30_000;

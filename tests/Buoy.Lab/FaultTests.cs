@@ -8,6 +8,7 @@ namespace Buoy.LabTests;
 /// see: the kernel refuses a second one, and the agent writes that down. After each fault Pacemaker's crm_simulate has
 /// nothing left to do either.
 /// </summary>
+[Long(Tier.RealTime)]
 public sealed class FaultTests
 {
     private const string Children = "77777";

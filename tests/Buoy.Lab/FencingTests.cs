@@ -5,6 +5,7 @@ namespace Buoy.LabTests;
 
 /// <summary>Fencing for real: a fence agent takes the power of a node in the lab before what it ran starts
 /// elsewhere.</summary>
+[Long(Tier.RealTime)]
 public sealed class FencingTests
 {
     private static readonly bool Installed = File.Exists("/usr/lib/ocf/resource.d/pacemaker/Dummy");

@@ -11,6 +11,7 @@ namespace Buoy.LabTests;
 /// the address: at no moment may two. With <c>BUOY_LONG=1</c> both nodes start together a hundred times, and thirty
 /// times with losses, or as often as <c>BUOY_ROUNDS</c> says; each test's output has its figures.
 /// </summary>
+[Long(Tier.RealTime)]
 public sealed class GuardTests
 {
     private const int AskMs = 4;

@@ -7,7 +7,8 @@ namespace Buoy.LabTests;
 /// The heartbeat role among real processes, at a token of 300 ms. That it stops vouching for a daemon that hangs, and
 /// takes leave of one that is killed, is seen in <see cref="GuardTests"/>.
 /// </summary>
-[Collection(Calm.SecondLane)]
+[Long(Tier.Soak)]
+[Collection(Alone.Name)]
 public sealed class HeartbeatTests
 {
     private const int Token = 300;
@@ -27,8 +28,6 @@ public sealed class HeartbeatTests
     [Fact]
     public void Token300_HeapUnderPressureAndDaemonsThatStandStill_NoViewChanges()
     {
-        Assert.SkipUnless(Environment.GetEnvironmentVariable("BUOY_LONG") == "1",
-            "BUOY_LONG=1 plays it: a token of 300 ms wants a machine that does nothing else");
         const int Stops = 4;
         using var c = LabCluster.Bare(LabCluster.WithToken(Token));
         c.StartDaemons();

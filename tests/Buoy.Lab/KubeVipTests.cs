@@ -64,6 +64,7 @@ public sealed class KubeVipTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Files_OfTheProgram_StartTheAddressAndTheBalancer()
     {
         using var c = LabCluster.Bare();

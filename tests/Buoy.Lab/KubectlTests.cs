@@ -10,6 +10,7 @@ namespace Buoy.LabTests;
 /// The real kubectl watches, and follows a log, while the node that carries its connections dies: it must print every
 /// event, and nothing else. <c>BUOY_ROUNDS</c> says how many nodes die. <c>tests/lab/api_server.py</c> is its server.
 /// </summary>
+[Long(Tier.RealTime)]
 public sealed class KubectlTests
 {
     private const string Python = "/usr/bin/python3";

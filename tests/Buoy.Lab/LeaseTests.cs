@@ -21,6 +21,7 @@ public sealed class LeaseTests(ITestOutputHelper output) : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Lease_ThroughACutAHungServerAndACrash_LeavesOneOwner()
     {
         using var c = LabCluster.Running(LabCluster.WithToken(1000), measures: true);

@@ -3,6 +3,7 @@ using Buoy.Demo;
 namespace Buoy.LabTests;
 
 /// <summary>Connections that end with their node, and clients that only listen.</summary>
+[Long(Tier.RealTime)]
 public sealed class LostClientTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);

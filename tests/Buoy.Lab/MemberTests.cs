@@ -3,6 +3,7 @@ using Buoy.Lab;
 namespace Buoy.LabTests;
 
 /// <summary>A pair from bare machines back to one node, with crmsh's words.</summary>
+[Long(Tier.RealTime)]
 public sealed class MemberTests
 {
     [Fact]

@@ -1,6 +1,7 @@
 namespace Buoy.LabTests;
 
 /// <summary>What a monitoring system sees of a failover, by the exporter on a node that lives.</summary>
+[Long(Tier.RealTime)]
 public sealed class MetricsTests
 {
     private const string Ask = """

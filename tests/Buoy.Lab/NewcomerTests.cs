@@ -6,6 +6,7 @@ namespace Buoy.LabTests;
 /// Records docs/first-session.txt: a newcomer at a real terminal (tmux is it) with help, a resource with completed
 /// names, a mistake, the state, and why it is so. It runs only where BUOY_RECORD names the file to write.
 /// </summary>
+[Long(Tier.RealTime)]
 public sealed class NewcomerTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using Buoy.Tests;
 namespace Buoy.LabTests;
 
 /// <summary>crmsh 5, in the root with the newest originals, runs <c>crmsh-commands.txt</c> on our tools.</summary>
+[Long(Tier.Soak)]
 public sealed class NewestCrmshTests(ITestOutputHelper output)
 {
     /// <summary>
@@ -28,7 +29,6 @@ public sealed class NewestCrmshTests(ITestOutputHelper output)
     [InlineData(true)]
     public void Crmsh_OnAFileAndOnTwoNodes_RunsEachCommand(bool live)
     {
-        Assert.SkipUnless(Environment.GetEnvironmentVariable("BUOY_LONG") == "1", "takes minutes: BUOY_LONG=1");
         Assert.SkipWhen(SharedData.NewestOriginals is null, "no root with the newest originals (tests/originals.sh)");
         SharedData.Require("/usr/lib/ocf/resource.d/pacemaker/Stateful");
         string root = SharedData.NewestOriginals;

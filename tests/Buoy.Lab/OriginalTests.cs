@@ -4,6 +4,7 @@ using Buoy.Demo;
 namespace Buoy.LabTests;
 
 /// <summary>What the originals say of the same input.</summary>
+[Long(Tier.Compare)]
 public sealed class OriginalTests
 {
     [Fact]

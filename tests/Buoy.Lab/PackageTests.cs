@@ -56,9 +56,9 @@ public sealed class PackageTests
     [Theory]
     [InlineData("amd64", "x86_64")]
     [InlineData("arm64", "aarch64")]
+    [Long(Tier.Soak)]
     public void Package_ForAProcessor_RunsOnItAndNeedsAnOldCLibraryOnly(string arch, string processor)
     {
-        Assert.SkipUnless(Environment.GetEnvironmentVariable("BUOY_LONG") == "1", "takes minutes: BUOY_LONG=1");
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "needs root");
         _ = Buoy.Tests.SharedData.RequireProgram($"{processor}-linux-gnu-gcc");
         string qemu = Buoy.Tests.SharedData.RequireProgram($"qemu-{processor}");

@@ -10,7 +10,7 @@ namespace Buoy.LabTests;
 /// Planned moves among real processes, with clients that notice everything: a new connection every 5 ms, streams whose
 /// bytes are checked, and idle connections. <c>BUOY_LONG=1</c> plays each story twenty times.
 /// </summary>
-[Collection(Calm.FirstLane)]
+[Long(Tier.RealTime)]
 public sealed class PlannedMoveTests
 {
     internal const int Streams = 25, Idle = 25;

@@ -5,6 +5,7 @@ using Buoy.Tests;
 namespace Buoy.LabTests;
 
 /// <summary>Two of our nodes with Debian's corosync-qnetd as their quorum device.</summary>
+[Long(Tier.Compare)]
 public sealed class QnetdTests
 {
     private const string Host = "dns-01";

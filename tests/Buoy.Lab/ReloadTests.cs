@@ -4,7 +4,7 @@ using Buoy.Lab;
 namespace Buoy.LabTests;
 
 /// <summary>A changed haproxy.cfg in a living cluster, with clients that notice everything.</summary>
-[Collection(Calm.SecondLane)]
+[Long(Tier.RealTime)]
 public sealed class ReloadTests
 {
     private const string File = "/etc/haproxy/haproxy.cfg";

@@ -4,7 +4,7 @@ namespace Buoy.LabTests;
 /// A pair that runs the first release is upgraded node by node, with clients that notice everything, and an operator
 /// who works meanwhile. BUOY_FIRST names that release's program, built from the revision that CONTRIBUTING.md names.
 /// </summary>
-[Collection(Calm.SecondLane)]
+[Long(Tier.RealTime)]
 public sealed class RollingUpgradeTests
 {
     private const string Dummy =

@@ -3,6 +3,7 @@ using Buoy.Lab;
 namespace Buoy.LabTests;
 
 /// <summary>A pair whose ring has a network of its own, beside the segment of the address.</summary>
+[Long(Tier.RealTime)]
 public sealed class SpareLinkTests
 {
     [Fact]

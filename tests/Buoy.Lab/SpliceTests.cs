@@ -7,7 +7,8 @@ namespace Buoy.LabTests;
 /// <summary>
 /// Streams whose bytes are checked, through real clusters: what only passes bytes does not notice who dies.
 /// </summary>
-[Collection(Calm.SecondLane)]
+[Long(Tier.RealTime)]
+[Collection(Alone.Name)]
 public sealed class SpliceTests
 {
     private const int PatienceMs = 30_000;

@@ -5,6 +5,7 @@ using Buoy.Lab;
 namespace Buoy.LabTests;
 
 /// <summary>Starts that must not, or must nevertheless, succeed.</summary>
+[Long(Tier.RealTime)]
 public sealed class StartTests
 {
     [Fact]

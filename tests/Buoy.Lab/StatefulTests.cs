@@ -6,6 +6,7 @@ namespace Buoy.LabTests;
 /// <summary>
 /// Promotable clones and live migration with the installed agents, which call our tools for their scores.
 /// </summary>
+[Long(Tier.RealTime)]
 public sealed class StatefulTests
 {
     private const string Base = "property stonith-enabled=false no-quorum-policy=ignore\n";

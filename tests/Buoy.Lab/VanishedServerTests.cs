@@ -4,6 +4,7 @@ using Buoy.Lab;
 namespace Buoy.LabTests;
 
 /// <summary>A server's machine is gone: its packets go nowhere, and nothing comes back.</summary>
+[Long(Tier.RealTime)]
 public sealed class VanishedServerTests
 {
     /// <summary>

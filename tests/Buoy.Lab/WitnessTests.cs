@@ -27,18 +27,17 @@ public sealed class WitnessTests
     [InlineData("W dies", "H")]
     [InlineData("H hangs", "O")]
     [InlineData("H killed", "O")]
+    [Long(Tier.RealTime)]
     public void Fault_WithAWitness_LeavesOneOwner(string faults, string owner) => PlayRounds(faults, owner);
 
     [Theory]
     [InlineData("H-W cut", "H")]
     [InlineData("O-W cut", "H")]
-    public void Cut_OfTheWayToTheWitness_ChangesNothing(string faults, string owner)
-    {
-        Assert.SkipUnless(Environment.GetEnvironmentVariable("BUOY_LONG") == "1", "BUOY_LONG=1 runs it");
-        PlayRounds(faults, owner);
-    }
+    [Long(Tier.Soak)]
+    public void Cut_OfTheWayToTheWitness_ChangesNothing(string faults, string owner) => PlayRounds(faults, owner);
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Remove_OnANodeWithoutTheRight_LetsItServe()
     {
         using var c = LabCluster.Running(LabCluster.WithToken(1000));

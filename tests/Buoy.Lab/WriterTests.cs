@@ -9,7 +9,8 @@ using Buoy.Lab;
 namespace Buoy.LabTests;
 
 /// <summary>Writers on three nodes at once while daemons are killed: nothing that was acknowledged is lost.</summary>
-[Collection(Calm.SecondLane)]
+[Long(Tier.RealTime)]
+[Collection(Alone.Name)]
 public sealed class WriterTests
 {
     private const int Writers = 200, Kills = 3;
