@@ -1,5 +1,7 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Text;
+using System.Text.RegularExpressions;
 using Buoy.Lab;
 
 namespace Buoy.LabTests;
@@ -60,6 +62,10 @@ public sealed class DemoTests
             }
 
             Assert.False(demo.HasExited, text);
+            Assert.DoesNotContain("not recovered", text, StringComparison.Ordinal);
+            Assert.True(OutageMs(text, "node crash") <= LabCluster.LongestTakeoverMs, text);
+            Assert.All((string[])["quiet", "node returns", "standby", "online"],
+                step => Assert.True(OutageMs(text, step) == 0, $"{step}\n{text}"));
             string page = text[text.IndexOf("http://", StringComparison.Ordinal)..];
             using var http = new HttpClient { Timeout = Patience };
             http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String("admin:admin"u8));
@@ -79,5 +85,12 @@ public sealed class DemoTests
                 demo.Kill(entireProcessTree: true);
             }
         }
+    }
+
+    private static int OutageMs(string text, string step)
+    {
+        var line = Regex.Match(text, $@"(?m)^{step}: .*\n +recovered, outage (\d+) ms");
+        Assert.True(line.Success, $"no outage is given for '{step}'\n{text}");
+        return int.Parse(line.Groups[1].Value, CultureInfo.InvariantCulture);
     }
 }

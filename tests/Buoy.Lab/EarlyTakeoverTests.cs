@@ -17,7 +17,7 @@ public sealed class EarlyTakeoverTests
     [Fact]
     public void NodeCrashes_StandbyAnswersBeforeTheToken_AndTheStartChangesNothing()
     {
-        using var c = LabCluster.Running(measures: true);
+        using var c = LabCluster.Running();
         for (int round = 0; round < 2 * Rounds; round++)
         {
             bool early = round % 2 == 0;
@@ -43,6 +43,9 @@ public sealed class EarlyTakeoverTests
             Assert.Equal(other, c.Holder());
             if (early)
             {
+                Assert.True(seen.OutageMs <= LabCluster.LongestTakeoverMs,
+                    $"an outage of {seen.OutageMs} ms, more than {LabCluster.LongestTakeoverMs}\n{c.Logs()}");
+
                 // The process that answered first is the resource's.
                 Assert.Equal(waiting, c.BalancerPid(other));
             }
@@ -60,21 +63,20 @@ public sealed class EarlyTakeoverTests
     {
         // After 1.4 s TCP repeats so late that the client takes a stream for dead.
         const int Streams = 5, CutMs = 1000;
-        using var c = LabCluster.Running(streams: Streams, measures: true);
+        using var c = LabCluster.Running(streams: Streams);
         string active = c.Holder(), other = c.Other(active);
         Allow(c, true);
         string balancer = c.BalancerPid(active);
         c.WaitFor(() => Waits(c, other), "a balancer waits");
-        _ = c.Client!.Mark("before");
 
-        // Time in which the standby waits for a processor is no silence of the holder's: a cut may pass unanswered.
-        c.WaitFor(() =>
-        {
-            Thread.Sleep(2000);
-            c.World.BlockFor(active, CutMs);
-            Assert.True(c.Client.WaitUp(PatienceMs), "no answer after the cut\n" + c.Logs());
-            return c.Log(other).Contains("is answered here for now", StringComparison.Ordinal);
-        }, "the standby has answered");
+        // Its servers are known, and it is heard.
+        Thread.Sleep(2000);
+        _ = c.Client!.Mark("before");
+        int logged = c.Log(other).Length;
+        c.World.BlockFor(active, CutMs);
+        Assert.True(c.Client.WaitUp(PatienceMs), "no answer after the cut\n" + c.Logs());
+        c.WaitFor(() => c.Log(other)[logged..].Contains("is answered here for now", StringComparison.Ordinal),
+            "the standby has answered");
 
         // It gives way to the holder's beat or to its announcement, whichever it hears first.
         c.WaitFor(() => c.World.Holders().SequenceEqual([active]), "the address is given back");

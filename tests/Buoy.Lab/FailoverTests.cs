@@ -10,9 +10,22 @@ public sealed class FailoverTests
     public void NodeCrash_ActiveNode_OtherTakesOverAndFirstRejoinsWithoutMoving()
     {
         using var c = LabCluster.Running(LabCluster.WithToken(300));
+        string active = c.Holder(), other = c.Other(active);
+        c.World.Crash(active);
+        Assert.True(c.Client!.WaitUp(CrashPatienceMs), "no answer after the crash\n" + c.Logs());
+        c.WaitFor(() => History().Contains($"virtual-ip-resource announced on {other}", StringComparison.Ordinal),
+            () => $"the record names the new holder: {History()}");
+        Assert.Equal(other, c.Holder());
+        c.World.Boot(active);
+        c.World.StartDaemon(active);
+        c.AwaitAllOnline("the crashed node is online again");
+        c.WaitIdle();
+        Assert.Equal(other, c.Holder());
+        string history = History();
+        TestContext.Current.TestOutputHelper?.WriteLine(history);
+        Assert.Contains($"first answer on {other}", history, StringComparison.Ordinal);
 
-        // The record leaves out a first answer that the daemon noticed too late to know its time.
-        c.WaitFor(() => CrashHolderAndBoot(c), "a record has the first answer");
+        string History() => c.World.Buoy(other, null, "history").Output;
     }
 
     [Fact]
@@ -202,26 +215,5 @@ public sealed class FailoverTests
         c.WaitFor(() => c.World.Holders() is [var h] && h == c.Other(active), "the other holds the address");
         c.WaitFor(() => c.Online(c.Other(active)) is [var n] && n == c.Other(active), "the other is alone");
         Assert.True(c.Client!.WaitUp(10_000), c.Logs());
-    }
-
-    /// <returns>Whether the failover's record has the new holder's first answer.</returns>
-    private static bool CrashHolderAndBoot(LabCluster c)
-    {
-        string active = c.Holder(), other = c.Other(active);
-        c.World.Crash(active);
-        Assert.True(c.Client!.WaitUp(CrashPatienceMs), "no answer after the crash\n" + c.Logs());
-        c.WaitFor(() => History().Contains($"virtual-ip-resource announced on {other}", StringComparison.Ordinal),
-            () => $"the record names the new holder: {History()}");
-        Assert.Equal(other, c.Holder());
-        c.World.Boot(active);
-        c.World.StartDaemon(active);
-        c.AwaitAllOnline("the crashed node is online again");
-        c.WaitIdle();
-        Assert.Equal(other, c.Holder());
-        string history = History();
-        TestContext.Current.TestOutputHelper?.WriteLine(history);
-        return history.Contains($"first answer on {other}", StringComparison.Ordinal);
-
-        string History() => c.World.Buoy(other, null, "history").Output;
     }
 }

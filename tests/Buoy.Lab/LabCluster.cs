@@ -10,12 +10,12 @@ namespace Buoy.LabTests;
 /// </summary>
 internal sealed class LabCluster : IDisposable
 {
+    /// <summary>What <c>buoy check</c> gives as the longest outage when the example's active node dies.</summary>
+    public const int LongestTakeoverMs = 380;
+
     private const int DefaultPatienceMs = 30_000;
 
-    /// <summary>
-    /// Time between two looks of a wait, and between two requests of a client that only tells whether the service
-    /// answers. A look starts processes and a request shakes hands: more of them would starve what they look at.
-    /// </summary>
+    /// <summary>Time between two looks of a wait. A look starts processes: more would starve the cluster.</summary>
     private const int LookMs = 100;
 
     private LabCluster(LabWorld world, string program)
@@ -74,8 +74,7 @@ internal sealed class LabCluster : IDisposable
     /// </summary>
     /// <param name="files">Null: the seed's.</param>
     /// <param name="streams">Long-lived streams that the client holds.</param>
-    /// <param name="measures">The client's figures are wanted: it asks a hundred times a second.</param>
-    public static LabCluster Running(LabFiles? files = null, int streams = 0, bool measures = false)
+    public static LabCluster Running(LabFiles? files = null, int streams = 0)
     {
         files ??= SeedFiles.Load();
         var cluster = Bare(files);
@@ -87,7 +86,7 @@ internal sealed class LabCluster : IDisposable
             // A node serves alone when the other one is later than its start-up window.
             cluster.AwaitAllOnline();
             cluster.Configure(files.ClusterCrm);
-            cluster.StartClient(streams, measures);
+            cluster.StartClient(streams);
             Assert.True(cluster.Client!.WaitUp(DefaultPatienceMs), "the service does not answer\n" + cluster.Logs());
             cluster.WaitIdle();
             cluster.Client.Mark("start");
@@ -116,8 +115,7 @@ internal sealed class LabCluster : IDisposable
         }
     }
 
-    public void StartClient(int streams, bool measures = false) =>
-        Client = new LabObserver(World, Program, streams, every: measures ? LabClient.UsualEveryMs : LookMs);
+    public void StartClient(int streams) => Client = new LabObserver(World, Program, streams);
 
     public void Configure(string crm)
     {

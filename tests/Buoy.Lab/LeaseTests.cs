@@ -24,7 +24,7 @@ public sealed class LeaseTests(ITestOutputHelper output) : IDisposable
     [Long(Tier.RealTime)]
     public void Lease_ThroughACutAHungServerAndACrash_LeavesOneOwner()
     {
-        using var c = LabCluster.Running(LabCluster.WithToken(1000), measures: true);
+        using var c = LabCluster.Running(LabCluster.WithToken(1000));
         string at = c.World.Network.Dns;
         var servers = Start(c, at);
         string secret = File.ReadAllText(Path.Combine(_folder, "secret.json"));

@@ -11,10 +11,7 @@ public sealed class StartTests
     [Fact]
     public void BothNodes_StartedAtOnce_NeverBothHoldTheAddress()
     {
-        // With early takeover the standby rightly has the address too whenever the holder stands still for a moment.
-        var files = SeedFiles.Load();
-        using var c = LabCluster.Running(files with { ClusterCrm = files.ClusterCrm.Replace(
-            "cidr_netmask=27", "cidr_netmask=27 early_takeover=false", StringComparison.Ordinal) });
+        using var c = LabCluster.Running();
         foreach (string node in c.World.Nodes)
         {
             c.World.Crash(node);

@@ -11,7 +11,7 @@ namespace Buoy.LabTests;
 /// </summary>
 public sealed class WitnessTests
 {
-    private const int TokenMs = 300, PatientTokenMs = 1000;
+    private const int TokenMs = 300;
     private const string Host = "dns-01";
 
     private static int Rounds => int.TryParse(Environment.GetEnvironmentVariable("BUOY_ROUNDS"),
@@ -71,7 +71,7 @@ public sealed class WitnessTests
     }
 
     /// <summary>Starts a witness and has the cluster ask it.</summary>
-    private static Process Begin(LabCluster c, string state)
+    internal static Process Begin(LabCluster c, string state)
     {
         var witness = Witness(c, state);
         string code = Code(witness);
@@ -84,18 +84,15 @@ public sealed class WitnessTests
 
     private static void Play(string faults, string owner, bool hasClient)
     {
-        // A holder that waits for a processor for as long as the token rightly loses to the other node. Who asks for
-        // figures has a quiet machine.
-        int token = Rounds == 1 ? PatientTokenMs : TokenMs;
         string state = Directory.CreateTempSubdirectory("buoy-witness").FullName;
         try
         {
             // The witness ends with the world, before the folder that it writes to is removed.
-            using var c = LabCluster.Running(LabCluster.WithToken(token), measures: Rounds > 1);
+            using var c = LabCluster.Running(LabCluster.WithToken(TokenMs));
             var witness = Begin(c, state);
 
             // For a token after its start a witness grants nothing (W2), and no sign tells the end of that.
-            Thread.Sleep(token);
+            Thread.Sleep(TokenMs);
 
             // Until the witness is added a holder that is late shares the address with the standby for a moment.
             c.WaitFor(() => c.World.Holders().Count == 1, "one holder");
@@ -107,6 +104,7 @@ public sealed class WitnessTests
                 c.Client.Dispose();
             }
 
+            bool cut = false;
             foreach (string fault in faults.Split(", "))
             {
                 string expected = fault == faults.Split(", ")[^1] ? owner : "";
@@ -131,11 +129,15 @@ public sealed class WitnessTests
                 var interval = c.Client.Mark(fault);
                 TestContext.Current.TestOutputHelper?.WriteLine(string.Create(CultureInfo.InvariantCulture,
                     $"{fault}: outage {interval.OutageMs:F0} ms, {interval.Failed} of {interval.Requests} failed"));
+                int longest = LongestOutageMs(fault, cut);
+                Assert.True(interval.OutageMs <= longest,
+                    $"{fault}: an outage of {interval.OutageMs} ms, more than {longest}\n{c.Logs()}");
+                cut |= fault is "all cut" or "ring cut";
             }
 
             if (!hasClient)
             {
-                c.StartClient(0, measures: Rounds > 1);
+                c.StartClient(0);
                 Assert.True(c.Client.WaitUp(20_000), c.Logs());
             }
 
@@ -148,6 +150,15 @@ public sealed class WitnessTests
             Directory.Delete(state, recursive: true);
         }
     }
+
+    /// <summary>
+    /// No request fails unless the active node does. Then the outage is a token, or two when the nodes were cut apart
+    /// before (docs/design/witness.md), and the same margin as without a witness.
+    /// </summary>
+    private static int LongestOutageMs(string fault, bool cut) =>
+        fault is "H crashes" or "H isolated" or "H hangs" or "H killed"
+            ? LabCluster.LongestTakeoverMs + (cut ? TokenMs : 0)
+            : 0;
 
     /// <summary>Longer than anything that a fault sets in motion takes; what is measured is measured by the
     /// client.</summary>
