@@ -87,6 +87,28 @@ public sealed class DemoTests
         }
     }
 
+    /// <summary>
+    /// Only a daemon that was found and run can name the wrong line. Nodes cover these directories with their own.
+    /// </summary>
+    [Theory]
+    [InlineData("/var/tmp", 1000)]
+    [InlineData("/run", 1000)]
+    [InlineData("/run", 0)]
+    [InlineData("/etc/default", 1000)]
+    public void Demo_AnywhereWithAWrongCorosyncConf_SaysWhyTheDaemonExited(string directory, int user)
+    {
+        Assert.SkipWhen(user == 0 && !Environment.IsPrivilegedProcess, "the demo as root needs root");
+        LabCluster.Bare(nodes: 0).Dispose();
+        string[] become = user == 0 ? [] : ["unshare", $"--map-user={user}", $"--map-group={user}"];
+        const string Script = """
+            sed -i 's/token: 3000/token: fast/' "$0/seed/corosync.conf"
+            exec "$0/buoy" demo --json --files "$0/seed"
+            """;
+        var r = LabProcess.Run([.. MovedCheckout.To(directory), .. become, "sh", "-c", Script, directory]);
+        Assert.True(r.Status == 1, $"{r.Status}\n{r.Output}{r.Errors}");
+        Assert.Matches("the cluster daemon of hapx-node0[12] has exited:\n(?s:.*)token", r.Errors);
+    }
+
     private static int OutageMs(string text, string step)
     {
         var line = Regex.Match(text, $@"(?m)^{step}: .*\n +recovered, outage (\d+) ms");

@@ -70,19 +70,27 @@ public sealed class InstallTests
     /// A machine that never had the packages: its /etc and /var are copies in a namespace of their own.
     /// </summary>
     [Fact]
-    public void Install_OnABareMachine_MakesWhatTheExampleNeeds()
+    public void Install_OnABareMachine_MakesWhatTheExampleNeeds() => InstallOnABareMachine([], LabCluster.Binary(),
+        Path.Combine(SharedData.Repository, "examples", "seed"));
+
+    [Fact]
+    public void Install_FromACheckoutBelowVar_MakesWhatTheExampleNeeds() =>
+        InstallOnABareMachine(MovedCheckout.To("/var/tmp"), "/var/tmp/buoy", "/var/tmp/seed");
+
+    private static void InstallOnABareMachine(string[] prefix, string program, string example)
     {
-        string program = LabCluster.Binary();
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "adding users needs root");
         string folder = Directory.CreateTempSubdirectory("buoy-install-").FullName;
         const string Script = """
             set -e
             mkdir $1/etc $1/var; cp /etc/passwd /etc/group /etc/ld.so.cache /etc/login.defs /etc/nsswitch.conf $1/etc/
             mkdir $1/var/lib $1/var/log; touch $1/etc/shadow $1/etc/gshadow
             sed -i '/^haproxy:/d; /^haclient:/d' $1/etc/passwd $1/etc/group
+            cp "$2" $1/buoy; cp "$3/haproxy.cfg" $1/ # the mounts may cover the checkout
             mount --bind $1/etc /etc; mount --bind $1/var /var; mount -t tmpfs run /run
-            $2 install --prefix $1/usr
+            $1/buoy install --prefix $1/usr
             $1/usr/sbin/corosync-keygen; stat -c '%a %s' /etc/corosync/authkey
-            cp $3/haproxy.cfg /etc/haproxy/; $1/usr/sbin/haproxy -c -f /etc/haproxy/haproxy.cfg
+            cp $1/haproxy.cfg /etc/haproxy/; $1/usr/sbin/haproxy -c -f /etc/haproxy/haproxy.cfg
             getent group haclient; getent passwd haproxy
             units=$1/usr/lib/systemd/system
             ! command -v systemd-analyze || systemd-analyze verify $units/*.service 2>&1 | sed 's/^/verify: /'
@@ -91,9 +99,8 @@ public sealed class InstallTests
             """;
         try
         {
-            string example = Path.Combine(Buoy.Tests.SharedData.Repository, "examples", "seed");
-            var r = LabProcess.Run(["unshare", "-m", "sh", "-c", Script, "sh", folder, program, example], null, 60_000);
-            Assert.SkipWhen(r.Errors.Contains("unshare failed", StringComparison.Ordinal), r.Errors);
+            var r = LabProcess.Run(
+                [.. prefix, "unshare", "-m", "sh", "-c", Script, "sh", folder, program, example], null, 60_000);
             Assert.True(r.Status == 0, r.Output + r.Errors);
             Assert.Contains("\n400 256\n", r.Output);
             Assert.Contains("Configuration file is valid", r.Output);

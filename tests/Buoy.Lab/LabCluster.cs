@@ -60,7 +60,8 @@ internal sealed class LabCluster : IDisposable
         string program = Binary();
         try
         {
-            return new LabCluster(LabWorld.Create(program, files ?? SeedFiles.Load(), nodes), program);
+            return new LabCluster(
+                LabWorld.Create(program, files ?? SeedFiles.Load(), nodes, shared: SharedData.Repository), program);
         }
         catch (LabException e) when (e.Message.StartsWith("cannot make namespaces", StringComparison.Ordinal))
         {

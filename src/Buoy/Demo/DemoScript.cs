@@ -118,7 +118,7 @@ internal sealed class DemoScript : IDisposable
 
         Say("  started [bold]buoy cluster[/] on both nodes; piping cluster.crm into [bold]buoy crm configure[/]");
         var files = _options.Files is { } folder ? LabFiles.Read(folder) : SeedFiles.Load();
-        if (!Until(() => World.Buoy(World.Nodes[0], null, "crm_mon", "-1").Status == 0))
+        if (!Until(() => World.Nodes.All(DaemonAnswers)))
         {
             throw new LabException("the cluster daemon does not answer");
         }
@@ -152,6 +152,24 @@ internal sealed class DemoScript : IDisposable
         Show(World.Nodes[0], "crm", "status");
         ShowStats();
         Client.Mark("start-up");
+    }
+
+    private bool DaemonAnswers(string node)
+    {
+        RequireDaemon(node);
+        return World.Buoy(node, null, "crm_mon", "-1").Status == 0;
+    }
+
+    /// <summary>Nobody restarts a daemon that has exited, so there is nothing to wait for.</summary>
+    private void RequireDaemon(string node)
+    {
+        if (!World.DaemonRuns(node))
+        {
+            // Ctrl-C ends the command that looked for it, too.
+            _cancel.Token.ThrowIfCancellationRequested();
+            throw new LabException($"the cluster daemon of {node} has exited:\n"
+                + World.InNode(node, ["tail", "-n", "5", "/var/log/buoy.out"]).Output.TrimEnd());
+        }
     }
 
     private IEnumerable<DemoStep> Story()
@@ -283,6 +301,11 @@ internal sealed class DemoScript : IDisposable
 
     private bool WaitBothOnline() => Until(() =>
     {
+        foreach (string node in World.Nodes)
+        {
+            RequireDaemon(node);
+        }
+
         string text = World.Buoy(World.Nodes.First(World.IsUp), null, "crm_mon", "-1").Output;
         return World.Nodes.All(n => text.Contains(n, StringComparison.Ordinal))
             && text.Contains("Online: [ " + string.Join(' ', World.Nodes) + " ]", StringComparison.Ordinal);

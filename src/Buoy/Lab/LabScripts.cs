@@ -7,15 +7,38 @@ namespace Buoy.Lab;
 internal static class LabScripts
 {
     /// <summary>
-    /// Process 1 of the whole lab, in network, mount and process namespaces of its own: everything the lab makes lives
-    /// inside them and ends with them. It ends when its standard input does, and so with the program that made it,
-    /// however that ended.
+    /// Opens what a host needs from the machine: $1 = the program, $2 = the lab's temporary directory, $3 = another
+    /// directory. They may lie below /etc, /var or /run, which the host covers with its own; <c>uncover</c> then binds
+    /// them to their paths again. Shifts the three away.
     /// </summary>
-    public const string Init = """
+    private const string Uncover = """
         set -e
         export PATH=/usr/sbin:/usr/bin:/sbin:/bin
+        program=$1 scratch=$2 shared=$3; shift 3
+        exec 7<"$program" 8<"$scratch" 9<"$shared"
+        bind_again() {
+          [ ! "$1" -ef "$2" ] || return 0
+          if [ -d "$1" ]; then mkdir -p "$2"; elif [ ! -e "$2" ]; then mkdir -p "${2%/*}"; : >"$2"; fi
+          mount --no-canonicalize --rbind "$1" "$2"
+        }
+        uncover() {
+          bind_again /proc/self/fd/9 "$shared"
+          bind_again /proc/self/fd/8 "$scratch"
+          bind_again /proc/self/fd/7 "$program"
+          exec 7<&- 8<&- 9<&-
+        }
+
+        """;
+
+    /// <summary>
+    /// Process 1 of the whole lab, in network, mount and process namespaces of its own: everything the lab makes lives
+    /// inside them and ends with them. It ends when its standard input does, and so with the program that made it,
+    /// however that ended. Its arguments are those of <see cref="Uncover"/>.
+    /// </summary>
+    public const string Init = Uncover + """
         mount --make-rprivate /
         mount -t tmpfs -o mode=0755 lab-run /run
+        uncover
         mkdir -p /run/netns /run/lab/nodes
         : >/run/lab/inside
         mount -t tmpfs -o mode=0755 lab-disk /run/lab/nodes
@@ -69,12 +92,10 @@ internal static class LabScripts
 
     /// <summary>
     /// Process 1 of a node, in namespaces of its own: /etc and /var are overlays whose upper layer is the node's disk
-    /// (kept over a crash), /run and /dev are its own. $1 = name, $2 = program, $3 = folder with the files to lay under
-    /// /etc (first boot).
+    /// (kept over a crash), /run and /dev are its own. Its arguments are those of <see cref="Uncover"/>, then the name.
+    /// The first boot copies the temporary directory's etc to /etc.
     /// </summary>
-    public const string NodeInit = """
-        set -e
-        export PATH=/usr/sbin:/usr/bin:/sbin:/bin
+    public const string NodeInit = Uncover + """
         mount --make-rprivate /
         hostname "$1"
         d=/run/lab/nodes/$1
@@ -100,7 +121,7 @@ internal static class LabScripts
         ln -s /proc/self/fd "$dev/fd"; ln -s /proc/self/fd/0 "$dev/stdin"; ln -s /proc/self/fd/1 "$dev/stdout"; ln -s /proc/self/fd/2 "$dev/stderr"
         mount --move "$dev" /dev
         if [ ! -e "$d/installed" ]; then
-          cp -r "$3"/. /etc/; chown -R 0:0 /etc/haproxy /etc/corosync; chmod 0400 /etc/corosync/authkey
+          cp -r /proc/self/fd/8/etc/. /etc/; chown -R 0:0 /etc/haproxy /etc/corosync; chmod 0400 /etc/corosync/authkey
           grep -q ^haproxy: /etc/group || echo 'haproxy:x:989:' >> /etc/group
           grep -q ^haproxy: /etc/passwd || echo 'haproxy:x:989:989::/var/lib/haproxy:/usr/sbin/nologin' >> /etc/passwd
           if [ -n "${LAB_ONE_USER:-}" ]; then
@@ -113,7 +134,8 @@ internal static class LabScripts
         fi
         mount -t tmpfs -o mode=0755 lab-run /run
         mkdir -p /run/haproxy /run/lock
-        "$2" lab syslog /dev/log /var/log/syslog </dev/null >/dev/null 2>&1 &
+        uncover
+        "$program" lab syslog /dev/log /var/log/syslog </dev/null >/dev/null 2>&1 &
         echo ready
         while :; do sleep 86400 & wait $!; done
         """;

@@ -38,23 +38,27 @@ internal sealed class LabWorld : IDisposable
     private readonly LabNetwork _net;
     private readonly string _program;
     private readonly string _scratch;
+    private readonly string _shared;
     private readonly Process _init;
     private readonly int _initPid;
     private readonly bool _userNamespace;
     private readonly ConcurrentDictionary<string, (Process Process, int Pid)> _machines = [];
     private readonly List<Process> _started = [];
     private readonly ConcurrentDictionary<string, string> _programs = [];
+    private readonly ConcurrentDictionary<string, string> _daemonPids = [];
     private readonly int _nodes;
 
     /// <summary>What a node gets at each boot beside its IPv4 address.</summary>
     private Action<string>? _configure;
 
     private LabWorld(
-        string program, string scratch, Process init, int initPid, bool userNamespace, int nodes, LabNetwork network)
+        string program, string scratch, string shared, Process init, int initPid, bool userNamespace, int nodes,
+        LabNetwork network)
     {
         _net = network;
         _program = program;
         _scratch = scratch;
+        _shared = shared;
         _init = init;
         _initPid = initPid;
         _userNamespace = userNamespace;
@@ -79,7 +83,9 @@ internal sealed class LabWorld : IDisposable
 
     /// <summary>Makes the segment with its hosts and boots the nodes; no cluster daemon runs yet.</summary>
     /// <param name="network">Null: the example's.</param>
-    public static LabWorld Create(string program, LabFiles files, int nodes = 2, LabNetwork? network = null)
+    /// <param name="shared">A directory that all hosts see at its path, wherever it lies.</param>
+    public static LabWorld Create(
+        string program, LabFiles files, int nodes = 2, LabNetwork? network = null, string? shared = null)
     {
         bool root = Environment.IsPrivilegedProcess;
         string scratch = Directory.CreateTempSubdirectory("buoy-lab-").FullName;
@@ -89,7 +95,8 @@ internal sealed class LabWorld : IDisposable
             command.AddRange(["--user", "--map-root-user"]);
         }
 
-        command.AddRange(["sh", "-c", LabScripts.Init]);
+        shared ??= scratch;
+        command.AddRange(["sh", "-c", LabScripts.Init, "sh", program, scratch, shared]);
         var init = LabProcess.Start(command, redirectInput: true);
         string? ready = init.StandardOutput.ReadLine();
         if (ready != "ready")
@@ -102,7 +109,7 @@ internal sealed class LabWorld : IDisposable
         }
 
         var world = new LabWorld(
-            program, scratch, init, ChildOf(init.Id), !root, nodes, network ?? LabNetwork.Seed);
+            program, scratch, shared, init, ChildOf(init.Id), !root, nodes, network ?? LabNetwork.Seed);
         try
         {
             world.Build(files);
@@ -166,8 +173,8 @@ internal sealed class LabWorld : IDisposable
             [
                 "env", _userNamespace ? "LAB_ONE_USER=1" : "LAB_ONE_USER=", "ip", "netns", "exec", node, "unshare",
                 "--mount", "--uts", "--ipc", "--pid",
-                "--fork", "--kill-child", "--mount-proc", "sh", "-c", LabScripts.NodeInit, "sh", node, _program,
-                Path.Combine(_scratch, "etc"),
+                "--fork", "--kill-child", "--mount-proc", "sh", "-c", LabScripts.NodeInit, "sh", _program, _scratch,
+                _shared, node,
             ]),
             redirectInput: true);
         if (p.StandardOutput.ReadLine() != "ready")
@@ -184,10 +191,15 @@ internal sealed class LabWorld : IDisposable
     /// <summary>
     /// Starts the cluster daemon on a node; returns at once. Its output goes to /var/log/buoy.out of the node.
     /// </summary>
-    public void StartDaemon(string node) =>
+    public void StartDaemon(string node) => _daemonPids[node] =
         InNode(node, ["sh", "-c",
-            "BUOY_SPLICE=$3 BUOY_FENCE_AGENTS=$2 setsid \"$1\" cluster </dev/null >>/var/log/buoy.out 2>&1 &",
-            "sh", ProgramOf(node), Power.AgentFolder, Splices ? "on" : "off"]).Require("start of the cluster daemon");
+            "BUOY_SPLICE=$3 BUOY_FENCE_AGENTS=$2 setsid \"$1\" cluster </dev/null >>/var/log/buoy.out 2>&1 & echo $!",
+            "sh", ProgramOf(node), Power.AgentFolder, Splices ? "on" : "off"]).Require("start of the cluster daemon")
+        .Output.Trim();
+
+    /// <summary>Whether the daemon that <see cref="StartDaemon"/> started last on a node has not exited.</summary>
+    public bool DaemonRuns(string node) =>
+        _daemonPids.TryGetValue(node, out string? pid) && Signal(node, "0", pid).Status == 0;
 
     /// <summary>Whether the kernel may pass connections on; false: all stay with their balancer.</summary>
     public bool Splices { get; set; } = Environment.GetEnvironmentVariable("BUOY_SPLICE") == "on";
