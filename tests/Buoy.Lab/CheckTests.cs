@@ -8,18 +8,11 @@ public sealed class CheckTests
     [Fact]
     public void Seed_BudgetAndTraps_AreNamedWithTheirPlace()
     {
-        if (!File.Exists("/etc/haproxy/errors/400.http") || !File.ReadLines("/etc/passwd").Any(l =>
-            l.StartsWith("haproxy:", StringComparison.Ordinal)))
-        {
-            Assert.Skip("the user haproxy and its error pages, which the seed's file names, are not on this machine");
-        }
-
+        // A node has the user haproxy and the error pages, which the example names; this machine may not.
+        using var c = LabCluster.Bare(nodes: 1);
         string folder = Path.Combine(Buoy.Tests.SharedData.Repository, "examples", "seed");
-        using var output = new StringWriter();
-        using var error = new StringWriter();
-        int status = CheckCommand.Run(["--files", folder], output, error);
-        string said = output.ToString();
-        Assert.True(status == 0 && error.ToString().Length == 0, $"{status}\n{error}{said}");
+        var (status, said, errors) = c.World.Buoy(c.First, null, "check", "--files", folder);
+        Assert.True(status == 0 && errors.Length == 0, $"{status}\n{errors}{said}");
         string[] expected =
         [
             "a node dies                        3.08 s (token 3000 ms)", "6.0 s (inter 2000 ms, fall 3)",

@@ -8,16 +8,10 @@ public sealed class PackageTests
     [Fact]
     public void Package_OfThisProgram_HasItsPartsAndNoErrors()
     {
-        string program = LabCluster.Binary();
-        _ = Buoy.Tests.SharedData.RequireProgram("dpkg-deb");
         string folder = Directory.CreateTempSubdirectory("buoy-package-").FullName;
         try
         {
-            string script = Path.Combine(Buoy.Tests.SharedData.Repository, "packaging", "package.sh");
-            string[] made = LabProcess.Run(
-                ["env", $"BUOY_PROGRAM={program}", script, "--out", folder, "--version", "1.2.3", "--fast"], null,
-                300_000)
-                .Require("package").Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+            string[] made = Make(folder);
             Assert.Equal(6, made.Length);
             LabProcess.Run(["sh", "-c", $"cd {folder} && sha256sum -c SHA256SUMS"]).Require("checksums");
 
@@ -30,13 +24,6 @@ public sealed class PackageTests
                 Assert.Contains($"./{file}", all);
             }
 
-            if (Environment.IsPrivilegedProcess)
-            {
-                string run = Path.Combine(Buoy.Tests.SharedData.Repository, "tests", "boot", "image.sh");
-                var said = LabProcess.Run([run, made[4]], null, 70_000).Require("image");
-                Assert.Equal("hello from a pod\n", said.Output);
-            }
-
             Assert.DoesNotContain("./usr/sbin/crm", balancer);
             Assert.DoesNotContain("buoy.service", balancer);
             Assert.DoesNotContain("./usr/sbin/haproxy", cluster);
@@ -46,6 +33,24 @@ public sealed class PackageTests
             {
                 Assert.DoesNotMatch("(?m)^E:", LabProcess.Run(["lintian", made[0]], null, 300_000).Output);
             }
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    [Fact]
+    [Long(Tier.RealTime)]
+    public void Image_OfThisProgram_ServesTheFloatingIp()
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "needs root");
+        string folder = Directory.CreateTempSubdirectory("buoy-package-").FullName;
+        try
+        {
+            string run = Path.Combine(Buoy.Tests.SharedData.Repository, "tests", "boot", "image.sh");
+            var said = LabProcess.Run([run, Make(folder)[4]], null, 70_000).Require("image");
+            Assert.Equal("hello from a pod\n", said.Output);
         }
         finally
         {
@@ -76,6 +81,16 @@ public sealed class PackageTests
         {
             Directory.Delete(folder, recursive: true);
         }
+    }
+
+    private static string[] Make(string folder)
+    {
+        string program = LabCluster.Binary();
+        _ = Buoy.Tests.SharedData.RequireProgram("dpkg-deb");
+        string script = Path.Combine(Buoy.Tests.SharedData.Repository, "packaging", "package.sh");
+        return LabProcess.Run(
+            ["env", $"BUOY_PROGRAM={program}", script, "--out", folder, "--version", "1.2.3", "--fast"], null, 300_000)
+            .Require("package").Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 
     private static string Files(string package) =>

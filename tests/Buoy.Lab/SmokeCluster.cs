@@ -1,0 +1,73 @@
+using Buoy.Lab;
+
+namespace Buoy.LabTests;
+
+/// <summary>
+/// The example's cluster for the default tier, where any process may stall for seconds. The token outlasts a stall.
+/// The lease, early takeover and the balancer's hang watch keep their short timers, so a stall may mute the floating
+/// IP, put it on both nodes for a moment, or restart the balancer. Such failures ban no node here, and tests assert
+/// only the state that the cluster must reach in the end.
+/// </summary>
+internal sealed class SmokeCluster : IDisposable
+{
+    private const int TokenMs = 10_000, PatienceMs = 60_000, RequestPatienceMs = 10_000, RequestEveryMs = 200;
+
+    private readonly LabObserver _client;
+
+    /// <summary>Returns when both nodes are online and the floating IP is served.</summary>
+    public SmokeCluster()
+    {
+        var files = LabCluster.WithToken(TokenMs);
+        Lab = LabCluster.Bare(files);
+        try
+        {
+            Lab.StartServers();
+            Lab.StartDaemons();
+            Lab.AwaitAllOnline();
+            Lab.Configure("property start-failure-is-fatal=false\n"
+                + files.ClusterCrm.Replace(" meta migration-threshold=2", "", StringComparison.Ordinal));
+            _client = new LabObserver(World, Lab.Program, streams: 0, RequestPatienceMs, RequestEveryMs);
+            Active = AwaitServedBy(World.Nodes);
+        }
+        catch
+        {
+            Lab.Dispose();
+            throw;
+        }
+    }
+
+    public LabCluster Lab { get; }
+
+    public LabWorld World => Lab.World;
+
+    /// <summary>The node that served first.</summary>
+    public string Active { get; }
+
+    public string Passive => Lab.Other(Active);
+
+    /// <summary>
+    /// Waits until one of the nodes runs both resources and alone has the floating IP, and a new request is answered.
+    /// </summary>
+    /// <returns>That node.</returns>
+    public string AwaitServedBy(params IReadOnlyList<string> nodes)
+    {
+        string active = "";
+        Await(() => World.Holders() is [var only] && nodes.Contains(active = only)
+            && Lab.Status(only).Split($"Started {only}").Length == 3, $"{string.Join(" or ", nodes)} alone is active");
+        if (!_client.WaitUp(PatienceMs))
+        {
+            Assert.Fail($"the client is {_client.State}\n{Lab.Logs()}");
+        }
+
+        return active;
+    }
+
+    public void Await(Func<bool> condition, string what) => Lab.WaitFor(condition,
+        () => $"{what}\n{string.Join('\n', World.Nodes.Select(Lab.Status))}", PatienceMs);
+
+    public void Dispose()
+    {
+        _client.Dispose();
+        Lab.Dispose();
+    }
+}
