@@ -5,7 +5,7 @@
 
 A race that a busy machine shows once in a hundred runs shows in a few. No stop is longer than MILLISECONDS.
 Read what fails before you believe it: a test that stops a process itself may find it woken, SIGCONT discards a
-SIGTTIN or SIGTTOU that waits, and the tests of tests/Buoy.Lab/Calm.cs count a late answer as a failure.
+SIGTTIN or SIGTTOU that waits, and the real-time tier counts a late answer as a failure.
 """
 import contextlib
 import ctypes

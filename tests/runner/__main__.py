@@ -1,0 +1,125 @@
+"""The command line of ./buoy test."""
+import argparse
+import os
+import signal
+import sys
+import time
+
+import projects
+import summary
+import tiers
+
+DESCRIPTION = """\
+Builds and runs the tests. The last line is "N passed, N failed, N skipped".
+
+Without --long it runs the default tier, whose tests wait for events and never
+for time. Each test program has a network namespace of its own, and several run
+side by side; where no namespace can be made, they run one at a time."""
+
+EPILOG = """\
+tiers of --long (their packages: .ci/run --long):
+  realtime  real clusters with the product's timers, and bounds on outages.
+            Wants a machine that does nothing else.
+  compare   Buoy beside HAProxy, Pacemaker, Corosync and crmsh. Reference tests
+            run only those programs: they are not counted, but can fail the run.
+  soak      tests that take minutes, and the default tier's properties and
+            simulations with new seeds. BUOY_SEED_FROM=n repeats a run.
+  promise   configurations times events; takes arguments of its own, see
+            --long promise --help
+  nemesis   seeded faults on booted machines; see --long nemesis --help
+
+A test that passes its time limit fails, and the others go on. A skip fails
+unless tests/runner/allowed-skips.txt allows it on this machine. In realtime and
+compare, a test that failed while a CPU stalled for 100 ms is void and is
+repeated, three times at most. Nothing else is ever repeated."""
+
+
+def positive(text):
+    if not text.isdigit() or int(text) == 0:
+        raise argparse.ArgumentTypeError(f"'{text}' is not a whole number above 0")
+    return int(text)
+
+
+def parse(words):
+    parser = argparse.ArgumentParser(prog="./buoy test", description=DESCRIPTION, epilog=EPILOG, allow_abbrev=False,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("projects", nargs="*", metavar="PROJECT",
+                        help="part of a test project's name: Membership, Shell, Lab, runner; all without one")
+    parser.add_argument("--filter", metavar="NAME", help="part of a test's full name, in any case; * is a wildcard")
+    parser.add_argument("--long", nargs="?", const="all", choices=[*tiers.LONG, *tiers.SCRIPTS, "all"], metavar="TIER",
+                        help="run a long tier, or all five; PROJECT and --filter leave out promise and nemesis")
+    parser.add_argument("--list", action="store_true", help="print each selected test's tier and name, and run none")
+    parser.add_argument("--verbose", action="store_true", help="print every test's result, time and output")
+    parser.add_argument("--jobs", type=positive, default=len(os.sched_getaffinity(0)) + 1, metavar="N",
+                        help="test programs side by side (default: CPUs + 1; one in realtime and compare)")
+    parser.add_argument("--limit", type=positive, metavar="SECONDS",
+                        help="time limit of a test (default: 120; realtime and compare: 600; soak: 3600)")
+    options = parser.parse_intermixed_args(words)
+    for name in options.projects:
+        if not projects.find([name]):
+            parser.error(f"no test project's name contains {name}")
+    if options.filter == "":
+        parser.error("--filter needs a part of a test's name")
+    return options
+
+
+def exec_script(words):
+    """The tiers that are programs of their own get all other arguments, also --help."""
+    for tier in tiers.SCRIPTS:
+        for option in (["--long", tier], [f"--long={tier}"]):
+            for at in range(len(words)):
+                if words[at:at + len(option)] == option:
+                    projects.build_native()
+                    os.execv(sys.executable, tiers.script(tier) + words[:at] + words[at + len(option):])
+
+
+def run(options):
+    chosen = projects.find(options.projects)
+    names = tiers.LONG if options.long == "all" else [options.long or "default"]
+    if options.long == "all" and not options.projects and not options.filter:
+        names = names + tiers.SCRIPTS
+    if not options.list and any(project.needs_native() for project in chosen):
+        projects.build_native()
+    projects.build(chosen, everything=not options.projects)
+
+    built = time.monotonic()
+    cases = projects.list_cases(chosen, options.filter)
+    if options.list:
+        signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+        selected = {case for tier in names for job in tiers.jobs(tier, cases) for case in job.cases}
+        for case in sorted(selected, key=lambda case: case.name):
+            print(f"{case.tier:9} {case.name}")
+        return 0
+
+    results, seconds = [], {}
+    for tier in names:
+        start = time.monotonic()
+        results += tiers.run(tier, cases, options)
+        seconds[tier] = time.monotonic() - start
+    if not results:
+        elsewhere = sorted({case.tier for found in cases.values() for case in found})
+        raise projects.Failure("no test is selected" + (f"; other tiers have some: {', '.join(elsewhere)}"
+                                                        if elsewhere else ""))
+    print(summary.of_run(results, seconds, time.monotonic() - built))
+    return 1 if any(result.status == "failed" for result in results) else 0
+
+
+def main(words):
+    sys.stdout.reconfigure(line_buffering=True, errors="replace")
+    projects.set_environment()
+    try:
+        exec_script(words)
+        options = parse(words)
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+            signal.signal(number, signal.default_int_handler)
+        return run(options)
+    except projects.Failure as failure:
+        print(f"{failure}\n0 passed, 1 failed, 0 skipped")
+        return 1
+    except KeyboardInterrupt:
+        print("interrupted", file=sys.stderr)
+        return 130
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,80 @@
+"""Fails the skips that allowed-skips.txt does not allow on this machine."""
+import ctypes
+import functools
+import os
+import re
+import socket
+from dataclasses import replace
+from pathlib import Path
+
+import processes
+from projects import ROOT
+
+IO_URING_SETUP = 425
+
+
+def _rows(name):
+    lines = Path(__file__).with_name(name).read_text().splitlines()
+    return [line.split(None, 1) for line in lines if line.strip() and not line.startswith("#")]
+
+
+def _beside(variable, name):
+    return Path(os.environ.get(variable) or ROOT.parent / name)
+
+
+def _has_io_uring():
+    ring = ctypes.CDLL(None).syscall(IO_URING_SETUP, 1, ctypes.create_string_buffer(120))
+    if ring >= 0:
+        os.close(ring)
+    return ring >= 0
+
+
+def _has_ipv6():
+    try:
+        socket.socket(socket.AF_INET6).close()
+        return True
+    except OSError:
+        return False
+
+
+def _version(text):
+    return [int(number) for number in re.findall(r"\d+", text)[:2]]
+
+
+CONDITIONS = {
+    "no-shared": lambda: not _beside("BUOY_CASES", "shared").is_dir(),
+    "no-sid": lambda: not (_beside("BUOY_ORIGINALS", "sid") / "usr/sbin/crm_simulate").exists(),
+    "not-root": lambda: os.geteuid() != 0,
+    "no-namespaces": lambda: not processes.can_isolate(),
+    "no-io_uring": lambda: not _has_io_uring(),
+    "no-ipv6": lambda: not _has_ipv6(),
+    "linux-before": lambda version: _version(os.uname().release) < _version(version),
+    "unset": lambda variable: not os.environ.get(variable),
+}
+
+
+@functools.cache
+def holds(condition):
+    name, *arguments = condition.split(":")
+    return CONDITIONS[name](*arguments)
+
+
+def rules():
+    return _rows("allowed-skips.txt")
+
+
+def _package(reason):
+    """Names the Debian package of a program that is not installed."""
+    for _, row in _rows("packages.txt"):
+        package, *programs = row.split()
+        if any(re.search(rf"(^|[ /]){re.escape(name)} (is|are) not installed", reason)
+               for name in [package, *programs]):
+            return f"\ninstall the Debian package {package}"
+    return ""
+
+
+def judge(result, holds=holds):
+    if result.status != "skipped" or any(re.search(reason, result.message) and holds(condition)
+                                         for condition, reason in rules()):
+        return result
+    return replace(result, status="failed", message=f"unexpected skip: {result.message}{_package(result.message)}")

@@ -1,0 +1,118 @@
+"""What each tier runs, and how."""
+import functools
+import os
+import random
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+
+import processes
+import program
+import skips
+import stalls
+import summary
+from projects import BALANCER, LAB, NATIVE, ROOT
+from report import Result
+
+LONG = ["realtime", "compare", "soak"]
+SCRIPTS = ["promise", "nemesis"]
+SCRIPT_SECONDS = 4 * 3600
+
+# Seconds for a test and for a program.
+LIMITS = {"default": (120, 1800), "realtime": (600, 3600), "compare": (600, 3600), "soak": (3600, 6 * 3600)}
+
+
+def script(tier):
+    return [sys.executable, "-B", str(ROOT / "tests" / "failover" / f"{tier}.py")]
+
+
+@functools.cache
+def _first_seed():
+    return os.environ.get("BUOY_SEED_FROM") or str(random.randrange(10**6, 10**9))
+
+
+def jobs(tier, cases):
+    """The test programs of a tier, each with its cases."""
+    found = []
+    for project, listed in cases.items() if tier in LIMITS else []:
+        job = program.Job(project.name, project, [], *LIMITS[tier], one_authority=project.name == BALANCER)
+        marked = [case for case in listed if case.tier == tier or (tier, case.tier) == ("compare", "reference")]
+        if tier != "soak":
+            found.append(replace(job, cases=marked))
+            continue
+        seed = {"BUOY_SEED_FROM": _first_seed()}
+        # The lab's booted machines and cross builds fetch packages, so it keeps the machine's network.
+        found.append(replace(job, cases=marked, environment={**seed, "BUOY_LONG": "1"}, network=project.name != LAB))
+        if project.mentions("SampleFixed", "BUOY_SEED_FROM"):
+            found.append(replace(job, title=f"{project.name} (new seeds)", environment=seed,
+                                 cases=[case for case in listed if case.tier == "default"]))
+    return [job for job in found if job.cases]
+
+
+@functools.cache
+def _other_poller():
+    said = subprocess.run([NATIVE, "balancer", "-vv"], capture_output=True, text=True).stdout
+    if "will use io_uring" in said:
+        return "epoll"
+    return "io_uring" if any("io_uring" in line and "result OK" in line for line in said.splitlines()) else None
+
+
+def _with_other_poller(planned):
+    """The jobs with a second one for the balancer's engine, and a skip where there is only one poller."""
+    found, skipped = [], []
+    for job in planned:
+        found.append(job)
+        engine = [case for case in job.cases
+                  if case.name.startswith(f"{BALANCER}.Engine.") and case.tier != "reference"]
+        if engine and _other_poller():
+            found.append(replace(job, title=f"{job.title} ({_other_poller()})", cases=engine,
+                                 environment={**job.environment, "BUOY_POLLER": _other_poller()}))
+        elif engine:
+            skipped.append(skips.judge(Result(f"{BALANCER}.Engine", "skipped", "the kernel has no io_uring")))
+    return found, skipped
+
+
+def _run_job(job, calm, options):
+    start = time.monotonic()
+    if options.limit:
+        job = replace(job, test_seconds=options.limit, program_seconds=max(job.program_seconds, 10 * options.limit))
+    if calm:
+        results = stalls.repeat_void(lambda cases: stalls.watched(lambda: program.run(job, cases)), job.cases)
+    else:
+        results = program.run(job, job.cases)
+    results = [replace(skips.judge(result), job=job.title) for result in results]
+    sys.stdout.write(summary.of_job(job.title, results, time.monotonic() - start, options.verbose) + "\n")
+    return results
+
+
+def _run_script(tier):
+    try:
+        status = subprocess.run(script(tier), timeout=SCRIPT_SECONDS).returncode
+        return Result(tier, "failed" if status else "passed", f"it exited with status {status}")
+    except subprocess.TimeoutExpired:
+        return Result(tier, "failed", f"it did not end within {SCRIPT_SECONDS} s")
+
+
+def run(tier, cases, options):
+    if options.long:
+        print(f"--- {tier}" + (f", repeat with BUOY_SEED_FROM={_first_seed()}" if tier == "soak" else ""))
+    with processes.nothing_left():
+        if tier in SCRIPTS:
+            return [_run_script(tier)]
+        planned, results = _with_other_poller(jobs(tier, cases))
+        calm = tier in ("realtime", "compare")
+        if not processes.can_isolate():
+            print("no network namespace can be made: one test program at a time")
+        with ThreadPoolExecutor(options.jobs if processes.can_isolate() and not calm else 1) as pool:
+            try:
+                # A job on the machine's own network runs when the others have ended: it boots machines.
+                for together in (True, False):
+                    for done in pool.map(lambda job: _run_job(job, calm, options),
+                                         [job for job in planned if job.network == together]):
+                        results += done
+            except BaseException:
+                program.interrupted.set()
+                raise
+        return results
