@@ -11,7 +11,7 @@ namespace Buoy.LabTests;
 /// </summary>
 public sealed class WitnessTests
 {
-    private const int TokenMs = 300;
+    private const int TokenMs = 300, LongestHangMs = 1200;
     private const string Host = "dns-01";
 
     private static int Rounds => int.TryParse(Environment.GetEnvironmentVariable("BUOY_ROUNDS"),
@@ -104,7 +104,9 @@ public sealed class WitnessTests
                 c.Client.Dispose();
             }
 
+            string active = "H";
             bool cut = false;
+            var tooLong = new List<string>();
             foreach (string fault in faults.Split(", "))
             {
                 string expected = fault == faults.Split(", ")[^1] ? owner : "";
@@ -129,10 +131,14 @@ public sealed class WitnessTests
                 var interval = c.Client.Mark(fault);
                 TestContext.Current.TestOutputHelper?.WriteLine(string.Create(CultureInfo.InvariantCulture,
                     $"{fault}: outage {interval.OutageMs:F0} ms, {interval.Failed} of {interval.Requests} failed"));
-                int longest = LongestOutageMs(fault, cut);
-                Assert.True(interval.OutageMs <= longest,
-                    $"{fault}: an outage of {interval.OutageMs} ms, more than {longest}\n{c.Logs()}");
+                int longest = LongestOutageMs(fault, active, cut);
+                if (interval.OutageMs > longest)
+                {
+                    tooLong.Add($"{fault}: an outage of {interval.OutageMs} ms, more than {longest}");
+                }
+
                 cut |= fault is "all cut" or "ring cut";
+                active = longest > 0 ? "O" : active;
             }
 
             if (!hasClient)
@@ -144,6 +150,7 @@ public sealed class WitnessTests
             string end = owner == "H" ? h : o;
             Assert.Contains(end, c.World.Holders());
             owners.AssertOneAtATime();
+            Assert.True(tooLong.Count == 0, $"{string.Join('\n', tooLong)}\n{c.Logs()}");
         }
         finally
         {
@@ -152,13 +159,16 @@ public sealed class WitnessTests
     }
 
     /// <summary>
-    /// No request fails unless the active node does. Then the outage is a token, or two when the nodes were cut apart
-    /// before (docs/design/witness.md), and the same margin as without a witness.
+    /// No request fails unless the active node does. Then the bound is what <c>buoy check</c> gives for this token,
+    /// and a token more when the nodes were cut apart before (docs/design/witness.md).
     /// </summary>
-    private static int LongestOutageMs(string fault, bool cut) =>
-        fault is "H crashes" or "H isolated" or "H hangs" or "H killed"
-            ? LabCluster.LongestTakeoverMs + (cut ? TokenMs : 0)
-            : 0;
+    private static int LongestOutageMs(string fault, string active, bool cut) => fault.Split(' ') switch
+    {
+        [var node, "hangs"] when node == active => LongestHangMs,
+        [var node, "crashes" or "isolated" or "killed"] when node == active =>
+            LabCluster.LongestTakeoverMs + (cut ? TokenMs : 0),
+        _ => 0,
+    };
 
     /// <summary>Longer than anything that a fault sets in motion takes; what is measured is measured by the
     /// client.</summary>
