@@ -57,10 +57,11 @@ public static class SmokeTests
                     "listen added\n bind *:32701\n mode http\n http-request return status 204\n").Require("tee");
             }
 
-            c.World.Buoy(c.Active, null, "crm", "resource", "reload", "haproxy-resource").Require("reload");
+            // It finds no balancer if the hang watch has just ended a stalled one; the next one reads the new file.
+            var reload = c.World.Buoy(c.Active, null, "crm", "resource", "reload", "haproxy-resource");
             string[] request = ["curl", "-qsim", "10", "--noproxy", "*", $"http://{c.World.Network.Vip}:32701/"];
             c.Await(() => c.World.InHost("client", request).Output.StartsWith("HTTP/1.1 204", StringComparison.Ordinal),
-                "the added frontend answers");
+                $"the added frontend answers after {reload}");
             c.AwaitServedBy(c.World.Nodes);
         }
     }
