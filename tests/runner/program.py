@@ -24,6 +24,7 @@ class Job:
     test_seconds: float = 120
     program_seconds: float = 1800
     environment: dict = field(default_factory=dict)
+    arguments: tuple = ()
     network: bool = True  # a network namespace of its own
     one_authority: bool = False
 
@@ -55,7 +56,8 @@ def _start(job, cases, deadline):
     """The report, failures for the tests that ended the program, and what went wrong with it."""
     with tempfile.TemporaryDirectory(prefix="buoy-test-") as directory:
         messages, log = Path(directory, "report"), Path(directory, "log")
-        arguments = ["-reporter", "file", "-ignoreFailures", *(word for case in cases for word in ("-id", case.id))]
+        arguments = ["-reporter", "file", "-ignoreFailures", *job.arguments]
+        arguments += [word for case in cases for word in ("-id", case.id)]
         command = processes.prefix(directory, job.network, job.one_authority)
         command += job.project.invocation(arguments, directory)
         report = Report(cases, time.monotonic())

@@ -39,6 +39,9 @@ def jobs(tier, cases):
     for project, listed in cases.items() if tier in LIMITS else []:
         job = program.Job(project.name, project, [], *LIMITS[tier], one_authority=project.name == BALANCER)
         marked = [case for case in listed if case.tier == tier or (tier, case.tier) == ("compare", "reference")]
+        if project.name == LAB and tier != "default":
+            # A cluster whose client connects every 10 ms takes over half a CPU, and busy CPUs lengthen outages.
+            job = replace(job, arguments=("-maxThreads", str(len(os.sched_getaffinity(0)))))
         if tier != "soak":
             found.append(replace(job, cases=marked))
             continue
