@@ -90,7 +90,7 @@ public abstract class ConformanceTests(string engine)
         Together([all[0], all[2]], 1, 3);
         Assert.Equal("2", all[0].Last.Left);
         long took = clock.ElapsedMilliseconds;
-        Assert.True(took < token, $"a leave took {took} ms, a token is {token}");
+        Assert.True(took < 1000, $"a leave took {took} ms");
     }
 
     [Fact]
@@ -187,8 +187,10 @@ public abstract class ConformanceTests(string engine)
 }
 
 /// <summary>The suite on our ring, whose token of a second is not to be lost to other tests.</summary>
-[Collection(Calm.SecondLane)]
+[Long(Tier.RealTime)]
+[Collection(Alone.Name)]
 public sealed class RingConformanceTests() : ConformanceTests("ring");
 
 /// <summary>The suite on Debian's corosync; skipped where it is not installed or we are not root.</summary>
+[Long(Tier.Compare)]
 public sealed class CorosyncConformanceTests() : ConformanceTests("corosync");

@@ -1,5 +1,7 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Text;
+using System.Text.RegularExpressions;
 using Buoy.Lab;
 
 namespace Buoy.LabTests;
@@ -12,6 +14,7 @@ public sealed class DemoTests
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(4);
 
     [Fact]
+    [Long(Tier.RealTime)]
     public async Task Demo_KeptAndInterrupted_RecoversFromEveryEventAndCleansUp()
     {
         using var probe = LabCluster.Bare();
@@ -59,6 +62,10 @@ public sealed class DemoTests
             }
 
             Assert.False(demo.HasExited, text);
+            Assert.DoesNotContain("not recovered", text, StringComparison.Ordinal);
+            Assert.True(OutageMs(text, "node crash") <= LabCluster.LongestTakeoverMs, text);
+            Assert.All((string[])["quiet", "node returns", "standby", "online"],
+                step => Assert.True(OutageMs(text, step) == 0, $"{step}\n{text}"));
             string page = text[text.IndexOf("http://", StringComparison.Ordinal)..];
             using var http = new HttpClient { Timeout = Patience };
             http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String("admin:admin"u8));
@@ -78,5 +85,34 @@ public sealed class DemoTests
                 demo.Kill(entireProcessTree: true);
             }
         }
+    }
+
+    /// <summary>
+    /// Only a daemon that was found and run can name the wrong line. Nodes cover these directories with their own.
+    /// </summary>
+    [Theory]
+    [InlineData("/var/tmp", 1000)]
+    [InlineData("/run", 1000)]
+    [InlineData("/run", 0)]
+    [InlineData("/etc/default", 1000)]
+    public void Demo_AnywhereWithAWrongCorosyncConf_SaysWhyTheDaemonExited(string directory, int user)
+    {
+        Assert.SkipWhen(user == 0 && !Environment.IsPrivilegedProcess, "the demo as root needs root");
+        LabCluster.Bare(nodes: 0).Dispose();
+        string[] become = user == 0 ? [] : ["unshare", $"--map-user={user}", $"--map-group={user}"];
+        const string Script = """
+            sed -i 's/token: 3000/token: fast/' "$0/seed/corosync.conf"
+            exec "$0/buoy" demo --json --files "$0/seed"
+            """;
+        var r = LabProcess.Run([.. MovedCheckout.To(directory), .. become, "sh", "-c", Script, directory]);
+        Assert.True(r.Status == 1, $"{r.Status}\n{r.Output}{r.Errors}");
+        Assert.Matches("the cluster daemon of hapx-node0[12] has exited:\n(?s:.*)token", r.Errors);
+    }
+
+    private static int OutageMs(string text, string step)
+    {
+        var line = Regex.Match(text, $@"(?m)^{step}: .*\n +recovered, outage (\d+) ms");
+        Assert.True(line.Success, $"no outage is given for '{step}'\n{text}");
+        return int.Parse(line.Groups[1].Value, CultureInfo.InvariantCulture);
     }
 }

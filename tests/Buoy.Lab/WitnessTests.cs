@@ -11,7 +11,7 @@ namespace Buoy.LabTests;
 /// </summary>
 public sealed class WitnessTests
 {
-    private const int TokenMs = 300, PatientTokenMs = 1000;
+    private const int TokenMs = 300, LongestHangMs = 1200;
     private const string Host = "dns-01";
 
     private static int Rounds => int.TryParse(Environment.GetEnvironmentVariable("BUOY_ROUNDS"),
@@ -27,18 +27,17 @@ public sealed class WitnessTests
     [InlineData("W dies", "H")]
     [InlineData("H hangs", "O")]
     [InlineData("H killed", "O")]
+    [Long(Tier.RealTime)]
     public void Fault_WithAWitness_LeavesOneOwner(string faults, string owner) => PlayRounds(faults, owner);
 
     [Theory]
     [InlineData("H-W cut", "H")]
     [InlineData("O-W cut", "H")]
-    public void Cut_OfTheWayToTheWitness_ChangesNothing(string faults, string owner)
-    {
-        Assert.SkipUnless(Environment.GetEnvironmentVariable("BUOY_LONG") == "1", "BUOY_LONG=1 runs it");
-        PlayRounds(faults, owner);
-    }
+    [Long(Tier.Soak)]
+    public void Cut_OfTheWayToTheWitness_ChangesNothing(string faults, string owner) => PlayRounds(faults, owner);
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Remove_OnANodeWithoutTheRight_LetsItServe()
     {
         using var c = LabCluster.Running(LabCluster.WithToken(1000));
@@ -72,7 +71,7 @@ public sealed class WitnessTests
     }
 
     /// <summary>Starts a witness and has the cluster ask it.</summary>
-    private static Process Begin(LabCluster c, string state)
+    internal static Process Begin(LabCluster c, string state)
     {
         var witness = Witness(c, state);
         string code = Code(witness);
@@ -85,18 +84,15 @@ public sealed class WitnessTests
 
     private static void Play(string faults, string owner, bool hasClient)
     {
-        // A holder that waits for a processor for as long as the token rightly loses to the other node. Who asks for
-        // figures has a quiet machine.
-        int token = Rounds == 1 ? PatientTokenMs : TokenMs;
         string state = Directory.CreateTempSubdirectory("buoy-witness").FullName;
         try
         {
             // The witness ends with the world, before the folder that it writes to is removed.
-            using var c = LabCluster.Running(LabCluster.WithToken(token), measures: Rounds > 1);
+            using var c = LabCluster.Running(LabCluster.WithToken(TokenMs));
             var witness = Begin(c, state);
 
             // For a token after its start a witness grants nothing (W2), and no sign tells the end of that.
-            Thread.Sleep(token);
+            Thread.Sleep(TokenMs);
 
             // Until the witness is added a holder that is late shares the address with the standby for a moment.
             c.WaitFor(() => c.World.Holders().Count == 1, "one holder");
@@ -108,6 +104,9 @@ public sealed class WitnessTests
                 c.Client.Dispose();
             }
 
+            string active = "H";
+            bool cut = false;
+            var tooLong = new List<string>();
             foreach (string fault in faults.Split(", "))
             {
                 string expected = fault == faults.Split(", ")[^1] ? owner : "";
@@ -132,23 +131,44 @@ public sealed class WitnessTests
                 var interval = c.Client.Mark(fault);
                 TestContext.Current.TestOutputHelper?.WriteLine(string.Create(CultureInfo.InvariantCulture,
                     $"{fault}: outage {interval.OutageMs:F0} ms, {interval.Failed} of {interval.Requests} failed"));
+                int longest = LongestOutageMs(fault, active, cut);
+                if (interval.OutageMs > longest)
+                {
+                    tooLong.Add($"{fault}: an outage of {interval.OutageMs} ms, more than {longest}");
+                }
+
+                cut |= fault is "all cut" or "ring cut";
+                active = longest > 0 ? "O" : active;
             }
 
             if (!hasClient)
             {
-                c.StartClient(0, measures: Rounds > 1);
+                c.StartClient(0);
                 Assert.True(c.Client.WaitUp(20_000), c.Logs());
             }
 
             string end = owner == "H" ? h : o;
             Assert.Contains(end, c.World.Holders());
             owners.AssertOneAtATime();
+            Assert.True(tooLong.Count == 0, $"{string.Join('\n', tooLong)}\n{c.Logs()}");
         }
         finally
         {
             Directory.Delete(state, recursive: true);
         }
     }
+
+    /// <summary>
+    /// No request fails unless the active node does. Then the bound is what <c>buoy check</c> gives for this token,
+    /// and a token more when the nodes were cut apart before (docs/design/witness.md).
+    /// </summary>
+    private static int LongestOutageMs(string fault, string active, bool cut) => fault.Split(' ') switch
+    {
+        [var node, "hangs"] when node == active => LongestHangMs,
+        [var node, "crashes" or "isolated" or "killed"] when node == active =>
+            LabCluster.LongestTakeoverMs + (cut ? TokenMs : 0),
+        _ => 0,
+    };
 
     /// <summary>Longer than anything that a fault sets in motion takes; what is measured is measured by the
     /// client.</summary>
