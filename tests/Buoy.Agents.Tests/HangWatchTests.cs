@@ -96,7 +96,7 @@ public sealed class HangWatchTests
 
     [Fact]
     public void Beats_InTime_AreNeverAHang() =>
-        Gen.Int[1, (Limit / 2) + (Limit / 4)].Array[1, 50].Sample(gaps =>
+        Gen.Int[1, (Limit / 2) + (Limit / 4)].Array[1, 50].SampleFixed(gaps =>
         {
             var w = new HangWatch(Limit);
             long now = 1000, beat = 1000;

@@ -7,7 +7,7 @@ public sealed class Md5Tests
 {
     [Fact]
     public void Hex_OfAnything_IsWhatTheLibrarySays() =>
-        Gen.Byte.Array[0, 300].Sample(b => Assert.Equal(Convert.ToHexStringLower(MD5.HashData(b)), Md5.Hex(b)));
+        Gen.Byte.Array[0, 300].SampleFixed(b => Assert.Equal(Convert.ToHexStringLower(MD5.HashData(b)), Md5.Hex(b)));
 
     [Fact]
     public void Hex_OfEachLengthAroundABlock_IsWhatTheLibrarySays() => Assert.All(Enumerable.Range(0, 130), n =>

@@ -81,7 +81,7 @@ public sealed class OperationTests
 
     [Fact]
     public void ToXml_IsReadBackAsTheSame() => Gen.String.Where(s => s.All(c => c >= ' ' && !char.IsSurrogate(c)
-        && c < 0xfffe)).Sample(text =>
+        && c < 0xfffe)).SampleFixed(text =>
     {
         CibDocument cib = Start();
         cib.Edit(root => root.Descendants("primitive").Single().SetAttributeValue("description", text));
@@ -107,7 +107,7 @@ public sealed class OperationTests
         Gen.Enum<CibOperationKind>(), Any("a", "b", "g", "c"), Any("primitive", "group", "tag"), Gen.Bool)
         .Select((kind, id, tag, allow) => new CibOperation(kind, tag == "tag" ? "tags" : "resources",
             Xml: $"<{tag} id=\"{id}\" x=\"{id}\"/>", AllowCreate: allow))
-        .Array[1, 6].Sample(operations =>
+        .Array[1, 6].SampleFixed(operations =>
         {
             CibDocument cib = Start();
             string before = cib.Digest();

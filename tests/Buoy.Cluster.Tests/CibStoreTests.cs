@@ -60,7 +60,7 @@ public sealed class CibStoreTests : IDisposable
         Store().Write(Cib(1));
         Store().Write(Cib(2));
         byte[] good = File.ReadAllBytes(Current);
-        Gen.Select(Gen.Int[0, good.Length - 1], Gen.Int[0, 8]).Sample((at, bit) =>
+        Gen.Select(Gen.Int[0, good.Length - 1], Gen.Int[0, 8]).SampleFixed((at, bit) =>
         {
             byte[] bad = bit == 8 ? good[..at] : (byte[])good.Clone();
             if (bit < 8)
@@ -72,7 +72,7 @@ public sealed class CibStoreTests : IDisposable
             var load = Store().Load();
             Assert.Equal(1, load.Document!.Version.Epoch);
             Assert.NotEmpty(load.Messages);
-        }, iter: 300, threads: 1);
+        }, iterations: 300);
     }
 
     [Fact]

@@ -267,7 +267,7 @@ public sealed class DaemonTests : IDisposable
 
     [Fact]
     public void ControlServer_OfRandomBytes_StaysUp() => WithDaemon(() =>
-        Gen.Byte.Array[0, 200].Sample(bytes =>
+        Gen.Byte.Array[0, 200].SampleFixed(bytes =>
         {
             using (var s = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified))
             {
@@ -276,11 +276,11 @@ public sealed class DaemonTests : IDisposable
             }
 
             Assert.Equal(0, Call(ControlCommand.CibQuery).Status);
-        }, iter: 200, threads: 1));
+        }, iterations: 200));
 
     [Fact]
     public void ControlServer_OfRequestsInRandomPieces_AnswersInOrder() => WithDaemon(() =>
-        Gen.Int[1, 60].Array[1, 20].Sample(cuts =>
+        Gen.Int[1, 60].Array[1, 20].SampleFixed(cuts =>
         {
             byte[] stream = [.. Frame("""{"Command":"cib-query","Arguments":{}}"""),
                 .. Frame("""{"Command":"history"}"""),
@@ -299,7 +299,7 @@ public sealed class DaemonTests : IDisposable
             Assert.StartsWith("<cib", Answer(reader).Output);
             Assert.Equal("[]", Answer(reader).Output);
             Assert.Equal(ControlStatus.NoSuchObject, Answer(reader).Status);
-        }, iter: 100, threads: 1));
+        }, iterations: 100));
 
     [Theory]
     [InlineData("not json")]

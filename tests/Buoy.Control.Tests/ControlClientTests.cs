@@ -55,7 +55,7 @@ public sealed class ControlClientTests : IDisposable
 
     [Fact]
     public void Call_OfAnything_ArrivesAsItWasSent() =>
-        Gen.Select(Gen.String, Gen.Dictionary(Gen.String, Gen.String), Gen.String).Sample((command, arguments, body) =>
+        Gen.Select(Gen.String, Gen.Dictionary(Gen.String, Gen.String), Gen.String).SampleFixed((command, arguments, body) =>
         {
             ControlRequest? seen = null;
             var response = CallWith(
@@ -71,7 +71,7 @@ public sealed class ControlClientTests : IDisposable
             Assert.Equal(arguments.Keys.Select(Clean).Distinct().Count(), seen.Arguments.Count);
             Assert.Equal((ControlStatus.Exists, Clean(body), "it exists"),
                 (response.Status, response.Output, response.Error));
-        }, iter: 50, threads: 1);
+        }, iterations: 50);
 
     // Lone surrogates are no text: JSON replaces them.
     private static string Clean(string text) =>

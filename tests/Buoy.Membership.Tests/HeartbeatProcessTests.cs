@@ -15,7 +15,7 @@ public sealed class HeartbeatProcessTests
     /// </summary>
     [Fact]
     public void Vouchers_OfADaemonThatStopped_EndWithinItsLimit() =>
-        Gen.Select(Gen.Int[5, 400], Gen.Int[1, 1500], Gen.Long[1, 1_000_000], Gen.Int[0, 3000]).Sample(
+        Gen.Select(Gen.Int[5, 400], Gen.Int[1, 1500], Gen.Long[1, 1_000_000], Gen.Int[0, 3000]).SampleFixed(
             (interval, limit, start, alive) =>
             {
                 limit = Math.Min(limit, interval * (VoucherRing.Slots - 2));
@@ -46,7 +46,7 @@ public sealed class HeartbeatProcessTests
 
                 Assert.InRange(lastSent, lastLook + limit - interval - 1, lastLook + limit);
             },
-            iter: 200);
+            iterations: 200);
 
     [Fact]
     public void Step_SendsEachVoucherOnceOverThePassedSocket_AllocatesNothing_AndTellsOfTheEnd()

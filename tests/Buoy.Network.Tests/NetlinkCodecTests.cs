@@ -27,7 +27,7 @@ public sealed class NetlinkCodecTests
         };
 
     [Fact]
-    public void Read_OfAnAddressWritten_GivesItBack() => AddressGen.Sample(address =>
+    public void Read_OfAnAddressWritten_GivesItBack() => AddressGen.SampleFixed(address =>
     {
         var messages = new List<NetlinkMessage>();
         NetlinkCodec.Read(NetlinkCodec.AddAddress(7, address, false), messages);
@@ -38,8 +38,8 @@ public sealed class NetlinkCodecTests
     });
 
     [Fact]
-    public void Read_OfRandomBytes_NeverThrows() => Gen.Byte.Array[0, 200].Sample(bytes =>
-        NetlinkCodec.Read(bytes, new List<NetlinkMessage>()), iter: 5000);
+    public void Read_OfRandomBytes_NeverThrows() => Gen.Byte.Array[0, 200].SampleFixed(bytes =>
+        NetlinkCodec.Read(bytes, new List<NetlinkMessage>()), iterations: 5000);
 
     [Fact]
     public void Read_OfAlteredOrCutMessages_NeverThrows()
@@ -48,7 +48,7 @@ public sealed class NetlinkCodecTests
                   from cut in Gen.Double[0, 1]
                   from changes in Gen.Select(Gen.Int[0, 200], Gen.Byte).Array[0, 6]
                   select (a, cut, changes);
-        gen.Sample(
+        gen.SampleFixed(
             t =>
             {
                 byte[] whole = [.. NetlinkCodec.AddAddress(1, t.a, true), .. NetlinkCodec.DeleteAddress(2, t.a)];
@@ -59,7 +59,7 @@ public sealed class NetlinkCodecTests
 
                 NetlinkCodec.Read(whole.AsSpan(0, (int)(whole.Length * t.cut)), new List<NetlinkMessage>());
             },
-            iter: 20_000);
+            iterations: 20_000);
     }
 
     [Fact]

@@ -9,13 +9,13 @@ namespace Buoy.Scheduler.Tests;
 public sealed partial class PropertyTests
 {
     /// <summary>
-    /// Tries the property on the same inputs in every run; BUOY_SEEDS=number tries that many new ones instead.
+    /// Tries the property on the same inputs in every run; BUOY_SEEDS=number tries that many others instead.
     /// </summary>
     private static void Check(int count, Action<XElement> property)
     {
         if (int.TryParse(Environment.GetEnvironmentVariable("BUOY_SEEDS"), out int wider))
         {
-            SmallCib.Generator.Sample(property, iter: wider, threads: 1, print: c => c.ToString());
+            SmallCib.Generator.SampleFixed(property, iterations: wider);
             return;
         }
 

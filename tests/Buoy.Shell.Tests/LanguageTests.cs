@@ -37,7 +37,7 @@ public sealed class LanguageTests
         Assert.Equal([(1, "property a=b")], CrmTokenizer.Lines(new StringReader("\ufeffproperty a=b\n")));
 
     [Fact]
-    public void Split_OfAnyText_NeverThrowsButItsOwnError() => Gen.String.Sample(text =>
+    public void Split_OfAnyText_NeverThrowsButItsOwnError() => Gen.String.SampleFixed(text =>
     {
         try
         {
@@ -55,7 +55,7 @@ public sealed class LanguageTests
         Value,
         Any("rule", "params", "op", "inf:", "(", "]", "meta", "date", "spec", "to", "xpath:x", "read", "and", "10:",
             "{")).Array[0, 8])
-        .Sample((command, words) =>
+        .SampleFixed((command, words) =>
         {
             try
             {
@@ -68,11 +68,11 @@ public sealed class LanguageTests
         });
 
     [Fact]
-    public void Quote_OfAnyValue_IsReadBack() => Value.Where(v => !v.Contains('\\')).Sample(v =>
+    public void Quote_OfAnyValue_IsReadBack() => Value.Where(v => !v.Contains('\\')).SampleFixed(v =>
         CrmTokenizer.Split(CrmTokenizer.Quote(v)) is [var back] && back == v);
 
     [Fact]
-    public void Print_OfAnyObject_IsReadBackAsTheSame() => Line.Sample(line =>
+    public void Print_OfAnyObject_IsReadBackAsTheSame() => Line.SampleFixed(line =>
     {
         XElement made = CrmParser.Parse(CrmTokenizer.Split(line), ParseContext.Empty);
         string text = CrmPrinter.Print(made, []);

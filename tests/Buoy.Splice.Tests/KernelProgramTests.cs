@@ -44,7 +44,7 @@ public sealed partial class KernelProgramTests
     /// Whatever the packet and the constants are: every field is moved by its constant, and all sums are right.
     /// </summary>
     [Fact]
-    public void Spliced_AnyPacket_IsMovedByTheConstants() => WithKernel(kernel => Gen.Select(Packets, Constants).Sample(
+    public void Spliced_AnyPacket_IsMovedByTheConstants() => WithKernel(kernel => Gen.Select(Packets, Constants).SampleFixed(
         (packet, constants) =>
         {
             Splice(kernel, packet, constants, KernelState.Spliced);
@@ -54,7 +54,7 @@ public sealed partial class KernelProgramTests
             Assert.Equal(packet.Sequence + (uint)packet.Payload.Length + (packet.Flags & 1u),
                 kernel[Place].Client.Sequence);
         },
-        iter: 2000, threads: 1));
+        iterations: 2000));
 
     [Fact]
     public void Spliced_EndOfStream_IsToldOnce() => WithKernel(kernel =>

@@ -11,7 +11,7 @@ public sealed class SpliceRecordTests
 
     [Fact]
     public void Written_AndRead_IsTheSame() => Gen.Bool.SelectMany(wide =>
-        Gen.Select(Ends(wide), Ends(wide), Ends(wide), Ends(wide), Pairs, Pairs, Pairs, Gen.UInt)).Sample(
+        Gen.Select(Ends(wide), Ends(wide), Ends(wide), Ends(wide), Pairs, Pairs, Pairs, Gen.UInt)).SampleFixed(
         t =>
         {
             var scales = new WindowScales((int)(t.Item8 & 15), 7, 14, (int)(t.Item8 >> 28));

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Buoy.Network.Guard;
 
 namespace Buoy.Network.Tests.Guard;
@@ -6,7 +5,7 @@ namespace Buoy.Network.Tests.Guard;
 /// <summary>Beats on the wire: what is not whole, or not sealed by the member, is none.</summary>
 public sealed class BeatTests
 {
-    private static readonly byte[] Key = RandomNumberGenerator.GetBytes(Beat.KeyBytes);
+    private static readonly byte[] Key = [.. Enumerable.Range(1, Beat.KeyBytes).Select(static i => (byte)(i * 7))];
 
     [Theory]
     [InlineData(0)]

@@ -30,7 +30,7 @@ public sealed class GuardPropertyTests
 
     [Fact]
     public void AnyStory_NeverTwoOwners() =>
-        Stories.Sample(s => Assert.Equal(0, Play(s, Broken.Nothing)), iter: 3000, threads: 1);
+        Stories.SampleFixed(s => Assert.Equal(0, Play(s, Broken.Nothing)), iterations: 3000);
 
     [Theory]
     [InlineData(Broken.BlindRenewal)]
@@ -58,7 +58,7 @@ public sealed class GuardPropertyTests
     [Fact]
     public void HolderStandsStill_OtherTakesOverInTime() =>
         Gen.Select(Gen.Int[1, int.MaxValue - 1], Gen.Int[0, MaxDelay], Gen.Int[1000, 2000], Gen.Int[0, 1500], Gen.Bool)
-            .Sample((seed, delay, stillAt, askedAfter, suspected) =>
+            .SampleFixed((seed, delay, stillAt, askedAfter, suspected) =>
             {
                 var random = new Random(seed);
                 var world = new GuardSimulation(Broken.Nothing, delay, random.Next);
@@ -79,7 +79,7 @@ public sealed class GuardPropertyTests
                 Assert.Equal(0, world.Dual());
                 Assert.True(b.Answers is [null], $"answers: {string.Join(", ", b.Answers)}");
                 Assert.True(b.HeldSince <= latest, $"held since {b.HeldSince}, expected by {latest}");
-            }, iter: 2000, threads: 1);
+            }, iterations: 2000);
 
     [Fact]
     public void HolderStandsStill_ItsLeaseDoesNotEnd_TakeIsRefusedAfterTwoLeases()
@@ -98,7 +98,7 @@ public sealed class GuardPropertyTests
     [Fact]
     public void HolderAlive_OtherNeverTakes_AndIsRefused() =>
         Gen.Select(Gen.Int[1, int.MaxValue - 1], Gen.Int[0, MaxDelay], OneOf(0, 50), Gen.Int[1000, 3000])
-            .Sample((seed, delay, loss, askedAt) =>
+            .SampleFixed((seed, delay, loss, askedAt) =>
             {
                 var random = new Random(seed);
                 var world = new GuardSimulation(Broken.Nothing, delay, random.Next) { LossPercent = loss };
@@ -110,12 +110,12 @@ public sealed class GuardPropertyTests
                 Assert.False(b.Speaks);
                 Assert.Equal(0, world.Dual());
                 Assert.True(b.Answers is [{ Length: > 0 }], "the take was not refused");
-            }, iter: 1000, threads: 1);
+            }, iterations: 1000);
 
     [Fact]
     public void BothTakeAtOnce_OneGetsIt() =>
         Gen.Select(Gen.Int[1, int.MaxValue - 1], Gen.Int[0, MaxDelay], Gen.Int[0, 300], OneOf(0, 40))
-            .Sample((seed, delay, spread, loss) =>
+            .SampleFixed((seed, delay, spread, loss) =>
             {
                 var random = new Random(seed);
                 var world = new GuardSimulation(Broken.Nothing, delay, random.Next) { LossPercent = loss };
@@ -125,12 +125,12 @@ public sealed class GuardPropertyTests
                 world.Run(1500);
                 Assert.Equal(0, world.Dual());
                 Assert.True(a.Speaks ^ b.Speaks);
-            }, iter: 2000, threads: 1);
+            }, iterations: 2000);
 
     [Fact]
     public void HolderCrashed_WatchedFromTheFirstSign_IsTakenAtOnce() =>
         Gen.Select(Gen.Int[1, int.MaxValue - 1], Gen.Int[0, MaxDelay], Gen.Int[400, 3000])
-            .Sample((seed, delay, after) =>
+            .SampleFixed((seed, delay, after) =>
             {
                 var random = new Random(seed);
                 var world = new GuardSimulation(Broken.Nothing, delay, random.Next);
@@ -147,7 +147,7 @@ public sealed class GuardPropertyTests
                 world.Run(HorizonMs);
                 Assert.Equal(0, world.Dual());
                 Assert.InRange(b.HeldSince ?? long.MaxValue, 1000 + after, 1000 + after + 10);
-            }, iter: 1000, threads: 1);
+            }, iterations: 1000);
 
     [Fact]
     public void PlannedMove_HolderSaidIt_IsTakenAtOnce()

@@ -31,22 +31,22 @@ public sealed class HandoverPropertyTests
         select quiet with { Faults = faults };
 
     [Fact]
-    public void PlannedMoves_NoClientNotices() => Quiet.Sample(s =>
+    public void PlannedMoves_NoClientNotices() => Quiet.SampleFixed(s =>
     {
         var world = Play(s, Broken.Nothing);
         Assert.True(world.Faults.Count == 0, string.Join('\n', world.Faults.Take(5)));
         Assert.Equal((0, 0), (world.Lost, world.Dual()));
         Assert.Single(world.Hosts, h => h.Node.Speaks);
         Assert.True(world.Begun > 1000);
-    }, iter: 60, threads: 1);
+    }, iterations: 60);
 
     [Fact]
-    public void CrashesAndSleepsInTheMiddle_NeverTwoOwners_NoLivingConnectionReset() => Troubled.Sample(s =>
+    public void CrashesAndSleepsInTheMiddle_NeverTwoOwners_NoLivingConnectionReset() => Troubled.SampleFixed(s =>
     {
         var world = Play(s, Broken.Nothing);
         Assert.True(world.Dual() == 0, $"two owners for {world.Dual()} ms: {string.Join("; ", world.Hosts.Select(h =>
             $"{h.Id} spoke {string.Join(", ", h.Node.Spoken(world.Now))}"))}\n{string.Join('\n', world.Trace)}");
-    }, iter: 25, threads: 1);
+    }, iterations: 25);
 
     /// <summary>
     /// On a machine without processor time every daemon comes late again and again: later than any window or ticket,
