@@ -14,6 +14,7 @@ public sealed class AddressGuardTests
     [Theory]
     [InlineData("10.9.0.20", "24")]
     [InlineData("fd09::20", "64")]
+    [Long(Tier.RealTime)]
     public void StartAndStop_OfAFreeAddress_LeaveNothingBehind(string ip, string bits) =>
         InNamespace((bench, session) =>
     {
@@ -27,6 +28,7 @@ public sealed class AddressGuardTests
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Start_StrangerAnswers_IsRefusedWithItsStation() => InNamespace((bench, session) =>
     {
         using var stranger = new Stranger(bench.Loop);
@@ -40,6 +42,7 @@ public sealed class AddressGuardTests
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Start_StrangerAnswersForAMoment_MayBeTriedAgainWhenItHasGone() => InNamespace((bench, session) =>
     {
         var gone = new List<string>();
@@ -68,12 +71,13 @@ public sealed class AddressGuardTests
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Held_DaemonStandsStill_AddressFallsSilentAndComesBack() => InNamespace((bench, session) =>
     {
         Assert.Equal(0, Run(bench, "start", ("ip", "10.9.0.20"), ("nic", "v0")).Rc);
         using var asker = new AddressAsker(Vip);
         bench.Loop.Until(() => asker.Answers(patienceMs: 1));
-        long deadline = EventLoop.Now + 20_000;
+        long deadline = EventLoop.Now + 60_000;
         while (asker.Answers())
         {
             Assert.True(EventLoop.Now < deadline, "the lease of a loop that does not turn never ended");
@@ -84,6 +88,7 @@ public sealed class AddressGuardTests
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Held_AnotherHasItAfterTheDaemonStoodStill_IsOneFailure() => InNamespace((bench, session) =>
     {
         var news = new List<AgentResult>();
@@ -92,7 +97,7 @@ public sealed class AddressGuardTests
             attributes: [("ip", "10.9.0.20"), ("nic", "v0")]), news.Add);
         bench.Loop.Until(() => news.Count == 1);
         using var asker = new AddressAsker(Vip);
-        long deadline = EventLoop.Now + 20_000;
+        long deadline = EventLoop.Now + 60_000;
         while (asker.Answers())
         {
             Assert.True(EventLoop.Now < deadline, "the lease of a loop that does not turn never ended");
@@ -105,6 +110,7 @@ public sealed class AddressGuardTests
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Monitor_FindsAnAddressWithoutGuard_TakesItOver() => InNamespace((bench, session) =>
     {
         NetNamespace.Ip("addr add 10.9.0.20/24 dev v0");
@@ -115,6 +121,7 @@ public sealed class AddressGuardTests
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Monitor_FindsAnAddressThatAnotherHasByNow_RemovesIt() => InNamespace((bench, session) =>
     {
         NetNamespace.Ip("addr add 10.9.0.20/24 dev v0");

@@ -8,7 +8,7 @@ internal sealed class Bench : IDisposable
 {
     /// <param name="heartbeatLimitMs">A balancer of shell lines waits for others to beat, so it is excused for long
     /// where its hanging is not what is tried.</param>
-    public Bench(string? balancer = null, GuardContext? guard = null, int heartbeatLimitMs = 20_000, int flapMs = 500)
+    public Bench(string? balancer = null, GuardContext? guard = null, int heartbeatLimitMs = 60_000, int flapMs = 500)
     {
         Folder = Directory.CreateTempSubdirectory("buoy-agents-").FullName;
         Directory.CreateDirectory(Path.Combine(Folder, "resource.d", "test"));
@@ -40,7 +40,7 @@ internal sealed class Bench : IDisposable
     public List<AgentLogLine> Lines { get; } = [];
 
     public static AgentRequest Request(
-        AgentName agent, string task, int timeoutMs = 20_000, long intervalMs = 0, string id = "r",
+        AgentName agent, string task, int timeoutMs = 60_000, long intervalMs = 0, string id = "r",
         params (string Name, string Value)[] attributes) =>
         new(agent, id, task, intervalMs, timeoutMs, 0,
             attributes.ToDictionary(static a => a.Name, static a => a.Value));

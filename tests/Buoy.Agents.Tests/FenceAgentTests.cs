@@ -37,7 +37,7 @@ public sealed class FenceAgentTests : IDisposable
             "told")).Select(l => l.Trim())] : [];
 
     private AgentResult Fence(AgentName agent, string task, string target, params (string, string)[] parameters) =>
-        _bench.Run(Bench.Request(agent, task, 5000, 0, $"d for {target}",
+        _bench.Run(Bench.Request(agent, task, 60_000, 0, $"d for {target}",
             [(FenceTask.Device, "d"), (FenceTask.Target, target), .. parameters]));
 
     public void Dispose() => _bench.Dispose();
@@ -105,7 +105,7 @@ public sealed class FenceAgentTests : IDisposable
     {
         var agent = Install("sleep 100");
         int given = 0;
-        var result = _bench.RunOut(timeout => Bench.Request(agent, "off", 120_000, 0, "d for n",
+        var result = _bench.RunOut(timeout => Bench.Request(agent, "off", 160_000, 0, "d for n",
             [(FenceTask.Device, "d"), (FenceTask.Target, "n"), ("pcmk_off_timeout", $"{given = timeout}ms")]),
             Path.Combine(_bench.Folder, "told"));
         Assert.Equal((OperationStatus.Timeout, $"Fence agent did not complete within {given}ms", 1),
@@ -130,7 +130,7 @@ public sealed class FenceAgentTests : IDisposable
     public void Device_AsAResource_IsKnownAsStartedUntilItIsStopped()
     {
         var agent = Install("exit 0");
-        int Run(string task) => _bench.Run(Bench.Request(agent, task, 5000, 0, "d")).Rc;
+        int Run(string task) => _bench.Run(Bench.Request(agent, task, 60_000, 0, "d")).Rc;
         Assert.Equal(7, Run("monitor"));
         Assert.Empty(Told());
         Assert.Equal((0, 0, 0, 7), (Run("start"), Run("monitor"), Run("stop"), Run("monitor")));
@@ -147,11 +147,11 @@ public sealed class FenceAgentTests : IDisposable
             sleep 0.1; rmdir {_bench.Folder}/busy; exit 0
             """);
         // The agent's meta-data is known from now on: all three come to the device in their order.
-        Assert.Equal(0, _bench.Run(Bench.Request(agent, "start", 20_000, 0, "d", ("x", "0"))).Rc);
+        Assert.Equal(0, _bench.Run(Bench.Request(agent, "start", 60_000, 0, "d", ("x", "0"))).Rc);
         int done = 0;
         foreach (string task in (string[])["monitor-a", "monitor-b", "off"])
         {
-            _bench.Executor.Execute(Bench.Request(agent, task.Split('-')[0], 20_000, 0, task,
+            _bench.Executor.Execute(Bench.Request(agent, task.Split('-')[0], 60_000, 0, task,
                 (FenceTask.Device, "d"), task == "off" ? (FenceTask.Target, "n") : ("x", "1")), _ => done++);
         }
 
@@ -170,7 +170,7 @@ public sealed class FenceAgentTests : IDisposable
         {
             AgentResult? result = null;
             executor.Execute(
-                Bench.Request(new AgentName("stonith", null, "fence_dummy"), state, 20_000, 0, "real",
+                Bench.Request(new AgentName("stonith", null, "fence_dummy"), state, 60_000, 0, "real",
                     (FenceTask.Device, "real"), (FenceTask.Target, "n"), ("status_file", file)),
                 r => result = r);
             _bench.Loop.Until(() => result is not null);

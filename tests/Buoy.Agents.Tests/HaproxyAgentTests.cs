@@ -147,6 +147,7 @@ public sealed class HaproxyAgentTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Monitor_Recurring_SaysWhenTheHeartbeatStopsAndWhenItIsBack()
     {
         using var bench = new Bench(Balancer, new GuardContext(), heartbeatLimitMs: 1000);
@@ -221,6 +222,7 @@ public sealed class HaproxyAgentTests
 
     [Fact]
     [Trait("original", "haproxy")]
+    [Long(Tier.Compare)]
     public void StartMonitorStop_OfARealHaproxy_Work() => NetNamespace.Run(() =>
     {
         string program = SharedData.RequireProgram("haproxy");

@@ -95,7 +95,7 @@ public sealed class HaproxyReloadTests
         {
             request.Refresh();
             return request.Length > 0;
-        });
+        }, outside: true);
         bench.Executor = new AgentExecutor(bench.Loop, bench.Options);
         Assert.Equal(0, Run(bench, "monitor", at).Rc);
         bench.Loop.Until(() => Pid(bench) != former);

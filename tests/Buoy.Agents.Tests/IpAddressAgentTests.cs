@@ -62,6 +62,7 @@ public sealed class IpAddressAgentTests
     [InlineData("stop", "")]
     [InlineData("promote", "ip=10.9.0.20")]
     [Trait("original", "resource-agents")]
+    [Long(Tier.Compare)]
     public void Execute_ComparedWithTheOriginal_HasItsExitStatusAndEffect(string task, string parameters)
     {
         Assert.SkipUnless(File.Exists(Original), "resource-agents are not installed");
@@ -156,6 +157,7 @@ public sealed class IpAddressAgentTests
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Start_OfAnAddress_IsAnnouncedUntilItStops() => NetNamespace.Run(() =>
     {
         using var bench = new Bench();
@@ -206,6 +208,7 @@ public sealed class IpAddressAgentTests
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Start_WithRunArping_RefusesAnAddressThatIsHeld() => NetNamespace.Run(() =>
     {
         using var bench = new Bench();
@@ -239,6 +242,7 @@ public sealed class IpAddressAgentTests
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Start_OfManyAddressesAtOnce_LooksForTheClientsOfAFewOnly() => NetNamespace.Run(() =>
     {
         int announced = 0;

@@ -269,6 +269,7 @@ public sealed class ScriptAgentTests
 
     [Fact]
     [Trait("original", "pacemaker")]
+    [Long(Tier.Compare)]
     public void Execute_PacemakersDummy_StartsAndStops()
     {
         bool installed = File.Exists("/usr/lib/ocf/resource.d/pacemaker/Dummy");
@@ -376,6 +377,7 @@ public sealed class ScriptAgentTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Start_OfAnAgentThatReloads_TellsWhichParametersNeedARestart()
     {
         using var bench = new Bench();
@@ -406,7 +408,7 @@ public sealed class ScriptAgentTests
             new AgentName("alert", null, path), "alert", timeout, 0, $"alert {kind}", ("CRM_alert_kind", kind), ("x",
                 "1"));
         bench.Executor.Execute(Alert("hang", 3_600_000), _ => Assert.Fail("it hangs for an hour"));
-        Assert.Equal(0, bench.Run(Alert("node", 20_000)).Rc);
+        Assert.Equal(0, bench.Run(Alert("node", 60_000)).Rc);
         Assert.Equal("node 1", File.ReadAllText($"{bench.Folder}/seen").Trim());
         Assert.Equal(OperationStatus.Timeout, bench.Run(Alert("hang", 100) with { ResourceId = "another" }).Status);
     }

@@ -19,6 +19,7 @@ public sealed class StandbyBalancersTests
         """;
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Balancer_ThatTakesPauseAndListenInTheWrongOrder_ListensInTheEnd()
     {
         string python = SharedData.RequireProgram("python3");

@@ -336,6 +336,7 @@ public sealed class DaemonTests : IDisposable
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void RunFolder_Removed_IsMadeAnewAndKeepsOthersOut() => WithDaemon(() =>
     {
         string run = Path.Combine(_folder, "run");
@@ -387,6 +388,7 @@ public sealed class DaemonTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Long(Tier.RealTime)]
     public void Lock_OfOneThatIsEnding_IsWaitedFor(bool hasPidFile)
     {
         string run = Directory.CreateDirectory(Path.Combine(_folder, "run")).FullName;

@@ -32,16 +32,16 @@ public sealed class FaultTests
         Assert.True(w.Holders("app").Count <= 1, "app runs twice\n" + string.Join('\n', w.Cluster.Log));
     }, ms);
 
-    /// <summary>One holder of both, replicas equal, and Pacemaker agrees.</summary>
+    /// <summary>One holder of both, replicas equal, and Pacemaker agrees where it is asked.</summary>
     private static void Settled(FencedWorld w, long limitMs = 5_000, bool ask = true)
     {
         w.Rest(limitMs);
         uint holder = w.Holder();
         Assert.Equal([$"node{holder}"], w.Holders("app"));
         w.Cluster.AssertReplicasEqual();
-        if (ask && File.Exists("/usr/sbin/crm_simulate"))
+        if (ask)
         {
-            SeedTests.NothingLeftForPacemaker(w.Cluster.Nodes.Values.First(n => !n.Left).Controller.Cib, w.Cluster.Log);
+            PacemakerAgreesTests.NothingLeft(w.Cluster.Nodes.Values.First(n => !n.Left).Controller.Cib, w.Cluster.Log);
         }
     }
 
@@ -183,9 +183,14 @@ public sealed class FaultTests
     }
 
     [Fact]
-    public void FaultsByChance_NothingRunsTwice_AndAllIsWellInTheEnd()
+    public void FaultsByChance_NothingRunsTwice_AndAllIsWellInTheEnd() => PlayAll(25);
+
+    [Fact]
+    [Long(Tier.Soak)]
+    public void FaultsByChance_OfManySeeds_NothingRunsTwice() => PlayAll(2000);
+
+    private static void PlayAll(int seeds)
     {
-        int seeds = Environment.GetEnvironmentVariable("BUOY_LONG") == "1" ? 2000 : 25;
         for (int seed = 0; seed < seeds; seed++)
         {
             try

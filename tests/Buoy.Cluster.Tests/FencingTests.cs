@@ -28,10 +28,7 @@ public sealed class FencingTests
             Assert.NotEqual(holder, w.Holder());
             Assert.Equal([$"node{holder} by power"], w.Fenced);
             w.Cluster.AssertReplicasEqual();
-            if (File.Exists("/usr/sbin/crm_simulate"))
-            {
-                SeedTests.NothingLeftForPacemaker(w.Cluster.Nodes.Values.First().Controller.Cib, w.Cluster.Log);
-            }
+            PacemakerAgreesTests.NothingLeft(w.Cluster.Nodes.Values.First().Controller.Cib, w.Cluster.Log);
 
             // It boots again, and nothing moves.
             uint now = w.Holder();

@@ -9,6 +9,7 @@ public sealed class HeapKeeperTests
     private static byte[]? s_last;
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Burst_OfManyMegabytes_IsCollectedAsItGoesAndReturnedOnce()
     {
         using var loop = new EventLoop();
@@ -33,6 +34,7 @@ public sealed class HeapKeeperTests
 
     /// <summary>A message under way outlives a collection; it must not keep all that was allocated around it.</summary>
     [Fact]
+    [Long(Tier.RealTime)]
     public void Load_WhoseMessagesOutliveACollection_DoesNotGrowTheProcess()
     {
         using var loop = new EventLoop();

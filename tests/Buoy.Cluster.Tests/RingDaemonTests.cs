@@ -197,6 +197,7 @@ public sealed class RingDaemonTests : IDisposable
         $"{r.Cause}: {string.Join(", ", r.Steps.Select(s => $"{s.What} {s.Milliseconds} ms"))}";
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Pair_OnTheRealRing_ServesThroughKillStandbyAndCrash()
     {
         var n1 = Start(1);

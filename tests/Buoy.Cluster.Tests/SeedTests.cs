@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json;
 using System.Xml.Linq;
 using Buoy.Cib;
@@ -76,7 +75,7 @@ public sealed class SeedTests
         c.Run(2 * SimulatedCluster.MessageMs);
         c.RunUntil(() => c.Nodes.Values.Where(n => !n.Left).All(n => n.Controller.Idle), 200_000);
         c.AssertReplicasEqual();
-        NothingLeftForPacemaker(c.Nodes.Values.First().Controller.Cib, c.Log);
+        PacemakerAgreesTests.NothingLeft(c.Nodes.Values.First().Controller.Cib, c.Log);
     }
 
     private static string Holder(SimulatedCluster c)
@@ -86,33 +85,6 @@ public sealed class SeedTests
             string.Join("; ", c.Nodes.Values.Select(n => $"{n.Name}: {string.Join(' ', n.Running)}")) + "\n"
                 + string.Join('\n', c.Log));
         return holders[0].Name;
-    }
-
-    internal static void NothingLeftForPacemaker(XElement cib, List<string> log)
-    {
-        string program = SharedData.RequireProgram("crm_simulate");
-        string file = Path.GetTempFileName();
-        try
-        {
-            File.WriteAllText(file, cib.ToString());
-            using var p = Process.Start(new ProcessStartInfo(program, ["-S", "-x", file])
-            {
-                RedirectStandardOutput = true, RedirectStandardError = true,
-            })!;
-            var errors = p.StandardError.ReadToEndAsync();
-            string output = p.StandardOutput.ReadToEnd();
-            p.WaitForExit();
-            Assert.True(p.ExitCode == 0, errors.Result);
-            int at = output.IndexOf("Executing Cluster Transition:", StringComparison.Ordinal);
-            int end = output.IndexOf("Revised Cluster Status:", StringComparison.Ordinal);
-            Assert.True(at >= 0 && end > at, output);
-            Assert.True(!output[at..end].Contains("  * "),
-                $"Pacemaker would act:\n{output}\n{cib}\n{string.Join("\n", log)}");
-        }
-        finally
-        {
-            File.Delete(file);
-        }
     }
 
     private static void Standby(SimulatedCluster c, uint node, string value) => c.Apply(1, new CibOperation(

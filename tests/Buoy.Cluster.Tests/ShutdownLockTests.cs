@@ -73,11 +73,6 @@ public sealed class ShutdownLockTests
         w.Cluster.AssertReplicasEqual();
     }
 
-    private static void NothingLeft(FencedWorld w)
-    {
-        if (File.Exists("/usr/sbin/crm_simulate"))
-        {
-            SeedTests.NothingLeftForPacemaker(w.Cluster.Nodes.Values.First().Controller.Cib, w.Cluster.Log);
-        }
-    }
+    private static void NothingLeft(FencedWorld w) =>
+        PacemakerAgreesTests.NothingLeft(w.Cluster.Nodes.Values.First().Controller.Cib, w.Cluster.Log);
 }

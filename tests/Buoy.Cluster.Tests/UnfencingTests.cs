@@ -60,11 +60,6 @@ public sealed class UnfencingTests
         Assert.True(first >= 0 && (start < 0 || first < start), $"{n.Name}: {string.Join(", ", n.Done)}");
     }
 
-    private static void NothingLeft(FencedWorld w)
-    {
-        if (File.Exists("/usr/sbin/crm_simulate"))
-        {
-            SeedTests.NothingLeftForPacemaker(w.Cluster.Nodes.Values.First().Controller.Cib, w.Cluster.Log);
-        }
-    }
+    private static void NothingLeft(FencedWorld w) =>
+        PacemakerAgreesTests.NothingLeft(w.Cluster.Nodes.Values.First().Controller.Cib, w.Cluster.Log);
 }

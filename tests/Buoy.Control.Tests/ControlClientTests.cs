@@ -55,7 +55,8 @@ public sealed class ControlClientTests : IDisposable
 
     [Fact]
     public void Call_OfAnything_ArrivesAsItWasSent() =>
-        Gen.Select(Gen.String, Gen.Dictionary(Gen.String, Gen.String), Gen.String).SampleFixed((command, arguments, body) =>
+        Gen.Select(Gen.String, Gen.Dictionary(Gen.String, Gen.String), Gen.String)
+        .SampleFixed((command, arguments, body) =>
         {
             ControlRequest? seen = null;
             var response = CallWith(

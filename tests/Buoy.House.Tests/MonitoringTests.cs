@@ -43,6 +43,7 @@ public sealed partial class MonitoringTests
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Alerts_PassPrometheusOwnCheck()
     {
         string promtool = SharedData.RequireProgram("promtool");

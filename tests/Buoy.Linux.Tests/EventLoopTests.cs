@@ -40,6 +40,7 @@ public sealed partial class EventLoopTests : IDisposable
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Schedule_OfSeveral_RunInOrderOfDeadlineThenOfScheduling()
     {
         // Each time counts from its own call: a thread that is held up between them must not change the order.
@@ -51,6 +52,17 @@ public sealed partial class EventLoopTests : IDisposable
         Assert.Equal("late", _seen[3]);
         Assert.Equal("middle", _seen[2]);
         Assert.True(_seen.IndexOf("past") < _seen.IndexOf("now"));
+    }
+
+    [Fact]
+    public void Schedule_OfSeveralThatAreDue_RunBeforeOneThatIsNot()
+    {
+        _loop.Schedule(3_600_000, () => _seen.Add("far"));
+        _loop.Schedule(0, () => _seen.Add("first"));
+        _loop.Schedule(0, () => _seen.Add("second"));
+        _loop.Schedule(10, () => _seen.Add("third"));
+        RunUntil(() => _seen.Count == 3);
+        Assert.Equal(["first", "second", "third"], _seen);
     }
 
     [Fact]

@@ -69,6 +69,7 @@ public sealed class ConfigVerdictTests
     }
 
     [Fact]
+    [Long(Tier.Reference)]
     public async Task Corosync_OnEachLine_SaysWhatIsWritten()
     {
         string corosync = SharedData.RequireProgram("corosync");

@@ -15,9 +15,9 @@ public sealed class EngineFuzzTests
 {
     private const int Rounds = 4000;
 
-    private static (EngineLab Lab, UdpSocket Third) Lab()
+    private static (EngineLab Lab, UdpSocket Third) Lab(int token)
     {
-        var lab = new EngineLab(3, token: 600);
+        var lab = new EngineLab(3, token);
         lab.Start(1);
         lab.Start(2);
         lab.Until(() => lab.Nodes.TrueForAll(n => n.Sees(1, 2)), "a ring of two");
@@ -36,7 +36,7 @@ public sealed class EngineFuzzTests
     [Fact]
     public void Datagrams_NotAuthentic_CountedAndTheRingStays()
     {
-        var (lab, third) = Lab();
+        var (lab, third) = Lab(EngineLab.LongToken);
         using var socket = third;
         using var all = lab;
         var random = new Random(1);
@@ -93,9 +93,10 @@ public sealed class EngineFuzzTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Long(Tier.RealTime)]
     public void Datagrams_OfAMemberThatSendsAnything_NothingThrowsAndTheRingRecovers(int seed)
     {
-        var (lab, third) = Lab();
+        var (lab, third) = Lab(token: 600);
         using var socket = third;
         using var all = lab;
         var random = new Random(seed);

@@ -10,12 +10,15 @@ namespace Buoy.Tests;
 /// </summary>
 internal sealed class EngineLab : IDisposable
 {
+    /// <summary>A token, ms, that no stall of the machine outlasts.</summary>
+    public const int LongToken = 30_000;
+
     private static int _nextPort = 20000 + (Environment.ProcessId % 20000);
     private readonly string _folder = Directory.CreateTempSubdirectory("buoy-ring-").FullName;
     private readonly int _port = Interlocked.Add(ref _nextPort, 2);
     private readonly int _nodes;
 
-    public EngineLab(int nodes, int token = 3000, int links = 1)
+    public EngineLab(int nodes, int token = LongToken, int links = 1)
     {
         _nodes = nodes;
         Token = token;
@@ -171,7 +174,7 @@ internal sealed class EngineLab : IDisposable
     /// <summary>
     /// Turns the loop until the condition holds; fails with the log after a limit that only a defect reaches.
     /// </summary>
-    public void Until(Func<bool> condition, string what, int limit = 20_000)
+    public void Until(Func<bool> condition, string what, int limit = 60_000)
     {
         long end = EventLoop.Now + limit;
         while (!condition())

@@ -19,6 +19,7 @@ public sealed class EngineLinkTests(ITestOutputHelper output)
     [InlineData("passive")]
     [InlineData("active")]
     [InlineData("rr")]
+    [Long(Tier.RealTime)]
     public void Cut_OfOneLinkThenTheOther_NoMessageLostNoNewRing(string mode)
     {
         using var lab = Lab(mode, nodes: 3);
@@ -50,6 +51,7 @@ public sealed class EngineLinkTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Cut_OfTheFirst_WhereOneBetweenWasRemoved_TheLastGoesOn()
     {
         using var lab = new EngineLab(2, token: 1000, links: 3) { RemovedLink = 1 };
@@ -65,6 +67,7 @@ public sealed class EngineLinkTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Cut_OneWay_LinkDownAtBothEnds()
     {
         using var lab = Lab("passive");
@@ -77,6 +80,7 @@ public sealed class EngineLinkTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Cut_OfAllLinks_PartitionAndOneRingAfterHealing()
     {
         using var lab = Lab("passive");
@@ -107,6 +111,7 @@ public sealed class EngineLinkTests(ITestOutputHelper output)
     [InlineData("udp")]
     [InlineData("udpu")]
     [InlineData("knet")]
+    [Long(Tier.RealTime)]
     public void Cut_OfTheOnlyLink_SpareLinkCarriesTheRing(string transport)
     {
         using var lab = SpareLab(transport, nodes: 3);
@@ -135,6 +140,7 @@ public sealed class EngineLinkTests(ITestOutputHelper output)
     [Theory]
     [InlineData("udp")]
     [InlineData("knet")]
+    [Long(Tier.RealTime)]
     public void Restart_WhileTheOnlyLinkIsCut_ComesBackOverTheSpareLink(string transport)
     {
         using var lab = SpareLab(transport);
@@ -153,6 +159,7 @@ public sealed class EngineLinkTests(ITestOutputHelper output)
     [InlineData("udp")]
     [InlineData("udpu")]
     [InlineData("knet")]
+    [Long(Tier.RealTime)]
     public void SpareLink_WithAMemberThatHasNone_RingGoesOn(string transport)
     {
         using var lab = SpareLab(transport, nodes: 3);
@@ -180,7 +187,7 @@ public sealed class EngineLinkTests(ITestOutputHelper output)
     public void SpareLink_TurnedOff_NoneIsOpened()
     {
         using var lab = SpareLab("knet");
-        lab.TotemKeys = "spare_link: off";
+        (lab.Token, lab.TotemKeys) = (EngineLab.LongToken, "spare_link: off");
         var one = lab.Start(1);
         var two = lab.Start(2);
         lab.Until(() => one.Sees(1, 2) && two.Sees(1, 2), "one ring");
@@ -206,6 +213,7 @@ public sealed class EngineLinkTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Mtu_OfTheLoopback_MeasuredAndUsed()
     {
         using var lab = Lab("passive");

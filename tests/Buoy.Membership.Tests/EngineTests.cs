@@ -35,6 +35,7 @@ public sealed class EngineTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Start_WithThePortOfAnEndingProcess_WaitsForIt()
     {
         using var lab = new EngineLab(2) { TotemKeys = "downcheck: 100" };
@@ -57,6 +58,7 @@ public sealed class EngineTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Start_WithoutAnInterface_NeverQuorateAlone()
     {
         using var lab = new EngineLab(2, token: 400) { Transport = "knet", Ipv6 = true };
@@ -81,7 +83,7 @@ public sealed class EngineTests(ITestOutputHelper output)
     [Fact]
     public void Start_WithoutAQuorumSection_NeverQuorate()
     {
-        using var lab = new EngineLab(2, token: 1000) { HasProvider = false };
+        using var lab = new EngineLab(2) { HasProvider = false };
         var one = lab.Start(1);
         var two = lab.Start(2);
         lab.Until(() => one.Sees(1, 2) && two.Sees(1, 2), "one ring");
@@ -129,9 +131,13 @@ public sealed class EngineTests(ITestOutputHelper output)
     [Theory]
     [InlineData("mcastaddr: 239.192.7.7", "multicast to 239.192.7.7")]
     [InlineData("broadcast: yes", "broadcast to 127.255.255.255")]
+    [Long(Tier.RealTime)]
     public void Start_OverUdp_OneRing(string how, string told)
     {
-        using var lab = new EngineLab(3) { Transport = "udp", InterfaceKeys = how, TotemKeys = "ip_dscp: 46" };
+        using var lab = new EngineLab(3, token: 3000)
+        {
+            Transport = "udp", InterfaceKeys = how, TotemKeys = "ip_dscp: 46",
+        };
         var nodes = new[] { lab.Start(1), lab.Start(2), lab.Start(3) };
         lab.Until(() => nodes.All(n => n.Sees(1, 2, 3)), "one ring");
         Assert.Contains(lab.Log, l => l.Contains(told, StringComparison.Ordinal));
@@ -142,7 +148,7 @@ public sealed class EngineTests(ITestOutputHelper output)
     [Fact]
     public void CancelWaitForAll_OnOne_AllAreQuorate()
     {
-        using var lab = new EngineLab(3, token: 1000);
+        using var lab = new EngineLab(3);
         var one = lab.Start(1, quorum: "wait_for_all: 1");
         var two = lab.Start(2, quorum: "wait_for_all: 1");
         lab.Until(() => one.Sees(1, 2) && two.Sees(1, 2), "two of three");
@@ -156,7 +162,11 @@ public sealed class EngineTests(ITestOutputHelper output)
     [Fact]
     public void Status_OfARing_HasCorosyncsStatistics()
     {
-        using var lab = new EngineLab(2, links: 2);
+        // A link is up after two pings, which by default are a quarter of the token apart.
+        using var lab = new EngineLab(2, links: 2)
+        {
+            InterfaceKeys = "knet_ping_interval: 100\n    knet_ping_timeout: 30000",
+        };
         var one = lab.Start(1);
         var two = lab.Start(2);
         lab.Until(() => one.Sees(1, 2) && two.Sees(1, 2), "one ring");
@@ -195,9 +205,10 @@ public sealed class EngineTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void TrySend_OnAnIdleHeldRing_TravelsAtOnce()
     {
-        using var lab = new EngineLab(2);
+        using var lab = new EngineLab(2, token: 3000);
         var one = lab.Start(1);
         var two = lab.Start(2);
         lab.Until(() => one.Sees(1, 2) && two.Sees(1, 2), "one ring");
@@ -215,9 +226,13 @@ public sealed class EngineTests(ITestOutputHelper output)
         }
 
         output.WriteLine("latency µs, by turns from rep and from member: " + string.Join(' ', latencies));
+
+        // The token is held for 225 ms at a time. A message that waited for the end of that would take 150 ms here.
+        Assert.All(latencies, static micros => Assert.InRange(micros, 0, 100_000));
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Crash_OfOneOfTwo_ViewAfterToken()
     {
         using var lab = new EngineLab(2, token: 1000);
@@ -234,6 +249,7 @@ public sealed class EngineTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Crash_OfOneOfThree_ViewAfterToken()
     {
         using var lab = new EngineLab(3, token: 1000);

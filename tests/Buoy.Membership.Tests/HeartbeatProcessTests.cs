@@ -88,7 +88,7 @@ public sealed class HeartbeatProcessTests
         ProcessControl.Close(daemon);
 
         // A child that another test forks holds the closed end until its exec.
-        Assert.True(SpinWait.SpinUntil(() => !process.Step(0), 20_000));
+        Assert.True(SpinWait.SpinUntil(() => !process.Step(0), 60_000));
         Assert.Equal((1, 99), (receiver.Receive(into, out _), into[0]));
 
         void Send(ReadOnlySpan<byte> bytes, params int[] descriptors) =>

@@ -27,6 +27,7 @@ public sealed class ProtocolTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void OlderMember_ThatComesToACluster_IsLeftOut()
     {
         using var lab = new EngineLab(3, token: 1000);
@@ -45,6 +46,7 @@ public sealed class ProtocolTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void NewerMember_ThatComesToAnOlderCluster_SaysSoAndLeaves()
     {
         using var lab = new EngineLab(2, token: 5000);

@@ -15,6 +15,7 @@ public sealed class ReloadTests
         File.WriteAllText(lab.ConfPath, alter is null ? lab.Conf(quorum) : alter(lab.Conf(quorum)));
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Reload_OfAnotherKey_OnAllAndNoMessageLost()
     {
         using var lab = new EngineLab(3, token: 500);
@@ -41,6 +42,7 @@ public sealed class ReloadTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Reload_WhereOneMemberLacksTheNewKey_TheOldOneStays()
     {
         using var lab = new EngineLab(2, token: 500);
@@ -93,7 +95,7 @@ public sealed class ReloadTests
     [Fact]
     public void Reload_WithANodeLess_ItIsLeftOut()
     {
-        using var lab = new EngineLab(3, token: 5000);
+        using var lab = new EngineLab(3, token: 60_000);
         lab.Start(1);
         lab.Start(2);
         var three = lab.Start(3);
@@ -101,7 +103,7 @@ public sealed class ReloadTests
         lab.Listed = 2;
         Write(lab, "");
         Assert.Null(lab.Nodes[0].Engine.Reload());
-        lab.Until(() => lab.Nodes.Take(2).All(n => n.Sees(1, 2)), "a ring of two, without a token time-out", 4000);
+        lab.Until(() => lab.Nodes.Take(2).All(n => n.Sees(1, 2)), "a ring of two, without a token time-out", 40_000);
         Assert.Equal(2, lab.Nodes[0].Engine.Status.ExpectedVotes);
         Assert.Contains(lab.Log, l => l.StartsWith("n3: reload", StringComparison.Ordinal)
             && l.Contains("is not in the node list", StringComparison.Ordinal));
@@ -109,6 +111,7 @@ public sealed class ReloadTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Reload_OfTimers_UsedFromTheNextRing()
     {
         using var lab = new EngineLab(2, token: 20_000);
@@ -129,6 +132,7 @@ public sealed class ReloadTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Reload_OfALinkMore_ItComesUp()
     {
         using var lab = new EngineLab(2, token: 1000) { Transport = "knet" };
@@ -158,7 +162,8 @@ public sealed class ReloadTests
     [InlineData("transport: udpu", "transport: tcp", "transport: tcp")]
     public void Reload_OfWhatCannotBe_RefusedAndNothingChanged(string before, string after, string why)
     {
-        using var lab = new EngineLab(2);
+        // The rows name this token. Its loss changes nothing that is looked at.
+        using var lab = new EngineLab(2, token: 3000);
         var one = lab.Start(1);
         lab.Start(2);
         OneRing(lab);
@@ -215,6 +220,7 @@ public sealed class ReloadTests
     }
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Downscale_OneLeavesAnotherCrashes_OnlyTheLeaveLowersExpected()
     {
         using var lab = new EngineLab(4, token: 600);

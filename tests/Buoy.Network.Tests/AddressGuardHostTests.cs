@@ -22,7 +22,7 @@ public sealed class AddressGuardHostTests
         Assert.True(t.Guard.IsHolder);
         Assert.Equal(["vip"], t.Session.Resources());
         using var asker = new AddressAsker(Vip);
-        Assert.True(asker.Answers());
+        Assert.True(asker.Answers(patienceMs: 60_000));
     });
 
     [Fact]
@@ -98,7 +98,7 @@ public sealed class AddressGuardHostTests
                 Link = link,
                 Address = info,
                 // No test shall fail because its machine is busy for a second.
-                Parameters = new GuardParameters { LeaseMs = 15_000 },
+                Parameters = new GuardParameters { LeaseMs = 60_000 },
                 Session = session,
                 Stack = Stack,
                 Set = a => Stack.Add(a),

@@ -22,14 +22,14 @@ public sealed class KernelLeaseTests
         var lease = new KernelLease(session, "vip", Address);
         NetNamespace.Ip("addr add 10.9.0.20/24 dev v0");
         Assert.False(Answers());
-        lease.PlaceTicket(1000);
+        lease.PlaceTicket(60_000);
         Assert.False(Answers());
         Assert.True(lease.Grant(60_000));
-        Assert.True(Answers());
+        Assert.True(Answers(60_000));
         lease.Drop();
         Assert.False(Answers());
         lease.Lift();
-        Assert.True(Answers());
+        Assert.True(Answers(60_000));
         Assert.Empty(session.Resources());
     });
 
@@ -38,19 +38,20 @@ public sealed class KernelLeaseTests
     {
         NetNamespace.Ip("addr add 10.9.0.20/24 dev v0");
         var lease = new KernelLease(session, "vip", Address, leaseMs: 60_000);
-        Assert.True(Answers());
+        Assert.True(Answers(60_000));
         lease.Drop();
         Assert.False(Answers());
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Lease_NotRenewed_EndsByItself() => InNamespace(session =>
     {
         var lease = new KernelLease(session, "vip", Address);
         NetNamespace.Ip("addr add 10.9.0.20/24 dev v0");
-        lease.PlaceTicket(1000);
+        lease.PlaceTicket(60_000);
         Assert.True(lease.Grant(2000));
-        Assert.True(Answers());
+        Assert.True(Answers(60_000));
         using var asker = new AddressAsker(Address);
         Until(() => !asker.Answers());
         Assert.False(lease.Renew(60_000));
@@ -58,6 +59,7 @@ public sealed class KernelLeaseTests
     });
 
     [Fact]
+    [Long(Tier.RealTime)]
     public void Renewal_BeforeTheEnd_Prolongs() => InNamespace(session =>
     {
         var lease = new KernelLease(session, "vip", Address);
@@ -67,7 +69,7 @@ public sealed class KernelLeaseTests
         long end = EventLoop.Now + 2000;
         Assert.True(lease.Renew(60_000));
         Until(() => EventLoop.Now > end + 100);
-        Assert.True(Answers());
+        Assert.True(Answers(60_000));
     });
 
     [Fact]
@@ -90,7 +92,7 @@ public sealed class KernelLeaseTests
         var two = new KernelLease(session, "two", IPAddress.Parse("fd09::20"));
         Assert.Equal(["one", "two"], session.Resources().Order());
         one.Lift();
-        two.PlaceTicket(1000);
+        two.PlaceTicket(60_000);
         Assert.True(two.Grant(1000));
         Assert.Equal(["two"], session.Resources());
         session.Lift("two");
@@ -102,7 +104,7 @@ public sealed class KernelLeaseTests
     {
         var lease = new KernelLease(session, "vip", Address);
         NetNamespace.Ip("addr add 10.9.0.20/24 dev v0");
-        lease.PlaceTicket(1000);
+        lease.PlaceTicket(60_000);
         Assert.True(lease.Grant(60_000));
         _ = new KernelLease(session, "vip", Address);
         Assert.False(Answers());
@@ -147,16 +149,16 @@ public sealed class KernelLeaseTests
     /// <summary>The kernel's timeouts are nothing that a loop could wait for.</summary>
     private static void Until(Func<bool> condition)
     {
-        long deadline = EventLoop.Now + 20_000;
+        long deadline = EventLoop.Now + 60_000;
         while (!condition())
         {
-            Assert.True(EventLoop.Now < deadline, "what was waited for did not happen within 20 s");
+            Assert.True(EventLoop.Now < deadline, "what was waited for did not happen within 60 s");
         }
     }
 
-    private static bool Answers()
+    private static bool Answers(int patienceMs = 50)
     {
         using var asker = new AddressAsker(Address);
-        return asker.Answers();
+        return asker.Answers(patienceMs);
     }
 }

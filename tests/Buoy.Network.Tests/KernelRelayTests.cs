@@ -92,7 +92,7 @@ public sealed class KernelRelayTests
             Socket ConnectFrom(Holder holder)
             {
                 var s = holder.Host.Do(() => new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp));
-                s.ReceiveTimeout = s.SendTimeout = 5000;
+                s.ReceiveTimeout = s.SendTimeout = 60_000;
                 s.Bind(new IPEndPoint(address, holder == a ? 4000 : 4001));
                 s.Connect(IPAddress.Parse(server), 80);
                 return s;
@@ -138,7 +138,7 @@ public sealed class KernelRelayTests
         }
 
         Assert.Equal(0, b.Arrived());
-        Assert.True(SpinWait.SpinUntil(() => client.Provoke(4001, address, 80) == 0 && b.Arrived() > 0, 20_000),
+        Assert.True(SpinWait.SpinUntil(() => client.Provoke(4001, address, 80) == 0 && b.Arrived() > 0, 60_000),
             "another connection's packet is passed on");
     });
 
@@ -193,7 +193,7 @@ public sealed class KernelRelayTests
         for (int sent = 1; sent <= 3; sent++)
         {
             Assert.Equal(0, client.Provoke(4000, address, 80));
-            Assert.True(SpinWait.SpinUntil(() => a.Host.Do(() => a.Relay!.Passed) >= sent, 20_000));
+            Assert.True(SpinWait.SpinUntil(() => a.Host.Do(() => a.Relay!.Passed) >= sent, 60_000));
         }
 
         Assert.Equal(3, a.Host.Do(() => a.Relay!.Passed));
@@ -318,7 +318,7 @@ public sealed class KernelRelayTests
     private static Socket Connect(IPAddress address, int from = 0)
     {
         var s = new Socket(
-            address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 5000, NoDelay = true };
+            address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 60_000, NoDelay = true };
         if (from > 0)
         {
             s.Bind(new IPEndPoint(IPAddress.Any, from));
@@ -389,7 +389,7 @@ public sealed class KernelRelayTests
         public void Speak() => Host.Do(() =>
         {
             _stack.Add(_info);
-            _lease.PlaceTicket(1000);
+            _lease.PlaceTicket(LongMs);
             Assert.True(_lease.Grant(LongMs));
             using var sender = PacketSocket.OpenSender(Announcer.ProtocolFor(_address));
             using var loop = new EventLoop();

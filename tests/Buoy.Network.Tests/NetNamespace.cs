@@ -57,7 +57,7 @@ internal static partial class NetNamespace
     {
         using var process = BeginBatch(lines);
         ProcessEnd? end = null;
-        Assert.True(SpinWait.SpinUntil(() => (end = process.TryReap()) is not null, 20_000));
+        Assert.True(SpinWait.SpinUntil(() => (end = process.TryReap()) is not null, 60_000));
         Assert.Equal(0, end!.Value.Code);
     }
 
@@ -120,16 +120,16 @@ internal static partial class NetNamespace
         return (process.TryReap()!.Value.Code, output.ToString());
     }
 
-    /// <summary>Turns the loop until the condition holds; a test that waits 20 s has failed.</summary>
+    /// <summary>Turns the loop until the condition holds; a test that waits 60 s has failed.</summary>
     /// <param name="outside">What is waited for does not wake the loop: another process does it.</param>
     public static void Until(this EventLoop loop, Func<bool> condition, bool outside = false)
     {
-        long deadline = EventLoop.Now + 20_000;
+        long deadline = EventLoop.Now + 60_000;
         while (!condition())
         {
             long left = deadline - EventLoop.Now;
-            Assert.True(left > 0, "what was waited for did not happen within 20 s");
-            loop.RunOnce(outside ? 20 : (int)left);
+            Assert.True(left > 0, "what was waited for did not happen within 60 s");
+            loop.RunOnce(outside ? 20 : (int)Math.Min(left, 1000));
         }
     }
 

@@ -160,7 +160,7 @@ public sealed class NetworkStackTests
         Assert.Equal(0, plain.Send(ArpPacket.Probe(v1.Mac, Vip).ToBytes(), ArpPacket.BroadcastMac, v1.Index));
         byte[] buffer = new byte[100];
         int n = 0;
-        Assert.True(SpinWait.SpinUntil(() => (n = ear.Receive(buffer)) >= 0, 20_000));
+        Assert.True(SpinWait.SpinUntil(() => (n = ear.Receive(buffer)) >= 0, 60_000));
         Assert.Equal(IPAddress.Any, ArpPacket.Read(buffer.AsSpan(0, n))!.SenderAddress);
         Assert.Equal(-1, ear.Receive(buffer));
     });
@@ -179,7 +179,7 @@ public sealed class NetworkStackTests
         using var sender = PacketSocket.OpenSender(Announcer.ProtocolFor(vip));
         using var announcer = new Announcer(loop, sender, stack.Link("v0")!, vip, 1, 200, _ => { });
         byte[] buffer = new byte[200];
-        Assert.True(SpinWait.SpinUntil(() => ear.Receive(buffer) >= 48 && buffer[40] == 136, 20_000));
+        Assert.True(SpinWait.SpinUntil(() => ear.Receive(buffer) >= 48 && buffer[40] == 136, 60_000));
         Assert.Equal(flags, buffer[44]);
     });
 

@@ -58,6 +58,7 @@ public sealed partial class PropertyTests
         });
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Compute_SmallCibs_DecidesAsTheOriginalDoes()
     {
         string program = SharedData.RequireProgram("crm_simulate");

@@ -104,6 +104,7 @@ public sealed class LanguageTests
     }
 
     [Fact]
+    [Long(Tier.Compare)]
     public async Task SeedsConfiguration_MakesTheCibThatCrmshMakes()
     {
         string seed = File.ReadAllText(SharedData.Require("seed/cluster.crm"));

@@ -16,6 +16,7 @@ public sealed partial class MonitorCases
         "monitor-passing.txt");
 
     [Fact]
+    [Long(Tier.Compare)]
     public void CrmMon_OfListedCibs_PrintsWhatTheOriginalPrints()
     {
         string folder = SharedData.Require("scheduler-cases/xml");

@@ -26,6 +26,7 @@ public sealed partial class NewerStatusXmlTests
     [InlineData("(?s)<status>.*</status>", "<status/>", "--output-as=xml")]
     [InlineData("(?s)<(lrm|transient_attributes) .*?</\\1>| update-\\w+=\"[^\"]*\"", "", "--output-as=xml")]
     [InlineData("rc-code=\"1\" op-status=\"0\"", "rc-code=\"1\" op-status=\"2\"", "--output-as=xml")]
+    [Long(Tier.Compare)]
     public void CrmMon_OfTheSameCib_PrintsWhatTheNewestOriginalPrints(string pattern, string instead, string options)
     {
         Assert.SkipWhen(SharedData.NewestOriginals is null, "no root with the newest originals (tests/originals.sh)");

@@ -23,6 +23,7 @@ public sealed partial class ToolCases
     [InlineData("mon")]
     [InlineData("contract")]
     [InlineData("verify")]
+    [Long(Tier.Compare)]
     public void Tools_OnTheSameCib_DoWhatTheOriginalsDo(string file)
     {
         SharedData.RequireProgram("crm_resource");

@@ -44,7 +44,8 @@ public sealed partial class KernelProgramTests
     /// Whatever the packet and the constants are: every field is moved by its constant, and all sums are right.
     /// </summary>
     [Fact]
-    public void Spliced_AnyPacket_IsMovedByTheConstants() => WithKernel(kernel => Gen.Select(Packets, Constants).SampleFixed(
+    public void Spliced_AnyPacket_IsMovedByTheConstants() =>
+        WithKernel(kernel => Gen.Select(Packets, Constants).SampleFixed(
         (packet, constants) =>
         {
             Splice(kernel, packet, constants, KernelState.Spliced);

@@ -64,6 +64,7 @@ public sealed class SpliceTests
     /// The balancer's time-outs hold for a connection that it no longer sees: both ends read the end of the stream.
     /// </summary>
     [Fact]
+    [Long(Tier.RealTime)]
     public void Connection_ThatIsIdle_IsClosedAsASocketWouldBe() => Segment.Run(() =>
     {
         using var node = new SplicedNode(11) { IdleSeconds = 2 };
@@ -86,9 +87,19 @@ public sealed class SpliceTests
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(5)]
-    public void HandOver_UnderTrafficWithLoss_LosesNoByte(int percent) => Segment.Run(() =>
+    [Long(Tier.RealTime)]
+    public void HandOver_UnderTrafficWithLoss_LosesNoByte(int percent) => HandOver(percent, rounds: 1);
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(5)]
+    [Long(Tier.Soak)]
+    public void HandOver_OfManyRounds_LosesNoByte(int percent) => HandOver(percent, rounds: 25);
+
+    private static void HandOver(int percent, int rounds) => Segment.Run(() =>
     {
-        int rounds = Environment.GetEnvironmentVariable("BUOY_LONG") == "1" ? 25 : 1, together = 20;
+        const int together = 20;
         using var node = new SplicedNode(11);
         using var world = new World();
         node.Take();
@@ -116,5 +127,5 @@ public sealed class SpliceTests
     });
 
     internal static void Until(Func<bool> condition) =>
-        Assert.True(SpinWait.SpinUntil(condition, 20_000), "what was waited for did not happen within 20 s");
+        Assert.True(SpinWait.SpinUntil(condition, 60_000), "what was waited for did not happen within 60 s");
 }

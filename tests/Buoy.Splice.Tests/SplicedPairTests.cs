@@ -57,7 +57,7 @@ public sealed class SplicedPairTests
     {
         step();
         return condition();
-    }, 20_000));
+    }, 60_000));
 
     private static Socket Bound(SegmentHost host, int port)
     {

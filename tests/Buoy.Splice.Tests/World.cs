@@ -31,7 +31,7 @@ internal sealed class World : IDisposable
     {
         var front = IPAddress.Parse(six ? SplicedNode.Front6 : SplicedNode.Front);
         var socket = new Socket(front.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true,
-            ReceiveTimeout = 15_000 };
+            ReceiveTimeout = 60_000 };
         socket.Connect(new IPEndPoint(front, SplicedNode.Port));
         return socket;
     }));

@@ -126,7 +126,13 @@ public sealed class EarlyTakeoverTests
     /// not over yet is all that two can answer by: its kernel may be awake before its daemon is.
     /// </summary>
     [Fact]
-    public void AnyStory_TwoAnswerOnlyWhereASleeperHasALeaseLeft_AndOneHoldsInTheEnd() => Each((world, random) =>
+    public void AnyStory_TwoAnswerOnlyWhereASleeperHasALeaseLeft_AndOneHoldsInTheEnd() => AnyFaults(Stories);
+
+    [Fact]
+    [Long(Tier.Soak)]
+    public void AnyFaults_OfManySeeds_OneHoldsInTheEnd() => AnyFaults(20_000);
+
+    private static void AnyFaults(int seeds) => Each((world, random) =>
     {
         int sleeps = 0;
         for (int i = random.Next(1, 6); i > 0; i--)
@@ -158,7 +164,7 @@ public sealed class EarlyTakeoverTests
         world.Run(30_000);
         Assert.InRange(world.Dual(), 0, sleeps * world.Parameters.LeaseMs);
         Assert.True(world.Hosts.Count(static h => h.Node.Speaks) == 1, "one node answers in the end");
-    }, beatLoss: 10, stories: Environment.GetEnvironmentVariable("BUOY_LONG") == "1" ? 20_000 : Stories);
+    }, beatLoss: 10, stories: seeds);
 
     private static void HoldsAlone(EarlySimulation world)
     {

@@ -15,6 +15,7 @@ public sealed class DifferentialTests(ITestOutputHelper output)
     private const int SuiteCount = 200;
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Compute_WideCibs_PlansAsTheOriginalDoes()
     {
         (uint first, int count) = Seeds();

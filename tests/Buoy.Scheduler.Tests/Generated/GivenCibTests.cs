@@ -6,6 +6,7 @@ namespace Buoy.Scheduler.Tests.Generated;
 public sealed class GivenCibTests(ITestOutputHelper output)
 {
     [Fact]
+    [Long(Tier.Compare)]
     public void Compute_GivenCib_PlansAsTheOriginalDoes()
     {
         string[] files = (Environment.GetEnvironmentVariable("BUOY_CIB") ?? "")

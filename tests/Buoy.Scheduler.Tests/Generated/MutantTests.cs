@@ -19,6 +19,7 @@ public sealed class MutantTests(ITestOutputHelper output)
     private const int SuiteCount = 60;
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Compute_ChangedCases_PlansAsTheOriginalDoes()
     {
         string folder = SharedData.Require("scheduler-cases");

@@ -12,6 +12,7 @@ namespace Buoy.Scheduler.Tests.Generated;
 public sealed class PairTests(ITestOutputHelper output)
 {
     [Fact]
+    [Long(Tier.Compare)]
     public void Compute_TwoResources_PlansAsTheOriginalDoes()
     {
         string[] step = (Environment.GetEnvironmentVariable("BUOY_PAIRS") ?? "0/13").Split('/');

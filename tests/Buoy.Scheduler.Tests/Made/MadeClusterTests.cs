@@ -18,6 +18,7 @@ public sealed class MadeClusterTests(ITestOutputHelper output)
     private const int SuiteCount = 150, Together = 250, ShownAtMost = 5;
 
     [Fact]
+    [Long(Tier.Compare)]
     public void Compute_MadeUpClusters_PlansAsTheOriginalDoes()
     {
         Assert.SkipUnless(

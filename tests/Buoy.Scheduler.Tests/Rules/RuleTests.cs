@@ -49,6 +49,7 @@ public sealed class RuleTests
 
     /// <summary>One in five: the original takes its time. BUOY_RULES=all compares all of them.</summary>
     [Fact]
+    [Long(Tier.Reference)]
     public void Plans_AreTheOriginals()
     {
         OriginalSimulator.Require();
