@@ -4,8 +4,8 @@ using Buoy.Tests;
 namespace Buoy.House.Tests;
 
 /// <summary>
-/// What the manual has people type, in a block or within a sentence, is typed by the tests that boot machines
-/// (<c>tests/boot</c>).
+/// What the manual has people type, in a block or within a sentence, is written in a script of <c>tests/boot</c> or is
+/// listed here. Only texts are compared: nothing is run. Those scripts boot machines, and run in the Soak tier.
 /// </summary>
 public sealed partial class ManualTests
 {
@@ -55,11 +55,18 @@ public sealed partial class ManualTests
             .Select(text => Regex.Replace(text, "(?s)<!-- generated: commands.*?<!-- end", ""))
             .SelectMany(text => Typed().Matches(text)).Select(m => m.Value).ToHashSet();
 
-        Assert.Equal(string.Join('\n', InTheLab.Keys.Concat(Untested.Keys).Order()),
-            string.Join('\n', commands.Where(c => !scripts.Contains(c, StringComparison.Ordinal)).Order()));
+        string[] listed = [.. InTheLab.Keys, .. Untested.Keys];
+        string[] elsewhere = [.. commands.Where(c => !scripts.Contains(c, StringComparison.Ordinal))];
+        string[] problems =
+        [
+            .. elsewhere.Except(listed).Select(c => $"the manual has '{c}', but no script of tests/boot has that text"),
+            .. listed.Except(elsewhere).Select(c => $"'{c}' is listed, but a script has it or the manual does not"),
+        ];
+        Assert.True(problems.Length == 0, string.Join('\n', problems));
         Assert.All(InTheLab.Values,
             t => Assert.Contains(t.Words, File.ReadAllText(Path.Combine(tests, "Buoy.Lab", t.File))));
-        TestContext.Current.TestOutputHelper?.WriteLine($"{commands.Count - Untested.Count} of {commands.Count} run");
+        TestContext.Current.TestOutputHelper?.WriteLine(
+            $"{commands.Count - Untested.Count} of {commands.Count} are in the text of a test; none was run here");
     }
 
     /// <summary>Code that begins with a program's name; other code is what programs print or read.</summary>
