@@ -14,8 +14,7 @@ public static unsafe partial class DescriptorPassing
 
     private const int Unix = 1, Stream = 1, Packets = 5, CloseOnExec = 0x80000, NoSignal = 0x4000,
         CmsgCloseOnExec = 0x40000000;
-    private const int WaitAll = 0x100, SolSocket = 1, Rights = 1, ReceiveTimeout = 20, AcceptConn = 30,
-        BindToDevice = 25;
+    private const int WaitAll = 0x100, SolSocket = 1, Rights = 1, ReceiveTimeout = 20;
     private const int SocketType = 3;
 
     /// <summary>sizeof(struct cmsghdr): length, level, type.</summary>
@@ -161,18 +160,6 @@ public static unsafe partial class DescriptorPassing
 
     /// <summary>Is it a stream socket?</summary>
     public static bool IsStream(int fd) => Option(fd, SocketType) == Stream;
-
-    /// <summary>Is it listening?</summary>
-    public static bool IsListening(int fd) => Option(fd, AcceptConn) == 1;
-
-    /// <summary>The interface that it is bound to; empty = any.</summary>
-    public static string BoundInterface(int fd)
-    {
-        byte* name = stackalloc byte[16];
-        int length = 16;
-        return getsockopt(fd, SolSocket, BindToDevice, name, &length) < 0 || length == 0 ? ""
-            : Encoding.ASCII.GetString(name, length).TrimEnd('\0');
-    }
 
     private static int Option(int fd, int option)
     {

@@ -24,9 +24,6 @@ internal static unsafe partial class OpenSslCertificates
     public static partial nint PEM_read_bio_Parameters(nint bio, nint into);
 
     [LibraryImport(OpenSsl.Crypto)]
-    public static partial int X509_up_ref(nint certificate);
-
-    [LibraryImport(OpenSsl.Crypto)]
     public static partial int X509_check_private_key(nint certificate, nint key);
 
     [LibraryImport(OpenSsl.Crypto)]
@@ -43,9 +40,6 @@ internal static unsafe partial class OpenSslCertificates
 
     [LibraryImport(OpenSsl.Crypto)]
     public static partial nint X509_NAME_dup(nint name);
-
-    [LibraryImport(OpenSsl.Crypto)]
-    public static partial int X509_NAME_cmp(nint name, nint other);
 
     [LibraryImport(OpenSsl.Crypto)]
     public static partial nint X509_get0_pubkey(nint certificate);

@@ -27,9 +27,6 @@ internal static unsafe partial class OpenSslRecords
     public static partial nint TLS_server_method();
 
     [LibraryImport(OpenSsl.Ssl)]
-    public static partial int SSL_CTX_up_ref(nint context);
-
-    [LibraryImport(OpenSsl.Ssl)]
     public static partial nint SSL_CTX_callback_ctrl(nint context, int command, nint callback);
 
     [LibraryImport(OpenSsl.Ssl)]

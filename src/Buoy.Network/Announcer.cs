@@ -12,9 +12,6 @@ public static class AnnouncementSchedule
 {
     private static readonly int[] Burst = [0, 50, 100, 200, 500, 1000];
 
-    /// <summary>Announcements where no number is given.</summary>
-    public static int DefaultCount => Burst.Length;
-
     /// <summary>
     /// Milliseconds after the start at which number <paramref name="i"/> (from 0) is sent; null: no more.
     /// </summary>

@@ -63,8 +63,6 @@ public sealed class ClusterStatus
     public bool MaintenanceMode => Cluster.Options.MaintenanceMode;
     public bool FencingEnabled => Cluster.Options.FencingEnabled;
     public bool StopAllResources => Cluster.Options.StopAll;
-    public string? DcName => Cluster.Dc?.Name;
-
     /// <summary>Leafs, those disabled, and those blocked by failures.</summary>
     public int InstanceCount => Cluster.InstanceCount;
     public int DisabledCount => Cluster.DisabledCount;
@@ -82,12 +80,6 @@ public sealed class ClusterStatus
     /// <summary>The id with its number of the instance that is active on a node; the id itself where none is.</summary>
     public string InstanceName(string id, string node) => Cluster.Resources.SelectMany(r => r.Leafs())
         .FirstOrDefault(l => l.DisplayId == id && l.ActiveOn.Any(n => n.Name == node))?.Id ?? id;
-
-    /// <summary>Fail count of a leaf on a node, after expiry.</summary>
-    public int FailCount(string resource, string node) =>
-        Cluster.Find(resource) is { IsLeaf: true } leaf && Cluster.NodeByName(node) is { } n
-            ? new FailCounts(Cluster).Get(leaf, n, effective: true).Count
-            : 0;
 
     private static NodeStatus NodeOf(Node n) => new(
         n.Id, n.Name, n.Kind.ToString().ToLowerInvariant(), n.Online, n.Standby, n.StandbyOnFail, n.Maintenance,

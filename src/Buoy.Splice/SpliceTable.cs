@@ -38,9 +38,6 @@ public sealed class SpliceTable(SpliceKernel kernel)
         return found;
     }
 
-    /// <summary>Places in use.</summary>
-    public int Count => _next - _given.Count;
-
     /// <summary>A free place whose packets go to their sockets still; -1: there is none.</summary>
     /// <param name="record">Addresses and ports.</param>
     /// <param name="tag">Comes back with each event.</param>

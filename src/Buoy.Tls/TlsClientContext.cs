@@ -55,9 +55,6 @@ public sealed unsafe class TlsClientContext : SafeHandle
     /// </summary>
     public bool Verifies { get; private set; }
 
-    /// <summary>The context itself, for sessions.</summary>
-    internal nint Pointer => handle;
-
     /// <summary>Turns <see cref="Verifies"/> on.</summary>
     public void Verify()
     {

@@ -170,8 +170,6 @@ public sealed partial class ControlPlane : IDisposable
 
     internal ResolverService Resolvers => _resolvers;
 
-    internal HealthChecker Checker => _checker;
-
     internal IDataPlane? DataPlane => _dataPlane;
 
     /// <summary>

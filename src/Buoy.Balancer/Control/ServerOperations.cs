@@ -15,9 +15,6 @@ public sealed partial class ServerOperations(
 {
     private const int Emergency = 0, Alert = 1, Notice = 5;
 
-    /// <summary>All servers.</summary>
-    public IReadOnlyList<ServerRuntime> Servers => servers;
-
     /// <summary>Sets the state that holds before the first check, and fills all slots.</summary>
     public void Begin(long now)
     {

@@ -114,8 +114,6 @@ internal readonly struct Outcome(
     /// <summary>A frontend or backend, -1 = none.</summary>
     public readonly int Proxy = proxy;
 
-    public static Outcome Wait => default;
-
     public static Outcome Fail(int status, char cause, char phase) =>
         new(Next.Fail, status: status, cause: cause, phase: phase);
 

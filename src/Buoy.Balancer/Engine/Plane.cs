@@ -348,17 +348,6 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         }
     }
 
-    public void PostToOthers(int shard, in Command command)
-    {
-        for (int i = 0; i < Mailboxes.Length; i++)
-        {
-            if (i != shard)
-            {
-                Mailboxes[i].Post(command);
-            }
-        }
-    }
-
     public void Dispose()
     {
         (Channels as IDisposable)?.Dispose();

@@ -36,8 +36,6 @@ internal ref struct LogText(Span<byte> into)
 
     public readonly ReadOnlySpan<byte> Written => _into[..Length];
 
-    public readonly bool IsFull => Length == _into.Length;
-
     public void Add(byte b)
     {
         if (Length < _into.Length)

@@ -21,9 +21,6 @@ internal sealed class PeerTable(StickTable table, string name, int id)
     /// <summary>Its name on the wire.</summary>
     public string Name => name;
 
-    /// <summary>Our number for it.</summary>
-    public int Id => id;
-
     /// <summary>Number of our last update.</summary>
     public uint Sent { get; set; }
 

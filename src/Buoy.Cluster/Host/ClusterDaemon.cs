@@ -213,9 +213,6 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         }
     }
 
-    /// <summary>The controller, for tests and diagnosis.</summary>
-    public ClusterController Controller => _controller;
-
     /// <summary>
     /// Runs a daemon until it is stopped in order, or a fault ends it (1, after a line in the log); the exit status of
     /// the process. Throws <see cref="IOException"/> where one runs already, and what engine, executor, socket or CIB

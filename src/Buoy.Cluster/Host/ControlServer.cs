@@ -63,9 +63,6 @@ public sealed class ControlServer : IDisposable
         Listen();
     }
 
-    /// <summary>Connections open now.</summary>
-    public int Clients => _clients.Count;
-
     /// <summary>The socket's file is where clients look for it.</summary>
     public bool IsReachable => File.Exists(_path);
 

@@ -106,9 +106,6 @@ public sealed partial class RingEngine : IClusterEngine
     /// </summary>
     public static RingEngine Create(EventLoop loop, RingOptions options) => new(loop, options);
 
-    /// <summary>The configuration in use.</summary>
-    public CorosyncConfig Config => _config;
-
     /// <summary>Id of this node; 0 while no interface tells it (then no view was given yet).</summary>
     public uint LocalNodeId { get; private set; }
 

@@ -86,9 +86,6 @@ public sealed partial class TotemCore
     /// <summary>State now.</summary>
     public TotemState State { get; private set; } = TotemState.Operational;
 
-    /// <summary>This node.</summary>
-    public uint MyId => _myId;
-
     /// <summary>The ring last accepted or installed.</summary>
     public RingId RingId => _myRingId;
 

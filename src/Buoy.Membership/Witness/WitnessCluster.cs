@@ -61,9 +61,6 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
     /// <summary>The owner's right is long.</summary>
     public bool IsLong => _isLong;
 
-    /// <summary>Nodes that were heard, and when.</summary>
-    public IEnumerable<(uint Node, long HeardAt)> Heard => _nodes.Select(static n => (n.Key, n.Value.HeardAt));
-
     /// <summary>Answers a question; null: it is not heeded.</summary>
     public WitnessAnswer? OnQuestion(in WitnessQuestion q, long now)
     {

@@ -56,10 +56,4 @@ internal sealed class IdMaker(Func<string, bool> used)
         _made.Add(id);
         return id;
     }
-
-    public static XElement With(XElement e, string id)
-    {
-        e.SetAttributeValue("id", id);
-        return e;
-    }
 }

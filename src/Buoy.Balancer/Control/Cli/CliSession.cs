@@ -98,9 +98,6 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         }
     }
 
-    /// <summary>Closes after what was written is out.</summary>
-    public void Quit() => _closing = true;
-
     /// <summary>Closes at once.</summary>
     public void Close()
     {

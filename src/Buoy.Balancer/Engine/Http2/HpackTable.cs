@@ -46,8 +46,6 @@ internal sealed class HpackTable
 
     public int MaxSize { get; private set; } = Most;
 
-    public int Count => _count;
-
     /// <summary>The number of the first static field of a name, 0 = there is none.</summary>
     public static int Find(ReadOnlySpan<byte> name)
     {

@@ -30,8 +30,6 @@ internal static class PredefinedAcls
         ["WAIT_END"] = "wait_end",
     };
 
-    public static IEnumerable<string> Names => Table.Keys;
-
     /// <summary>The words of a predefined ACL's definition; null = there is none of that name.</summary>
     public static string[]? Find(string name) => Table.TryGetValue(name, out string? text) ? text.Split(' ') : null;
 }

@@ -8,9 +8,6 @@ internal static class AclKeywords
 {
     private static readonly Dictionary<string, (string Fetch, MatchMethod Method)> Table = Build();
 
-    /// <summary>All names.</summary>
-    public static IEnumerable<string> Names => Table.Keys;
-
     /// <summary>Fetch and method of a criterion; null = it is no such name, the fetch's type decides.</summary>
     public static (string Fetch, MatchMethod Method)? Find(string keyword) =>
         Table.TryGetValue(keyword, out var found) ? found : null;

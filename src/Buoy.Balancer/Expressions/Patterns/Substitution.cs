@@ -33,9 +33,6 @@ internal sealed class Substitution
         return new Substitution(text.ToArray());
     }
 
-    /// <summary>As <see cref="Create(ReadOnlySpan{byte})"/>, bytes as Latin-1 characters.</summary>
-    public static Substitution? Create(string text) => Create(ByteText.Bytes(text));
-
     /// <summary>Writes the replacement of a match.</summary>
     /// <returns>Bytes written; -1 where they do not fit.</returns>
     public int Write(ReadOnlySpan<byte> subject, ReadOnlySpan<ByteGroup> groups, Span<byte> into)

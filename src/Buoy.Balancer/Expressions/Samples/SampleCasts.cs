@@ -48,9 +48,6 @@ internal static unsafe class SampleCasts
         return HttpMethod.Other;
     }
 
-    /// <summary>A known method's name.</summary>
-    public static ReadOnlySpan<byte> MethodName(HttpMethod method) => MethodNames[(int)method];
-
     /// <summary>Makes the sample one of that type; false where its value does not allow it.</summary>
     public static bool Apply(SampleScope scope, ref Sample s, SampleType to)
     {

@@ -152,10 +152,4 @@ internal static class SampleSources
         SamplePlaces.Configuration => "configuration parser",
         _ => "CLI parser",
     };
-
-    /// <summary>Everywhere a request's head can be looked at.</summary>
-    public static bool IsRequest(this SamplePlaces places) => (places & Requests) != 0;
-
-    /// <summary>Everywhere a response's head can be looked at.</summary>
-    public static bool IsResponse(this SamplePlaces places) => (places & Responses) != 0;
 }
