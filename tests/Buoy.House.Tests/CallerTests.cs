@@ -1,0 +1,93 @@
+namespace Buoy.House.Tests;
+
+/// <summary>
+/// Each type and method of src/ has a caller in src/: code that nothing calls looks like a feature and is none. Public
+/// ones count too, for nothing else uses these projects. <c>uncalled.txt</c> names those from before that rule.
+/// </summary>
+public sealed class CallerTests
+{
+    /// <summary>The length of <c>uncalled.txt</c> when it was made. It is never raised.</summary>
+    private const int MostUncalled = 63;
+
+    private static readonly string[][] Listed = [.. RepositoryFiles.List("uncalled.txt").Select(l => l.Split('\t'))];
+
+    [Fact]
+    public void TypesAndMethods_WithoutACaller_AreThoseListed()
+    {
+        // A project that is gone may have left its assembly behind.
+        var uncalled = new Callers(Directory.GetDirectories(Path.Combine(SharedData.Repository, "src"))
+            .Select(static d => Path.GetFileName(d) is not "Buoy" and var project ? project : "buoy")
+            .Select(static name => Path.Combine(AppContext.BaseDirectory, name + ".dll"))).Uncalled();
+        string[] listed = [.. Listed.Select(static l => l[0])];
+        string[] problems =
+        [
+            .. uncalled.Except(listed).Select(static n => $"{n} has no caller in src/: call it or delete it"),
+            .. listed.Except(uncalled).Select(static n => $"{n} has a caller or is gone: take it out of uncalled.txt"),
+        ];
+        Assert.True(problems.Length == 0, string.Join('\n', problems));
+        Assert.True(listed.Length <= MostUncalled, "uncalled.txt has grown: call the new code or delete it instead");
+    }
+
+    [Fact]
+    public void Uncalled_OfKnownCode_IsWhatNothingElseCalls()
+    {
+        string fixture = typeof(CallerFixture).FullName!;
+        Assert.Equal(
+            ["+IShape.Unasked()", "+Unused", ".OnlyItself(Int32)", ".Overloaded(String)", ".Root()"],
+            new Callers([typeof(CallerFixture).Assembly.Location]).Uncalled()
+                .Where(n => n.StartsWith(fixture, StringComparison.Ordinal)).Select(n => n[fixture.Length..]));
+    }
+}
+
+/// <summary>Each way to be called, and each way not to be.</summary>
+internal static class CallerFixture
+{
+    private interface IShape
+    {
+        int Asked();
+
+        int Unasked();
+    }
+
+    public static unsafe int Root()
+    {
+        IShape shape = new Shape<int>();
+        Func<int> lambda = static () => Overloaded(1);
+        delegate* unmanaged<void> callback = &Callback;
+        return shape.Asked() + lambda() + Steps().Count() + (int)callback + new Shape<string>().Generic(1L);
+    }
+
+    public static int OnlyItself(int n) => n > 0 ? OnlyItself(n - 1) : 0;
+
+    public static int Overloaded(int n) => n;
+
+    public static int Overloaded(string text) => text.Length;
+
+    private static IEnumerable<int> Steps()
+    {
+        yield return FromAnIterator();
+    }
+
+    private static int FromAnIterator() => 0;
+
+    [System.Runtime.InteropServices.UnmanagedCallersOnly]
+    private static void Callback()
+    {
+    }
+
+    private sealed class Shape<T> : IShape
+    {
+        public int Asked() => 0;
+
+        int IShape.Unasked() => 0;
+
+        public int Generic<TOther>(TOther other) => Asked() + (other is T ? 1 : 0);
+
+        public override string ToString() => "";
+    }
+
+    private sealed class Unused
+    {
+        public static Unused Make() => new();
+    }
+}
