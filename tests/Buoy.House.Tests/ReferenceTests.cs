@@ -59,7 +59,7 @@ public sealed class ReferenceTests
         Assert.Equal([], all.Where(e => !text.Contains(e, StringComparison.Ordinal)));
     }
 
-    private static IEnumerable<Metric> AllMetrics()
+    internal static IEnumerable<Metric> AllMetrics()
     {
         var balancer = (Array)Type.GetType("Buoy.Balancer.Metrics.OwnMetrics, Buoy.Balancer")!
             .GetField("All", Hidden)!.GetValue(null)!;

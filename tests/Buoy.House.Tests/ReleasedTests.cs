@@ -1,15 +1,20 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
+using Buoy.Catalog;
 using Buoy.Tests;
 
 namespace Buoy.House.Tests;
 
 /// <summary>
-/// A program written against the released Buoy keeps working: all that tests/released/surface.txt lists is still there.
-/// A line goes out of that file only where it was a wrong result, and the commit says which.
+/// A program written against the released Buoy keeps working: all that tests/released lists is still there. The lists
+/// of 2b7f7a1 lie in that directory, those of later releases below it. A line goes out of a list only where it was a
+/// wrong result, and the commit says which.
 /// </summary>
 public sealed class ReleasedTests
 {
     private static readonly string Folder = Path.Combine(SharedData.Repository, "tests", "released");
+
+    private static readonly string[] Later = [Path.Combine(Folder, "6d3d760d")], Releases = [Folder, .. Later];
 
     [Fact]
     public void Surface_OfTheRelease_IsStillThere()
@@ -28,8 +33,9 @@ public sealed class ReleasedTests
             RedirectStandardOutput = true,
         })!;
         var present = p.StandardOutput.ReadToEnd().Split('\n').ToHashSet();
-        string[] gone = [.. File.ReadLines(Path.Combine(Folder, "surface.txt")).Where(l => !present.Contains(l))];
-        Assert.True(gone.Length == 0, $"{gone.Length} lines of tests/released/surface.txt are gone:\n"
+        string[] gone = [.. Releases.SelectMany(static r => File.ReadLines(Path.Combine(r, "surface.txt")))
+            .Except(present)];
+        Assert.True(gone.Length == 0, $"{gone.Length} lines of a surface.txt in tests/released are gone:\n"
             + string.Join('\n', gone.Take(100)));
     }
 
@@ -37,7 +43,25 @@ public sealed class ReleasedTests
     public void Keywords_OfTheRelease_AreStillTaken()
     {
         var present = Taken(Path.Combine(SharedData.Repository, "docs", "haproxy-keywords.md"));
-        Assert.Empty(Taken(Path.Combine(Folder, "haproxy-keywords.md")).Except(present));
+        Assert.Empty(Releases.SelectMany(static r => Taken(Path.Combine(r, "haproxy-keywords.md"))).Except(present));
+    }
+
+    [Fact]
+    public void MetricsParametersAndVariables_OfTheRelease_AreStillThere()
+    {
+        string src = Path.Combine(SharedData.Repository, "src");
+        string[] present =
+        [
+            .. ReferenceTests.AllMetrics().SelectMany(static m => m.Labels.Select(l => $"label {m.Name} {l}")
+                .Append($"metric {m.Name} {m.Kind.ToString().ToLowerInvariant()}")),
+            .. BuiltInAgents.All.SelectMany(static a => a.Parameters.Select(p => $"parameter {a.Name} {p.Name}")),
+
+            // Of a variable only this can be seen here: a source still has its name as a string.
+            .. RepositoryFiles.Below(src).Where(static f => f.EndsWith(".cs", StringComparison.Ordinal))
+                .SelectMany(f => Regex.Matches(File.ReadAllText(Path.Combine(src, f)), "\"([A-Z][A-Za-z_]+)\""))
+                .Select(static m => $"variable {m.Groups[1]}"),
+        ];
+        Assert.Equal([], Later.SelectMany(static r => File.ReadLines(Path.Combine(r, "names.txt"))).Except(present));
     }
 
     /// <summary>"section keyword" of those that are supported or accepted.</summary>

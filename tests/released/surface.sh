@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # surface.sh PROGRAM: what other people's programs rely on, one fact a line: commands, options, exit codes, texts that scripts
-# read, the runtime API, statistics and metrics. surface.txt is what the released program printed; a newer one may print more.
+# read, the runtime API, statistics and metrics. Each surface.txt is what a release printed; a newer one may print more.
 # Needs root: the balancer runs in a network of its own.
 set -u
 program="$(realpath "$1")"; here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
@@ -8,17 +8,19 @@ work="$(mktemp -d)"; trap 'rm -rf "$work"' EXIT; cd "$work"
 cp "$here/cib.xml" "$here/haproxy.cfg" "$here/corosync.conf" "$here/failed.xml" .; head -c 256 /dev/zero >authkey
 export TZ=UTC LC_ALL=C BUOY_RUN="$work/run"
 
-"$program" --help | sed -n 's/^  buoy \([a-z]*\).*/command buoy \1/p'
+"$program" --help | sed -n 's/^  buoy \([a-z-]*\).*/command buoy \1/p'
 tools="$("$program" --help | tail -1)"
 for tool in $tools; do
   echo "command $tool"
   "$program" "$tool" --help 2>&1 | grep -oE '^ +(-[A-Za-z0-9]+(, )?)?(--[a-z0-9-]+)?' | grep -oE -- '--?[A-Za-z0-9][A-Za-z0-9-]*' \
     | sort -u | sed "s/^/option $tool /"
 done
-for command in cluster check history drain explain demo install top; do
+for command in cluster check history drain explain demo install top console metrics reload init invite join migrate \
+  witness cloud-init uninstall; do
   "$program" $command --help 2>&1 | grep -oE -- '(^| )--?[a-z0-9][a-z0-9-]*' | tr -d ' ' | sort -u | sed "s/^/option buoy $command /"
 done
-for level in '' cib cluster configure corosync history maintenance node options ra report resource script site template; do
+for level in '' assist cib cibstatus cluster configure corosync history maintenance node options ra report resource \
+  sbd script site template; do
   "$program" crm help $level 2>/dev/null | sed -n 's/^\t\([a-z][a-z_-]*\) .*/crm '"$level"' \1/p'
 done
 
@@ -59,13 +61,14 @@ say balancer -cc 'version_atleast(2.4)'
 say cluster -t -c corosync.conf
 say cluster -t -c missing.conf
 say nonsense
+say metrics
 
 # The balancer at work.
 unshare --net --pid --fork --kill-child --mount-proc bash -c '
   ip link set lo up
   "$0" balancer -f haproxy.cfg -db 2>/dev/null &
-  for _ in $(seq 200); do curl -s -o /dev/null 127.0.0.1:8001/metrics && break; sleep 0.05; done
-  ask() { echo "$1" | socat -t5 - UNIX-CONNECT:stats.sock; }
+  for _ in $(seq 1200); do curl -s -o /dev/null 127.0.0.1:8001/metrics && break; sleep 0.05; done
+  ask() { echo "$1" | socat -t60 - UNIX-CONNECT:stats.sock; }
   ask help | sed -n "s/^  \([^:]*[^ :]\) *:.*/runtime \1/p"
   ask "show info" | sed -n "s/^\([^:]*\):.*/info \1/p"
   ask "show stat" | head -1 | tr , "\n" | grep -n . | sed "s/^/stat column /"
@@ -76,5 +79,6 @@ unshare --net --pid --fork --kill-child --mount-proc bash -c '
     ask "$c" | grep . | head -3 | cut -d" " -f1-9 | sed "s|^|runtime answer to $c : |"
   done
   curl -s 127.0.0.1:8001/metrics | sed -n "s/^# TYPE /metric /p"
+  curl -s "127.0.0.1:8001/metrics?scope=buoy" | sed -n "s/^# TYPE /metric /p"
   curl -s -o /dev/null -w "http %{http_code}\n" 127.0.0.1:8001/stats
 ' "$program"

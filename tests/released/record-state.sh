@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# record-state.sh PROGRAM DIRECTORY: runs a release as two nodes and a witness, and keeps what they stored.
+# Needs root, iproute2 and openssl. All of it runs in namespaces of its own. The keys it makes protect nothing.
+set -euo pipefail
+if [ $$ != 1 ]; then exec unshare --net --mount --pid --fork --kill-child --mount-proc bash "$0" "$@"; fi
+program="$(realpath "$1")"; mkdir -p "$2"; to="$(realpath "$2")"; here="$(realpath "$(dirname "$0")")"
+mount -t tmpfs tmpfs /run; mkdir /run/work; cd /run/work
+
+await() { for _ in $(seq 600); do "$@" >/dev/null 2>&1 && return; sleep 0.1; done; echo "never: $*" >&2; exit 1; }
+on() { local n="$1"; shift; BUOY_RUN="$PWD/run$n" BUOY_STATE="$PWD/node$n" ip netns exec "n$n" "$program" "$@"; }
+reached() { on 1 crm status | grep 'both nodes reach it'; }
+
+ip link add br0 type bridge; ip addr add 10.9.0.3/24 dev br0; ip link set br0 up
+sed 's/127\.0\.0\./10.9.0./; s/cipher: none/cipher: aes256/; s/hash: none/hash: sha256/' "$here/corosync.conf" >ring
+head -c 256 /dev/urandom >authkey; chmod 600 authkey
+for n in 1 2; do
+  ip netns add "n$n"
+  ip link add "p$n" type veth peer name eth0 address "02:00:00:00:00:0$n" netns "n$n"
+  ip link set "p$n" master br0 up
+  ip -n "n$n" addr add "10.9.0.$n/24" dev eth0; ip -n "n$n" addr add "fd09::$n/64" dev eth0 nodad
+  ip -n "n$n" link set eth0 up; ip -n "n$n" link set lo up
+  on "$n" cluster -c ring --authkey authkey >"log$n" 2>&1 &
+done
+"$program" witness --state witness >said 2>&1 &
+await on 1 crm configure property stonith-enabled=false
+await on 1 crm configure primitive vip IPaddr2 params ip=10.9.0.20 op monitor interval=10s
+await grep 'witness add' said
+on 1 crm cluster witness add 10.9.0.3 "$(awk '/witness add/ { print $NF; exit }' said)"
+await reached
+
+# A balancer tells its daemon of the account and the certificate in its files, so no CA has to run. The certificate
+# lasts a century, for a stored one is dropped when it expires.
+new_key=(-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 36500)
+openssl req -x509 "${new_key[@]}" -subj '/CN=Test CA' -keyout ca.key -out ca.pem 2>/dev/null
+openssl req -x509 "${new_key[@]}" -subj /CN=app.test -addext subjectAltName=DNS:app.test -CA ca.pem -CAkey ca.key \
+  -addext basicConstraints=CA:FALSE -keyout app.key -out app.crt 2>/dev/null
+cat app.crt app.key >app.pem
+openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out account.key
+BUOY_BALANCER_SOCKET="$PWD/run1/balancer.sock" on 1 balancer -f "$here/acme.cfg" -db >log 2>&1 &
+await grep certificate: node2/acme
+await grep account: node2/acme
+await grep 10.9.0.1 node2/stations
+
+# The witness stores an owner when the nodes lose each other.
+ip link set p1 down
+await grep -r '^owner 2' witness
+
+cp -r node2/{acme,cib,ringid_2,stations} "$to"; rm "$to/cib/cluster.lock"
+mkdir -p "$to/witness"; cp witness/*.cluster "$to/witness"
