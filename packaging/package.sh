@@ -32,7 +32,7 @@ export SOURCE_DATE_EPOCH="${SOURCE_DATE_EPOCH:-$(git -C "$root" log -1 --format=
 
 # Licences of what is linked into the program; the runtime's own list lies beside its libraries.
 notices="$(find "${NUGET_PACKAGES:-$HOME/.nuget/packages}"/runtime.linux-*.microsoft.dotnet.ilcompiler -name 'THIRD-PARTY-NOTICES.TXT' \
-  2>/dev/null | sort -V | tail -1)"
+  2>/dev/null | sort -V | tail -1)" || notices=
 pages() { # pages FOLDER: the manual
   mkdir -p "$1/docs"; cp "$root/README.md" "$1/"; cp "$root"/docs/*.md "$1/docs/"
   [ -z "$notices" ] || tr -d '\r' <"$notices" >"$1/THIRD-PARTY-NOTICES"

@@ -8,8 +8,8 @@ namespace Buoy.House.Tests;
 /// </summary>
 public sealed partial class LintTests
 {
-    /// <summary>The length of <c>unlinted.txt</c> when it was made. It is never raised.</summary>
-    private const int MostUnlinted = 92;
+    /// <summary>The length of <c>unlinted.txt</c>. It is never raised.</summary>
+    private const int MostUnlinted = 91;
 
     private const string Shell = "shellcheck", Python = "pyflakes3";
 

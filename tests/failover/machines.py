@@ -6,6 +6,7 @@ import contextlib
 import fcntl
 import itertools
 import os
+import runpy
 import shutil
 import signal
 import subprocess
@@ -48,6 +49,11 @@ def until(seconds, condition, pause=0.2):
     while not (result := condition()) and now() < end:
         time.sleep(pause)
     return result
+
+
+def watched(action):
+    """What the action returns, and start and end of each stall of a CPU meanwhile: the test runner's watchers."""
+    return runpy.run_path(str(REPOSITORY / "tests/runner/stalls.py"))["watched"](action)
 
 
 def isolate(**more_tools):

@@ -14,7 +14,7 @@ from browser import press_f5_after_poweroff
 from cluster import Cluster
 from configurations import CONFIGURATIONS
 from faults import Faults
-from machines import HERE, REPOSITORY, Images, LabError, isolate, now, sh, until
+from machines import HERE, REPOSITORY, Images, LabError, isolate, now, sh, until, watched
 from traffic import KINDS
 from verdict import STALL, measure
 
@@ -137,9 +137,10 @@ class Nemesis:
         cluster.client.open()
         time.sleep(2.5)
         faults, began = Faults(cluster, random.Random(scenario)), now()
-        steps = self.inflict(scenarios.parse(scenario, len(cluster.machines)), faults)
+        steps, stalls = watched(lambda: self.inflict(scenarios.parse(scenario, len(cluster.machines)), faults))
         stuck = cluster.settle(RECOVERY)
         seen = cluster.client.ask(f"end {LAST_BYTES}")
+        seen["stalls"] += stalls
         figures = measure(seen, began, self.protects)
         findings = self.client_findings(seen, figures, steps, began)
         findings |= {"needs a human": stuck} if stuck else self.cluster_findings()

@@ -13,7 +13,7 @@ from cluster import Cluster
 from configurations import CONFIGURATIONS
 from faults import Faults
 from known import CELLS
-from machines import REPOSITORY, Images, LabError, isolate, now, until
+from machines import REPOSITORY, Images, LabError, isolate, now, until, watched
 from verdict import EVENTS, HANG, STALL, broken, measure, prediction
 
 RESULTS = REPOSITORY / "out/promise"
@@ -82,12 +82,15 @@ class Cell:
         time.sleep(max(2, began + (event.seconds or 0) + AFTERMATH - now()))
         until(RECOVERY, cluster.client.is_served)
         self.seen = cluster.client.ask(f"end {HANG + 2}") | {"began": began}
-        self.figures = measure(self.seen, began, self.configuration.protects)
-        self.broken = broken(self.figures, event, self.predicted, bool(self.configuration.arbiter))
         if faults.refused:
             raise LabError("; ".join(faults.refused))
         if event.fault in ("standby", "move") and any(h[-1][2] == [node.number] for h in self.seen["owners"].values()):
             raise LabError("the floating IP did not move")
+
+    def evaluate(self, stalls):
+        self.seen["stalls"] += stalls
+        self.figures = measure(self.seen, self.seen["began"], self.configuration.protects)
+        self.broken = broken(self.figures, self.event, self.predicted, bool(self.configuration.arbiter))
 
     def close(self, keep_logs):
         if self.cluster:
@@ -119,7 +122,10 @@ class Matrix:
                 cells = [Cell(each["name"], self.images) for each in batch]
                 for step in "boot", "prepare":
                     list(pool.map(lambda cell: cell.attempt(step), cells))
-                list(pool.map(lambda i: cells[i].attempt("play", i * STAGGER), range(len(cells))))
+                _, stalls = watched(
+                    lambda: list(pool.map(lambda i: cells[i].attempt("play", i * STAGGER), range(len(cells)))))
+                for cell in cells:
+                    cell.attempt("evaluate", stalls)
                 verdicts = [self.judge(cell, each) for cell, each in zip(cells, batch)]
                 queue += [each for each, verdict in zip(batch, verdicts) if not verdict]
                 list(pool.map(lambda cell, verdict: cell.close(self.keep_logs or verdict == "red"), cells, verdicts))

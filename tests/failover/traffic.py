@@ -174,7 +174,7 @@ class Client:
             tick, due = tick + 1, now() + INTERVAL
             await asyncio.sleep(INTERVAL)
             if now() - due > INTERVAL:
-                self.stalls.append((due, now() - due))
+                self.stalls.append((due, now()))
 
     def state(self):
         return dict(owners=self.owners.current(), served=min((t or [0])[-1] for t in self.served.values()),

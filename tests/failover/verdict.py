@@ -66,7 +66,7 @@ class Figures:
     connections: int
     two_owners: float
     wrong_bytes: int
-    stall: float  # the longest that the client itself was late
+    stall: float  # the longest that the client itself, or a CPU, was late
     interval: float  # between two requests to one target
 
 
@@ -90,7 +90,8 @@ def measure(seen, began, protects):
         two_owners=max(sum(b - a for a, b, nodes in history if len(nodes) > 1 and b > began)
                        for history in seen["owners"].values()),
         wrong_bytes=[*(why for _, why in seen["failed"]), *(c["why"] for c in connections)].count("WrongBytes"),
-        stall=max((late for at, late in seen["stalls"] if at + late > began), default=0), interval=seen["interval"])
+        stall=max((b - a for a, b in seen["stalls"] if b > began and a < seen["end"]), default=0),
+        interval=seen["interval"])
 
 
 PROMISES = ("outage", "failed", "ended", "hanging", "two-owners", "prediction")

@@ -1,4 +1,4 @@
-"""Runs the runner's own unittest tests as a test program: with xunit's arguments, and its messages."""
+"""Runs the unittest tests here and in tests/failover as a test program, with xunit's arguments and messages."""
 import json
 import os
 import sys
@@ -31,7 +31,9 @@ def _run(test, report):
 
 def main():
     arguments = Path(sys.argv[2]).read_text().splitlines()
-    tests = list(_tests(unittest.defaultTestLoader.discover(os.path.dirname(__file__))))
+    here = Path(__file__).resolve().parent
+    tests = [test for directory in (here, here.parent / "failover")
+             for test in _tests(unittest.TestLoader().discover(str(directory)))]
     if "-list" in arguments:
         print(json.dumps([{"ID": test.id(), "DisplayName": f"runner.{test.id()}"} for test in tests]))
         return
