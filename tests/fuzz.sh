@@ -7,7 +7,7 @@ set -euo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 usage() { echo "usage: tests/fuzz.sh MINUTES [hpack] [frames] [hello]" >&2; exit 2; }
 [[ "${1:-}" =~ ^[0-9]+(\.[0-9]+)?$ ]] || usage
-export BUOY_FUZZ_MINUTES="$1"; shift
+export BUOY_FUZZ_MINUTES="$1" BUOY_SEED_FROM="${BUOY_SEED_FROM:-$RANDOM$((RANDOM % 10000))}"; shift
 [ $# -gt 0 ] || set -- hpack frames hello
 for name; do [ -e "$root/tests/Buoy.Balancer.Tests/Fuzz/seeds/$name.txt" ] || usage; done
 

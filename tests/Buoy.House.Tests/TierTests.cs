@@ -32,6 +32,7 @@ public sealed partial class TierTests
     [InlineData("class A|{|    [Fact, Long(Tier.Soak)]|    void T()|    {|        F(new Random());|    }|}", null)]
     [InlineData("class A|{|    [Long(Tier.Soak)]|    void T() { }||    void U() => F(new Random());|}", "6: new")]
     [InlineData("[Long(Tier.Soak)]|class A|{|}||class B|{|    void T() => F(new Random());|}", "8: new")]
+    [InlineData("[Long(Tier.Soak)]|class A : C;||[Long(Tier.Compare)]|class B : C;", null)]
     [InlineData("[Long(Tier.Soak)]|class A|{|    [Long(Tier.Compare)]|    void T() { }|}", "4: a second tier")]
     public void Problems_OfASource_AreFoundAtTheirLine(string source, string? expected)
     {
@@ -51,7 +52,7 @@ public sealed partial class TierTests
                 continue;
             }
 
-            if (line == "}")
+            if (line == "}" || (line.EndsWith(';') && line[0] != ' '))
             {
                 (typeIsLong, memberIsLong) = (false, false);
             }

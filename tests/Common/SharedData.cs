@@ -23,6 +23,7 @@ internal static class SharedData
     /// <summary>Path of a file or folder in it; skips the calling test where there is none.</summary>
     public static string Require(string relative)
     {
+        Assert.SkipWhen(Path.IsPathRooted(relative) && !Path.Exists(relative), $"{relative} is not installed");
         string example = Path.Combine(Repository, "examples", relative);
         if (Path.Exists(example))
         {

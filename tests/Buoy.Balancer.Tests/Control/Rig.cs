@@ -45,10 +45,11 @@ internal sealed class FakeDataPlane : IDataPlane
 /// <summary>A folder for sockets with a short path, removed at the end.</summary>
 internal sealed class Scratch : IDisposable
 {
-    private static int _next;
+    /// <summary>Not named by the PID: test programs run side by side, each in a PID namespace of its own.</summary>
+    public string Folder { get; } = Directory.CreateTempSubdirectory("bctl").FullName;
 
-    public string Folder { get; } = Directory.CreateDirectory(
-        Path.Combine(Path.GetTempPath(), $"bctl{Environment.ProcessId}-{Interlocked.Increment(ref _next)}")).FullName;
+    /// <summary>Balancers that change their user must reach it.</summary>
+    public Scratch() => File.SetUnixFileMode(Folder, (UnixFileMode)Convert.ToInt32("755", 8));
 
     public string this[string name] => Path.Combine(Folder, name);
 

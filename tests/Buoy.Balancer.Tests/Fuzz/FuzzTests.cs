@@ -32,7 +32,8 @@ public sealed class FuzzTests
             return;
         }
 
-        new Campaign(target, seeds, new Random()).Run(
+        int seed = int.Parse(Environment.GetEnvironmentVariable("BUOY_SEED_FROM") ?? "1", CultureInfo.InvariantCulture);
+        new Campaign(target, seeds, new Random(seed)).Run(
             TimeSpan.FromMinutes(double.Parse(minutes, CultureInfo.InvariantCulture)),
             Path.Combine(AppContext.BaseDirectory, name + ".progress"));
     }
