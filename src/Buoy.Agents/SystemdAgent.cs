@@ -162,17 +162,14 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
                 return State(unit, load, active);
             }
 
-            if (task == "start" && drop(true))
+            // The drop-in goes before the stop. While buoy.service itself stops, systemd would hold the unit's stop
+            // job back until the daemon has exited, and the daemon waits for that job.
+            if (drop(task == "start"))
             {
                 await bus.Reload(stop).ConfigureAwait(false);
             }
 
             string result = await bus.Do(task == "start" ? "StartUnit" : "StopUnit", unit, stop).ConfigureAwait(false);
-            if (task == "stop" && result == "done" && drop(false))
-            {
-                await bus.Reload(stop).ConfigureAwait(false);
-            }
-
             return result == "done" ? new Outcome(Ocf.Ok)
                 : new Outcome(Ocf.Error, $"systemd unit {unit}: {task} ended as {result}");
         }

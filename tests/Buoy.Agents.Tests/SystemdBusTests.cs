@@ -27,7 +27,7 @@ public sealed class SystemdBusTests
         Assert.Equal(0, bench.Run(Bench.Request(web, "monitor")).Rc);
         Assert.Equal(0, bench.Run(Bench.Request(web, "stop")).Rc);
         Assert.False(Directory.Exists(Path.GetDirectoryName(dropIn)));
-        Assert.Equal(2, systemd.Reloads);
+        Assert.Equal((2, 2), (systemd.Reloads, systemd.ReloadsBeforeStop));
         Assert.Equal(7, bench.Run(Bench.Request(web, "monitor")).Rc);
 
         var failed = bench.Run(Bench.Request(broken, "start"));
@@ -112,6 +112,9 @@ public sealed class SystemdBusTests
         /// <summary>How often it was to read its units again.</summary>
         public int Reloads { get; private set; }
 
+        /// <summary>A stop job that is still ordered after buoy.service would wait for the daemon's exit.</summary>
+        public int ReloadsBeforeStop { get; private set; }
+
         public string Path => Root;
 
         public bool HandlesChildPaths => true;
@@ -164,6 +167,7 @@ public sealed class SystemdBusTests
         {
             Reader body = call.Request.GetBodyReader();
             string method = call.Request.MemberAsString!;
+            ReloadsBeforeStop = method == "StopUnit" ? Reloads : ReloadsBeforeStop;
             if (method is "Subscribe" or "Reload")
             {
                 Reloads += method == "Reload" ? 1 : 0;
