@@ -10,6 +10,8 @@ CELLS = [f"{configuration}/{event}" for configuration in CONFIGURATIONS for even
 BROWSER = "browser/poweroff"
 # A listed cell counts as passing only after so many passes in a row, since timing can hide a fault in one run.
 PASSES = 3
+# One that is listed as failing only sometimes needs so many, which takes --rounds.
+RARE_PASSES = 20
 Entry = namedtuple("Entry", "always promises")
 
 
@@ -31,6 +33,12 @@ def parse(text):
 
 def load():
     return parse(FILE.read_text())
+
+
+def outdated(entries, runs):
+    """The cells listed as "sometimes" that never failed in enough runs. `runs`: for each cell, what each run broke."""
+    return [name for name, broken in runs.items()
+            if name in entries and not entries[name].always and len(broken) >= RARE_PASSES and not any(broken)]
 
 
 def judge(entry, broken, passes):

@@ -112,7 +112,7 @@ class Cell:
 class Matrix:
     def __init__(self, images, listed, keep_logs):
         self.images, self.listed, self.keep_logs = images, listed, keep_logs
-        self.rows, self.red, self.failing, self.void_runs = [], [], 0, 0
+        self.rows, self.red, self.runs, self.void_runs = [], [], {}, 0
 
     def run(self, names):
         queue = [dict(name=name, voids=0, passes=0) for name in names]
@@ -146,7 +146,7 @@ class Matrix:
             if not (verdict := known.judge(self.listed.get(cell.name), cell.broken, tries["passes"])):
                 print(cell.row("listed but passed, runs again"), flush=True)
                 return None
-            self.failing += bool(cell.broken)
+            self.runs.setdefault(cell.name, []).append(cell.broken)
             with open(RESULTS / "results.jsonl", "a") as file:
                 print(json.dumps(dict(cell=cell.name, predicted=cell.predicted, broken=cell.broken,
                                       **dataclasses.asdict(cell.figures))), file=file)
@@ -184,9 +184,12 @@ def main():
     print(header := ROW.format("cell", "outage", "predicted", "failed", "ended", "hanging", "two owners", "verdict"))
     matrix.run(names * options.rounds)
     (RESULTS / "table.txt").write_text("\n".join([header, *(row for _, row in sorted(matrix.rows)), ""]))
+    matrix.red += [f"{name} PASSES in each round, remove it from {known.FILE.name}"
+                   for name in known.outdated(listed, matrix.runs)]
+    failing = sum(map(any, matrix.runs.values()))
     if matrix.red:
         print("--- not as expected", *matrix.red, sep="\n")
-    print(f"{matrix.failing} of {len(matrix.rows)} cells break a promise; {matrix.void_runs} void runs; "
+    print(f"{failing} of {len(names)} cells break a promise; {matrix.void_runs} void runs; "
           f"{(now() - began) / 60:.1f} min. Table and logs: {RESULTS.relative_to(REPOSITORY)}")
     print(f"{len(matrix.rows) - len(matrix.red)} passed, {len(matrix.red)} failed, 0 skipped")
     return 1 if matrix.red else 0

@@ -48,7 +48,8 @@ class Verdicts(unittest.TestCase):
 
     def test_requests_may_fail_only_during_the_outage_of_a_crash(self):
         self.assertEqual([], verdict("powercut", failed=[(0.2, "ConnectionResetError")]))
-        self.assertEqual(["failed"], verdict("powercut", failed=[(3, "ConnectionResetError")]))
+        self.assertEqual([], verdict("powercut", outage=0.9, witness=True, failed=[(0.8, "ConnectionResetError")]))
+        self.assertEqual(["failed"], verdict("powercut", outage=0.3, failed=[(3, "ConnectionResetError")]))
         self.assertEqual(["failed"], verdict("poweroff", failed=[(0.2, "ConnectionResetError")]))
 
     def test_only_unprotected_connections_may_end_with_their_node(self):
@@ -103,6 +104,11 @@ class KnownFailures(unittest.TestCase):
         entry = known.Entry(True, {"hanging"})
         self.assertIsNone(known.judge(entry, [], 1))
         self.assertFalse(known.judge(entry, [], known.PASSES)[1])
+
+    def test_a_rare_failure_must_show_in_many_rounds(self):
+        entries = dict.fromkeys("abc", known.Entry(False, {"failed"}))
+        passes = [[]] * known.RARE_PASSES
+        self.assertEqual(["a"], known.outdated(entries, dict(a=passes, b=passes[1:], c=[*passes, ["failed"]])))
 
 
 class Scenarios(unittest.TestCase):

@@ -3,7 +3,7 @@
     traffic.py servers ADDRESS...
     traffic.py client PROTOCOL@ADDRESS...
 
-The client makes a request on a new connection every 10 ms, to each target in turn, and probes who owns the addresses.
+The client makes a request on a new connection every 20 ms, to each target in turn, and probes who owns the addresses.
 It takes orders on standard input: "open" (one more set of long-lived connections), "hold" (no more requests; only those
 connections go on), "state", and "end SECONDS" (tries each connection once more, waits that long at most, and prints all
 that it saw).
@@ -22,7 +22,8 @@ from owners import Owners
 
 PERIOD = 1_000_003
 PATTERN = random.Random(1).randbytes(PERIOD) * 2
-INTERVAL = 0.01
+# More requests would load two CPUs so much, with six cells at a time, that the load shows as outages.
+INTERVAL = 0.02
 # Time for one lost SYN, which TCP sends again after a second.
 REQUEST_PATIENCE = 2
 # Bytes of an exchange, and seconds between two. A watch only listens; "idle" stays below the example's 20 s timeout.
@@ -94,9 +95,10 @@ class Connection:
     async def exchange(self):
         length, is_new = KINDS[self.kind][0], self.writer is None
         is_request = self.protocol == "http" and self.kind != "watch"
-        # An HTTP client expects a close between two requests, and connects again.
-        if is_new or (is_request and self.reader.at_eof()):
+        if is_request and not is_new and self.reader.at_eof():
             self.close()
+            is_new = True
+        if is_new:
             self.reader, self.writer = await asyncio.open_connection(
                 self.address, PORTS[self.protocol], ssl=self.tls if self.protocol == "tls" else None, limit=1 << 19)
         headers = b""
@@ -105,7 +107,14 @@ class Connection:
             self.writer.write(greeting + (b"" if self.kind == "watch" else piece(self.offset, length)))
         elif is_request or is_new:
             self.writer.write(f"GET /{self.kind}/{self.offset} HTTP/1.1\r\nhost: lab\r\n\r\n".encode())
-            headers = await self.reader.readuntil(b"\r\n\r\n")
+            try:
+                headers = await self.reader.readuntil(b"\r\n\r\n")
+            except asyncio.IncompleteReadError as error:
+                if is_new or error.partial:
+                    raise
+                # A close between two requests can cross the next one, so HTTP clients send it again (RFC 9112, 9.3.1).
+                self.close()
+                return await self.exchange()
             if not headers.startswith(b"HTTP/1.1 200"):
                 raise OSError(headers[:12].decode(errors="replace"))
             length = HTTP_BODY if is_request else length
@@ -169,8 +178,7 @@ class Client:
         tick = 0
         while not self.ending.is_set() and not self.holding:
             self.start(self.request(self.targets[tick % len(self.targets)]))
-            if tick % 2 == 0:
-                self.owners.probe()
+            self.owners.probe()
             tick, due = tick + 1, now() + INTERVAL
             await asyncio.sleep(INTERVAL)
             if now() - due > INTERVAL:

@@ -7,6 +7,8 @@ HANG = 1.0
 # A late reply to one probe is counted with the next, so a clean takeover can look like two owners for one probe.
 TWO_OWNERS = 0.05
 STALL = 0.1
+# A request that began so long before something happened can fail because of it.
+IN_FLIGHT = 0.1
 
 
 @dataclass(frozen=True)
@@ -59,7 +61,7 @@ def prediction(report, event):
 class Figures:
     outage: float  # the longest time without a served request, at the worst target
     failed: int
-    failed_late: float  # seconds from the event to the start of the last request that failed
+    failed_besides: int  # those that began neither at the event nor during the outage
     ended: int
     ended_protected: int
     hanging: int
@@ -74,17 +76,18 @@ def measure(seen, began, protects):
     """Figures of the time from `began` on. `protects` says of a protocol whether it should outlive a node."""
     def longest_gap(served):
         times = [max((t for t in served if t <= began), default=began), *(t for t in served if t > began), seen["end"]]
-        return max(b - a for a, b in zip(times, times[1:]))
+        return max(zip(times, times[1:]), key=lambda gap: gap[1] - gap[0])
 
-    outage = max(map(longest_gap, seen["served"].values()))
-    # A request that began just before the event can fail because of it.
-    failed = [(at, why) for at, why in seen["failed"] if at > began - STALL]
+    gaps = [longest_gap(served) for served in seen["served"].values()]
+    outage = max(b - a for a, b in gaps)
+    failed = [at for at, _ in seen["failed"] if at > began - IN_FLIGHT]
+    besides = [at for at in failed if not any(a - IN_FLIGHT < at < b for a, b in [(began, began + OUTAGE), *gaps])]
     connections = seen["connections"]
     # TCP's back-off can make a connection wait twice as long as the outage. Only what is beyond that is a hang.
     hanging = [c for c in connections if c["why"] == "hangs" or c["wait"] > 2 * outage + HANG]
     ended = [c for c in connections if c["why"] not in (None, "hangs")]
     return Figures(
-        outage=outage, failed=len(failed), failed_late=max((at - began for at, _ in failed), default=0),
+        outage=outage, failed=len(failed), failed_besides=len(besides),
         ended=len(ended), ended_protected=sum(protects(c["protocol"]) for c in ended), hanging=len(hanging),
         connections=len(connections),
         two_owners=max(sum(b - a for a, b, nodes in history if len(nodes) > 1 and b > began)
@@ -107,7 +110,7 @@ def broken(figures, event, predicted, has_witness):
     noticed = outage > OUTAGE or f.failed or lost or f.hanging
     checks = {
         "outage": outage > allowed,
-        "failed": f.failed_late > allowed if is_crash else f.failed,
+        "failed": f.failed_besides if is_crash else f.failed,
         "ended": lost,
         "hanging": f.hanging,
         "two-owners": f.two_owners > TWO_OWNERS + f.stall,

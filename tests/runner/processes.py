@@ -32,6 +32,9 @@ def _namespaces(network, certificates):
 
 @functools.cache
 def can_isolate():
+    # The tests take these network cards from the namespace of the machine's process 1.
+    if os.environ.get("BUOY_CARDS"):
+        return False
     try:
         return subprocess.run(_namespaces(True, "") + ["true"], capture_output=True).returncode == 0
     except FileNotFoundError:
