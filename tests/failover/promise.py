@@ -75,8 +75,9 @@ class Cell:
         cluster.client.open()
         time.sleep(WARM_UP + delay)
         node = cluster.active if event.node == "active" else cluster.next_to(cluster.active)
-        if not cluster.client.is_served() or cluster.client.ask()["owners"][0] != [cluster.active.number]:
-            raise LabError("the cluster did not stay at rest before the event")
+        client = cluster.client
+        cluster.wait(lambda: client.is_served() and client.ask()["owners"][0] == [cluster.active.number],
+                     f"{cluster.active.name} still serves before the event", 5)
         began = now()
         getattr(faults, event.fault)(node, event.seconds)
         time.sleep(max(2, began + (event.seconds or 0) + AFTERMATH - now()))

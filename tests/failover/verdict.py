@@ -69,7 +69,7 @@ class Figures:
     two_owners: float
     wrong_bytes: int
     stall: float  # the longest that the client itself, or a CPU, was late
-    interval: float  # between two requests to one target
+    error: float  # by how much the outage may be overstated
 
 
 def measure(seen, began, protects):
@@ -79,7 +79,12 @@ def measure(seen, began, protects):
         return max(zip(times, times[1:]), key=lambda gap: gap[1] - gap[0])
 
     gaps = [longest_gap(served) for served in seen["served"].values()]
-    outage = max(b - a for a, b in gaps)
+    start, end = max(gaps, key=lambda gap: gap[1] - gap[0])
+    outage = end - start
+
+    def longest_stall(since, until):
+        return max((b - a for a, b in seen["stalls"] if b > since and a < until), default=0)
+
     failed = [at for at, _ in seen["failed"] if at > began - IN_FLIGHT]
     besides = [at for at in failed if not any(a - IN_FLIGHT < at < b for a, b in [(began, began + OUTAGE), *gaps])]
     connections = seen["connections"]
@@ -93,8 +98,8 @@ def measure(seen, began, protects):
         two_owners=max(sum(b - a for a, b, nodes in history if len(nodes) > 1 and b > began)
                        for history in seen["owners"].values()),
         wrong_bytes=[*(why for _, why in seen["failed"]), *(c["why"] for c in connections)].count("WrongBytes"),
-        stall=max((b - a for a, b in seen["stalls"] if b > began and a < seen["end"]), default=0),
-        interval=seen["interval"])
+        # The client sees each end of an outage up to one interval off.
+        stall=longest_stall(began, seen["end"]), error=2 * seen["interval"] + longest_stall(start, end))
 
 
 PROMISES = ("outage", "failed", "ended", "hanging", "two-owners", "prediction")
@@ -104,8 +109,7 @@ def broken(figures, event, predicted, has_witness):
     """The names of the promises that the figures break."""
     f, is_crash = figures, event.kind == "crash"
     allowed = OUTAGE_WITH_WITNESS if has_witness and is_crash else OUTAGE
-    # The client cannot see a gap more exactly than it asks.
-    outage = f.outage - f.interval - f.stall
+    outage = f.outage - f.error
     lost = f.ended if event.kind == "unnoticed" else f.ended_protected
     noticed = outage > OUTAGE or f.failed or lost or f.hanging
     checks = {
