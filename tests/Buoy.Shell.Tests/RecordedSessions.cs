@@ -45,6 +45,26 @@ public sealed partial class RecordedSessions
             return;
         }
 
+        RequireSame([.. sessions.Where(s => !NeedsPacemaker(s))]);
+    }
+
+    [Fact]
+    [Long(Tier.Compare)]
+    public void Configure_OfSessionsWithRemoteNodes_MakesWhatCrmshMade()
+    {
+        SharedData.Require("/usr/lib/ocf/resource.d/pacemaker/remote");
+        List<Session> sessions = [.. Directory.EnumerateFiles(Folder, "*.txt")
+            .SelectMany(f => Session.Read(File.ReadAllText(f))).Where(NeedsPacemaker)];
+        Assert.NotEmpty(sessions);
+        RequireSame(sessions);
+    }
+
+    /// <summary>This agent is installed only with Pacemaker's daemons.</summary>
+    private static bool NeedsPacemaker(Session session) =>
+        session.Input.Contains("ocf:pacemaker:remote", StringComparison.Ordinal);
+
+    private static void RequireSame(List<Session> sessions)
+    {
         HashSet<string> known =
             [.. File.ReadLines(Path.Combine(Folder, "differences.tsv")).Select(l => l.Split('\t')[0])];
         var problems = new List<string>();
