@@ -9,6 +9,9 @@ internal sealed class StickStripe
 
     public StickStripe() => _lookup = Entries.GetAlternateLookup<ReadOnlySpan<byte>>();
 
+    /// <summary>Held while a key is added. It is taken before the lock of any stripe, never after.</summary>
+    public Lock Adding { get; } = new();
+
     public Dictionary<byte[], StickEntry> Entries { get; } = new(new KeyComparer());
 
     /// <summary>The first in the order of use, which is the one that expires first.</summary>

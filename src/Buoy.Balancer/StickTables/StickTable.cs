@@ -131,42 +131,52 @@ internal sealed class StickTable
         where T : struct, IStickVisitor
     {
         var stripe = StripeOf(key);
-        lock (stripe)
+        if (ChangeKnown(key, ref visitor))
         {
-            Expire(stripe, now);
-            if (stripe.Find(key, out var e))
+            return true;
+        }
+
+        // Two threads that add the same key would each make room for it, and purge an entry without need.
+        lock (stripe.Adding)
+        {
+            if (ChangeKnown(key, ref visitor))
             {
-                Touch(stripe, e, now);
+                return true;
+            }
+
+            // Room is made before the stripe is locked again: never two stripes at once.
+            if (Interlocked.Increment(ref _used) > Config.Size && !MakeRoom(now))
+            {
+                Interlocked.Decrement(ref _used);
+                return false;
+            }
+
+            lock (stripe)
+            {
+                var e = new StickEntry(key.ToArray(), Layout.Length, stripe) { LastUse = now, Expires = ExpiryOf(now) };
+                stripe.Entries.Add(e.Key, e);
+                stripe.Append(e);
                 visitor.Visit(e, Layout, now);
                 Changes(e);
                 return true;
             }
         }
 
-        // Room is made before the stripe is locked again: never two locks at once.
-        if (Interlocked.Increment(ref _used) > Config.Size && !MakeRoom(now))
+        bool ChangeKnown(ReadOnlySpan<byte> key, ref T visitor)
         {
-            Interlocked.Decrement(ref _used);
-            return false;
-        }
-
-        lock (stripe)
-        {
-            if (stripe.Find(key, out var e))
+            lock (stripe)
             {
-                // Another thread was faster.
-                Interlocked.Decrement(ref _used);
-            }
-            else
-            {
-                e = new StickEntry(key.ToArray(), Layout.Length, stripe) { LastUse = now, Expires = ExpiryOf(now) };
-                stripe.Entries.Add(e.Key, e);
-                stripe.Append(e);
-            }
+                Expire(stripe, now);
+                if (!stripe.Find(key, out var e))
+                {
+                    return false;
+                }
 
-            visitor.Visit(e, Layout, now);
-            Changes(e);
-            return true;
+                Touch(stripe, e, now);
+                visitor.Visit(e, Layout, now);
+                Changes(e);
+                return true;
+            }
         }
 
         void Changes(StickEntry e)
