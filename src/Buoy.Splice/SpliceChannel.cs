@@ -57,16 +57,6 @@ public sealed record SpliceMessage(SpliceWord Word, ulong Tag)
 }
 
 /// <summary>
-/// For which connections a record may be made: the server must answer to an address that moves with the service, and
-/// its port there must not be one that another node may give away.
-/// </summary>
-public sealed record SpliceFronts(IReadOnlyList<IPAddress> Addresses, int FirstPort, int LastPort)
-{
-    /// <summary>None.</summary>
-    public static SpliceFronts None { get; } = new([], 0, 0);
-}
-
-/// <summary>
 /// The socket between a balancer and its node's daemon (SOCK_SEQPACKET): each message whole or not at all, from any
 /// thread. The balancer gets its end when it is started.
 /// </summary>

@@ -63,6 +63,9 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         return balancers;
     }
 
+    /// <summary>Why this node could not continue another one's connections now; null: it could.</summary>
+    public string? Lack { get; private set; }
+
     /// <summary>The addresses that are here now, and the ports that are this node's.</summary>
     public void Use(SpliceFronts fronts) => _splicer.Post(() =>
     {
@@ -121,7 +124,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     /// <summary>
     /// By address: those that pass here, and those that would go on here; told on the splicer's thread.
     /// </summary>
-    public void CountByAddress(Action<IReadOnlyDictionary<IPAddress, (int Ours, int Kept)>> counted) =>
+    public void CountByAddress(Action<IReadOnlyDictionary<IPAddress, SpliceCensus>> counted) =>
         _splicer.Post(() => counted(CountByAddress()));
 
     /// <inheritdoc/>
@@ -176,7 +179,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         _kernel.Dispose();
     }
 
-    private Dictionary<IPAddress, (int Ours, int Kept)> CountByAddress()
+    private Dictionary<IPAddress, SpliceCensus> CountByAddress()
     {
         var counts = new Dictionary<WireAddress, (int Ours, int Kept)>();
         foreach (var c in _splicer.Connections.Open)
@@ -185,7 +188,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
             counts[c.Record.Front.Address] = c.IsOurs ? (ours + 1, kept) : (ours, kept + 1);
         }
 
-        return counts.ToDictionary(static c => c.Key.Address, static c => c.Value);
+        return counts.ToDictionary(static c => c.Key.Address, static c => new SpliceCensus(c.Value.Ours, c.Value.Kept, null));
     }
 
     private void Hear(int channel)

@@ -177,7 +177,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             loop, engine, options.Splice, () => _controller.AllKnow,
             () => [.. FloatingAddresses.Of(_controller.Cib).Select(static f =>
                 System.Net.IPAddress.Parse(f.Address.ToString()))],
-            _controller.KnownNodeIds, SendBehind, text => Log.Guard(_log, text));
+            _controller.KnownNodeIds, SendBehind, text => Log.Guard(_log, text), options.RunFolder);
         executor.ReasonGone += (resource, known) => Feed(new FailureOver(resource, known));
         _reload = new ReloadHost(loop, engine, executor, _controller.Knows, SendBehind,
             (id, response) => _control.Answer(id, response));

@@ -123,7 +123,7 @@ internal sealed class ProtectedConnections(
         service()?.CountByAddress(counts => loop.Post(() => Tell(counts)));
     }
 
-    private void Tell(IReadOnlyDictionary<IPAddress, (int Ours, int Kept)> counts)
+    private void Tell(IReadOnlyDictionary<IPAddress, SpliceCensus> counts)
     {
         var held = fronts();
         Figure[] figures = [.. held.Select(a => new Figure(a, true, counts.GetValueOrDefault(a).Ours, WithSockets(a)))

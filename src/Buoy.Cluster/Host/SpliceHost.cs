@@ -3,7 +3,6 @@ using Buoy.Agents;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
-using Buoy.Network;
 using Buoy.Splice;
 
 namespace Buoy.Cluster.Host;
@@ -12,30 +11,27 @@ namespace Buoy.Cluster.Host;
 /// The daemon's part in connections that outlive their node (<see cref="SpliceService"/>): it tells the members what it
 /// passes on, and keeps what they tell. Records travel in the ring's encrypted total order, behind everything else.
 /// </summary>
-internal sealed class SpliceHost : ISpliceJournal, IDisposable
+internal sealed class SpliceHost : IDisposable
 {
     /// <summary>First byte of its messages; see <see cref="ReloadHost"/> for the others'.</summary>
-    private const byte Mark = 5;
+    internal const byte Mark = 5;
 
-    private const byte Begin = 1, End = 2, Figures = 3;
-    private const int MessageBytes = 1200, AtOnce = 16, PaceMs = 2, LaterMs = 250;
-    private readonly EventLoop _loop;
+    /// <summary>Second byte; 1 and 2 are those of <see cref="SpliceReplication"/>.</summary>
+    private const byte Figures = 3;
+
     private readonly IClusterEngine _engine;
-    private readonly Func<bool> _allKnow;
+    private readonly SpliceReplication _replication;
+    private readonly string _folder;
     private readonly Func<IReadOnlyCollection<IPAddress>> _fronts;
     private readonly Func<IEnumerable<uint>> _nodes;
     private readonly Action<byte[]> _send;
     private readonly Action<string> _log;
-    private readonly Queue<byte[]> _waiting = new();
-    private readonly Lock _pending = new();
-    private readonly List<(byte What, SpliceRecord Record)> _news = [];
     private readonly HashSet<IPAddress> _held = [];
     private readonly ProtectedConnections _protected;
     private HashSet<uint> _members = [];
     private (int First, int Last) _ports;
     private SpliceService? _service;
-    private EventLoop.LoopTimer? _later;
-    private bool _refused, _sends, _posted;
+    private bool _refused;
 
     /// <param name="context">Where the agents speak.</param>
     /// <param name="allKnow">Whether every member understands records.</param>
@@ -43,15 +39,17 @@ internal sealed class SpliceHost : ISpliceJournal, IDisposable
     /// <param name="nodes">The nodes of the cluster's configuration: a ring without a node list has no other.</param>
     /// <param name="send">Into the total order.</param>
     /// <param name="log">Gets what an operator should know, once.</param>
+    /// <param name="folder">The run folder, where the balancers' sockets are.</param>
     public SpliceHost(
         EventLoop loop, IClusterEngine engine, SpliceContext context, Func<bool> allKnow,
         Func<IReadOnlyCollection<IPAddress>> fronts, Func<IEnumerable<uint>> nodes, Action<byte[]> send,
-        Action<string> log)
+        Action<string> log, string folder)
     {
-        (_loop, _engine, _allKnow, _fronts, _nodes, _send, _log) = (loop, engine, allKnow, fronts, nodes, send, log);
+        (_engine, _fronts, _nodes, _send, _log, _folder) = (engine, fronts, nodes, send, log, folder);
+        _replication = new SpliceReplication(loop, () => _service, allKnow, send);
         _protected = new ProtectedConnections(loop, () => _service, () => Fronts().Addresses,
             figures => _send([Mark, Figures, .. figures]), engine.LocalNodeId);
-        context.Connect = () => Service()?.Connect();
+        context.Connect = () => SpliceNetwork.SocketForBalancer(Service(), folder);
         context.Taken = address => Hold(address, true, static (s, a) => s.Take(a));
         context.Given = address => Hold(address, false, static (s, a) => s.Give(a));
         context.Stopped = address => Hold(address, false, static (s, a) => s.Stop(a));
@@ -86,7 +84,7 @@ internal sealed class SpliceHost : ISpliceJournal, IDisposable
             service.Use(Fronts());
         }
 
-        TellAll();
+        _replication.OnView(members.Count);
     }
 
     /// <summary>Records of a member.</summary>
@@ -104,33 +102,13 @@ internal sealed class SpliceHost : ISpliceJournal, IDisposable
             return;
         }
 
-        var records = new List<SpliceRecord>();
-        while (SpliceRecord.Read(ref rest, out var record))
-        {
-            records.Add(record);
-        }
-
-        switch (message[1])
-        {
-            case Begin:
-                service.Keep(records);
-                break;
-            case End:
-                service.Drop(records);
-                break;
-        }
+        SpliceReplication.Receive(service, message[1], rest);
     }
-
-    /// <inheritdoc/>
-    public void Begun(in SpliceRecord record) => Note(Begin, record);
-
-    /// <inheritdoc/>
-    public void Ended(in SpliceRecord record) => Note(End, record);
 
     /// <inheritdoc/>
     public void Dispose()
     {
-        _later?.Cancel();
+        _replication.Dispose();
         _protected.Dispose();
         _service?.Dispose();
     }
@@ -147,9 +125,7 @@ internal sealed class SpliceHost : ISpliceJournal, IDisposable
 
         try
         {
-            using var stack = new NetworkStack();
-            int[] links = [.. stack.Links().Where(static l => l.HardwareType == 1).Select(static l => l.Index)];
-            _service = new SpliceService(SpliceKernel.Open(links), new Routes().LinkTo, this);
+            _service = SpliceNetwork.Open(_replication, _folder, _log);
             _service.Use(Fronts());
             _protected.Begin();
         }
@@ -161,28 +137,6 @@ internal sealed class SpliceHost : ISpliceJournal, IDisposable
 
         return _service;
     }
-
-    private void TellAll() => _service?.Tell(records =>
-    {
-        foreach (var record in records)
-        {
-            Note(Begin, record);
-        }
-    });
-
-    /// <summary>What could not be told is made up for when every member understands it.</summary>
-    private void TellAllLater() => _later ??= _loop.Schedule(LaterMs, () =>
-    {
-        _later = null;
-        if (_allKnow())
-        {
-            TellAll();
-        }
-        else
-        {
-            TellAllLater();
-        }
-    });
 
     private void Hold(IPAddress address, bool here, Action<SpliceService, IPAddress> tell)
     {
@@ -208,120 +162,5 @@ internal sealed class SpliceHost : ISpliceJournal, IDisposable
     {
         _ports = Ports();
         return new SpliceFronts([.. _fronts().Where(_held.Contains)], _ports.First, _ports.Last);
-    }
-
-    /// <summary>From the splicer's thread.</summary>
-    private void Note(byte what, in SpliceRecord record)
-    {
-        lock (_pending)
-        {
-            _news.Add((what, record));
-            if (_posted)
-            {
-                return;
-            }
-
-            _posted = true;
-        }
-
-        _loop.Post(Pack);
-    }
-
-    private void Pack()
-    {
-        (byte What, SpliceRecord Record)[] news;
-        lock (_pending)
-        {
-            news = [.. _news];
-            _news.Clear();
-            _posted = false;
-        }
-
-        if (_members.Count < 2)
-        {
-            return;
-        }
-
-        if (!_allKnow())
-        {
-            TellAllLater();
-            return;
-        }
-
-        byte[] buffer = new byte[MessageBytes];
-        int length = 0;
-        byte kind = 0;
-        foreach (var (what, record) in news)
-        {
-            if (length > 0 && (what != kind || length + SpliceRecord.MostBytes > buffer.Length))
-            {
-                _waiting.Enqueue(buffer[..length]);
-                length = 0;
-            }
-
-            if (length == 0)
-            {
-                (buffer[0], buffer[1], kind, length) = (Mark, what, what, 2);
-            }
-
-            length += record.Write(buffer.AsSpan(length));
-        }
-
-        if (length > 0)
-        {
-            _waiting.Enqueue(buffer[..length]);
-        }
-
-        Send();
-    }
-
-    /// <summary>A node with thousands of them must not hold up what the cluster has to say.</summary>
-    private void Send()
-    {
-        if (_sends)
-        {
-            return;
-        }
-
-        for (int i = 0; i < AtOnce && _waiting.TryDequeue(out byte[]? message); i++)
-        {
-            _send(message);
-        }
-
-        if (_waiting.Count > 0)
-        {
-            _sends = true;
-            _ = _loop.Schedule(PaceMs, () =>
-            {
-                _sends = false;
-                Send();
-            });
-        }
-    }
-
-    /// <summary>The kernel's routes, asked on the splicer's thread; one answer holds for a while.</summary>
-    private sealed class Routes
-    {
-        private const int HoldMs = 1000, Most = 4096;
-        private readonly Dictionary<IPAddress, int> _known = [];
-        private NetworkStack? _stack;
-        private long _since;
-
-        public int LinkTo(IPAddress address)
-        {
-            if (EventLoop.Now - _since > HoldMs || _known.Count > Most)
-            {
-                _known.Clear();
-                _since = EventLoop.Now;
-            }
-
-            if (!_known.TryGetValue(address, out int link))
-            {
-                _stack ??= new NetworkStack();
-                _known[address] = link = _stack.RouteTo(address)?.Interface ?? 0;
-            }
-
-            return link;
-        }
     }
 }

@@ -1,0 +1,165 @@
+using Buoy.Linux;
+using Buoy.Splice;
+
+namespace Buoy.Cluster.Host;
+
+/// <summary>Sends the records of protected connections to the members, in the ring's encrypted total order.</summary>
+internal sealed class SpliceReplication(
+    EventLoop loop, Func<SpliceService?> service, Func<bool> allKnow, Action<byte[]> send) : ISpliceJournal, IDisposable
+{
+    private const byte Begin = 1, End = 2;
+    private const int MessageBytes = 1200, AtOnce = 16, PaceMs = 2, LaterMs = 250;
+    private readonly Queue<byte[]> _waiting = new();
+    private readonly Lock _pending = new();
+    private readonly List<(byte What, SpliceRecord Record)> _news = [];
+    private EventLoop.LoopTimer? _later;
+    private int _members;
+    private bool _sends, _posted;
+
+    /// <summary>A member's records.</summary>
+    public static void Receive(SpliceService service, byte kind, ReadOnlySpan<byte> rest)
+    {
+        var records = new List<SpliceRecord>();
+        while (SpliceRecord.Read(ref rest, out var record))
+        {
+            records.Add(record);
+        }
+
+        switch (kind)
+        {
+            case Begin:
+                service.Keep(records);
+                break;
+            case End:
+                service.Drop(records);
+                break;
+        }
+    }
+
+    /// <summary>A node that joins needs all records. So does one that was back before it was missed.</summary>
+    public void OnView(int members)
+    {
+        _members = members;
+        TellAll();
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _later?.Cancel();
+
+    /// <inheritdoc/>
+    public void Begun(in SpliceRecord record) => Note(Begin, record);
+
+    /// <inheritdoc/>
+    public void Ended(in SpliceRecord record) => Note(End, record);
+
+    private void TellAll() => service()?.Tell(records =>
+    {
+        foreach (var record in records)
+        {
+            Note(Begin, record);
+        }
+    });
+
+    /// <summary>What could not be told is made up for when every member understands it.</summary>
+    private void TellAllLater() => _later ??= loop.Schedule(LaterMs, () =>
+    {
+        _later = null;
+        if (allKnow())
+        {
+            TellAll();
+        }
+        else
+        {
+            TellAllLater();
+        }
+    });
+
+    /// <summary>From the splicer's thread.</summary>
+    private void Note(byte what, in SpliceRecord record)
+    {
+        lock (_pending)
+        {
+            _news.Add((what, record));
+            if (_posted)
+            {
+                return;
+            }
+
+            _posted = true;
+        }
+
+        loop.Post(Pack);
+    }
+
+    private void Pack()
+    {
+        (byte What, SpliceRecord Record)[] news;
+        lock (_pending)
+        {
+            news = [.. _news];
+            _news.Clear();
+            _posted = false;
+        }
+
+        if (_members < 2)
+        {
+            return;
+        }
+
+        if (!allKnow())
+        {
+            TellAllLater();
+            return;
+        }
+
+        byte[] buffer = new byte[MessageBytes];
+        int length = 0;
+        byte kind = 0;
+        foreach (var (what, record) in news)
+        {
+            if (length > 0 && (what != kind || length + SpliceRecord.MostBytes > buffer.Length))
+            {
+                _waiting.Enqueue(buffer[..length]);
+                length = 0;
+            }
+
+            if (length == 0)
+            {
+                (buffer[0], buffer[1], kind, length) = (SpliceHost.Mark, what, what, 2);
+            }
+
+            length += record.Write(buffer.AsSpan(length));
+        }
+
+        if (length > 0)
+        {
+            _waiting.Enqueue(buffer[..length]);
+        }
+
+        Send();
+    }
+
+    /// <summary>A node with thousands of them must not hold up what the cluster has to say.</summary>
+    private void Send()
+    {
+        if (_sends)
+        {
+            return;
+        }
+
+        for (int i = 0; i < AtOnce && _waiting.TryDequeue(out byte[]? message); i++)
+        {
+            send(message);
+        }
+
+        if (_waiting.Count > 0)
+        {
+            _sends = true;
+            _ = loop.Schedule(PaceMs, () =>
+            {
+                _sends = false;
+                Send();
+            });
+        }
+    }
+}

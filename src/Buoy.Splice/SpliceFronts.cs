@@ -1,0 +1,25 @@
+using System.Net;
+
+namespace Buoy.Splice;
+
+/// <summary>
+/// Which connections may be protected. Their servers must answer to a floating IP, and their source port must not be
+/// one that another node may use.
+/// </summary>
+/// <param name="Addresses">The floating IPs that are here and have protection.</param>
+/// <param name="FirstPort">The first source port of this node.</param>
+/// <param name="LastPort">The last one.</param>
+public sealed record SpliceFronts(IReadOnlyList<IPAddress> Addresses, int FirstPort, int LastPort)
+{
+    /// <summary>None.</summary>
+    public static SpliceFronts None { get; } = new([], 0, 0);
+
+    /// <summary>Those of <see cref="Addresses"/> that have <c>protection=auto</c>.</summary>
+    public IReadOnlyList<IPAddress> Auto { get; init; } = [];
+
+    /// <summary>The nodes' own addresses. A node cannot continue a connection whose client or server it is.</summary>
+    public IReadOnlyList<IPAddress> Nodes { get; init; } = [];
+
+    /// <summary>A member could not continue connections, so none is handed over now.</summary>
+    public bool Paused { get; init; }
+}
