@@ -8,7 +8,7 @@ namespace Buoy.Linux;
 public static unsafe partial class Bpf
 {
     /// <summary>Kinds of maps (BPF_MAP_TYPE_*).</summary>
-    public const int Hash = 1, Array = 2, RingBuffer = 27;
+    public const int Hash = 1, Array = 2, RecentHash = 9, RingBuffer = 27;
 
     /// <summary>The map's memory can be seen by <see cref="Map"/> (BPF_F_MMAPABLE).</summary>
     public const uint Mappable = 1 << 10;
@@ -19,6 +19,8 @@ public static unsafe partial class Bpf
     private const int CreateCommand = 0, LookupCommand = 1, UpdateCommand = 2, DeleteCommand = 3, NextKeyCommand = 4,
         LoadCommand = 5;
     private const int ProgramByIdCommand = 13, MapByIdCommand = 14, InfoCommand = 15;
+    private const int AttachCommand = 8, DetachCommand = 9, QueryCommand = 16, BindMapCommand = 35;
+    private const uint TcxIngress = 46, TcxEgress = 47, Before = 8;
     private const int ClassifierProgram = 3, NameBytes = 15, LogBytes = 1 << 16, ReadWrite = 3, Shared = 1;
     private const int GlobalBarrier = 1;
     private static readonly bool Arm = RuntimeInformation.ProcessArchitecture == Architecture.Arm64;
@@ -70,6 +72,55 @@ public static unsafe partial class Bpf
             said = said.Length > 0 ? " " + said[Math.Max(0, said.Length - 500)..] : "";
             throw new LinuxException($"bpf(BPF_PROG_LOAD, {name}){said}", errno);
         }
+    }
+
+    /// <summary>The map lives as long as the program does. Throws <see cref="LinuxException"/>.</summary>
+    public static void BindMap(int program, int map)
+    {
+        var a = new Arguments();
+        a.Put(0, (uint)program);
+        a.Put(4, (uint)map);
+        _ = Call(BindMapCommand, a, "bpf(BPF_PROG_BIND_MAP)");
+    }
+
+    /// <summary>
+    /// Attaches a program before all others of an interface (tcx, Linux 6.6). It stays when this process ends. Returns
+    /// 0 or an errno(3).
+    /// </summary>
+    public static int AttachFirst(int link, bool egress, int program) =>
+        Tcx(AttachCommand, link, egress, program, Before);
+
+    /// <summary>Ends <see cref="AttachFirst"/>. Returns 0 or an errno(3).</summary>
+    public static int Detach(int link, bool egress, int program) => Tcx(DetachCommand, link, egress, program, 0);
+
+    /// <summary>The numbers of an interface's tcx programs; null: no such interface, or no tcx.</summary>
+    public static uint[]? Attached(int link, bool egress)
+    {
+        const int most = 64;
+        uint* ids = stackalloc uint[most];
+        var a = new Arguments();
+        a.Put(0, (uint)link);
+        a.Put(4, egress ? TcxEgress : TcxIngress);
+        a.Put(16, ids);
+        a.Put(24, most);
+        return Try(QueryCommand, a) < 0 ? null : new ReadOnlySpan<uint>(ids, (int)a.Get(24)).ToArray();
+    }
+
+    /// <summary>A descriptor of the program with this number; negative: it is gone, or not ours to see.</summary>
+    public static int OpenProgram(uint id)
+    {
+        var a = new Arguments();
+        a.Put(0, id);
+        return (int)Try(ProgramByIdCommand, a);
+    }
+
+    /// <summary>A program's number and name. Throws <see cref="LinuxException"/>.</summary>
+    public static (uint Id, string Name) Describe(int program)
+    {
+        const int infoBytes = 80;
+        byte* info = stackalloc byte[infoBytes];
+        Info(program, info, infoBytes);
+        return (*(uint*)(info + 4), Name(info + 64));
     }
 
     /// <summary>Sets an entry. Returns 0 or an errno(3).</summary>
@@ -126,13 +177,8 @@ public static unsafe partial class Bpf
     {
         const int infoBytes = 80;
         byte* info = stackalloc byte[infoBytes];
-        new Span<byte>(info, infoBytes).Clear();
-        var a = new Arguments();
-        a.Put(0, (uint)map);
-        a.Put(4, infoBytes);
-        a.Put(8, info);
-        _ = Call(InfoCommand, a, "bpf(BPF_OBJ_GET_INFO_BY_FD)");
-        return Encoding.ASCII.GetString(new ReadOnlySpan<byte>(info + 24, NameBytes)).TrimEnd('\0');
+        Info(map, info, infoBytes);
+        return Name(info + 24);
     }
 
     /// <summary>A map's memory; until <see cref="Unmap"/>. Throws <see cref="LinuxException"/>.</summary>
@@ -156,6 +202,29 @@ public static unsafe partial class Bpf
         {
             Thread.Sleep(50);
         }
+    }
+
+    private static void Info(int fd, byte* info, int bytes)
+    {
+        new Span<byte>(info, bytes).Clear();
+        var a = new Arguments();
+        a.Put(0, (uint)fd);
+        a.Put(4, (uint)bytes);
+        a.Put(8, info);
+        _ = Call(InfoCommand, a, "bpf(BPF_OBJ_GET_INFO_BY_FD)");
+    }
+
+    private static string Name(byte* at) =>
+        Encoding.ASCII.GetString(new ReadOnlySpan<byte>(at, NameBytes)).TrimEnd('\0');
+
+    private static int Tcx(int command, int link, bool egress, int program, uint flags)
+    {
+        var a = new Arguments();
+        a.Put(0, (uint)link);
+        a.Put(4, (uint)program);
+        a.Put(8, egress ? TcxEgress : TcxIngress);
+        a.Put(12, flags);
+        return Try(command, a) < 0 ? Marshal.GetLastPInvokeError() : 0;
     }
 
     private static int Element(int command, int map, void* key, void* value)
@@ -195,6 +264,8 @@ public static unsafe partial class Bpf
     {
         private const int Size = 144;
         private fixed byte _bytes[Size];
+
+        public uint Get(int at) => BinaryPrimitives.ReadUInt32LittleEndian(Bytes[at..]);
 
         public void Put(int at, uint value) => BinaryPrimitives.WriteUInt32LittleEndian(Bytes[at..], value);
 

@@ -84,11 +84,12 @@ public static unsafe partial class ControlSocket
     public static int ConnectUnixDatagram(string path) => ConnectDatagram(AddressFamily.Unix, UnixAddress(path));
 
     /// <summary>
-    /// A stream socket connected to a Unix path, or to an abstract name behind a NUL; a negated errno.
+    /// A socket connected to a Unix path, or to an abstract name behind a NUL; a negated errno.
     /// </summary>
-    public static int ConnectUnix(string path)
+    /// <param name="packets">SOCK_SEQPACKET instead of a stream.</param>
+    public static int ConnectUnix(string path, bool packets = false)
     {
-        int fd = Open(AddressFamily.Unix, 1);
+        int fd = Open(AddressFamily.Unix, packets ? 5 : 1);
         return fd < 0 ? fd : ConnectUnix(fd, path);
     }
 
@@ -121,16 +122,16 @@ public static unsafe partial class ControlSocket
         return fd < 0 ? fd : BindListen(fd, Sockaddr(at), backlog);
     }
 
-    /// <summary>A listening Unix stream socket at <paramref name="path"/> (which must not exist), or a negated
+    /// <summary>A listening Unix socket at <paramref name="path"/> (which must not exist), or a negated
     /// errno.</summary>
-    public static int ListenUnix(string path, int backlog)
+    public static int ListenUnix(string path, int backlog, bool packets = false)
     {
         if (Encoding.UTF8.GetByteCount(path) > 107)
         {
             return -36;
         }
 
-        int fd = Open(AddressFamily.Unix, 1);
+        int fd = Open(AddressFamily.Unix, packets ? 5 : 1);
         return fd < 0 ? fd : BindListen(fd, UnixAddress(path), backlog);
     }
 

@@ -9,7 +9,7 @@ namespace Buoy.Linux;
 public sealed unsafe partial class NetlinkSocket : IDisposable
 {
     /// <summary>Multicast group bits for <see cref="Open"/>, as in linux/rtnetlink.h.</summary>
-    public const uint GroupLink = 1, GroupIPv4Address = 0x10, GroupIPv6Address = 0x100;
+    public const uint GroupLink = 1, GroupTrafficControl = 8, GroupIPv4Address = 0x10, GroupIPv6Address = 0x100;
 
     private const int Route = 0, SocketDiagnosis = 4, Netfilter = 12;
     private const int AfNetlink = 16, SockRaw = 3, SockCloexec = 0x80000, SockNonblock = 0x800;

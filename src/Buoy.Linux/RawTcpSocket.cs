@@ -8,7 +8,7 @@ namespace Buoy.Linux;
 public sealed unsafe partial class RawTcpSocket : IDisposable
 {
     private const int SockRaw = 3, SockCloexec = 0x80000, SockNonblock = 0x800, Tcp = 6, HeaderBytes = 20;
-    private const byte ResetFlag = 4, AckFlag = 0x10;
+    private const byte AckFlag = 0x10;
     private const ushort FamilyIPv4 = 2, FamilyIPv6 = 10;
     private readonly byte[] _from;
     private int _fd;
@@ -40,17 +40,7 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
     /// Sends a segment with nothing but ACK that lies outside of any window: whoever has that connection answers with
     /// where it stands (RFC 9293 section 3.10.7.4). Returns 0 or an errno(3).
     /// </summary>
-    public int Provoke(ushort port, IPAddress client, ushort clientPort) =>
-        Send(port, client, clientPort, 0, 0, AckFlag);
-
-    /// <summary>
-    /// Ends a connection at once: whoever has it believes a reset only at the number that it expects next. Returns 0 or
-    /// an errno(3).
-    /// </summary>
-    public int Reset(ushort port, IPAddress client, ushort clientPort, uint number, uint ack) =>
-        Send(port, client, clientPort, number, ack, ResetFlag | AckFlag);
-
-    private int Send(ushort port, IPAddress client, ushort clientPort, uint number, uint ack, byte flags)
+    public int Provoke(ushort port, IPAddress client, ushort clientPort)
     {
         byte[] to = client.GetAddressBytes();
         byte* b = stackalloc byte[HeaderBytes];
@@ -59,9 +49,7 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
         BinaryPrimitives.WriteUInt16BigEndian(segment, port);
         BinaryPrimitives.WriteUInt16BigEndian(segment[2..], clientPort);
         segment[12] = HeaderBytes / 4 << 4;
-        segment[13] = flags;
-        BinaryPrimitives.WriteUInt32BigEndian(segment[4..], number);
-        BinaryPrimitives.WriteUInt32BigEndian(segment[8..], ack);
+        segment[13] = AckFlag;
         BinaryPrimitives.WriteUInt16BigEndian(segment[16..], Checksum(segment, _from, to));
         byte* address = stackalloc byte[28];
         int length = Address(address, to);

@@ -9,7 +9,7 @@ namespace Buoy.Linux;
 /// </summary>
 public static unsafe partial class TcpNumbers
 {
-    private const int RepairQueue = 20, QueueSequence = 21, Timestamp = 24;
+    private const int RepairQueue = 20, QueueSequence = 21, Timestamp = 24, UnsentLimit = 25;
     private const int ReceiveQueue = 1, SendQueue = 2;
     private const int Off = 0, On = 1, OffWithoutProbe = -1;
     private const nuint InputQueue = 0x541B, OutputQueue = 0x5411;
@@ -86,6 +86,17 @@ public static unsafe partial class TcpNumbers
         }
     }
 
+    /// <summary>A socket option that is a number; 0 where it cannot be read.</summary>
+    public static int Option(int fd, int level, int name)
+    {
+        int value = 0;
+        uint length = sizeof(int);
+        return getsockopt(fd, level, name, &value, &length) == 0 ? value : 0;
+    }
+
+    /// <summary>The socket takes no more while so many bytes wait to be sent; 0: the system's limit.</summary>
+    public static void LimitUnsent(int fd, int bytes) => _ = Set(fd, UnsentLimit, bytes);
+
     /// <summary>Both ends' addresses; null: it is not connected.</summary>
     public static (System.Net.IPEndPoint Local, System.Net.IPEndPoint Remote)? EndsOf(int fd)
     {
@@ -144,7 +155,7 @@ public static unsafe partial class TcpNumbers
 /// <summary>
 /// struct tcp_info of linux/tcp.h, as far as it is read here; what an older kernel does not know is 0.
 /// </summary>
-[StructLayout(LayoutKind.Explicit, Size = 240)]
+[StructLayout(LayoutKind.Explicit, Size = 136)]
 public struct TcpInfo
 {
     /// <summary>TCP_ESTABLISHED.</summary>
@@ -157,11 +168,14 @@ public struct TcpInfo
     [FieldOffset(5)] public byte Options;
     [FieldOffset(6)] public byte Scales;
     [FieldOffset(16)] public uint SendMss;
+    [FieldOffset(60)] public uint PathMtu;
     [FieldOffset(64)] public uint ReceiveThreshold;
     [FieldOffset(84)] public uint AdvertisedMss;
     [FieldOffset(120)] public ulong BytesAcked;
     [FieldOffset(128)] public ulong BytesReceived;
-    [FieldOffset(228)] public uint SendWindow;
+
+    /// <summary>What the timestamps take of each segment. Both MSS are without it.</summary>
+    public readonly uint OptionBytes => (Options & Timestamps) != 0 ? 12u : 0;
 
     /// <summary>Its FIN has arrived (TCP_CLOSE_WAIT and what follows from it).</summary>
     public readonly bool PeerHasEnded => State is 6 or 7 or 8 or 9 or 11;

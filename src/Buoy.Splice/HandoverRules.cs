@@ -6,67 +6,40 @@ namespace Buoy.Splice;
 public static class HandoverRules
 {
     /// <summary>How long a good moment is waited for; then any moment will do.</summary>
-    public const int PatienceMs = 1000;
+    public const int PatienceMs = 200;
+
+    /// <summary>Why no moment will do; <see cref="Unprotected.None"/>: one will.</summary>
+    /// <param name="client">The socket to the client.</param>
+    /// <param name="server">The socket to the server.</param>
+    public static Unprotected Obstacle(in TcpInfo client, in TcpInfo server, bool v6) =>
+        client.State != TcpInfo.Established || server.State != TcpInfo.Established ? Unprotected.Closing
+        : ((client.Options ^ server.Options) & (TcpInfo.Timestamps | TcpInfo.SelectiveAcks)) != 0
+            ? Unprotected.TcpOptions
+        : Takes(client, server.AdvertisedMss, v6) && Takes(server, Math.Min(client.AdvertisedMss, client.SendMss), v6)
+            ? Unprotected.None : Unprotected.SegmentSize;
+
+    /// <summary>The same before the server is connected, by an earlier connection to it.</summary>
+    public static Unprotected Forecast(in TcpInfo client, in TcpInfo server, bool v6) =>
+        (client.Options & ~server.Options & (TcpInfo.Timestamps | TcpInfo.SelectiveAcks)) != 0 ? Unprotected.TcpOptions
+        : Takes(server, client.AdvertisedMss + client.OptionBytes - server.OptionBytes, v6) ? Unprotected.None
+        : Unprotected.SegmentSize;
+
+    /// <summary>A sender that was promised more room than its receiver has would send into a closed window.</summary>
+    /// <param name="clientRoom">The client's window, in bytes.</param>
+    /// <param name="serverRoom">The server's.</param>
+    public static bool IsGoodMoment(in TcpInfo client, in TcpInfo server, uint clientRoom, uint serverRoom) =>
+        !IsBelow(clientRoom, server.ReceiveThreshold) && !IsBelow(serverRoom, client.ReceiveThreshold);
+
+    /// <summary>An unscaled window below the unit of the sender's scale would look closed for ever.</summary>
+    public static bool IsTooSmall(in TcpInfo receiver, in TcpInfo sender, uint room) =>
+        receiver.SendScale == 0 && room > 0 && room >> sender.ReceiveScale == 0;
 
     /// <summary>
-    /// What may still be under way: the sockets deliver it while everything else already passes them.
+    /// A narrow link on the way is no obstacle: its router names the MTU again, and the real sender is told.
     /// </summary>
-    public const int MostWaiting = 65536;
+    private static bool Takes(in TcpInfo receiver, uint segment, bool v6) => segment <= receiver.SendMss
+        || (receiver.SendMss < receiver.AdvertisedMss
+            && receiver.SendMss + receiver.OptionBytes + (v6 ? 60 : 40) == receiver.PathMtu);
 
-    /// <summary>The client's and the server's end as TCP shows them.</summary>
-    /// <param name="waiting">Bytes in all queues of both.</param>
-    /// <param name="sinceMs">Since when this is asked.</param>
-    public static Judgement Judge(in TcpInfo client, in TcpInfo server, long waiting, long sinceMs)
-    {
-        if (client.State != TcpInfo.Established || server.State != TcpInfo.Established)
-        {
-            return Judgement.Never("it is ending");
-        }
-
-        const byte same = TcpInfo.Timestamps | TcpInfo.SelectiveAcks | TcpInfo.Congestion;
-        if (((client.Options ^ server.Options) & same) != 0)
-        {
-            return Judgement.Never("client and server use other options of TCP");
-        }
-
-        // The clock in each segment takes 12 bytes of what fits.
-        uint clock = (client.Options & TcpInfo.Timestamps) != 0 ? 12u : 0;
-        if (client.AdvertisedMss > server.SendMss + clock || server.AdvertisedMss > client.SendMss + clock)
-        {
-            return Judgement.Never("one side's path takes smaller segments than the other side sends");
-        }
-
-        if (sinceMs >= PatienceMs)
-        {
-            return Judgement.Now;
-        }
-
-        if (waiting > MostWaiting)
-        {
-            return Judgement.Later("too much is under way");
-        }
-
-        // Whoever was promised more room here than the other end has would send into a closed window.
-        return IsBelow(client.SendWindow, server.ReceiveThreshold)
-            || IsBelow(server.SendWindow, client.ReceiveThreshold)
-            ? Judgement.Later("one side has less room than the other was promised") : Judgement.Now;
-    }
-
-    /// <summary>Older kernels do not tell the peer's window.</summary>
-    private static bool IsBelow(uint window, uint promised) => window != 0 && (ulong)window * 5 / 4 < promised;
-}
-
-/// <summary>What <see cref="HandoverRules"/> say.</summary>
-/// <param name="Reason">null: now.</param>
-/// <param name="IsFinal">No later moment will be better.</param>
-public readonly record struct Judgement(string? Reason, bool IsFinal)
-{
-    /// <summary>The moment is good.</summary>
-    public static Judgement Now => default;
-
-    /// <summary>Not yet.</summary>
-    public static Judgement Later(string reason) => new(reason, false);
-
-    /// <summary>Not this connection.</summary>
-    public static Judgement Never(string reason) => new(reason, true);
+    private static bool IsBelow(uint room, uint promised) => room != 0 && (ulong)room * 5 / 4 < promised;
 }

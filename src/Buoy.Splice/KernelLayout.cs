@@ -35,7 +35,7 @@ public readonly record struct WireAddress(ulong High, ulong Low)
     }
 }
 
-/// <summary>struct flow of splice.bpf.c: a connection as an arriving packet shows it.</summary>
+/// <summary>struct flow of Kernel/layout.h: a connection as an arriving packet shows it.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 public readonly record struct Flow(WireAddress From, WireAddress To, ushort FromPortWire, ushort ToPortWire)
 {
@@ -59,7 +59,20 @@ public struct Side
     public uint Expected, SentTo;
     public SideFlags Flags;
     public uint Clock, Sequence, Ack, Window, Acked;
-    public ulong Packets, Bytes, Last;
+    public uint Packets, Mtu;
+    public ulong Bytes, Last;
+
+    /// <summary>Its bytes without the FIN, which has a number too.</summary>
+    public readonly ulong Payload => Bytes - (Has(SideFlags.SaidEnd) && Bytes > 0 ? 1u : 0);
+
+    /// <summary>How far it has sent, in the other peer's numbers.</summary>
+    public readonly uint Sent => Sequence + AddSequence;
+
+    /// <summary>Whether it has any of these.</summary>
+    public readonly bool Has(SideFlags flags) => (Flags & flags) != 0;
+
+    /// <summary>Whether it has acknowledged all that the other peer has sent.</summary>
+    public readonly bool HasAllOf(in Side other) => (int)(Acked - other.Sent) >= 0;
 }
 
 /// <summary>What the kernel's part has seen of a peer.</summary>
@@ -74,6 +87,11 @@ public enum SideFlags : uint
     OddOptions = 16,
     OpenedAnew = 32,
     Placed = 64,
+    Reached = 128,
+    Passed = 256,
+    StrayReset = 512,
+    SaidSyn = 1024,
+    TooBig = 2048,
 }
 
 /// <summary>Who a spliced connection's packets belong to.</summary>
@@ -91,8 +109,8 @@ public enum KernelState : uint
     /// <summary>The peers.</summary>
     Spliced,
 
-    /// <summary>Nobody for a moment: packets are dropped.</summary>
-    Held,
+    /// <summary>The daemon, which ends the connection: packets are noted and dropped.</summary>
+    Closing,
 }
 
 /// <summary>struct connection.</summary>
@@ -100,10 +118,13 @@ public enum KernelState : uint
 public struct KernelConnection
 {
     public KernelState State;
-    public uint Tag, IdleSeconds, Padding;
+    public uint Tag, IdleSeconds, StripsEcn;
     public Side Client, Server;
+
+    /// <summary>When either peer last made progress, ms of the monotonic clock.</summary>
+    public readonly long MovedAt => (long)(Math.Max(Client.Last, Server.Last) / 1_000_000);
 }
 
-/// <summary>struct event: a peer has said something that ends its connection.</summary>
+/// <summary>struct event: the daemon has to act on a peer's packet.</summary>
 [StructLayout(LayoutKind.Sequential)]
-public readonly record struct KernelEvent(int Index, uint Tag, int Side, SideFlags What);
+public readonly record struct KernelEvent(int Index, uint Tag, int Side, SideFlags What, uint Number);

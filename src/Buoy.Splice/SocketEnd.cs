@@ -33,6 +33,9 @@ internal sealed unsafe class SocketEnd(int fd)
     /// <summary>What the poller is to report.</summary>
     public uint Interest(SocketEnd other) => (Ended || other.Waiting > 0 ? 0 : EPOLLIN) | (Waiting > 0 ? EPOLLOUT : 0);
 
+    /// <summary>What the poller was told last; 0: it does not have the socket.</summary>
+    public uint Watched { get; set; }
+
     /// <summary>More for this peer. What does not fit waits.</summary>
     public bool Send(ReadOnlySpan<byte> bytes)
     {
@@ -98,13 +101,6 @@ internal sealed unsafe class SocketEnd(int fd)
         Write++;
     }
 
-    /// <summary>The peer shall not take the end of the socket for the end of the stream.</summary>
-    public void ResetOnClose()
-    {
-        var now = new Linger { OnOff = 1 };
-        _ = setsockopt(Fd, SOL_SOCKET, SO_LINGER, &now, (uint)sizeof(Linger));
-    }
-
     /// <summary>Ends the socket, with a word to the peer or without one.</summary>
     public void Close(bool silently)
     {
@@ -126,11 +122,10 @@ internal sealed unsafe class SocketEnd(int fd)
     }
 
     /// <summary>The socket is somebody else's from now on, and so is what waits.</summary>
-    public (int Fd, byte[] Waiting) GiveAway()
+    public byte[] GiveAway()
     {
-        var given = (Fd, _rest[_at..]);
         Fd = -1;
-        return given;
+        return _rest[_at..];
     }
 
     private int Try(ReadOnlySpan<byte> bytes)

@@ -1,6 +1,5 @@
-using System.Buffers.Binary;
-using System.Net;
-using System.Text;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using Buoy.Linux;
 
 namespace Buoy.Splice;
@@ -17,22 +16,48 @@ public enum SpliceWord : byte
     /// <summary>Daemon: here are the sockets again, it cannot go on without them.</summary>
     Returned,
 
-    /// <summary>Daemon: it is over here. Its port stays taken until <see cref="Port"/> says otherwise.</summary>
-    Ended = 5,
+    /// <summary>Daemon: count this connection, which another balancer has accepted.</summary>
+    Adopt,
 
-    /// <summary>
-    /// Daemon: connections to these addresses may be offered, if they come from one of these ports to their server.
-    /// </summary>
+    /// <summary>Daemon: it is over for you. Its port stays taken until <see cref="Port"/> says otherwise.</summary>
+    Ended,
+
+    /// <summary>Daemon: these connections may be offered.</summary>
     Fronts,
 
     /// <summary>Daemon: a connection has this port, or has it no more.</summary>
     Port,
+
+    /// <summary>Balancer: it listens at these addresses and ports, and adopts their connections.</summary>
+    Serving,
+
+    /// <summary>Balancer: it was stopped.</summary>
+    Leaving,
+
+    /// <summary>Daemon: why are your connections unprotected? Balancer: so many for each address and reason.</summary>
+    Census,
 }
 
-/// <summary>One message, with what its word has.</summary>
-public sealed record SpliceMessage(SpliceWord Word, ulong Tag)
+/// <summary>One message. Its word says which fields count.</summary>
+public sealed record SpliceMessage(SpliceWord Word, ulong Tag = 0)
 {
-    public uint IdleSeconds { get; init; }
+    /// <summary>Set in the tags of adopted connections, which the daemon makes; never in a balancer's.</summary>
+    public const ulong Adopted = 1ul << 63;
+
+    public SpliceTerms Terms { get; init; }
+
+    /// <summary>The bytes so far; and how it ended, if it has.</summary>
+    public SpliceEnd End { get; init; }
+
+    public Unprotected Reason { get; init; }
+
+    /// <summary>A source port; of <see cref="SpliceWord.Fronts"/> the first and the last.</summary>
+    public (int First, int Last) Ports { get; init; }
+
+    /// <summary>The port is taken; hand-overs are paused.</summary>
+    public bool Flag { get; init; }
+
+    public SpliceEntry[] Entries { get; init; } = [];
 
     public byte[] ForServer { get; init; } = [];
 
@@ -42,74 +67,74 @@ public sealed record SpliceMessage(SpliceWord Word, ulong Tag)
 
     public int ServerFd { get; init; } = -1;
 
-    /// <summary>How it ended; of a returned one only what was read until then.</summary>
-    public SpliceEnd End { get; init; }
+    private enum Use
+    {
+        On,
+        Auto,
+        Node,
+    }
 
-    /// <summary>Its port towards the server.</summary>
-    public int Port { get; init; }
+    /// <summary>What a <see cref="SpliceWord.Fronts"/> says.</summary>
+    public SpliceFronts ReadFronts()
+    {
+        return new SpliceFronts([.. With(Use.On), .. With(Use.Auto)], Ports.First, Ports.Last)
+        {
+            Auto = [.. With(Use.Auto)], Nodes = [.. With(Use.Node)], Paused = Flag,
+        };
 
-    /// <summary>The port is taken.</summary>
-    public bool IsTaken { get; init; }
+        IEnumerable<System.Net.IPAddress> With(Use use) =>
+            Entries.Where(e => e.Kind == (int)use).Select(static e => e.Address.Address);
+    }
 
-    public string Reason { get; init; } = "";
+    /// <summary>The message that tells of them.</summary>
+    public static SpliceMessage Of(SpliceFronts f) => new(SpliceWord.Fronts)
+    {
+        Ports = (f.FirstPort, f.LastPort), Flag = f.Paused,
+        Entries =
+        [
+            .. f.Addresses.Select(a =>
+                new SpliceEntry(WireAddress.Of(a), 0, (int)(f.Auto.Contains(a) ? Use.Auto : Use.On))),
+            .. f.Nodes.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)Use.Node)),
+        ],
+    };
+}
 
-    public SpliceFronts Fronts { get; init; } = SpliceFronts.None;
+/// <summary>An address in a message.</summary>
+/// <param name="Address">The address.</param>
+/// <param name="Number">Its port, or a count of connections.</param>
+/// <param name="Kind">Its use, or their reason.</param>
+public readonly record struct SpliceEntry(WireAddress Address, int Number, int Kind = 0)
+{
+    private static readonly WireAddress AnyIPv4 = WireAddress.Of(System.Net.IPAddress.Any);
+
+    /// <summary>Whether a listener at this address and port gets the connections to that one.</summary>
+    public bool Accepts(Endpoint front) => Number == front.Port
+        && (Address == front.Address || Address == default || (Address == AnyIPv4 && front.Address.IsIPv4));
 }
 
 /// <summary>
 /// The socket between a balancer and its node's daemon (SOCK_SEQPACKET): each message whole or not at all, from any
-/// thread. The balancer gets its end when it is started.
+/// thread. The balancer listens, so that a new daemon can connect; it gets the listener when it is started.
 /// </summary>
 public static class SpliceChannel
 {
-    private const int HeadBytes = 1 + 8, EndBytes = 8 + 8 + 1 + 4, MostBytes = 160_000;
+    /// <summary>Room for any message.</summary>
+    public const int BufferBytes = 1 << 18;
 
-    /// <summary>
-    /// Offers a connection; the sender closes its own descriptors when this is true. False: the daemon does not listen
-    /// now.
-    /// </summary>
-    public static bool Offer(
-        int channel, ulong tag, uint idleSeconds, int clientFd, int serverFd, ReadOnlySpan<byte> forServer,
-            ReadOnlySpan<byte> forClient)
+    /// <summary>A balancer may be older or newer than its daemon. Messages of another version are not read.</summary>
+    private const int Version = 2;
+
+    /// <summary>Sends one. Returns 0 or an errno(3); <see cref="SpliceOutbox"/> waits for room.</summary>
+    public static int Send(int channel, SpliceMessage m)
     {
-        if (forServer.Length + forClient.Length > MostBytes)
-        {
-            return false;
-        }
-
-        Span<byte> small = stackalloc byte[256];
-        const int fixedBytes = HeadBytes + EndBytes;
-        int length = fixedBytes + 8 + forServer.Length + forClient.Length;
-        var m = length <= small.Length ? small[..length] : new byte[length];
-        m[..fixedBytes].Clear();
-        Head(m, SpliceWord.Offer, tag);
-        BinaryPrimitives.WriteUInt32LittleEndian(m[fixedBytes..], idleSeconds);
-        BinaryPrimitives.WriteInt32LittleEndian(m[(fixedBytes + 4)..], forServer.Length);
-        forServer.CopyTo(m[(fixedBytes + 8)..]);
-        forClient.CopyTo(m[(fixedBytes + 8 + forServer.Length)..]);
-        return DescriptorPassing.Send(channel, m, [clientFd, serverFd]) == length;
-    }
-
-    /// <summary>Any other message. Returns 0 or an errno(3); <see cref="SpliceOutbox"/> waits for room.</summary>
-    internal static int Send(int channel, SpliceMessage message)
-    {
-        byte[] rest = message.Word switch
-        {
-            SpliceWord.Returned => [.. EndOf(message), .. Number((uint)message.ForServer.Length),
-                .. Number((uint)message.ForClient.Length),
-                .. message.ForServer, .. message.ForClient, .. Encoding.UTF8.GetBytes(message.Reason)],
-            SpliceWord.Ended => EndOf(message),
-            SpliceWord.Port => [.. Number((uint)message.Port), (byte)(message.IsTaken ? 1 : 0)],
-            SpliceWord.Fronts => [.. Number((uint)message.Fronts.FirstPort), .. Number((uint)message.Fronts.LastPort),
-                .. message.Fronts.Addresses.SelectMany(static a => a.MapToIPv6().GetAddressBytes())],
-            _ => [],
-        };
-        byte[] m = new byte[HeadBytes + rest.Length];
-        Head(m, message.Word, message.Tag);
-        rest.CopyTo(m, HeadBytes);
-        int sent = DescriptorPassing.Send(
-            channel, m, message.ClientFd >= 0 ? [message.ClientFd, message.ServerFd] : []);
-        return Math.Max(0, -sent);
+        var head = new Head(Version, m.Word, m.Reason, m.Flag, m.Tag, m.Terms, m.End, m.Ports.First, m.Ports.Last,
+            m.ForServer.Length, m.ForClient.Length);
+        byte[] bytes =
+        [
+            .. MemoryMarshal.AsBytes(new ReadOnlySpan<Head>(in head)), .. m.ForServer, .. m.ForClient,
+            .. MemoryMarshal.AsBytes(m.Entries.AsSpan()),
+        ];
+        return Math.Max(0, -DescriptorPassing.Send(channel, bytes, m.ClientFd >= 0 ? [m.ClientFd, m.ServerFd] : []));
     }
 
     /// <summary>
@@ -121,97 +146,55 @@ public static class SpliceChannel
         var descriptors = new List<int>(2);
         while (true)
         {
+            // A peer that left messages unread is reported once, before its own last messages.
             int n = DescriptorPassing.Receive(channel, buffer, descriptors);
-            if (n <= 0)
+            if (n <= 0 && -n != DataSyscalls.ECONNRESET)
             {
-                closed = n is 0 || -n is not DataSyscalls.EAGAIN;
+                closed = -n != DataSyscalls.EAGAIN;
                 return null;
             }
 
-            if (Read(buffer.AsSpan(0, n), descriptors) is { } message)
+            if (n > 0 && Read(buffer.AsSpan(0, n), descriptors) is { } message)
             {
                 return message;
             }
 
-            // A newer program's word: nothing here knows what to do with it.
             descriptors.ForEach(static fd => DataSyscalls.close(fd));
             descriptors.Clear();
         }
     }
 
-    private static SpliceMessage? Read(ReadOnlySpan<byte> m, List<int> descriptors)
+    private static SpliceMessage? Read(ReadOnlySpan<byte> bytes, List<int> descriptors)
     {
-        if (m.Length < HeadBytes)
+        if (!MemoryMarshal.TryRead(bytes, out Head h) || h.Version != Version)
         {
             return null;
         }
 
-        var message = new SpliceMessage((SpliceWord)m[0], BinaryPrimitives.ReadUInt64LittleEndian(m[1..]));
-        var rest = m[HeadBytes..];
-        switch (message.Word)
+        var rest = bytes[Unsafe.SizeOf<Head>()..];
+        if ((ulong)(uint)h.ForServer + (uint)h.ForClient > (ulong)rest.Length)
         {
-            case SpliceWord.Offer or SpliceWord.Returned when rest.Length >= EndBytes + 8 && descriptors.Count == 2:
-                message = WithEnd(message, ref rest);
-                bool offer = message.Word == SpliceWord.Offer;
-                uint first = BinaryPrimitives.ReadUInt32LittleEndian(rest);
-                int forServer = offer ? BinaryPrimitives.ReadInt32LittleEndian(rest[4..]) : (int)first;
-                int forClient = offer ? rest.Length - 8 - forServer : BinaryPrimitives.ReadInt32LittleEndian(rest[4..]);
-                if (forServer < 0 || forClient < 0 || forServer + forClient > rest.Length - 8)
-                {
-                    return null;
-                }
-
-                return message with
-                {
-                    IdleSeconds = offer ? first : 0, ClientFd = descriptors[0], ServerFd = descriptors[1],
-                    ForServer = rest.Slice(8, forServer).ToArray(),
-                        ForClient = rest.Slice(8 + forServer, forClient).ToArray(),
-                    Reason = offer ? "" : Encoding.UTF8.GetString(rest[(8 + forServer + forClient)..]),
-                };
-            case SpliceWord.Close:
-                return message;
-            case SpliceWord.Ended when rest.Length >= EndBytes:
-                return WithEnd(message, ref rest);
-            case SpliceWord.Port when rest.Length >= 5:
-                return message with { Port = BinaryPrimitives.ReadUInt16LittleEndian(rest), IsTaken = rest[4] != 0 };
-            case SpliceWord.Fronts when rest.Length >= 8:
-                var addresses = new List<IPAddress>();
-                for (var a = rest[8..]; a.Length >= 16; a = a[16..])
-                {
-                    var address = new IPAddress(a[..16]);
-                    addresses.Add(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
-                }
-
-                return message with
-                {
-                    Fronts = new SpliceFronts(
-                        addresses, BinaryPrimitives.ReadInt32LittleEndian(rest),
-                            BinaryPrimitives.ReadInt32LittleEndian(rest[4..])),
-                };
-            default:
-                return null;
+            return null;
         }
+
+        // The kernel leaves descriptors out when the receiver has too many. Then the connection is lost.
+        bool sockets = h.Word is SpliceWord.Offer or SpliceWord.Returned && descriptors.Count == 2;
+        if (!sockets)
+        {
+            descriptors.ForEach(static fd => DataSyscalls.close(fd));
+        }
+
+        return new SpliceMessage(h.Word, h.Tag)
+        {
+            Reason = h.Reason, Flag = h.Flag, Terms = h.Terms, End = h.End, Ports = (h.FirstPort, h.LastPort),
+            ForServer = rest[..h.ForServer].ToArray(), ForClient = rest.Slice(h.ForServer, h.ForClient).ToArray(),
+            Entries = MemoryMarshal.Cast<byte, SpliceEntry>(rest[(h.ForServer + h.ForClient)..]).ToArray(),
+            ClientFd = sockets ? descriptors[0] : -1, ServerFd = sockets ? descriptors[1] : -1,
+        };
     }
 
-    private static byte[] EndOf(SpliceMessage m) =>
-        [.. BitConverter.GetBytes(m.End.FromClient), .. BitConverter.GetBytes(m.End.FromServer), (byte)m.End.Cause,
-            .. Number((uint)m.Port)];
-
-    private static SpliceMessage WithEnd(SpliceMessage message, ref ReadOnlySpan<byte> rest)
-    {
-        var end = new SpliceEnd(
-            BinaryPrimitives.ReadUInt64LittleEndian(rest), BinaryPrimitives.ReadUInt64LittleEndian(rest[8..]),
-                (SpliceCause)rest[16]);
-        int port = BinaryPrimitives.ReadUInt16LittleEndian(rest[17..]);
-        rest = rest[EndBytes..];
-        return message with { End = end, Port = port };
-    }
-
-    private static void Head(Span<byte> m, SpliceWord word, ulong tag)
-    {
-        m[0] = (byte)word;
-        BinaryPrimitives.WriteUInt64LittleEndian(m[1..], tag);
-    }
-
-    private static byte[] Number(uint value) => BitConverter.GetBytes(value);
+    [StructLayout(LayoutKind.Sequential, Pack = 1)]
+    private readonly record struct Head(
+        int Version, SpliceWord Word, Unprotected Reason, bool Flag, ulong Tag, SpliceTerms Terms, SpliceEnd End,
+        int FirstPort, int LastPort, int ForServer, int ForClient);
 }

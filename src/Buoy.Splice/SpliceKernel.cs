@@ -4,114 +4,112 @@ using Buoy.Linux;
 namespace Buoy.Splice;
 
 /// <summary>
-/// The kernel's part with the memory that it shares with this process: one place for each connection, and a table from
-/// what a packet shows to the place. It goes on without this process; the next one finds it at the interface.
+/// The BPF programs with the memory that they share with this process: one place for each connection, and a table from
+/// what a packet shows to the place. They go on without this process; the next one finds them at the interfaces.
 /// </summary>
 public sealed unsafe class SpliceKernel : IDisposable
 {
-    /// <summary>Connections at once: 250 bytes each, and two entries of the table.</summary>
+    /// <summary>Connections at once: 312 bytes each, and two entries of the table.</summary>
     public const int Capacity = 32768;
 
-    /// <summary>With the number of their layout, which changes with <see cref="KernelConnection"/>.</summary>
-    private static readonly string[] Names = ["buoy_flows_1", "buoy_conns_1", "buoy_count_1", "buoy_events_1"];
-
-    private const int EventBytes = 1 << 18, Counters = 7;
-    private readonly int _flows, _connections, _counters, _events;
-    private readonly int _arriving = -1, _leaving = -1;
-    private readonly HashSet<int> _links = [];
+    private const int EventBytes = 1 << 18, MostDatagrams = 4096, MostAddresses = 1024;
+    private readonly int[] _maps;
+    private readonly int _flows, _floating;
+    private readonly HashSet<WireAddress> _addresses = [];
     private readonly byte* _eventRead;
     private readonly byte* _eventWritten;
+    private readonly SpliceTerms* _terms;
     private KernelConnection* _places;
 
-    private SpliceKernel(int[] maps)
+    private SpliceKernel(int[] maps, Attachments attachments)
     {
-        (_flows, _connections, _counters, _events) = (maps[0], maps[1], maps[2], maps[3]);
-        _places = (KernelConnection*)Bpf.Map(_connections, PlacesBytes);
-        _eventRead = Bpf.Map(_events, Environment.SystemPageSize);
+        (_maps, _flows, EventsFd, _floating, Attachments) = (maps, maps[0], maps[2], maps[4], attachments);
+        _places = (KernelConnection*)Bpf.Map(maps[1], Capacity * sizeof(KernelConnection));
+        _terms = (SpliceTerms*)Bpf.Map(maps[5], Capacity * sizeof(SpliceTerms));
+        _eventRead = Bpf.Map(EventsFd, Environment.SystemPageSize);
         // The kernel shows the ring's memory twice in a row, so that an entry never breaks at its end.
-        _eventWritten = Bpf.Map(_events, Environment.SystemPageSize + (2 * EventBytes), Environment.SystemPageSize,
+        _eventWritten = Bpf.Map(EventsFd, Environment.SystemPageSize + (2 * EventBytes), Environment.SystemPageSize,
             write: false);
     }
 
-    private SpliceKernel(int[] maps, int arriving, int leaving)
-        : this(maps) => (_arriving, _leaving) = (arriving, leaving);
-
     /// <summary>Readable when there are events.</summary>
-    public int EventsFd => _events;
+    public int EventsFd { get; }
 
-    private static nint PlacesBytes =>
-        (((nint)Capacity * sizeof(KernelConnection))
-            + Environment.SystemPageSize - 1) & ~((nint)Environment.SystemPageSize - 1);
-
-    /// <summary>
-    /// Loads it, with the connections that a process before this one left at one of these interfaces. Throws
-    /// <see cref="LinuxException"/> where the kernel or the process's rights do not allow it: then every connection
-    /// goes through its sockets, as without.
-    /// </summary>
-    public static SpliceKernel Open(params ReadOnlySpan<int> links)
-    {
-        ProcessControl.LiftLockedMemory();
-        int[]? maps = null;
-        foreach (int link in links)
-        {
-            maps ??= Left(link);
-        }
-
-        maps ??= [Bpf.CreateMap(Names[0], Bpf.Hash, sizeof(Flow), sizeof(uint), 2 * Capacity, Bpf.WithoutReserve),
-            Bpf.CreateMap(Names[1], Bpf.Array, sizeof(uint), sizeof(KernelConnection), Capacity, Bpf.Mappable),
-            Bpf.CreateMap(Names[2], Bpf.Array, sizeof(uint), sizeof(ulong), Counters),
-            Bpf.CreateMap(Names[3], Bpf.RingBuffer, 0, 0, EventBytes)];
-        using var file = typeof(SpliceKernel).Assembly.GetManifestResourceStream("splice.bpf.o")!;
-        byte[] bytes = new byte[file.Length];
-        file.ReadExactly(bytes);
-        var programs = new KernelObject(bytes);
-        int DescriptorOf(string map) => maps[Array.IndexOf(["flows", "connections", "counters", "events"], map)];
-        int arriving = Bpf.LoadClassifier("buoy_arriving", programs.Program("tc/arriving", DescriptorOf),
-            programs.License);
-        int leaving = Bpf.LoadClassifier("buoy_leaving", programs.Program("tc/leaving", DescriptorOf),
-            programs.License);
-        var kernel = new SpliceKernel(maps, arriving, leaving);
-        foreach (int link in links)
-        {
-            kernel.Attach(link);
-        }
-
-        return kernel;
-    }
-
-    /// <summary>
-    /// The maps of the program that works at an interface; null: none, or of another release's layout.
-    /// </summary>
-    private static int[]? Left(int link)
-    {
-        if (TrafficFilter.Find(link) is not { } program)
-        {
-            return null;
-        }
-
-        int[] found = Bpf.MapsOf(program);
-        int[] maps = [.. Names.Select(name => Array.Find(found, m => Bpf.NameOf(m) == name))];
-        foreach (int other in maps.Contains(0) ? found : found.Except(maps))
-        {
-            _ = DataSyscalls.close(other);
-        }
-
-        return maps.Contains(0) ? null : maps;
-    }
-
-    /// <summary>The program for what arrives; for tests.</summary>
-    internal int Arriving => _arriving;
+    /// <summary>Where the programs are attached.</summary>
+    internal Attachments Attachments { get; }
 
     /// <summary>A connection's place.</summary>
     public ref KernelConnection this[int index] => ref _places[index];
 
-    /// <summary>Also at this interface. Throws <see cref="LinuxException"/>.</summary>
-    public void Attach(int link)
+    /// <summary>Whether a former process left the programs at one of these interfaces.</summary>
+    public static bool IsLeft(IEnumerable<int> links) => links.Any(static l => Attachments.Left(l) is not null);
+
+    /// <summary>
+    /// Loads the programs, with the connections that a former process left at one of these interfaces. Throws
+    /// <see cref="LinuxException"/> where the kernel or the process's rights do not allow it.
+    /// </summary>
+    /// <param name="classic">Attach as tc filters even where the kernel has tcx.</param>
+    public static SpliceKernel Open(IReadOnlyCollection<int> links, bool classic = false)
     {
-        if (_links.Add(link))
+        ProcessControl.LiftLockedMemory();
+        int[] former = [.. links.Where(static l => Attachments.Left(l) is not null)];
+        List<int> opened = former.Length > 0 && Attachments.Left(former[0]) is { } id ? [.. Bpf.MapsOf(id)] : [];
+        try
         {
-            TrafficFilter.Attach(link, _arriving, _leaving);
+            // The number in a name is that of the map's layout.
+            int[] maps =
+            [
+                Map("buoy_flows_1", Bpf.Hash, sizeof(Flow), sizeof(uint), 2 * Capacity, Bpf.WithoutReserve),
+                Map("buoy_conns_1", Bpf.Array, sizeof(uint), sizeof(KernelConnection), Capacity, Bpf.Mappable),
+                Map("buoy_events_1", Bpf.RingBuffer, 0, 0, EventBytes, 0),
+                Map("buoy_frags_1", Bpf.RecentHash, 3 * sizeof(uint), sizeof(uint), MostDatagrams, 0),
+                Map("buoy_addrs_1", Bpf.Hash, sizeof(WireAddress), sizeof(uint), MostAddresses, Bpf.WithoutReserve),
+                Map("buoy_terms_1", Bpf.Array, sizeof(uint), sizeof(SpliceTerms), Capacity, Bpf.Mappable),
+            ];
+            using var file = typeof(SpliceKernel).Assembly.GetManifestResourceStream("splice.bpf.o")!;
+            byte[] bytes = new byte[file.Length];
+            file.ReadExactly(bytes);
+            var programs = new KernelObject(bytes);
+            int arriving = Load(Attachments.ArrivingName, "tc/arriving");
+            int leaving = Load(Attachments.LeavingName, "tc/leaving");
+            Bpf.BindMap(arriving, maps[5]);
+            var kernel = new SpliceKernel(maps, new Attachments(arriving, leaving, classic));
+            _ = opened.RemoveAll(fd => maps.Contains(fd) || fd == arriving || fd == leaving);
+            foreach (int link in former)
+            {
+                _ = kernel.Attachments.Attach(link);
+            }
+
+            return kernel;
+
+            int Load(string name, string section) => Opened(Bpf.LoadClassifier(name, programs.Program(section,
+                map => maps[Array.IndexOf(["flows", "connections", "events", "datagrams", "floating"], map)]),
+                programs.License));
         }
+        finally
+        {
+            opened.ForEach(static fd => DataSyscalls.close(fd));
+        }
+
+        int Map(string name, int kind, int key, int value, int entries, uint flags) =>
+            opened.Find(m => Bpf.NameOf(m) == name) is > 0 and var left ? left
+                : Opened(Bpf.CreateMap(name, kind, key, value, entries, flags));
+
+        int Opened(int fd)
+        {
+            opened.Add(fd);
+            return fd;
+        }
+    }
+
+    /// <summary>What only the daemon needs of a place. The kernel keeps it for the next daemon.</summary>
+    public ref SpliceTerms TermsOf(int index) => ref _terms[index];
+
+    /// <summary>SYNs from this address may ask for fewer TCP options (<see cref="ClientOptions"/>).</summary>
+    public void AddFloating(WireAddress address)
+    {
+        uint one = 1;
+        _ = _addresses.Add(address) && Bpf.Update(_floating, &address, &one) == 0;
     }
 
     /// <summary>
@@ -208,17 +206,6 @@ public sealed unsafe class SpliceKernel : IDisposable
         return false;
     }
 
-    /// <summary>Nothing is spliced any more: the interfaces are as before.</summary>
-    public void Detach()
-    {
-        foreach (int link in _links)
-        {
-            TrafficFilter.Detach(link);
-        }
-
-        _links.Clear();
-    }
-
     /// <summary>Lets go of it. What is attached goes on.</summary>
     public void Dispose()
     {
@@ -227,11 +214,13 @@ public sealed unsafe class SpliceKernel : IDisposable
             return;
         }
 
-        Bpf.Unmap((byte*)_places, PlacesBytes);
+        Bpf.Unmap((byte*)_places, Capacity * sizeof(KernelConnection));
+        Bpf.Unmap((byte*)_terms, Capacity * sizeof(SpliceTerms));
         Bpf.Unmap(_eventRead, Environment.SystemPageSize);
         Bpf.Unmap(_eventWritten, Environment.SystemPageSize + (2 * EventBytes));
         _places = null;
-        foreach (int fd in (ReadOnlySpan<int>)[_flows, _connections, _counters, _events, _arriving, _leaving])
+        Attachments.Dispose();
+        foreach (int fd in _maps)
         {
             _ = DataSyscalls.close(fd);
         }

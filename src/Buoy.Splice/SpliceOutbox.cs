@@ -12,16 +12,25 @@ public sealed class SpliceOutbox(int channel, Action<bool> watchRoom) : IDisposa
 {
     private readonly Queue<SpliceMessage> _waiting = new();
 
-    /// <summary>Only the newest word on a port is kept: a balancer without TCP mode never reads.</summary>
+    /// <summary>Only the newest word on a port is kept: a balancer that hangs reads nothing.</summary>
     private readonly Dictionary<int, SpliceMessage> _ports = [];
-    private bool _full;
+    private bool _full, _disposed;
+
+    /// <summary>Messages wait for room.</summary>
+    public bool IsFull => _full;
 
     /// <summary>Sends it, now or later. Its descriptors are closed then.</summary>
     public void Send(SpliceMessage message)
     {
-        if (message.Word == SpliceWord.Port && !_ports.TryAdd(message.Port, message))
+        if (_disposed)
         {
-            _ports[message.Port] = message;
+            Forget(message);
+            return;
+        }
+
+        if (message.Word == SpliceWord.Port && !_ports.TryAdd(message.Ports.First, message))
+        {
+            _ports[message.Ports.First] = message;
             return;
         }
 
@@ -35,7 +44,8 @@ public sealed class SpliceOutbox(int channel, Action<bool> watchRoom) : IDisposa
     /// <summary>Sends what fits.</summary>
     public void Flush()
     {
-        while (_waiting.TryPeek(out var next) && Deliver(next.Word == SpliceWord.Port ? _ports[next.Port] : next))
+        while (_waiting.TryPeek(out var next)
+            && Deliver(next.Word == SpliceWord.Port ? _ports[next.Ports.First] : next))
         {
             Forget(_waiting.Dequeue());
         }
@@ -50,6 +60,7 @@ public sealed class SpliceOutbox(int channel, Action<bool> watchRoom) : IDisposa
     /// <inheritdoc/>
     public void Dispose()
     {
+        _disposed = true;
         while (_waiting.TryDequeue(out var message))
         {
             Forget(message);
@@ -65,7 +76,7 @@ public sealed class SpliceOutbox(int channel, Action<bool> watchRoom) : IDisposa
             // Its sockets cannot travel, so it ends here.
             error = SpliceChannel.Send(channel, new SpliceMessage(SpliceWord.Ended, message.Tag)
             {
-                End = message.End with { Cause = SpliceCause.Closed }, Port = message.Port,
+                End = message.End with { Cause = SpliceCause.Closed },
             });
         }
 
@@ -76,7 +87,7 @@ public sealed class SpliceOutbox(int channel, Action<bool> watchRoom) : IDisposa
     {
         if (message.Word == SpliceWord.Port)
         {
-            _ = _ports.Remove(message.Port);
+            _ = _ports.Remove(message.Ports.First);
         }
         else if (message.ClientFd >= 0)
         {

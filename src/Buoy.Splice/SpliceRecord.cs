@@ -16,12 +16,12 @@ namespace Buoy.Splice;
 /// client.</param>
 /// <param name="Clocks">The same for the clocks in their segments.</param>
 /// <param name="Scales">How the windows are scaled at the four sockets.</param>
-/// <param name="Asked">A sequence number of the client and one of the server, from the time of the hand-over.</param>
-/// <param name="IdleSeconds">How long nothing may move before the connection is closed; 0: for ever.</param>
+/// <param name="Delivered">Up to where each end's bytes have arrived at the other, in the sender's numbers.</param>
+/// <param name="Terms">What the balancer's configuration says of it.</param>
 public readonly record struct SpliceRecord(
     Endpoint Client, Endpoint Front, Endpoint Source, Endpoint Server, BothWays Numbers, BothWays Clocks,
-        WindowScales Scales, BothWays Asked,
-    uint IdleSeconds)
+        WindowScales Scales, BothWays Delivered,
+    SpliceTerms Terms)
 {
     private const byte Version = 1, Wide = 0x80;
     private const int FixedBytes = 1 + 8 + 28 + 2;
@@ -29,13 +29,19 @@ public readonly record struct SpliceRecord(
     /// <summary>The most bytes that one takes.</summary>
     public const int MostBytes = FixedBytes + 64;
 
+    /// <summary>Bytes of the client and of the server up to <see cref="Delivered"/>. A FIN counts as one.</summary>
+    public (ulong Client, ulong Server) Bytes { get; init; }
+
+    /// <summary>Whose FIN has been delivered.</summary>
+    public (bool Client, bool Server) Ended { get; init; }
+
     /// <summary>What the client's packets look like, and what the server's do.</summary>
     public Flow FromClient => new(Client.Address, Front.Address, Client.PortWire, Front.PortWire);
 
     /// <inheritdoc cref="FromClient"/>
     public Flow FromServer => new(Server.Address, Source.Address, Server.PortWire, Source.PortWire);
 
-    /// <summary>Writes it; how many bytes.</summary>
+    /// <summary>Writes what every release reads (<see cref="RecordBatch"/> adds the rest); how many bytes.</summary>
     public int Write(Span<byte> to)
     {
         bool wide = !(Client.Address.IsIPv4 && Front.Address.IsIPv4 && Source.Address.IsIPv4 && Server.Address.IsIPv4);
@@ -52,7 +58,7 @@ public readonly record struct SpliceRecord(
         }
 
         foreach (uint n in (ReadOnlySpan<uint>)[Numbers.ToServer, Numbers.ToClient, Clocks.ToServer, Clocks.ToClient,
-            Asked.ToServer, Asked.ToClient, IdleSeconds])
+            Delivered.ToServer, Delivered.ToClient, Terms.IdleSeconds])
         {
             BinaryPrimitives.WriteUInt32LittleEndian(to[at..], n);
             at += 4;
@@ -96,7 +102,7 @@ public readonly record struct SpliceRecord(
         var rest = from[at..length];
         record = new SpliceRecord(ends[0], ends[1], ends[2], ends[3], Pair(rest), Pair(rest[8..]),
             new WindowScales(rest[28] & 15, rest[28] >> 4, rest[29] & 15, rest[29] >> 4), Pair(rest[16..]),
-            BinaryPrimitives.ReadUInt32LittleEndian(rest[24..]));
+            SpliceTerms.OfIdleSeconds(BinaryPrimitives.ReadUInt32LittleEndian(rest[24..])));
         from = from[length..];
         return true;
     }
@@ -114,6 +120,9 @@ public readonly record struct SpliceRecord(
 /// <summary>An address and a port, as they travel.</summary>
 public readonly record struct Endpoint(WireAddress Address, ushort PortWire)
 {
+    /// <summary>The same address and port.</summary>
+    public static Endpoint Of(System.Net.IPEndPoint e) => new(WireAddress.Of(e.Address), Flow.Wire((ushort)e.Port));
+
     /// <summary>With the port as people write it.</summary>
     public int Port => Flow.Wire(PortWire);
 

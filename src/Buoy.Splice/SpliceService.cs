@@ -4,10 +4,10 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Splice;
 
-/// <summary>What the other nodes of a service must know.</summary>
+/// <summary>What the other nodes of a service must know. Told on the splicer's thread.</summary>
 public interface ISpliceJournal
 {
-    /// <summary>A connection goes on here, and could go on there. On the splicer's thread.</summary>
+    /// <summary>A connection goes on here, and could go on there. Told again when it has moved on.</summary>
     void Begun(in SpliceRecord record);
 
     /// <summary>It is over.</summary>
@@ -16,279 +16,411 @@ public interface ISpliceJournal
 
 /// <summary>
 /// Splices connections for the balancers of a node, which are processes of their own and have no rights: they offer
-/// sockets over a <see cref="SpliceChannel"/>. A balancer that ends or is killed takes nothing with it.
+/// sockets over a <see cref="SpliceChannel"/>. The balancer that listens for a connection's port counts and logs it,
+/// whoever has accepted it.
 /// </summary>
 public sealed class SpliceService : ISpliceOwner, IDisposable
 {
-    private const int NonBlocking = 0x800;
+    /// <summary>How long a stopped balancer's connections wait for the next one, or for a move.</summary>
+    private const int OrphanMs = 2000;
+    private const int KeepMs = 1000;
     private readonly SpliceKernel _kernel;
     private readonly Splicer _splicer;
-    private readonly Func<IPAddress, int> _linkTo;
+    private readonly SpliceInterfaces _interfaces;
     private readonly ISpliceJournal _journal;
-    private readonly Dictionary<int, SpliceOutbox> _balancers = [];
-    private readonly Dictionary<ulong, (int Channel, ulong Tag)> _tags = [];
-    private readonly Dictionary<(int Channel, ulong Tag), ulong> _offers = [];
-    private readonly byte[] _buffer = new byte[1 << 18];
+    private readonly NetlinkSocket _notices = NetlinkSocket.Open(NetlinkSocket.GroupTrafficControl);
+    private readonly string _folder;
+    private readonly Action<string> _log;
+
+    /// <summary>The one that began to serve last stands last.</summary>
+    private readonly List<BalancerLink> _balancers = [];
+
+    /// <summary>Records of other nodes for which there is no route or no room here.</summary>
+    private readonly Dictionary<Flow, SpliceRecord> _unkept = [];
+    private readonly HashSet<Unprotected> _logged = [];
+    private readonly byte[] _buffer = new byte[SpliceChannel.BufferBytes];
     private SpliceFronts _fronts = SpliceFronts.None;
+    private int[] _floating = [];
     private ulong _lastTag;
+    private long _keptAt;
 
-    /// <param name="kernel">The kernel's part; ours from now on.</param>
-    /// <param name="linkTo">The interface through which an address is reached; 0: it is not reached.</param>
+    /// <param name="kernel">The programs; ours from now on.</param>
     /// <param name="journal">Who tells the other nodes.</param>
-    public SpliceService(SpliceKernel kernel, Func<IPAddress, int> linkTo, ISpliceJournal journal)
+    /// <param name="folder">Where the <see cref="BalancerSockets"/> are.</param>
+    /// <param name="log">Gets what an operator should know; on the splicer's thread.</param>
+    public SpliceService(
+        SpliceKernel kernel, ISpliceNetwork network, ISpliceJournal journal, string folder, Action<string> log)
     {
-        (_kernel, _linkTo, _journal) = (kernel, linkTo, journal);
-        _splicer = new Splicer(kernel, this);
-    }
-
-    /// <summary>
-    /// A socket for a balancer that is about to be started; the caller closes it when the balancer has it.
-    /// </summary>
-    public int Connect()
-    {
-        var (ours, balancers) = DescriptorPassing.SocketPair(packets: true);
-        _ = fcntl(ours, F_SETFL, NonBlocking);
-        _ = fcntl(balancers, F_SETFL, NonBlocking);
+        (_kernel, _journal, _folder, _log) = (kernel, journal, folder, log);
+        _interfaces = new SpliceInterfaces(kernel.Attachments, network, log);
+        _splicer = new Splicer(kernel, this, LookAround);
         _splicer.Post(() =>
         {
-            var outbox = _balancers[ours] = new SpliceOutbox(ours, room => _splicer.WatchRoom(ours, room));
-            _splicer.Watch(ours, () => Hear(ours));
-            foreach (var record in _splicer.Connections.All)
-            {
-                outbox.Send(PortOf(record, taken: true));
-            }
-
-            outbox.Send(new SpliceMessage(SpliceWord.Fronts, 0) { Fronts = _fronts });
+            _splicer.Watch(_notices.Fd, OnNotice);
+            Reach();
         });
-        return balancers;
+        _splicer.Start();
     }
 
     /// <summary>Why this node could not continue another one's connections now; null: it could.</summary>
     public string? Lack { get; private set; }
-
-    /// <summary>The addresses that are here now, and the ports that are this node's.</summary>
-    public void Use(SpliceFronts fronts) => _splicer.Post(() =>
-    {
-        _fronts = fronts;
-        TellAll(new SpliceMessage(SpliceWord.Fronts, 0) { Fronts = fronts });
-    });
-
-    /// <summary>Another node's connections: they go on here when their address is here.</summary>
-    public void Keep(IReadOnlyList<SpliceRecord> records) => _splicer.Post(() =>
-    {
-        foreach (var record in records)
-        {
-            if (LinksOf(record) is { } links && _splicer.Connections.Put(record, links, MonotonicMs()))
-            {
-                TellAll(PortOf(record, taken: true));
-            }
-        }
-    });
-
-    /// <summary>They are over.</summary>
-    public void Drop(IReadOnlyList<SpliceRecord> records) => _splicer.Post(() =>
-    {
-        foreach (var record in records)
-        {
-            if (!_splicer.Connections.Drop(record))
-            {
-                // That node took it for its own. It needs the record again, as a standby.
-                _journal.Begun(record);
-            }
-        }
-    });
-
-    /// <summary>The address is here from now on: its connections go on, and those that slept are woken.</summary>
-    public void Take(IPAddress front) => _splicer.Take(front);
-
-    /// <summary>Another node has it.</summary>
-    public void Give(IPAddress front) => _splicer.Give(front);
-
-    /// <summary>Nobody has it: its connections end.</summary>
-    public void Stop(IPAddress front) => _splicer.Stop(front);
-
-    /// <summary>All that pass here, for a node that joins; on the splicer's thread.</summary>
-    public void Tell(Action<IReadOnlyList<SpliceRecord>> joined) =>
-        _splicer.Post(() => joined([.. _splicer.Connections.Ours]));
 
     /// <summary>Connections that have sockets still, that pass here without them, and that would go on here.</summary>
     public (int Offered, int Here, int Kept) Count
     {
         get
         {
-            var (all, ours) = _splicer.Connections.Count;
-            return (_splicer.Offered, ours, all - ours);
+            var (all, ours) = Connections.Count;
+            return (_splicer.Offered.Count, ours, all - ours);
         }
     }
 
+    private SplicedConnections Connections => _splicer.Connections;
+
+    /// <summary>Connects to the balancers that have got their socket since.</summary>
+    public void FindBalancers() => _splicer.Post(Reach);
+
+    /// <summary>Which connections may be protected from now on.</summary>
+    public void Use(SpliceFronts fronts) => _splicer.Post(() =>
+    {
+        _fronts = fronts;
+        foreach (var address in fronts.Addresses)
+        {
+            _kernel.AddFloating(WireAddress.Of(address));
+        }
+
+        KeepAttached();
+        TellAll(SpliceMessage.Of(fronts));
+    });
+
+    /// <summary>Another node's connections: they go on here when their address is here.</summary>
+    public void Keep(IReadOnlyList<SpliceRecord> records) => _splicer.Post(() => Put(records));
+
+    /// <summary>They are over.</summary>
+    public void Drop(IReadOnlyList<SpliceRecord> records) => _splicer.Post(() =>
+    {
+        foreach (var record in records)
+        {
+            _ = _unkept.Remove(record.FromServer);
+            if (!Connections.Drop(record))
+            {
+                // That node took it for its own. It needs the record again, as a passive node.
+                _journal.Begun(record);
+            }
+        }
+    });
+
+    /// <summary>The address is here from now on: its connections go on, and those that slept are woken.</summary>
+    public void Take(IPAddress front) => _splicer.Post(() =>
+    {
+        _splicer.Wake(Connections.Take(WireAddress.Of(front), MonotonicMs()));
+        foreach (var (flow, record) in _unkept)
+        {
+            _ = record.Front.Address == WireAddress.Of(front) && _unkept.Remove(flow);
+        }
+    });
+
+    /// <summary>Another node has it.</summary>
+    public void Give(IPAddress front) => _splicer.Post(() => Connections.Give(WireAddress.Of(front)));
+
+    /// <summary>Nobody has it: its connections are closed.</summary>
+    public void Stop(IPAddress front) => _splicer.Post(() => _splicer.Stop(WireAddress.Of(front)));
+
+    /// <summary>All that pass here, for a node that joins; on the splicer's thread.</summary>
+    public void Tell(Action<IReadOnlyList<SpliceRecord>> joined) =>
+        _splicer.Post(() => joined([.. Connections.Ours.Select(Connections.RecordOf)]));
+
     /// <summary>
-    /// By address: those that pass here, and those that would go on here; told on the splicer's thread.
+    /// The connections by floating IP; told on the splicer's thread. The balancers' reasons are one call old.
     /// </summary>
-    public void CountByAddress(Action<IReadOnlyDictionary<IPAddress, SpliceCensus>> counted) =>
-        _splicer.Post(() => counted(CountByAddress()));
+    public void CountByAddress(Action<IReadOnlyDictionary<IPAddress, SpliceCensus>> counted) => _splicer.Post(() =>
+    {
+        var open = Connections.All.Where(static c => c.IsOpen).CountBy(static c => (c.Record.Front.Address, c.IsOurs))
+            .ToDictionary();
+        var reasons = _balancers.SelectMany(static b => b.Census)
+            .Concat(_splicer.Offered.Select(static p =>
+                new SpliceEntry(p.Record.Front.Address, 1, (int)Unprotected.Young)))
+            .ToLookup(static e => e.Address);
+        counted(open.Keys.Select(static k => k.Address).Union(reasons.Select(static r => r.Key)).ToDictionary(
+            static a => a.Address,
+            a => new SpliceCensus(open.GetValueOrDefault((a, true)), open.GetValueOrDefault((a, false)),
+                reasons[a].AggregateBy(static e => (Unprotected)e.Kind, 0, static (n, e) => n + e.Number)
+                    .ToDictionary())));
+
+        // Questions must not pile up for a balancer that hangs.
+        foreach (var balancer in _balancers.Where(b =>
+            !b.Outbox.IsFull && (_fronts.Addresses.Count > 0 || b.Census.Length > 0)))
+        {
+            balancer.Outbox.Send(new SpliceMessage(SpliceWord.Census));
+        }
+    });
 
     /// <inheritdoc/>
-    void ISpliceOwner.Spliced(in SpliceRecord record)
-    {
-        TellAll(PortOf(record, taken: true));
-        _journal.Begun(record);
-    }
+    void ISpliceOwner.Protected(in SpliceRecord record) => _journal.Begun(record);
 
     /// <inheritdoc/>
-    void ISpliceOwner.Returned(in SpliceOffer offer, string reason)
+    void ISpliceOwner.Assign(SplicedConnection connection) => Assign(connection);
+
+    /// <inheritdoc/>
+    Links? ISpliceOwner.LinksOf(in SpliceRecord record) => _interfaces.Of(record);
+
+    /// <inheritdoc/>
+    void ISpliceOwner.Returned(in SpliceOffer offer, Unprotected reason, SpliceCause cause)
     {
-        bool told = Answer(new SpliceMessage(SpliceWord.Returned, offer.Tag)
+        if (reason is Unprotected.Unseen or Unprotected.Interface or Unprotected.Full && _logged.Add(reason))
+        {
+            _log($"the connection from {offer.Record.Client} to {offer.Record.Front} is not protected: " + reason switch
+            {
+                Unprotected.Unseen => "its packets do not reach Buoy's BPF program. Look for a tc filter that ends the "
+                    + "chain before it, or for NAT on this node",
+                Unprotected.Full => $"{SpliceKernel.Capacity} connections are protected already",
+                _ => _interfaces.Lack ?? "its packets use an interface that is no Ethernet, or that has no floating IP",
+            });
+        }
+
+        TcpNumbers.LimitUnsent(offer.ClientFd, 0);
+        TcpNumbers.LimitUnsent(offer.ServerFd, 0);
+        TellAll(PortOf(offer.Record, taken: false));
+
+        // If the balancer is gone, the outbox closes the sockets.
+        offer.Claim.Balancer.Outbox.Send(new SpliceMessage(SpliceWord.Returned, offer.Claim.Tag)
         {
             ClientFd = offer.ClientFd, ServerFd = offer.ServerFd, Reason = reason,
             ForServer = offer.ForServer.ToArray(), ForClient = offer.ForClient.ToArray(),
-            End = new SpliceEnd(offer.Taken.Client, offer.Taken.Server, default), Port = offer.Record.Source.Port,
+            End = new SpliceEnd(offer.Record.Bytes.Client, offer.Record.Bytes.Server, cause),
         });
-        if (!told)
-        {
-            // Nobody who could take them: they end as the balancer's other connections did.
-            _ = close(offer.ClientFd);
-            _ = close(offer.ServerFd);
-        }
     }
 
     /// <inheritdoc/>
-    void ISpliceOwner.Left(ulong tag, in SpliceRecord record, in SpliceEnd end) =>
-        _ = Answer(new SpliceMessage(SpliceWord.Ended, tag) { End = end, Port = record.Source.Port });
+    void ISpliceOwner.Left(Claim claim, in SpliceEnd end) =>
+        claim.Balancer.Outbox.Send(new SpliceMessage(SpliceWord.Ended, claim.Tag) { End = end });
 
     /// <inheritdoc/>
-    void ISpliceOwner.Forgotten(in SpliceRecord record, bool passedHere)
-    {
-        if (passedHere)
-        {
-            _journal.Ended(record);
-        }
-
-        TellAll(PortOf(record, taken: false));
-    }
+    void ISpliceOwner.Ended(in SpliceRecord record) => _journal.Ended(record);
 
     /// <inheritdoc/>
+    void ISpliceOwner.Forgotten(in SpliceRecord record) => TellAll(PortOf(record, taken: false));
+
+    /// <summary>Connections that pass here go on. Without any, the programs are detached.</summary>
     public void Dispose()
     {
+        _splicer.Post(() => TellAll(SpliceMessage.Of(_fronts with { Paused = true })));
         _splicer.Dispose();
-        foreach (var (channel, outbox) in _balancers)
+        if (!Connections.Ours.Any())
         {
-            outbox.Dispose();
-            _ = close(channel);
+            _interfaces.Detach();
         }
 
+        foreach (var balancer in _balancers)
+        {
+            balancer.Outbox.Flush();
+            balancer.Outbox.Dispose();
+            _ = close(balancer.Fd);
+        }
+
+        _notices.Dispose();
         _kernel.Dispose();
     }
 
-    private Dictionary<IPAddress, SpliceCensus> CountByAddress()
+    private void LookAround(long now)
     {
-        var counts = new Dictionary<WireAddress, (int Ours, int Kept)>();
-        foreach (var c in _splicer.Connections.Open)
+        if (now - _keptAt >= KeepMs)
         {
-            var (ours, kept) = counts.GetValueOrDefault(c.Record.Front.Address);
-            counts[c.Record.Front.Address] = c.IsOurs ? (ours + 1, kept) : (ours, kept + 1);
+            _keptAt = now;
+            KeepAttached();
+            Put([.. _unkept.Values]);
+            var first = _unkept.Values.FirstOrDefault();
+            Lack = _interfaces.Lack ?? (_unkept.Count == 0 ? null
+                : Connections.Count.All >= SpliceKernel.Capacity ? "its table of connections is full"
+                : $"no Ethernet route to {first.Client.Address} or {first.Server.Address}");
         }
-
-        return counts.ToDictionary(static c => c.Key.Address, static c => new SpliceCensus(c.Value.Ours, c.Value.Kept, null));
     }
 
-    private void Hear(int channel)
+    private void OnNotice()
     {
-        _balancers[channel].Flush();
+        while (_notices.Receive(_buffer) != 0)
+        {
+            // Whatever has changed, all is looked at.
+        }
+
+        KeepAttached();
+    }
+
+    private void KeepAttached()
+    {
+        try
+        {
+            if (Connections.Count.All + _splicer.Offered.Count > 0 || _fronts.Addresses.Count > 0)
+            {
+                _interfaces.Keep();
+                _floating = _interfaces.With(_fronts.Addresses);
+            }
+            else
+            {
+                _interfaces.Detach();
+            }
+        }
+        catch (LinuxException)
+        {
+            // The kernel was busy; it is asked again in a second.
+        }
+    }
+
+    private void Put(IReadOnlyList<SpliceRecord> records)
+    {
+        foreach (var record in records)
+        {
+            if (_interfaces.Of(record) is not { } links || !Connections.Put(record, links, MonotonicMs()))
+            {
+                _unkept[record.FromServer] = record;
+                continue;
+            }
+
+            _ = _unkept.Remove(record.FromServer);
+            TellAll(PortOf(record, taken: true));
+        }
+    }
+
+    private void Reach()
+    {
+        foreach (var (path, fd) in BalancerSockets.Connect(_folder, p => _balancers.Exists(b => b.Path == p)))
+        {
+            var balancer = new BalancerLink(path, fd, new SpliceOutbox(fd, room => _splicer.WatchRoom(fd, room)));
+            _balancers.Add(balancer);
+            _splicer.Watch(fd, () => Hear(balancer));
+            foreach (var record in Connections.All.Select(static c => c.Record)
+                .Concat(_splicer.Offered.Select(static p => p.Record)))
+            {
+                balancer.Outbox.Send(PortOf(record, taken: true));
+            }
+
+            balancer.Outbox.Send(SpliceMessage.Of(_fronts));
+        }
+    }
+
+    private void Hear(BalancerLink balancer)
+    {
+        balancer.Outbox.Flush();
         bool closed = false;
-        while (!closed && SpliceChannel.Receive(channel, _buffer, out closed) is { } message)
+        while (!closed && SpliceChannel.Receive(balancer.Fd, _buffer, out closed) is { } message)
         {
             switch (message.Word)
             {
                 case SpliceWord.Offer:
-                    Take(channel, message);
+                    Begin(new Claim(balancer, message.Tag), message);
                     break;
-                case SpliceWord.Close when _offers.TryGetValue((channel, message.Tag), out ulong tag):
-                    _splicer.Close(tag);
+                case SpliceWord.Close:
+                    _splicer.Close(new Claim(balancer, message.Tag));
+                    break;
+                case SpliceWord.Serving:
+                    balancer.Binds = message.Entries;
+                    _ = _balancers.Remove(balancer);
+                    _balancers.Add(balancer);
+                    AssignAll();
+                    break;
+                case SpliceWord.Leaving:
+                    balancer.IsLeaving = true;
+                    break;
+                case SpliceWord.Census:
+                    balancer.Census = message.Entries;
                     break;
             }
         }
 
         if (closed)
         {
-            _splicer.Forget(channel);
-            _balancers[channel].Dispose();
-            _ = _balancers.Remove(channel);
-            _ = close(channel);
-            foreach (var (offer, tag) in _offers.Where(o => o.Key.Channel == channel).ToList())
-            {
-                _ = _offers.Remove(offer);
-                _ = _tags.Remove(tag);
-            }
+            (balancer.IsGone, balancer.Binds) = (true, []);
+            _splicer.Forget(balancer.Fd);
+            balancer.Outbox.Dispose();
+            _ = _balancers.Remove(balancer);
+            _ = close(balancer.Fd);
+            AssignAll();
         }
     }
 
-    private void Take(int channel, SpliceMessage m)
+    private void AssignAll()
     {
-        ulong tag = ++_lastTag;
-        _tags[tag] = (channel, m.Tag);
-        _offers[(channel, m.Tag)] = tag;
-        var ends = TcpNumbers.EndsOf(m.ClientFd) is { } c && TcpNumbers.EndsOf(m.ServerFd) is { } s
-            ? new SpliceRecord(Of(c.Remote), Of(c.Local), Of(s.Local), Of(s.Remote), default, default, default,
-                default, m.IdleSeconds)
-            : default;
-        var offer = new SpliceOffer(m.ClientFd, m.ServerFd, ends, default, tag) { ForServer = m.ForServer,
-            ForClient = m.ForClient };
-        if (ends == default || LinksOf(ends) is not { } links)
+        foreach (var connection in Connections.Ours)
         {
-            ((ISpliceOwner)this).Returned(offer, "its ends are not known, or not reached through an interface");
+            Assign(connection);
+        }
+    }
+
+    /// <summary>A balancer that no longer listens keeps its connections only until another one does.</summary>
+    private void Assign(SplicedConnection c)
+    {
+        var former = c.Owner?.Balancer;
+        if (former?.Serves(c.Record.Front) == true)
+        {
             return;
         }
 
-        _splicer.Begin(offer with { Links = links });
+        if (_balancers.FindLast(b => b.Serves(c.Record.Front)) is { } next)
+        {
+            var r = c.Record;
+            ulong tag = SpliceMessage.Adopted | ++_lastTag;
+            Connections.Own(c, new Claim(next, tag));
+            next.Outbox.Send(new SpliceMessage(SpliceWord.Adopt, tag)
+            {
+                Terms = r.Terms, End = Connections.EndOf(c, default),
+                Entries = [new(r.Client.Address, r.Client.Port), new(r.Front.Address, r.Front.Port),
+                    new(r.Source.Address, r.Source.Port), new(r.Server.Address, r.Server.Port)],
+            });
+        }
+        else if (former is { IsGone: true })
+        {
+            Connections.Own(c, null);
+            c.OrphanUntil = former.IsLeaving ? MonotonicMs() + OrphanMs : null;
+        }
     }
 
-    private Links? LinksOf(in SpliceRecord record)
+    private void Begin(Claim claim, SpliceMessage m)
     {
-        int client = _linkTo(record.Client.Address.Address), server = _linkTo(record.Server.Address.Address);
-        if (client <= 0 || server <= 0)
+        var terms = m.Terms with
         {
-            return null;
+            Client = SocketTerms.WithKeepAlive(m.Terms.Client, m.ClientFd),
+            Server = SocketTerms.WithKeepAlive(m.Terms.Server, m.ServerFd),
+        };
+        var record = TcpNumbers.EndsOf(m.ClientFd) is { } c && TcpNumbers.EndsOf(m.ServerFd) is { } s
+            ? new SpliceRecord(Endpoint.Of(c.Remote), Endpoint.Of(c.Local), Endpoint.Of(s.Local), Endpoint.Of(s.Remote),
+                default, default, default, default, terms)
+            : default(SpliceRecord) with { Source = new Endpoint(default, Flow.Wire((ushort)m.Ports.First)) };
+        var offer = new SpliceOffer(
+            m.ClientFd, m.ServerFd, record with { Bytes = (m.End.FromClient, m.End.FromServer) }, default, claim)
+        {
+            ForServer = m.ForServer, ForClient = m.ForClient, Floating = _floating,
+        };
+        bool v6 = !record.Front.Address.IsIPv4;
+        if (record.Client == default)
+        {
+            ((ISpliceOwner)this).Returned(offer, Unprotected.Closing, default);
         }
+        else if (SocketTerms.NeedsSocket(m.ClientFd, v6) || SocketTerms.NeedsSocket(m.ServerFd, v6))
+        {
+            ((ISpliceOwner)this).Returned(offer, Unprotected.SocketOption, default);
+        }
+        else if (_interfaces.Of(record) is not { } links)
+        {
+            ((ISpliceOwner)this).Returned(offer, Unprotected.Interface, default);
+        }
+        else
+        {
+            // The balancer that offers it has marked its port already.
+            foreach (var other in _balancers.Where(b => b != claim.Balancer))
+            {
+                other.Outbox.Send(PortOf(record, taken: true));
+            }
 
-        try
-        {
-            _kernel.Attach(client);
-            _kernel.Attach(server);
-            return new Links(client, server);
-        }
-        catch (LinuxException)
-        {
-            return null;
+            _splicer.Begin(offer with { Links = links });
         }
     }
 
-    /// <summary>The last word on an offer, under its balancer's own tag. False: that balancer is gone.</summary>
-    private bool Answer(SpliceMessage message)
-    {
-        if (!_tags.Remove(message.Tag, out var offer))
-        {
-            return false;
-        }
-
-        _ = _offers.Remove(offer);
-        _balancers[offer.Channel].Send(message with { Tag = offer.Tag });
-        return true;
-    }
-
-    private void TellAll(SpliceMessage message)
-    {
-        foreach (var outbox in _balancers.Values)
-        {
-            outbox.Send(message);
-        }
-    }
+    private void TellAll(SpliceMessage message) => _balancers.ForEach(b => b.Outbox.Send(message));
 
     /// <summary>
     /// The kernel's own TCP thinks that a spliced connection's port is free: balancers must know better. Also of other
     /// nodes' ports, for the shares change when a node is added.
     /// </summary>
     private static SpliceMessage PortOf(in SpliceRecord record, bool taken) =>
-        new(SpliceWord.Port, 0) { Port = record.Source.Port, IsTaken = taken };
-
-    private static Endpoint Of(IPEndPoint e) => new(WireAddress.Of(e.Address), Flow.Wire((ushort)e.Port));
+        new(SpliceWord.Port) { Ports = (record.Source.Port, 0), Flag = taken };
 }

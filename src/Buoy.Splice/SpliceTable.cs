@@ -8,19 +8,18 @@ public sealed class SpliceTable(SpliceKernel kernel)
     private readonly Stack<int> _given = new();
     private int _next;
 
-    /// <summary>
-    /// What a process before this one left, and goes on. Connections whose sockets ended with it are no more.
-    /// </summary>
+    /// <summary>What a former process left.</summary>
     public List<int> Adopt()
     {
         var found = new List<int>();
         for (int place = SpliceKernel.Capacity - 1; place >= 0; place--)
         {
             var state = kernel[place].State;
-            if (state is KernelState.Spliced or KernelState.Held)
+            if (state is KernelState.Spliced or KernelState.Closing or KernelState.Overlap)
             {
+                // What its sockets had not delivered is lost, and the peers must hear that it is over.
+                kernel.Switch(place, state == KernelState.Overlap ? KernelState.Closing : state);
                 _next = Math.Max(_next, place + 1);
-                kernel.Switch(place, KernelState.Spliced);
                 found.Add(place);
             }
             else if (_next > 0)
@@ -28,7 +27,7 @@ public sealed class SpliceTable(SpliceKernel kernel)
                 _given.Push(place);
             }
 
-            if (state is KernelState.Learning or KernelState.Overlap)
+            if (state == KernelState.Learning)
             {
                 kernel.Switch(place, KernelState.Free);
             }
@@ -67,7 +66,8 @@ public sealed class SpliceTable(SpliceKernel kernel)
     public void Fill(int place, in SpliceRecord record, in Links links)
     {
         ref var c = ref kernel[place];
-        c.IdleSeconds = record.IdleSeconds;
+        (c.IdleSeconds, c.StripsEcn) = (record.Terms.IdleSeconds, record.Terms.StripsEcn ? 1u : 0);
+        kernel.TermsOf(place) = record.Terms;
         Fill(ref c.Client, record.Source, record.Server, links.Server, record.Numbers.ToServer, record.Numbers.ToClient,
             record.Clocks.ToServer, record.Clocks.ToClient, record.Scales.Client, record.Scales.ForServer);
         Fill(ref c.Server, record.Front, record.Client, links.Client, record.Numbers.ToClient, record.Numbers.ToServer,
@@ -86,10 +86,29 @@ public sealed class SpliceTable(SpliceKernel kernel)
         }
 
         Fill(place, record, links);
-        kernel[place].Client.Sequence = record.Asked.ToServer;
-        kernel[place].Server.Sequence = record.Asked.ToClient;
+        Follow(place, record);
         kernel.Switch(place, KernelState.Spliced);
         return place;
+    }
+
+    /// <summary>Another node says how far the connection has come. What was seen here counts more.</summary>
+    /// <param name="elsewhere">Its packets do not come here, so what was seen here is old.</param>
+    public void Follow(int place, in SpliceRecord record, bool elsewhere = true)
+    {
+        ref var c = ref kernel[place];
+        Follow(ref c.Client, record.Delivered.ToServer, record.Delivered.ToClient + record.Numbers.ToClient,
+            record.Bytes.Client, record.Ended.Client);
+        Follow(ref c.Server, record.Delivered.ToClient, record.Delivered.ToServer + record.Numbers.ToServer,
+            record.Bytes.Server, record.Ended.Server);
+
+        void Follow(ref Side side, uint sent, uint acked, ulong bytes, bool ended)
+        {
+            if (elsewhere || !side.Has(SideFlags.Placed))
+            {
+                (side.Sequence, side.Acked, side.Bytes) = (sent, acked, bytes);
+                side.Flags = ended ? SideFlags.SaidEnd : SideFlags.None;
+            }
+        }
     }
 
     /// <summary>What another node would have to know of the connection.</summary>
@@ -97,7 +116,10 @@ public sealed class SpliceTable(SpliceKernel kernel)
     {
         get
         {
-            ref var c = ref kernel[place];
+            var c = kernel[place];
+            var (client, server) = (Delivered(c.Client, c.Server), Delivered(c.Server, c.Client));
+            var terms = kernel.TermsOf(place) is { BegunAt: > 0 } kept ? kept
+                : SpliceTerms.OfIdleSeconds(c.IdleSeconds);
             return new SpliceRecord(
                 new Endpoint(c.Server.NewTo, c.Server.NewToPortWire),
                     new Endpoint(c.Server.NewFrom, c.Server.NewFromPortWire),
@@ -107,7 +129,10 @@ public sealed class SpliceTable(SpliceKernel kernel)
                     new BothWays(c.Client.AddClock, c.Server.AddClock),
                 new WindowScales(c.Client.WindowScale, c.Server.WindowScale - c.Server.ShiftWindow,
                     c.Server.WindowScale, c.Client.WindowScale - c.Client.ShiftWindow),
-                new BothWays(c.Client.Sequence, c.Server.Sequence), c.IdleSeconds);
+                new BothWays(client.Number, server.Number), terms)
+            {
+                Bytes = (client.Bytes, server.Bytes), Ended = (client.Ended, server.Ended),
+            };
         }
     }
 
@@ -118,6 +143,14 @@ public sealed class SpliceTable(SpliceKernel kernel)
         kernel.Remove(record.FromClient, place);
         kernel.Remove(record.FromServer, place);
         _given.Push(place);
+    }
+
+    /// <summary>Never more than has arrived: a successor acknowledges it in the receiver's name.</summary>
+    private static (uint Number, ulong Bytes, bool Ended) Delivered(in Side sender, in Side receiver)
+    {
+        uint number = receiver.Acked + receiver.AddAck;
+        long open = Math.Min((int)(sender.Sequence - number), (long)sender.Bytes);
+        return (number, (ulong)((long)sender.Bytes - open), sender.Has(SideFlags.SaidEnd) && open <= 0);
     }
 
     private static void Fill(

@@ -1,18 +1,39 @@
-using System.Net;
-using Buoy.Linux;
-
 namespace Buoy.Splice;
 
-/// <summary>
-/// Looks after the connections that the kernel's part passes: those that were handed over here, and those that other
-/// nodes would go on with. On the splicer's thread only.
-/// </summary>
-internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table, PacketBarrier barrier,
-    ISpliceOwner owner)
+/// <summary>Who hears what becomes of connections; always on the splicer's thread.</summary>
+internal interface ISpliceOwner
 {
-    private const int LingerMs = 3000, MostTries = 20, AgainMs = 50;
+    /// <summary>It needs its sockets. They are the balancer's again, and so is what waits for them.</summary>
+    void Returned(in SpliceOffer offer, Unprotected reason, SpliceCause cause);
+
+    /// <summary>Any node that has the record can go on with it. Told again when it has moved on.</summary>
+    void Protected(in SpliceRecord record);
+
+    /// <summary>It passes here, and may need another balancer.</summary>
+    void Assign(SplicedConnection connection);
+
+    /// <summary>It carries nothing more for this balancer. Its port is still in use.</summary>
+    void Left(Claim claim, in SpliceEnd end);
+
+    /// <summary>It is over: no other node is to go on with it.</summary>
+    void Ended(in SpliceRecord record);
+
+    /// <summary>Its port is free.</summary>
+    void Forgotten(in SpliceRecord record);
+
+    /// <summary>The interfaces to its peers; null: there are none that would do.</summary>
+    Links? LinksOf(in SpliceRecord record);
+}
+
+/// <summary>
+/// Looks after the connections that the kernel passes on: those of the floating IPs that are here, and those that this
+/// node would go on with. On the splicer's thread only.
+/// </summary>
+internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table, Injector injector, ISpliceOwner owner)
+{
+    private const int LingerMs = 3000, LongestLingerMs = 60_000, RestMs = 1000, RestlessMs = 30_000, GoneMs = 3000;
     private readonly Dictionary<int, SplicedConnection> _byPlace = [];
-    private readonly Dictionary<ulong, SplicedConnection> _byTag = [];
+    private readonly Dictionary<Claim, SplicedConnection> _byOwner = [];
     private readonly HashSet<SplicedConnection> _closing = [];
 
     /// <summary>The addresses that are here. A connection is ours exactly while its address is among them.</summary>
@@ -23,41 +44,74 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     public (int All, int Ours) Count => (Volatile.Read(ref _all), Volatile.Read(ref _ours));
 
     /// <summary>All, wherever they pass.</summary>
-    public IEnumerable<SpliceRecord> All => _byPlace.Values.Select(static c => c.Record);
+    public IReadOnlyCollection<SplicedConnection> All => _byPlace.Values;
 
-    /// <summary>Those that are not over.</summary>
-    public IEnumerable<SplicedConnection> Open => _byPlace.Values.Where(static c => c.OverSince is null);
-
-    /// <summary>All that pass here and are not over: what a node that joins must know.</summary>
-    public IEnumerable<SpliceRecord> Ours =>
-        _byPlace.Values.Where(static c => c is { IsOurs: true, OverSince: null }).Select(static c => c.Record);
+    /// <summary>Those that pass here and are not over.</summary>
+    public IEnumerable<SplicedConnection> Ours => _byPlace.Values.Where(static c => c.IsOurs && c.IsOpen);
 
     /// <summary>Something is being closed, and wants <see cref="Turn"/> soon.</summary>
     public bool IsBusy => _closing.Count > 0;
 
-    public void Add(SplicedConnection c)
+    /// <summary>With how far it has come.</summary>
+    public SpliceRecord RecordOf(SplicedConnection c) => table[c.Place];
+
+    /// <summary>Its bytes so far.</summary>
+    public SpliceEnd EndOf(SplicedConnection c, SpliceCause cause) =>
+        new(kernel[c.Place].Client.Payload, kernel[c.Place].Server.Payload, cause);
+
+    /// <summary>One more that has a place already.</summary>
+    /// <param name="claim">The balancer that has offered it.</param>
+    /// <param name="end">It is to end at once, for this cause.</param>
+    public void Add(SplicedConnection c, long now, Claim? claim = null, SpliceCause? end = null)
     {
         _byPlace[c.Place] = c;
         _all++;
         c.IsOurs = _held.Contains(c.Record.Front.Address);
         _ours += c.IsOurs ? 1 : 0;
-        if (c.Tag is { } tag)
+        Own(c, claim);
+        if (end is { } cause)
         {
-            _byTag[tag] = c;
+            Close(c, cause, now);
+            return;
+        }
+
+        // It may have ended, or its address may have moved, during its hand-over.
+        if (claim is not null && Check(c, now))
+        {
+            owner.Protected(RecordOf(c));
         }
 
         if (!c.IsOurs)
         {
-            // The address may have moved during its hand-over.
             Leave(c, SpliceCause.Moved);
+        }
+        else if (c.IsOpen)
+        {
+            owner.Assign(c);
+        }
+    }
+
+    /// <summary>This balancer counts it from now on; null: none does.</summary>
+    public void Own(SplicedConnection c, Claim? claim)
+    {
+        Leave(c, SpliceCause.Moved);
+        if ((c.Owner = claim) is { } key)
+        {
+            _byOwner[key] = c;
+            c.OrphanUntil = null;
         }
     }
 
     /// <summary>Another node's: it goes on here when its packets come here. False: there is no room.</summary>
     public bool Put(in SpliceRecord record, in Links links, long now)
     {
-        if (Find(record) is not null)
+        if (Find(record) is { } known)
         {
+            if (known.IsOpen)
+            {
+                table.Follow(known.Place, record, elsewhere: !known.IsOurs);
+            }
+
             return true;
         }
 
@@ -70,7 +124,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         int place = table.Put(record, links, 0);
         if (place >= 0)
         {
-            Add(new SplicedConnection(place, record, now));
+            Add(new SplicedConnection(place, record, now), now);
         }
 
         return place >= 0;
@@ -85,242 +139,276 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
             End(c, SpliceCause.Ended);
         }
 
-        return c is not { IsOurs: true, OverSince: null };
+        return c is not { IsOurs: true, IsOpen: true };
     }
 
-    /// <summary>
-    /// The address is this node's from now on, and so are its connections. They are returned for a wake-up.
-    /// </summary>
+    /// <summary>The address is here from now on, and so are its connections. They are returned for a wake-up.</summary>
     public List<SplicedConnection> Take(WireAddress front, long now)
     {
         _ = _held.Add(front);
         var taken = _byPlace.Values.Where(c => !c.IsOurs && c.Record.Front.Address == front).ToList();
         foreach (var c in taken)
         {
-            // Its packets went elsewhere. That was no silence, and after 2 GB its numbers look like old ones.
-            (c.IsOurs, c.Since) = (true, now);
-            kernel[c.Place].Client.Flags &= ~SideFlags.Placed;
-            kernel[c.Place].Server.Flags &= ~SideFlags.Placed;
+            (c.IsOurs, c.Since, c.AskedAt) = (true, now, now);
+            if (c.IsOpen)
+            {
+                // Its packets went elsewhere. That was no silence, and what was seen of it here is old.
+                const SideFlags seen = SideFlags.Placed | SideFlags.HasClock | SideFlags.StrayReset;
+                kernel[c.Place].Client.Flags &= ~seen;
+                kernel[c.Place].Server.Flags &= ~seen;
+                owner.Assign(c);
+            }
         }
 
         _ours += taken.Count;
         return taken;
     }
 
-    /// <summary>Another node has the address: its connections are that one's.</summary>
+    /// <summary>Another node gets the address, and its connections.</summary>
     public void Give(WireAddress front)
     {
         _ = _held.Remove(front);
         foreach (var c in _byPlace.Values.Where(c => c.IsOurs && c.Record.Front.Address == front))
         {
-            c.IsOurs = false;
+            if (c.IsOpen && kernel[c.Place].MovedAt >= c.ToldAt)
+            {
+                owner.Protected(RecordOf(c));
+            }
+
+            (c.IsOurs, c.OrphanUntil) = (false, null);
             _ours--;
             Leave(c, SpliceCause.Moved);
         }
     }
 
-    /// <summary>The service ends: nothing passes here any more.</summary>
-    public void Stop(WireAddress front)
+    /// <summary>Nobody gets the address: its connections are closed.</summary>
+    public void Stop(WireAddress front, long now)
     {
         _ = _held.Remove(front);
-        foreach (var c in _byPlace.Values.Where(c => c.IsOurs && c.Record.Front.Address == front).ToList())
+        foreach (var c in Ours.Where(c => c.Record.Front.Address == front).ToList())
         {
-            End(c, SpliceCause.Closed);
+            Close(c, SpliceCause.Closed, now);
         }
     }
 
-    /// <summary>Closes one as if its sockets were here: each end reads the end of the stream.</summary>
-    public void Close(ulong tag, SpliceCause cause)
+    /// <summary>Its balancer wants it closed.</summary>
+    public void Close(Claim claim, long now)
     {
-        if (_byTag.TryGetValue(tag, out var c))
+        if (_byOwner.TryGetValue(claim, out var c))
         {
-            Close(c, cause);
+            Close(c, SpliceCause.Closed, now);
         }
     }
 
-    /// <summary>The kernel's part has something to tell of a place.</summary>
+    /// <summary>The kernel has something to tell of a place.</summary>
     public void Heard(in KernelEvent what, long now)
     {
-        if (_byPlace.TryGetValue(what.Index, out var c) && kernel[what.Index].Tag == what.Tag)
+        if (kernel[what.Index].Tag != what.Tag
+            || kernel[what.Index].State is not (KernelState.Overlap or KernelState.Spliced or KernelState.Closing))
         {
-            Check(c, now);
+            return;
+        }
+
+        if (what.What == SideFlags.TooBig)
+        {
+            bool server = what.Side == 0;
+            ref var k = ref kernel[what.Index];
+            injector.SendError(what.Index, server, what.Number, server ? k.Server.Mtu : k.Client.Mtu);
+        }
+        else if (what.What == SideFlags.SaidSyn)
+        {
+            // Either answer is the challenge ACK. A peer that has forgotten the connection resets it then.
+            injector.Probe(what.Index, server: false);
+            injector.Probe(what.Index, server: true);
+        }
+        else if (_byPlace.TryGetValue(what.Index, out var c))
+        {
+            _ = Check(c, now);
         }
     }
 
-    /// <summary>Once a second: what is over, what is idle, and ends whose message found no room.</summary>
+    /// <summary>A few times a second: time-outs, keepalives, and ends whose event found no room.</summary>
     public void LookAround(long now)
     {
-        foreach (var c in _byPlace.Values.ToList())
+        foreach (var c in _byPlace.Values)
         {
-            Check(c, now);
+            if (Check(c, now) && c.IsOurs && !IsDue(c, now))
+            {
+                Tend(c, now);
+            }
         }
     }
 
     /// <summary>Goes on with what is being closed.</summary>
     public void Turn(long now)
     {
-        foreach (var c in _closing.ToList())
+        foreach (var c in _closing)
         {
-            var closing = c.Closing!.Value;
-            if (closing.Ticket is { } ticket && barrier.IsOver(ticket))
-            {
-                TakeBack(c, closing, now);
-            }
-            else if (closing.Ticket is null && now >= closing.AgainMs)
-            {
-                Hold(c, closing);
-            }
+            Step(c, now);
         }
     }
 
-    private void Check(SplicedConnection c, long now)
+    private void Step(SplicedConnection c, long now)
     {
         ref var k = ref kernel[c.Place];
-        var both = k.Client.Flags | k.Server.Flags;
-        bool reset = (both & SideFlags.SaidReset) != 0;
-        if ((both & SideFlags.OpenedAnew) != 0)
+        var (client, server) = c.Closing!.Value;
+        if (client.Step(k.Client, k.Server, now) is { } toClient)
         {
-            // The port's owner has no memory of it.
-            End(c, (k.Client.Flags & SideFlags.OpenedAnew) != 0 ? SpliceCause.ResetByClient
-                : SpliceCause.ResetByServer);
-        }
-        else if (reset || (Has(c.Ended.Client, k.Client) && Has(c.Ended.Server, k.Server)))
-        {
-            var cause = !reset ? SpliceCause.Ended
-                : (k.Client.Flags & SideFlags.SaidReset) != 0 ? SpliceCause.ResetByClient : SpliceCause.ResetByServer;
-            c.OverSince ??= now;
-            Leave(c, cause);
-
-            // Somebody may have missed the other's last word and repeat his own.
-            if (now - c.OverSince >= LingerMs)
-            {
-                End(c, cause);
-            }
-        }
-        else if (c is { IsOurs: true, Closing: null } && c.Record.IdleSeconds is > 0 and var idle
-            && now - Math.Max(c.Since, (long)Math.Max(k.Client.Last, k.Server.Last) / 1_000_000) >= idle * 1000L)
-        {
-            Close(c, SpliceCause.Idle);
+            injector.Send(c.Place, server: false, toClient);
         }
 
-        static bool Has(bool before, in Side side) => before || (side.Flags & SideFlags.SaidEnd) != 0;
-    }
-
-    private void Close(SplicedConnection c, SpliceCause cause)
-    {
-        if (c.Closing is null)
+        if (server.Step(k.Server, k.Client, now) is { } toServer)
         {
-            _ = _closing.Add(c);
-            Hold(c, new SpliceClosing(cause, null, 0, 0));
+            injector.Send(c.Place, server: true, toServer);
+        }
+
+        if (client.IsDone && server.IsDone)
+        {
+            End(c, SpliceCause.Closed);
         }
     }
 
-    /// <summary>Nothing may pass while the numbers are read.</summary>
-    private void Hold(SplicedConnection c, in SpliceClosing closing)
-    {
-        kernel.Switch(c.Place, KernelState.Held);
-        c.Closing = closing with { Ticket = barrier.Ask() };
-    }
-
-    /// <summary>Two sockets at the place where the conversation rests, closed as sockets are.</summary>
-    private void TakeBack(SplicedConnection c, in SpliceClosing closing, long now)
+    /// <summary>Whether the peers have ended it. True: it is open.</summary>
+    private bool Check(SplicedConnection c, long now)
     {
         ref var k = ref kernel[c.Place];
-        bool known = (k.Client.Flags & k.Server.Flags & SideFlags.Placed) != 0;
-        bool rests = known && ((k.Client.Flags | k.Server.Flags) & (SideFlags.SaidEnd | SideFlags.SaidReset)) == 0
-            && !c.Ended.Client && !c.Ended.Server
-            && k.Client.Ack == k.Server.Sequence + k.Server.AddSequence
-                && k.Server.Ack == k.Client.Sequence + k.Client.AddSequence;
-        if (known && !rests && closing.Tries < MostTries)
+        if (c.Closing is not null)
         {
-            kernel.Switch(c.Place, KernelState.Spliced);
-            c.Closing = closing with { Ticket = null, AgainMs = now + AgainMs, Tries = closing.Tries + 1 };
+            return false;
+        }
+
+        if (k.Client.Has(SideFlags.SaidReset) || k.Server.Has(SideFlags.SaidReset))
+        {
+            // The RST was passed on, but nobody would repeat it.
+            Close(c, k.Client.Has(SideFlags.SaidReset) ? SpliceCause.ResetByClient : SpliceCause.ResetByServer, now,
+                reset: true);
+        }
+        else if ((k.Client.Flags & k.Server.Flags & SideFlags.SaidEnd) != 0)
+        {
+            Finish(c, SpliceCause.Ended, now);
+
+            // The last segments may have been lost, and be repeated.
+            bool delivered = k.Client.HasAllOf(k.Server) && k.Server.HasAllOf(k.Client);
+            if (k.Client.Has(SideFlags.OpenedAnew)
+                || now - Math.Max(c.OverSince!.Value, k.MovedAt) >= (delivered ? LingerMs : LongestLingerMs))
+            {
+                End(c, SpliceCause.Ended);
+            }
+        }
+
+        return c.IsOpen;
+    }
+
+    /// <summary>Closes it if its time is up.</summary>
+    private bool IsDue(SplicedConnection c, long now)
+    {
+        ref var k = ref kernel[c.Place];
+
+        // Both peers deny it: it ended just before its node did.
+        bool gone = (k.Client.Flags & k.Server.Flags & SideFlags.StrayReset) != 0
+            && ((k.Client.Flags | k.Server.Flags) & SideFlags.Placed) == 0 && now - c.Since >= GoneMs;
+        var cause = gone ? SpliceCause.Ended
+            : c.ClientAlive.IsDead ? SpliceCause.ResetByClient
+            : c.ServerAlive.IsDead ? SpliceCause.ResetByServer
+            : now >= c.OrphanUntil ? SpliceCause.Closed
+            : Timeouts.Of(c.Record.Terms, k, now - Math.Max(c.Since, k.MovedAt));
+        if (cause is { } end)
+        {
+            Close(c, end, now);
+        }
+
+        return cause is not null;
+    }
+
+    private void Tend(SplicedConnection c, long now)
+    {
+        ref var k = ref kernel[c.Place];
+        bool placed = (k.Client.Flags & k.Server.Flags & SideFlags.Placed) != 0;
+        bool rests = now - k.MovedAt >= RestMs;
+
+        // Each time after as long again as it has waited so far.
+        bool again = now - c.AskedAt >= Math.Max(RestMs, c.AskedAt - Math.Max(c.Since, k.MovedAt));
+        bool stuck = again && (!placed || (rests && !(k.Client.HasAllOf(k.Server) && k.Server.HasAllOf(k.Client))));
+        if (stuck)
+        {
+            // The route to a peer may have changed.
+            c.AskedAt = now;
+            (k.Server.Interface, k.Client.Interface) =
+                owner.LinksOf(c.Record) ?? new Links(k.Server.Interface, k.Client.Interface);
+        }
+
+        if (c.ClientAlive.Probes(c.Record.Terms.Client, k.Client.Packets, c.Since, now) || (stuck && !placed))
+        {
+            injector.Probe(c.Place, server: false);
+        }
+
+        if (c.ServerAlive.Probes(c.Record.Terms.Server, k.Server.Packets, c.Since, now) || (stuck && !placed))
+        {
+            injector.Probe(c.Place, server: true);
+        }
+
+        // A successor needs the numbers of a resting connection to probe it through a firewall; a busy one tells them
+        // itself. All together cost the ring at most one record a millisecond.
+        if (placed && k.MovedAt >= c.ToldAt && now - c.ToldAt >= Math.Max(rests ? RestMs : RestlessMs, _ours))
+        {
+            c.ToldAt = now;
+            owner.Protected(RecordOf(c));
+        }
+    }
+
+    private void Close(SplicedConnection c, SpliceCause cause, long now, bool reset = false)
+    {
+        if (c.Closing is not null)
+        {
             return;
         }
 
-        var record = c.Record;
-        var (client, server) = (k.Client, k.Server);
-        End(c, closing.Cause);
-        if (rests)
-        {
-            uint age = (uint)Math.Max(0, now - ((long)Math.Max(client.Last, server.Last) / 1_000_000)) + 50;
-            CloseSocket(record.Front, record.Client, client, server, record.Scales.Client, record.Scales.ForClient,
-                age);
-            CloseSocket(record.Source, record.Server, server, client, record.Scales.Server, record.Scales.ForServer,
-                age);
-        }
-        else if (known)
-        {
-            Reset(record.Front, record.Client, client.Ack, client.Sequence);
-            Reset(record.Source, record.Server, server.Ack, server.Sequence);
-        }
+        kernel.Switch(c.Place, KernelState.Closing);
+        var k = kernel[c.Place];
+        c.Closing = (new PeerClosing(k.Client, k.Server, reset, now), new PeerClosing(k.Server, k.Client, reset, now));
+        _ = _closing.Add(c);
+        Finish(c, cause, now);
     }
-
-    private static void CloseSocket(in Endpoint local, in Endpoint remote, in Side peer, in Side other, int sendScale,
-        int receiveScale, uint age)
-    {
-        bool clocks = (peer.Flags & SideFlags.HasClock) != 0;
-        int fd = TcpRestore.Open(Of(local), Of(remote), new TcpPosition(
-            peer.Ack, peer.Sequence, clocks ? other.Clock + other.AddClock + age : null, peer.Window << sendScale)
-        {
-            Mss = 1200, SendScale = sendScale, ReceiveScale = receiveScale, SelectiveAcks = true,
-        });
-        if (fd >= 0)
-        {
-            _ = DataSyscalls.close(fd);
-        }
-        else
-        {
-            Reset(local, remote, peer.Ack, peer.Sequence);
-        }
-    }
-
-    private static void Reset(in Endpoint local, in Endpoint remote, uint number, uint ack)
-    {
-        try
-        {
-            using var raw = new RawTcpSocket(local.Address.Address);
-            _ = raw.Reset((ushort)local.Port, remote.Address.Address, (ushort)remote.Port, number, ack);
-        }
-        catch (LinuxException)
-        {
-            // Whoever speaks next hears from the kernel that nobody is here.
-        }
-    }
-
-    private static IPEndPoint Of(in Endpoint e) => new(e.Address.Address, e.Port);
 
     private SplicedConnection? Find(in Flow flow) =>
         kernel.Find(flow) is { } place ? _byPlace.GetValueOrDefault(place) : null;
 
     /// <summary>That very connection, not another one from the same port.</summary>
-    private SplicedConnection? Find(in SpliceRecord record) => Find(record.FromClient) is { } c
-        && (c.Record.Source, c.Record.Server, c.Record.Numbers) == (record.Source, record.Server, record.Numbers)
+    private SplicedConnection? Find(in SpliceRecord record) => Find(record.FromServer) is { } c
+        && (c.Record.Client, c.Record.Front, c.Record.Numbers) == (record.Client, record.Front, record.Numbers)
         ? c : null;
 
-    /// <summary>Whoever offered it logs it now, and has room for another. Told once.</summary>
+    /// <summary>Its balancer has room for another. Told once.</summary>
     private void Leave(SplicedConnection c, SpliceCause cause)
     {
-        if (c.Tag is { } tag && _byTag.Remove(tag))
+        if (c.Owner is { } claim)
         {
-            ref var k = ref kernel[c.Place];
-            owner.Left(tag, c.Record,
-                new SpliceEnd(c.Taken.Client + Passed(k.Client), c.Taken.Server + Passed(k.Server), cause));
+            c.Owner = null;
+            _ = _byOwner.Remove(claim);
+            owner.Left(claim, EndOf(c, cause));
         }
+    }
+
+    /// <summary>It is logged now, so a successor must not adopt it. Its place stays for its last segments.</summary>
+    private void Finish(SplicedConnection c, SpliceCause cause, long now)
+    {
+        if (c is { IsOpen: true, IsOurs: true })
+        {
+            owner.Ended(c.Record);
+        }
+
+        c.OverSince ??= now;
+        Leave(c, cause);
     }
 
     private void End(SplicedConnection c, SpliceCause cause)
     {
-        Leave(c, cause);
+        Finish(c, cause, c.Since);
         _ = _byPlace.Remove(c.Place);
         _ = _closing.Remove(c);
         _all--;
         _ours -= c.IsOurs ? 1 : 0;
         table.Remove(c.Place, c.Record);
-        owner.Forgotten(c.Record, passedHere: c.IsOurs);
+        owner.Forgotten(c.Record);
     }
-
-    /// <summary>The end of a stream has a number too, but is no byte.</summary>
-    private static ulong Passed(in Side side) =>
-        side.Bytes - ((side.Flags & SideFlags.SaidEnd) != 0 && side.Bytes > 0 ? 1u : 0);
 }

@@ -14,21 +14,33 @@ namespace Buoy.Splice;
 /// </summary>
 internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, SpliceOffer offer, int place, long now)
 {
-    private const int FairReads = 8, SettleMs = 2, FirstTryMs = 2, LastTryMs = 5000;
+    /// <summary>
+    /// What a socket may hold unsent. A slow reader must take all that the sockets hold before it is protected.
+    /// </summary>
+    public const int MostUnsent = 1 << 15;
+
+    private const int FairReads = 8, SettleMs = 2, FirstTryMs = 2, LastTryMs = 250, UnseenMs = 2000;
     private readonly SocketEnd _client = new(offer.ClientFd), _server = new(offer.ServerFd);
     private readonly long _since = now;
     private SpliceRecord _record = offer.Record;
     private int _pause = FirstTryMs;
-    private long _ticket, _moved = now;
+    private long _ticket, _moved = now, _switched;
 
     /// <summary>Where it is.</summary>
     public PairState State { get; private set; }
 
-    /// <summary>Why the kernel can never take it.</summary>
-    public string? Refusal { get; private set; }
+    /// <summary>Why the kernel cannot take it.</summary>
+    public Unprotected Refusal { get; private set; }
 
-    /// <summary>Why it was ended from here; null: it was not.</summary>
-    public SpliceCause? EndedFor { get; private set; }
+    /// <summary>Why it is over.</summary>
+    public SpliceCause Cause { get; private set; }
+
+    /// <summary>Packets have passed the sockets by, so these cannot tell the peers of an end.</summary>
+    public bool HasSwitched => _switched != 0;
+
+    /// <summary>All bytes that were read of the client and of the server.</summary>
+    public (ulong Client, ulong Server) Bytes =>
+        (offer.Record.Bytes.Client + _client.Taken, offer.Record.Bytes.Server + _server.Taken);
 
     /// <summary>When <see cref="Turn"/> is to be called at the latest.</summary>
     public long Due { get; private set; } = now;
@@ -43,28 +55,20 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
 
     public SocketEnd Server => _server;
 
-    /// <summary>Each side's end that a socket read; the kernel's part tells of the others.</summary>
-    public (bool Client, bool Server) Ended => (_client.Ended, _server.Ended);
-
-    /// <summary>Both sides had nothing more to say: what a socket still repeated into nothing does not count.</summary>
-    public bool IsComplete => (_client.Ended || (kernel[place].Client.Flags & SideFlags.SaidEnd) != 0)
-        && (_server.Ended || (kernel[place].Server.Flags & SideFlags.SaidEnd) != 0);
-
-    /// <summary>Moves what can be moved. <see cref="State"/> is Over when the connection is.</summary>
+    /// <summary>Moves what can be moved.</summary>
     public void Pump(long now, Span<byte> buffer)
     {
         uint before = _client.Read + _server.Read, written = _client.Write + _server.Write;
         if (!Pump(_client, _server, ref kernel[place].Server, buffer)
             || !Pump(_server, _client, ref kernel[place].Client, buffer))
         {
-            // A reset of one side is one for the other.
-            _client.ResetOnClose();
-            _server.ResetOnClose();
-            State = PairState.Over;
+            End(_client.IsBroken ? SpliceCause.ResetByClient : SpliceCause.ResetByServer);
         }
-        else if (_client.Ended && _server.Ended && _client.Waiting == 0 && _server.Waiting == 0)
+
+        // The balancer knows how connections end.
+        if (!HasSwitched && (State == PairState.Over || _client.Ended || _server.Ended))
         {
-            State = PairState.Over;
+            Refuse(Unprotected.Closing);
         }
 
         if (_client.Read + _server.Read != before || _client.Write + _server.Write != written)
@@ -87,9 +91,10 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     /// <summary>The next step, if its time has come.</summary>
     public void Turn(long now, PacketBarrier barrier, Span<byte> buffer)
     {
-        if (now >= IdleAt())
+        // A hand-over may never come to its end, and the balancer's time-outs hold meanwhile.
+        if (Timeouts.Of(_record.Terms, kernel[place], now - Math.Max(_moved, kernel[place].MovedAt)) is { } idle)
         {
-            End(SpliceCause.Idle);
+            End(idle);
         }
 
         switch (State)
@@ -101,12 +106,12 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
                 Pump(now, buffer);
                 if (State == PairState.Overlap)
                 {
-                    Due = now + SettleMs;
+                    Due = now + Math.Clamp((now - _switched) / 8, SettleMs, LastTryMs);
                     if (IsDelivered())
                     {
                         kernel.Switch(place, KernelState.Spliced);
                         _ticket = barrier.Ask();
-                        State = PairState.Settling;
+                        (State, Due) = (PairState.Settling, now + LastTryMs);
                     }
                 }
 
@@ -115,81 +120,77 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
                 Settle(now);
                 break;
             case PairState.Settling:
-                Due = now + SettleMs;
+                Due = now + LastTryMs;
                 break;
         }
     }
 
     /// <summary>It is to end though both sides could go on.</summary>
-    public void End(SpliceCause cause) => (EndedFor, State) = (cause, PairState.Over);
+    public void End(SpliceCause cause) => (Cause, State) = (cause, PairState.Over);
 
-    /// <summary>The sockets are closed; whoever still has something in them is told by a reset.</summary>
+    /// <summary>It goes back to its balancer; only before the switch.</summary>
+    public void Refuse(Unprotected reason) => (Refusal, State) = (reason, PairState.Refused);
+
+    /// <summary>Closes the sockets.</summary>
     public void Close()
     {
-        _client.Close(silently: false);
-        _server.Close(silently: false);
-    }
-
-    /// <summary>A hand-over may never come to its end, and the balancer's time-outs hold meanwhile.</summary>
-    private long IdleAt()
-    {
-        long passed = (long)Math.Max(kernel[place].Client.Last, kernel[place].Server.Last) / 1_000_000;
-        return _record.IdleSeconds == 0 ? long.MaxValue : Math.Max(_moved, passed) + (_record.IdleSeconds * 1000L);
+        _client.Close(silently: HasSwitched);
+        _server.Close(silently: HasSwitched);
     }
 
     private void Learn(long now)
     {
-        Due = Math.Min(now + _pause, IdleAt());
+        Due = now + _pause;
         _pause = Math.Min(_pause * 2, LastTryMs);
-        if (!TcpNumbers.Info(_client.Fd, out var client) || !TcpNumbers.Info(_server.Fd, out var server))
+        _ = TcpNumbers.Info(_client.Fd, out var client);
+        _ = TcpNumbers.Info(_server.Fd, out var server);
+        if (HandoverRules.Obstacle(client, server, !_record.Front.Address.IsIPv4) is not Unprotected.None and var why)
         {
-            Refuse("the sockets tell nothing");
+            Refuse(why);
             return;
         }
 
-        if (_client.Ended || _server.Ended)
+        // A server answers a probe before it knows that the connection is up, so it must have said or taken something.
+        ref var k = ref kernel[place];
+        bool awake = server.BytesAcked > 1 || server.BytesReceived > 0;
+        if (!IsSeen(_client.Fd, k.Client) | !(awake && IsSeen(_server.Fd, k.Server)))
         {
-            Refuse("it is ending");
-            return;
-        }
-
-        long waiting = _client.Waiting + (long)_server.Waiting + Queues(_client.Fd) + Queues(_server.Fd);
-        var judgement = HandoverRules.Judge(client, server, waiting, now - _since);
-        if (judgement.Reason is { } reason)
-        {
-            if (judgement.IsFinal)
+            if (now - _since >= UnseenMs)
             {
-                Refuse(reason);
+                Refuse(awake ? Unprotected.Unseen : Unprotected.Silent);
             }
 
             return;
         }
 
-        if (HasSpoken(_client.Fd, ref kernel[place].Client, true)
-            && HasSpoken(_server.Fd, ref kernel[place].Server, server.BytesAcked > 1 || server.BytesReceived > 0))
+        uint clientRoom = k.Client.Window << client.SendScale, serverRoom = k.Server.Window << server.SendScale;
+        if (k.Client.Has(SideFlags.OddOptions) || k.Server.Has(SideFlags.OddOptions)
+            || HandoverRules.IsTooSmall(server, client, serverRoom))
+        {
+            Refuse(Unprotected.TcpOptions);
+        }
+        else if (k.Server.Expected != k.Client.Expected && !offer.Floating.Contains((int)k.Server.Expected))
+        {
+            // The server's packets would not follow the floating IP.
+            Refuse(Unprotected.Interface);
+        }
+        else if (now - _since >= HandoverRules.PatienceMs
+            || HandoverRules.IsGoodMoment(client, server, clientRoom, serverRoom))
         {
             Switch(client, server, now);
         }
     }
 
-    /// <summary>
-    /// Both clocks must be known, and the server must know that the connection is up: it answers a question before that
-    /// too, hence only one that has said or taken something is asked.
-    /// </summary>
-    private static bool HasSpoken(int fd, ref Side side, bool ask)
+    /// <summary>Whether both programs have seen packets of this socket. If not, it is made to exchange some.</summary>
+    private static bool IsSeen(int fd, in Side side)
     {
-        if ((Volatile.Read(ref System.Runtime.CompilerServices.Unsafe.As<SideFlags,
-            uint>(ref side.Flags)) & (uint)SideFlags.Heard) != 0)
-        {
-            return true;
-        }
-
-        if (ask)
+        bool seen = side.Has(SideFlags.Heard) && side.Has(SideFlags.Reached);
+        if (!seen)
         {
             TcpNumbers.Ask(fd);
         }
 
-        return false;
+        return seen;
     }
 
     private void Switch(in TcpInfo client, in TcpInfo server, long now)
@@ -200,7 +201,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         if (!TcpNumbers.Read(_client.Fd, out _client.Write, out _client.Read)
             || !TcpNumbers.Read(_server.Fd, out _server.Write, out _server.Read))
         {
-            Refuse("reading its numbers needs the right CAP_NET_ADMIN");
+            Refuse(Unprotected.Unseen);
             return;
         }
 
@@ -221,48 +222,66 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
                 ? new BothWays(TcpNumbers.Clock(_server.Fd) + 2 - k.Client.Clock, TcpNumbers.Clock(_client.Fd)
                     + 2 - k.Server.Clock) : default,
             Scales = new WindowScales(client.SendScale, client.ReceiveScale, server.SendScale, server.ReceiveScale),
-            Asked = new BothWays(_client.Read, _server.Read),
+            Terms = _record.Terms with { StripsEcn = ((client.Options ^ server.Options) & TcpInfo.Congestion) != 0 },
         };
         table.Fill(place, _record, offer.Links);
-        Begin(_client, ref k.Client);
-        Begin(_server, ref k.Server);
+        Begin(_client, ref k.Client, Bytes.Client, now);
+        Begin(_server, ref k.Server, Bytes.Server, now);
         kernel.Switch(place, KernelState.Overlap);
         NoteExpected();
-        State = PairState.Overlap;
-        Due = now + SettleMs;
+        (State, _switched, Due) = (PairState.Overlap, now, now);
     }
 
-    private static void Begin(SocketEnd end, ref Side side)
+    private static void Begin(SocketEnd end, ref Side side, ulong bytes, long now)
     {
+        uint unread = (uint)TcpNumbers.Unread(end.Fd);
         side.SentTo = end.SentTo;
-        side.Expected = side.Sequence = end.Read + (uint)TcpNumbers.Unread(end.Fd);
+        side.Expected = side.Sequence = end.Read + unread;
         side.Ack = side.Acked = end.Write - (uint)TcpNumbers.Unacknowledged(end.Fd);
+        (side.Bytes, side.Last) = (bytes + unread, (ulong)now * 1_000_000);
         side.Flags |= SideFlags.Placed;
     }
 
     /// <summary>Nothing is left that only the sockets know.</summary>
     private bool IsDelivered()
     {
-        return IsEmpty(_client, ref kernel[place].Client) && IsEmpty(_server, ref kernel[place].Server);
+        ref var k = ref kernel[place];
+        return Has(_client, _server, k.Client) && Has(_server, _client, k.Server);
 
-        static bool IsEmpty(SocketEnd end, ref Side side) =>
-            end.Waiting == 0 && TcpNumbers.Unread(end.Fd) == 0
-            && (TcpNumbers.Unacknowledged(end.Fd) == 0 || (int)(Volatile.Read(ref side.Acked) - end.SentTo) >= 0);
+        static bool Has(SocketEnd to, SocketEnd from, in Side side) => side.Has(SideFlags.SaidReset)
+            || (to.Waiting == 0 && TcpNumbers.Unread(from.Fd) == 0
+                && (TcpNumbers.Unacknowledged(to.Fd) == 0 || (int)(side.Acked - to.SentTo) >= 0));
     }
 
     private void Settle(long now)
     {
-        if (TcpNumbers.Unread(_client.Fd) != 0 || TcpNumbers.Unread(_server.Fd) != 0 || HasEndToRead(_client)
-            || HasEndToRead(_server))
+        ref var k = ref kernel[place];
+        if ((!k.Server.Has(SideFlags.SaidReset) && HasMore(_client))
+            || (!k.Client.Has(SideFlags.SaidReset) && HasMore(_server)))
         {
             OverlapAgain();
             Due = now;
             return;
         }
 
-        _client.Close(silently: true);
-        _server.Close(silently: true);
+        CatchUp(_client, ref k.Client);
+        CatchUp(_server, ref k.Server);
+        Close();
         State = PairState.Spliced;
+    }
+
+    /// <summary>The kernel has not counted what was on its way to a socket at the switch.</summary>
+    private static void CatchUp(SocketEnd end, ref Side side)
+    {
+        if ((int)(end.Read + (end.Ended ? 1u : 0) - side.Sequence) is > 0 and var missed)
+        {
+            (side.Sequence, side.Bytes) = (side.Sequence + (uint)missed, side.Bytes + (uint)missed);
+        }
+
+        if (end.Ended)
+        {
+            side.Flags |= SideFlags.SaidEnd;
+        }
     }
 
     /// <summary>A socket has taken something after all: it stays until that is delivered.</summary>
@@ -273,8 +292,8 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         State = PairState.Overlap;
     }
 
-    private static bool HasEndToRead(SocketEnd end) => !end.Ended && TcpNumbers.Info(end.Fd, out var info)
-        && info.PeerHasEnded;
+    private static bool HasMore(SocketEnd end) => TcpNumbers.Unread(end.Fd) != 0
+        || (!end.Ended && TcpNumbers.Info(end.Fd, out var info) && info.PeerHasEnded);
 
     private bool Pump(SocketEnd from, SocketEnd to, ref Side toSide, Span<byte> buffer)
     {
@@ -328,14 +347,6 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
 
         static uint Expected(SocketEnd end) => end.Read + (uint)TcpNumbers.Unread(end.Fd) + (end.Ended ? 1u : 0);
     }
-
-    private void Refuse(string reason)
-    {
-        Refusal = reason;
-        State = PairState.Refused;
-    }
-
-    private static long Queues(int fd) => TcpNumbers.Unread(fd) + (long)TcpNumbers.Unacknowledged(fd);
 
     private static unsafe void QuickAck(int fd)
     {

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net;
 using Buoy.Linux;
 using static Buoy.Linux.DataSyscalls;
 
@@ -9,52 +8,68 @@ namespace Buoy.Splice;
 /// Hands connections from their sockets to the kernel's part, on a thread of its own, and looks after those that are
 /// there. Until the hand-over is done it passes their bytes itself.
 /// </summary>
-public sealed unsafe class Splicer : IDisposable
+internal sealed unsafe class Splicer : IDisposable
 {
-    private const int BufferBytes = 1 << 18, MostEvents = 256, LookAroundMs = 1000, BusyMs = 5, EPOLL_CTL_MOD = 3;
+    private const int BufferBytes = 1 << 16, MostEvents = 256, LookAroundMs = 250, BusyMs = 5, EPOLL_CTL_MOD = 3;
+
+    /// <summary>How long a daemon that stops waits for hand-overs, for FINs and for late packets.</summary>
+    private const int FarewellMs = 1000;
     private const ulong Others = 1ul << 62;
-    private const ulong Wake = ulong.MaxValue, KernelSpoke = ulong.MaxValue - 1;
+    private const ulong Woken = ulong.MaxValue, KernelSpoke = ulong.MaxValue - 1;
     private readonly SpliceKernel _kernel;
     private readonly SpliceTable _table;
     private readonly ISpliceOwner _owner;
+    private readonly Action<long> _lookAround;
     private readonly ConcurrentQueue<Action> _mail = new();
     private readonly Dictionary<int, SplicedPair> _pairs = [];
     private readonly Dictionary<int, Action> _others = [];
     private readonly PriorityQueue<SplicedPair, long> _due = new();
     private readonly PacketBarrier _barrier;
+    private readonly Injector _injector;
+    private readonly Conntrack _conntrack = new();
     private readonly SplicedConnections _connections;
     private readonly byte[] _buffer = new byte[BufferBytes];
     private readonly int _poller, _wake;
     private readonly Thread _thread;
     private readonly List<WakeUp> _wakeUps = [];
     private uint _tags;
-    private long _lookedAround, _woke;
-    private volatile bool _stop;
+    private long _lookedAround, _woke, _turned;
+    private long? _stopAt;
 
-    /// <summary>Begins its thread.</summary>
-    public Splicer(SpliceKernel kernel, ISpliceOwner owner)
+    /// <param name="lookAround">Called a few times a second, on its thread.</param>
+    public Splicer(SpliceKernel kernel, ISpliceOwner owner, Action<long> lookAround)
     {
-        (_kernel, _owner, _table) = (kernel, owner, new SpliceTable(kernel));
+        (_kernel, _owner, _lookAround, _table) = (kernel, owner, lookAround, new SpliceTable(kernel));
         _poller = epoll_create1(SOCK_CLOEXEC);
         _wake = eventfd(0, SOCK_NONBLOCK | SOCK_CLOEXEC);
-        Watch(_wake, Wake, EPOLLIN, EPOLL_CTL_ADD);
+        Watch(_wake, Woken, EPOLLIN, EPOLL_CTL_ADD);
         Watch(kernel.EventsFd, KernelSpoke, EPOLLIN, EPOLL_CTL_ADD);
         _barrier = new PacketBarrier(() => Post(TurnSettling));
-        _connections = new SplicedConnections(kernel, _table, _barrier, owner);
+        _injector = new Injector(kernel);
+        _connections = new SplicedConnections(kernel, _table, _injector, owner);
+        long now = _lookedAround = MonotonicMs();
         foreach (int place in _table.Adopt())
         {
-            _connections.Add(new SplicedConnection(place, _table[place], MonotonicMs()));
+            bool closing = kernel[place].State == KernelState.Closing;
+            _connections.Add(new SplicedConnection(place, _table[place], now), now,
+                end: closing ? SpliceCause.Closed : null);
+            if (closing)
+            {
+                _conntrack.Forget(_table[place]);
+            }
         }
 
         _thread = new Thread(Run, 512 * 1024) { IsBackground = true, Name = "splicer" };
-        _thread.Start();
     }
 
     /// <summary>Those that are handed over; on its thread.</summary>
-    internal SplicedConnections Connections => _connections;
+    public SplicedConnections Connections => _connections;
 
-    /// <summary>How many have their sockets still.</summary>
-    internal int Offered => _pairs.Count;
+    /// <summary>Those that have their sockets still; on its thread.</summary>
+    public IReadOnlyCollection<SplicedPair> Offered => _pairs.Values;
+
+    /// <summary>Begins its thread.</summary>
+    public void Start() => _thread.Start();
 
     /// <summary>Calls back, on its thread, whenever there is something to read.</summary>
     internal void Watch(int fd, Action readable)
@@ -74,34 +89,27 @@ public sealed unsafe class Splicer : IDisposable
         _ = epoll_ctl(_poller, EPOLL_CTL_DEL, fd, null);
     }
 
-    /// <summary>This node has the address: the connections to it go on here.</summary>
-    public void Take(IPAddress front) => Post(() =>
+    /// <summary>Wakes connections that have come to this node; on its thread.</summary>
+    public void Wake(List<SplicedConnection> taken)
     {
-        var taken = _connections.Take(WireAddress.Of(front), MonotonicMs());
         if (taken.Count > 0)
         {
-            _wakeUps.Add(new WakeUp(_kernel, taken));
+            _wakeUps.Add(new WakeUp(_kernel, _injector, taken));
         }
-    });
+    }
 
-    /// <summary>Another node has it.</summary>
-    public void Give(IPAddress front) => Post(() => _connections.Give(WireAddress.Of(front)));
-
-    /// <summary>Nobody has it: the connections to it end.</summary>
-    public void Stop(IPAddress front) => Post(() => _connections.Stop(WireAddress.Of(front)));
-
-    /// <summary>Closes one that was offered here, at a moment when nothing moves; on its thread.</summary>
-    internal void Close(ulong tag)
+    /// <summary>Closes the connections of an address; on its thread.</summary>
+    public void Stop(WireAddress front)
     {
-        if (_pairs.Values.FirstOrDefault(p => p.Offer.Tag == tag) is { } pair)
-        {
-            pair.End(SpliceCause.Closed);
-            After(pair);
-        }
-        else
-        {
-            _connections.Close(tag, SpliceCause.Closed);
-        }
+        End(p => p.Record.Front.Address == front);
+        _connections.Stop(front, MonotonicMs());
+    }
+
+    /// <summary>Closes one for its balancer; on its thread.</summary>
+    public void Close(Claim claim)
+    {
+        End(p => p.Offer.Claim == claim);
+        _connections.Close(claim, MonotonicMs());
     }
 
     /// <summary>Does something on the splicer's thread.</summary>
@@ -115,8 +123,18 @@ public sealed unsafe class Splicer : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        Post(() => _stop = true);
+        Post(() =>
+        {
+            _stopAt = MonotonicMs() + FarewellMs;
+            foreach (var pair in _pairs.Values.Where(static p => !p.HasSwitched).ToList())
+            {
+                pair.Refuse(Unprotected.Young);
+                After(pair);
+            }
+        });
         _thread.Join();
+        _injector.Dispose();
+        _conntrack.Dispose();
         _barrier.Dispose();
         _ = close(_poller);
         _ = close(_wake);
@@ -125,7 +143,7 @@ public sealed unsafe class Splicer : IDisposable
     private void Run()
     {
         var events = stackalloc EpollEvent[MostEvents];
-        while (!_stop)
+        while (_stopAt is not { } stop || (MonotonicMs() < stop && IsNeeded()))
         {
             long now = MonotonicMs();
             long wait = _lookedAround + LookAroundMs - now;
@@ -134,7 +152,8 @@ public sealed unsafe class Splicer : IDisposable
                 wait = Math.Min(wait, next - now);
             }
 
-            wait = _wakeUps.Count > 0 ? Math.Min(wait, 1) : _connections.IsBusy ? Math.Min(wait, BusyMs) : wait;
+            wait = _wakeUps.Count > 0 ? Math.Min(wait, 1)
+                : _connections.IsBusy || _stopAt is not null ? Math.Min(wait, BusyMs) : wait;
             int n = epoll_wait(_poller, events, MostEvents, (int)Math.Max(0, wait));
             now = MonotonicMs();
             for (int i = 0; i < n; i++)
@@ -145,7 +164,7 @@ public sealed unsafe class Splicer : IDisposable
             while (_due.TryPeek(out var pair, out next) && next <= now)
             {
                 _ = _due.Dequeue();
-                if (IsHere(pair) && pair.Due <= now)
+                if (IsHere(pair) && pair.Due == next)
                 {
                     Turn(pair, now);
                 }
@@ -155,19 +174,32 @@ public sealed unsafe class Splicer : IDisposable
             {
                 _lookedAround = now;
                 _connections.LookAround(now);
+                _lookAround(now);
             }
 
-            if (_connections.IsBusy)
+            if (_connections.IsBusy && now != _turned)
             {
+                _turned = now;
                 _connections.Turn(now);
             }
 
             WakeSome(now);
         }
 
-        foreach (var pair in _pairs.Values)
+        End(static _ => true);
+        _connections.Turn(MonotonicMs());
+    }
+
+    /// <summary>Neighbours send to the former node of an address for a moment, and its TCP would reset them.</summary>
+    private bool IsNeeded() => _pairs.Count > 0 || _connections.IsBusy
+        || _connections.All.Any(c => !c.IsOurs && MonotonicMs() - _kernel[c.Place].MovedAt < LookAroundMs);
+
+    private void End(Func<SplicedPair, bool> which)
+    {
+        foreach (var pair in _pairs.Values.Where(which).ToList())
         {
-            pair.Close();
+            pair.End(SpliceCause.Closed);
+            After(pair);
         }
     }
 
@@ -180,29 +212,16 @@ public sealed unsafe class Splicer : IDisposable
         }
 
         _woke = now;
-        var first = _wakeUps[0];
-        try
-        {
-            first.Turn();
-        }
-        catch (LinuxException)
-        {
-            // Without the right to raw sockets (CAP_NET_RAW) they wake by themselves, later.
-            _wakeUps.Clear();
-            first.Dispose();
-            return;
-        }
-
-        if (first.IsDone)
+        _wakeUps[0].Turn();
+        if (_wakeUps[0].IsDone)
         {
             _wakeUps.RemoveAt(0);
-            first.Dispose();
         }
     }
 
     private void Serve(ulong key, long now)
     {
-        if (key == Wake)
+        if (key == Woken)
         {
             ulong count;
             _ = read(_wake, &count, sizeof(ulong));
@@ -224,27 +243,29 @@ public sealed unsafe class Splicer : IDisposable
         }
         else if (_pairs.TryGetValue((int)(key >> 1), out var pair) && pair.Client.Fd >= 0)
         {
+            long due = pair.Due;
             pair.Pump(now, _buffer);
-            After(pair);
+            After(pair, filed: pair.Due == due);
         }
     }
 
     /// <summary>Takes a connection over; on its thread.</summary>
     internal void Begin(in SpliceOffer offer)
     {
-        int place = _table.Learn(offer.Record, ++_tags);
+        int place = _stopAt is null ? _table.Learn(offer.Record, ++_tags) : -1;
         if (place < 0)
         {
-            _owner.Returned(offer, "there is no room for more connections");
+            _owner.Returned(offer, _stopAt is null ? Unprotected.Full : Unprotected.Young, default);
             return;
         }
 
+        (_kernel[place].Server.Interface, _kernel[place].Client.Interface) = offer.Links;
         var pair = new SplicedPair(_kernel, _table, offer, place, MonotonicMs());
         _pairs.Add(place, pair);
-        _ = pair.Client.Send(offer.ForClient.Span) && pair.Server.Send(offer.ForServer.Span);
-        Watch(pair.Client.Fd, Key(pair, 0), pair.Client.Interest(pair.Server), EPOLL_CTL_ADD);
-        Watch(pair.Server.Fd, Key(pair, 1), pair.Server.Interest(pair.Client), EPOLL_CTL_ADD);
-        _due.Enqueue(pair, pair.Due);
+        TcpNumbers.LimitUnsent(offer.ClientFd, SplicedPair.MostUnsent);
+        TcpNumbers.LimitUnsent(offer.ServerFd, SplicedPair.MostUnsent);
+        _ = pair.Client.Send(offer.ForClient.Span) & pair.Server.Send(offer.ForServer.Span);
+        After(pair);
     }
 
     private void Turn(SplicedPair pair, long now)
@@ -263,51 +284,61 @@ public sealed unsafe class Splicer : IDisposable
     }
 
     /// <summary>What follows from the state that a pair has come to.</summary>
-    private void After(SplicedPair pair)
+    /// <param name="filed">Its next turn is filed already.</param>
+    private void After(SplicedPair pair, bool filed = false)
     {
-        switch (pair.State)
+        if (pair.State is PairState.Learning or PairState.Overlap or PairState.Settling)
         {
-            case PairState.Spliced:
-                _ = _pairs.Remove(pair.Place);
-                _connections.Add(new SplicedConnection(pair.Place, pair.Record, MonotonicMs())
-                {
-                    Tag = pair.Offer.Tag, Taken = (pair.Client.Taken, pair.Server.Taken), Ended = pair.Ended,
-                });
-                _owner.Spliced(pair.Record);
-                break;
-            case PairState.Over:
-                var cause = pair.EndedFor ?? (pair.IsComplete ? SpliceCause.Ended
-                    : pair.Client.IsBroken ? SpliceCause.ResetByClient : SpliceCause.ResetByServer);
-                Forget(pair);
-                pair.Close();
-                _owner.Left(pair.Offer.Tag, pair.Record, new SpliceEnd(pair.Client.Taken, pair.Server.Taken, cause));
-                _owner.Forgotten(pair.Record, passedHere: false);
-                break;
-            case PairState.Refused:
-                Forget(pair);
-                var (client, forClient) = pair.Client.GiveAway();
-                var (server, forServer) = pair.Server.GiveAway();
-                _ = epoll_ctl(_poller, EPOLL_CTL_DEL, client, null);
-                _ = epoll_ctl(_poller, EPOLL_CTL_DEL, server, null);
-                _owner.Returned(
-                    pair.Offer with
-                    {
-                        ForClient = forClient, ForServer = forServer, Taken = (pair.Client.Taken, pair.Server.Taken),
-                    },
-                    pair.Refusal!);
-                break;
-            default:
-                Watch(pair.Client.Fd, Key(pair, 0), pair.Client.Interest(pair.Server), EPOLL_CTL_MOD);
-                Watch(pair.Server.Fd, Key(pair, 1), pair.Server.Interest(pair.Client), EPOLL_CTL_MOD);
+            Watch(pair.Client, Key(pair, 0), pair.Client.Interest(pair.Server));
+            Watch(pair.Server, Key(pair, 1), pair.Server.Interest(pair.Client));
+            if (!filed)
+            {
                 _due.Enqueue(pair, pair.Due);
-                break;
+            }
+
+            return;
         }
+
+        _ = _pairs.Remove(pair.Place);
+        if (pair.HasSwitched)
+        {
+            long now = MonotonicMs();
+            pair.Close();
+            _conntrack.Forget(pair.Record);
+            _connections.Add(new SplicedConnection(pair.Place, pair.Record, now), now, pair.Offer.Claim,
+                pair.State == PairState.Over ? pair.Cause : null);
+            return;
+        }
+
+        _table.Remove(pair.Place, pair.Record);
+        if (pair.State == PairState.Over)
+        {
+            pair.Close();
+            _owner.Left(pair.Offer.Claim, new SpliceEnd(pair.Bytes.Client, pair.Bytes.Server, pair.Cause));
+            _owner.Forgotten(pair.Record);
+            return;
+        }
+
+        var offer = pair.Offer with { Record = pair.Record with { Bytes = pair.Bytes } };
+        offer = offer with { ForClient = Release(pair.Client), ForServer = Release(pair.Server) };
+        _owner.Returned(offer, pair.Refusal, pair.Cause);
     }
 
-    private void Forget(SplicedPair pair)
+    /// <summary>The socket is the balancer's again; what waits for it.</summary>
+    private byte[] Release(SocketEnd end)
     {
-        _ = _pairs.Remove(pair.Place);
-        _table.Remove(pair.Place, pair.Record);
+        Watch(end, 0, 0);
+        return end.GiveAway();
+    }
+
+    /// <summary>Without an interest the socket leaves the poller, which would report a hang-up for ever.</summary>
+    private void Watch(SocketEnd end, ulong key, uint what)
+    {
+        if (what != end.Watched)
+        {
+            Watch(end.Fd, key, what, what == 0 ? EPOLL_CTL_DEL : end.Watched == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD);
+            end.Watched = what;
+        }
     }
 
     private bool IsHere(SplicedPair pair) => _pairs.TryGetValue(pair.Place, out var now) && now == pair;

@@ -11,7 +11,7 @@ namespace Buoy.Splice.Tests;
 /// </summary>
 public sealed partial class KernelProgramTests
 {
-    private const int GoOn = 0, Drop = 2, Redirect = 7, Place = 5;
+    private const int GoOn = -1, Drop = 2, Redirect = 7, Place = 5;
 
     private static readonly Gen<Packet> Packets =
         from six in Gen.Bool
@@ -24,11 +24,12 @@ public sealed partial class KernelProgramTests
         from clockLast in Gen.Bool
         from acks in Gen.Select(Gen.UInt, Gen.UInt).Array[0, 3]
         from payload in Gen.Byte.Array[0, 1200]
-        from hops in Gen.Int[2, 255]
+        from hops in Gen.Int[1, 255]
+        from ecn in Gen.Int[0, 3]
         select new Packet(Client(six), Front(six), 40000, 443, sequence, ack, (byte)(Packet.AckFlag | (more * 8 % 15)),
             window)
         {
-            Clock = hasClock ? clock : null, SelectiveAcks = acks, Payload = payload, Hops = hops,
+            Clock = hasClock ? clock : null, SelectiveAcks = acks, Payload = payload, Hops = hops, Ecn = ecn,
             ClockLast = clockLast && hasClock && acks.Length > 0,
         };
 
@@ -37,8 +38,12 @@ public sealed partial class KernelProgramTests
         from a in Gen.UInt
         from c in Gen.UInt
         from e in Gen.UInt
-        from shift in Gen.Int[-8, 8]
-        select new Side { AddSequence = s, AddAck = a, AddClock = c, AddEcho = e, ShiftWindow = shift, Interface = 1 };
+        from own in Gen.Int[0, 14]
+        from told in Gen.Int[0, 14]
+        select new Side
+        {
+            AddSequence = s, AddAck = a, AddClock = c, AddEcho = e, WindowScale = own, ShiftWindow = own - told,
+        };
 
     /// <summary>
     /// Whatever the packet and the constants are: every field is moved by its constant, and all sums are right.
@@ -65,7 +70,7 @@ public sealed partial class KernelProgramTests
         _ = Run(kernel, packet.ToFrame());
         _ = Run(kernel, packet.ToFrame());
         Assert.True(kernel.Next(out var what));
-        Assert.Equal(new KernelEvent(Place, 77, 0, SideFlags.SaidEnd), what);
+        Assert.Equal(new KernelEvent(Place, 77, 0, SideFlags.SaidEnd, 0), what);
         Assert.False(kernel.Next(out _));
     });
 
@@ -74,6 +79,12 @@ public sealed partial class KernelProgramTests
     {
         var packet = Plain(Packet.Syn) with { Ack = 0 };
         Splice(kernel, packet, default, KernelState.Spliced);
+
+        // While the connection is open, a SYN may be an old duplicate.
+        Assert.Equal(Drop, Run(kernel, packet.ToFrame()).Verdict);
+        Assert.True(kernel.Next(out var first));
+        Assert.Equal((SideFlags.SaidSyn, Place), (first.What, kernel.Find(FlowOf(packet))));
+        kernel[Place].Client.Flags |= SideFlags.SaidReset;
         Assert.Equal(GoOn, Run(kernel, packet.ToFrame()).Verdict);
         Assert.Null(kernel.Find(FlowOf(packet)));
         Assert.True(kernel.Next(out var what));
@@ -82,7 +93,7 @@ public sealed partial class KernelProgramTests
 
     [Theory]
     [InlineData(KernelState.Learning, GoOn)]
-    [InlineData(KernelState.Held, Drop)]
+    [InlineData(KernelState.Closing, Drop)]
     [InlineData(KernelState.Free, GoOn)]
     public void OtherStates_LeaveThePacketAsItIs(KernelState state, int verdict) => WithKernel(kernel =>
     {
@@ -102,14 +113,16 @@ public sealed partial class KernelProgramTests
     public void Overlap_Repetition_GoesToTheLocalSocket() => WithKernel(kernel =>
     {
         var packet = Plain(Packet.AckFlag | Packet.Fin) with { Sequence = 1000, Ack = 700, Payload = new byte[50] };
-        Splice(kernel, packet, new Side { Expected = 1020, SentTo = 600 }, KernelState.Overlap);
+        Splice(kernel, packet, new Side { Expected = 1020, SentTo = 600, Flags = SideFlags.Passed },
+            KernelState.Overlap);
         var (verdict, frame) = Run(kernel, packet.ToFrame());
         Assert.Equal(GoOn, verdict);
         Assert.Equal((packet with { Ack = 600, Flags = Packet.AckFlag }).ToString(), Packet.Read(frame).ToString());
     });
 
     /// <summary>
-    /// The client acknowledges what the local socket sent: only that socket hears it, at the number that it expects.
+    /// The client acknowledges what the local socket sent: that socket gets a copy at the number that it
+    /// expects, and the server hears how much room is left.
     /// </summary>
     [Fact]
     public void Overlap_AcknowledgementForTheLocalSocket_StandsWhereItIsExpected() => WithKernel(kernel =>
@@ -117,9 +130,12 @@ public sealed partial class KernelProgramTests
         var packet = Plain(Packet.AckFlag) with { Sequence = 1500, Ack = 590, Clock = (1, 2),
             SelectiveAcks = [(5, 6)] };
         Splice(kernel, packet, new Side { Expected = 1020, SentTo = 600 }, KernelState.Overlap);
-        var (verdict, frame) = Run(kernel, packet.ToFrame());
+        var (verdict, frame) = Run(kernel, packet.ToFrame(), mark: 0x5BACC000);
         Assert.Equal(GoOn, verdict);
         Assert.Equal((packet with { Sequence = 1020 }).ToString(), Packet.Read(frame).ToString());
+        (verdict, frame) = Run(kernel, packet.ToFrame());
+        Assert.Equal(Redirect, verdict);
+        Assert.Equal(Moved(packet with { Ack = 600, Window = 490 }, default).ToString(), Packet.Read(frame).ToString());
     });
 
     [Fact]
@@ -148,7 +164,7 @@ public sealed partial class KernelProgramTests
         long window = c.ShiftWindow > 0 ? (long)p.Window << c.ShiftWindow : p.Window >> -c.ShiftWindow;
         return p with
         {
-            From = Source(six), To = Server(six), FromPort = 20001, ToPort = 8443, Hops = p.Hops - 1,
+            From = Source(six), To = Server(six), FromPort = 20001, ToPort = 8443, Hops = 64,
             Sequence = p.Sequence + c.AddSequence, Ack = p.Ack + c.AddAck, Window = (ushort)Math.Min(window, 65535),
             Clock = p.Clock is { } clock ? (clock.Value + c.AddClock, clock.Echo == 0 ? 0 : clock.Echo + c.AddEcho)
                 : null,
@@ -185,7 +201,7 @@ public sealed partial class KernelProgramTests
         SpliceKernel kernel;
         try
         {
-            kernel = SpliceKernel.Open(SplicedNode.LinkOf("v0"));
+            kernel = SpliceKernel.Open([]);
         }
         catch (LinuxException e) when (e.Errno is DataSyscalls.EPERM or 38)
         {
@@ -199,7 +215,8 @@ public sealed partial class KernelProgramTests
         }
     });
 
-    private static unsafe (int Verdict, byte[] Frame) Run(SpliceKernel kernel, byte[] frame)
+    private static unsafe (int Verdict, byte[] Frame) Run(
+        SpliceKernel kernel, byte[] frame, bool leaves = false, uint mark = 0)
     {
         const int testRun = 10, size = 80;
         byte* a = stackalloc byte[size];
@@ -207,12 +224,17 @@ public sealed partial class KernelProgramTests
         byte[] changed = new byte[frame.Length + 256];
         fixed (byte* input = frame, output = changed)
         {
-            *(int*)a = kernel.Arriving;
+            *(int*)a = leaves ? kernel.Attachments.Programs.Leaving : kernel.Attachments.Programs.Arriving;
             *(int*)(a + 8) = frame.Length;
             *(int*)(a + 12) = changed.Length;
             *(void**)(a + 16) = input;
             *(void**)(a + 24) = output;
             *(int*)(a + 32) = 1;
+
+            // The beginning of struct __sk_buff: len, pkt_type, mark.
+            uint* context = stackalloc uint[] { 0, 0, mark };
+            *(int*)(a + 40) = 3 * sizeof(uint);
+            *(void**)(a + 48) = context;
             nint rc = syscall(RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? 280 : 321, testRun,
                 (nint)a, size);
             Assert.True(rc == 0, $"BPF_PROG_TEST_RUN: errno {Marshal.GetLastPInvokeError()}");

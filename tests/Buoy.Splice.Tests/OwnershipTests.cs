@@ -11,10 +11,10 @@ public sealed class OwnershipTests
     public void Takeover_OfAConnectionOlderThanItsTimeOut_BeginsTheTimeOutAnew() => Segment.Run(() =>
     {
         using var host = new SegmentHost(11);
-        using var kernel = host.Do(() => SpliceKernel.Open());
-        using var barrier = new PacketBarrier(static () => { });
-        var connections = new SplicedConnections(kernel, new SpliceTable(kernel), barrier, null!);
-        var record = Record(1) with { IdleSeconds = 20 };
+        using var kernel = host.Do(() => SpliceKernel.Open([]));
+        using var injector = new Injector(kernel);
+        var connections = new SplicedConnections(kernel, new SpliceTable(kernel), injector, new Nobody());
+        var record = Record(1) with { Terms = SpliceTerms.OfIdleSeconds(20) };
         Assert.True(connections.Put(record, default, now: 0));
         _ = connections.Take(record.Front.Address, now: 3_600_000);
         connections.LookAround(3_619_999);
@@ -77,11 +77,11 @@ public sealed class OwnershipTests
 
     /// <summary>A server that was never spoken to keeps the connection from the kernel.</summary>
     [Theory]
-    [InlineData(SpliceCause.Idle)]
+    [InlineData(SpliceCause.ClientIdle)]
     [InlineData(SpliceCause.Closed)]
     public void Connection_ThatNeverSpeaks_EndsAsAnyOther(SpliceCause cause) => Segment.Run(() =>
     {
-        using var node = new SplicedNode(11) { IdleSeconds = cause == SpliceCause.Idle ? 1u : 0 };
+        using var node = new SplicedNode(11) { IdleSeconds = cause == SpliceCause.ClientIdle ? 1u : 0 };
         using var world = new World();
         node.Take();
         using var client = world.Connect();
@@ -120,11 +120,89 @@ public sealed class OwnershipTests
         Assert.Equal(Many, ports);
     });
 
+    [Fact]
+    public void Takeover_GivesTheConnectionToTheBalancerThere_WithItsServerAndItsBytes() => Segment.Run(() =>
+    {
+        using var first = new SplicedNode(11);
+        using var second = new SplicedNode(12);
+        using var world = new World();
+        first.Take();
+        using var client = world.Talk(1)[0];
+        Until(() => first.Records.Count == 1);
+
+        // The successor never hears of these bytes, and counts them by the sequence numbers.
+        second.Keep(first.Records.Values);
+        client.Ask(1001, 30_000);
+        first.Die();
+        second.Take();
+        world.ForgetNeighbours();
+        Until(() => !second.Adopted.IsEmpty);
+        var adopted = Assert.Single(second.Adopted);
+        Assert.Equal((7ul, SplicedNode.Port), (adopted.Terms.ServerKey, adopted.Entries[1].Number));
+        client.Ask(31_001, 500);
+        second.Close(adopted.Tag);
+        client.ReadEnd();
+        Until(() => world.Served == 1 && !second.Ends.IsEmpty);
+        Assert.Equal(new SpliceEnd(31_500, 31_500, SpliceCause.Closed), second.Ends[adopted.Tag]);
+    });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void NextBalancer_AdoptsTheConnections_AlsoOfAFormerDaemon(bool daemonToo) => Segment.Run(() =>
+    {
+        using var node = new SplicedNode(11);
+        using var world = new World();
+        node.Take();
+        using var client = world.Talk(1)[0];
+        Until(() => node.Records.Count == 1);
+        node.KillBalancer();
+        if (daemonToo)
+        {
+            node.RestartDaemon();
+        }
+
+        node.StartBalancer();
+        Until(() => !node.Adopted.IsEmpty);
+        var adopted = Assert.Single(node.Adopted);
+        Assert.Equal((7ul, 1000ul, 1000ul), (adopted.Terms.ServerKey, adopted.End.FromClient, adopted.End.FromServer));
+    });
+
+    [Fact]
+    public void Address_ThatIsStopped_TellsBothEnds() => Segment.Run(() =>
+    {
+        using var node = new SplicedNode(11);
+        using var world = new World();
+        node.Take();
+        using var client = world.Talk(1)[0];
+        Until(() => node.Records.Count == 1);
+        node.Stop();
+        client.ReadEnd();
+        Until(() => world.Served == 1 && node.Records.IsEmpty);
+    });
+
     private static SpliceRecord Record(int number) => new(
         At("10.9.0.1", 40_000 + number), At(SplicedNode.Front, SplicedNode.Port),
         At(SplicedNode.Front, 10_000 + number), At(SplicedNode.Server, SplicedNode.ServerPort),
-        default, default, default, default, 0);
+        default, default, default, default, default);
 
     private static Endpoint At(string address, int port) =>
         new(WireAddress.Of(IPAddress.Parse(address)), Flow.Wire((ushort)port));
+
+    private sealed class Nobody : ISpliceOwner
+    {
+        public void Returned(in SpliceOffer offer, Unprotected reason, SpliceCause cause) { }
+
+        public void Protected(in SpliceRecord record) { }
+
+        public void Assign(SplicedConnection connection) { }
+
+        public void Left(Claim claim, in SpliceEnd end) { }
+
+        public void Ended(in SpliceRecord record) { }
+
+        public void Forgotten(in SpliceRecord record) { }
+
+        public Links? LinksOf(in SpliceRecord record) => null;
+    }
 }

@@ -9,7 +9,7 @@ namespace Buoy.Splice.Tests;
 internal sealed record Packet(IPAddress From, IPAddress To, int FromPort, int ToPort, uint Sequence, uint Ack,
     byte Flags, ushort Window)
 {
-    public const byte Fin = 1, Syn = 2, Rst = 4, AckFlag = 16;
+    public const byte Fin = 1, Syn = 2, Rst = 4, AckFlag = 16, Ece = 64, Cwr = 128;
     private const int Ethernet = 14;
 
     public (uint Value, uint Echo)? Clock { get; init; }
@@ -23,10 +23,17 @@ internal sealed record Packet(IPAddress From, IPAddress To, int FromPort, int To
 
     public int Hops { get; init; } = 64;
 
+    /// <summary>The two bits of the IP header.</summary>
+    public int Ecn { get; init; }
+
+    /// <summary>In the place of timestamps and SACK blocks.</summary>
+    public byte[]? Options { get; init; }
+
     /// <summary>The frame with right sums.</summary>
     public byte[] ToFrame()
     {
-        byte[] options = ClockLast ? [.. AckOptions(), .. ClockOptions()] : [.. ClockOptions(), .. AckOptions()];
+        byte[] options = Options
+            ?? (ClockLast ? [.. AckOptions(), .. ClockOptions()] : [.. ClockOptions(), .. AckOptions()]);
         byte[] tcp = new byte[20 + options.Length + Payload.Length];
         BinaryPrimitives.WriteUInt16BigEndian(tcp, (ushort)FromPort);
         BinaryPrimitives.WriteUInt16BigEndian(tcp.AsSpan(2), (ushort)ToPort);
@@ -44,12 +51,14 @@ internal sealed record Packet(IPAddress From, IPAddress To, int FromPort, int To
         if (from.Length == 4)
         {
             int length = 20 + tcp.Length;
-            ip = [0x45, 0, (byte)(length >> 8), (byte)length, 0, 1, 0x40, 0, (byte)Hops, 6, 0, 0, .. from, .. to];
+            ip = [0x45, (byte)Ecn, (byte)(length >> 8), (byte)length, 0, 1, 0x40, 0, (byte)Hops, 6, 0, 0, .. from,
+                .. to];
             BinaryPrimitives.WriteUInt16BigEndian(ip.AsSpan(10), Sum(ip));
         }
         else
         {
-            ip = [0x60, 0, 0, 0, (byte)(tcp.Length >> 8), (byte)tcp.Length, 6, (byte)Hops, .. from, .. to];
+            ip = [0x60, (byte)(Ecn << 4), 0, 0, (byte)(tcp.Length >> 8), (byte)tcp.Length, 6, (byte)Hops, .. from,
+                .. to];
         }
 
         return [.. new byte[12], (byte)(from.Length == 4 ? 0x08 : 0x86), (byte)(from.Length == 4 ? 0x00 : 0xDD), .. ip,
@@ -101,14 +110,14 @@ internal sealed record Packet(IPAddress From, IPAddress To, int FromPort, int To
             (ushort)(tcp[14] << 8 | tcp[15]))
         {
             Clock = clock, SelectiveAcks = [.. acks], ClockLast = clockLast, Payload = tcp[header..],
-                Hops = ip[old ? 8 : 7],
+                Hops = ip[old ? 8 : 7], Ecn = (old ? ip[1] : ip[1] >> 4) & 3,
         };
     }
 
     /// <summary>Everything as text: two packets are the same when these are.</summary>
     public override string ToString() =>
         $"{From}:{FromPort} > {To}:{ToPort} seq {Sequence} ack {Ack} flags {Flags:x} win {Window} hops {Hops} "
-        + $"clock {Clock} "
+        + $"ecn {Ecn} clock {Clock} "
         + $"sack [{string.Join(' ', SelectiveAcks)}] {Convert.ToHexString(Payload)}";
 
     private byte[] ClockOptions() => Clock is { } c ? [1, 1, 8, 10, .. Big(c.Value), .. Big(c.Echo)] : [];
@@ -122,7 +131,7 @@ internal sealed record Packet(IPAddress From, IPAddress To, int FromPort, int To
 
     private static uint U32(byte[] b, int at) => BinaryPrimitives.ReadUInt32BigEndian(b.AsSpan(at));
 
-    private static ushort Sum(byte[] bytes)
+    public static ushort Sum(byte[] bytes)
     {
         uint sum = 0;
         for (int i = 0; i < bytes.Length; i += 2)

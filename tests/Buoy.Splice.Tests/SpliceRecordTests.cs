@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using CsCheck;
 
 namespace Buoy.Splice.Tests;
@@ -16,7 +17,7 @@ public sealed class SpliceRecordTests
         {
             var scales = new WindowScales((int)(t.Item8 & 15), 7, 14, (int)(t.Item8 >> 28));
             var record = new SpliceRecord(t.Item1, t.Item2, t.Item3, t.Item4, t.Item5, t.Item6, scales, t.Item7,
-                t.Item8);
+                SpliceTerms.OfIdleSeconds(t.Item8 % 4_000_000));
             byte[] bytes = new byte[SpliceRecord.MostBytes + 1];
             int length = record.Write(bytes);
             ReadOnlySpan<byte> rest = bytes.AsSpan(0, length + 1);
@@ -26,4 +27,35 @@ public sealed class SpliceRecordTests
             rest = bytes.AsSpan(0, length - 1);
             Assert.False(SpliceRecord.Read(ref rest, out _));
         });
+
+    /// <summary>Release 6d3d760d stops at what is no record, and writes nothing behind its own.</summary>
+    [Fact]
+    public void Batch_IsReadWholeByThisRelease_AndWithOneTimeOutByTheFormer() => Gen.Bool.SelectMany(wide =>
+        Gen.Select(Ends(wide), Ends(wide), Pairs, Gen.ULong, Gen.Bool)).Array[1, 7].SampleFixed(all =>
+    {
+        SpliceRecord[] records = [.. all.Select(t => new SpliceRecord(t.Item1, t.Item2, t.Item1, t.Item2, t.Item3,
+            t.Item3, default, t.Item3, new SpliceTerms(new(0, 5, 6, 7, 8), new(1500, 9), t.Item4, 77, t.Item5))
+        {
+            Bytes = (t.Item4, 3), Ended = (t.Item5, !t.Item5),
+        })];
+        byte[] bytes = RecordBatch.Write(records, whole: true);
+        Assert.Equal(records, RecordBatch.Read(bytes));
+
+        ReadOnlySpan<byte> rest = bytes;
+        var former = new List<SpliceRecord>();
+        while (SpliceRecord.Read(ref rest, out var record))
+        {
+            former.Add(record);
+        }
+
+        Assert.Equal(
+            records.Select(r => r with { Terms = SpliceTerms.OfIdleSeconds(2), Bytes = default, Ended = default }),
+            former);
+        Assert.Equal(former, RecordBatch.Read(bytes.AsSpan(0, bytes.Length - rest.Length)));
+    });
+
+    /// <summary>A new daemon takes the maps of the former one.</summary>
+    [Fact]
+    public void Layouts_AreThoseOfTheMaps() => Assert.Equal(
+        (36, 256, 56), (Unsafe.SizeOf<Flow>(), Unsafe.SizeOf<KernelConnection>(), Unsafe.SizeOf<SpliceTerms>()));
 }

@@ -28,8 +28,7 @@ public sealed class SpliceTests
         using var second = new SplicedNode(12);
         using var world = new World();
         first.Take();
-        var clients = Enumerable.Range(0, 40).Select(i => world.Connect(six: i % 2 == 1)).ToList();
-        clients.ForEach(c => c.Ask(1, 1000));
+        var clients = world.Talk(40);
         Until(() => first.Records.Count == clients.Count);
         second.Keep(first.Records.Values);
         first.Die();
@@ -48,8 +47,7 @@ public sealed class SpliceTests
         using var node = new SplicedNode(11);
         using var world = new World();
         node.Take();
-        var clients = Enumerable.Range(0, 10).Select(i => world.Connect(six: i % 2 == 1)).ToList();
-        clients.ForEach(c => c.Ask(1, 1000));
+        var clients = world.Talk(10);
         Until(() => node.Records.Count == clients.Count);
         node.KillBalancer();
         clients.ForEach(c => c.Ask(1001, 10_000));
@@ -76,7 +74,7 @@ public sealed class SpliceTests
         client.Ask(5001, 5000);
         client.ReadEnd();
         Until(() => node.Ends.Count == 1);
-        Assert.Equal(new SpliceEnd(10_000, 10_000, SpliceCause.Idle), node.Ends[1]);
+        Assert.Equal(new SpliceEnd(10_000, 10_000, SpliceCause.ClientIdle), node.Ends[1]);
         Until(() => world.Served == 1);
     });
 

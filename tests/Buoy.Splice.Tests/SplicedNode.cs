@@ -11,7 +11,7 @@ namespace Buoy.Splice.Tests;
 /// A node of a pair: a host with the splicing service of its daemon and, once it has the address, a balancer that
 /// offers every connection as soon as the server is connected.
 /// </summary>
-internal sealed class SplicedNode : ISpliceJournal, IDisposable
+internal sealed class SplicedNode : ISpliceJournal, ISpliceNetwork, IDisposable
 {
     /// <summary>The floating address and the server behind it.</summary>
     public const string Front = "10.9.0.100", Front6 = "fd09::100", Server = "10.9.0.21", Server6 = "fd09::21";
@@ -21,12 +21,15 @@ internal sealed class SplicedNode : ISpliceJournal, IDisposable
     private readonly int _link;
     private readonly int _firstPort;
     private readonly List<Socket> _listeners = [];
+    private readonly string _folder = Directory.CreateTempSubdirectory("buoy-").FullName;
+    private readonly bool _classic;
     private SpliceService _service;
     private int _channel;
     private int _offered;
 
-    public SplicedNode(int number)
+    public SplicedNode(int number, bool classic = false)
     {
+        _classic = classic;
         _firstPort = 20000 + (number * 1000);
         _host = new SegmentHost(number);
         _link = _host.Do(() => LinkOf("eth0"));
@@ -45,7 +48,14 @@ internal sealed class SplicedNode : ISpliceJournal, IDisposable
     /// <summary>What the balancer was told, by its tag.</summary>
     public ConcurrentDictionary<ulong, SpliceEnd> Ends { get; } = new();
 
-    public ConcurrentQueue<string> Refusals { get; } = new();
+    public ConcurrentQueue<Unprotected> Refusals { get; } = new();
+
+    /// <summary>What the balancer was told to adopt.</summary>
+    public ConcurrentQueue<SpliceMessage> Adopted { get; } = new();
+
+    public ConcurrentQueue<string> Log { get; } = new();
+
+    public SegmentHost Host => _host;
 
     /// <summary>What the balancer's time-outs are.</summary>
     public uint IdleSeconds { get; init; }
@@ -76,7 +86,7 @@ internal sealed class SplicedNode : ISpliceJournal, IDisposable
     /// <summary>The daemon ends without a word, and another one is started.</summary>
     public void RestartDaemon()
     {
-        _service.Dispose();
+        StopDaemon();
         StartDaemon();
         _host.Do(() => _service.Take(IPAddress.Parse(Front)));
     }
@@ -97,6 +107,19 @@ internal sealed class SplicedNode : ISpliceJournal, IDisposable
     /// <summary>Another node says that they are over.</summary>
     public void Drop(IEnumerable<SpliceRecord> records) => _service.Drop([.. records]);
 
+    /// <summary>The address is stopped, and nobody gets it.</summary>
+    public void Stop() => _service.Stop(IPAddress.Parse(Front));
+
+    /// <summary>The daemon is stopped in order.</summary>
+    public void StopDaemon()
+    {
+        _host.Do(_service.Dispose);
+        _service = null!;
+    }
+
+    /// <summary>The balancer says something to the daemon.</summary>
+    public void Say(SpliceMessage message) => Assert.Equal(0, SpliceChannel.Send(_channel, message));
+
     /// <summary>A planned move begins: the node answers until its successor does.</summary>
     public void Give() => _service.Give(IPAddress.Parse(Front));
 
@@ -107,7 +130,12 @@ internal sealed class SplicedNode : ISpliceJournal, IDisposable
     public int Connect(SpliceFronts fronts)
     {
         _service.Use(fronts);
-        return _service.Connect();
+        int listener = BalancerSockets.Listen(_folder)!.Value;
+        _service.FindBalancers();
+        Settle();
+        int channel = ControlSocket.Accept(listener);
+        ControlSocket.Close(listener);
+        return channel;
     }
 
     /// <summary>The daemon has done all that it was told.</summary>
@@ -122,20 +150,26 @@ internal sealed class SplicedNode : ISpliceJournal, IDisposable
 
     public void Ended(in SpliceRecord record) => Records.TryRemove(record.Client.Port, out _);
 
+    public int LinkTo(IPAddress peer) => _link;
+
+    public IReadOnlyList<SpliceLink> Links() => [new(_link, "eth0", [])];
+
     public void Dispose()
     {
         _listeners.ForEach(static l => l.Dispose());
-        _service.Dispose();
+        _host.Do(() => _service?.Dispose());
         _host.Dispose();
+        Directory.Delete(_folder, recursive: true);
     }
 
     private void StartDaemon() => _service = _host.Do(() =>
-        new SpliceService(SpliceKernel.Open(_link), _ => _link, this));
+        new SpliceService(SpliceKernel.Open([_link], _classic), this, this, _folder, Log.Enqueue));
 
-    private void StartBalancer()
+    /// <summary>A balancer that listens for the floating IP's port.</summary>
+    public void StartBalancer()
     {
-        _channel = _service.Connect();
-        int channel = _channel;
+        int channel = _channel = Connect(SpliceFronts.None);
+        Say(new SpliceMessage(SpliceWord.Serving) { Entries = [new SpliceEntry(default, Port)] });
 
         // This balancer has no poller: it waits for what it is told.
         _ = DataSyscalls.fcntl(channel, DataSyscalls.F_SETFL, 0);
@@ -154,6 +188,9 @@ internal sealed class SplicedNode : ISpliceJournal, IDisposable
                 {
                     case SpliceWord.Ended:
                         Ends[message.Tag] = message.End;
+                        break;
+                    case SpliceWord.Adopt:
+                        Adopted.Enqueue(message);
                         break;
                     case SpliceWord.Returned:
                         Refusals.Enqueue(message.Reason);
@@ -179,8 +216,11 @@ internal sealed class SplicedNode : ISpliceJournal, IDisposable
                 server.Bind(new IPEndPoint(IPAddress.Parse(six ? Front6 : Front), _firstPort + tag));
                 server.Connect(new IPEndPoint(IPAddress.Parse(six ? Server6 : Server), ServerPort));
                 client.NoDelay = server.NoDelay = true;
-                Assert.True(SpliceChannel.Offer(_channel, (ulong)tag, IdleSeconds, (int)client.Handle,
-                    (int)server.Handle, [], []));
+                Say(new SpliceMessage(SpliceWord.Offer, (ulong)tag)
+                {
+                    ClientFd = (int)client.Handle, ServerFd = (int)server.Handle,
+                    Terms = SpliceTerms.OfIdleSeconds(IdleSeconds) with { ServerKey = 7, BegunAt = 1 },
+                });
             }
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)

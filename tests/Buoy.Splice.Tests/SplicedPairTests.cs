@@ -15,7 +15,8 @@ public sealed class SplicedPairTests
         using var world = new World();
         using var barrier = new PacketBarrier(static () => { });
         int link = host.Do(() => SplicedNode.LinkOf("eth0"));
-        using var kernel = host.Do(() => SpliceKernel.Open(link));
+        using var kernel = host.Do(() => SpliceKernel.Open([]));
+        Assert.Null(host.Do(() => kernel.Attachments.Attach(link)));
         host.Do(() => NetNamespace.Ip($"addr add {SplicedNode.Front}/32 dev eth0"));
         using var listener = Bound(host, SplicedNode.Port);
         listener.Listen();
@@ -26,9 +27,10 @@ public sealed class SplicedPairTests
 
         var table = new SpliceTable(kernel);
         var ends = new SpliceRecord(Of(front.RemoteEndPoint), Of(front.LocalEndPoint), Of(back.LocalEndPoint),
-            Of(back.RemoteEndPoint), default, default, default, default, 0);
+            Of(back.RemoteEndPoint), default, default, default, default, default);
         int place = table.Learn(ends, 1);
-        var offer = new SpliceOffer(GiveAway(front), GiveAway(back), ends, new Links(link, link), 1);
+        var offer = new SpliceOffer(GiveAway(front), GiveAway(back), ends, new Links(link, link), default);
+        kernel[place].Client.Interface = kernel[place].Server.Interface = link;
         var pair = new SplicedPair(kernel, table, offer, place, EventLoop.Now);
         byte[] buffer = new byte[65536];
         var asked = Task.Run(() => client.Ask(1, 100));

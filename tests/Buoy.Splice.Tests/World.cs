@@ -36,6 +36,14 @@ internal sealed class World : IDisposable
         return socket;
     }));
 
+    /// <summary>So many clients, over both protocols, each of which has exchanged 1000 bytes.</summary>
+    public List<Client> Talk(int count) => [.. Enumerable.Range(0, count).Select(i =>
+    {
+        var client = Connect(six: i % 2 == 1);
+        client.Ask(1, 1000);
+        return client;
+    })];
+
     /// <summary>As an announcement of the new holder makes them do.</summary>
     public void ForgetNeighbours()
     {

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.State;
+using Buoy.Splice;
 using static Buoy.Balancer.Engine.StreamCounters;
 using static Buoy.Linux.DataSyscalls;
 
@@ -258,6 +259,33 @@ internal sealed unsafe class Acceptor<TPoller>(
             _plane.TlsRate.Count();
         }
 
+        return Count(c);
+    }
+
+    /// <summary>A client whose connection has no socket here; null: nobody listens where it has connected.</summary>
+    public Stream* Adopt(System.Net.IPEndPoint client, System.Net.IPEndPoint front)
+    {
+        // As the kernel chooses: the address itself before a wildcard.
+        nint found = _made.Where(p => At(p) is { } at
+                && new SpliceEntry(WireAddress.Of(at.Address), at.Port).Accepts(Endpoint.Of(front)))
+            .OrderBy(p => !front.Equals(At(p))).FirstOrDefault();
+        if (found == 0)
+        {
+            return null;
+        }
+
+        var c = (Stream*)_clients.Take(LinkKind.Client);
+        c->Client.Fd = -1;
+        _ = Sockets.Write(client.Address, client.Port, &c->Address);
+        c->Entrance = &((Listener*)found)->Entrance;
+        c->Client.LastActivity = _shard.Now;
+        return Count(c);
+
+        System.Net.IPEndPoint? At(nint listener) => _config.Binds[((Listener*)listener)->Entrance.Bind].EndPoint;
+    }
+
+    private Stream* Count(Stream* c)
+    {
         Volatile.Write(ref _plane.Active(_id), _plane.Active(_id) + 1);
         Enter(c->FrontendCounters);
         Enter(c->BindCounters);

@@ -170,6 +170,8 @@ public sealed class DataPlane : IDataPlane
         {
             shard.Start();
         }
+
+        _plane.Splices?.Serve(true);
     }
 
     /// <inheritdoc/>
@@ -191,6 +193,7 @@ public sealed class DataPlane : IDataPlane
         }
 
         _stopped = true;
+        _plane.Splices?.Serve(false);
         if (!_started)
         {
             _shared.Close();

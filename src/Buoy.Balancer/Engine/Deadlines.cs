@@ -23,7 +23,7 @@ internal sealed unsafe class Deadlines
     private const int FarewellMs = 1000;
 
     /// <summary>A stream that is to be handed over was in the midst of something, ms.</summary>
-    private const int LeaveAgainMs = 20;
+    private const int LeaveAgainMs = 1000;
 
     /// <summary>Between two attempts, ms, at most the connect time-out (manual, "retries").</summary>
     private const int RetryDelay = 1000;
@@ -76,21 +76,26 @@ internal sealed unsafe class Deadlines
         int? client = _streams.Of(c)?.ClientTimeout ?? _config.Proxies[c->Frontend].Timeouts.Client;
         int? server = _config.Proxies[c->Backend].Timeouts.Server;
         due = Math.Min(due, Math.Min(After(_shard.Now, client), After(_shard.Now, server)));
-        return c->Has(StreamFlags.MayLeave)
-            ? Math.Min(due, Math.Max(_shard.Now + LeaveAgainMs, c->StateSince + SpliceDesk.WorthMs)) : due;
+        if (!c->Has(StreamFlags.MayLeave))
+        {
+            return due;
+        }
+
+        // One that could not leave so far is looked at less and less often.
+        long again = _shard.Now + Math.Min((_shard.Now - c->StateSince) / 4, LeaveAgainMs) + 1;
+        return Math.Min(due, Math.Max(again, SpliceSources.DueOf(c)));
     }
 
-    /// <summary>
-    /// How long a stream that only passes bytes may be silent, and whom that is blamed on; null: for ever.
-    /// </summary>
-    public int? SilenceOf(Stream* c, out bool server)
+    /// <summary>The time-outs of a stream that only passes bytes, for whoever goes on with it.</summary>
+    public (Splice.PeerTerms Client, Splice.PeerTerms Server) TermsOf(Stream* c)
     {
-        var backend = _config.Proxies[c->Backend].Timeouts;
-        int? tunnel = _streams.Of(c)?.TunnelTimeout ?? backend.Tunnel;
-        int? mine = tunnel ?? _streams.Of(c)?.ClientTimeout ?? _config.Proxies[c->Frontend].Timeouts.Client;
-        int? its = tunnel ?? _streams.Of(c)?.ServerTimeout ?? backend.Server;
-        server = its < mine || mine is null;
-        return server ? its : mine;
+        var (frontend, backend) = (_config.Proxies[c->Frontend].Timeouts, _config.Proxies[c->Backend].Timeouts);
+        var ruled = _streams.Of(c);
+        int? tunnel = ruled?.TunnelTimeout ?? backend.Tunnel;
+        return (Of(tunnel ?? ruled?.ClientTimeout ?? frontend.Client, frontend.ClientFin),
+            Of(tunnel ?? ruled?.ServerTimeout ?? backend.Server, backend.ServerFin));
+
+        static Splice.PeerTerms Of(int? open, int? halfClosed) => new((uint)(open ?? 0), (uint)(halfClosed ?? 0));
     }
 
     /// <summary>When the stream's patience ends, and whether the server is to blame then.</summary>

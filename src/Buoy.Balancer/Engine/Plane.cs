@@ -44,11 +44,14 @@ internal enum CommandKind
     /// <summary>The answer to that.</summary>
     Lent,
 
-    /// <summary>A stream that was handed to the kernel ended, or came back.</summary>
+    /// <summary>A stream that was handed to the kernel ended, came back, or is to be adopted.</summary>
     Spliced,
 
     /// <summary>Nobody tells any more what becomes of those.</summary>
     SpliceLost,
+
+    /// <summary>Add the unprotected streams to the payload.</summary>
+    SpliceCensus,
 }
 
 /// <summary>A question to all shards about their streams.</summary>

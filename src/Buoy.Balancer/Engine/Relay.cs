@@ -145,7 +145,10 @@ internal sealed unsafe class Relay<TPoller>(
         bool wanted = src->Mode == InMode.Raw || c->BodyOf(src).Kind == BodyKind.Close
             ? src->FullReads >= SpliceAfter
             : c->BodyOf(src).Kind == BodyKind.Length && c->BodyOf(src).Left > SpliceFrom;
-        return wanted && _wire.TakePipe(src);
+
+        // What a pipe holds cannot be handed over with the sockets.
+        return wanted && !(c->Has(StreamFlags.MayLeave) && c->Unprotected != Buoy.Splice.Unprotected.Successor
+            && _shard.Now >= SpliceSources.DueOf(c)) && _wire.TakePipe(src);
     }
 
     /// <summary>Socket to pipe; the loop sees what came of it.</summary>

@@ -123,7 +123,7 @@ internal sealed unsafe class ServerSockets(ShardContext shard, ClientDestination
     private int Open(Stream* c, int family, SocketAddressBytes* address, uint size, out bool resources)
     {
         var source = size > 0 ? SourceOf(c->Server) : null;
-        bool mayLeave = source is null && _plane.Splices is not null;
+        bool mayLeave = _plane.Splices is not null;
         for (int left = Range(source); ; left--)
         {
             resources = true;
@@ -172,8 +172,7 @@ internal sealed unsafe class ServerSockets(ShardContext shard, ClientDestination
 
             if (mayLeave)
             {
-                c->Flags = _plane.Splices!.Bind(c, fd)
-                    ? c->Flags | StreamFlags.MayLeave : c->Flags & ~StreamFlags.MayLeave;
+                _plane.Splices!.Sources.Bind(c, fd, _shard.Id, _shard.Now);
             }
 
             resources = false;
@@ -188,6 +187,7 @@ internal sealed unsafe class ServerSockets(ShardContext shard, ClientDestination
             bool next = _shard.Errno == EADDRNOTAVAIL && (left > 1 || c->Has(StreamFlags.MayLeave));
 
             // Its port is in use with this server: the kernel chooses, and the stream stays here.
+            c->Unprotected = c->Has(StreamFlags.MayLeave) ? Splice.Unprotected.Full : c->Unprotected;
             c->Flags &= ~StreamFlags.MayLeave;
             mayLeave = false;
             _ = close(fd);

@@ -431,17 +431,28 @@ internal sealed unsafe class SessionAccounting
     /// <summary>The connection to the server stands: notes its addresses where a format wants them.</summary>
     public void NoteServerEnds(Stream* c, Link* s)
     {
-        if ((Needs(c) & LogNeeds.ServerAddresses) == 0)
+        if ((Needs(c) & LogNeeds.ServerAddresses) != 0)
         {
-            return;
+            KeepServerEnds(c, Sockets.Local(s->Fd), Sockets.Remote(s->Fd));
         }
+    }
 
+    /// <summary>Another balancer has connected it, and has written the line that is due at that step.</summary>
+    public void Adopt(Stream* c, IPEndPoint source, IPEndPoint server)
+    {
+        NumberRequest(c);
+        KeepServerEnds(c, source, server);
+        c->Set(StreamFlags.Logged, _config.Proxies[c->Frontend].LogAsap || (Needs(c) & LogNeeds.AtConnect) != 0);
+    }
+
+    private void KeepServerEnds(Stream* c, IPEndPoint? source, IPEndPoint? server)
+    {
         if (_serverEnds.Length <= c->Client.Index)
         {
             Array.Resize(ref _serverEnds, Math.Max(c->Client.Index + 1, _clients.Capacity));
         }
 
-        _serverEnds[c->Client.Index] = (Sockets.Local(s->Fd), Sockets.Remote(s->Fd));
+        _serverEnds[c->Client.Index] = (source, server);
     }
 
     /// <summary>

@@ -49,11 +49,14 @@ internal sealed unsafe class SessionList(ShardContext shard, Deadlines deadlines
         ((long)(_shard.Id + 1) << ShardShift) | ((c->Client.Generation & Low24) << GenerationShift)
         | (uint)c->Client.Index;
 
+    /// <summary>The shard that has a stream of that name.</summary>
+    public static int ShardOf(long name) => (int)(name >> ShardShift) - 1;
+
     /// <summary>The stream of that name, if it is one of this shard's and still there; else null.</summary>
     public Stream* Find(long name)
     {
         int index = (int)(name & Low24);
-        if (name >> ShardShift != _shard.Id + 1 || index >= _clients.Capacity)
+        if (ShardOf(name) != _shard.Id || index >= _clients.Capacity)
         {
             return null;
         }

@@ -27,6 +27,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
     private readonly ServerChooser _chooser;
     private readonly NameQuestions _names;
     private readonly SessionList _sessions;
+    private readonly SplicedStreams<TPoller> _spliced;
     private readonly Wire<TPoller> _wire;
     private readonly ConnectionPool<TPoller> _pool;
     private readonly Acceptor<TPoller> _acceptor;
@@ -85,7 +86,8 @@ internal sealed unsafe class Shard<TPoller> : IShard
             _shard, _work, streams, accounts, _sticks, _chooser, deadlines, stage, _names, _wire, _runQueue);
         var replies = new Replies<TPoller>(_shard, _work, streams, accounts, queue, filters, stage, heads, _wire);
         var local = new LocalAnswers<TPoller>(_shard, _work, streams, accounts, deadlines, stage, _wire);
-        var spliced = new SplicedStreams<TPoller>(_shard, streams, deadlines, _sessions, _wire, destinations);
+        var spliced = _spliced = new SplicedStreams<TPoller>(_shard, streams, deadlines, _wire, destinations,
+            new AdoptedStreams<TPoller>(_shard, _acceptor, accounts, _sessions, destinations));
         var exchange = new HttpExchange<TPoller>(
             _shard, _work, streams, accounts, _sticks, pages, _wire, path, http, httpRules);
         var start = new SessionStart<TPoller>(
@@ -442,6 +444,9 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     break;
                 case CommandKind.SpliceLost:
                     _flow.EndSpliced();
+                    break;
+                case CommandKind.SpliceCensus:
+                    ((SpliceTally)m.Payload!).Add(_spliced.Census());
                     break;
                 case CommandKind.Stop:
                     _stop = true;

@@ -7,216 +7,219 @@ using static Buoy.Linux.DataSyscalls;
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// Where streams go that only pass bytes: the node's daemon has the kernel pass them on, and keeps them alive when this
-/// process, or the node, is not (<see cref="Buoy.Splice"/>). For that a server must see the address that moves with the
-/// service as its client, from a port that no other node gives away; whether a server answers to it is tried first.
-/// Shared by all shards, with a thread of its own.
+/// The balancer's end of the channel to the node's daemon, which has the kernel pass streams on and keeps them alive
+/// when this process or the node is not (<see cref="Buoy.Splice"/>). Shared by all shards, with a thread of its own.
 /// </summary>
 internal sealed unsafe class SpliceDesk : IDisposable
 {
-    /// <summary>A connection that lives shorter is not worth the hand-over, ms.</summary>
-    public const int WorthMs = 200;
-
     private const string Variable = "BUOY_SPLICE_FD";
-    private const int MostTries = 8, FirstWordMs = 250, PortWords = 65536 / 64;
+    private const int FirstWordMs = 250, IsListening = 30;
     private readonly Plane _plane;
-    private readonly int _channel;
+    private readonly int _listener;
     private readonly EventLoop _loop = new();
     private readonly Thread _thread;
-    private readonly byte[] _buffer = new byte[1 << 18];
+    private readonly byte[] _buffer = new byte[SpliceChannel.BufferBytes];
 
-    /// <summary>Ports of connections that the kernel's own TCP does not see any more.</summary>
-    private readonly ulong[] _taken = new ulong[PortWords];
-    private readonly SpliceTrials _trials;
-    private readonly SpliceOutbox _outbox;
+    /// <summary>Shards send offers themselves, and must not meet a descriptor that was closed meanwhile.</summary>
+    private readonly Lock _sending = new();
+    private int _channel = -1;
+    private SpliceOutbox? _outbox;
+    private SpliceEntry[] _binds = [];
 
-    /// <summary>Until when streams wait for the daemon to name its addresses; 0: it has.</summary>
-    private long _untoldUntil = MonotonicMs() + FirstWordMs;
-    private SpliceFronts _fronts = SpliceFronts.None;
+    /// <summary>Until when streams wait for the daemon to name its addresses; 0: it has, or there is none.</summary>
+    private long _untoldUntil;
 
-    /// <summary>
-    /// Begins anywhere: a server may still know the last connections of the balancer before this one.
-    /// </summary>
-    private uint _next = KernelRandom.UInt16();
-
-    private SpliceDesk(Plane plane, int channel)
+    private SpliceDesk(Plane plane, int listener)
     {
-        (_plane, _channel) = (plane, channel);
-        _trials = new SpliceTrials(plane.State, _loop, () => NextPort(_fronts));
-        _outbox = new SpliceOutbox(
-            channel, room => _loop.Modify(channel, PollEvents.Readable | (room ? PollEvents.Writable : 0)));
-        _loop.Add(channel, PollEvents.Readable, _ => Hear());
+        (_plane, _listener) = (plane, listener);
+        Sources = new SpliceSources(plane.State, _loop);
+        _loop.Add(listener, PollEvents.Readable, _ => Accept());
+        Accept();
+        _untoldUntil = _channel >= 0 ? MonotonicMs() + FirstWordMs : 0;
         _thread = new Thread(_loop.Run, 256 * 1024) { IsBackground = true, Name = "buoy-splice" };
         _thread.Start();
     }
 
-    /// <summary>The daemon's socket, where one started this process; null: streams stay here.</summary>
-    public static SpliceDesk? Open(Plane plane) =>
-        int.TryParse(Environment.GetEnvironmentVariable(Variable), CultureInfo.InvariantCulture, out int fd) && fd > 2
-            && plane.State.Config.Proxies.Any(static p => p is { HasBackend: true, Mode: ProxyMode.Tcp })
-            ? new SpliceDesk(plane, fd) : null;
+    /// <summary>From where streams connect to their servers.</summary>
+    public SpliceSources Sources { get; }
+
+    /// <summary>Where a daemon started this process; null: streams stay here.</summary>
+    public static SpliceDesk? Open(Plane plane)
+    {
+        if (!int.TryParse(Environment.GetEnvironmentVariable(Variable), CultureInfo.InvariantCulture, out int fd)
+            || fd <= 2)
+        {
+            return null;
+        }
+
+        // A daemon of release 6d3d760d gives a connected socket, and speaks another version.
+        if (TcpNumbers.Option(fd, SOL_SOCKET, IsListening) == 0 || ControlSocket.Adopt(fd) != 0)
+        {
+            return null;
+        }
+
+        if (plane.State.Config.Proxies.Any(static p => p is { HasBackend: true, Mode: ProxyMode.Tcp }))
+        {
+            return new SpliceDesk(plane, fd);
+        }
+
+        _ = close(fd);
+        return null;
+    }
 
     /// <summary>The stream had better connect in a moment: then it is known whether it can leave.</summary>
-    public bool IsAboutToKnow(Stream* c, long now) => IsPlain(c)
-        && (now < Volatile.Read(ref _untoldUntil) || _trials.IsPending(c->Server, now));
+    public bool IsAboutToKnow(Stream* c, long now) => SpliceSources.IsPlain(c)
+        && (now < Volatile.Read(ref _untoldUntil) || Sources.IsPending(c->Server, now));
 
-    /// <summary>
-    /// Before a stream's connect: its socket gets the address that the client came to. False: it is not one that could
-    /// leave, and its socket is as it was.
-    /// </summary>
-    public bool Bind(Stream* c, int fd)
+    /// <summary>Hands two sockets over; the caller closes its own descriptors then. False: the stream stays.</summary>
+    public bool Offer(SpliceMessage offer)
     {
-        var fronts = Volatile.Read(ref _fronts);
-        if (fronts.Addresses.Count == 0 || !IsPlain(c) || Sockets.Local(c->Client.Fd) is not { } own)
+        if (!Sources.Mark(offer.Ports.First))
         {
             return false;
         }
 
-        var front = Sockets.Unmapped(own.Address);
-        if (!_trials.Answers(c->Server, front))
+        lock (_sending)
         {
-            return false;
-        }
-
-        int one = 1;
-        _ = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(int));
-        for (int i = 0; i < MostTries; i++)
-        {
-            SocketAddressBytes address;
-            uint length = Sockets.Write(front, NextPort(fronts), &address);
-            if (bind(fd, &address, length) == 0)
+            if (_channel >= 0 && SpliceChannel.Send(_channel, offer) == 0)
             {
                 return true;
             }
         }
 
+        Sources.Free(offer.Ports.First);
         return false;
     }
 
-    /// <summary>Hands a joined pair over; its descriptors are the caller's to close then. False: it stays.</summary>
-    /// <param name="tag">Comes back with what is told of it.</param>
-    /// <param name="idleMs">How long it may be silent; null: for ever.</param>
-    public bool Offer(long tag, Link* c, Link* s, int? idleMs)
+    /// <summary>Tells the daemon something; from any thread.</summary>
+    public void Send(SpliceMessage message) => _loop.Post(() => _outbox?.Send(message));
+
+    /// <summary>This balancer adopts the connections of its ports, or it leaves them to the next one.</summary>
+    public void Serve(bool serves) => _loop.Post(() =>
     {
-        if (Sockets.Local(s->Fd) is not { } source || !Mark(source.Port))
-        {
-            return false;
-        }
-
-        var forServer = Pending(s);
-        var forClient = Pending(c);
-        if (SpliceChannel.Offer(_channel, (ulong)tag, (uint)((idleMs ?? 0) + 999) / 1000, c->Fd, s->Fd, forServer,
-            forClient))
-        {
-            return true;
-        }
-
-        Free(source.Port);
-        return false;
-    }
-
-    /// <summary>Ends one that was handed over; the daemon tells when it is done.</summary>
-    public void Close(long tag) => _loop.Post(() => _outbox.Send(new SpliceMessage(SpliceWord.Close, (ulong)tag)));
+        var config = _plane.State.Config;
+        _binds = !serves ? [] :
+        [
+            .. config.Binds.Where(static b => b.EndPoint is not null)
+                .Where(b => config.Proxies[b.Proxy] is { Disabled: false, Mode: ProxyMode.Tcp })
+                .Select(static b => new SpliceEntry(WireAddress.Of(b.EndPoint!.Address), b.EndPoint.Port)),
+        ];
+        _outbox?.Send(new SpliceMessage(SpliceWord.Serving) { Entries = _binds });
+    });
 
     /// <inheritdoc/>
     public void Dispose()
     {
+        Send(new SpliceMessage(SpliceWord.Leaving));
         _loop.Post(_loop.Stop);
         _thread.Join();
         _loop.Dispose();
         _ = close(_channel);
+        _ = close(_listener);
     }
 
-    private static bool IsPlain(Stream* c) => !c->Has(StreamFlags.Http) && !c->Client.Has(LinkFlags.Channeled);
-
-    private static ReadOnlySpan<byte> Pending(Link* c) =>
-        c->Out == null ? default : new ReadOnlySpan<byte>(BufferPool.Start(c->Out), c->OutLength);
-
-    private int NextPort(SpliceFronts fronts)
+    private void Accept()
     {
-        uint range = (uint)Math.Max(1, fronts.LastPort - fronts.FirstPort + 1);
-        for (uint i = 0; i < range; i++)
+        while (ControlSocket.Accept(_listener) is >= 0 and var fd)
         {
-            int port = fronts.FirstPort + (int)(Interlocked.Increment(ref _next) % range);
-            if ((Volatile.Read(ref _taken[port >> 6]) & (1ul << (port & 63))) == 0)
+            // The end of the former daemon may be unread.
+            Hear();
+            if (_channel >= 0)
             {
-                return port;
+                _ = close(fd);
+                continue;
             }
+
+            _outbox = new SpliceOutbox(
+                fd, room => _loop.Modify(fd, PollEvents.Readable | (room ? PollEvents.Writable : 0)));
+            _loop.Add(fd, PollEvents.Readable, _ => Hear());
+            _outbox.Send(new SpliceMessage(SpliceWord.Serving) { Entries = _binds });
+            Sources.FreeAll();
+            _channel = fd;
         }
-
-        return 0;
     }
-
-    private bool Mark(int port) =>
-        (Interlocked.Or(ref _taken[port >> 6], 1ul << (port & 63)) & (1ul << (port & 63))) == 0;
-
-    private void Free(int port) => Interlocked.And(ref _taken[port >> 6], ~(1ul << (port & 63)));
 
     private void Hear()
     {
-        _outbox.Flush();
-        while (true)
+        bool closed = false;
+        _outbox?.Flush();
+        while (_channel >= 0 && SpliceChannel.Receive(_channel, _buffer, out closed) is { } message)
         {
-            var message = SpliceChannel.Receive(_channel, _buffer, out bool closed);
-            if (message is null && !closed)
-            {
-                return;
-            }
-
-            if (message is null)
-            {
-                // Without a daemon nothing more is handed over, and nobody tells of what was.
-                _loop.Remove(_channel);
-                Use(SpliceFronts.None);
-                foreach (var mailbox in _plane.Mailboxes)
-                {
-                    mailbox.Post(new Command(CommandKind.SpliceLost));
-                }
-
-                return;
-            }
-
             switch (message.Word)
             {
                 case SpliceWord.Fronts:
-                    Use(message.Fronts);
+                    Use(message.ReadFronts());
+                    break;
+                case SpliceWord.Port when message.Flag:
+                    _ = Sources.Mark(message.Ports.First);
                     break;
                 case SpliceWord.Port:
-                    Note(message);
+                    Sources.Free(message.Ports.First);
                     break;
-                case SpliceWord.Ended or SpliceWord.Returned:
-                    if (message.Word == SpliceWord.Returned)
-                    {
-                        Free(message.Port);
-                    }
-
-                    int shard = (int)(message.Tag >> 48) - 1;
-                    if (shard >= 0 && shard < _plane.Mailboxes.Length)
-                    {
-                        _plane.Mailboxes[shard].Post(new Command(CommandKind.Spliced, Payload: message));
-                    }
-
+                case SpliceWord.Census:
+                    PostAll(new Command(CommandKind.SpliceCensus, Payload: new SpliceTally(this, _plane.State.Shards)));
+                    break;
+                case SpliceWord.Adopt or SpliceWord.Ended or SpliceWord.Returned:
+                    // Adopted streams carry no traffic here, so the first shard has them all.
+                    int shard = (message.Tag & SpliceMessage.Adopted) != 0 ? 0 : SessionList.ShardOf((long)message.Tag);
+                    _plane.Mailboxes.ElementAtOrDefault(shard)
+                        ?.Post(new Command(CommandKind.Spliced, Payload: message));
                     break;
             }
         }
+
+        if (closed)
+        {
+            Lose();
+        }
     }
 
-    private void Note(SpliceMessage message)
+    /// <summary>The streams go on in the kernel. The next daemon has them adopted again.</summary>
+    private void Lose()
     {
-        if (message.IsTaken)
+        _loop.Remove(_channel);
+        _outbox!.Dispose();
+        _outbox = null;
+        lock (_sending)
         {
-            _ = Mark(message.Port);
+            _ = close(_channel);
+            _channel = -1;
         }
-        else
-        {
-            Free(message.Port);
-        }
+
+        Use(SpliceFronts.None);
+        PostAll(new Command(CommandKind.SpliceLost));
     }
 
     private void Use(SpliceFronts fronts)
     {
-        Volatile.Write(ref _fronts, fronts);
-        _trials.Use(fronts.Addresses);
+        Sources.Use(fronts);
         Volatile.Write(ref _untoldUntil, 0);
+    }
+
+    private void PostAll(in Command command)
+    {
+        foreach (var mailbox in _plane.Mailboxes)
+        {
+            mailbox.Post(command);
+        }
+    }
+}
+
+/// <summary>Unprotected streams by address and reason. The last shard that adds its own tells the daemon.</summary>
+internal sealed class SpliceTally(SpliceDesk desk, int shards)
+{
+    private readonly List<SpliceEntry> _entries = [];
+    private int _missing = shards;
+
+    public void Add(Dictionary<(WireAddress Front, Unprotected Reason), int> counts)
+    {
+        lock (_entries)
+        {
+            _entries.AddRange(counts.Select(static c => new SpliceEntry(c.Key.Front, c.Value, (int)c.Key.Reason)));
+            if (--_missing == 0)
+            {
+                desk.Send(new SpliceMessage(SpliceWord.Census) { Entries = [.. _entries] });
+            }
+        }
     }
 }

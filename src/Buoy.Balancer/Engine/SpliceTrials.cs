@@ -20,20 +20,26 @@ internal sealed unsafe class SpliceTrials(BalancerState state, EventLoop loop, F
 
     private const int TrialMs = 1000, FirstPauseMs = 250, LongestPauseMs = 30_000;
     private readonly Verdict?[] _verdicts = new Verdict?[state.Servers.Count];
-    private IReadOnlyList<IPAddress> _fronts = [];
+    private Func<int, IPAddress, IEnumerable<IPAddress>> _fronts = static (_, _) => [];
 
     /// <summary>What is known of a server since it, or the list of addresses, has changed.</summary>
-    private sealed class Verdict(int generation, IReadOnlyList<IPAddress> fronts, IPEndPoint? at)
+    public sealed class Verdict(int generation, object source, IPAddress[] fronts, IPEndPoint? at)
     {
         /// <summary>The addresses to which it answers. Replaced whole.</summary>
         public volatile IPAddress[] Answers = [];
         public volatile bool IsPending;
 
+        /// <summary>The trial's connection: the server's TCP options and MSS. Written before the answers.</summary>
+        public TcpInfo Server;
+
         public long Since { get; } = MonotonicMs();
 
         public int Generation => generation;
 
-        public IReadOnlyList<IPAddress> Fronts => fronts;
+        /// <summary>What has named the addresses.</summary>
+        public object Source => source;
+
+        public IPAddress[] Fronts => fronts;
 
         /// <summary>Null: its streams never leave.</summary>
         public IPEndPoint? At => at;
@@ -42,8 +48,16 @@ internal sealed unsafe class SpliceTrials(BalancerState state, EventLoop loop, F
             .Except(Answers);
     }
 
-    /// <summary>These addresses are here now; on the loop.</summary>
-    public void Use(IReadOnlyList<IPAddress> fronts)
+    /// <summary>A server's address; null: it has none that is fixed.</summary>
+    public static IPEndPoint? AddressOf(ServerSlot slot) =>
+        slot is { Family: AF_INET or AF_INET6, MapPort: 0, AnyAddress: 0 }
+            ? new IPEndPoint(
+                new IPAddress(new ReadOnlySpan<byte>(slot.Address, slot.Family == AF_INET ? 4 : 16)), slot.Port)
+            : null;
+
+    /// <summary>On the loop.</summary>
+    /// <param name="fronts">By backend and server's address: the floating IPs from which it may be connected.</param>
+    public void Use(Func<int, IPAddress, IEnumerable<IPAddress>> fronts)
     {
         Volatile.Write(ref _fronts, fronts);
         for (int server = 0; server < Math.Min(_verdicts.Length, state.Config.Servers.Count); server++)
@@ -52,23 +66,29 @@ internal sealed unsafe class SpliceTrials(BalancerState state, EventLoop loop, F
         }
     }
 
-    /// <summary>The server is known to answer to the address.</summary>
-    public bool Answers(int server, IPAddress front) => Of(server).Answers.Contains(front);
-
     /// <summary>A trial is under way, and is worth waiting for.</summary>
     public bool IsPending(int server, long now) => Of(server) is { IsPending: true } v && now - v.Since < WaitMs;
 
-    private Verdict Of(int server)
+    /// <summary>What is known of a server now.</summary>
+    public Verdict Of(int server)
     {
         var old = Volatile.Read(ref _verdicts[server]);
         var fronts = Volatile.Read(ref _fronts);
         int generation = Volatile.Read(ref state.Servers[server].Generation);
-        return old?.Generation == generation && old.Fronts == fronts ? old
-            : Renew(server, old, new Verdict(generation, fronts, AddressOf(server)));
+        if (old?.Generation == generation && ReferenceEquals(old.Source, fronts))
+        {
+            return old;
+        }
+
+        var at = AddressOf(server);
+        IPAddress[] tried = at is null || IPAddress.IsLoopback(at.Address) ? []
+            : [.. fronts(state.Config.Servers[server].Proxy, at.Address)];
+        return Renew(server, old, new Verdict(generation, fronts, tried, at));
     }
 
     private Verdict Renew(int server, Verdict? old, Verdict next)
     {
+        next.Server = old?.Server ?? default;
         next.Answers = old is not null && Equals(old.At, next.At) ? [.. old.Answers.Intersect(next.Fronts)] : [];
         next.IsPending = next.Missing.Any();
         if (Interlocked.CompareExchange(ref _verdicts[server], next, old) == old && next.IsPending)
@@ -82,13 +102,9 @@ internal sealed unsafe class SpliceTrials(BalancerState state, EventLoop loop, F
     private IPEndPoint? AddressOf(int index)
     {
         var server = state.Config.Servers[index];
-        var slot = state.Servers[index];
         return state.Config.Proxies[server.Proxy] is { Mode: ProxyMode.Tcp, Source: null }
-            && server is { Source: null, Namespace: null, Socks4: null }
-            && slot is { Family: AF_INET or AF_INET6, MapPort: 0, AnyAddress: 0 }
-            ? new IPEndPoint(
-                new IPAddress(new ReadOnlySpan<byte>(slot.Address, slot.Family == AF_INET ? 4 : 16)), slot.Port)
-            : null;
+            && server is { Source: null, Namespace: null, Socks4: null, Tls.IsOn: false }
+            ? AddressOf(state.Servers[index]) : null;
     }
 
     /// <param name="pause">Until the addresses without an answer are tried again, ms.</param>
@@ -100,7 +116,12 @@ internal sealed unsafe class SpliceTrials(BalancerState state, EventLoop loop, F
         {
             Connect(front, verdict.At!, answered =>
             {
-                verdict.Answers = answered ? [.. verdict.Answers.Union([front])] : verdict.Answers;
+                if (answered is { } info)
+                {
+                    verdict.Server = info;
+                    verdict.Answers = [.. verdict.Answers.Union([front])];
+                }
+
                 verdict.IsPending &= --open > 0;
             });
         }
@@ -111,13 +132,13 @@ internal sealed unsafe class SpliceTrials(BalancerState state, EventLoop loop, F
         }
     }
 
-    private void Connect(IPAddress front, IPEndPoint to, Action<bool> done)
+    private void Connect(IPAddress front, IPEndPoint to, Action<TcpInfo?> done)
     {
         int port = nextPort();
         int fd = ControlSocket.ConnectTcp(to, null, new OwnAddress(front, port, port, null), out _);
         if (fd < 0)
         {
-            done(false);
+            done(null);
             return;
         }
 
@@ -129,8 +150,9 @@ internal sealed unsafe class SpliceTrials(BalancerState state, EventLoop loop, F
         {
             patience?.Cancel();
             loop.Remove(fd);
+            TcpInfo? info = answered && TcpNumbers.Info(fd, out var read) ? read : null;
             _ = close(fd);
-            done(answered);
+            done(info);
         }
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Buoy.Splice;
 using static Buoy.Balancer.Engine.StreamCounters;
 using static Buoy.Linux.DataSyscalls;
@@ -9,30 +10,36 @@ namespace Buoy.Balancer.Engine;
 /// is counted, limited and logged of them, until the node's daemon tells that they are over.
 /// </summary>
 internal sealed unsafe class SplicedStreams<TPoller>(
-    ShardContext shard, RuleStreams streams, Deadlines deadlines, SessionList sessions, Wire<TPoller> wire,
-    ClientDestinations destinations)
+    ShardContext shard, RuleStreams streams, Deadlines deadlines, Wire<TPoller> wire, ClientDestinations destinations,
+    AdoptedStreams<TPoller> adopted)
     where TPoller : struct, IPoller
 {
+    /// <summary>What fits into one message to the daemon, for each direction.</summary>
+    private const int MostPending = 80_000;
     private readonly ShardContext _shard = shard;
     private readonly RuleStreams _streams = streams;
     private readonly Deadlines _deadlines = deadlines;
-    private readonly SessionList _sessions = sessions;
     private readonly Wire<TPoller> _wire = wire;
     private readonly ClientDestinations _destinations = destinations;
+    private readonly AdoptedStreams<TPoller> _adopted = adopted;
+
+    /// <summary>For the census, by a stream's index: the address that its client came to.</summary>
+    private (int Generation, WireAddress Front)[] _fronts = [];
 
     /// <summary>Hands a joined stream over, if it is at rest here. False: not now.</summary>
     public bool Leave(Stream* c)
     {
         var s = c->ServerLink;
-        if (s->Has(LinkFlags.Channeled))
+        c->Unprotected = Obstacle(c, s);
+        if (c->Unprotected is Unprotected.Terminated or Unprotected.Closing)
         {
-            // TLS to the server lives in this process.
             c->Flags &= ~StreamFlags.MayLeave;
-            return false;
         }
 
-        if (!IsReady(c) || !Rests(&c->Client) || !Rests(s) || !(_wire.Settle(&c->Client) & _wire.Settle(s))
-            || !_wire.Release(&c->Client))
+        // A TLS hello is kept until the server has answered, for another server.
+        if (c->Unprotected != Unprotected.Young || _shard.Now < SpliceSources.DueOf(c)
+            || (c->HoldLength > 0 && c->BytesOut == 0) || !Rests(&c->Client) || !Rests(s)
+            || !(_wire.Settle(&c->Client) & _wire.Settle(s)) || !_wire.Release(&c->Client))
         {
             return false;
         }
@@ -43,7 +50,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
             return false;
         }
 
-        if (!_shard.Plane.Splices!.Offer(_sessions.NameOf(c), &c->Client, s, _deadlines.SilenceOf(c, out _)))
+        if (!_shard.Plane.Splices!.Offer(OfferOf(c, s)))
         {
             _ = _wire.Watch(&c->Client);
             _ = _wire.Watch(s);
@@ -61,7 +68,39 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     }
 
     /// <summary>Ends one there; what became of it is told as of any other.</summary>
-    public void Close(Stream* c) => _shard.Plane.Splices!.Close(_sessions.NameOf(c));
+    public void Close(Stream* c) => _shard.Plane.Splices!.Send(new SpliceMessage(SpliceWord.Close, _adopted.TagOf(c)));
+
+    /// <inheritdoc cref="AdoptedStreams{TPoller}.Forget"/>
+    public void Forget() => _adopted.Forget();
+
+    /// <summary>The streams that would end with this node, by their address and the reason.</summary>
+    public Dictionary<(WireAddress, Unprotected), int> Census()
+    {
+        var counts = new Dictionary<(WireAddress, Unprotected), int>();
+        for (int i = 0; i < _shard.Clients.Capacity; i++)
+        {
+            var c = (Stream*)_shard.Clients[i];
+            if (c->Client.Kind != LinkKind.Client || c->Client.Has(LinkFlags.Dead | LinkFlags.InEnd)
+                || c->State == StreamState.Spliced || c->Unprotected == Unprotected.None)
+            {
+                continue;
+            }
+
+            if (_fronts.Length <= i)
+            {
+                Array.Resize(ref _fronts, _shard.Clients.Capacity);
+            }
+
+            if (_fronts[i].Generation != c->Client.Generation)
+            {
+                _fronts[i] = (c->Client.Generation, SpliceSources.FrontOf(c));
+            }
+
+            CollectionsMarshal.GetValueRefOrAddDefault(counts, (_fronts[i].Front, c->Unprotected), out _)++;
+        }
+
+        return counts;
+    }
 
     /// <summary>
     /// The daemon tells what became of a stream. It is null where that left meanwhile; the outcome is null where it
@@ -70,7 +109,13 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     public Stream* Told(SpliceMessage m, out Outcome? next)
     {
         next = null;
-        var c = _sessions.Find((long)m.Tag);
+        if (m.Word == SpliceWord.Adopt)
+        {
+            _adopted.Adopt(m);
+            return null;
+        }
+
+        var c = _adopted.Take(m.Tag);
         if (c == null || c->State != StreamState.Spliced)
         {
             if (m.Word == SpliceWord.Returned)
@@ -83,14 +128,8 @@ internal sealed unsafe class SplicedStreams<TPoller>(
         }
 
         c->Client.LastActivity = _shard.Now;
-        CountIn(c, (nint)m.End.FromClient);
-        CountOut(c, (nint)m.End.FromServer);
-        if (m.Word == SpliceWord.Returned)
-        {
-            next = TakeBack(c, m);
-            return c;
-        }
-
+        CountIn(c, (nint)Math.Max(0, (long)m.End.FromClient - c->BytesIn));
+        CountOut(c, (nint)Math.Max(0, (long)m.End.FromServer - c->BytesOut));
         switch (m.End.Cause)
         {
             case SpliceCause.ResetByClient:
@@ -99,8 +138,12 @@ internal sealed unsafe class SplicedStreams<TPoller>(
             case SpliceCause.ResetByServer:
                 Blame(null, c);
                 break;
+            case SpliceCause.Moved:
+                c->Flags |= StreamFlags.Logged;
+                break;
         }
 
+        next = m is { Word: SpliceWord.Returned, ClientFd: >= 0 } ? TakeBack(c, m) : null;
         return c;
     }
 
@@ -114,7 +157,8 @@ internal sealed unsafe class SplicedStreams<TPoller>(
         c->ServerLink = s;
         c->Client.Fd = m.ClientFd;
         c->Client.Flags = (c->Client.Flags & ~LinkFlags.ReadReady) | LinkFlags.WriteReady;
-        c->Flags &= ~StreamFlags.MayLeave;
+        c->Unprotected = m.Reason;
+        c->Set(StreamFlags.MayLeave, m.Reason == Unprotected.Young);
         c->State = StreamState.Joined;
         bool lives = _wire.Watch(&c->Client) && _wire.Watch(s);
         fixed (byte* forServer = m.ForServer, forClient = m.ForClient)
@@ -128,16 +172,46 @@ internal sealed unsafe class SplicedStreams<TPoller>(
             return Outcome.Fail(0, 'R', 'D');
         }
 
+        if (c->EndCause is (byte)'K' or (byte)'D')
+        {
+            // It was to be closed, and came back before the daemon heard that.
+            return Outcome.Fail(0, (char)c->EndCause, '-');
+        }
+
         _deadlines.Arm(c);
         return Next.Wait;
     }
 
-    /// <summary>Worth it, and nothing looks at its bytes any more.</summary>
-    private bool IsReady(Stream* c) => _shard.Now - c->StateSince >= SpliceDesk.WorthMs
-        && _streams.Of(c)?.Filter is null;
+    /// <summary>What keeps it here; <see cref="Unprotected.Young"/>: nothing but time.</summary>
+    private Unprotected Obstacle(Stream* c, Link* s)
+    {
+        const LinkFlags ends = LinkFlags.InEnd | LinkFlags.OutEnd | LinkFlags.Error | LinkFlags.ReadHangUp;
+        var both = c->Client.Flags | s->Flags;
+        return (both & (LinkFlags.Channeled | LinkFlags.Filtered)) != 0 || _streams.Of(c)?.Filter is not null
+            ? Unprotected.Terminated
+            : (both & ends) != 0 ? Unprotected.Closing
+            : c->BytesIn + c->BytesOut == 0 ? Unprotected.Silent
+            : _shard.Plane.Splices!.Sources.IsPaused ? Unprotected.Successor : Unprotected.Young;
+    }
+
+    private SpliceMessage OfferOf(Stream* c, Link* s)
+    {
+        var (client, server) = _deadlines.TermsOf(c);
+        long begun = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - (_shard.Now - c->Begin);
+        ulong key = AdoptedStreams<TPoller>.KeyOf(_shard.Config, _shard.Config.Servers[c->Server]);
+        return new SpliceMessage(SpliceWord.Offer, _adopted.TagOf(c))
+        {
+            ClientFd = c->Client.Fd, ServerFd = s->Fd, Ports = (Sockets.Local(s->Fd)?.Port ?? 0, 0),
+            ForServer = Pending(s), ForClient = Pending(&c->Client),
+            Terms = new SpliceTerms(client, server, key, begun),
+            End = new SpliceEnd((ulong)c->BytesIn, (ulong)c->BytesOut, default),
+        };
+    }
+
+    private static byte[] Pending(Link* l) =>
+        l->Out == null ? [] : new ReadOnlySpan<byte>(BufferPool.Start(l->Out), l->OutLength).ToArray();
 
     /// <summary>Nothing of it is on its way here but what a buffer holds.</summary>
-    private static bool Rests(Link* l) => l->Mode == InMode.Raw && l->Parcel == 0 && l->PipeBytes == 0
-        && l->InLength == 0
-        && !l->Has(LinkFlags.InEnd | LinkFlags.OutEnd | LinkFlags.Error | LinkFlags.ReadHangUp | LinkFlags.Filtered);
+    private static bool Rests(Link* l) =>
+        l->Mode == InMode.Raw && l->Parcel == 0 && l->PipeBytes == 0 && l->InLength == 0 && l->OutLength <= MostPending;
 }

@@ -121,6 +121,12 @@ internal enum StreamFlags : uint
     /// them, and nobody else gets them.
     /// </summary>
     Authenticates = 0x400000,
+
+    /// <summary>Its frontend is not busy, so it is handed to the kernel as soon as it can be.</summary>
+    LeavesAtOnce = 0x800000,
+
+    /// <summary>The bits of <see cref="Stream.Unprotected"/>.</summary>
+    Reason = 0x1F000000,
 }
 
 /// <summary>What the connections of one listener have in common: in memory once, and as long as their shard.</summary>
@@ -212,6 +218,13 @@ internal unsafe struct Stream
     {
         readonly get => (StreamFlags)Client.OwnerFlags;
         set => Client.OwnerFlags = (uint)value;
+    }
+
+    /// <summary>Why it would end with this node; none for those that are not in TCP mode.</summary>
+    public Splice.Unprotected Unprotected
+    {
+        readonly get => (Splice.Unprotected)((uint)(Flags & StreamFlags.Reason) >> 24);
+        set => Flags = (Flags & ~StreamFlags.Reason) | (StreamFlags)((uint)value << 24);
     }
 
     /// <summary>The server that was chosen, by its index in the configuration; -1 = none yet.</summary>

@@ -656,10 +656,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             return;
         }
 
-        if (message.End.Cause == Buoy.Splice.SpliceCause.Idle)
+        if (message.End.Cause is Buoy.Splice.SpliceCause.ClientIdle or Buoy.Splice.SpliceCause.ServerIdle)
         {
-            _ = _deadlines.SilenceOf(c, out bool server);
-            Follow(c, _exchange.TimedOut(c, server));
+            Follow(c, _exchange.TimedOut(c, message.End.Cause == Buoy.Splice.SpliceCause.ServerIdle));
         }
         else if (next is { } goesOn)
         {
@@ -671,14 +670,16 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         }
     }
 
-    /// <summary>The daemon is gone. Its streams go on in the kernel, and nobody will tell when they end.</summary>
+    /// <summary>The daemon is gone. Its streams go on in the kernel, and whoever adopts them logs them.</summary>
     public void EndSpliced()
     {
+        _spliced.Forget();
         for (int i = 0; i < _clients.Capacity; i++)
         {
             var c = (Stream*)_clients[i];
             if (c->Client.Kind == LinkKind.Client && !c->Client.Has(LinkFlags.Dead) && c->State == StreamState.Spliced)
             {
+                c->Flags |= StreamFlags.Logged;
                 EndStream(c);
             }
         }

@@ -6,47 +6,82 @@ using Buoy.Splice;
 namespace Buoy.Cluster.Host;
 
 /// <summary>This node's interfaces and routes, as <see cref="SpliceService"/> needs them.</summary>
-internal sealed class SpliceNetwork
+internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
 {
+    /// <summary>How long an answer of the kernel is used, and how many are kept.</summary>
+    private const int HoldMs = 1000, Most = 4096;
+    private const int Ethernet = 1;
+    private readonly Dictionary<IPAddress, int> _known = [];
+    private HashSet<int> _ethernet = [];
+    private long _since;
+
     /// <summary>Loads the BPF programs. Throws <see cref="LinuxException"/> where this node cannot splice.</summary>
-    public static SpliceService Open(ISpliceJournal journal, string folder, Action<string> log)
-    {
-        using var stack = new NetworkStack();
-        int[] links = [.. stack.Links().Where(static l => l.HardwareType == 1).Select(static l => l.Index)];
-        return new SpliceService(SpliceKernel.Open(links), new Routes().LinkTo, journal);
-    }
+    public static SpliceService Open(ISpliceJournal journal, string folder, Action<string> log) =>
+        new(SpliceKernel.Open(AllLinks()), new SpliceNetwork(new NetworkStack()), journal, folder, log);
 
     /// <summary>A former daemon left its programs attached. Their connections need a service, even when off.</summary>
-    public static bool IsLeft() => false;
+    public static bool IsLeft()
+    {
+        try
+        {
+            return SpliceKernel.IsLeft(AllLinks());
+        }
+        catch (LinuxException)
+        {
+            // Then no former daemon could attach them either.
+            return false;
+        }
+    }
 
     /// <summary>
     /// The socket for a balancer that is about to start. A service that is opened later finds it in the folder.
     /// </summary>
-    public static int? SocketForBalancer(SpliceService? service, string folder) => service?.Connect();
-
-    /// <summary>The kernel's routes, asked on the splicer's thread; one answer holds for a while.</summary>
-    private sealed class Routes
+    public static int? SocketForBalancer(SpliceService? service, string folder)
     {
-        private const int HoldMs = 1000, Most = 4096;
-        private readonly Dictionary<IPAddress, int> _known = [];
-        private NetworkStack? _stack;
-        private long _since;
-
-        public int LinkTo(IPAddress address)
+        if (service is null)
         {
-            if (EventLoop.Now - _since > HoldMs || _known.Count > Most)
-            {
-                _known.Clear();
-                _since = EventLoop.Now;
-            }
-
-            if (!_known.TryGetValue(address, out int link))
-            {
-                _stack ??= new NetworkStack();
-                _known[address] = link = _stack.RouteTo(address)?.Interface ?? 0;
-            }
-
-            return link;
+            // Only to remove the sockets of balancers that have ended.
+            BalancerSockets.Connect(folder, static _ => false).ForEach(static b => ControlSocket.Close(b.Fd));
         }
+
+        int? listener = BalancerSockets.Listen(folder);
+        service?.FindBalancers();
+        return listener;
+    }
+
+    /// <inheritdoc/>
+    public int LinkTo(IPAddress peer)
+    {
+        if (EventLoop.Now - _since > HoldMs || _known.Count > Most)
+        {
+            _known.Clear();
+            _since = EventLoop.Now;
+        }
+
+        if (!_known.TryGetValue(peer, out int link))
+        {
+            _known[peer] = link = stack.RouteTo(peer)?.Interface ?? 0;
+        }
+
+        return _ethernet.Contains(link) ? link : 0;
+    }
+
+    /// <inheritdoc/>
+    public IReadOnlyList<SpliceLink> Links()
+    {
+        var links = stack.Links().Where(static l => l.HardwareType == Ethernet).ToList();
+        _ethernet = [.. links.Select(static l => l.Index)];
+
+        // Ports of bonds and bridges, and most containers' interfaces, have at most a link-local address.
+        var addresses = stack.Addresses().Where(static a => !a.Address.IsIPv6LinkLocal)
+            .ToLookup(static a => a.Interface, static a => a.Address);
+        return [.. links.Where(l => addresses.Contains(l.Index))
+            .Select(l => new SpliceLink(l.Index, l.Name, [.. addresses[l.Index]]))];
+    }
+
+    private static int[] AllLinks()
+    {
+        using var own = new NetworkStack();
+        return [.. own.Links().Where(static l => l.HardwareType == Ethernet).Select(static l => l.Index)];
     }
 }

@@ -19,12 +19,7 @@ internal sealed class SpliceReplication(
     /// <summary>A member's records.</summary>
     public static void Receive(SpliceService service, byte kind, ReadOnlySpan<byte> rest)
     {
-        var records = new List<SpliceRecord>();
-        while (SpliceRecord.Read(ref rest, out var record))
-        {
-            records.Add(record);
-        }
-
+        var records = RecordBatch.Read(rest);
         switch (kind)
         {
             case Begin:
@@ -112,28 +107,13 @@ internal sealed class SpliceReplication(
             return;
         }
 
-        byte[] buffer = new byte[MessageBytes];
-        int length = 0;
-        byte kind = 0;
-        foreach (var (what, record) in news)
+        // A connection's end never comes before its record, so all records may go first.
+        foreach (var kind in news.GroupBy(static n => n.What, static n => n.Record).OrderBy(static k => k.Key))
         {
-            if (length > 0 && (what != kind || length + SpliceRecord.MostBytes > buffer.Length))
+            foreach (var batch in kind.Chunk(MessageBytes / RecordBatch.MostBytes))
             {
-                _waiting.Enqueue(buffer[..length]);
-                length = 0;
+                _waiting.Enqueue([SpliceHost.Mark, kind.Key, .. RecordBatch.Write(batch, whole: kind.Key == Begin)]);
             }
-
-            if (length == 0)
-            {
-                (buffer[0], buffer[1], kind, length) = (SpliceHost.Mark, what, what, 2);
-            }
-
-            length += record.Write(buffer.AsSpan(length));
-        }
-
-        if (length > 0)
-        {
-            _waiting.Enqueue(buffer[..length]);
         }
 
         Send();

@@ -3,4 +3,5 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 out="${1:-splice.bpf.o}"
-"${CLANG:-clang-14}" -O2 -target bpf -mcpu=v2 -Wall -Werror -I"/usr/include/$(uname -m)-linux-gnu" -fno-ident -c splice.bpf.c -o "$out"
+"${CLANG:-clang-14}" -O2 -target bpf -mcpu=v2 -Wall -Werror -I"/usr/include/$(uname -m)-linux-gnu" -fno-ident \
+    -fno-strict-aliasing -c splice.bpf.c -o "$out"

@@ -1,0 +1,113 @@
+using System.Net;
+using System.Text;
+using Buoy.Balancer.Configuration;
+using Buoy.Splice;
+using static Buoy.Balancer.Engine.StreamCounters;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// Protected connections that another balancer has accepted: on another node, or before a reload or a crash. They
+/// become streams without sockets here, so that they are counted, limited, closed and logged as any other.
+/// </summary>
+internal sealed unsafe class AdoptedStreams<TPoller>(
+    ShardContext shard, Acceptor<TPoller> acceptor, SessionAccounting accounts, SessionList sessions,
+    ClientDestinations destinations)
+    where TPoller : struct, IPoller
+{
+    private readonly Dictionary<ulong, long> _names = [];
+    private readonly Dictionary<long, ulong> _tags = [];
+    private readonly Dictionary<ulong, ServerConfig> _servers = [];
+    private int _listed = -1;
+
+    /// <summary>The same for the same names in every process and release (FNV-1a).</summary>
+    public static ulong KeyOf(BalancerConfig config, ServerConfig server) =>
+        Encoding.UTF8.GetBytes($"{config.Proxies[server.Proxy].Name}/{server.Name}")
+            .Aggregate(0xCBF29CE484222325ul, static (hash, b) => (hash ^ b) * 0x100000001B3);
+
+    /// <summary>What the daemon calls a stream.</summary>
+    public ulong TagOf(Stream* c) => _tags.GetValueOrDefault(sessions.NameOf(c), (ulong)sessions.NameOf(c));
+
+    /// <summary>The stream of a tag, for the last time; null: it is gone.</summary>
+    public Stream* Take(ulong tag)
+    {
+        if ((tag & SpliceMessage.Adopted) == 0)
+        {
+            return sessions.Find((long)tag);
+        }
+
+        return _names.Remove(tag, out long name) && _tags.Remove(name) ? sessions.Find(name) : null;
+    }
+
+    /// <summary>The daemon is gone, and its tags with it.</summary>
+    public void Forget()
+    {
+        _names.Clear();
+        _tags.Clear();
+    }
+
+    /// <summary>Makes a stream of it. A server that this configuration does not have stays unnamed.</summary>
+    public void Adopt(SpliceMessage m)
+    {
+        if (m.Entries.Select(static e => new IPEndPoint(e.Address.Address, e.Number)).ToArray()
+            is not [var client, var front, var source, var to])
+        {
+            return;
+        }
+
+        var c = acceptor.Adopt(client, front);
+        if (c == null)
+        {
+            return;
+        }
+
+        SocketAddressBytes local = default;
+        _ = Sockets.Write(front.Address, front.Port, &local);
+        destinations.Keep(c, local);
+        long age = m.Terms.BegunAt > 0 ? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - m.Terms.BegunAt : 0;
+
+        // It may be older than this machine's clock, and a time that is not above 0 means "not yet".
+        c->Begin = c->IdleFrom = shard.Now - Math.Max(0, age);
+        c->RequestAt = c->QueueAt = c->ConnectAt = Math.Max(1, c->Begin);
+        c->State = StreamState.Spliced;
+        c->Flags |= StreamFlags.InTransaction;
+        if (ServerOf(m.Terms.ServerKey, to, shard.Config.Proxies[c->Frontend]) is { } server)
+        {
+            accounts.EnterBackend(c, server.Proxy);
+            c->Server = server.Index;
+            c->ServerCounters = shard.Counters.Block(shard.Id, shard.Counters.Server(server.Index));
+            Arrive(c);
+            Settle(c, shard.Now);
+            shard.Plane.AddConnection(server.Index);
+            c->Flags |= StreamFlags.HoldsServer;
+        }
+
+        // The log has all its bytes, the counters only those from here on.
+        (c->BytesIn, c->BytesOut) = ((long)m.End.FromClient, (long)m.End.FromServer);
+        accounts.Adopt(c, source, to);
+        _names[m.Tag] = sessions.NameOf(c);
+        _tags[sessions.NameOf(c)] = m.Tag;
+    }
+
+    private ServerConfig? ServerOf(ulong key, IPEndPoint at, ProxyConfig frontend)
+    {
+        var config = shard.Config;
+        var all = config.Proxies.Where(static p => p is { HasBackend: true, Mode: ProxyMode.Tcp })
+            .SelectMany(static p => p.Servers);
+        int version = config.Proxies.Sum(static p => p.Servers.Version);
+        if (_listed != version)
+        {
+            _listed = version;
+            _servers.Clear();
+            foreach (var server in all)
+            {
+                _servers[KeyOf(config, server)] = server;
+            }
+        }
+
+        // Renamed, or handed over by a release that names no server.
+        return _servers.GetValueOrDefault(key)
+            ?? all.Where(s => at.Equals(SpliceTrials.AddressOf(shard.Servers[s.Index])))
+                .OrderBy(s => s.Proxy != (frontend.DefaultBackend ?? frontend.Index)).FirstOrDefault();
+    }
+}

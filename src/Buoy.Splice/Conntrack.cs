@@ -1,0 +1,53 @@
+using Buoy.Linux;
+
+namespace Buoy.Splice;
+
+/// <summary>
+/// Connection tracking sees a spliced connection's handshakes and never its end. Its two entries would stay for five
+/// days, and a full table refuses every new connection of the node.
+/// </summary>
+internal sealed class Conntrack : IDisposable
+{
+    private const ushort Delete = 0x102, Acknowledge = 4, Nested = 0x8000;
+    private const ushort Original = 1, Addresses = 1, Protocol = 2, Number = 1, FromPort = 2, ToPort = 3;
+    private NetlinkSocket? _socket;
+
+    /// <summary>Deletes both entries, where the kernel tracks connections.</summary>
+    public void Forget(in SpliceRecord record)
+    {
+        // A request would load the modules on a node that has no use for them.
+        if (_socket is null && !File.Exists("/proc/sys/net/netfilter/nf_conntrack_count"))
+        {
+            return;
+        }
+
+        try
+        {
+            _socket ??= NetlinkSocket.OpenNetfilter();
+            _ = Request(record.Client, record.Front).Ask(_socket);
+            _ = Request(record.Source, record.Server).Ask(_socket);
+        }
+        catch (LinuxException)
+        {
+            // No netlink for netfilter: nothing can be deleted.
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _socket?.Dispose();
+
+    private static NetlinkRequest Request(in Endpoint from, in Endpoint to)
+    {
+        bool v4 = from.Address.IsIPv4;
+        var r = new NetlinkRequest(
+            Delete, Acknowledge, [(byte)(v4 ? DataSyscalls.AF_INET : DataSyscalls.AF_INET6), 0, 0, 0]);
+        int tuple = r.Open(Original | Nested), part = r.Open(Addresses | Nested);
+        r.Value((ushort)(v4 ? 1 : 3), from.Address.Address.GetAddressBytes())
+            .Value((ushort)(v4 ? 2 : 4), to.Address.Address.GetAddressBytes()).Close(part);
+        part = r.Open(Protocol | Nested);
+        r.Value(Number, [DataSyscalls.IPPROTO_TCP]).Value(FromPort, BitConverter.GetBytes(from.PortWire))
+            .Value(ToPort, BitConverter.GetBytes(to.PortWire)).Close(part);
+        r.Close(tuple);
+        return r;
+    }
+}

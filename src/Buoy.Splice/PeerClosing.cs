@@ -1,0 +1,73 @@
+namespace Buoy.Splice;
+
+/// <summary>
+/// Ends a spliced connection towards one peer, as a closed socket would: with a FIN that is repeated until it is
+/// acknowledged, or with a RST where bytes were lost or more come. Nothing passes between the peers any more. Pure.
+/// </summary>
+/// <param name="peerThen">The peer at the moment when nothing passed any more.</param>
+/// <param name="otherThen">The other peer at that moment.</param>
+/// <param name="reset">It is to get a RST in any case.</param>
+internal sealed class PeerClosing(Side peerThen, Side otherThen, bool reset, long since)
+{
+    /// <summary>How long a peer is waited for in all, ms.</summary>
+    public const int PatienceMs = 3000;
+
+    private const int AgainMs = 200, InFlightMs = 1000, Resets = 3;
+    private bool _reset = reset, _answeredFin;
+    private uint? _finAt;
+    private int _resets;
+    private long _next;
+
+    /// <summary>There is nothing more to say to it.</summary>
+    public bool IsDone { get; private set; }
+
+    /// <summary>What is to be sent now; null: nothing.</summary>
+    public TcpSegment? Step(in Side peer, in Side other, long now)
+    {
+        IsDone |= peer.Has(SideFlags.SaidReset | SideFlags.OpenedAnew) || _resets == Resets;
+        if (IsDone)
+        {
+            return null;
+        }
+
+        bool placed = peer.Has(SideFlags.Placed);
+        bool hasAll = placed && (!otherThen.Has(SideFlags.Placed) || peer.HasAllOf(otherThen));
+        bool told = _finAt is { } at ? peer.Acked == at + 1 : hasAll && otherThen.Has(SideFlags.SaidEnd);
+        if (!_reset && ((peerThen.Has(SideFlags.Placed) && peer.Payload > peerThen.Payload)
+            || (!told && now - since >= (hasAll ? PatienceMs : InFlightMs))))
+        {
+            (_reset, _next) = (true, now);
+        }
+
+        var clock = TcpSegment.ClockFor(peer, other);
+        if (!_reset && told)
+        {
+            // Its own FIN may follow, and wants an ACK.
+            IsDone = _answeredFin || now - since >= PatienceMs;
+            bool answer = !_answeredFin && peer.Has(SideFlags.SaidEnd);
+            _answeredFin |= answer;
+            return answer ? new TcpSegment(TcpSegment.AckFlag, peer.Acked, peer.Sequence, clock) : null;
+        }
+
+        if (now < _next && (_reset || !hasAll || _finAt is not null))
+        {
+            return null;
+        }
+
+        _next = now + AgainMs;
+        if (_reset)
+        {
+            // At another number than it expects, the peer answers with that number, for the next try.
+            _resets++;
+            return new TcpSegment(TcpSegment.Reset | TcpSegment.AckFlag, peer.Acked, peer.Sequence);
+        }
+
+        if (!hasAll)
+        {
+            return TcpSegment.Probe(peer, other);
+        }
+
+        _finAt ??= peer.Acked;
+        return new TcpSegment(TcpSegment.Fin | TcpSegment.AckFlag, _finAt.Value, peer.Sequence, clock);
+    }
+}

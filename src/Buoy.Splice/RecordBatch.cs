@@ -1,0 +1,62 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+
+namespace Buoy.Splice;
+
+/// <summary>
+/// Records in one message: first each as release 6d3d760d reads it, then a zero at which that release stops, then the
+/// rest of each.
+/// </summary>
+public static class RecordBatch
+{
+    /// <summary>The most bytes that a record adds to a message.</summary>
+    public static int MostBytes => SpliceRecord.MostBytes + Unsafe.SizeOf<Rest>();
+
+    /// <summary>The message's bytes.</summary>
+    /// <param name="whole">False where the records only name their connections.</param>
+    public static byte[] Write(ReadOnlySpan<SpliceRecord> records, bool whole)
+    {
+        byte[] bytes = new byte[(records.Length * MostBytes) + 1];
+        int at = 0;
+        foreach (var r in records)
+        {
+            at += r.Write(bytes.AsSpan(at));
+        }
+
+        at++;
+        foreach (var r in whole ? records : [])
+        {
+            MemoryMarshal.Write(
+                bytes.AsSpan(at), new Rest(r.Terms, r.Bytes.Client, r.Bytes.Server, r.Ended.Client, r.Ended.Server));
+            at += Unsafe.SizeOf<Rest>();
+        }
+
+        return bytes[..at];
+    }
+
+    /// <summary>The records of a message, of either release.</summary>
+    public static List<SpliceRecord> Read(ReadOnlySpan<byte> bytes)
+    {
+        var records = new List<SpliceRecord>();
+        while (SpliceRecord.Read(ref bytes, out var record))
+        {
+            records.Add(record);
+        }
+
+        var rests = bytes is [0, .. var more] ? MemoryMarshal.Cast<byte, Rest>(more) : [];
+        for (int i = 0; i < records.Count && rests.Length >= records.Count; i++)
+        {
+            var r = rests[i];
+            records[i] = records[i] with
+            {
+                Terms = r.Terms, Bytes = (r.FromClient, r.FromServer), Ended = (r.ClientEnded, r.ServerEnded),
+            };
+        }
+
+        return records;
+    }
+
+    [StructLayout(LayoutKind.Sequential, Pack = 1)]
+    private readonly record struct Rest(
+        SpliceTerms Terms, ulong FromClient, ulong FromServer, bool ClientEnded, bool ServerEnded);
+}
