@@ -1,10 +1,46 @@
+using Buoy.Balancer.Health;
+
 namespace Buoy.Balancer.Configuration;
 
 /// <summary>Servers that are known to judge a connection by the address that it comes from.</summary>
 public static class AddressSensitivity
 {
+    private static readonly (string Name, CheckKind Check, int[] Ports)[] s_protocols =
+    [
+        ("PostgreSQL", CheckKind.Pgsql, [5432, 6432]), ("MySQL", CheckKind.Mysql, [3306]),
+        ("SMTP", CheckKind.Smtp, [25, 465, 587]), ("LDAP", CheckKind.Ldap, [389, 636]),
+    ];
+
     /// <summary>
     /// Why <c>protection=auto</c> leaves a backend out, as in "it sends the PROXY protocol"; null: it does not.
     /// </summary>
-    public static string? Of(BalancerConfig config, int backend) => null;
+    /// <param name="backend">Its index among the proxies.</param>
+    public static string? Of(BalancerConfig config, int backend)
+    {
+        var proxy = config.Proxies[backend];
+        if (proxy.Servers.Any(static s => s.SendProxy != 0 || s.CheckSendProxy))
+        {
+            return "it sends the PROXY protocol";
+        }
+
+        int[] ports = [.. Ports(config, proxy)];
+        return s_protocols.Where(p => p.Check == proxy.Check).Select(static p => $"it has a {p.Name} check")
+            .Concat(s_protocols.SelectMany(p => ports.Intersect(p.Ports).Select(n => $"it uses {p.Name}'s port {n}")))
+            .FirstOrDefault();
+    }
+
+    /// <summary>Servers often listen on another port than clients use, and either may be the well-known one.</summary>
+    private static IEnumerable<int> Ports(BalancerConfig config, ProxyConfig backend)
+    {
+        int[] usual = [.. Bound(f => (f.DefaultBackend ?? f.Index) == backend.Index)];
+
+        // A frontend that chooses among backends says little about each, unless the servers take over its port.
+        int[] chosen = [.. Bound(f => f.Rules?.Backends.Any(r => r.Backend == backend.Index) == true)];
+        return backend.Servers.SelectMany(s => s.MapPort ? usual.Concat(chosen).Select(p => p + s.Port) : [s.Port])
+            .Concat(usual);
+
+        IEnumerable<int> Bound(Func<ProxyConfig, bool> leadsHere) => config.Proxies
+            .Where(f => f is { HasFrontend: true, Disabled: false } && leadsHere(f)).SelectMany(static f => f.Binds)
+            .Select(static b => b.EndPoint?.Port).OfType<int>();
+    }
 }

@@ -43,6 +43,9 @@ internal enum RuleResult
 /// <summary>What a rule does. Immutable; one object serves all shards.</summary>
 internal abstract class RuleAction
 {
+    /// <summary>It sets the TOS or the mark of the connection's packets.</summary>
+    public bool MarksPackets { get; init; }
+
     public abstract RuleResult Run(RuleRun run);
 }
 

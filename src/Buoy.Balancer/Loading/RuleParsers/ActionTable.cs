@@ -446,7 +446,7 @@ internal static class ActionTable
 
         return end < text.Length
             ? r.Fail($"invalid character starting at '{text[end..]}' (integer/hex value expected)")
-            : new PacketAction((uint)value, mark);
+            : new PacketAction((uint)value, mark) { MarksPackets = true };
     }
 
     private static RuleAction? Timeout(ActionReader r)

@@ -18,9 +18,11 @@ internal static class NumberActionParser
         ? r.Fail("is for a backend or listen section")
         : Set(Number(r, 100), static (run, n) => run.Stream.Retries = (run.Scope.CurrentProxy, (int)n));
 
-    public static RuleAction? Mark(ActionReader r) => Set(Number(r, uint.MaxValue), static (run, n) => run.Mark = n);
+    public static RuleAction? Mark(ActionReader r) =>
+        Set(Number(r, uint.MaxValue), static (run, n) => run.Mark = n, marks: true);
 
-    public static RuleAction? Tos(ActionReader r) => Set(Number(r, byte.MaxValue), static (run, n) => run.Tos = n);
+    public static RuleAction? Tos(ActionReader r) =>
+        Set(Number(r, byte.MaxValue), static (run, n) => run.Tos = n, marks: true);
 
     /// <summary>Decimal, or hexadecimal behind 0x; null after a failure.</summary>
     public static RuleNumber? Number(ActionReader r, long most)
@@ -51,6 +53,6 @@ internal static class NumberActionParser
         return new RuleNumber(value.Value, null, most);
     }
 
-    private static SetNumberAction? Set(RuleNumber? number, Action<RuleRun, long> set) =>
-        number is null ? null : new SetNumberAction(number, set);
+    private static SetNumberAction? Set(RuleNumber? number, Action<RuleRun, long> set, bool marks = false) =>
+        number is null ? null : new SetNumberAction(number, set) { MarksPackets = marks };
 }
