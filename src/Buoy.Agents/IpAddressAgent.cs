@@ -133,7 +133,10 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             case "monitor" or "status":
                 return Watch(request, parameters, failure, end);
             case "validate-all":
-                return Now(end, parameters is null ? failure : new Outcome(Ocf.Ok));
+                return Now(end, parameters is null ? failure : IpAddressParameters.CheckProtection(request.Attributes));
+            case "reload-agent":
+                // Only protection is reloadable, and the daemon reads that from the CIB.
+                return Now(end, new Outcome(Ocf.Ok));
             default:
                 return Now(end, new Outcome(Ocf.Unimplemented, $"IPaddr2 has no action {request.Task}"));
         }

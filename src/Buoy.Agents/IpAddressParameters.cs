@@ -123,6 +123,19 @@ internal sealed record IpAddressParameters
         return r.Failure is null ? result : null;
     }
 
+    /// <summary>Not part of <see cref="Read"/>: a wrong value must not keep the address from starting.</summary>
+    public static Outcome CheckProtection(IReadOnlyDictionary<string, string> attributes)
+    {
+        var r = new ParameterReader(BuiltInAgents.IpAddress, attributes);
+        string value = r.Text("protection")!;
+        if (value.ToLowerInvariant() is not ("auto" or "on" or "off"))
+        {
+            r.Wrong("protection", value, "auto, on or off");
+        }
+
+        return r.Failure ?? new Outcome(Ocf.Ok);
+    }
+
     /// <summary>The address to add on an interface.</summary>
     public AddressInfo On(LinkInfo link, byte prefix) => new(link.Index, Address, prefix)
     {

@@ -9,6 +9,11 @@ namespace Buoy.Agents;
 public sealed class SpliceContext
 {
     /// <summary>
+    /// BUOY_SPLICE. True: protection is on by default here. False: this node neither splices nor continues connections.
+    /// </summary>
+    public bool? Variable { get; init; }
+
+    /// <summary>
     /// A descriptor for a balancer that is about to be started, the caller's to close; null: it gets none.
     /// </summary>
     public Func<int?> Connect { get; set; } = static () => null;

@@ -43,8 +43,9 @@ public sealed record AgentDeclaration(
         {
             var content = new XElement("content", new XAttribute("type", Word(p.Type)),
                 p.Default is null ? null : new XAttribute("default", p.Default));
+            string reload = p.IsReloadable ? " reloadable=\"1\"" : "";
             b.Append(CultureInfo.InvariantCulture, $"""
-                <parameter name="{p.Name}" unique="{(p.IsUnique ? 1 : 0)}" required="{(p.IsRequired ? 1 : 0)}">
+                <parameter name="{p.Name}" unique="{(p.IsUnique ? 1 : 0)}" required="{(p.IsRequired ? 1 : 0)}"{reload}>
                 {Text("longdesc", p.Explanation)}
                 {Text("shortdesc", p.Short)}
                 {content}

@@ -28,6 +28,9 @@ public sealed record AgentParameter(string Name, ParameterType Type, string? Def
     /// <summary>No two resources of the agent may have the same value.</summary>
     public bool IsUnique { get; init; }
 
+    /// <summary>A change takes effect without a restart of the resource.</summary>
+    public bool IsReloadable { get; init; }
+
     /// <summary>
     /// Why a parameter of the original agent does nothing here: only a value that turns it off is taken. Null: it
     /// works.

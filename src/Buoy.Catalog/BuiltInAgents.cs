@@ -56,6 +56,14 @@ public static class BuiltInAgents
                     + "it, while the cluster still waits for the token. Only where nothing but the built-in balancer "
                     + "is tied to the address; that balancer then runs on the next node too, and waits. \"buoy check\" "
                     + "tells both times."),
+            Text("protection", "auto", "Connections outlive their node",
+                "auto, on or off. With on, connections in mode tcp outlive their balancer and their node, and servers "
+                    + "see the floating IP as their client. auto leaves out backends whose servers are known to judge "
+                    + "by address; \"buoy check\" names them. A change restarts nothing. The default is off in a "
+                    + "cluster that an earlier release created, and on with BUOY_SPLICE=on.") with
+            {
+                IsReloadable = true,
+            },
             Time("drain_limit", "30min", "How long old connections outlive a move",
                 "After a planned move the connections that the former node has go on there, and the new one passes "
                     + "them on to it, until they end, or for so long. 0: they end with the move. \"buoy drain\" "
@@ -95,7 +103,7 @@ public static class BuiltInAgents
                 Unavailable = "addresses are managed in the daemon's own network namespace",
             },
         ],
-        Operations);
+        [.. Operations, new("reload-agent", 20)]);
 
     /// <summary>The load balancer.</summary>
     public static AgentDeclaration Haproxy { get; } = new(

@@ -152,6 +152,9 @@ public sealed record MembershipReport
     /// <summary>Null: connections do not outlive a node here, or the daemon is older.</summary>
     public IReadOnlyList<ProtectionReport>? Protection { get; init; }
 
+    /// <summary>Null: the daemon is older.</summary>
+    public ProtectionDetails? ProtectionDetails { get; init; }
+
     /// <summary>What corosync-qdevice-tool prints; null: there is no quorum device.</summary>
     public DeviceReport? Device { get; init; }
 
@@ -178,6 +181,22 @@ public sealed record WitnessMemberReport(string Node, bool Reaches);
 /// <param name="Node">The node that serves them.</param>
 /// <param name="Protected">Of these, those that go on if that node is lost.</param>
 public sealed record ProtectionReport(string Address, string Node, int Protected, int Open);
+
+/// <summary>Why connections would end with their node.</summary>
+/// <param name="Default">On this node, for a floating IP without the parameter: auto, on or off.</param>
+/// <param name="Lacks">The members that could not continue connections, where protection is wanted.</param>
+/// <param name="Reasons">The open connections that are not protected.</param>
+/// <param name="IsQuiet">No member is able, and no parameter asks for protection: the lacks are no fault.</param>
+public sealed record ProtectionDetails(
+    string Default, IReadOnlyList<ProtectionLackReport> Lacks, IReadOnlyList<UnprotectedReport> Reasons, bool IsQuiet);
+
+/// <summary>A member that could not continue another node's connections, and why.</summary>
+public sealed record ProtectionLackReport(string Node, string Lack);
+
+/// <summary>Open connections of a floating IP that would end with their node, for one reason.</summary>
+/// <param name="Reason">A label for metrics.</param>
+/// <param name="Text">The reason for operators.</param>
+public sealed record UnprotectedReport(string Address, string Node, string Reason, int Connections, string Text);
 
 /// <summary>One configured or seen node.</summary>
 public sealed record MemberReport(uint NodeId, string Name, int Votes, bool Present, bool Local,

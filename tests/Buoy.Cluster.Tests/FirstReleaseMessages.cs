@@ -12,7 +12,7 @@ internal static class FirstReleaseMessages
 {
     private static readonly string[] s_later =
         ["Protocol", "ChangedAlone", "QuorateEpoch", "FailedStarts", "FormerNames", "SleptMs", "Yields",
-            "RightLeftMs", "Speaks", "QuorateRing"];
+            "RightLeftMs", "Speaks", "QuorateRing", "ProtectsByDefault"];
 
     /// <summary>By kind.</summary>
     public static IReadOnlyDictionary<string, string> Recorded { get; } = File.ReadLines(

@@ -8,7 +8,7 @@ namespace Buoy.Cluster.Controller;
 /// <summary>This node's copy of the CIB: the same version and bytes on every member after the same messages.</summary>
 internal sealed class CibReplica(XElement root)
 {
-    private const string QuorateMark = "last_quorate";
+    private const string QuorateMark = "last_quorate", ProtectionMark = "protects_by_default";
     private static readonly string[] Sections = ["crm_config", "nodes", "resources", "constraints"];
 
     private (long Epoch, ulong Ring) _quorate = TakeQuorateMark(root);
@@ -30,6 +30,12 @@ internal sealed class CibReplica(XElement root)
     /// </summary>
     public ulong QuorateRing => _quorate.Ring;
 
+    /// <summary>
+    /// The cluster was created by a release in which connection protection is the default. Servers of an older cluster
+    /// may accept only the nodes' own addresses. No edit of the configuration changes this.
+    /// </summary>
+    public bool ProtectsByDefault { get; set; } = TakeProtectionMark(root);
+
     /// <summary>The ring in which changes are made now.</summary>
     public ulong Ring { get; set; }
 
@@ -38,6 +44,14 @@ internal sealed class CibReplica(XElement root)
     public XElement Configuration => Root.Element("configuration")!;
 
     public XElement Status => Root.Element("status")!;
+
+    /// <summary>What a node begins with when it has stored nothing.</summary>
+    public static XElement OfNewCluster()
+    {
+        var root = CibDocument.Empty().Root;
+        root.Element("status")!.Add(new XElement(ProtectionMark));
+        return root;
+    }
 
     /// <summary>MD5 of the unformatted text, in hex: differs where two replicas differ.</summary>
     public string Digest() =>
@@ -53,6 +67,11 @@ internal sealed class CibReplica(XElement root)
             // The schema has no place for it elsewhere.
             copy.Element("status")!.Add(new XElement(
                 QuorateMark, new XAttribute("epoch", QuorateEpoch), new XAttribute("ring", QuorateRing)));
+        }
+
+        if (ProtectsByDefault)
+        {
+            copy.Element("status")!.Add(new XElement(ProtectionMark));
         }
 
         copy.SetAttributeValue("num_updates", 0);
@@ -103,6 +122,13 @@ internal sealed class CibReplica(XElement root)
         return (long.TryParse((string?)mark?.Attribute("epoch"), out long epoch) ? epoch
             : long.TryParse((string?)root.Attribute("epoch"), out epoch) ? epoch - 1 : 0,
             ulong.TryParse((string?)mark?.Attribute("ring"), out ulong ring) ? ring : 0);
+    }
+
+    private static bool TakeProtectionMark(XElement root)
+    {
+        var mark = root.Element("status")?.Element(ProtectionMark);
+        mark?.Remove();
+        return mark is not null;
     }
 
     private static XElement Complete(XElement root)

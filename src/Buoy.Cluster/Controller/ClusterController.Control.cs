@@ -116,6 +116,13 @@ public sealed partial class ClusterController
             return;
         }
 
+        // Refused here and not by every member: those of an earlier release would accept it, and the CIBs would differ.
+        if (ProtectionSetting.Refusal(_cib.Root, operations, _options.Editor) is { } wrong)
+        {
+            Refuse(id, ControlStatus.Invalid, wrong);
+            return;
+        }
+
         var change = new ApplyMessage(_options.NodeId, id, operations, r.Arguments.GetValueOrDefault("expect"),
             StatusWriter.XmlText(r.Arguments.GetValueOrDefault("client", "buoy")),
             StatusWriter.XmlText(r.Arguments.GetValueOrDefault("user", "root")), WallSeconds);

@@ -95,6 +95,7 @@ public sealed partial class ClusterController
             ChangedAlone = !_cib.HadQuorum,
             QuorateEpoch = KeepsWithoutQuorum && IgnoresQuorum || KnownNodeIds().Count() < 2 ? null : _cib.QuorateEpoch,
             QuorateRing = _cib.QuorateRing,
+            ProtectsByDefault = _cib.ProtectsByDefault,
             FailedStarts = [.. _failedStarts],
             Digest = _cib.Digest(),
             Quorate = view.Quorate,
@@ -251,6 +252,11 @@ public sealed partial class ClusterController
         }
 
         _heldChanges.Met(changed ? best.Value.Name : null, _quorate);
+
+        // The default belongs to the CIB that was chosen. An earlier release may hold that CIB without knowing it.
+        bool protects = x.States.Values.Any(s => s.ProtectsByDefault && s.Digest == best.Value.Digest);
+        changed |= protects != _cib.ProtectsByDefault;
+        _cib.ProtectsByDefault = protects;
         CompleteSync(x, changed);
     }
 

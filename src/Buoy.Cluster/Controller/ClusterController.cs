@@ -241,6 +241,9 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
     /// <summary>Whether all members do. False until the first view's members have told their states.</summary>
     public bool AllKnow => _protocols.Count > 0 && _protocols.Values.All(static p => p >= ClusterProtocol.Current);
 
+    /// <summary>Whether a floating IP without the parameter has <c>protection=auto</c>; false: it has none.</summary>
+    public bool ProtectsByDefault => _cib.ProtectsByDefault;
+
     /// <summary>The members that the configuration names, here or not.</summary>
     public IEnumerable<uint> KnownNodeIds() => _cib.Configuration.Element("nodes")!.Elements("node")
         .Where(n => (string?)n.Attribute("type") is null or "member")

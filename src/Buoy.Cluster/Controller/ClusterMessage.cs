@@ -58,6 +58,9 @@ public sealed record StateMessage : ClusterMessage
     /// <summary><see cref="CibReplica.QuorateRing"/>.</summary>
     public ulong QuorateRing { get; init; }
 
+    /// <summary><see cref="CibReplica.ProtectsByDefault"/>.</summary>
+    public bool ProtectsByDefault { get; init; }
+
     /// <summary>Transition keys of starts in flight whose failure is still on its way to the members.</summary>
     public List<string>? FailedStarts { get; init; }
     public required string Digest { get; init; }

@@ -66,7 +66,7 @@ public static class EarlyPolicy
     public static IEnumerable<string> Addresses(XElement cib) =>
         Primitives(cib).Select(static p => (string)p.Attribute("id")!);
 
-    private static IEnumerable<XElement> Primitives(XElement cib) => Resources(cib).Descendants("primitive")
+    internal static IEnumerable<XElement> Primitives(XElement cib) => Resources(cib).Descendants("primitive")
         .Where(p => Type(cib, p) == "ocf:heartbeat:IPaddr2");
 
     /// <summary>What in the configuration forbids it; null: nothing.</summary>
@@ -173,7 +173,7 @@ public static class EarlyPolicy
     private static XElement Resources(XElement cib) =>
         cib.Element("configuration")?.Element("resources") ?? new XElement("resources");
 
-    private static XElement? Template(XElement cib, XElement primitive) => Resources(cib).Elements("template")
+    internal static XElement? Template(XElement cib, XElement primitive) => Resources(cib).Elements("template")
         .FirstOrDefault(t => (string?)t.Attribute("id") == (string?)primitive.Attribute("template"));
 
     private static string Type(XElement cib, XElement primitive)

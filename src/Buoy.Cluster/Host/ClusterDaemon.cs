@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Buoy.Agents;
-using Buoy.Cib;
 using Buoy.Cib.Persistence;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Alerts;
@@ -145,7 +144,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             TransitionUuid = Guid.NewGuid().ToString(),
             Scheduler = new EarlyPreference(scheduler, engine.LocalNodeName, () => options.Early?.Provisional() ?? []),
             Editor = CibEditing.Apply,
-            InitialCib = (load.Document ?? CibDocument.Empty()).Root,
+            InitialCib = load.Document?.Root ?? CibReplica.OfNewCluster(),
             DcVersion = options.DcVersion,
             StartupWindowMs = options.StartupWindowMs,
             // As Pacemaker's: twice the processors.
@@ -158,6 +157,8 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             {
                 Carry(effect);
             }
+
+            _splice?.OnTurn();
         });
         _writer = new CibWriter(store, loop, (sequence, error) => Feed(new CibPersisted(sequence, error)),
             () => Log.Controller(_log, LogTopic.Configuration, "the disk has room again: the CIB is written"));
@@ -174,10 +175,8 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         _beats = options.Early is null || _guard is null ? null
             : new BeatHost(loop, engine, options.Early, _controller, scheduler, _guard.Link, SendBehind);
         _splice = options.Splice is null ? null : new SpliceHost(
-            loop, engine, options.Splice, () => _controller.AllKnow,
-            () => [.. FloatingAddresses.Of(_controller.Cib).Select(static f =>
-                System.Net.IPAddress.Parse(f.Address.ToString()))],
-            _controller.KnownNodeIds, SendBehind, text => Log.Guard(_log, text), options.RunFolder);
+            loop, engine, options.Splice, _controller, () => _guard?.NodeAddresses ?? [], SendBehind,
+            text => Log.Guard(_log, text), options.RunFolder);
         executor.ReasonGone += (resource, known) => Feed(new FailureOver(resource, known));
         _reload = new ReloadHost(loop, engine, executor, _controller.Knows, SendBehind,
             (id, response) => _control.Answer(id, response));
@@ -428,6 +427,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
                 break;
             case PersistCib p:
                 EarlyWithdrawal.Apply(_options.Early, _controller.Cib);
+                _splice?.OnConfiguration();
                 _writer.Write(p.Sequence, p.Xml);
                 break;
             case LogRecord l:
@@ -668,6 +668,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
                 .Concat(_splice?.Counters ?? [])
                 .ToDictionary(static c => c.Key, static c => c.Value),
             Protection = _splice?.Protection(id => NameOf(id, null)),
+            ProtectionDetails = _splice?.Details(id => NameOf(id, null)),
             Device = s.Device is var (brief, full) ? new DeviceReport(brief, full) : null,
             Witness = _witness.Report(id => NameOf(id, null)),
         };

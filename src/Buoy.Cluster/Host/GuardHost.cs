@@ -20,6 +20,7 @@ internal sealed class GuardHost : IDisposable
     private readonly GuardStanding _standing;
     private readonly GuardContext _context;
     private readonly GuardLink _link;
+    private readonly StationTable _table = new();
     private CibVersion? _told;
     private bool _disposed;
 
@@ -31,9 +32,8 @@ internal sealed class GuardHost : IDisposable
         _engine = engine;
         _controller = controller;
         _context = context;
-        var table = new StationTable();
-        _standing = new GuardStanding(controller, context, table);
-        _link = new GuardLink(loop, engine, context, table, _standing.OnStations, Path.GetFullPath(stations),
+        _standing = new GuardStanding(controller, context, _table);
+        _link = new GuardLink(loop, engine, context, _table, _standing.OnStations, Path.GetFullPath(stations),
             () => controller.AllKnow, send, problem);
         context.WasReleased = (resource, ms) => controller.WasReleased(resource, EventLoop.Now, ms);
         Look();
@@ -41,6 +41,9 @@ internal sealed class GuardHost : IDisposable
 
     /// <summary>What asks the other nodes past the ring.</summary>
     public GuardLink Link => _link;
+
+    /// <summary>The addresses that the other nodes reported last, also those of absent nodes.</summary>
+    public IEnumerable<System.Net.IPAddress> NodeAddresses => _table.Addresses();
 
     /// <summary>This node answers for an address now.</summary>
     public bool Speaks => FloatingAddresses.Of(_controller.Cib)

@@ -8,25 +8,23 @@ using Buoy.Splice;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// How many of an address's open connections would go on if its node were lost. The holder says how many it has, every
-/// other member how many it keeps: what counts is what is there, not what was sent. Told once a second, where something
-/// changed.
+/// Counts how many of a floating IP's open connections would go on if its node were lost. The active node says how
+/// many it has, every other member how many it keeps: what counts is what is there, not what was sent.
 /// </summary>
-/// <param name="service">The node's splicer; null: not in use yet.</param>
-/// <param name="fronts">The addresses that the cluster moves and that are here.</param>
-/// <param name="send">Gets what the members are to be told.</param>
-/// <param name="own">This node's number.</param>
+/// <param name="held">The floating IPs that are here.</param>
+/// <param name="isOff">Whether a floating IP has no protection.</param>
+/// <param name="counted">Called after each count, about once a second.</param>
 internal sealed class ProtectedConnections(
-    EventLoop loop, Func<SpliceService?> service, Func<IReadOnlyCollection<IPAddress>> fronts, Action<byte[]> send,
-    uint own)
-    : IDisposable
+    EventLoop loop, IReadOnlySet<IPAddress> held, Func<IPAddress, bool> isOff, Action counted) : IDisposable
 {
     private const int LookMs = 1000, AddressBytes = 16, EntryBytes = AddressBytes + 9;
-    private readonly Dictionary<uint, Figure[]> _told = [];
+
+    /// <summary>The ring shares this thread. After listing many sockets, pause so many times as long.</summary>
+    private const int RestFactor = 50, LongestRestMs = 10_000;
+
     private EventLoop.LoopTimer? _timer;
     private SocketTable? _sockets;
-    private HashSet<uint> _members = [];
-    private bool _anew;
+    private bool _disposed;
 
     /// <summary>What a node says of an address.</summary>
     /// <param name="Holds">The address is there.</param>
@@ -34,35 +32,19 @@ internal sealed class ProtectedConnections(
     /// <param name="WithSockets">Others of the same address that are open there.</param>
     internal readonly record struct Figure(IPAddress Address, bool Holds, int Spliced, int WithSockets);
 
-    /// <summary>For people: one line for each address with open connections.</summary>
-    public IReadOnlyList<ProtectionReport> Report(Func<uint, string> name) => Report(_told, _members, name);
+    /// <summary>This node's last count.</summary>
+    public Figure[] Figures { get; private set; } = [];
 
-    /// <summary>Begins with the first look, and goes on for the daemon's life.</summary>
-    public void Begin() => _timer ??= loop.Schedule(LookMs, Look);
+    /// <summary>The reasons of that count.</summary>
+    public IReadOnlyList<ProtectionNote.Count> Reasons { get; private set; } = [];
 
-    /// <summary>Who joins knows nothing yet, and who has left keeps nothing.</summary>
-    public void SetMembers(HashSet<uint> members)
-    {
-        _members = members;
-        _anew = true;
-        foreach (uint gone in _told.Keys.Where(n => !members.Contains(n)).ToList())
-        {
-            _ = _told.Remove(gone);
-        }
-    }
-
-    /// <summary>A member's figures.</summary>
-    public void Hear(uint sender, ReadOnlySpan<byte> message)
-    {
-        if (sender != own)
-        {
-            _told[sender] = Read(message);
-        }
-    }
+    /// <summary>Begins with the first count, and goes on for the daemon's life.</summary>
+    public void Begin(SpliceService service) => Schedule(service, LookMs);
 
     /// <inheritdoc/>
     public void Dispose()
     {
+        _disposed = true;
         _timer?.Cancel();
         _sockets?.Dispose();
     }
@@ -117,29 +99,28 @@ internal sealed class ProtectedConnections(
         return figures;
     }
 
-    private void Look()
-    {
-        _timer = loop.Schedule(LookMs, Look);
-        service()?.CountByAddress(counts => loop.Post(() => Tell(counts)));
-    }
+    private void Schedule(SpliceService service, long ms) => _timer = loop.Schedule(ms,
+        () => service.CountByAddress(counts => loop.Post(() => Count(service, counts))));
 
-    private void Tell(IReadOnlyDictionary<IPAddress, SpliceCensus> counts)
+    private void Count(SpliceService service, IReadOnlyDictionary<IPAddress, SpliceCensus> counts)
     {
-        var held = fronts();
-        Figure[] figures = [.. held.Select(a => new Figure(a, true, counts.GetValueOrDefault(a).Ours, WithSockets(a)))
-            .Concat(counts.Where(c => c.Value.Kept > 0 && !held.Contains(c.Key))
-                .Select(static c => new Figure(c.Key, false, c.Value.Kept, 0)))];
-        if (!_anew && _told.TryGetValue(own, out var before) && before.SequenceEqual(figures))
+        if (_disposed)
         {
             return;
         }
 
-        _told[own] = figures;
-        _anew = false;
-        if (_members.Count > 1)
-        {
-            send(Write(figures));
-        }
+        long began = EventLoop.NowMicros;
+
+        // Connections stay protected after the setting is turned off, and are reported until the last one ends.
+        IPAddress[] here = [.. held.Where(a => !isOff(a) || counts.GetValueOrDefault(a).Ours > 0)];
+        Figures = [.. here.Select(a => new Figure(a, true, counts.GetValueOrDefault(a).Ours, WithSockets(a)))
+            .Concat(counts.Where(c => c.Value.Kept > 0 && !held.Contains(c.Key))
+                .Select(static c => new Figure(c.Key, false, c.Value.Kept, 0)))];
+        Reasons = [.. here.SelectMany(a => (counts.GetValueOrDefault(a).Reasons?.AsEnumerable() ?? [])
+            .Where(static r => r is { Key: not Unprotected.None, Value: > 0 }).OrderBy(static r => r.Key)
+            .Select(r => new ProtectionNote.Count(a, r.Key, r.Value)))];
+        Schedule(service, Math.Clamp(RestFactor * (EventLoop.NowMicros - began) / 1000, LookMs, LongestRestMs));
+        counted();
     }
 
     /// <summary>

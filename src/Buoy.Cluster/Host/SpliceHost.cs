@@ -1,15 +1,17 @@
 using System.Net;
 using Buoy.Agents;
+using Buoy.Cluster.Controller;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Splice;
+using Figure = Buoy.Cluster.Host.ProtectedConnections.Figure;
 
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// The daemon's part in connections that outlive their node (<see cref="SpliceService"/>): it tells the members what it
-/// passes on, and keeps what they tell. Records travel in the ring's encrypted total order, behind everything else.
+/// The daemon's part in connections that outlive their node. It opens the <see cref="SpliceService"/> when
+/// <see cref="ProtectionPlan"/> needs it, and exchanges reports with the members (<see cref="ProtectionLedger"/>).
 /// </summary>
 internal sealed class SpliceHost : IDisposable
 {
@@ -17,43 +19,52 @@ internal sealed class SpliceHost : IDisposable
     internal const byte Mark = 5;
 
     /// <summary>Second byte; 1 and 2 are those of <see cref="SpliceReplication"/>.</summary>
-    private const byte Figures = 3;
+    private const byte Figures = 3, Note = 4;
 
+    private const int LookMs = 250;
+    private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
+    private readonly ClusterController _controller;
     private readonly SpliceReplication _replication;
     private readonly string _folder;
-    private readonly Func<IReadOnlyCollection<IPAddress>> _fronts;
-    private readonly Func<IEnumerable<uint>> _nodes;
+    private readonly NodeAddresses _nodes;
     private readonly Action<byte[]> _send;
     private readonly Action<string> _log;
     private readonly HashSet<IPAddress> _held = [];
     private readonly ProtectedConnections _protected;
-    private HashSet<uint> _members = [];
-    private (int First, int Last) _ports;
+    private readonly ProtectionLedger _ledger = new();
+    private ProtectionPlan _plan;
+    private IReadOnlyCollection<IPAddress> _floating = [];
+    private SpliceFronts _fronts = SpliceFronts.None;
     private SpliceService? _service;
-    private bool _refused;
+    private EventLoop.LoopTimer? _timer;
+    private byte[]? _sentNote, _sentFigures;
+    private string? _refusal;
+    private bool _isLeft, _stale;
 
     /// <param name="context">Where the agents speak.</param>
-    /// <param name="allKnow">Whether every member understands records.</param>
-    /// <param name="fronts">The addresses that the cluster moves.</param>
-    /// <param name="nodes">The nodes of the cluster's configuration: a ring without a node list has no other.</param>
+    /// <param name="nodes">The addresses that the other nodes reported.</param>
     /// <param name="send">Into the total order.</param>
     /// <param name="log">Gets what an operator should know, once.</param>
     /// <param name="folder">The run folder, where the balancers' sockets are.</param>
     public SpliceHost(
-        EventLoop loop, IClusterEngine engine, SpliceContext context, Func<bool> allKnow,
-        Func<IReadOnlyCollection<IPAddress>> fronts, Func<IEnumerable<uint>> nodes, Action<byte[]> send,
-        Action<string> log, string folder)
+        EventLoop loop, IClusterEngine engine, SpliceContext context, ClusterController controller,
+        Func<IEnumerable<IPAddress>> nodes, Action<byte[]> send, Action<string> log, string folder)
     {
-        (_engine, _fronts, _nodes, _send, _log, _folder) = (engine, fronts, nodes, send, log, folder);
-        _replication = new SpliceReplication(loop, () => _service, allKnow, send);
-        _protected = new ProtectedConnections(loop, () => _service, () => Fronts().Addresses,
-            figures => _send([Mark, Figures, .. figures]), engine.LocalNodeId);
-        context.Connect = () => SpliceNetwork.SocketForBalancer(Service(), folder);
+        (_loop, _engine, _controller, _send, _log, _folder) = (loop, engine, controller, send, log, folder);
+        _plan = new ProtectionPlan([], context.Variable);
+        _nodes = new NodeAddresses(engine, nodes);
+        _isLeft = SpliceNetwork.IsLeft();
+        _replication = new SpliceReplication(loop, () => _service, () => controller.AllKnow, send);
+        _protected = new ProtectedConnections(loop, _held, address => _plan.IsOff(address), Update);
+        context.Connect = () => SpliceNetwork.SocketForBalancer(_service, folder);
         context.Taken = address => Hold(address, true, static (s, a) => s.Take(a));
         context.Given = address => Hold(address, false, static (s, a) => s.Give(a));
         context.Stopped = address => Hold(address, false, static (s, a) => s.Stop(a));
     }
+
+    /// <summary>Whether every member, this one too, could continue connections.</summary>
+    public bool AllAble => _ledger.AllAble;
 
     /// <summary>Connections that the kernel passes on here, and those of other nodes that would go on here.</summary>
     public IEnumerable<KeyValuePair<string, long>> Counters
@@ -65,60 +76,164 @@ internal sealed class SpliceHost : IDisposable
         }
     }
 
-    /// <summary>Which share of the open connections would outlive their node.</summary>
-    public IReadOnlyList<ProtectionReport> Protection(Func<uint, string> name) => _protected.Report(name);
+    private ProtectionMode Default => ProtectionSetting.Default(_plan.Variable, _controller.ProtectsByDefault);
 
     /// <summary>Whether a message of the total order is one of these.</summary>
     public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == Mark;
+
+    /// <summary>Which share of the open connections would outlive their node; null: none is meant to.</summary>
+    public IReadOnlyList<ProtectionReport>? Protection(Func<uint, string> name) =>
+        _ledger.Shares(name) is var shares && (shares.Count > 0 || _ledger.AnyWants) && !_plan.IsQuiet(_ledger)
+            ? shares : null;
+
+    /// <summary>Why the others would not.</summary>
+    public ProtectionDetails Details(Func<uint, string> name) => new(
+        Default.ToString().ToLowerInvariant(), _ledger.AnyWants ? _ledger.Lacks(name, EventLoop.Now) : [],
+        _plan.IsQuiet(_ledger) ? [] : _ledger.Reasons(name, _plan.IsOff), _plan.IsQuiet(_ledger));
 
     /// <summary>
     /// Who joins must know all that passes here. So must one who was back before he was missed: hence in every view.
     /// </summary>
     public void OnView(ClusterView view)
     {
-        var members = view.Members.Select(static m => m.NodeId).ToHashSet();
-        _members = members;
-        _protected.SetMembers(members);
-        if (_service is { } service && Ports() != _ports)
-        {
-            service.Use(Fronts());
-        }
-
-        _replication.OnView(members.Count);
+        _ledger.OnView(view.Members, EventLoop.Now);
+        _nodes.Forget();
+        (_sentNote, _sentFigures, _stale) = (null, null, true);
+        Update();
+        _replication.OnView(view.Members.Count);
     }
 
-    /// <summary>Records of a member.</summary>
+    /// <summary>The CIB's configuration has changed.</summary>
+    public void OnConfiguration() => _stale = true;
+
+    /// <summary>After each event of the controller. A stored CIB counts only once the members agree on it.</summary>
+    public void OnTurn()
+    {
+        if (!_stale || _controller.Syncing)
+        {
+            return;
+        }
+
+        _stale = false;
+        var before = _plan;
+        _plan = _plan with { Settings = ProtectionSetting.Of(_controller.Cib, Default) };
+        _floating = [.. FloatingAddresses.Of(_controller.Cib)
+            .Select(static f => IPAddress.Parse(f.Address.ToString()))];
+        foreach (var wrong in _plan.Settings.Except(before.Settings).Where(static s => s.Problem is not null))
+        {
+            _log($"{wrong.Problem}; connection protection is off");
+        }
+
+        Update();
+    }
+
+    /// <summary>A member's report or records.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
-        if (sender == _engine.LocalNodeId || message.Length < 2 || Service() is not { } service)
+        if (sender == _engine.LocalNodeId || message.Length < 2)
         {
             return;
         }
 
         var rest = message[2..];
-        if (message[1] == Figures)
+        switch (message[1])
         {
-            _protected.Hear(sender, rest);
-            return;
-        }
+            case Figures:
+                _ledger.Set(sender, ProtectedConnections.Read(rest));
+                Update();
+                break;
+            case Note:
+                _ledger.Set(sender, ProtectionNote.Read(rest) ?? new(false, "its report cannot be read", []));
+                Update();
+                break;
+            default:
+                // Records may come before any report, and after protection was turned off.
+                if (_plan.Variable != false && Open() is { } service)
+                {
+                    SpliceReplication.Receive(service, message[1], rest);
+                }
 
-        SpliceReplication.Receive(service, message[1], rest);
+                break;
+        }
     }
 
     /// <inheritdoc/>
     public void Dispose()
     {
+        _timer?.Cancel();
         _replication.Dispose();
         _protected.Dispose();
         _service?.Dispose();
     }
 
-    /// <summary>
-    /// Made when the first address, balancer or record needs it: a node without any pays nothing.
-    /// </summary>
-    private SpliceService? Service()
+    /// <summary>Brings the service and the members up to date. Neither gets what it has already.</summary>
+    private void Update()
     {
-        if (_service is not null || _refused)
+        Record();
+        if (_service is null && (_isLeft || _plan.NeedsService(_ledger)))
+        {
+            _ = Open();
+            _isLeft = false;
+            Record();
+        }
+
+        Use();
+
+        // The first release logs each message that it does not know, and its members show only after the exchange.
+        if (_ledger.Members.Count > 1 && !_stale && !_controller.Syncing && _controller.AllKnow)
+        {
+            // The note goes first: figures alone would call this node able.
+            Send(Note, OwnNote().Write(), ref _sentNote);
+            if (OwnFigures() is { } figures)
+            {
+                Send(Figures, ProtectedConnections.Write(figures), ref _sentFigures);
+            }
+        }
+    }
+
+    private void Record()
+    {
+        _ledger.Set(_engine.LocalNodeId, OwnNote());
+        if (OwnFigures() is { } figures)
+        {
+            _ledger.Set(_engine.LocalNodeId, figures);
+        }
+    }
+
+    private Figure[]? OwnFigures() => _service is null ? null : _protected.Figures;
+
+    private ProtectionNote OwnNote() => new(_plan.Wants,
+        _plan.Variable == false ? "it has BUOY_SPLICE=off" : _refusal ?? _service?.Lack, _protected.Reasons);
+
+    private void Send(byte kind, byte[] body, ref byte[]? sent)
+    {
+        if (sent is null || !sent.AsSpan().SequenceEqual(body))
+        {
+            sent = body;
+            _send([Mark, kind, .. body]);
+        }
+    }
+
+    private void Use()
+    {
+        if (_service is null)
+        {
+            return;
+        }
+
+        var ports = PortShare.Of(_engine.ConfiguredNodes.Select(static n => n.NodeId).Concat(_ledger.Members)
+            .Concat(_controller.KnownNodeIds()), _engine.LocalNodeId);
+        var fronts = _plan.Fronts(_ledger, _held, _nodes.All().Except(_floating), ports);
+        if (!ProtectionPlan.Same(fronts, _fronts))
+        {
+            _service.Use(_fronts = fronts);
+        }
+    }
+
+    /// <summary>Null: the kernel refuses.</summary>
+    private SpliceService? Open()
+    {
+        if (_service is not null || _refusal is not null)
         {
             return _service;
         }
@@ -126,41 +241,42 @@ internal sealed class SpliceHost : IDisposable
         try
         {
             _service = SpliceNetwork.Open(_replication, _folder, _log);
-            _service.Use(Fronts());
-            _protected.Begin();
         }
         catch (LinuxException e)
         {
-            _refused = true;
+            _refusal = $"its kernel refuses the BPF programs: {e.Message}";
             _log($"connections do not outlive this node: the kernel does not pass them on ({e.Message})");
+            _loop.Post(Update);
+            return null;
         }
 
+        foreach (var address in _held)
+        {
+            _service.Take(address);
+        }
+
+        _protected.Begin(_service);
+        Look();
         return _service;
     }
 
+    /// <summary>The service's lack and the nodes' addresses change without an event.</summary>
+    private void Look() => _timer = _loop.ScheduleAligned(LookMs, () =>
+    {
+        Update();
+        Look();
+    });
+
     private void Hold(IPAddress address, bool here, Action<SpliceService, IPAddress> tell)
     {
-        bool changed = here ? _held.Add(address) : _held.Remove(address);
-
-        // A daemon that finds address and balancer running starts neither, and has their connections to look after.
-        if ((here ? Service() : _service) is { } service)
+        _ = here ? _held.Add(address) : _held.Remove(address);
+        if (_service is { } service)
         {
             tell(service, address);
-            if (changed)
-            {
-                // Each time anew a balancer tries whether servers answer to it: at first their answers may still go to
-                // the former holder.
-                service.Use(Fronts());
-            }
+
+            // After each move a balancer tests again whether servers respond to the floating IP. At first their
+            // responses may still go to the previous owner.
+            Use();
         }
-    }
-
-    private (int First, int Last) Ports() => PortShare.Of(
-        _engine.ConfiguredNodes.Select(static n => n.NodeId).Concat(_members).Concat(_nodes()), _engine.LocalNodeId);
-
-    private SpliceFronts Fronts()
-    {
-        _ports = Ports();
-        return new SpliceFronts([.. _fronts().Where(_held.Contains)], _ports.First, _ports.Last);
     }
 }

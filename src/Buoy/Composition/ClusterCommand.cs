@@ -102,7 +102,7 @@ internal static class ClusterCommand
         string? fatal = null;
         var guard = new GuardContext();
         var early = new EarlyContext();
-        var splice = Splices(logger) ? new SpliceContext() : null;
+        var splice = new SpliceContext { Variable = SpliceVariable(logger) };
         Watchdog? watchdog = null;
         Web.OverviewPublisher? overview = null;
         try
@@ -179,7 +179,8 @@ internal static class ClusterCommand
         }
     }
 
-    private static bool Splices(ILogger logger)
+    /// <summary>Null: not set. A wrong value counts as off.</summary>
+    private static bool? SpliceVariable(ILogger logger)
     {
         string value = Environment.GetEnvironmentVariable("BUOY_SPLICE") ?? "";
         if (value is not ("on" or "off" or ""))
@@ -187,7 +188,7 @@ internal static class ClusterCommand
             RingLog.UnknownSplice(logger, value);
         }
 
-        return value == "on";
+        return value == "" ? null : value == "on";
     }
 
     /// <summary>

@@ -1,0 +1,101 @@
+using System.Net;
+using System.Xml.Linq;
+using Buoy.Cib;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>The values of IPaddr2's parameter <c>protection</c>.</summary>
+public enum ProtectionMode
+{
+    /// <summary>Connections end with their node. Servers see the node's address.</summary>
+    Off,
+
+    /// <summary>As <see cref="On"/>, but not for servers that are known to judge clients by address.</summary>
+    Auto,
+
+    /// <summary>Connections outlive their node. Servers see the floating IP.</summary>
+    On,
+}
+
+/// <summary>The connection protection of one floating IP.</summary>
+/// <param name="Resource">Its IPaddr2 resource.</param>
+/// <param name="IsGiven">The configuration names the mode; false: it is the default.</param>
+/// <param name="Problem">Why the given value is not understood. The mode is off then.</param>
+public sealed record ProtectionSetting(
+    string Resource, IPAddress Address, ProtectionMode Mode, bool IsGiven, string? Problem = null)
+{
+    /// <summary>The parameter's name.</summary>
+    public const string Parameter = "protection";
+
+    /// <summary>The mode of a floating IP without the parameter.</summary>
+    /// <param name="variable">BUOY_SPLICE on this node; null: not set.</param>
+    /// <param name="protectsByDefault">See <see cref="CibReplica.ProtectsByDefault"/>.</param>
+    public static ProtectionMode Default(bool? variable, bool protectsByDefault) =>
+        variable == true ? ProtectionMode.On : protectsByDefault ? ProtectionMode.Auto : ProtectionMode.Off;
+
+    /// <summary>The settings of all IPaddr2 resources.</summary>
+    public static IReadOnlyList<ProtectionSetting> Of(XElement cib, ProtectionMode byDefault)
+    {
+        var found = new List<ProtectionSetting>();
+        foreach (var primitive in EarlyPolicy.Primitives(cib))
+        {
+            string id = (string)primitive.Attribute("id")!;
+            var pairs = Pairs(cib, primitive).ToLookup(static p => p.Name);
+            string? text = pairs[Parameter].Select(static p => p.Value).FirstOrDefault();
+            var mode = text is null ? byDefault : Parse(text);
+            string? problem = mode is null ? $"{id}: parameter {Parameter}=\"{text}\": expected auto, on or off"
+                : pairs[Parameter].Any(static p => p.HasRule)
+                    ? $"{id}: parameter {Parameter} depends on a rule: expected one value for the whole cluster"
+                : null;
+            found.AddRange(pairs["ip"].Select(static p => IPAddress.TryParse(p.Value, out var ip) ? ip : null)
+                .OfType<IPAddress>().Distinct().Select(ip => new ProtectionSetting(
+                    id, ip, problem is null ? mode!.Value : ProtectionMode.Off, text is not null, problem)));
+        }
+
+        return found;
+    }
+
+    /// <summary>Null: no mode has this name.</summary>
+    public static ProtectionMode? Parse(string text) => text.ToLowerInvariant() switch
+    {
+        "auto" => ProtectionMode.Auto,
+        "on" => ProtectionMode.On,
+        "off" => ProtectionMode.Off,
+        _ => null,
+    };
+
+    /// <summary>The wrong value that a change would bring in; null: none.</summary>
+    internal static string? Refusal(XElement cib, IReadOnlyList<CibOperation> operations, CibEditor editor)
+    {
+        if (!operations.Any(static o => $"{o.XPath}{o.Xml}".Contains(Parameter, StringComparison.Ordinal)))
+        {
+            return null;
+        }
+
+        try
+        {
+            return Problems(editor(new XElement(cib), operations)).Except(Problems(cib)).FirstOrDefault();
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The change fails again when it is applied, and is answered there.
+            return null;
+        }
+
+        static IEnumerable<string> Problems(XElement cib) =>
+            Of(cib, ProtectionMode.Off).Select(static s => s.Problem).OfType<string>();
+    }
+
+    /// <summary>A resource's own parameters come first, then its template's, then its group's and clone's.</summary>
+    private static IEnumerable<(string? Name, string Value, bool HasRule)> Pairs(XElement cib, XElement primitive) =>
+        from set in new[] { primitive, EarlyPolicy.Template(cib, primitive) }.OfType<XElement>()
+            .Concat(primitive.Ancestors()).Elements("instance_attributes").Select(s => Resolve(cib, s))
+        from written in set.Elements("nvpair")
+        let pair = Resolve(cib, written)
+        let value = ((string?)pair.Attribute("value") ?? "").Trim()
+        where value.Length > 0
+        select ((string?)(written.Attribute("name") ?? pair.Attribute("name")), value, set.Element("rule") is not null);
+
+    private static XElement Resolve(XElement cib, XElement e) => (string?)e.Attribute("id-ref") is { } id
+        ? cib.Descendants(e.Name).FirstOrDefault(d => (string?)d.Attribute("id") == id) ?? e : e;
+}

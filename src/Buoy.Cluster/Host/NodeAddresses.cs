@@ -1,0 +1,50 @@
+using System.Net;
+using Buoy.Linux;
+using Buoy.Membership;
+using Buoy.Network;
+
+namespace Buoy.Cluster.Host;
+
+/// <summary>The IP addresses of the cluster's nodes, absent ones too. Floating IPs may be among them.</summary>
+/// <param name="reported">Those that the other nodes reported last.</param>
+internal sealed class NodeAddresses(IClusterEngine engine, Func<IEnumerable<IPAddress>> reported)
+{
+    private const int HoldMs = 10_000;
+    private IPAddress[] _known = [];
+    private long? _readAt;
+
+    public IEnumerable<IPAddress> All()
+    {
+        if (_readAt is not { } at || EventLoop.Now - at > HoldMs)
+        {
+            Read();
+        }
+
+        return _known.Concat(reported());
+    }
+
+    /// <summary>The next look asks the ring and the kernel again.</summary>
+    public void Forget() => _readAt = null;
+
+    private void Read()
+    {
+        _readAt = EventLoop.Now;
+        try
+        {
+            using var stack = new NetworkStack();
+            // As in the others' reports. It leaves out kube-proxy's dummy interface with its thousands of addresses.
+            var links = stack.Links().Where(static l => Announcer.Applies(l) && l.IsUp).Select(static l => l.Index)
+                .ToHashSet();
+            _known =
+            [
+                .. stack.Addresses().Where(a => links.Contains(a.Interface)).Select(static a => a.Address),
+                .. engine.Status.Nodes.SelectMany(static n => n.Addresses)
+                    .Select(static a => IPAddress.TryParse(a, out var ip) ? ip : null).OfType<IPAddress>(),
+            ];
+        }
+        catch (LinuxException)
+        {
+            // The last known ones serve until the next look.
+        }
+    }
+}

@@ -1,0 +1,135 @@
+using System.Net;
+using Buoy.Control;
+using Buoy.Membership;
+using Buoy.Splice;
+using Figure = Buoy.Cluster.Host.ProtectedConnections.Figure;
+using Reason = Buoy.Cluster.Host.UnprotectedReasons.Reason;
+
+namespace Buoy.Cluster.Host;
+
+/// <summary>What all members, this one too, have reported on connection protection, and what follows. Pure.</summary>
+internal sealed class ProtectionLedger
+{
+    private const string NoReport = "it reports no connection protection: an earlier release without BUOY_SPLICE=on, "
+        + "or one that cannot load BPF programs";
+
+    /// <summary>A node that joins loads its BPF programs first. Release 6d3d760d waits a second more.</summary>
+    private const int PatienceMs = 5000;
+
+    private readonly Dictionary<uint, long> _since = [];
+    private readonly Dictionary<uint, Figure[]> _figures = [];
+    private readonly Dictionary<uint, ProtectionNote> _notes = [];
+    private Dictionary<uint, ulong> _joined = [];
+
+    /// <summary>The members of the view.</summary>
+    public IReadOnlyCollection<uint> Members => _joined.Keys;
+
+    /// <summary>
+    /// Every member could continue connections. Figures come only from a node that has loaded its BPF programs.
+    /// </summary>
+    public bool AllAble => _joined.Count > 0 && Members.All(IsAble);
+
+    /// <summary>Every member has a lack, as in containers.</summary>
+    public bool AllLack => Members.All(m => _notes.GetValueOrDefault(m)?.Lack is not null);
+
+    /// <summary>
+    /// Some member protects connections. Defaults differ between nodes where only some have BUOY_SPLICE=on, and the
+    /// others must still be ready. Release 6d3d760d sends no note, and figures only when it is on.
+    /// </summary>
+    public bool AnyWants => Members.Any(m => _notes.TryGetValue(m, out var n) ? n.Wants : _figures.ContainsKey(m));
+
+    /// <summary>A daemon that was restarted between two views may be another release, or have another switch.</summary>
+    public void OnView(IEnumerable<ViewMember> members, long now)
+    {
+        var before = _joined;
+        _joined = members.ToDictionary(static m => m.NodeId, static m => m.Joined);
+        foreach (uint gone in before.Except(_joined).Select(static m => m.Key))
+        {
+            _ = _figures.Remove(gone);
+            _ = _notes.Remove(gone);
+            _ = _since.Remove(gone);
+        }
+
+        foreach (uint member in Members)
+        {
+            _ = _since.TryAdd(member, now);
+        }
+    }
+
+    public void Set(uint node, Figure[] figures)
+    {
+        if (_joined.ContainsKey(node))
+        {
+            _figures[node] = figures;
+        }
+    }
+
+    public void Set(uint node, ProtectionNote note)
+    {
+        if (_joined.ContainsKey(node))
+        {
+            _notes[node] = note;
+        }
+    }
+
+    /// <summary>The members that are not able, but for those that are about to be.</summary>
+    public IReadOnlyList<ProtectionLackReport> Lacks(Func<uint, string> name, long now) =>
+    [
+        .. from member in Members.Order()
+           let lack = _notes.TryGetValue(member, out var note) ? note.Lack
+               : IsAble(member) || now - _since[member] < PatienceMs ? null : NoReport
+           where lack is not null
+           select new ProtectionLackReport(name(member), lack),
+    ];
+
+    /// <summary>One entry for each floating IP with open connections.</summary>
+    public IReadOnlyList<ProtectionReport> Shares(Func<uint, string> name) =>
+        ProtectedConnections.Report(Kept(), Members.ToHashSet(), name);
+
+    /// <summary>The connections that <see cref="Shares"/> calls open but not protected, by reason.</summary>
+    /// <param name="isOff">Whether a floating IP has no protection.</param>
+    public IReadOnlyList<UnprotectedReport> Reasons(Func<uint, string> name, Func<IPAddress, bool> isOff)
+    {
+        var shares = Shares(name);
+        return
+        [
+            .. from node in _figures.Keys.Order()
+               from figure in _figures[node]
+               where figure.Holds
+               let address = figure.Address.ToString()
+               from share in shares.Where(s => s.Address == address && s.Node == name(node)).Take(1)
+               from part in Explain(node, figure, share.Protected, isOff(figure.Address))
+               where part.Connections > 0
+               group part.Connections by (address, share.Node, part.Reason) into same
+               orderby same.Sum() descending
+               select new UnprotectedReport(
+                   same.Key.address, same.Key.Node, same.Key.Reason.Label, same.Sum(), same.Key.Reason.Text),
+        ];
+    }
+
+    private bool IsAble(uint node) => _figures.ContainsKey(node) && _notes.GetValueOrDefault(node)?.Lack is null;
+
+    /// <summary>A member that is not able would continue nothing, whatever records it has.</summary>
+    private Dictionary<uint, Figure[]> Kept() => Members.ToDictionary(static m => m,
+        m => IsAble(m) ? _figures[m] : [.. _figures.GetValueOrDefault(m, []).Where(static f => f.Holds)]);
+
+    private IEnumerable<(Reason Reason, int Connections)> Explain(uint node, Figure figure, int confirmed, bool isOff)
+    {
+        yield return (Members.Count == 1 ? UnprotectedReasons.Alone
+            : Members.Any(m => m != node && !IsAble(m)) ? UnprotectedReasons.Of(Unprotected.Successor)
+            : UnprotectedReasons.Unconfirmed, figure.Spliced - confirmed);
+
+        // Sockets and reasons are counted at different moments. The parts must still add up.
+        int left = figure.WithSockets;
+        var note = _notes.GetValueOrDefault(node);
+        foreach (var count in (note?.Reasons ?? []).Where(c => c.Address.Equals(figure.Address)))
+        {
+            int connections = Math.Clamp(count.Connections, 0, Math.Max(left, 0));
+            left -= connections;
+            yield return (UnprotectedReasons.Of(count.Reason), connections);
+        }
+
+        yield return (note is null ? UnprotectedReasons.Unreported
+            : isOff ? UnprotectedReasons.Off : UnprotectedReasons.Of(Unprotected.Terminated), left);
+    }
+}

@@ -1,0 +1,67 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Text;
+using Buoy.Splice;
+
+namespace Buoy.Cluster.Host;
+
+/// <summary>What a member reports beside its figures: whether it could continue connections, and its reasons.</summary>
+/// <param name="Wants">Some floating IP has protection, with this member's default.</param>
+/// <param name="Lack">Why it could not continue another node's connections; null: nothing is known to lack.</param>
+/// <param name="Reasons">Its connections in TCP mode that are not protected.</param>
+internal sealed record ProtectionNote(bool Wants, string? Lack, IReadOnlyList<ProtectionNote.Count> Reasons)
+{
+    private const int HeaderBytes = 4, AddressBytes = 16, EntryBytes = AddressBytes + 5, MostLackChars = 400;
+
+    /// <summary>So many connections of a floating IP have this reason.</summary>
+    internal readonly record struct Count(IPAddress Address, Unprotected Reason, int Connections);
+
+    /// <summary>
+    /// Zero, flags, the length of the lack, the lack, the counts. Release 6d3d760d reads a message of an unknown kind
+    /// as records, and no record begins with zero.
+    /// </summary>
+    public byte[] Write()
+    {
+        byte[] lack = Encoding.UTF8.GetBytes(Lack is null ? "" : Lack[..Math.Min(Lack.Length, MostLackChars)]);
+        byte[] message = new byte[HeaderBytes + lack.Length + (Reasons.Count * EntryBytes)];
+        message[1] = Wants ? (byte)1 : (byte)0;
+        BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(2), (ushort)lack.Length);
+        lack.CopyTo(message, HeaderBytes);
+        var rest = message.AsSpan(HeaderBytes + lack.Length);
+        foreach (var count in Reasons)
+        {
+            count.Address.MapToIPv6().GetAddressBytes().CopyTo(rest);
+            rest[AddressBytes] = (byte)count.Reason;
+            BinaryPrimitives.WriteInt32BigEndian(rest[(AddressBytes + 1)..], count.Connections);
+            rest = rest[EntryBytes..];
+        }
+
+        return message;
+    }
+
+    /// <summary>Null: the message is cut short.</summary>
+    public static ProtectionNote? Read(ReadOnlySpan<byte> message)
+    {
+        if (message.Length < HeaderBytes)
+        {
+            return null;
+        }
+
+        int end = HeaderBytes + BinaryPrimitives.ReadUInt16BigEndian(message[2..]);
+        if (end > message.Length)
+        {
+            return null;
+        }
+
+        var reasons = new List<Count>();
+        for (var rest = message[end..]; rest.Length >= EntryBytes; rest = rest[EntryBytes..])
+        {
+            var address = new IPAddress(rest[..AddressBytes]);
+            reasons.Add(new Count(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address,
+                (Unprotected)rest[AddressBytes], BinaryPrimitives.ReadInt32BigEndian(rest[(AddressBytes + 1)..])));
+        }
+
+        return new ProtectionNote((message[1] & 1) != 0,
+            end == HeaderBytes ? null : Encoding.UTF8.GetString(message[HeaderBytes..end]), reasons);
+    }
+}

@@ -1,0 +1,48 @@
+using System.Net;
+using Buoy.Cluster.Controller;
+using Buoy.Splice;
+
+namespace Buoy.Cluster.Host;
+
+/// <summary>What this node does about connection protection. Pure.</summary>
+/// <param name="Settings">Of all floating IPs, with this node's default.</param>
+/// <param name="Variable">BUOY_SPLICE on this node; null: not set.</param>
+internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings, bool? Variable)
+{
+    /// <summary>Some floating IP has protection.</summary>
+    public bool Wants => Settings.Any(static s => s.Mode != ProtectionMode.Off);
+
+    /// <summary>Whether the BPF programs must be loaded here.</summary>
+    public bool NeedsService(ProtectionLedger ledger) => Variable != false && (Wants || ledger.AnyWants);
+
+    /// <summary>Nobody asked for protection, and no node can give it: that is no fault to report.</summary>
+    public bool IsQuiet(ProtectionLedger ledger) =>
+        ledger.AllLack && !Settings.Any(static s => s.IsGiven && s.Mode != ProtectionMode.Off);
+
+    /// <summary>Whether the configuration gives a floating IP no protection.</summary>
+    public bool IsOff(IPAddress address) =>
+        !Settings.Any(s => s.Mode != ProtectionMode.Off && s.Address.Equals(address));
+
+    /// <summary>What the balancers of this node are told.</summary>
+    /// <param name="held">The floating IPs that are here.</param>
+    /// <param name="nodes">The addresses of all nodes' interfaces.</param>
+    public SpliceFronts Fronts(
+        ProtectionLedger ledger, IReadOnlySet<IPAddress> held, IEnumerable<IPAddress> nodes,
+        (int First, int Last) ports)
+    {
+        ProtectionSetting[] here = Variable == false || ledger.AllLack ? []
+            : [.. Settings.Where(s => s.Mode != ProtectionMode.Off && held.Contains(s.Address))];
+        return new SpliceFronts([.. here.Select(static s => s.Address).Distinct()], ports.First, ports.Last)
+        {
+            Auto = [.. here.Where(static s => s.Mode == ProtectionMode.Auto).Select(static s => s.Address).Distinct()],
+            Nodes = [.. nodes.Where(static a => !a.IsIPv6LinkLocal).Except(Settings.Select(static s => s.Address))
+                .OrderBy(static a => a.ToString(), StringComparer.Ordinal)],
+            Paused = !ledger.AllAble,
+        };
+    }
+
+    /// <summary>A record compares its lists by reference.</summary>
+    public static bool Same(SpliceFronts a, SpliceFronts b) =>
+        a.Addresses.SequenceEqual(b.Addresses) && a.Auto.SequenceEqual(b.Auto) && a.Nodes.SequenceEqual(b.Nodes)
+        && a == b with { Addresses = a.Addresses, Auto = a.Auto, Nodes = a.Nodes };
+}

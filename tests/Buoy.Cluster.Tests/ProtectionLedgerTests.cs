@@ -1,0 +1,179 @@
+using System.Net;
+using Buoy.Cluster.Controller;
+using Buoy.Cluster.Host;
+using Buoy.Control;
+using Buoy.Membership;
+using Buoy.Splice;
+using Figure = Buoy.Cluster.Host.ProtectedConnections.Figure;
+
+namespace Buoy.Cluster.Tests;
+
+/// <summary>What follows from the members' reports: who is able, what balancers are told, and the reasons.</summary>
+public sealed class ProtectionLedgerTests
+{
+    private const long Later = 60_000;
+    private static readonly IPAddress s_vip = IPAddress.Parse("192.0.2.1"), s_other = IPAddress.Parse("2001:db8::1");
+    private static readonly ProtectionNote s_ready = new(true, null, []), s_refused = new(true, "no BPF", []);
+    private readonly ProtectionLedger _ledger = new();
+
+    public ProtectionLedgerTests()
+    {
+        _ledger.OnView([new(1, null, 4), new(2, null, 4)], 0);
+        Report(1, s_ready);
+    }
+
+    [Fact]
+    public void Note_WrittenAndRead_IsTheSame_AndNoRecordToAnEarlierRelease()
+    {
+        var note = new ProtectionNote(true, "kein Zugriff für BPF",
+            [new(s_vip, Unprotected.NoAnswer, 70_000), new(s_other, Unprotected.Young, 1)]);
+        byte[] bytes = note.Write();
+        var read = ProtectionNote.Read(bytes)!;
+        Assert.Equal((true, note.Lack), (read.Wants, read.Lack));
+        Assert.Equal(note.Reasons, read.Reasons);
+        Assert.Equal(0, bytes[0]);
+        Assert.Null(ProtectionNote.Read(bytes.AsSpan(0, 10)));
+        Assert.Equal((false, null), ProtectionNote.Read(new ProtectionNote(false, null, []).Write()) is { } idle
+            ? (idle.Wants, idle.Lack) : (true, "unreadable"));
+    }
+
+    [Fact]
+    public void Member_ThatSendsNothing_PausesAtOnce_AndIsNamedLater()
+    {
+        Assert.True(Fronts(Plan()).Paused);
+        Assert.Empty(_ledger.Lacks(Name, 1000));
+        var lack = Assert.Single(_ledger.Lacks(Name, Later));
+        Assert.Equal("n2", lack.Node);
+        Assert.Contains("earlier release", lack.Lack, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Member_OfTheSecondRelease_IsAbleByItsFigures()
+    {
+        _ledger.Set(2, Array.Empty<Figure>());
+        Assert.False(Fronts(Plan()).Paused);
+        Assert.Empty(_ledger.Lacks(Name, Later));
+    }
+
+    [Fact]
+    public void Member_WithALack_PausesUntilItIsGone()
+    {
+        Report(2, s_refused);
+        Assert.True(Fronts(Plan()).Paused);
+        Assert.Equal([new ProtectionLackReport("n2", "no BPF")], _ledger.Lacks(Name, 0));
+        Assert.False(Plan().IsQuiet(_ledger));
+        Report(2, s_ready);
+        Assert.False(Fronts(Plan()).Paused);
+    }
+
+    [Fact]
+    public void Member_StaysAbleInANewView_ButNotAfterARestart()
+    {
+        Report(2, s_ready);
+        _ledger.OnView([new(1, null, 4), new(2, null, 4)], 0);
+        Assert.True(_ledger.AllAble);
+        _ledger.OnView([new(1, null, 4), new(2, null, 12)], 0);
+        Assert.False(_ledger.AllAble);
+        _ledger.OnView([new ViewMember(1, null, 4)], 0);
+        Assert.True(_ledger.AllAble);
+    }
+
+    [Fact]
+    public void NoNodeAble_IsQuietAndUsesTheNodesAddress_UnlessTheParameterIsGiven()
+    {
+        Report(1, s_refused);
+        Report(2, s_refused);
+        Assert.True(Plan().IsQuiet(_ledger));
+        Assert.Empty(Fronts(Plan()).Addresses);
+        Assert.False(Plan(isGiven: true).IsQuiet(_ledger));
+    }
+
+    [Fact]
+    public void Service_IsNeeded_OnlyWhereSomeMemberProtects()
+    {
+        var idle = new ProtectionNote(false, null, []);
+        _ledger.Set(1, idle);
+        Assert.True(Plan().NeedsService(_ledger));
+        Assert.False(Plan(variable: false).NeedsService(_ledger));
+        Assert.False(Plan(ProtectionMode.Off).NeedsService(_ledger));
+        _ledger.Set(2, Array.Empty<Figure>());
+        Assert.True(Plan(ProtectionMode.Off).NeedsService(_ledger));
+        _ledger.Set(2, idle);
+        Assert.False(Plan(ProtectionMode.Off).NeedsService(_ledger));
+    }
+
+    [Fact]
+    public void Fronts_HaveTheHeldAddressesWithProtection_AndTheNodesOwn()
+    {
+        var auto = Fronts(Plan());
+        Assert.Equal([s_vip], auto.Addresses);
+        Assert.Equal([s_vip], auto.Auto);
+        Assert.Equal([IPAddress.Parse("192.0.2.7")], auto.Nodes);
+        var on = Fronts(Plan(ProtectionMode.On));
+        Assert.Equal([s_vip], on.Addresses);
+        Assert.Empty(on.Auto);
+        Assert.Empty(Fronts(Plan(ProtectionMode.Off)).Addresses);
+        Assert.Empty(Fronts(Plan(ProtectionMode.On, variable: false)).Addresses);
+        Assert.True(ProtectionPlan.Same(auto, Fronts(Plan())));
+        Assert.All([on, auto with { Paused = false }, auto with { LastPort = 3 }, auto with { Nodes = [] }],
+            other => Assert.False(ProtectionPlan.Same(auto, other)));
+    }
+
+    [Fact]
+    public void Reasons_AddUpToTheUnprotected()
+    {
+        Report(1, s_ready with { Reasons = [new(s_vip, Unprotected.NoAnswer, 7), new(s_other, Unprotected.Full, 9)] },
+            new Figure(s_vip, true, 100, 10));
+        Report(2, s_ready, new Figure(s_vip, false, 95, 0));
+        Assert.Equal([new ProtectionReport("192.0.2.1", "n1", 95, 110)], _ledger.Shares(Name));
+        Assert.Equal("no_answer=7 unconfirmed=5 terminated=3", Reasons());
+        Assert.Equal("no_answer=7 unconfirmed=5 off=3", Reasons(isOff: true));
+    }
+
+    [Fact]
+    public void Reasons_CountedBeforeConnectionsEnded_DoNotExceedTheOpenOnes()
+    {
+        Report(1, s_ready with { Reasons = [new(s_vip, Unprotected.Young, 7), new(s_vip, Unprotected.Full, 9)] },
+            new Figure(s_vip, true, 0, 4));
+        Assert.Equal("young=4", Reasons());
+    }
+
+    [Fact]
+    public void Reasons_OfSplicedConnections_NameTheMissingSuccessor()
+    {
+        Report(1, s_ready, new Figure(s_vip, true, 6, 0));
+        Report(2, s_refused, new Figure(s_vip, false, 6, 0));
+        Assert.Equal("successor=6", Reasons());
+        _ledger.OnView([new ViewMember(1, null, 4)], 0);
+        Assert.Equal("no_other_node=6", Reasons());
+    }
+
+    [Fact]
+    public void Reasons_OfAnEarlierRelease_AreUnknown()
+    {
+        _ledger.Set(2, [new Figure(s_vip, true, 0, 2)]);
+        Assert.Equal("unknown=2", Reasons());
+    }
+
+    [Fact]
+    public void EveryReason_HasALabelOfItsOwn() => Assert.Distinct(
+        Enum.GetValues<Unprotected>().Select(static r => UnprotectedReasons.Of(r).Label));
+
+    private static string Name(uint node) => $"n{node}";
+
+    private static ProtectionPlan Plan(
+        ProtectionMode mode = ProtectionMode.Auto, bool isGiven = false, bool? variable = null) =>
+        new([new("vip", s_vip, mode, isGiven), new("other", s_other, mode, isGiven)], variable);
+
+    private SpliceFronts Fronts(ProtectionPlan plan) => plan.Fronts(_ledger, new HashSet<IPAddress> { s_vip },
+        [s_vip, s_other, .. ((string[])["192.0.2.7", "fe80::1", "192.0.2.7"]).Select(IPAddress.Parse)], (1, 2));
+
+    private void Report(uint node, ProtectionNote note, params Figure[] figures)
+    {
+        _ledger.Set(node, note);
+        _ledger.Set(node, figures);
+    }
+
+    private string Reasons(bool isOff = false) =>
+        string.Join(' ', _ledger.Reasons(Name, _ => isOff).Select(static r => $"{r.Reason}={r.Connections}"));
+}
