@@ -112,6 +112,12 @@ internal sealed class ClusterLevel(Crm crm) : Level(crm)
             Crm.Output.Write($"failed: {Status.StatusPrinter.Failure(f)}\n");
         }
 
+        foreach (var lack in Status.ProtectionSection.Lacks(Status.ProtectionSection.Ask(Crm.Source, Crm.Connection)))
+        {
+            good = false;
+            Crm.Output.Write($"{Status.ProtectionSection.Line(lack)}\n");
+        }
+
         return good;
     }
 }

@@ -74,6 +74,11 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         Open = Gauge("buoy_open_connections", "Open connections of a floating address.", "address", "node"),
         Protected = Gauge("buoy_protected_connections", "Of these, those that go on if their node is lost.", "address",
             "node"),
+        Unprotected = Gauge("buoy_unprotected_connections",
+            "Open connections that would end with their node, by reason.", "address", "reason"),
+        CannotContinue = Gauge("buoy_node_cannot_continue_connections",
+            "1 for each online node that could not continue protected connections, with what it lacks.", "node",
+            "lack"),
         Fenced = Gauge("buoy_fencing_timestamp_seconds",
             "When a fencing ended, or began where it is pending; the last one of each kind.",
             "node", "action", "state"),
@@ -213,6 +218,17 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         {
             to.Add(Open, p.Open, p.Address, p.Node);
             to.Add(Protected, p.Protected, p.Address, p.Node);
+        }
+
+        var details = facts.Membership.ProtectionDetails;
+        foreach (var same in (details?.Reasons ?? []).GroupBy(static r => (r.Address, r.Reason)))
+        {
+            to.Add(Unprotected, same.Sum(static r => r.Connections), same.Key.Address, same.Key.Reason);
+        }
+
+        foreach (var lack in details?.Lacks ?? [])
+        {
+            to.Add(CannotContinue, 1, lack.Node, lack.Lack);
         }
 
         foreach (var f in facts.Fencings.GroupBy(static f => (f.Target, f.Action, f.State)))

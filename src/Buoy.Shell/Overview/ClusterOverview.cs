@@ -135,5 +135,7 @@ public sealed class ClusterOverview
             $"Its {f.Task} failed {Span(Now - f.LastChange)} ago.") { Quote = f.ExitReason }),
         .. ReadinessSection.NotReady(Facts.Cib).Where(n => Takeover.All(t => t.Quote != n.Reason)).Select(static n =>
             new Finding(Health.Warning, $"{n.Node} could not start {n.Resource} now", "") { Quote = n.Reason }),
+        .. ProtectionSection.Lacks(Facts.Membership).Select(static l => new Finding(Health.Warning,
+            $"{l.Node} cannot continue connections", "New connections are not protected.") { Quote = l.Lack }),
     ];
 }

@@ -49,7 +49,8 @@ internal static class CheckCommand
             output.WriteLine($"  {what,-34} {text}");
         }
 
-        List<Trap> traps = [.. Traps.Of(facts), .. folder is null ? SpliceTraps.Of(facts) : []];
+        var daemon = folder is null ? SpliceTraps.AskDaemon() : null;
+        List<Trap> traps = [.. Traps.Of(facts), .. SpliceTraps.Of(facts, daemon)];
         output.WriteLine();
         output.WriteLine(traps.Count == 0 ? "Nothing in these files is known to hurt." : "What will hurt");
         foreach (var trap in traps)

@@ -2,38 +2,97 @@ using System.Text.Json;
 using Buoy.Balancer.Configuration;
 using Buoy.Cluster.Controller;
 using Buoy.Control;
+using Buoy.Shell.Status;
 
 namespace Buoy.Check;
 
-/// <summary>
-/// Connections that could outlive their node and do not. No file of the user's says so: the running daemon is asked.
-/// </summary>
+/// <summary>Connections that could outlive their node and do not.</summary>
 internal static class SpliceTraps
 {
-    public static IEnumerable<Trap> Of(CheckedFiles f)
+    /// <param name="daemon">Knows the cluster's default and what nodes lack; null: a new cluster.</param>
+    public static IEnumerable<Trap> Of(CheckedFiles f, MembershipReport? daemon)
     {
-        if (f.Cib is not { } cib || !EarlyPolicy.Addresses(cib.Root).Any() || DaemonSplices() is not false)
+        if (f.Cib is not { } cib)
         {
             return [];
         }
 
-        string[] backends = [.. (f.Balancer?.Proxies ?? [])
-            .Where(static p => p is { Disabled: false, Mode: ProxyMode.Tcp, Servers.Count: > 0, Source: null })
-            .Select(static p => p.Name)];
-        return backends.Length == 0 ? [] :
+        var settings = ProtectionSetting.Of(cib.Root, DefaultOf(daemon)).DistinctBy(static s => s.Resource).ToList();
+        List<ProxyConfig> sections = [.. (f.Balancer?.Proxies ?? [])
+            .Where(static p => p is { Disabled: false, Mode: ProxyMode.Tcp })];
+        string backends = string.Join(", ", sections
+            .Where(static p => p.Servers.Count > 0 && ProtectionObstacles.Of(p).Count == 0).Select(static p => p.Name));
+        string? ending = backends.Length == 0 ? null
+            : $"open connections through {backends} end when their node or its balancer dies";
+        return
         [
-            new Trap("/etc/default/buoy",
-                $"open connections through {string.Join(", ", backends)} end when their node or its balancer dies",
-                "BUOY_SPLICE=on on every node, then restart one node's service after the other. Servers then see the "
-                + "floating address as their client: add it to their allow lists first"),
+            .. OfSettings(settings, ending), .. daemon is null ? [] : OfNodes(daemon, ending),
+            .. settings.Any(static s => s.Mode != ProtectionMode.Off)
+                ? sections.SelectMany(p => OfSection(f.Balancer!, p, settings)) : [],
         ];
     }
 
     /// <summary>Null: no daemon answers.</summary>
-    private static bool? DaemonSplices()
+    public static MembershipReport? AskDaemon()
     {
         using var client = ControlClient.TryConnect();
         return client?.Call(ControlCommand.Membership).Output is { Length: > 0 } json
-            ? JsonSerializer.Deserialize(json, ControlJson.Default.MembershipReport)?.Protection is not null : null;
+            ? JsonSerializer.Deserialize(json, ControlJson.Default.MembershipReport) : null;
     }
+
+    private static ProtectionMode DefaultOf(MembershipReport? daemon) => daemon switch
+    {
+        null => ProtectionMode.Auto,
+        { ProtectionDetails: { } details } => ProtectionSetting.Parse(details.Default) ?? ProtectionMode.Off,
+
+        // A daemon of an earlier release, until its restart.
+        _ => daemon.Protection is null ? ProtectionMode.Off : ProtectionMode.On,
+    };
+
+    private static IEnumerable<Trap> OfSettings(List<ProtectionSetting> settings, string? ending)
+    {
+        foreach (var s in settings)
+        {
+            if (s.Problem is not null)
+            {
+                yield return new Trap(s.Resource, $"{s.Problem}; connection protection is off", Set(s, "auto"));
+            }
+            else if (s is { Mode: ProtectionMode.Off, IsGiven: false } && ending is not null)
+            {
+                yield return new Trap(s.Resource, $"{ending}: the cluster is older than the default protection=auto",
+                    $"{Set(s, "auto")}. Servers then see {s.Address} as their client: add it to their allow lists "
+                    + "first");
+            }
+        }
+    }
+
+    private static IEnumerable<Trap> OfNodes(MembershipReport daemon, string? ending) =>
+        from lack in daemon.ProtectionDetails?.Lacks ?? []
+        where ending is not null || !daemon.ProtectionDetails!.IsQuiet
+        select new Trap(lack.Node,
+            lack.Node == daemon.NodeName && ending is not null ? $"{ending}: {lack.Lack}"
+                : ProtectionSection.Line(lack),
+            "no node protects new connections until that is fixed. Every node needs this release, Linux 5.10, the "
+            + "right to load BPF programs, and no BUOY_SPLICE=off. To do without, set protection=off");
+
+    private static IEnumerable<Trap> OfSection(BalancerConfig config, ProxyConfig p, List<ProtectionSetting> settings)
+    {
+        if (ProtectionObstacles.Of(p) is { Count: > 0 } obstacles)
+        {
+            yield return new Trap($"{p.Place}",
+                $"connections through {p.Name} are not protected: it has {string.Join(", ", obstacles)}",
+                "they end when their node or its balancer dies; only plain TCP to fixed servers outlives them");
+        }
+        else if (p.Servers.Count > 0 && AddressSensitivity.Of(config, p.Index) is { } why
+            && settings.Where(static s => s.Mode == ProtectionMode.Auto).ToList() is { Count: > 0 } auto)
+        {
+            yield return new Trap($"{p.Place}",
+                $"protection=auto leaves {p.Name} out, because {why}: its connections end when their node dies",
+                $"let its servers accept {string.Join(" and ", auto.Select(static s => s.Address))} as a client, then "
+                + string.Join(" and ", auto.Select(static s => Set(s, "on"))));
+        }
+    }
+
+    private static string Set(ProtectionSetting s, string mode) =>
+        $"'crm resource param {s.Resource} set {ProtectionSetting.Parameter} {mode}'";
 }

@@ -1,4 +1,5 @@
 using Buoy.Shell.Overview;
+using Buoy.Shell.Status;
 using Buoy.Shell.Top;
 
 namespace Buoy.Web;
@@ -36,8 +37,11 @@ internal sealed class TrafficSection
 
     public Html Section(ClusterOverview overview)
     {
-        var protection = (overview.Facts.Membership.Protection ?? []).Select(static p => Html.Of(
-            $"<p class=\"note\">{p.Protected} of {p.Open} connections to {p.Address} would outlive {p.Node}.</p>"));
+        var ring = overview.Facts.Membership;
+        var protection = (ring.Protection ?? []).SelectMany(p => ProtectionSection.Reasons(ring, p)
+            .Select(ProtectionSection.Line)
+            .Prepend($"{p.Protected} of {p.Open} connections to {p.Address} would outlive {p.Node}"))
+            .Select(static line => Html.Of($"<p class=\"note\">{line}.</p>"));
         var content = _rows.Count == 0 ? Html.Of($"<p class=\"note\">{Absence(overview)}</p>") : Html.Of($"""
             <div class="figures">{Figure("Open sessions", static r => r.Open)}
             {Figure("New per second", static r => r.Rate)}</div><table>{Servers.Select(Server)}</table>
