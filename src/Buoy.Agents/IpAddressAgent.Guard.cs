@@ -447,7 +447,8 @@ internal sealed partial class IpAddressAgent
     public void TakeEarly(EarlyContext context, StandbyBalancers balancers) => _early = new EarlyAddresses(
         loop, context, _context!, balancers,
         new EarlySeams(
-            _guards.GetValueOrDefault, MakeGuard, TellContext, guard => options.Splice?.Given(guard.Address.Address),
+            _guards.GetValueOrDefault, MakeGuard, TellContext,
+            guard => options.Splice?.GivenBack(guard.Address.Address),
             () => loop.Schedule(IdleGuardMs, DropIdle)),
         (id, text) => options.Log(new AgentLogLine(id, "early", false, text)));
 

@@ -171,6 +171,7 @@ internal sealed partial class IpAddressAgent
             Session = _nft,
             Stack = Stack,
             Sockets = _sockets ??= new SocketTable(),
+            Spliced = options.Splice?.Drain,
             Say = _context.Say,
             Busy = () => Busy(),
             Term = () => _context.Term,

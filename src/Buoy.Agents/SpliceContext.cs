@@ -24,6 +24,12 @@ public sealed class SpliceContext
     /// <summary>It was stopped here, and goes to another node.</summary>
     public Action<IPAddress> Given { get; set; } = static _ => { };
 
+    /// <summary>It was taken early, and its former node is back.</summary>
+    public Action<IPAddress> GivenBack { get; set; } = static _ => { };
+
+    /// <summary>The connections that stay here after <see cref="Given"/>.</summary>
+    public Network.GuardHost.ISplicedDrain? Drain { get; set; }
+
     /// <summary>It was stopped, and nobody gets it.</summary>
     public Action<IPAddress> Stopped { get; set; } = static _ => { };
 }

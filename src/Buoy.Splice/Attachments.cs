@@ -51,7 +51,7 @@ internal sealed class Attachments(int arriving, int leaving, bool classic) : IDi
         }
     }
 
-    /// <summary>The interfaces from which somebody has removed them. They count as not attached from now on.</summary>
+    /// <summary>The interfaces where they were removed or are no longer first. These count as not attached.</summary>
     public List<int> TakeLost()
     {
         var lost = _links.Where(l => !IsAt(l, egress: false, _arrivingId) || !IsAt(l, egress: true, _leavingId))
@@ -89,15 +89,20 @@ internal sealed class Attachments(int arriving, int leaving, bool classic) : IDi
     }
 
     private bool IsAt(int link, bool egress, uint id) =>
-        _tcx ? Bpf.Attached(link, egress)?.Contains(id) == true : TrafficFilter.Find(link, egress) == id;
+        _tcx ? Bpf.Attached(link, egress)?.FirstOrDefault() == id : TrafficFilter.Find(link, egress) == id;
 
     /// <summary>The new program comes first, so that no packet finds none.</summary>
     private static void Replace(int link, bool egress, int program, uint id)
     {
         uint[] before = [.. Named(link, egress)];
-        if (Bpf.Attached(link, egress)?.Contains(id) != true && Bpf.AttachFirst(link, egress, program) is > 0 and var e)
+        if (Bpf.Attached(link, egress)?.FirstOrDefault() != id)
         {
-            throw new LinuxException("bpf(BPF_PROG_ATTACH)", e);
+            // A program before ours may end the chain. While one of ours is away, the other keeps RSTs from leaving.
+            _ = Bpf.Detach(link, egress, program);
+            if (Bpf.AttachFirst(link, egress, program) is > 0 and var errno)
+            {
+                throw new LinuxException("bpf(BPF_PROG_ATTACH)", errno);
+            }
         }
 
         foreach (int former in before.Where(p => p != id).Select(Bpf.OpenProgram).Where(static fd => fd >= 0))

@@ -11,6 +11,7 @@ public static unsafe class ClientOptions
     /// <summary>As in Kernel/sockets.h, which takes the options out of a SYN with such a TTL.</summary>
     private const int AskingTtl = 72, WithoutTimestamps = 1, WithoutSack = 2;
     private const int WindowClamp = 10, LargestPlainWindow = 65535;
+    private const uint SmallestIPv6Mss = 1220;
 
     /// <summary>Before the socket to the server connects.</summary>
     /// <param name="client">The client's connection.</param>
@@ -24,9 +25,11 @@ public static unsafe class ClientOptions
             Set(fd, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_UNICAST_HOPS : IP_TTL, AskingTtl + without);
         }
 
-        if (client.SendMss + client.OptionBytes < ownMss)
+        // No router fragments IPv6, so a server that ICMP does not reach must send what every link takes.
+        uint mss = Math.Min(client.SendMss + client.OptionBytes, v6 ? SmallestIPv6Mss : uint.MaxValue);
+        if (mss < ownMss)
         {
-            Set(fd, IPPROTO_TCP, TCP_MAXSEG, (int)(client.SendMss + client.OptionBytes));
+            Set(fd, IPPROTO_TCP, TCP_MAXSEG, (int)mss);
         }
 
         // Its whole window may be smaller than the unit of a scaled one.

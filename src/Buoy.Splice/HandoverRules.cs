@@ -15,7 +15,10 @@ public static class HandoverRules
         client.State != TcpInfo.Established || server.State != TcpInfo.Established ? Unprotected.Closing
         : ((client.Options ^ server.Options) & (TcpInfo.Timestamps | TcpInfo.SelectiveAcks)) != 0
             ? Unprotected.TcpOptions
-        : Takes(client, server.AdvertisedMss, v6) && Takes(server, Math.Min(client.AdvertisedMss, client.SendMss), v6)
+
+        // The socket shows no more of the server's MSS than it has offered itself. The forecast has seen all of it.
+        : Takes(client, server.AdvertisedMss, v6)
+            && Takes(server, Math.Min(client.AdvertisedMss, server.AdvertisedMss), v6)
             ? Unprotected.None : Unprotected.SegmentSize;
 
     /// <summary>The same before the server is connected, by an earlier connection to it.</summary>

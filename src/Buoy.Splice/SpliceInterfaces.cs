@@ -52,7 +52,7 @@ internal sealed class SpliceInterfaces(Attachments attachments, ISpliceNetwork n
         {
             if (Attach(link.Index) && lost.Contains(link.Index))
             {
-                log($"the BPF programs were removed from {link.Name}: they are attached again");
+                log($"the BPF programs at {link.Name} were removed or shadowed: they are attached again");
             }
         }
 

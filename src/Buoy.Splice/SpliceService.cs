@@ -126,6 +126,25 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     /// <summary>Nobody has it: its connections are closed.</summary>
     public void Stop(IPAddress front) => _splicer.Post(() => _splicer.Stop(WireAddress.Of(front)));
 
+    /// <summary>Closes the connections of an address that carry nothing at the moment.</summary>
+    public void CloseIdle(IPAddress front) =>
+        _splicer.Post(() => Connections.CloseIdle(WireAddress.Of(front), MonotonicMs()));
+
+    /// <summary>The connections of an address that pass here, and their packets. Waits for the splicer.</summary>
+    public (IReadOnlyList<SpliceRecord> Records, long Packets) List(IPAddress front)
+    {
+        var listed = new TaskCompletionSource<(IReadOnlyList<SpliceRecord>, long)>();
+        _splicer.Post(() =>
+        {
+            var all = Connections.Ours.Select(static c => (c.Record, c.Place))
+                .Concat(_splicer.Offered.Select(static p => (p.Record, p.Place)))
+                .Where(c => c.Record.Front.Address == WireAddress.Of(front)).ToList();
+            listed.SetResult(([.. all.Select(static c => c.Record)],
+                all.Sum(c => (long)_kernel[c.Place].Client.Packets + _kernel[c.Place].Server.Packets)));
+        });
+        return listed.Task.Result;
+    }
+
     /// <summary>All that pass here, for a node that joins; on the splicer's thread.</summary>
     public void Tell(Action<IReadOnlyList<SpliceRecord>> joined) =>
         _splicer.Post(() => joined([.. Connections.Ours.Select(Connections.RecordOf)]));

@@ -191,6 +191,15 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         }
     }
 
+    /// <summary>Closes those of an address that rest.</summary>
+    public void CloseIdle(WireAddress front, long now)
+    {
+        foreach (var c in Ours.Where(c => c.Record.Front.Address == front && now - kernel[c.Place].MovedAt >= RestMs))
+        {
+            Close(c, SpliceCause.Closed, now);
+        }
+    }
+
     /// <summary>Its balancer wants it closed.</summary>
     public void Close(Claim claim, long now)
     {

@@ -159,6 +159,50 @@ public sealed partial class KernelProgramTests
         Assert.Equal(100, Packet.Read(Run(kernel, ack.ToFrame(), leaves: true).Frame).Window);
     });
 
+    [Theory]
+    [InlineData("0101080A0000000100000002", 0, false)]
+    [InlineData("1E0800000000000001010101", 0, true)]
+    [InlineData("0101080A0000000100000002", 1, true)]
+    public void Learning_UnknownOptionsAndAccurateEcn_AreNoted(string options, byte bit, bool odd) =>
+        WithKernel(kernel =>
+    {
+        var packet = Plain(Packet.AckFlag) with { Options = Convert.FromHexString(options) };
+        Splice(kernel, packet, default, KernelState.Learning);
+        byte[] frame = packet.ToFrame();
+        frame[34 + 12] |= bit;
+        _ = Run(kernel, frame);
+        Assert.Equal(odd, kernel[Place].Client.Has(SideFlags.OddOptions));
+    });
+
+    [Theory]
+    [InlineData(KernelState.Learning, GoOn)]
+    [InlineData(KernelState.Overlap, GoOn)]
+    [InlineData(KernelState.Spliced, Drop)]
+    public void SynAck_ThatIsRepeated_NeverReachesTheOtherPeer(KernelState state, int verdict) => WithKernel(kernel =>
+    {
+        var packet = Plain(Packet.Syn | Packet.AckFlag);
+        Splice(kernel, packet, default, state);
+        Assert.Equal((verdict, SideFlags.None), (Run(kernel, packet.ToFrame()).Verdict, kernel[Place].Client.Flags));
+    });
+
+    [Fact]
+    public void Frame_ForAnotherMacAddress_IsLeftAlone() => WithKernel(kernel =>
+    {
+        var packet = Plain(Packet.AckFlag);
+        Splice(kernel, packet, default, KernelState.Spliced);
+        Assert.Equal(GoOn, Run(kernel, [2, .. packet.ToFrame()[1..]]).Verdict);
+    });
+
+    [Fact]
+    public void Overlap_AckOfTheLocalSocket_IsTheRealReceivers() => WithKernel(kernel =>
+    {
+        var packet = Plain(Packet.AckFlag);
+        Splice(kernel, packet, default, KernelState.Overlap);
+        kernel[Place].Server = new Side { Ack = 5000, Acked = 5000, AddAck = 7, Window = 300 };
+        var ack = new Packet(packet.To, packet.From, 443, 40000, 600, 1000, Packet.AckFlag, 9) { Payload = [1] };
+        Assert.Equal((ack with { Ack = 5007, Window = 300 }).ToFrame(), Run(kernel, ack.ToFrame(), leaves: true).Frame);
+    });
+
     private static (byte[] First, byte[] Second) Fragments(Packet packet)
     {
         const int headers = 34, cut = 96;

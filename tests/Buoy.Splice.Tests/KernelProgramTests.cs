@@ -18,7 +18,7 @@ public sealed partial class KernelProgramTests
         from sequence in Gen.UInt
         from ack in Gen.UInt
         from window in Gen.UShort
-        from more in Gen.Int[0, 2]
+        from more in Gen.OneOfConst(0, Packet.Fin, 8, 32, Packet.Ece | Packet.Cwr)
         from clock in Gen.Select(Gen.UInt, Gen.UInt)
         from hasClock in Gen.Bool
         from clockLast in Gen.Bool
@@ -26,7 +26,7 @@ public sealed partial class KernelProgramTests
         from payload in Gen.Byte.Array[0, 1200]
         from hops in Gen.Int[1, 255]
         from ecn in Gen.Int[0, 3]
-        select new Packet(Client(six), Front(six), 40000, 443, sequence, ack, (byte)(Packet.AckFlag | (more * 8 % 15)),
+        select new Packet(Client(six), Front(six), 40000, 443, sequence, ack, (byte)(Packet.AckFlag | more),
             window)
         {
             Clock = hasClock ? clock : null, SelectiveAcks = acks, Payload = payload, Hops = hops, Ecn = ecn,

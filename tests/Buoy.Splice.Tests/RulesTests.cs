@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Buoy.Linux;
 
 namespace Buoy.Splice.Tests;
@@ -62,6 +63,18 @@ public sealed class RulesTests
     [Fact]
     public void Server_ThatWasOfferedMoreThanTheClientTakes_KeepsItsSockets() => Assert.Equal(
         Unprotected.SegmentSize, HandoverRules.Obstacle(Info(Both, 1440, 1500), Info(Both, 1448, 1500), v6: false));
+
+    /// <summary>By level and number: tcp-ut, set-tos, and one that does no harm.</summary>
+    [Theory]
+    [InlineData(6, 18, true)]
+    [InlineData(0, 1, true)]
+    [InlineData(1, 9, false)]
+    public void Socket_WithAnOptionThatNeedsIt_IsKnown(int level, int option, bool needed)
+    {
+        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        socket.SetRawSocketOption(level, option, BitConverter.GetBytes(16));
+        Assert.Equal(needed, SocketTerms.NeedsSocket((int)socket.Handle, v6: false));
+    }
 
     private static TcpInfo Info(byte options, uint mss, uint path) => new()
     {

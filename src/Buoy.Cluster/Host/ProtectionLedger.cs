@@ -72,6 +72,10 @@ internal sealed class ProtectionLedger
         }
     }
 
+    /// <summary>Whether another member has a floating IP, and continues its connections.</summary>
+    public bool IsContinued(IPAddress address, uint own) =>
+        Members.Any(m => m != own && IsAble(m) && _figures[m].Any(f => f.Holds && f.Address.Equals(address)));
+
     /// <summary>The members that are not able, but for those that are about to be.</summary>
     public IReadOnlyList<ProtectionLackReport> Lacks(Func<uint, string> name, long now) =>
     [

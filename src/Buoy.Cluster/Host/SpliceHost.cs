@@ -33,6 +33,7 @@ internal sealed class SpliceHost : IDisposable
     private readonly HashSet<IPAddress> _held = [];
     private readonly ProtectedConnections _protected;
     private readonly ProtectionLedger _ledger = new();
+    private readonly SplicedDrain _drain;
     private ProtectionPlan _plan;
     private IReadOnlyCollection<IPAddress> _floating = [];
     private SpliceFronts _fronts = SpliceFronts.None;
@@ -57,14 +58,14 @@ internal sealed class SpliceHost : IDisposable
         _isLeft = SpliceNetwork.IsLeft();
         _replication = new SpliceReplication(loop, () => _service, () => controller.AllKnow, send);
         _protected = new ProtectedConnections(loop, _held, address => _plan.IsOff(address), Update);
+        context.Drain = _drain = new SplicedDrain(() => _service);
         context.Connect = () => SpliceNetwork.SocketForBalancer(_service, folder);
         context.Taken = address => Hold(address, true, static (s, a) => s.Take(a));
-        context.Given = address => Hold(address, false, static (s, a) => s.Give(a));
+        context.GivenBack = address => Hold(address, false, static (s, a) => s.Give(a));
+        context.Given = address => Hold(address, false, _ledger.AllAble ? static (s, a) => s.Give(a)
+            : (_, a) => _drain.Begin(a));
         context.Stopped = address => Hold(address, false, static (s, a) => s.Stop(a));
     }
-
-    /// <summary>Whether every member, this one too, could continue connections.</summary>
-    public bool AllAble => _ledger.AllAble;
 
     /// <summary>Connections that the kernel passes on here, and those of other nodes that would go on here.</summary>
     public IEnumerable<KeyValuePair<string, long>> Counters
@@ -178,6 +179,7 @@ internal sealed class SpliceHost : IDisposable
         }
 
         Use();
+        _drain.Release(address => _ledger.IsContinued(address, _engine.LocalNodeId));
 
         // The first release logs each message that it does not know, and its members show only after the exchange.
         if (_ledger.Members.Count > 1 && !_stale && !_controller.Syncing && _controller.AllKnow)
@@ -270,6 +272,7 @@ internal sealed class SpliceHost : IDisposable
     private void Hold(IPAddress address, bool here, Action<SpliceService, IPAddress> tell)
     {
         _ = here ? _held.Add(address) : _held.Remove(address);
+        _drain.Cancel(address);
         if (_service is { } service)
         {
             tell(service, address);

@@ -22,6 +22,9 @@ public sealed record PassageOptions
 
     public required SocketTable Sockets { get; init; }
 
+    /// <summary>Null: all connections have sockets.</summary>
+    public ISplicedDrain? Spliced { get; init; }
+
     /// <summary>Tells all members, in the total order.</summary>
     public required Action<byte[]> Say { get; init; }
 
@@ -73,6 +76,7 @@ public sealed class AddressPassage : IDisposable
     private Action<string?>? _answer;
     private EventLoop.LoopTimer? _timer;
     private int _drains;
+    private long _splicedBefore;
     private bool _held;
     private bool _formerListens;
 
@@ -319,8 +323,14 @@ public sealed class AddressPassage : IDisposable
                 break;
             case CloseIdle:
                 Try("idle connections", () => _idle.Close(_guard!.Address.Address));
+                _options.Spliced?.Close(_guard!.Address.Address, onlyIdle: true);
                 break;
             case EndService e:
+                if (_guard is not null)
+                {
+                    _options.Spliced?.Close(_guard.Address.Address, onlyIdle: false);
+                }
+
                 int drain = _drains;
                 _options.End(e.Alive, () =>
                 {
@@ -373,9 +383,13 @@ public sealed class AddressPassage : IDisposable
                 case CountArrived a:
                     long? arrived = _counted == a.From ? session.Arrived(_options.Resource, _guard.Address.Address)
                         : null;
+
+                    // The BPF program takes its packets before nf_tables counts them.
+                    long spliced = _options.Spliced?.Of(_guard.Address.Address).Packets ?? 0;
+                    arrived += Math.Max(0, spliced - _splicedBefore);
                     if (arrived is null)
                     {
-                        _counted = a.From;
+                        (_counted, _splicedBefore) = (a.From, spliced);
                         session.CountArriving(_options.Resource, _guard.Address.Address, a.From);
                     }
 
@@ -425,7 +439,8 @@ public sealed class AddressPassage : IDisposable
     {
         var flows = new SocketFlows([], 0, []);
         Try("connections", () => flows = _options.Sockets.Flows(_guard!.Address.Address));
-        Feed(new FlowsSeen(flows.All, flows.Alive, _held) { Clients = flows.Clients });
+        var spliced = _options.Spliced?.Of(_guard!.Address.Address).Flows ?? [];
+        Feed(new FlowsSeen([.. flows.All, .. spliced], flows.Alive + spliced.Count, _held) { Clients = flows.Clients });
     }
 
     private void Taken(string? refused, bool handedOver)

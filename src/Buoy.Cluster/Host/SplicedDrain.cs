@@ -1,0 +1,55 @@
+using System.Net;
+using Buoy.Network.Guard;
+using Buoy.Network.GuardHost;
+using Buoy.Splice;
+
+namespace Buoy.Cluster.Host;
+
+/// <summary>
+/// A floating IP may move to a node that cannot continue protected connections: one that joined after they were handed
+/// over. Then they stay here, and that node passes their packets on as it does for connections with sockets.
+/// </summary>
+internal sealed class SplicedDrain(Func<SpliceService?> service) : ISplicedDrain
+{
+    private readonly HashSet<IPAddress> _draining = [];
+
+    /// <summary>The address leaves, and its connections stay.</summary>
+    public void Begin(IPAddress address) => _draining.Add(address);
+
+    /// <summary>The address is back, or nobody gets it.</summary>
+    public void Cancel(IPAddress address) => _draining.Remove(address);
+
+    /// <summary>Gives the connections away where their address has gone to a node that can continue them.</summary>
+    public void Release(Func<IPAddress, bool> continued)
+    {
+        foreach (var address in _draining.Where(continued).ToList())
+        {
+            Cancel(address);
+            service()?.Give(address);
+        }
+    }
+
+    /// <inheritdoc/>
+    public (IReadOnlyList<FlowKey> Flows, long Packets) Of(IPAddress address)
+    {
+        var (records, packets) = _draining.Contains(address) && service() is { } open ? open.List(address) : ([], 0);
+        return ([.. records.SelectMany(static r => (FlowKey[])[Key(r.Client, r.Front), Key(r.Server, r.Source)])],
+            packets);
+
+        static FlowKey Key(Endpoint peer, Endpoint own) =>
+            FlowKey.Of(peer.Address.Address.GetAddressBytes(), (ushort)peer.Port, (ushort)own.Port);
+    }
+
+    /// <inheritdoc/>
+    public void Close(IPAddress address, bool onlyIdle)
+    {
+        if (onlyIdle && _draining.Contains(address))
+        {
+            service()?.CloseIdle(address);
+        }
+        else if (_draining.Remove(address))
+        {
+            service()?.Stop(address);
+        }
+    }
+}
