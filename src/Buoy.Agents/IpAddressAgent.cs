@@ -133,7 +133,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             case "monitor" or "status":
                 return Watch(request, parameters, failure, end);
             case "validate-all":
-                return Now(end, parameters is null ? failure : IpAddressParameters.CheckProtection(request.Attributes));
+                return Now(end, parameters is null ? failure : parameters.WrongProtection ?? new Outcome(Ocf.Ok));
             case "reload-agent":
                 // Only protection is reloadable, and the daemon reads that from the CIB.
                 return Now(end, new Outcome(Ocf.Ok));

@@ -65,6 +65,9 @@ internal sealed record IpAddressParameters
     /// </summary>
     public long DrainIdleMs { get; init; }
 
+    /// <summary>Fails validate-all only. The daemon takes a wrong value for off; the address starts.</summary>
+    public Outcome? WrongProtection { get; init; }
+
     /// <summary>Names that are no parameters of this agent.</summary>
     public IReadOnlyList<string> Unknown { get; init; } = [];
 
@@ -117,23 +120,11 @@ internal sealed record IpAddressParameters
                 "a time up to 24h, as 30min; 0: old connections end with a move"),
             DrainIdleMs = r.Time("drain_idle", LongestDrainMs,
                 "a time up to 24h, as 5min; not below drain_limit: never"),
+            WrongProtection = CheckProtection(attributes),
             Unknown = [.. r.Unknown()],
         };
         failure = r.Failure ?? default;
         return r.Failure is null ? result : null;
-    }
-
-    /// <summary>Not part of <see cref="Read"/>: a wrong value must not keep the address from starting.</summary>
-    public static Outcome CheckProtection(IReadOnlyDictionary<string, string> attributes)
-    {
-        var r = new ParameterReader(BuiltInAgents.IpAddress, attributes);
-        string value = r.Text("protection")!;
-        if (value.ToLowerInvariant() is not ("auto" or "on" or "off"))
-        {
-            r.Wrong("protection", value, "auto, on or off");
-        }
-
-        return r.Failure ?? new Outcome(Ocf.Ok);
     }
 
     /// <summary>The address to add on an interface.</summary>
@@ -173,6 +164,18 @@ internal sealed record IpAddressParameters
         }
 
         return new IPAddress(b);
+    }
+
+    private static Outcome? CheckProtection(IReadOnlyDictionary<string, string> attributes)
+    {
+        var r = new ParameterReader(BuiltInAgents.IpAddress, attributes);
+        string value = r.Text("protection")!;
+        if (value.ToLowerInvariant() is not ("auto" or "on" or "off"))
+        {
+            r.Wrong("protection", value, "auto, on or off");
+        }
+
+        return r.Failure;
     }
 
     private static IPAddress? ReadAddress(ParameterReader r)

@@ -49,6 +49,22 @@ public sealed class CatalogTests
         }
     }
 
+    [Fact]
+    public void Protection_IsValidated_AndAloneIsReloadable()
+    {
+        using var bench = new Bench();
+        AgentResult Run(string task, string value) => bench.Run(Bench.Request(
+            AgentCatalog.IpAddress, task, attributes: [("ip", "192.0.2.1"), ("protection", value)]));
+        Assert.All(["auto", "on", "off"], value => Assert.Equal(0, Run("validate-all", value).Rc));
+        var wrong = Run("validate-all", "yes");
+        Assert.Equal((6, "parameter protection=\"yes\": expected auto, on or off"), (wrong.Rc, wrong.ExitReason));
+
+        var reload = Run("reload-agent", "on");
+        Assert.Equal(0, reload.Rc);
+        Assert.Equal(["protection"],
+            BuiltInAgents.IpAddress.Parameters.Select(static p => p.Name).Except(reload.Definition!.NotReloadable!));
+    }
+
     /// <summary>Attributes that note what is asked for.</summary>
     private sealed class Noted : IReadOnlyDictionary<string, string>
     {
