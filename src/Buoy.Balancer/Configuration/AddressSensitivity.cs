@@ -24,7 +24,7 @@ public static class AddressSensitivity
         }
 
         int[] ports = [.. Ports(config, proxy)];
-        return s_protocols.Where(p => p.Check == proxy.Check).Select(static p => $"it has a {p.Name} check")
+        return s_protocols.Where(p => p.Check == proxy.Check).Select(static p => $"its checks speak {p.Name}")
             .Concat(s_protocols.SelectMany(p => ports.Intersect(p.Ports).Select(n => $"it uses {p.Name}'s port {n}")))
             .FirstOrDefault();
     }
