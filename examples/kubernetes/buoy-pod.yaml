@@ -15,8 +15,6 @@ spec:
       image: localhost/buoy:0.1.0
       imagePullPolicy: Never
       args: ["cluster"]
-      env:
-        - {name: BUOY_SPLICE, value: "on"}
       securityContext:
         # The address, its guard in nf_tables, and programs in the kernel's packet path.
         privileged: true

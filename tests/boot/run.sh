@@ -154,14 +154,14 @@ until_true 10 "one node holds the address" one_holder
 active="$(holder)"
 say "--- $active, which holds the address, is powered off"
 [ "$way" = init ] || load
-[ "$way" != cloud ] || until_true 20 "the watches are protected" inside "$active" "buoy metrics | grep -E '^buoy_protected_connections.* [0-9]{2}'"
+[ "$way" = init ] || until_true 20 "the watches are protected" inside "$active" "buoy metrics | grep -E '^buoy_protected_connections.* [0-9]{2}'"
 on "$active" "systemctl poweroff" || true
 until_true 60 "$active is off" test -e "$work/$active.off"
 until_true 30 "the address answers" answers
 other=hapx-node01; [ "$active" = hapx-node01 ] && other=hapx-node02
 [ "$(holder)" = "$other" ] || { say "the address is held by '$(holder)', expected $other"; exit 1; }
-# Open connections end with their machine unless BUOY_SPLICE is on, as cloud-init sets it. No request may fail.
-[ "$way" = init ] || unload || { [ "$way" != cloud ] && grep -q " 0 failed" "$work/client"; } || exit 1
+# No request may fail, and no connection may end.
+[ "$way" = init ] || unload || exit 1
 
 say "--- and on again"
 power "$active"

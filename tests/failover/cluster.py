@@ -46,7 +46,8 @@ class Cluster:
             m.write(CERTIFICATE, sh(f"cd {self.lab.directory}; cat server.crt server.key"), 0o600)
             m.write("/etc/corosync/corosync.conf", c.corosync_conf)
             m.write("/etc/corosync/authkey", key, 0o400)
-            m.write("/etc/default/buoy", f"BUOY_SPLICE={splice}\n")
+            if splice != "on":
+                m.write("/etc/default/buoy", f"BUOY_SPLICE={splice}\n")
             m.write("/root/cluster.crm", c.crm)
 
     def start(self):

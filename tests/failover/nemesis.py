@@ -170,7 +170,7 @@ def browser_step(images, entry):
     """With the example's files as they are, so without BUOY_SPLICE."""
     verdict, passes = None, 0
     while not verdict:
-        cluster = Cluster(images, CONFIGURATIONS["example"], splice="off")
+        cluster = Cluster(images, CONFIGURATIONS["example"])
         cluster.start()
         cluster.start_client()
         cluster.require_rest()
@@ -192,7 +192,7 @@ def main():
     parser.add_argument("--configuration", default="http-tls", metavar="NAME",
                         choices=[name for name, each in CONFIGURATIONS.items() if not each.history],
                         help="one of %(choices)s (default: %(default)s)")
-    parser.add_argument("--splice", choices=("on", "off"), default="on", help="BUOY_SPLICE (default: on)")
+    parser.add_argument("--splice", choices=("on", "off"), default="on", help="off: with BUOY_SPLICE=off")
     parser.add_argument("--seed", type=int, default=1, help="of the first round (default: 1)")
     parser.add_argument("--rounds", type=int, default=10, help="0 leaves only the browser step (default: 10)")
     parser.add_argument("--scenario", help="these steps in each round, such as 'standby A 5; wait 1; powercut B 2'")

@@ -31,7 +31,7 @@ internal static class ServiceUnits
             Type=notify
             # SBD_WATCHDOG_DEV and SBD_WATCHDOG_TIMEOUT
             EnvironmentFile=-/etc/default/sbd
-            # BUOY_SPLICE=on or off: whether connections outlive the balancer and the node.
+            # Optional. BUOY_SPLICE=off keeps this node out of connection protection.
             EnvironmentFile=-/etc/default/buoy
             ExecStart={prefix}/bin/buoy cluster{(onCorosync ? " --engine corosync" : "")}
             # corosync.conf on every node, then this node's haproxy.cfg. No connection ends.

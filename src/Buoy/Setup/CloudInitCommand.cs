@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text;
 using Buoy.Membership.Configuration;
 
 namespace Buoy.Setup;
@@ -81,7 +80,6 @@ internal static class CloudInitCommand
             new(NodeFiles.Key, "0400", File.ReadAllBytes(In("authkey"))),
             new(NodeFiles.Corosync, "0644", File.ReadAllBytes(In("corosync.conf"))),
             new(NodeFiles.Balancer, "0644", File.ReadAllBytes(In("haproxy.cfg"))),
-            new(NodeFiles.Environment, "0644", Encoding.UTF8.GetBytes(StarterFiles.Environment)),
             new(Resources, "0644", File.ReadAllBytes(In("cluster.crm"))),
         ], Commands(package), own));
         return 0;

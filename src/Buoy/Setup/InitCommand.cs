@@ -73,11 +73,6 @@ internal static class InitCommand
 
         WriteMissing(NodeFiles.Corosync, () => Text(StarterFiles.CorosyncConf(cluster, HostName.Full, own)));
         WriteMissing(NodeFiles.Key, NodeFiles.NewKey, secret: true);
-        if (!File.Exists(NodeFiles.Balancer))
-        {
-            WriteMissing(NodeFiles.Environment, static () => Text(StarterFiles.Environment));
-        }
-
         WriteMissing(NodeFiles.Balancer, static () => Text(StarterFiles.HaproxyCfg));
         string? lines = crm is not null ? File.ReadAllText(crm)
             : floating is not null ? StarterFiles.ClusterCrm(floating) : null;

@@ -81,17 +81,6 @@ internal static class StarterFiles
     public static string HaproxyDefaults =>
         HaproxyCfg[..HaproxyCfg.IndexOf("# For each service", StringComparison.Ordinal)];
 
-    /// <summary>
-    /// Environment of the cluster daemon on a new node; one that has served before keeps its own ways.
-    /// </summary>
-    public const string Environment = """
-        # Environment of the cluster daemon, the same on every node.
-        # TCP connections outlive the balancer and the node. Servers then see the floating address as their client:
-        # it belongs in their allow lists (pg_hba.conf, …). off: they see the node's address.
-        BUOY_SPLICE=on
-
-        """;
-
     /// <summary>Resources for a floating address with the balancer beside it.</summary>
     /// <param name="address">IPv4 or IPv6, with <c>/LENGTH</c> where its network is not the interface's.</param>
     public static string ClusterCrm(string address)
