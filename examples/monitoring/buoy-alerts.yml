@@ -46,12 +46,13 @@ groups:
           summary: "A link of the ring is down on {{ $labels.instance }}"
           description: "The other links carry on. corosync-cfgtool -s shows which one it is."
       - alert: BuoyUnprotectedConnections
-        expr: max by (address) (buoy_protected_connections) < 0.5 * max by (address) (buoy_open_connections) and max by (address) (buoy_open_connections) > 20
+        # Connections in HTTP mode are never protected, so they do not count.
+        expr: sum by (address) (max by (address, reason) (buoy_unprotected_connections{reason!="terminated"})) > 0.5 * max by (address) (buoy_open_connections) and max by (address) (buoy_open_connections) > 20
         for: 10m
         labels: {severity: info}
         annotations:
           summary: "Most connections of {{ $labels.address }} would end with their node"
-          description: "See Connections that outlive their node in operate.md."
+          description: "crm status gives the reasons. See Connections that outlive their node in operate.md."
       - alert: BuoyFailsAgainAndAgain
         expr: increase(buoy_failovers_total[1h]) > 3
         labels: {severity: warning}
