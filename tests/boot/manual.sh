@@ -65,6 +65,8 @@ until_true 60 "both nodes are online" online
 say "--- changes"
 on $n "crm resource restart haproxy-resource"
 on $n "$(fill "crm resource cleanup RESOURCE" RESOURCE=haproxy-resource)"
+on $n "$(fill "crm resource param NAME set protection on" NAME=$address)"
+on $n "$(fill "crm resource param NAME set protection auto" NAME=$address)"
 on $n "$(fill "crm resource param NAME set early_takeover false" NAME=$address)"
 cat >"$work/fence_switch" <<'END'
 #!/bin/sh
