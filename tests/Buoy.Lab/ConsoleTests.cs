@@ -83,7 +83,7 @@ public sealed class ConsoleTests
     public void Pages_InABrowser_FollowAMoveAndACrash()
     {
         string chromium = Buoy.Tests.SharedData.RequireProgram("chromium");
-        using var c = LabCluster.Running(streams: 5);
+        using var c = LabCluster.Running(streams: 5, drains: true);
         string first = c.Holder(), second = c.Other(first), console = StartConsole(c, second);
         var browser = new Browser(c, chromium);
 

@@ -184,7 +184,7 @@ public sealed class GuardTests
     public void FormerHoldersDaemon_KilledWhileOldConnectionsDrain_NextOneLeavesOneOwner()
     {
         const int Streams = 5;
-        using var c = LabCluster.Running(streams: Streams);
+        using var c = LabCluster.Running(streams: Streams, drains: true);
 
         // Streams that were begun before the address was up open later than the first answer comes.
         c.WaitFor(() => c.Client!.Mark("streams").LongAlive == Streams, "the streams are open");

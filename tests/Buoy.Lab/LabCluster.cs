@@ -75,10 +75,12 @@ internal sealed class LabCluster : IDisposable
     /// </summary>
     /// <param name="files">Null: the seed's.</param>
     /// <param name="streams">Long-lived streams that the client holds.</param>
-    public static LabCluster Running(LabFiles? files = null, int streams = 0)
+    /// <param name="drains">Connections are not protected, so a planned move leaves them on their node.</param>
+    public static LabCluster Running(LabFiles? files = null, int streams = 0, bool drains = false)
     {
         files ??= SeedFiles.Load();
         var cluster = Bare(files);
+        cluster.World.Splices = drains ? false : cluster.World.Splices;
         try
         {
             cluster.StartServers();

@@ -244,9 +244,10 @@ public sealed class PlannedMoveTests
 
     /// <param name="program">What the nodes run; null: the program under test.</param>
     /// <param name="splices">
-    /// Connections may leave their balancer; false: old ones stay on their node, and are passed on to it.
+    /// Connections may leave their balancer; false: old ones stay on their node, and are passed on to it. Null: the
+    /// cluster's default.
     /// </param>
-    internal static LabCluster Start(out Client client, string? program = null, bool splices = false)
+    internal static LabCluster Start(out Client client, string? program = null, bool? splices = false)
     {
         var files = SeedFiles.Load();
         var c = LabCluster.Bare(files);

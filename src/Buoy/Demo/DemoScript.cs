@@ -101,7 +101,6 @@ internal sealed class DemoScript : IDisposable
             + "namespaces");
         var files = _options.Files is { } folder ? LabFiles.Read(folder) : SeedFiles.Load();
         _world = LabWorld.Create(_program, files);
-        World.Splices = Environment.GetEnvironmentVariable("BUOY_SPLICE") != "off";
         _servers = [.. Enumerable.Range(1, 3).Select(World.StartServer)];
         Say($"  segment {World.Network.Prefix}.0/{World.Network.Bits}, nodes {string.Join(", ", World.Nodes)}, "
             + $"floating address {World.Network.Vip}");

@@ -194,15 +194,16 @@ internal sealed class LabWorld : IDisposable
     public void StartDaemon(string node) => _daemonPids[node] =
         InNode(node, ["sh", "-c",
             "BUOY_SPLICE=$3 BUOY_FENCE_AGENTS=$2 setsid \"$1\" cluster </dev/null >>/var/log/buoy.out 2>&1 & echo $!",
-            "sh", ProgramOf(node), Power.AgentFolder, Splices ? "on" : "off"]).Require("start of the cluster daemon")
-        .Output.Trim();
+            "sh", ProgramOf(node), Power.AgentFolder, Splices switch { true => "on", false => "off", null => "" }])
+        .Require("start of the cluster daemon").Output.Trim();
 
     /// <summary>Whether the daemon that <see cref="StartDaemon"/> started last on a node has not exited.</summary>
     public bool DaemonRuns(string node) =>
         _daemonPids.TryGetValue(node, out string? pid) && Signal(node, "0", pid).Status == 0;
 
-    /// <summary>Whether the kernel may pass connections on; false: all stay with their balancer.</summary>
-    public bool Splices { get; set; } = Environment.GetEnvironmentVariable("BUOY_SPLICE") == "on";
+    /// <summary>BUOY_SPLICE of the daemons that start from now on; null: not set, as on a new node.</summary>
+    public bool? Splices { get; set; } =
+        Environment.GetEnvironmentVariable("BUOY_SPLICE") is { Length: > 0 } value ? value == "on" : null;
 
     /// <summary>
     /// A machine that dies: first its link, so that its kernel cannot say goodbye, then every process.

@@ -87,12 +87,12 @@ internal sealed class FailoverLab : IDisposable
     }
 
     /// <summary>The whole of it; returns when every connection is open.</summary>
-    /// <param name="splices">Null: as the environment says.</param>
+    /// <param name="splices">Null: as the environment says, else off, so that a move drains connections.</param>
     public static FailoverLab Running(
         Stage stage, LabFiles files, PatternClient.Held held, LabNetwork? network = null, bool? splices = null)
     {
         var lab = Bare(stage, files, network);
-        lab.World.Splices = splices ?? lab.World.Splices;
+        lab.World.Splices = splices ?? lab.World.Splices ?? false;
         try
         {
             if (lab.World.Network.Vip.AddressFamily == AddressFamily.InterNetworkV6)

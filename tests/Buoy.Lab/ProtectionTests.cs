@@ -1,0 +1,118 @@
+using Buoy.Demo;
+
+namespace Buoy.LabTests;
+
+/// <summary>The parameter protection on real clusters, with the example's files and no variable.</summary>
+[Long(Tier.RealTime)]
+[Collection(Alone.Name)]
+public sealed class ProtectionTests
+{
+    private const string Address = "virtual-ip-resource";
+    private const int Open = PlannedMoveTests.Streams + PlannedMoveTests.Idle;
+
+    [Fact]
+    public void Example_IsProtected_AndChangesOfTheParameterRestartNothing()
+    {
+        using var c = PlannedMoveTests.Start(out var client, splices: null);
+        using var _ = client;
+        string active = c.Holder(), other = c.Other(active), balancer = c.BalancerPid(active);
+        AwaitStatus(c, other, $"(on {active}):\t {Open} of ");
+        var wrong = c.World.Buoy(active, null, "crm", "resource", "param", Address, "set", "protection", "yes");
+        Assert.NotEqual(0, wrong.Status);
+        Assert.Contains("protection=\"yes\": expected auto, on or off", wrong.Errors, StringComparison.Ordinal);
+        foreach (string mode in (string[])["off", "on", "auto"])
+        {
+            Set(c, mode);
+            client.AssertNothingLost(c, mode);
+        }
+
+        Assert.Equal((active, balancer), (c.Holder(), c.BalancerPid(active)));
+        string logs = c.Log(active) + c.Log(other);
+        Assert.Matches($"Reload +{Address}", logs);
+        Assert.Contains($"{Address} start on {active}", logs, StringComparison.Ordinal);
+        Assert.DoesNotContain($"{Address} stop on", logs, StringComparison.Ordinal);
+
+        c.World.Crash(active);
+        c.WaitFor(() => c.World.Holders() is [var holder] && holder == other, "the other node has the address");
+        AwaitStatus(c, other, $"{Open} unprotected: no other node is online");
+        Assert.True(client.Read() is { Ended: 0, Wrong: 0, Alive: Open }, $"{client.Total}");
+    }
+
+    [Fact]
+    public void Off_LoadsNoProgram_UntilItIsTurnedOn()
+    {
+        using var c = LabCluster.Bare();
+        c.World.Splices = null;
+        c.StartDaemons();
+        c.AwaitAllOnline();
+        c.Configure(SeedFiles.Load().ClusterCrm.Replace(" nic=", " protection=off nic=", StringComparison.Ordinal));
+        c.WaitFor(() => c.World.Holders().Count == 1, "the address is up");
+        c.WaitIdle();
+        Assert.DoesNotContain(c.World.Nodes, HasPrograms);
+        Set(c, "auto");
+        c.WaitFor(() => c.World.Nodes.All(HasPrograms), "both nodes have loaded their programs");
+
+        bool HasPrograms(string node) =>
+            c.World.InNode(node, ["sh", "-c", "ls -l /proc/$(cat /run/buoy/cluster.pid)/fd"])
+            .Output.Contains("bpf-prog", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Node_WithTheVariableOff_IsNamedEverywhere_UntilItLeaves()
+    {
+        using var c = LabCluster.Bare();
+        c.World.Splices = null;
+        c.World.StartDaemon(c.First);
+        c.World.Splices = false;
+        c.World.StartDaemon(c.Second);
+        c.AwaitAllOnline();
+        c.Configure(SeedFiles.Load().ClusterCrm);
+        c.WaitIdle();
+
+        string line = $"{c.Second} cannot continue connections: it has BUOY_SPLICE=off";
+        AwaitStatus(c, c.First, line);
+        AwaitStatus(c, c.Second, line);
+        var health = c.World.Buoy(c.First, null, "crm", "cluster", "health");
+        Assert.Equal(1, health.Status);
+        Assert.Contains(line, health.Output, StringComparison.Ordinal);
+        Assert.Contains(line, c.World.Buoy(c.First, null, "check").Output, StringComparison.Ordinal);
+        Assert.Contains(
+            $"buoy_node_cannot_continue_connections{{node=\"{c.Second}\",lack=\"it has BUOY_SPLICE=off\"}} 1",
+            c.World.Buoy(c.First, null, "metrics").Output, StringComparison.Ordinal);
+
+        c.World.Crash(c.Second);
+        c.WaitFor(() => !c.Status(c.First).Contains(line, StringComparison.Ordinal), "the notice goes");
+    }
+
+    [Fact]
+    public void Nodes_ThatMayNotLoadBpf_AreQuiet_UntilTheParameterIsSet()
+    {
+        const string lack = "its kernel refuses the BPF programs";
+        using var c = LabCluster.Bare();
+        foreach (string node in c.World.Nodes)
+        {
+            c.World.InNode(node, ["sh", "-c",
+                "BUOY_SPLICE= setsid setpriv --bounding-set=-bpf,-sys_admin \"$0\" cluster "
+                + "</dev/null >/dev/null 2>&1 &", c.Program]).Require("start of the daemon");
+        }
+
+        c.AwaitAllOnline();
+        c.Configure(SeedFiles.Load().ClusterCrm);
+        c.WaitFor(() => c.World.Buoy(c.First, null, "metrics").Output.Split(lack).Length == 3, "both nodes lack BPF");
+        c.WaitIdle();
+        Assert.DoesNotContain("Protected", c.Status(c.First), StringComparison.Ordinal);
+        c.World.Buoy(c.First, null, "crm", "cluster", "health").Require("health");
+        Assert.Contains(lack, c.World.Buoy(c.First, null, "check").Output, StringComparison.Ordinal);
+        Set(c, "on");
+        AwaitStatus(c, c.First, $"{c.Second} cannot continue connections: {lack}");
+    }
+
+    private static void Set(LabCluster c, string mode)
+    {
+        c.World.Buoy(c.First, null, "crm", "resource", "param", Address, "set", "protection", mode).Require(mode);
+        c.WaitIdle();
+    }
+
+    private static void AwaitStatus(LabCluster c, string node, string text) => c.WaitFor(
+        () => c.Status(node).Contains(text, StringComparison.Ordinal), () => $"'{text}' in\n{c.Status(node)}");
+}
