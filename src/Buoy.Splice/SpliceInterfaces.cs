@@ -33,7 +33,7 @@ internal sealed class SpliceInterfaces(Attachments attachments, ISpliceNetwork n
     {
         if (_links.Count == 0)
         {
-            Keep();
+            _ = Keep();
         }
 
         int client = network.LinkTo(record.Client.Address.Address);
@@ -42,7 +42,8 @@ internal sealed class SpliceInterfaces(Attachments attachments, ISpliceNetwork n
     }
 
     /// <summary>Attaches them at every interface at which packets for a floating IP may arrive.</summary>
-    public void Keep()
+    /// <returns>Whether they had been missing at one.</returns>
+    public bool Keep()
     {
         var lost = attachments.TakeLost();
         lost.ForEach(link => attachments.Attach(link));
@@ -58,6 +59,7 @@ internal sealed class SpliceInterfaces(Attachments attachments, ISpliceNetwork n
 
         // Connections whose packets use another interface say so themselves.
         Lack = _links.Count > 0 && _failed.Count >= _links.Count ? _failed.Values.First() : null;
+        return lost.Count > 0;
     }
 
     /// <summary>Nothing needs them.</summary>

@@ -271,7 +271,8 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         {
             if (Connections.Count.All + _splicer.Offered.Count > 0 || _fronts.Addresses.Count > 0)
             {
-                _interfaces.Keep();
+                // The node's TCP may have reset a peer meanwhile, and the other one must hear of it.
+                _splicer.Wake(_interfaces.Keep() ? [.. Connections.Ours] : []);
                 _floating = _interfaces.With(_fronts.Addresses);
             }
             else

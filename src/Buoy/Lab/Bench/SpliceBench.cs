@@ -13,8 +13,8 @@ namespace Buoy.Lab.Bench;
 /// </summary>
 internal static class SpliceBench
 {
-    /// <summary>Until a stream that never rests is handed over, s.</summary>
-    private const double WarmSeconds = 2.5;
+    /// <summary>Until a stream that never rests is handed over and has its full speed, s.</summary>
+    private const double WarmSeconds = 1.5;
 
     private const int ServerPort = 9000;
 
@@ -50,7 +50,7 @@ internal static class SpliceBench
         try
         {
             var files = SeedFiles.Load();
-            using var world = LabWorld.Create(program, files with { HaproxyCfg = Config("*:6443") });
+            using var world = LabWorld.Create(program, files with { HaproxyCfg = Config("*:6443") + Unspliced });
             world.Splices = true;
             _ = world.InHost("client", ["sh", "-c", "echo 1 >/proc/sys/net/ipv4/tcp_tw_reuse"]);
             string backend = $"{world.Network.Server(1)}:{ServerPort}";
@@ -70,14 +70,16 @@ internal static class SpliceBench
                 ("haproxy", $"{world.Network.Server(2)}:6443", Of(Rival(2))),
                 ("again", $"{world.Network.Server(3)}:6443", Of(Rival(3))),
                 ("buoy", $"{world.Network.Vip}:6443", () => world.NodePid(world.Holders()[0])),
+                ("sockets", $"{world.Network.Vip}:6444", () => world.NodePid(world.Holders()[0])),
             ];
             Serve(world, files.ClusterCrm);
             int[] softirqs = SoftirqThreads();
             Console.WriteLine($"{"workload",-10}{"unit",-16}" + string.Concat(ways.Select(w => $"{w.Name,10}"))
-                + $"{"buoy/haproxy",14}{"noise",8}{"errors",8}");
+                + $"{"buoy/haproxy",14}{"noise",8}{"p99",8}{"errors",8}");
             foreach (var (name, unit, connections, scale) in s_works)
             {
                 var found = ways.Select(static _ => new List<double>()).ToArray();
+                var slow = ways.Select(static _ => new List<double>()).ToArray();
                 long errors = 0;
                 for (int round = 0; round < rounds; round++)
                 {
@@ -85,9 +87,10 @@ internal static class SpliceBench
                     {
                         int way = (i + round) % ways.Length;
                         var (_, to, pid) = ways[way];
-                        var (cost, failed) = Measure(world, program, name, to, connections, seconds, () =>
+                        var (cost, p99, failed) = Measure(world, program, name, to, connections, seconds, () =>
                             Used(server.Id) + (pid() is > 0 and var p ? Used(p) : 0) + softirqs.Sum(Used));
                         found[way].Add(cost * scale);
+                        slow[way].Add(p99);
                         errors += failed;
                     }
                 }
@@ -98,10 +101,14 @@ internal static class SpliceBench
                     + string.Concat(Enumerable.Range(1, ways.Length - 1).Select(w =>
                         string.Create(CultureInfo.InvariantCulture, $"{Part(w),10:F1}")))
                     + string.Create(CultureInfo.InvariantCulture,
-                        $"{Part(3) / Part(1),14:F2}{Part(2) / Part(1),8:F2}{errors,8}"));
+                        $"{Part(3) / Part(1),14:F2}{Part(2) / Part(1),8:F2}")
+                    + (Median(slow[4]) > 0
+                        ? string.Create(CultureInfo.InvariantCulture, $"{Median(slow[3]) / Median(slow[4]),8:F2}")
+                        : $"{"-",8}") + $"{errors,8}");
             }
 
             Console.WriteLine("medians; straight: the whole path without a balancer; the others: what each adds to it");
+            Console.WriteLine("sockets: Buoy without splicing; p99: latency with splicing, divided by that without");
             return 0;
         }
         catch (LabException e)
@@ -115,8 +122,8 @@ internal static class SpliceBench
         }
     }
 
-    /// <summary>Client, server and balancer together, µs for a unit; and units that failed.</summary>
-    private static (double Cost, long Errors) Measure(
+    /// <summary>Client, server and balancer together, µs for a unit; its p99; units that failed.</summary>
+    private static (double Cost, double P99, long Errors) Measure(
         LabWorld world, string program, string load, string to, int connections, double seconds, Func<double> others)
     {
         var c = CultureInfo.InvariantCulture;
@@ -133,8 +140,9 @@ internal static class SpliceBench
         string[] said = p.StandardOutput.ReadLine()?.Split(' ') ?? [];
         double used = others() - before;
         p.WaitForExit();
-        return said is ["load", var units, _, _, _, var errors, var own] && double.Parse(units, c) is > 0 and var n
-            ? ((used + double.Parse(own, c)) / n, long.Parse(errors, c))
+        return said is ["load", var units, _, _, var p99, var errors, var own]
+            && double.Parse(units, c) is > 0 and var n
+            ? ((used + double.Parse(own, c)) / n, double.Parse(p99, c), long.Parse(errors, c))
             : throw new LabException($"nothing came through {to}: {p.StandardError.ReadToEnd()}");
     }
 
@@ -200,6 +208,15 @@ internal static class SpliceBench
             throw new LabException("the cluster does not serve the address");
         }
     }
+
+    /// <summary>A backend with a source keeps its sockets.</summary>
+    private static string Unspliced => $"""
+        listen sockets
+          bind *:6444
+          source 0.0.0.0
+          server s {LabNetwork.Seed.Server(1)}:{ServerPort}
+
+        """;
 
     private static string Config(string bind) => $"""
         global
