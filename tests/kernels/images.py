@@ -1,0 +1,125 @@
+"""Kernels and a small user space from Debian's packages, made on first use and then kept."""
+import fcntl
+import hashlib
+import lzma
+import re
+import shutil
+import struct
+import subprocess
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+
+import cpio
+from host import Failure, sh
+
+CACHE = Path("/var/cache/buoy/kernels")
+KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
+SUITES = {"5.10": "bullseye", "6.1": "bookworm", "6.12": "trixie"}
+# The bpftool of older releases does not show tcx attachments.
+TOOLS_SUITE = "trixie"
+PACKAGES = "bpftool busybox conntrack dash iproute2 kmod libssl3t64 nftables"
+PROGRAMS = ["bpftool", "busybox", "conntrack", "dash", "ip", "kmod", "nft", "tc"]
+# What Buoy loads and those programs may not.
+LIBRARIES = ["libm.so.6", "libssl.so.3", "libcrypto.so.3", "libz.so.1"]
+MODULES = re.compile(r"e1000|virtio_(pci|net|console)|virtio-rng|8021q|bonding|bridge|dummy|veth|crc32c_generic"
+                     r"|sch_ingress|cls_(bpf|u32)|act_(gact|bpf)|(inet|tcp|udp|unix)_diag"
+                     r"|nf_tables|nft_.*|nfnetlink.*|nf_conntrack(_netlink)?|nf_nat")
+
+
+def kernel(version: str) -> Path:
+    """A directory with `vmlinux` and `modules.cpio`."""
+    return _cached(f"linux-{version}", MODULES.pattern, lambda work, out: _make_kernel(version, work, out))
+
+
+def tools() -> Path:
+    """The initramfs that all guests share."""
+    return _cached("tools", f"{TOOLS_SUITE} {PACKAGES} {PROGRAMS} {LIBRARIES}", _make_tools) / "tools.cpio"
+
+
+def _cached(name: str, recipe: str, make: Callable[[Path, Path], None]) -> Path:
+    image = CACHE / f"{name}-{hashlib.sha256(recipe.encode()).hexdigest()[:8]}"
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with open(CACHE / "lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not image.exists():
+            print(f"making {image} (once)", flush=True)
+            with tempfile.TemporaryDirectory(dir=CACHE) as directory:
+                out = Path(directory) / "out"
+                out.mkdir()
+                make(Path(directory), out)
+                out.rename(image)
+    return image
+
+
+def _apt(suite: str, work: Path) -> str:
+    """Options that point apt to one suite at this machine's Debian mirror, and leave the machine's state alone."""
+    mirrors = sh("apt-get indextargets --format '$(REPO_URI)' 'Label: Debian'").split()
+    if not mirrors:
+        raise Failure("apt knows no Debian mirror: configure one and run apt-get update")
+    sh(f"mkdir -p {work}/lists/partial {work}/archives/partial")
+    (work / "sources.list").write_text(f"deb [signed-by={KEYRING}] {mirrors[0]} {suite} main\n")
+    options = " ".join(f"-o {option}" for option in [
+        f"Dir::Etc::SourceList={work}/sources.list", "Dir::Etc::SourceParts=-", f"Dir::State::Lists={work}/lists",
+        "Dir::State::status=/dev/null", f"Dir::Cache={work}", "Acquire::Languages=none", "APT::Sandbox::User=root",
+        "APT::Architecture=amd64", "APT::Architectures=amd64"])
+    sh(f"apt-get {options} -qq --error-on=any update")
+    return options
+
+
+def _make_kernel(version: str, work: Path, out: Path) -> None:
+    apt = _apt(SUITES[version], work)
+    found = re.search(rf"Depends: linux-image-({re.escape(version)}\.\S+)",
+                      sh(f"apt-cache {apt} depends linux-image-amd64"))
+    if not found:
+        raise Failure(f"Debian {SUITES[version]} has no Linux {version}")
+    release, unpacked, root = found[1], work / "unpacked", work / "root"
+    sh(f"cd {work}; apt-get {apt} -qq download linux-image-{release}; dpkg-deb -x linux-image-*.deb {unpacked}")
+    (out / "vmlinux").write_bytes(_decompress((unpacked / f"boot/vmlinuz-{release}").read_bytes()))
+
+    source, target = next(unpacked.glob(f"**/modules/{release}")), root / "usr/lib/modules" / release
+    target.mkdir(parents=True)
+    for index in [*source.glob("modules.builtin*"), source / "modules.order"]:
+        shutil.copy(index, target)
+    files = {file.name.split(".")[0]: file for file in source.rglob("*.ko*")}
+    wanted = [name for name in files if MODULES.fullmatch(name)]
+    for name in wanted:
+        module = files[name].read_bytes()
+        module = lzma.decompress(module) if files[name].suffix == ".xz" else module
+        (target / f"{name}.ko").write_bytes(module)
+        for needed in re.findall(rb"\0depends=([\w,-]+)\0", module):
+            wanted += sorted(set(needed.decode().split(",")) - set(wanted))
+    sh(f"ln -s usr/lib {root}/lib; depmod -b {root} {release}; rm {root}/lib")
+    (out / "modules.cpio").write_bytes(cpio.archive(root))
+
+
+def _decompress(image: bytes) -> bytes:
+    """The kernel inside a bzImage. An emulated guest would spend seconds of each boot on this."""
+    offset, length = struct.unpack_from("<II", image, 0x248)
+    payload = image[(image[0x1F1] + 1) * 512 + offset:][:length - 4]
+    if payload.startswith(b"\xfd7zXZ"):
+        return lzma.LZMADecompressor().decompress(payload)
+    return subprocess.run(["zstd", "-dc"], input=payload, stdout=subprocess.PIPE, check=True).stdout
+
+
+def _make_tools(work: Path, out: Path) -> None:
+    apt, unpacked, root = _apt(TOOLS_SUITE, work), work / "unpacked", work / "root"
+    libraries, loader = "/usr/lib/x86_64-linux-gnu", "ld-linux-x86-64.so.2"
+    sh(f"""apt-get {apt} -qq --download-only --no-install-recommends install {PACKAGES}
+        for package in {work}/archives/*.deb; do dpkg-deb -x "$package" {unpacked}; done
+        ln -s usr/lib64 {unpacked}/lib64; ln -s usr/lib {unpacked}/lib
+        mkdir -p {root}/usr/bin {root}/usr/sbin {root}/usr/lib64 {root}{libraries}
+        cd {root}; ln -s usr/bin usr/sbin usr/lib usr/lib64 .
+        cp {unpacked}{libraries}/{loader} usr/lib64; ln -s dash usr/bin/sh; ln -s ../bin/kmod usr/sbin/modprobe""")
+    programs = {f"/usr/{folder}/{name}": "/usr/bin" for name in PROGRAMS for folder in ("bin", "sbin")
+                if (file := unpacked / "usr" / folder / name).is_file() and not file.is_symlink()}
+    files = programs | {f"{libraries}/{name}": libraries for name in LIBRARIES}
+    for path in list(files):
+        needed = re.findall(r"=> (/\S+)", sh(f"chroot {unpacked} {libraries}/{loader} --list {path}"))
+        files |= dict.fromkeys(needed, libraries)
+    for path, folder in files.items():
+        shutil.copy(f"{unpacked}{path}", f"{root}{folder}")
+    for applet in sh(f"chroot {root} busybox --list").split():
+        if applet != "modprobe" and not (link := root / "usr/bin" / applet).exists():
+            link.symlink_to("busybox")
+    (out / "tools.cpio").write_bytes(cpio.archive(root))
