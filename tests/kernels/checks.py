@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from cluster import Cluster
 from guests import Guest
-from host import Failure, wait
+from host import Failure
 from streams import CLOSED_PORT, KINDS, PORT, SHORT_TIMEOUT_PORT, Connection, require_alive
 
 Check = Callable[[Cluster, Guest], None]
@@ -31,7 +31,7 @@ def load(cluster: Cluster, node: Guest) -> None:
         if refusal := re.search(r"^.*(BPF_PROG_LOAD|do not outlive this node)(.*\n){1,30}", log, re.MULTILINE):
             raise Failure(f"the kernel refuses the programs:\n{refusal[0]}")
         return None if _hooks(node) else f"no program is attached. The log ends:\n{log[-2000:]}"
-    wait(problem)
+    node.wait(problem)
 
 
 def protect(cluster: Cluster, node: Guest) -> None:
@@ -59,7 +59,7 @@ def conntrack(cluster: Cluster, node: Guest) -> None:
             contextlib.closing(Connection(cluster.server, address=node.address)) as control:
         ports = [port for s in streams for port in (s.connection.client.getsockname()[1], s.connection.source[1])]
         require_alive(streams)
-        wait(problem)
+        node.wait(problem)
 
 
 def idle_timeout(cluster: Cluster, node: Guest) -> None:
@@ -69,7 +69,7 @@ def idle_timeout(cluster: Cluster, node: Guest) -> None:
         stream.stop()
         for _ in range(64):
             stream.connection.exchange(*KINDS["download"])
-        wait(lambda: " and ".join(f"the {end} got no FIN or RST" for end in stream.connection.open_ends()))
+        node.wait(lambda: " and ".join(f"the {end} got no FIN or RST" for end in stream.connection.open_ends()))
 
 
 def foreign_filter(cluster: Cluster, node: Guest) -> None:
@@ -100,7 +100,7 @@ def qdisc_deleted(cluster: Cluster, node: Guest) -> None:
             raise Failure("a connection is protected, but bpftool shows no program")
         # With tcx there may be no qdisc.
         node.run("tc qdisc add dev lan clsact || true; tc qdisc del dev lan clsact")
-        wait(lambda: " and ".join(f"no program at {hook}" for hook in sorted(hooks - _hooks(node))))
+        node.wait(lambda: " and ".join(f"no program at {hook}" for hook in sorted(hooks - _hooks(node))))
         require_alive(streams)
 
 
@@ -129,7 +129,7 @@ def stop(cluster: Cluster, node: Guest) -> None:
     if not attached(node):
         raise Failure("no program is attached before the stop")
     node.run("pid=$(cat /run/daemon.pid); kill $pid; while [ -e /proc/$pid/exe ]; do sleep 0.1; done")
-    wait(lambda: "\n".join(f"still attached: {line}" for line in attached(node)))
+    node.wait(lambda: "\n".join(f"still attached: {line}" for line in attached(node)))
 
 
 # Each node is the active one for these. The last one moves the floating IP to the other node.

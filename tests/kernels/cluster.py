@@ -7,7 +7,7 @@ from pathlib import Path
 import guests
 import network
 from guests import Guest, Hardware
-from host import PATIENCE, Failure, wait
+from host import PATIENCE, Failure
 from network import FLOATING_IP
 from streams import PORT, Connection, Server, Stream
 
@@ -35,7 +35,7 @@ class Cluster:
         def problem() -> str | None:
             status = self.nodes[0].run("crm_mon -1", check=False)
             return None if online in status else f"not all nodes are online:\n{status}"
-        wait(problem, 2 * PATIENCE)
+        self.nodes[0].wait(problem)
 
     def other(self, node: Guest) -> Guest:
         return next(each for each in self.nodes if each is not node)
@@ -51,8 +51,8 @@ class Cluster:
                     return None if probe.source[0] == FLOATING_IP else f"the server's client is {probe.source[0]}"
             except (OSError, Failure) as error:
                 return str(error)
-        wait(lambda: None if self.is_active(node) else f"{node.name} does not have the floating IP")
-        wait(problem)
+        node.wait(lambda: None if self.is_active(node) else f"{node.name} does not have the floating IP")
+        node.wait(problem)
 
     def move_to(self, node: Guest) -> None:
         """A planned move. Stickiness keeps the floating IP there."""
@@ -85,7 +85,7 @@ class Cluster:
             line = re.search(rf"{re.escape(FLOATING_IP)}\s.*\s(\d+ of \d+)\s*$", node.run("crm status"), re.MULTILINE)
             found = line[1] if line else "0 of 0"
             return None if found == f"{count} of {count}" else f"{found} are protected, not {count} of {count}"
-        wait(problem)
+        node.wait(problem)
 
     def save_state(self, title: str) -> None:
         for node in self.nodes:

@@ -2,24 +2,27 @@
 import shutil
 import socket
 import subprocess
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
 import cpio
 import images
 import network
-from host import HERE, PATIENCE, Failure, sh
+from host import HERE, PATIENCE, Failure, sh, wait
 
 CARDS = {"e1000": ("e1000", "e1000"), "virtio": ("virtio-net-pci", "virtio_net")}
 # With -icount a guest's clock counts instructions. Without it a busy host makes every timer of the cluster expire.
 # KVM is not used: in a virtual machine it may open and yet never start these kernels.
 MACHINE = "-M q35 -accel tcg -icount shift=0,sleep=on -cpu Nehalem -m 768 -nodefaults -display none -no-reboot"
 COMMAND_LINE = "console=ttyS0 quiet panic=-1 mitigations=off cryptomgr.notests no_timer_check tsc=reliable audit=0"
-# A busy guest's clock runs many times slower than an idle one's. The token must outlast that.
+# A busy guest's clock runs many times slower than an idle one's. The token must outlast that, and a
+# busy node must not hold it for long.
 COROSYNC_CONF = """totem {{
   version: 2
   cluster_name: kernels
   token: 8000
+  hold: 100
   consensus: 1000
   crypto_cipher: aes256
   crypto_hash: sha256
@@ -93,6 +96,10 @@ class Guest:
     def cut_power(self) -> None:
         self._qemu.kill()
         self._qemu.wait()
+
+    def wait(self, problem: Callable[[], str | None]) -> None:
+        """The limit is on the guest's clock, which slows down with a busy host as Buoy's timers do."""
+        wait(problem, 30, 0.7, lambda: float(self.run("read -r up _ </proc/uptime; echo $up")))
 
     def run(self, command: str, seconds: float = 2 * PATIENCE, check: bool = True) -> str:
         """The output of one line of shell."""

@@ -21,10 +21,11 @@ def sh(command: str) -> str:
     return done.stdout
 
 
-def wait(problem: Callable[[], str | None], seconds: float = PATIENCE, pause: float = 0.5) -> None:
+def wait(problem: Callable[[], str | None], seconds: float = PATIENCE, pause: float = 0.5,
+         clock: Callable[[], float] = time.monotonic) -> None:
     """Returns as soon as there is no problem. Fails with the last one when the time is up."""
-    end = time.monotonic() + seconds
+    end = clock() + seconds
     while found := problem():
-        if time.monotonic() > end:
+        if clock() > end:
             raise Failure(f"after {seconds} s: {found}")
         time.sleep(pause)

@@ -11,7 +11,7 @@ from host import PATIENCE, Failure, wait
 
 PORT, SHORT_TIMEOUT_PORT, CLOSED_PORT = 7000, 7001, 7002
 # Bytes from the client and from the server in each round. The large ones are many segments, for the offloads.
-KINDS = {"download": (0, 32768), "upload": (32768, 0), "request/response": (100, 3000), "idle": (100, 100)}
+KINDS = {"download": (0, 16384), "upload": (16384, 0), "request/response": (100, 3000), "idle": (100, 100)}
 PAUSE = 0.25
 NUMBER = struct.Struct("!Q")
 
@@ -89,10 +89,12 @@ class Connection:
                 if end.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1) == established]
 
     def close(self) -> None:
+        """With a RST, so no end stays in TIME-WAIT and meets the next check."""
         for end in self.client, self.server:
-            # This also wakes a thread that waits there.
             with contextlib.suppress(OSError):
-                end.shutdown(socket.SHUT_RDWR)
+                end.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+                # This wakes a thread that waits there, and sends nothing.
+                end.shutdown(socket.SHUT_RD)
             end.close()
 
 
@@ -133,4 +135,4 @@ def require_alive(streams: list[Stream]) -> None:
         return "; ".join(f"{stream.name} hangs" for stream in streams if stream.rounds < stream.wanted)
     for stream in streams:
         stream.wanted = stream.rounds + 3
-    wait(problem, pause=0.1)
+    wait(problem, 2 * PATIENCE, 0.1)
