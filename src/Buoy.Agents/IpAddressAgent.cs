@@ -312,7 +312,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             }
         }
 
-        options.Splice?.Stopped(p.Address);
+        options.Splice?.Stopped(p.Address, request.Attributes.ContainsKey(AddressMove.Successor));
         foreach (var address in Same(p))
         {
             removed |= Stack.Delete(address);

@@ -30,6 +30,6 @@ public sealed class SpliceContext
     /// <summary>The connections that stay here after <see cref="Given"/>.</summary>
     public Network.GuardHost.ISplicedDrain? Drain { get; set; }
 
-    /// <summary>It was stopped, and nobody gets it.</summary>
-    public Action<IPAddress> Stopped { get; set; } = static _ => { };
+    /// <summary>It was stopped and does not drain. The flag: the cluster starts it on another node.</summary>
+    public Action<IPAddress, bool> Stopped { get; set; } = static (_, _) => { };
 }

@@ -155,7 +155,7 @@ public static unsafe partial class TcpNumbers
 /// <summary>
 /// struct tcp_info of linux/tcp.h, as far as it is read here; what an older kernel does not know is 0.
 /// </summary>
-[StructLayout(LayoutKind.Explicit, Size = 136)]
+[StructLayout(LayoutKind.Explicit, Size = 144)]
 public struct TcpInfo
 {
     /// <summary>TCP_ESTABLISHED.</summary>
@@ -173,6 +173,8 @@ public struct TcpInfo
     [FieldOffset(84)] public uint AdvertisedMss;
     [FieldOffset(120)] public ulong BytesAcked;
     [FieldOffset(128)] public ulong BytesReceived;
+    [FieldOffset(136)] public uint SegmentsOut;
+    [FieldOffset(140)] public uint SegmentsIn;
 
     /// <summary>What the timestamps take of each segment. Both MSS are without it.</summary>
     public readonly uint OptionBytes => (Options & Timestamps) != 0 ? 12u : 0;

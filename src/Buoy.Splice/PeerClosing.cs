@@ -6,14 +6,13 @@ namespace Buoy.Splice;
 /// </summary>
 /// <param name="peerThen">The peer at the moment when nothing passed any more.</param>
 /// <param name="otherThen">The other peer at that moment.</param>
-/// <param name="reset">It is to get a RST in any case.</param>
-internal sealed class PeerClosing(Side peerThen, Side otherThen, bool reset, long since)
+internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind, long since)
 {
     /// <summary>How long a peer is waited for in all, ms.</summary>
     public const int PatienceMs = 3000;
 
     private const int AgainMs = 200, InFlightMs = 1000, Resets = 3;
-    private bool _reset = reset, _answeredFin;
+    private bool _reset = kind == CloseKind.Reset, _answeredFin;
     private uint? _finAt;
     private int _resets;
     private long _next;
@@ -28,6 +27,12 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, bool reset, lon
         if (IsDone)
         {
             return null;
+        }
+
+        if (kind == CloseKind.IfHere && peer.Packets == peerThen.Packets)
+        {
+            IsDone = now - since >= PatienceMs;
+            return !IsDone && IsDue(now) ? TcpSegment.Probe(peer, other) : null;
         }
 
         bool placed = peer.Has(SideFlags.Placed);
@@ -49,12 +54,12 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, bool reset, lon
             return answer ? new TcpSegment(TcpSegment.AckFlag, peer.Acked, peer.Sequence, clock) : null;
         }
 
-        if (now < _next && (_reset || !hasAll || _finAt is not null))
+        _next = !_reset && hasAll && _finAt is null ? now : _next;
+        if (!IsDue(now))
         {
             return null;
         }
 
-        _next = now + AgainMs;
         if (_reset)
         {
             // At another number than it expects, the peer answers with that number, for the next try.
@@ -70,4 +75,27 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, bool reset, lon
         _finAt ??= peer.Acked;
         return new TcpSegment(TcpSegment.Fin | TcpSegment.AckFlag, _finAt.Value, peer.Sequence, clock);
     }
+
+    private bool IsDue(long now)
+    {
+        bool due = now >= _next;
+        _next = due ? now + AgainMs : _next;
+        return due;
+    }
+}
+
+/// <summary>How a spliced connection is ended.</summary>
+internal enum CloseKind
+{
+    /// <summary>
+    /// Only towards a peer whose answer to a probe comes here. After a split brain, or while this node was frozen,
+    /// another node may have gone on with the connection.
+    /// </summary>
+    IfHere,
+
+    /// <summary>At once: no other node has it, and the address may be gone before a peer can answer.</summary>
+    AtOnce,
+
+    /// <summary>By a RST.</summary>
+    Reset,
 }

@@ -20,6 +20,9 @@ public sealed record SpliceFronts(IReadOnlyList<IPAddress> Addresses, int FirstP
     /// <summary>The nodes' own addresses. A node cannot continue a connection whose client or server it is.</summary>
     public IReadOnlyList<IPAddress> Nodes { get; init; } = [];
 
+    /// <summary>Some node protects connections, so this one must be ready for their packets.</summary>
+    public bool IsWanted { get; init; }
+
     /// <summary>A member could not continue connections, so none is handed over now.</summary>
     public bool Paused { get; init; }
 }

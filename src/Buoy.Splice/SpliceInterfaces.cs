@@ -1,4 +1,5 @@
 using System.Net;
+using Buoy.Linux;
 
 namespace Buoy.Splice;
 
@@ -31,49 +32,67 @@ internal sealed class SpliceInterfaces(Attachments attachments, ISpliceNetwork n
     /// <summary>The interfaces to a connection's peers, with the programs at them; null: there are none.</summary>
     public Links? Of(in SpliceRecord record)
     {
-        if (_links.Count == 0)
+        try
         {
-            _ = Keep();
-        }
-
-        int client = network.LinkTo(record.Client.Address.Address);
-        int server = network.LinkTo(record.Server.Address.Address);
-        return client > 0 && server > 0 && Attach(client) && Attach(server) ? new Links(client, server) : null;
-    }
-
-    /// <summary>Attaches them at every interface at which packets for a floating IP may arrive.</summary>
-    /// <returns>Whether they had been missing at one.</returns>
-    public bool Keep()
-    {
-        var lost = attachments.TakeLost();
-        lost.ForEach(link => attachments.Attach(link));
-        _links = network.Links();
-        _failed.Clear();
-        foreach (var link in _links)
-        {
-            if (Attach(link.Index) && lost.Contains(link.Index))
+            if (_links.Count == 0)
             {
-                log($"the BPF programs at {link.Name} were removed or shadowed: they are attached again");
+                Keep(needed: true);
             }
+
+            int client = network.LinkTo(record.Client.Address.Address);
+            int server = network.LinkTo(record.Server.Address.Address);
+            return client > 0 && server > 0 && Attach(client) && Attach(server) ? new Links(client, server) : null;
         }
-
-        // Connections whose packets use another interface say so themselves.
-        Lack = _links.Count > 0 && _failed.Count >= _links.Count ? _failed.Values.First() : null;
-        return lost.Count > 0;
+        catch (LinuxException)
+        {
+            return null;
+        }
     }
 
-    /// <summary>Nothing needs them.</summary>
-    public void Detach()
+    /// <summary>Attaches them at every interface at which packets for a floating IP may arrive, or at none.</summary>
+    public void Keep(bool needed)
     {
-        attachments.Detach();
-        _links = [];
+        try
+        {
+            _links = needed ? network.Links() : [];
+            _failed.Clear();
+            if (!needed)
+            {
+                attachments.Detach();
+            }
+
+            // If only some fail, the connections that use those say so.
+            Lack = _links.Count(l => Attach(l.Index)) == 0 ? _failed.Values.FirstOrDefault() : null;
+        }
+        catch (LinuxException)
+        {
+            // The kernel was busy; it is asked again in a second.
+        }
     }
+
+    /// <summary>Attaches them again where somebody has removed or shadowed them. False: nobody has.</summary>
+    public bool Repair()
+    {
+        try
+        {
+            var repaired = attachments.TakeLost().FindAll(Attach);
+            repaired.ForEach(link =>
+                log($"the BPF programs at {NameOf(link)} were removed or shadowed: they are attached again"));
+            return repaired.Count > 0;
+        }
+        catch (LinuxException)
+        {
+            return false;
+        }
+    }
+
+    private string NameOf(int link) => _links.FirstOrDefault(l => l.Index == link)?.Name ?? $"interface {link}";
 
     private bool Attach(int link)
     {
         if (!_failed.ContainsKey(link) && attachments.Attach(link) is { } why)
         {
-            _failed[link] = $"no BPF program on {_links.FirstOrDefault(l => l.Index == link)?.Name}: {why}";
+            _failed[link] = $"no BPF program on {NameOf(link)}: {why}";
         }
 
         return !_failed.ContainsKey(link);

@@ -124,7 +124,9 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     public void Give(IPAddress front) => _splicer.Post(() => Connections.Give(WireAddress.Of(front)));
 
     /// <summary>Nobody has it: its connections are closed.</summary>
-    public void Stop(IPAddress front) => _splicer.Post(() => _splicer.Stop(WireAddress.Of(front)));
+    /// <param name="certain">No other node can have taken it unseen.</param>
+    public void Stop(IPAddress front, bool certain) =>
+        _splicer.Post(() => _splicer.Stop(WireAddress.Of(front), certain ? CloseKind.AtOnce : CloseKind.IfHere));
 
     /// <summary>Closes the connections of an address that carry nothing at the moment.</summary>
     public void CloseIdle(IPAddress front) =>
@@ -227,7 +229,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         _splicer.Dispose();
         if (!Connections.Ours.Any())
         {
-            _interfaces.Detach();
+            _interfaces.Keep(needed: false);
         }
 
         foreach (var balancer in _balancers)
@@ -259,31 +261,20 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     {
         while (_notices.Receive(_buffer) != 0)
         {
-            // Whatever has changed, all is looked at.
+            // Whatever has changed, all interfaces are looked at.
         }
 
-        KeepAttached();
+        Repair();
     }
+
+    /// <summary>The node's TCP may have reset a peer meanwhile, and the other one must hear of it.</summary>
+    private void Repair() => _splicer.Wake(_interfaces.Repair() ? [.. Connections.Ours] : []);
 
     private void KeepAttached()
     {
-        try
-        {
-            if (Connections.Count.All + _splicer.Offered.Count > 0 || _fronts.Addresses.Count > 0)
-            {
-                // The node's TCP may have reset a peer meanwhile, and the other one must hear of it.
-                _splicer.Wake(_interfaces.Keep() ? [.. Connections.Ours] : []);
-                _floating = _interfaces.With(_fronts.Addresses);
-            }
-            else
-            {
-                _interfaces.Detach();
-            }
-        }
-        catch (LinuxException)
-        {
-            // The kernel was busy; it is asked again in a second.
-        }
+        Repair();
+        _interfaces.Keep(needed: _fronts.IsWanted || Connections.Count.All + _splicer.Offered.Count > 0);
+        _floating = _interfaces.With(_fronts.Addresses);
     }
 
     private void Put(IReadOnlyList<SpliceRecord> records)

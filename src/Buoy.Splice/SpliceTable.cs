@@ -21,6 +21,11 @@ public sealed class SpliceTable(SpliceKernel kernel)
                 kernel.Switch(place, state == KernelState.Overlap ? KernelState.Closing : state);
                 _next = Math.Max(_next, place + 1);
                 found.Add(place);
+                if (kernel.TermsOf(place).BegunAt == 0)
+                {
+                    Upgrade(ref kernel[place].Client, kernel[place].Server);
+                    Upgrade(ref kernel[place].Server, kernel[place].Client);
+                }
             }
             else if (_next > 0)
             {
@@ -144,6 +149,10 @@ public sealed class SpliceTable(SpliceKernel kernel)
         kernel.Remove(record.FromServer, place);
         _given.Push(place);
     }
+
+    /// <summary>Release 6d3d760d kept this number only during a hand-over.</summary>
+    private static void Upgrade(ref Side side, in Side other) =>
+        side.Acked = side.Has(SideFlags.Placed) ? side.Ack : other.Sent;
 
     /// <summary>Never more than has arrived: a successor acknowledges it in the receiver's name.</summary>
     private static (uint Number, ulong Bytes, bool Ended) Delivered(in Side sender, in Side receiver)

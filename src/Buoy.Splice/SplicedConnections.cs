@@ -105,7 +105,8 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     /// <summary>Another node's: it goes on here when its packets come here. False: there is no room.</summary>
     public bool Put(in SpliceRecord record, in Links links, long now)
     {
-        if (Find(record) is { } known)
+        // One that is being closed here lives on at the node that says so.
+        if (Find(record) is { Closing: null } known)
         {
             if (known.IsOpen)
             {
@@ -182,12 +183,12 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     }
 
     /// <summary>Nobody gets the address: its connections are closed.</summary>
-    public void Stop(WireAddress front, long now)
+    public void Stop(WireAddress front, CloseKind kind, long now)
     {
         _ = _held.Remove(front);
         foreach (var c in Ours.Where(c => c.Record.Front.Address == front).ToList())
         {
-            Close(c, SpliceCause.Closed, now);
+            Close(c, SpliceCause.Closed, now, kind);
         }
     }
 
@@ -290,7 +291,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         {
             // The RST was passed on, but nobody would repeat it.
             Close(c, k.Client.Has(SideFlags.SaidReset) ? SpliceCause.ResetByClient : SpliceCause.ResetByServer, now,
-                reset: true);
+                CloseKind.Reset);
         }
         else if ((k.Client.Flags & k.Server.Flags & SideFlags.SaidEnd) != 0)
         {
@@ -365,7 +366,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         }
     }
 
-    private void Close(SplicedConnection c, SpliceCause cause, long now, bool reset = false)
+    private void Close(SplicedConnection c, SpliceCause cause, long now, CloseKind kind = CloseKind.IfHere)
     {
         if (c.Closing is not null)
         {
@@ -374,7 +375,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
 
         kernel.Switch(c.Place, KernelState.Closing);
         var k = kernel[c.Place];
-        c.Closing = (new PeerClosing(k.Client, k.Server, reset, now), new PeerClosing(k.Server, k.Client, reset, now));
+        c.Closing = (new PeerClosing(k.Client, k.Server, kind, now), new PeerClosing(k.Server, k.Client, kind, now));
         _ = _closing.Add(c);
         Finish(c, cause, now);
     }

@@ -23,6 +23,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
     private readonly SocketEnd _client = new(offer.ClientFd), _server = new(offer.ServerFd);
     private readonly long _since = now;
     private SpliceRecord _record = offer.Record;
+    private (TcpInfo Client, TcpInfo Server)? _first;
     private int _pause = FirstTryMs;
     private long _ticket, _moved = now, _switched;
 
@@ -155,7 +156,9 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         bool awake = server.BytesAcked > 1 || server.BytesReceived > 0;
         if (!IsSeen(_client.Fd, k.Client) | !(awake && IsSeen(_server.Fd, k.Server)))
         {
-            if (now - _since >= UnseenMs)
+            // A segment may be on its way between the program and the socket for a moment.
+            var (c, s) = _first ??= (client, server);
+            if (now - _since >= (IsMissed(k.Client, c, client) || IsMissed(k.Server, s, server) ? LastTryMs : UnseenMs))
             {
                 Refuse(awake ? Unprotected.Unseen : Unprotected.Silent);
             }
@@ -192,6 +195,11 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
 
         return seen;
     }
+
+    /// <summary>The socket has had segments that a program has not seen.</summary>
+    private static bool IsMissed(in Side side, in TcpInfo first, in TcpInfo now) =>
+        (!side.Has(SideFlags.Heard) && now.SegmentsIn != first.SegmentsIn)
+        || (!side.Has(SideFlags.Reached) && now.SegmentsOut != first.SegmentsOut);
 
     private void Switch(in TcpInfo client, in TcpInfo server, long now)
     {

@@ -99,10 +99,10 @@ internal sealed unsafe class Splicer : IDisposable
     }
 
     /// <summary>Closes the connections of an address; on its thread.</summary>
-    public void Stop(WireAddress front)
+    public void Stop(WireAddress front, CloseKind kind)
     {
         End(p => p.Record.Front.Address == front);
-        _connections.Stop(front, MonotonicMs());
+        _connections.Stop(front, kind, MonotonicMs());
     }
 
     /// <summary>Closes one for its balancer; on its thread.</summary>

@@ -38,9 +38,17 @@ public static class TrafficFilter
             throw new LinuxException("the qdisc clsact", errno);
         }
 
-        Attach(link, Arriving, arriving);
-        Attach(link, Leaving, leaving);
-        return errno == 0;
+        try
+        {
+            Attach(link, Arriving, arriving);
+            Attach(link, Leaving, leaving);
+            return errno == 0;
+        }
+        catch (LinuxException)
+        {
+            Detach(link, queue: errno == 0);
+            throw;
+        }
     }
 
     /// <summary>Takes our filters off. Other people's stay, and so does the qdisc while it has one.</summary>

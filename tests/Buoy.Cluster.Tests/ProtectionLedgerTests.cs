@@ -159,6 +159,19 @@ public sealed class ProtectionLedgerTests
     public void EveryReason_HasALabelOfItsOwn() => Assert.Distinct(
         Enum.GetValues<Unprotected>().Select(static r => UnprotectedReasons.Of(r).Label));
 
+    [Theory]
+    [InlineData(false, true, false, false)]
+    [InlineData(true, true, false, true)]
+    [InlineData(false, false, false, true)]
+    [InlineData(false, true, true, true)]
+    public void Address_ThatIsStopped_ClosesItsConnections_OnlyIfNoOtherNodeMayGoOn(
+        bool moves, bool decides, bool otherHolds, bool goesOn)
+    {
+        _ledger.Set(2, s_ready);
+        _ledger.Set(2, [new Figure(s_vip, otherHolds, 1, 0)]);
+        Assert.Equal(goesOn, ProtectionPlan.GoesOn(_ledger, s_vip, 1, moves, decides));
+    }
+
     private static string Name(uint node) => $"n{node}";
 
     private static ProtectionPlan Plan(

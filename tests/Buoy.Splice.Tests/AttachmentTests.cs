@@ -29,7 +29,7 @@ public sealed class AttachmentTests
     public void Filters_OfOthers_Stay() => Segment.Run(() =>
     {
         using var node = new SplicedNode(11, classic: true);
-        _ = node.Connect(new SpliceFronts([System.Net.IPAddress.Parse(SplicedNode.Front)], 1, 2));
+        _ = node.Connect(SpliceFronts.None with { IsWanted = true });
         _ = Tc(node, "filter add dev eth0 egress protocol ip u32 match ip dport 9 0xffff classid 1:1");
         node.StopDaemon();
         Assert.False(IsAttached(node));

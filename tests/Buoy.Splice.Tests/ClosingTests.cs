@@ -51,7 +51,7 @@ public sealed class ClosingTests
     [Fact]
     public void Reset_OfTheOtherPeer_IsRepeatedThreeTimes()
     {
-        var closing = new PeerClosing(_peer, _other, reset: true, 0);
+        var closing = new PeerClosing(_peer, _other, CloseKind.Reset, 0);
         Assert.Equal([0, 200, 400], Enumerable.Range(0, 4000).Where(now => closing.Step(_peer, _other, now) != null));
         Assert.True(closing.IsDone);
     }
@@ -73,5 +73,20 @@ public sealed class ClosingTests
         Assert.Equal(new TcpSegment(TcpSegment.AckFlag, 99, 498), Begin().Step(_peer, _other, 0));
     }
 
-    private PeerClosing Begin() => new(_peer, _other, reset: false, 0);
+    /// <summary>Its answers go to the node that has gone on with the connection.</summary>
+    [Fact]
+    public void Peer_ThatDoesNotAnswerHere_IsOnlyProbed()
+    {
+        var closing = new PeerClosing(_peer, _other, CloseKind.IfHere, 0);
+        Assert.Equal([new TcpSegment(TcpSegment.AckFlag, 99, 500)],
+            Enumerable.Range(0, 4000).Select(now => closing.Step(_peer, _other, now)).OfType<TcpSegment>().Distinct());
+        Assert.True(closing.IsDone);
+
+        closing = new PeerClosing(_peer, _other, CloseKind.IfHere, 0);
+        _ = closing.Step(_peer, _other, 0);
+        _peer.Packets++;
+        Assert.Equal(new TcpSegment(Fin, 100, 500), closing.Step(_peer, _other, 1));
+    }
+
+    private PeerClosing Begin() => new(_peer, _other, CloseKind.AtOnce, 0);
 }

@@ -181,6 +181,25 @@ public sealed class OwnershipTests
         Until(() => world.Served == 1 && node.Records.IsEmpty);
     });
 
+    [Fact]
+    public void Node_ThatLosesASplitBrain_LeavesTheConnectionToTheOther() => Segment.Run(() =>
+    {
+        using var first = new SplicedNode(11);
+        using var second = new SplicedNode(12);
+        using var world = new World();
+        first.Take();
+        using var client = world.Talk(1)[0];
+        Until(() => first.Records.Count == 1);
+        second.Keep(first.Records.Values);
+        first.Host.Do(() => NetNamespace.Ip($"addr del {SplicedNode.Front}/32 dev eth0"));
+        second.Take();
+        world.ForgetNeighbours();
+        first.Stop(certain: false);
+        first.Settle();
+        Until(() => first.Count.Here == 0);
+        client.Ask(1001, 10_000);
+    });
+
     private static SpliceRecord Record(int number) => new(
         At("10.9.0.1", 40_000 + number), At(SplicedNode.Front, SplicedNode.Port),
         At(SplicedNode.Front, 10_000 + number), At(SplicedNode.Server, SplicedNode.ServerPort),

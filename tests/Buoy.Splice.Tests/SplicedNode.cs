@@ -108,7 +108,7 @@ internal sealed class SplicedNode : ISpliceJournal, ISpliceNetwork, IDisposable
     public void Drop(IEnumerable<SpliceRecord> records) => _service.Drop([.. records]);
 
     /// <summary>The address is stopped, and nobody gets it.</summary>
-    public void Stop() => _service.Stop(IPAddress.Parse(Front));
+    public void Stop(bool certain = true) => _service.Stop(IPAddress.Parse(Front), certain);
 
     /// <summary>The daemon is stopped in order.</summary>
     public void StopDaemon()

@@ -305,6 +305,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
 
     private void OnJudged(bool quorate)
     {
+        _splice?.IsQuorate = quorate;
         Feed(new QuorumChanged(quorate));
         _services.OnQuorum(quorate);
         _guard?.OnQuorum(quorate);

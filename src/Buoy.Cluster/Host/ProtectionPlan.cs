@@ -38,8 +38,15 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
             Nodes = [.. nodes.Where(static a => !a.IsIPv6LinkLocal).Except(Settings.Select(static s => s.Address))
                 .OrderBy(static a => a.ToString(), StringComparer.Ordinal)],
             Paused = !ledger.AllAble,
+            IsWanted = NeedsService(ledger),
         };
     }
+
+    /// <summary>Whether another node may go on with the connections of a floating IP that is stopped here.</summary>
+    /// <param name="moves">The cluster starts it on another member.</param>
+    /// <param name="decides">This partition runs resources. Else another one may be about to take the address.</param>
+    public static bool GoesOn(ProtectionLedger ledger, IPAddress address, uint own, bool moves, bool decides) =>
+        !decides || (moves && ledger.AllAble) || ledger.IsContinued(address, own);
 
     /// <summary>A record compares its lists by reference.</summary>
     public static bool Same(SpliceFronts a, SpliceFronts b) =>

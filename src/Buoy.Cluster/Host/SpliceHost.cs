@@ -64,8 +64,11 @@ internal sealed class SpliceHost : IDisposable
         context.GivenBack = address => Hold(address, false, static (s, a) => s.Give(a));
         context.Given = address => Hold(address, false, _ledger.AllAble ? static (s, a) => s.Give(a)
             : (_, a) => _drain.Begin(a));
-        context.Stopped = address => Hold(address, false, static (s, a) => s.Stop(a));
+        context.Stopped = (address, moves) => Hold(address, false, (s, a) => Stop(s, a, moves));
     }
+
+    /// <summary>Whether this partition has quorum, with the witness's word.</summary>
+    public bool IsQuorate { get; set; }
 
     /// <summary>Connections that the kernel passes on here, and those of other nodes that would go on here.</summary>
     public IEnumerable<KeyValuePair<string, long>> Counters
@@ -98,6 +101,7 @@ internal sealed class SpliceHost : IDisposable
     public void OnView(ClusterView view)
     {
         _ledger.OnView(view.Members, EventLoop.Now);
+        IsQuorate = view.Quorate;
         _nodes.Forget();
         (_sentNote, _sentFigures, _stale) = (null, null, true);
         Update();
@@ -268,6 +272,19 @@ internal sealed class SpliceHost : IDisposable
         Update();
         Look();
     });
+
+    private void Stop(SpliceService service, IPAddress address, bool moves)
+    {
+        if (ProtectionPlan.GoesOn(
+            _ledger, address, _engine.LocalNodeId, moves, IsQuorate || _controller.KeepsWithoutQuorum))
+        {
+            service.Give(address);
+        }
+        else
+        {
+            service.Stop(address, certain: _controller.KnownNodeIds().All(_ledger.Members.Contains));
+        }
+    }
 
     private void Hold(IPAddress address, bool here, Action<SpliceService, IPAddress> tell)
     {

@@ -49,7 +49,7 @@ internal sealed class SplicedDrain(Func<SpliceService?> service) : ISplicedDrain
         }
         else if (_draining.Remove(address))
         {
-            service()?.Stop(address);
+            service()?.Stop(address, certain: true);
         }
     }
 }
