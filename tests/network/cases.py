@@ -55,8 +55,8 @@ def select(parser: argparse.ArgumentParser, patterns: list[str] | None) -> list[
     return [name for name in CASES if any(fnmatch.fnmatch(name, f"*{pattern}*") for pattern in patterns or [""])]
 
 
-def main(words: list[str], program: str | None = None) -> int:
-    parser = argparse.ArgumentParser(program, description=__doc__, epilog="BUOY names the program (default: out/buoy). "
+def main(words: list[str]) -> int:
+    parser = argparse.ArgumentParser(description=__doc__, epilog="BUOY names the program (default: out/buoy). "
                                      "With BUOY_SPLICE=off the cases run without protection, which checks the cases.")
     parser.add_argument("--filter", action="append", metavar="CASE",
                         help="a part of a case's name, with * for anything; may be repeated")

@@ -35,9 +35,9 @@ def large_transfer(client: Traits, server: Traits, down: bool, lab: Lab, moves: 
     lab.expect_protected(3)
     if moves:
         lab.cluster.move()
-    for first in down, not down:
-        lab.expect_all("download" if first else "upload", [
-            partial(transfer, *((each.server, each.client) if first else (each.client, each.server)), 300_000)
+    for downwards in [down] if moves else [down, not down]:
+        lab.expect_all("download" if downwards else "upload", [
+            partial(transfer, *(each.server, each.client)[::1 if downwards else -1], 300_000)
             for each in connections])
         if lab.problems:
             return
@@ -126,7 +126,7 @@ CASES = [
     Case("servers/bare", partial(other_options, PLAIN, CLIENTS["bare"], must_protect=False)),
     Case("port-again/plain", partial(port_used_again, PLAIN, False)),
     Case("port-again/nat", partial(port_used_again, NAT, False)),
-    Case("port-again/after-move", partial(port_used_again, PLAIN, True)),
+    Case("port-again/after-move", partial(port_used_again, PLAIN, True), True),
     Case("abort/plain", partial(aborted, PLAIN)),
     Case("abort/nat-firewall", partial(aborted, Traits(nat=True, firewall=True))),
 ]

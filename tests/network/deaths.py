@@ -29,7 +29,8 @@ def play(seed: int) -> apart.Result:
     def start(client: int, server: int, kind: str) -> None:
         connection = world.peers.connect(world.clients[client].host, world.network.floating,
                                          front_port(server, "plain"))
-        running.append((Stream(connection, kind), f"client: {layout.clients[client]}; server: {layout.servers[server]}"))
+        path = f"client: {layout.clients[client]}; server: {layout.servers[server]}"
+        running.append((Stream(connection, kind), path))
 
     def finish(stream: Stream, path: str) -> None:
         problems.extend(f"{problem} ({path})" for problem in streams.finish([stream]))

@@ -57,7 +57,8 @@ class Lab:
     def allow_protection(self, count: int, seconds: float = 3) -> None:
         """Gives time for the handover where a connection may also stay with the balancer."""
         until(seconds, lambda: self.cluster.protected()[0] >= count)
-        self.notes.append("{} of {} protected".format(*self.cluster.protected()))
+        if self.protects:
+            self.notes.append("{} of {} protected".format(*self.cluster.protected()))
 
     def report(self, what: str, problems: Iterable[str], total: int) -> None:
         found = Counter(problem for problem in problems if problem)

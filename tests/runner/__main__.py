@@ -27,6 +27,8 @@ tiers of --long (their packages: .ci/run --long):
   promise   configurations times events; takes arguments of its own, see
             --long promise --help
   nemesis   seeded faults on booted machines; see --long nemesis --help
+  network   connection protection behind NAT, narrow links and firewalls; see
+            --long network --help
 
 A test that passes its time limit fails, and the others go on. A skip fails
 unless tests/runner/allowed-skips.txt allows it on this machine. In realtime and
@@ -47,7 +49,7 @@ def parse(words):
                         help="part of a test project's name: Membership, Shell, Lab, runner; all without one")
     parser.add_argument("--filter", metavar="NAME", help="part of a test's full name, in any case; * is a wildcard")
     parser.add_argument("--long", nargs="?", const="all", choices=[*tiers.LONG, *tiers.SCRIPTS, "all"], metavar="TIER",
-                        help="run a long tier, or all five; PROJECT and --filter leave out promise and nemesis")
+                        help="run a long tier, or all; PROJECT and --filter leave out promise and those after it")
     parser.add_argument("--list", action="store_true", help="print each selected test's tier and name, and run none")
     parser.add_argument("--verbose", action="store_true", help="print every test's result, time and output")
     parser.add_argument("--jobs", type=positive, default=len(os.sched_getaffinity(0)) + 1, metavar="N",
@@ -77,7 +79,7 @@ def run(options):
     chosen = projects.find(options.projects)
     names = tiers.LONG if options.long == "all" else [options.long or "default"]
     if options.long == "all" and not options.projects and not options.filter:
-        names = names + tiers.SCRIPTS
+        names = [*names, *tiers.SCRIPTS]
     if not options.list and any(project.needs_native() for project in chosen):
         projects.build_native()
     projects.build(chosen, everything=not options.projects)

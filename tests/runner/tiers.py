@@ -17,7 +17,8 @@ from projects import BALANCER, LAB, NATIVE, ROOT
 from report import Result
 
 LONG = ["realtime", "compare", "soak"]
-SCRIPTS = ["promise", "nemesis"]
+# The tiers that are programs of their own, and their directories.
+SCRIPTS = {"promise": "failover", "nemesis": "failover", "network": "network"}
 SCRIPT_SECONDS = 4 * 3600
 
 # Seconds for a test and for a program.
@@ -25,7 +26,7 @@ LIMITS = {"default": (120, 1800), "realtime": (600, 3600), "compare": (600, 3600
 
 
 def script(tier):
-    return [sys.executable, "-B", str(ROOT / "tests" / "failover" / f"{tier}.py")]
+    return [sys.executable, "-B", str(ROOT / "tests" / SCRIPTS[tier] / f"{tier}.py")]
 
 
 @functools.cache
