@@ -151,6 +151,7 @@ def filter_ahead(install: Change, event: str, lab: Lab) -> None:
     lab.start()
     busy = lab.streams(10)
     lab.allow_protection(10, 4)
+    lab.expect_reason()
     getattr(lab.cluster, event)()
     time.sleep(4)
     lab.expect_intact("afterwards", busy)

@@ -8,6 +8,7 @@ from hosts import until
 from lab import FRONT, Case, Lab, both_ends
 from nodes import Cluster
 from peers import HELLO, PORT, Connection, attempt, begin, transfer
+from streams import Stream
 
 SYSLOG_PORT, CHECK_PORT = 5140, 7002
 PROXIES = {name: FRONT + i for i, name in enumerate(("limited", "shut", "checked", "logged"))}
@@ -69,6 +70,7 @@ def owned(event: Callable[[Cluster], None], lab: Lab) -> None:
     lab.expect_alive("after the event", everything)
     if lab.problems:
         return
+    cluster.replace_dead()
     held["shut"] += lab.connect(3, PROXIES["shut"])
     lab.expect_protected(11, "with three new ones")
     for server in "s", "FRONTEND":
@@ -98,8 +100,8 @@ def successor_without_protection(away: bool, lab: Lab) -> None:
     time.sleep(3)
     lab.check(cluster.protected()[0] == 0, "status calls connections protected that no other node can continue")
     if lab.protects:
-        reasons = cluster.status().partition("Protected Connections:")[2]
-        lab.check(successor.name in reasons, f"status does not name {successor.name} as the reason")
+        lab.check(until(10, lambda: successor.name in cluster.reasons()),
+                  f"status does not name {successor.name} as the reason")
     cluster.move()
     time.sleep(4)
     lab.expect_intact("after the move", busy)
@@ -115,10 +117,13 @@ def server_on_node(active: bool, lab: Lab) -> None:
     first = cluster.nodes.index(cluster.await_active())
     busy = lab.streams(10, port=FRONT + (first if active else 1 - first))
     lab.allow_protection(10)
-    for _ in "there", "back":
+    for way in "there", "back":
         cluster.move()
         time.sleep(3)
-    lab.expect_intact("after a move there and back", busy)
+        lab.expect_intact(f"after the move {way}", busy)
+        if lab.problems:
+            return
+        busy = [Stream(each.connection, each.kind) for each in busy]
 
 
 def stopped(resource: str, lab: Lab) -> None:

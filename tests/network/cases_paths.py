@@ -23,9 +23,10 @@ def survive(client: Traits, server: Traits, event: Callable[[Cluster], None], la
     event(lab.cluster)
     # A reset that was wrongly believed ends its connection only seconds later.
     time.sleep(6)
-    lab.expect_protected(40, "afterwards")
     lab.expect_alive("idle connections", idle)
     lab.expect_intact("busy connections", busy)
+    lab.cluster.replace_dead()
+    lab.expect_protected(40, "afterwards")
 
 
 def large_transfer(client: Traits, server: Traits, down: bool, lab: Lab, moves: bool = False) -> None:
@@ -52,6 +53,7 @@ def other_options(client: Traits, server: Traits, lab: Lab, must_protect: bool =
         lab.cluster.failover()
     else:
         lab.allow_protection(5)
+        lab.expect_reason()
         lab.cluster.move()
     time.sleep(1)
     lab.expect_intact("afterwards", busy)
@@ -118,7 +120,8 @@ CASES = [
     *(Case(f"path-mtu/{name}", partial(large_transfer, *path)) for name, path in NARROW_PATHS.items()),
     *(Case(f"path-mtu/ipv6-{name}", partial(large_transfer, *NARROW_PATHS[name]), ipv6=True)
       for name in ("client-download", "server-upload", "icmp-filtered-download")),
-    Case("path-mtu/after-move", partial(large_transfer, NARROW, PLAIN, True, moves=True)),
+    # ICMP errors do not reach a node that drains.
+    Case("path-mtu/after-move", partial(large_transfer, NARROW, PLAIN, True, moves=True), True),
     *(Case(f"fragments/{name}", partial(large_transfer, *path)) for name, path in FRAGMENTS.items()),
     Case("fragments/after-move", partial(large_transfer, *FRAGMENTS["client"], moves=True)),
     *(Case(f"clients/{name}", partial(other_options, traits, PLAIN), True) for name, traits in CLIENTS.items()),

@@ -96,8 +96,8 @@ def pause_is_too_long(reader: str, lab: Lab) -> None:
 def slow_readers_go_on(lab: Lab) -> None:
     lab.start("timeout client 20s", "timeout server 20s")
     slow = lab.streams(12, ("slow-download", "slow-download", "slow-upload"))
-    time.sleep(60)
-    lab.expect_intact("after 60 s", slow)
+    time.sleep(75)
+    lab.expect_intact("after 75 s", slow)
 
 
 def slow_readers_are_protected(lab: Lab) -> None:

@@ -60,6 +60,13 @@ class Lab:
         if self.protects:
             self.notes.append("{} of {} protected".format(*self.cluster.protected()))
 
+    def expect_reason(self) -> None:
+        def explained() -> bool:
+            protected, total = self.cluster.protected()
+            return protected == total or bool(self.cluster.reasons())
+
+        self.check(not self.protects or until(10, explained), "status gives no reason for unprotected connections")
+
     def report(self, what: str, problems: Iterable[str], total: int) -> None:
         found = Counter(problem for problem in problems if problem)
         self.check(not found, f"{what}: {found.total()} of {total} failed: "

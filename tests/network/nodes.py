@@ -4,6 +4,7 @@ import os
 import re
 import socket
 import subprocess
+import tempfile
 import time
 from collections.abc import Sequence
 from pathlib import Path
@@ -79,7 +80,7 @@ class Node(Host):
     def __init__(self, network: Network, number: int, interface: str) -> None:
         super().__init__(f"n{number}")
         self.address = network.plug(self, 10 + number, interface)
-        self.root = WORK / self.name
+        self.root = Path(tempfile.mkdtemp(dir=WORK))
         self.splice: str | None = None  # BUOY_SPLICE
         self.daemon: subprocess.Popen[bytes] | None = None
         for directory in "etc/corosync", "etc/haproxy", "overlay", "run/haproxy", "run/buoy-program":
@@ -160,10 +161,25 @@ class Cluster:
                             f"server s {server} {options}\n"])
 
     def start(self, sections: Sequence[str]) -> None:
+        self._sections = sections
         for node in self.nodes:
-            node.write("/etc/corosync/corosync.conf", COROSYNC.encode())
-            node.write("/etc/haproxy/haproxy.cfg", "".join([HAPROXY, *sections]).encode())
+            self._configure(node)
         self.boot(RESOURCES.format(ip=self.network.floating, prefix=self.network.prefix))
+
+    def _configure(self, node: Node) -> None:
+        node.write("/etc/corosync/corosync.conf", COROSYNC.encode())
+        node.write("/etc/haproxy/haproxy.cfg", "".join([HAPROXY, *self._sections]).encode())
+
+    def replace_dead(self) -> None:
+        """A new machine takes the place of a dead node. Nothing is protected while a node is alone."""
+        for index, dead in enumerate(self.nodes):
+            if not dead.daemon:
+                node = self.nodes[index] = Node(self.network, index + 1, "eth0")
+                node.splice = dead.splice
+                self._configure(node)
+                node.boot()
+                node.start_daemon()
+                self._await_rest()
 
     def boot(self, resources: str) -> None:
         for node in self.nodes:
@@ -208,6 +224,11 @@ class Cluster:
         """How many connections are protected, and how many are open."""
         found = re.search(rf"{re.escape(self.network.floating)}\s.*\s(\d+) of (\d+)$", self.status(), re.MULTILINE)
         return (int(found[1]), int(found[2])) if found else (0, 0)
+
+    def reasons(self) -> str:
+        """What status says about the unprotected connections."""
+        found = re.search(r"\d+ of \d+\n((?:[ \t]+\S.*\n)*)", self.status().partition("Protected Connections:")[2])
+        return found[1] if found else ""
 
     def move(self) -> None:
         target = self.other(self.await_active())

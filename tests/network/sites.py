@@ -60,7 +60,8 @@ class Network:
 
     def plug(self, host: Host, number: int, interface: str = "eth0") -> str:
         """Connects a host to the switch. Site N is behind address N, if it has routers."""
-        self.switch.ip(f"link add {host.name} up master lan type veth peer name {interface} netns {host.path}")
+        self.switch.ip(f"link add {host.name} up master lan type veth "
+                       f"peer name {interface} address 02:00:00:00:04:{number:02} netns {host.path}")
         lines = [f"address add 192.168.4.{number}/27 brd + dev {interface}", f"link set {interface} up"]
         if self.ipv6:
             lines.append(f"address add {self.on_segment(number)}/64 dev {interface}")
@@ -70,7 +71,7 @@ class Network:
         return self.on_segment(number)
 
     def unplug(self, host: Host) -> None:
-        self.switch.ip(f"link set {host.name} down")
+        self.switch.ip(f"link delete {host.name}")
 
     def site(self, traits: Traits = Traits()) -> Site:
         self._sites += 1
