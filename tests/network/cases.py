@@ -6,16 +6,16 @@ import sys
 import time
 
 import apart
-import cases_example
 import cases_neighbours
 import cases_owners
 import cases_paths
+import cases_settings
 import cases_timers
 from hosts import Failure
 from lab import Lab, Skipped
 from nodes import WORK
 
-CASES = {case.name: case for module in (cases_paths, cases_neighbours, cases_timers, cases_owners, cases_example)
+CASES = {case.name: case for module in (cases_paths, cases_neighbours, cases_timers, cases_owners, cases_settings)
          for case in module.CASES}
 
 

@@ -94,10 +94,15 @@ def pause_is_too_long(reader: str, lab: Lab) -> None:
 
 
 def slow_readers_go_on(lab: Lab) -> None:
-    lab.start("timeout client 20s", "timeout server 20s")
+    # A large backlog at the handover takes several time-outs to deliver. A small send buffer lets a proxy see progress.
+    for node in lab.cluster.nodes:
+        node.sysctl("ipv4/tcp_rmem=4096 6000000 6000000", "ipv4/tcp_wmem=4096 500000 500000")
+    lab.start("timeout client 8s", "timeout server 8s")
+    for site in lab.client, lab.server:
+        site.host.sysctl("ipv4/tcp_rmem=4096 131072 131072")
     slow = lab.streams(12, ("slow-download", "slow-download", "slow-upload"))
-    time.sleep(75)
-    lab.expect_intact("after 75 s", slow)
+    time.sleep(40)
+    lab.expect_intact("after 40 s", slow)
 
 
 def slow_readers_are_protected(lab: Lab) -> None:

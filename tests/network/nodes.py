@@ -41,7 +41,7 @@ quorum {
 RESOURCES = """\
 property stonith-enabled=no no-quorum-policy=ignore
 rsc_defaults resource-stickiness=100
-primitive vip IPaddr2 params ip={ip} cidr_netmask={prefix} nic=eth0 op monitor interval=10
+primitive vip IPaddr2 params ip={ip} cidr_netmask={prefix} nic=eth0 {parameters} op monitor interval=10
 primitive lb ocf:heartbeat:haproxy op monitor interval=10
 colocation together inf: vip lb
 order first inf: vip lb
@@ -160,11 +160,12 @@ class Cluster:
         return "\n  ".join([f"listen {name}", f"bind {'::' if self.network.ipv6 else ''}:{port}", *lines,
                             f"server s {server} {options}\n"])
 
-    def start(self, sections: Sequence[str]) -> None:
+    def start(self, sections: Sequence[str], parameters: str = "") -> None:
+        """Starts both nodes with these sections of haproxy.cfg, and these further parameters of IPaddr2."""
         self._sections = sections
         for node in self.nodes:
             self._configure(node)
-        self.boot(RESOURCES.format(ip=self.network.floating, prefix=self.network.prefix))
+        self.boot(RESOURCES.format(ip=self.network.floating, prefix=self.network.prefix, parameters=parameters))
 
     def _configure(self, node: Node) -> None:
         node.write("/etc/corosync/corosync.conf", COROSYNC.encode())

@@ -1,16 +1,17 @@
-"""The files of examples/seed, unchanged and without any variable: a node dies under 100 streams."""
+"""Cases without BUOY_SPLICE: the unchanged files of examples/seed, and the parameter `protection`."""
 import random
 import socket
 import struct
 import time
+from functools import partial
 
 from apart import REPOSITORY
-from lab import Case, Lab
+from lab import FRONT, Case, Lab
 from peers import begin
 from sites import Site
 
 SEED = REPOSITORY / "examples/seed"
-API_PORT = 6443
+API_PORT, POSTGRESQL_PORT = 6443, 5432
 
 
 def serve_names(site: Site, addresses: dict[str, str]) -> None:
@@ -52,4 +53,27 @@ def node_dies(lab: Lab) -> None:
     lab.expect_intact("after the node's death", busy)
 
 
-CASES = [Case("example/node-dies", node_dies, True, interface="enp0s3.41")]
+def setting(value: str, protected: tuple[str, ...], lab: Lab) -> None:
+    """PostgreSQL judges its clients by address, so `auto` must not show it the floating IP."""
+    cluster = lab.cluster
+    lab.sites()
+    lab.peers.serve(lab.server.host, lab.server.address, POSTGRESQL_PORT)
+    for node in cluster.nodes:
+        node.splice = None
+    targets = {"app": lab.target, "database": f"{lab.server.address}:{POSTGRESQL_PORT}"}
+    cluster.start([cluster.listen(name, FRONT + i, target) for i, (name, target) in enumerate(targets.items())],
+                  f"protection={value}")
+    connections = lab.connect(1, FRONT) + lab.connect(1, FRONT + 1)
+    for name, connection in zip(targets, connections):
+        seen = connection.server.socket.getpeername()[0]
+        lab.check((seen == lab.network.floating) == (name in protected), f"the server of {name} sees {seen}")
+    lab.allow_protection(2)
+    found = cluster.protected()[0]
+    lab.check(found == len(protected), f"{found} connections are protected, expected {len(protected)}")
+    lab.expect_reason()
+    lab.expect_alive("at the end", connections)
+
+
+SETTINGS = {"on": ("app", "database"), "auto": ("app",), "off": ()}
+CASES = [Case("example/node-dies", node_dies, True, interface="enp0s3.41"),
+         *(Case(f"setting/{value}", partial(setting, value, protected), True) for value, protected in SETTINGS.items())]
