@@ -6,7 +6,7 @@ from functools import partial
 
 from hosts import Failure
 from peers import End, Ended, together
-from seeded import CLIENTS, SERVERS, SHORT_TIMEOUT, World, front_port
+from seeded import CLIENTS, SERVERS, SHORT_TIMEOUT, Layout, World, front_port
 
 # Seconds without progress that count as a hang. Several lost retransmissions in a row take less.
 PATIENCE = 30
@@ -31,7 +31,7 @@ class Dialogue:
         return self.kind in ("abort", "abort-in-transfer", "idle-until-timeout")
 
 
-def _scripts(kind: str, draw: random.Random) -> tuple[Script, Script]:
+def _scripts(kind: str, draw: random.Random, fragile: bool) -> tuple[Script, Script]:
     client: Script = []
     server: Script = []
     # Either end can be the one that acts.
@@ -97,6 +97,8 @@ def _scripts(kind: str, draw: random.Random) -> tuple[Script, Script]:
             add(one, "sleep", 1)
         else:
             source, sink = draw.choice(((one, other), (other, one)))
+            if fragile:
+                source, sink = other, one
             add(source, "send", bulk)
             add(sink, "receive", bulk // 4)
         add(one, "abort")
@@ -110,13 +112,24 @@ def _scripts(kind: str, draw: random.Random) -> tuple[Script, Script]:
     return client, server
 
 
-def draw_dialogue(seed: int) -> Dialogue:
+def _is_fragile(layout: Layout, client: int, server: int) -> bool:
+    """Whether a reset that follows missing data arrives only by luck, with any proxy.
+
+    Its receiver sends a challenge ACK (RFC 5961), which can be lost or dropped by connection tracking.
+    """
+    path = layout.clients[client], layout.servers[server]
+    tracked = layout.node_firewall or any(site.nat or site.firewall for site in path)
+    return any(site.loss or tracked and (site.reorder or site.narrow) for site in path)
+
+
+def draw_dialogue(seed: int, layout: Layout) -> Dialogue:
     draw = random.Random(f"dialogue {seed}")
     kind = draw.choice(KINDS)
     profile = draw.choice(("short-client", "short-server")) if kind in ("idle-until-timeout", "trickle") else \
         "greeting" if kind == "server-first" else "plain"
-    return Dialogue(seed, kind, draw.randrange(CLIENTS), draw.randrange(SERVERS), profile,
-                    draw.uniform(0, 4 if kind == "short" else 1), _scripts(kind, draw))
+    client, server = draw.randrange(CLIENTS), draw.randrange(SERVERS)
+    return Dialogue(seed, kind, client, server, profile, draw.uniform(0, 4 if kind == "short" else 1),
+                    _scripts(kind, draw, _is_fragile(layout, client, server)))
 
 
 def perform(end: End, step: Step) -> None:

@@ -33,6 +33,10 @@ def block_layout(block: int) -> Layout:
                    servers=[replace(each, narrow=False) for each in layout.servers])
 
 
+def draw_dialogue(seed: int) -> dialogues.Dialogue:
+    return dialogues.draw_dialogue(seed, block_layout(seed // BLOCK))
+
+
 def play(seeds: list[int], splice: str) -> apart.Result:
     block = seeds[0] // BLOCK
     world = World(block_layout(block), splice)
@@ -40,7 +44,7 @@ def play(seeds: list[int], splice: str) -> apart.Result:
     counts, over = [0], threading.Event()
 
     def talk(seed: int) -> None:
-        outcomes[seed] = dialogues.play(dialogues.draw_dialogue(seed), world)
+        outcomes[seed] = dialogues.play(draw_dialogue(seed), world)
 
     def disturb() -> None:
         event, delay = draw_event(block)
@@ -60,7 +64,7 @@ def play(seeds: list[int], splice: str) -> apart.Result:
 
 def describe(seed: int, on: dict[str, str], off: dict[str, str]) -> str:
     """Empty where both runs went as written, with the same outcome."""
-    dialogue, layout = dialogues.draw_dialogue(seed), block_layout(seed // BLOCK)
+    dialogue, layout = draw_dialogue(seed), block_layout(seed // BLOCK)
     if on == off and dialogues.is_regular(dialogue, off):
         return ""
     return "\n    ".join([
@@ -91,7 +95,7 @@ def main(words: list[str]) -> int:
     parser.add_argument("--show", action="store_true", help="print what the two ends of each seed do, and run nothing")
     options = parser.parse_args(words)
     if options.show:
-        print(*map(dialogues.draw_dialogue, options.seeds), sep="\n")
+        print(*map(draw_dialogue, options.seeds), sep="\n")
         return 0
     apart.prepare()
     began = time.monotonic()
