@@ -6,7 +6,7 @@ from functools import partial
 
 from lab import FRONT, Case, Lab, both_ends
 from nodes import Cluster
-from peers import transfer
+from peers import together, transfer
 from sites import Traits
 
 PLAIN, NAT, NARROW = Traits(), Traits(nat=True), Traits(narrow=True)
@@ -43,6 +43,24 @@ def large_transfer(client: Traits, server: Traits, down: bool, lab: Lab, moves: 
         if lab.problems:
             return
     lab.expect_all("close", [each.close for each in connections])
+
+
+def backlog(client: Traits, server: Traits, down: bool, lab: Lab) -> None:
+    """At the handover the node holds data for a closed window. NAT resets what lies far beyond that window."""
+    def play() -> None:
+        connection = lab.connect(1)[0]
+        source, sink = (connection.server, connection.client)[::1 if down else -1]
+
+        def resume() -> None:
+            time.sleep(3)
+            transfer(sink, source, 100_000)
+            sink.receive(400_000)
+
+        together(partial(source.send, 400_000), resume)
+        connection.close()
+
+    lab.start(client=client, server=server)
+    lab.expect_all("after a pause of 3 s", [play] * 20)
 
 
 def other_options(client: Traits, server: Traits, lab: Lab, must_protect: bool = True) -> None:
@@ -117,6 +135,8 @@ CASES = [
       for name, path in PATHS.items() for event, action in EVENTS.items()),
     *(Case(f"nat/ipv6-{event}", partial(survive, NAT, NAT, action), event == "crash", ipv6=True)
       for event, action in EVENTS.items()),
+    Case("nat/backlog-client", partial(backlog, NAT, PLAIN, True)),
+    Case("nat/backlog-server", partial(backlog, PLAIN, NAT, False)),
     *(Case(f"path-mtu/{name}", partial(large_transfer, *path)) for name, path in NARROW_PATHS.items()),
     *(Case(f"path-mtu/ipv6-{name}", partial(large_transfer, *NARROW_PATHS[name]), ipv6=True)
       for name in ("client-download", "server-upload", "icmp-filtered-download")),
