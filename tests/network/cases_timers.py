@@ -3,7 +3,7 @@ import time
 from functools import partial
 
 from lab import Case, Lab, both_ends
-from peers import Connection, End, begin, together
+from peers import Connection, End, begin, together, transfer
 from sites import Traits
 
 # More than all socket buffers on the way take.
@@ -71,6 +71,19 @@ def idle(short: str, lab: Lab) -> None:
     lab.check(time.monotonic() - began > 3, "a time-out of 4 s came in less than 3 s")
 
 
+def idle_after_reordering(lab: Lab) -> None:
+    """The last packet of some connections is a late copy of data that was acknowledged long ago."""
+    lab.start("timeout server 8s", client=Traits(reorder=24), server=Traits(routed=True))
+    connections = lab.connect(25)
+    lab.allow_protection(25)
+    for each in connections:
+        each.client.send(46_620)
+        each.server.receive(46_620)
+        transfer(each.server, each.client, 1)
+        time.sleep(0.1)
+    lab.expect_told("after the time-out", both_ends(connections), 20)
+
+
 def pause_is_allowed(reader: str, lab: Lab) -> None:
     """The sender's time-out does not run while the reader holds it up."""
     def play(sink: End, source: End) -> None:
@@ -121,6 +134,7 @@ CASES = [
     Case("timeout/server-fin", partial(half_closed, "client")),
     Case("timeout/client-fin", partial(half_closed, "server")),
     *(Case(f"timeout/idle-{side}", partial(idle, side)) for side in SIDES),
+    Case("timeout/idle-after-reordering", idle_after_reordering),
     *(Case(f"timeout/{side}-may-pause", partial(pause_is_allowed, side)) for side in SIDES),
     *(Case(f"timeout/{side}-pauses-too-long", partial(pause_is_too_long, side)) for side in SIDES),
     Case("slow-readers/not-cut", slow_readers_go_on),
