@@ -59,7 +59,8 @@ public struct Side
     public uint Expected, SentTo;
     public SideFlags Flags;
     public uint Clock, Sequence, Ack, Window, Acked;
-    public uint Packets, Mtu;
+    public uint Packets;
+    public ushort Mtu, Promise;
     public ulong Bytes, Last;
 
     /// <summary>Its bytes without the FIN, which has a number too.</summary>
@@ -90,7 +91,7 @@ public enum SideFlags : uint
     Reached = 128,
     Passed = 256,
     StrayReset = 512,
-    SaidSyn = 1024,
+    Probe = 1024,
     TooBig = 2048,
 }
 

@@ -157,6 +157,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
                 const SideFlags seen = SideFlags.Placed | SideFlags.HasClock | SideFlags.StrayReset;
                 kernel[c.Place].Client.Flags &= ~seen;
                 kernel[c.Place].Server.Flags &= ~seen;
+                kernel[c.Place].Client.Promise = kernel[c.Place].Server.Promise = 0;
                 owner.Assign(c);
             }
         }
@@ -225,9 +226,9 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
             ref var k = ref kernel[what.Index];
             injector.SendError(what.Index, server, what.Number, server ? k.Server.Mtu : k.Client.Mtu);
         }
-        else if (what.What == SideFlags.SaidSyn)
+        else if (what.What == SideFlags.Probe)
         {
-            // Either answer is the challenge ACK. A peer that has forgotten the connection resets it then.
+            // For a SYN either answer is the challenge ACK. A peer that has forgotten the connection resets it then.
             injector.Probe(what.Index, server: false);
             injector.Probe(what.Index, server: true);
         }

@@ -235,6 +235,7 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         table.Fill(place, _record, offer.Links);
         Begin(_client, ref k.Client, Bytes.Client, now);
         Begin(_server, ref k.Server, Bytes.Server, now);
+        (k.Client.Promise, k.Server.Promise) = (UnitsOf(c.ReceiveThreshold), UnitsOf(s.ReceiveThreshold));
         kernel.Switch(place, KernelState.Overlap);
         NoteExpected();
         (State, _switched, Due) = (PairState.Overlap, now, now);
@@ -249,6 +250,8 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         (side.Bytes, side.Last) = (bytes + unread, (ulong)now * 1_000_000);
         side.Flags |= SideFlags.Placed;
     }
+
+    private static ushort UnitsOf(uint window) => (ushort)Math.Min((window >> 12) + 1, ushort.MaxValue);
 
     /// <summary>Nothing is left that only the sockets know.</summary>
     private bool IsDelivered()

@@ -128,7 +128,7 @@ public sealed partial class KernelProgramTests
         Assert.Equal(GoOn, Run(kernel, error).Verdict);
         Assert.Equal(told, kernel.Next(out var what));
         Assert.Equal(told ? (new KernelEvent(Place, 77, 1, SideFlags.TooBig, number - 500), 1400u) : default,
-            (what, kernel[Place].Client.Mtu));
+            (what, (uint)kernel[Place].Client.Mtu));
     });
 
     [Theory]
@@ -201,6 +201,37 @@ public sealed partial class KernelProgramTests
         kernel[Place].Server = new Side { Ack = 5000, Acked = 5000, AddAck = 7, Window = 300 };
         var ack = new Packet(packet.To, packet.From, 443, 40000, 600, 1000, Packet.AckFlag, 9) { Payload = [1] };
         Assert.Equal((ack with { Ack = 5007, Window = 300 }).ToFrame(), Run(kernel, ack.ToFrame(), leaves: true).Frame);
+    });
+
+    /// <summary>The server has room up to 1100, and the socket had promised the client more.</summary>
+    [Theory]
+    [InlineData(KernelState.Overlap)]
+    [InlineData(KernelState.Spliced)]
+    public void Nothing_IsPassedOnBeyondTheReceiversWindow_UntilThePromiseIsKept(KernelState state) =>
+        WithKernel(kernel =>
+    {
+        var ack = Plain(Packet.AckFlag) with { Sequence = 3000, Ack = 700 };
+        var data = ack with { Payload = [1] };
+        Splice(kernel, ack, new Side { Expected = 1000, Promise = 1, Flags = SideFlags.Passed }, state);
+        (kernel[Place].Server.Acked, kernel[Place].Server.Window) = (900, 200);
+        Assert.Equal(1099u, Packet.Read(Run(kernel, ack.ToFrame()).Frame).Sequence);
+        Assert.Equal(Drop, Run(kernel, data.ToFrame()).Verdict);
+        Assert.True(kernel.Next(out var what) && what.What == SideFlags.Probe);
+        kernel[Place].Server.Window = 5000;
+        Assert.Equal(Redirect, Run(kernel, data.ToFrame()).Verdict);
+        Assert.Equal(state == KernelState.Spliced, kernel[Place].Client.Promise == 0);
+    });
+
+    [Fact]
+    public void Packet_ThatWasOvertaken_TakesNoAckAndNoWindowBack() => WithKernel(kernel =>
+    {
+        var packet = Plain(Packet.AckFlag) with { Ack = 700 };
+        Splice(kernel, packet, default, KernelState.Spliced);
+        foreach (var next in (Packet[])[packet, packet with { Ack = 600 }, packet with { Window = 0 }])
+        {
+            _ = Run(kernel, next.ToFrame());
+            Assert.Equal((700u, 500u), (kernel[Place].Client.Acked, kernel[Place].Client.Window));
+        }
     });
 
     private static (byte[] First, byte[] Second) Fragments(Packet packet)

@@ -18,7 +18,7 @@ public sealed partial class KernelProgramTests
         from sequence in Gen.UInt
         from ack in Gen.UInt
         from window in Gen.UShort
-        from more in Gen.OneOfConst(0, Packet.Fin, 8, 32, Packet.Ece | Packet.Cwr)
+        from more in Gen.Int[0, 255].Select(flags => flags & ~(Packet.Syn | Packet.Rst))
         from clock in Gen.Select(Gen.UInt, Gen.UInt)
         from hasClock in Gen.Bool
         from clockLast in Gen.Bool
@@ -83,7 +83,7 @@ public sealed partial class KernelProgramTests
         // While the connection is open, a SYN may be an old duplicate.
         Assert.Equal(Drop, Run(kernel, packet.ToFrame()).Verdict);
         Assert.True(kernel.Next(out var first));
-        Assert.Equal((SideFlags.SaidSyn, Place), (first.What, kernel.Find(FlowOf(packet))));
+        Assert.Equal((SideFlags.Probe, Place), (first.What, kernel.Find(FlowOf(packet))));
         kernel[Place].Client.Flags |= SideFlags.SaidReset;
         Assert.Equal(GoOn, Run(kernel, packet.ToFrame()).Verdict);
         Assert.Null(kernel.Find(FlowOf(packet)));
@@ -130,6 +130,7 @@ public sealed partial class KernelProgramTests
         var packet = Plain(Packet.AckFlag) with { Sequence = 1500, Ack = 590, Clock = (1, 2),
             SelectiveAcks = [(5, 6)] };
         Splice(kernel, packet, new Side { Expected = 1020, SentTo = 600 }, KernelState.Overlap);
+        (kernel[Place].Server.Acked, kernel[Place].Server.Window) = (1020, 9000);
         var (verdict, frame) = Run(kernel, packet.ToFrame(), mark: 0x5BACC000);
         Assert.Equal(GoOn, verdict);
         Assert.Equal((packet with { Sequence = 1020 }).ToString(), Packet.Read(frame).ToString());

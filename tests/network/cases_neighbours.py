@@ -5,6 +5,7 @@ from collections.abc import Callable
 from functools import partial
 
 import filters
+import streams
 from filters import ACCEPT, BLOCKED_PORT, NEXT
 from hosts import Host, until
 from lab import Case, Lab, Skipped, both_ends
@@ -157,21 +158,30 @@ def filter_ahead(install: Change, event: str, lab: Lab) -> None:
     lab.expect_intact("afterwards", busy)
 
 
-def filter_changed(change: Change, protects_again: bool, kinds: tuple[str, ...], lab: Lab) -> None:
-    """Somebody changes the hooks below open connections."""
+def filter_changed(change: Change, displaces: bool, kinds: tuple[str, ...], lab: Lab) -> None:
+    """Somebody changes the hooks below open connections.
+
+    A change that displaces our tcx programs is repaired within a second. A packet that comes meanwhile resets its
+    connection (docs/design/splice.md, "Limits"). Both ends must hear of that, and idle connections must live.
+    """
+    if not filters.has_tcx():
+        raise Skipped("the kernel has no tcx")
     lab.start()
     old = lab.streams(10, kinds)
     lab.expect_protected(10)
     for node in lab.cluster.nodes:
         change(lab, node)
     time.sleep(5)
-    lab.expect_intact("old connections", old)
+    problems = streams.finish(old)
+    reset = [problem for problem in problems if displaces and "idle" not in kinds and "reset" in problem]
+    lab.report("old connections", [problem for problem in problems if problem not in reset], len(old))
     new = lab.streams(10)
-    if protects_again:
-        lab.expect_protected(20, "with ten new ones")
-    else:
-        lab.allow_protection(20)
+    lab.expect_protected(20 - len(reset), "with ten new ones")
     lab.expect_intact("new connections", new)
+
+
+def delete_qdisc(_: Lab, node: Node) -> None:
+    node.tc("qdisc replace dev eth0 clsact", "qdisc del dev eth0 clsact")
 
 
 def remove(_: Lab, node: Node) -> None:
@@ -195,7 +205,8 @@ CASES = [
     *(Case(f"tc/foreign-{name}", partial(foreign_filter, *how)) for name, how in FOREIGN.items()),
     *(Case(f"tc/ahead-{name}-{event.replace('_', '-')}", partial(filter_ahead, install, event))
       for name, install in AHEAD.items() for event in ("kill_daemon", "move")),
-    *(Case(f"tc/late-{name}-{load}", partial(filter_changed, install, False, kinds))
+    *(Case(f"tc/late-{name}-{load}", partial(filter_changed, install, name == "tcx", kinds))
       for name, install in AHEAD.items() for load, kinds in LOADS.items()),
+    Case("tc/qdisc-deleted-busy", partial(filter_changed, delete_qdisc, False, LOADS["busy"])),
     *(Case(f"tc/removed-{load}", partial(filter_changed, remove, True, kinds)) for load, kinds in LOADS.items()),
 ]

@@ -29,6 +29,8 @@ tiers of --long (their packages: .ci/run --long):
   nemesis   seeded faults on booted machines; see --long nemesis --help
   network   connection protection behind NAT, narrow links and firewalls; see
             --long network --help
+  kernels   connection protection on Debian's kernels under qemu; see
+            --long kernels --help
 
 A test that passes its time limit fails, and the others go on. A skip fails
 unless tests/runner/allowed-skips.txt allows it on this machine. In realtime and

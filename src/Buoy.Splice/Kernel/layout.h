@@ -41,7 +41,8 @@ struct side {
     u32 ack;                        // as it was passed on, so with what was acknowledged in the peer's name
     u32 window, acked;              // as the peer said them last
     u32 packets;
-    u32 mtu;                        // of the path to the other peer, once a router has named it
+    u16 mtu;                        // of the path to the other peer, once a router has named it
+    u16 promise;                    // the window that the socket had offered beyond `expected`, in units of 4 KB
     u64 bytes;                      // retransmissions do not count
     u64 last;                       // of the newest progress, nanoseconds of CLOCK_MONOTONIC
 };
@@ -60,7 +61,7 @@ enum {
     REACHED = 128,          // a packet for this peer left by the interface that the daemon expects
     PASSED = 256,           // some of its bytes went past the local socket
     STRAY_RST = 512,        // a RST came at a number that nobody expects
-    SAID_SYN = 1024, TOO_BIG = 2048,    // events only
+    PROBE = 1024, TOO_BIG = 2048,   // events only. PROBE: the peers should hear where the other one stands
 };
 
 _Static_assert(sizeof(struct flow) == 36 && sizeof(struct side) == 120 && sizeof(struct connection) == 256, "layout");

@@ -66,7 +66,7 @@ INLINE int router_error(struct __sk_buff *skb, const int v6)
     u32 seq = swap32(t.seq) - p.other->add_seq;
     if (before(swap32(t.seq), p.s->acked) || before(p.other->seq, seq))
         return NOT_OURS;
-    p.other->mtu = v6 ? swap32(error.mtu) : swap32(error.mtu) & 0xffff;
+    p.other->mtu = swap32(error.mtu);
     tell(&p, TOO_BIG, seq);
     return NOT_OURS;
 }

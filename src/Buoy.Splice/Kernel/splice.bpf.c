@@ -15,23 +15,28 @@
 INLINE void note(const struct place *p, u32 to, u32 ack, u32 window, u32 flags)
 {
     struct side *s = p->s;
-    s32 ahead = to - s->seq;
+    s32 ahead = to - s->seq, acks = ack - s->acked;
     if (!(s->flags & PLACED)) {
         s->flags |= PLACED;
         s->bytes += (s64)ahead < -NEAR || (s64)s->bytes + ahead < 0 ? 0 : ahead;
         s->seq = to;
+        acks = 1;
     } else if (ahead > NEAR || ahead < -NEAR) {
         s->seq = to;
         return;
-    } else if (ahead > 0 || before(s->acked, ack)) {    // keepalives are no activity
+    } else if (ahead > 0 || acks > 0) {    // keepalives are no activity
         s->last = now();
         if (ahead > 0) {
             s->bytes += ahead;
             s->seq = to;
         }
     }
-    s->acked = ack;
-    s->window = window;
+
+    // A packet that was overtaken says what no longer holds.
+    if (acks > 0 || acks < -NEAR || (acks == 0 && window > s->window)) {
+        s->acked = ack;
+        s->window = window;
+    }
     s->packets++;
     if (flags & FIN)
         tell_once(p, SAID_FIN);
@@ -52,7 +57,7 @@ INLINE int opened_anew(const struct place *p, const struct flow *key, u32 state)
 {
     u32 mine = p->s->flags, others = p->other->flags;
     if (state != CLOSING && !((mine | others) & SAID_RST) && !(mine & others & SAID_FIN)) {
-        tell(p, SAID_SYN, 0);
+        tell(p, PROBE, 0);
         return TC_ACT_SHOT;
     }
     map_delete(&flows, key);
@@ -60,8 +65,8 @@ INLINE int opened_anew(const struct place *p, const struct flow *key, u32 state)
     return NOT_OURS;
 }
 
-// taken: what is acknowledged in the peer's name beyond what it said itself.
-INLINE int forward(struct __sk_buff *skb, const int v6, const struct place *p, u32 taken)
+// seq: the packet's number, or one in the receiver's window. taken: what is acknowledged in the peer's name.
+INLINE int forward(struct __sk_buff *skb, const int v6, const struct place *p, u32 seq, u32 taken)
 {
     void *data = DATA(skb), *end = END(skb);
     struct tcp *t = data + L4(v6);
@@ -105,7 +110,7 @@ INLINE int forward(struct __sk_buff *skb, const int v6, const struct place *p, u
     if (strip_ecn)
         t->flags &= ~(ECE | CWR);
     PUT(rest, w[0], (u32)s->new_from_port | (u32)s->new_to_port << 16);
-    PUT(rest, w[1], swap32(swap32(t->seq) + s->add_seq));
+    PUT(rest, w[1], swap32(seq + s->add_seq));
     if (t->flags & ACK)
         PUT(rest, w[2], swap32(swap32(t->ack) + taken + s->add_ack));
     if (s->shift_window || taken) {
@@ -205,8 +210,6 @@ INLINE int from_peer(struct __sk_buff *skb, const int v6)
         if (to != seq && (before(seq, *(volatile u32 *)&s->expected)
                 || (!(s->flags & PASSED) && before(edge_of(p.other), to))))
             return all_to_socket(skb, v6, t, s);
-        if (to != seq)
-            s->flags |= PASSED;
 
         // The socket needs the ACK of its bytes, and the real sender needs the window: one packet for each.
         u32 sent_to = *(volatile u32 *)&s->sent_to;
@@ -218,9 +221,26 @@ INLINE int from_peer(struct __sk_buff *skb, const int v6)
             taken = sent_to - ack;
         }
     }
-    if ((flags & (RST | ACK)) == ACK)
-        s->ack = ack + taken;
-    return forward(skb, v6, &p, taken);
+    if ((flags & (RST | ACK)) != ACK)
+        return forward(skb, v6, &p, seq, 0);
+
+    // A sender may be ahead of the receiver's window by what the socket had taken or promised. A NAT does not translate
+    // such a packet, and resets the sender.
+    if (state == OVERLAP || s->promise) {
+        u32 edge = edge_of(p.other);
+        if (state != OVERLAP && !before(edge, s->expected + ((u32)s->promise << 12)))
+            s->promise = 0;
+        if (before(edge, to)) {
+            if (to != seq) {
+                tell(&p, PROBE, 0);
+                return TC_ACT_SHOT;
+            }
+            seq = p.other->window ? edge - 1 : edge;
+        } else if (to != seq)
+            s->flags |= PASSED;
+    }
+    s->ack = ack + taken;
+    return forward(skb, v6, &p, seq, taken);
 }
 
 // Not what is meant for another MAC address: a switch that floods would make two balancers. Nor another VLAN's frames.
