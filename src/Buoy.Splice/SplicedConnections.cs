@@ -339,21 +339,22 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
 
         // Each time after as long again as it has waited so far.
         bool again = now - c.AskedAt >= Math.Max(RestMs, c.AskedAt - Math.Max(c.Since, k.MovedAt));
-        bool stuck = again && (!placed || (rests && !(k.Client.HasAllOf(k.Server) && k.Server.HasAllOf(k.Client))));
+        bool stuck = again && (!placed
+            || (rests && (Timeouts.Holds(k.Client, k.Server) || Timeouts.Holds(k.Server, k.Client))));
         if (stuck)
         {
-            // The route to a peer may have changed.
+            // The route to a peer may have changed, or what is known of the peers is out of date.
             c.AskedAt = now;
             (k.Server.Interface, k.Client.Interface) =
                 owner.LinksOf(c.Record) ?? new Links(k.Server.Interface, k.Client.Interface);
         }
 
-        if (c.ClientAlive.Probes(c.Record.Terms.Client, k.Client.Packets, c.Since, now) || (stuck && !placed))
+        if (c.ClientAlive.Probes(c.Record.Terms.Client, k.Client.Packets, c.Since, now) || stuck)
         {
             injector.Probe(c.Place, server: false);
         }
 
-        if (c.ServerAlive.Probes(c.Record.Terms.Server, k.Server.Packets, c.Since, now) || (stuck && !placed))
+        if (c.ServerAlive.Probes(c.Record.Terms.Server, k.Server.Packets, c.Since, now) || stuck)
         {
             injector.Probe(c.Place, server: true);
         }

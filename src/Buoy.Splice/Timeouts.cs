@@ -26,7 +26,7 @@ internal static class Timeouts
     }
 
     /// <summary>Whether the peer keeps the other one from sending.</summary>
-    private static bool Holds(in Side peer, in Side other) => (peer.Flags & other.Flags & SideFlags.Placed) != 0
+    public static bool Holds(in Side peer, in Side other) => (peer.Flags & other.Flags & SideFlags.Placed) != 0
         && (!peer.HasAllOf(other)
             || (!other.Has(SideFlags.SaidEnd) && peer.Window << peer.WindowScale < ClosedWindow));
 }

@@ -194,13 +194,18 @@ public sealed partial class KernelProgramTests
     });
 
     [Fact]
-    public void Overlap_AckOfTheLocalSocket_IsTheRealReceivers() => WithKernel(kernel =>
+    public void Overlap_AckAndClockOfTheLocalSocket_AreTheRealPeers() => WithKernel(kernel =>
     {
         var packet = Plain(Packet.AckFlag);
         Splice(kernel, packet, default, KernelState.Overlap);
-        kernel[Place].Server = new Side { Ack = 5000, Acked = 5000, AddAck = 7, Window = 300 };
-        var ack = new Packet(packet.To, packet.From, 443, 40000, 600, 1000, Packet.AckFlag, 9) { Payload = [1] };
-        Assert.Equal((ack with { Ack = 5007, Window = 300 }).ToFrame(), Run(kernel, ack.ToFrame(), leaves: true).Frame);
+        kernel[Place].Server = new Side
+        {
+            Ack = 5000, Acked = 5000, AddAck = 7, Window = 300, Clock = 80, AddClock = 9,
+        };
+        var ack = new Packet(packet.To, packet.From, 443, 40000, 600, 1000, Packet.AckFlag, 9) { Clock = (70, 1) };
+        Assert.Equal((ack with { Ack = 5007, Window = 300, Clock = (89, 1) }).ToFrame(),
+            Run(kernel, ack.ToFrame(), leaves: true).Frame);
+        Assert.Equal(1000u, kernel[Place].Client.Expected);
     });
 
     /// <summary>The server has room up to 1100, and the socket had promised the client more.</summary>
@@ -223,11 +228,11 @@ public sealed partial class KernelProgramTests
     });
 
     [Fact]
-    public void Packet_ThatWasOvertaken_TakesNoAckAndNoWindowBack() => WithKernel(kernel =>
+    public void Packet_ThatWasOvertaken_TakesNoAckBack() => WithKernel(kernel =>
     {
         var packet = Plain(Packet.AckFlag) with { Ack = 700 };
         Splice(kernel, packet, default, KernelState.Spliced);
-        foreach (var next in (Packet[])[packet, packet with { Ack = 600 }, packet with { Window = 0 }])
+        foreach (var next in (Packet[])[packet, packet with { Ack = 600, Window = 0 }])
         {
             _ = Run(kernel, next.ToFrame());
             Assert.Equal((700u, 500u), (kernel[Place].Client.Acked, kernel[Place].Client.Window));

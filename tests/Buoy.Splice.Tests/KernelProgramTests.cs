@@ -130,13 +130,15 @@ public sealed partial class KernelProgramTests
         var packet = Plain(Packet.AckFlag) with { Sequence = 1500, Ack = 590, Clock = (1, 2),
             SelectiveAcks = [(5, 6)] };
         Splice(kernel, packet, new Side { Expected = 1020, SentTo = 600 }, KernelState.Overlap);
-        (kernel[Place].Server.Acked, kernel[Place].Server.Window) = (1020, 9000);
+
+        // The other socket has acknowledged 20 bytes more than this one has been given.
+        kernel[Place].Server = new Side { Acked = 1020, Window = 9000, Expected = 620 };
         var (verdict, frame) = Run(kernel, packet.ToFrame(), mark: 0x5BACC000);
         Assert.Equal(GoOn, verdict);
         Assert.Equal((packet with { Sequence = 1020 }).ToString(), Packet.Read(frame).ToString());
         (verdict, frame) = Run(kernel, packet.ToFrame());
         Assert.Equal(Redirect, verdict);
-        Assert.Equal(Moved(packet with { Ack = 600, Window = 490 }, default).ToString(), Packet.Read(frame).ToString());
+        Assert.Equal(Moved(packet with { Ack = 620, Window = 470 }, default).ToString(), Packet.Read(frame).ToString());
     });
 
     [Fact]

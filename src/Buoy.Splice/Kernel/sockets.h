@@ -135,11 +135,17 @@ INLINE int from_socket(struct __sk_buff *skb, const int v6)
     // room than the receiver has would make the sender lose what it sends.
     u32 *w = (void *)t, was = w[3], ack = p.other->ack + p.other->add_ack;
     u64 sum = 0;
+    if (before(p.s->expected, swap32(t->ack)))
+        p.s->expected = swap32(t->ack);
     if (before(swap32(t->ack), ack))
         PUT(sum, w[2], swap32(ack));
     s32 room = edge_of(p.other) - swap32(t->ack);
     u32 window = room > 0 ? (u32)room >> ((p.other->window_scale - p.other->shift_window) & 15) : 0;
     t->window = swap16((u16)(window > 65535 ? 65535 : window));
+
+    // The peer must see one clock: it drops what looks older than the last packet (RFC 7323, 5).
+    if ((void *)(w + 7) <= end && t->offset >> 4 >= 8 && w[5] == swap32(0x0101080a))
+        PUT(sum, w[6], swap32(p.other->tsval + p.other->add_tsval));
     CHANGE(sum, was, w[3]);
     replace_sum(skb, L4(v6) + 16, 0, fold32(sum), 0);
     return NOT_OURS;

@@ -20,7 +20,7 @@ INLINE void note(const struct place *p, u32 to, u32 ack, u32 window, u32 flags)
         s->flags |= PLACED;
         s->bytes += (s64)ahead < -NEAR || (s64)s->bytes + ahead < 0 ? 0 : ahead;
         s->seq = to;
-        acks = 1;
+        acks = 0;
     } else if (ahead > NEAR || ahead < -NEAR) {
         s->seq = to;
         return;
@@ -32,8 +32,8 @@ INLINE void note(const struct place *p, u32 to, u32 ack, u32 window, u32 flags)
         }
     }
 
-    // A packet that was overtaken says what no longer holds.
-    if (acks > 0 || acks < -NEAR || (acks == 0 && window > s->window)) {
+    // A packet that was overtaken takes no ACK back.
+    if (acks >= 0 || acks < -NEAR) {
         s->acked = ack;
         s->window = window;
     }
@@ -212,14 +212,16 @@ INLINE int from_peer(struct __sk_buff *skb, const int v6)
             return all_to_socket(skb, v6, t, s);
 
         // The socket needs the ACK of its bytes, and the real sender needs the window: one packet for each.
-        u32 sent_to = *(volatile u32 *)&s->sent_to;
-        if (!before(sent_to, ack)) {
+        if (!before(*(volatile u32 *)&s->sent_to, ack)) {
             u32 mark = skb->mark;
             skb->mark = COPY;
             send_copy(skb, skb->ifindex, BPF_F_INGRESS);
             skb->mark = mark;
-            taken = sent_to - ack;
         }
+
+        // It refuses an ACK that lags far behind the other socket's (RFC 5961, 5.2).
+        u32 known = *(volatile u32 *)&p.other->expected - s->add_ack;
+        taken = before(ack, known) ? known - ack : 0;
     }
     if ((flags & (RST | ACK)) != ACK)
         return forward(skb, v6, &p, seq, 0);
