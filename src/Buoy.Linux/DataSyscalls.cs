@@ -100,13 +100,6 @@ public static unsafe partial class DataSyscalls
         public long Nanos;
     }
 
-    /// <summary>struct linger.</summary>
-    public struct Linger
-    {
-        public int OnOff;
-        public int Seconds;
-    }
-
     /// <summary>Where this thread's errno lives; valid as long as the thread.</summary>
     [LibraryImport("libc", EntryPoint = "__errno_location"), SuppressGCTransition]
     public static partial int* ErrnoLocation();

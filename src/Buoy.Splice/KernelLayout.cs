@@ -39,10 +39,6 @@ public readonly record struct WireAddress(ulong High, ulong Low)
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 public readonly record struct Flow(WireAddress From, WireAddress To, ushort FromPortWire, ushort ToPortWire)
 {
-    /// <summary>With ports as people write them.</summary>
-    public static Flow Of(WireAddress from, int fromPort, WireAddress to, int toPort) =>
-        new(from, to, Wire((ushort)fromPort), Wire((ushort)toPort));
-
     internal static ushort Wire(ushort port) => BinaryPrimitives.ReverseEndianness(port);
 }
 

@@ -40,6 +40,9 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     private readonly HashSet<WireAddress> _held = [];
     private int _all, _ours;
 
+    /// <summary>A burst of packets asks once.</summary>
+    private (int Place, long At) _probed;
+
     /// <summary>How many there are, and how many of them pass here; from any thread.</summary>
     public (int All, int Ours) Count => (Volatile.Read(ref _all), Volatile.Read(ref _ours));
 
@@ -229,8 +232,12 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         else if (what.What == SideFlags.Probe)
         {
             // For a SYN either answer is the challenge ACK. A peer that has forgotten the connection resets it then.
-            injector.Probe(what.Index, server: false);
-            injector.Probe(what.Index, server: true);
+            if (_probed != (what.Index, now))
+            {
+                _probed = (what.Index, now);
+                injector.Probe(what.Index, server: false);
+                injector.Probe(what.Index, server: true);
+            }
         }
         else if (_byPlace.TryGetValue(what.Index, out var c))
         {

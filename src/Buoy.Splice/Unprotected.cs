@@ -21,7 +21,7 @@ public enum Unprotected : byte
     /// <summary><c>protection=auto</c> leaves its backend out: the servers judge by the client's address.</summary>
     AddressMatters,
 
-    /// <summary>Its backend has a <c>source</c>, or reaches the server in another way than by a fixed address.</summary>
+    /// <summary>Its backend has a <c>source</c>, or its server has no fixed address.</summary>
     Source,
 
     /// <summary>The server does not answer to the floating IP.</summary>

@@ -119,7 +119,7 @@ public sealed partial class KernelProgramTests
         var packet = new Packet(Client(six), Front(six), 40000, 443, 1, 1, Packet.AckFlag, 9);
         Splice(kernel, packet, new Side { Sequence = 3000, AddSequence = 500 }, KernelState.Spliced);
         kernel[Place].Server.Acked = 1500;
-        var back = Flow.Of(WireAddress.Of(Server(six)), 8443, WireAddress.Of(Source(six)), 20001);
+        var back = FlowOf(packet with { From = Server(six), FromPort = 8443, To = Source(six), ToPort = 20001 });
         Assert.True(kernel.Add(back, Place, 1));
         byte[] quoted = Moved(packet with { Sequence = number }, default).ToFrame()[14..];
         byte[] error = [.. packet.ToFrame()[..(six ? 54 : 34)], .. six ? [2, 0] : (byte[])[3, 4], 0, 0, 0, 0, 5, 120,

@@ -128,14 +128,15 @@ public sealed partial class KernelProgramTests
     public void Overlap_AcknowledgementForTheLocalSocket_StandsWhereItIsExpected() => WithKernel(kernel =>
     {
         var packet = Plain(Packet.AckFlag) with { Sequence = 1500, Ack = 590, Clock = (1, 2),
-            SelectiveAcks = [(5, 6)] };
-        Splice(kernel, packet, new Side { Expected = 1020, SentTo = 600 }, KernelState.Overlap);
+            SelectiveAcks = [(592, 595), (650, 700)] };
+        Splice(kernel, packet, new Side { Expected = 1020, SentTo = 600, Acked = 590 }, KernelState.Overlap);
 
         // The other socket has acknowledged 20 bytes more than this one has been given.
         kernel[Place].Server = new Side { Acked = 1020, Window = 9000, Expected = 620 };
         var (verdict, frame) = Run(kernel, packet.ToFrame(), mark: 0x5BACC000);
         Assert.Equal(GoOn, verdict);
-        Assert.Equal((packet with { Sequence = 1020 }).ToString(), Packet.Read(frame).ToString());
+        Assert.Equal((packet with { Sequence = 1020, SelectiveAcks = [(592, 595), (590, 590)] }).ToString(),
+            Packet.Read(frame).ToString());
         (verdict, frame) = Run(kernel, packet.ToFrame());
         Assert.Equal(Redirect, verdict);
         Assert.Equal(Moved(packet with { Ack = 620, Window = 470 }, default).ToString(), Packet.Read(frame).ToString());
@@ -189,7 +190,8 @@ public sealed partial class KernelProgramTests
 
     private static Packet Plain(int flags) => new(Client(false), Front(false), 40000, 443, 1, 1, (byte)flags, 500);
 
-    private static Flow FlowOf(Packet p) => Flow.Of(WireAddress.Of(p.From), p.FromPort, WireAddress.Of(p.To), p.ToPort);
+    private static Flow FlowOf(Packet p) =>
+        new(WireAddress.Of(p.From), WireAddress.Of(p.To), Flow.Wire((ushort)p.FromPort), Flow.Wire((ushort)p.ToPort));
 
     private static IPAddress Client(bool six) => IPAddress.Parse(six ? "fd00::9" : "198.51.100.9");
 

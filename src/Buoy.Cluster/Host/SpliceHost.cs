@@ -21,7 +21,7 @@ internal sealed class SpliceHost : IDisposable
     /// <summary>Second byte; 1 and 2 are those of <see cref="SpliceReplication"/>.</summary>
     private const byte Figures = 3, Note = 4;
 
-    private const int LookMs = 250;
+    private const int LookMs = 250, SettledMs = 10_000;
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
@@ -41,6 +41,7 @@ internal sealed class SpliceHost : IDisposable
     private EventLoop.LoopTimer? _timer;
     private byte[]? _sentNote, _sentFigures;
     private string? _refusal;
+    private long _viewAt;
     private bool _isLeft, _stale;
 
     /// <param name="context">Where the agents speak.</param>
@@ -101,7 +102,7 @@ internal sealed class SpliceHost : IDisposable
     public void OnView(ClusterView view)
     {
         _ledger.OnView(view.Members, EventLoop.Now);
-        IsQuorate = view.Quorate;
+        (IsQuorate, _viewAt) = (view.Quorate, EventLoop.Now);
         _nodes.Forget();
         (_sentNote, _sentFigures, _stale) = (null, null, true);
         Update();
@@ -282,7 +283,9 @@ internal sealed class SpliceHost : IDisposable
         }
         else
         {
-            service.Stop(address, certain: _controller.KnownNodeIds().All(_ledger.Members.Contains));
+            // After a split brain the loser stops before it has the winner's figures.
+            service.Stop(address, certain: EventLoop.Now - _viewAt >= SettledMs
+                && _controller.KnownNodeIds().All(_ledger.Members.Contains));
         }
     }
 

@@ -85,8 +85,11 @@ INLINE u32 edge_of(const struct side *s)
     return s->acked + s->add_ack + (s->window << (s->window_scale & 15));
 }
 
+// OF_SOCKET: SACK blocks for bytes that the local socket never sent are emptied. The node's firewall would drop them.
+enum { READ, TRANSLATE, OF_SOCKET };
+
 // Timestamps and SACK blocks, in any order; every stack in use aligns them to words. Returns the sum's change.
-INLINE u64 options(struct side *s, u32 *o, void *end, u32 words, const int rewrite)
+INLINE u64 options(struct side *s, u32 *o, void *end, u32 words, const int how)
 {
     enum { NOTHING, TSVAL, TSECR, SACK };
     u32 next = NOTHING;
@@ -117,10 +120,12 @@ INLINE u64 options(struct side *s, u32 *o, void *end, u32 words, const int rewri
             n += n ? s->add_tsecr : 0;
             next = NOTHING;
         } else {
+            if (how == OF_SOCKET && before(s->sent_to, n))
+                PUT(sum, o[i], swap32(before(s->acked, s->sent_to) ? s->acked : s->sent_to));
             n += s->add_ack;
             next = next == SACK ? NOTHING : next - 1;
         }
-        if (rewrite)
+        if (how == TRANSLATE)
             PUT(sum, o[i], swap32(n));
     }
     return sum;

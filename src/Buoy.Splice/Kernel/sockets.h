@@ -7,7 +7,7 @@
 enum { ASKING_TTL = 72, WITHOUT_TIMESTAMPS = 1, WITHOUT_SACK = 2 };
 
 // The local socket gets the peer's ACK without the payload, at the number that it expects: it drops any other.
-INLINE int ack_to_socket(struct __sk_buff *skb, const int v6, u32 header, u32 payload, u32 seq)
+INLINE int ack_to_socket(struct __sk_buff *skb, const int v6, u32 header, u32 payload, struct side *s)
 {
     if (payload && set_length(skb, L4(v6) + header, 0))
         return TC_ACT_SHOT;
@@ -30,7 +30,8 @@ INLINE int ack_to_socket(struct __sk_buff *skb, const int v6, u32 header, u32 pa
         sum += (u64)ip->from + ip->to;
     }
     u32 *w = (void *)t, w1 = w[1], w3 = w[3], w4 = w[4];
-    t->seq = swap32(seq);
+    t->seq = swap32(*(volatile u32 *)&s->expected);
+    change += options(s, (void *)(t + 1), end, (header - sizeof *t) / 4, OF_SOCKET);
     t->flags = ACK;
     t->sum = 0;
     for (u32 i = 0; i < 15; i++) {
@@ -47,10 +48,10 @@ INLINE int ack_to_socket(struct __sk_buff *skb, const int v6, u32 header, u32 pa
 }
 
 // The local socket gets the whole packet, but no ACK for more than it has sent.
-INLINE int all_to_socket(struct __sk_buff *skb, const int v6, struct tcp *t, const struct side *s)
+INLINE int all_to_socket(struct __sk_buff *skb, const int v6, struct tcp *t, struct side *s)
 {
     u32 *w = (void *)t, was = w[3], sent_to = *(volatile u32 *)&s->sent_to;
-    u64 sum = 0;
+    u64 sum = options(s, (void *)(t + 1), END(skb), (t->offset >> 4) - 5, OF_SOCKET);
     if (before(sent_to, swap32(t->ack)))
         PUT(sum, w[2], swap32(sent_to));
     if (s->flags & PASSED)

@@ -120,7 +120,7 @@ INLINE int forward(struct __sk_buff *skb, const int v6, const struct place *p, u
         t->window = swap16((u16)(window > 65535 ? 65535 : window));
     }
     CHANGE(rest, was, w[3]);
-    rest += options(s, (void *)(t + 1), end, words, 1);
+    rest += options(s, (void *)(t + 1), end, words, TRANSLATE);
     replace_sum(skb, L4(v6) + 16, 0, fold32(rest), 0);
     replace_sum(skb, L4(v6) + 16, 0, fold32(addresses), BPF_F_PSEUDO_HDR);
     return send_on(s->interface, (void *)0, 0, 0);
@@ -178,7 +178,7 @@ INLINE int from_peer(struct __sk_buff *skb, const int v6)
     if (state == LEARNING) {
         // A repeated SYN-ACK says that the server does not know yet.
         if ((flags & (SYN | RST | ACK)) == ACK) {
-            options(s, (void *)(t + 1), end, (header - sizeof *t) / 4, 0);
+            options(s, (void *)(t + 1), end, (header - sizeof *t) / 4, READ);
             s->acked = ack;
             s->window = swap16(t->window);
             s->expected = skb->ifindex;
@@ -190,7 +190,7 @@ INLINE int from_peer(struct __sk_buff *skb, const int v6)
     }
     if (skb->mark == COPY) {
         skb->mark = 0;
-        return state == OVERLAP ? ack_to_socket(skb, v6, header, payload, *(volatile u32 *)&s->expected) : TC_ACT_SHOT;
+        return state == OVERLAP ? ack_to_socket(skb, v6, header, payload, s) : TC_ACT_SHOT;
     }
     if ((flags & (SYN | ACK)) == SYN)
         return opened_anew(&p, &key, state);
