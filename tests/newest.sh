@@ -4,4 +4,6 @@
 root="${BUOY_ORIGINALS:-$(dirname "${BASH_SOURCE[0]}")/../../sid}"
 libraries="$root/usr/lib/$HOSTTYPE-linux-gnu"
 [ -d "$libraries" ] || { echo "there is no root in $root: tests/originals.sh makes it" >&2; exit 1; }
-exec "$libraries"/ld-linux-*.so.? --library-path "$libraries" "${NEWEST_PROGRAM:-$root/usr/sbin/haproxy}" "$@"
+# A master executes its argv[0] for a reload, and needs these libraries again.
+exec "$libraries"/ld-linux-*.so.? --library-path "$libraries" --argv0 "${NEWEST_PROGRAM:-$0}" \
+  "${NEWEST_PROGRAM:-$root/usr/sbin/haproxy}" "$@"
