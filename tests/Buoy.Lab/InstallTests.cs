@@ -16,7 +16,7 @@ public sealed class InstallTests
             LabProcess.Run(install, null, 60_000).Require("install");
             string prefix = staging + "/usr";
             Assert.Contains(
-                "2.6", LabProcess.Run([$"{prefix}/sbin/haproxy", "-v"], null, 60_000).Require("haproxy -v").Output);
+                "3.2", LabProcess.Run([$"{prefix}/sbin/haproxy", "-v"], null, 60_000).Require("haproxy -v").Output);
             Assert.StartsWith("HTTP/1.0 503", File.ReadAllText($"{prefix}/share/buoy/errors/503.http"));
             Assert.StartsWith("HTTP/1.0 503", File.ReadAllText($"{staging}/etc/haproxy/errors/503.http"));
             Assert.True(Directory.Exists($"{staging}/etc/corosync") && Directory.Exists($"{staging}/var/lib/haproxy"));

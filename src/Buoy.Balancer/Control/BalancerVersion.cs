@@ -6,7 +6,7 @@ namespace Buoy.Balancer.Control;
 internal static class BalancerVersion
 {
     /// <summary>The version of HAProxy whose language and interfaces this speaks.</summary>
-    public const string Compatible = "2.6.12-compatible";
+    public const string Compatible = CompatibleRelease.Version + "-compatible";
 
     /// <summary>Buoy's own.</summary>
     public static string Own => typeof(BalancerVersion).Assembly.GetName().Version?.ToString(3) ?? "0";

@@ -15,7 +15,8 @@ internal sealed class ConditionException(string message, int position) : FormatE
 internal sealed class ConditionEvaluator
 {
     private const int MaxDepth = 1024;
-    private static readonly int[] Version = [2, 6, 12];
+    private const int VersionParts = 3;
+    private static readonly int[] Version = Numbers(CompatibleRelease.Version);
     private static readonly HashSet<string> Features = new(
         [
             "ACCEPT4", "BACKTRACE", "CPU_AFFINITY", "CRYPT_H", "EPOLL", "GETADDRINFO", "LIBCRYPT", "LINUX_SPLICE",
@@ -26,23 +27,25 @@ internal sealed class ConditionEvaluator
 
     private readonly string _text;
     private readonly Func<string, string?> _variable;
+    private readonly RuntimeOptions _options;
     private int _at;
     private int _depth;
 
-    private ConditionEvaluator(string text, Func<string, string?> variable) => (_text, _variable) = (text, variable);
+    private ConditionEvaluator(string text, Func<string, string?> variable, RuntimeOptions options) =>
+        (_text, _variable, _options) = (text, variable, options);
 
     /// <summary>
     /// Evaluates words as a line of a file has them, or one of the command line: see <see cref="Words"/>.
     /// </summary>
     /// <exception cref="ConditionException">The expression is wrong.</exception>
-    public static bool Evaluate(string text, Func<string, string?> variable)
+    public static bool Evaluate(string text, Func<string, string?> variable, RuntimeOptions? options = null)
     {
         if (text.Length == 0)
         {
             return false;
         }
 
-        var e = new ConditionEvaluator(text, variable);
+        var e = new ConditionEvaluator(text, variable, options ?? new RuntimeOptions());
         bool value = e.Or();
         return e.Skip() == text.Length ? value : throw new ConditionException(
             $"unexpected character '{text[e._at]}' at the end of conditional expression '{text}'", e._at);
@@ -165,8 +168,8 @@ internal sealed class ConditionEvaluator
         string name = _text[start..end];
         int wanted = name switch
         {
-            "streq" or "strneq" => 2,
-            "defined" or "feature" or "version_atleast" or "version_before" or "openssl_version_atleast"
+            "streq" or "strneq" or "strstr" => 2,
+            "defined" or "enabled" or "feature" or "version_atleast" or "version_before" or "openssl_version_atleast"
                 or "openssl_version_before" or "ssllib_name_startswith" => 1,
             _ => 0,
         };
@@ -194,6 +197,8 @@ internal sealed class ConditionEvaluator
         {
             "defined" => a.Length > 0 && _variable(a) is not null,
             "feature" => a.Length == 0 || Features.Contains(a),
+            "enabled" => _options.IsEnabled(a),
+            "strstr" => a.Contains(arguments[1], StringComparison.Ordinal),
             "streq" => a == arguments[1],
             "strneq" => a != arguments[1],
             "version_atleast" => Compare(a, Version) <= 0,
@@ -276,7 +281,7 @@ internal sealed class ConditionEvaluator
     private static int[] Numbers(string version)
     {
         string[] parts = version.Split('-')[0].Split('.');
-        return [.. Enumerable.Range(0, Version.Length).Select(i => i < parts.Length && int.TryParse(
+        return [.. Enumerable.Range(0, VersionParts).Select(i => i < parts.Length && int.TryParse(
             parts[i].AsSpan().TrimEnd("abcdefghijklmnopqrstuvwxyz"), NumberStyles.None, CultureInfo.InvariantCulture,
             out int number) ? number : 0)];
     }

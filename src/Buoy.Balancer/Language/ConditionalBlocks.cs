@@ -9,6 +9,7 @@ namespace Buoy.Balancer.Language;
 internal sealed class ConditionalBlocks(ParseContext context)
 {
     private readonly Stack<Level> _levels = new();
+    private readonly RuntimeOptions _options = new();
     private bool _broken;
 
     /// <summary>One open <c>.if</c>.</summary>
@@ -65,6 +66,7 @@ internal sealed class ConditionalBlocks(ParseContext context)
             return true;
         }
 
+        _options.Note(context.Words);
         return false;
     }
 
@@ -83,7 +85,7 @@ internal sealed class ConditionalBlocks(ParseContext context)
         string text = string.Join(' ', context.Words.Skip(1));
         try
         {
-            return ConditionEvaluator.Evaluate(text, context.Variable);
+            return ConditionEvaluator.Evaluate(text, context.Variable, _options);
         }
         catch (ConditionException e)
         {

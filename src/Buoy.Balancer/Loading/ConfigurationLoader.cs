@@ -81,6 +81,7 @@ public sealed class ConfigurationLoader
             Export = options.Export, PeerNamed = options.LocalPeer is not null,
         };
         _blocks = new ConditionalBlocks(_context);
+        _context.SetVariable("HAPROXY_BRANCH", CompatibleRelease.Branch);
         _context.SetVariable("HAPROXY_LOCALPEER", options.LocalPeer ?? HostName.Full);
         if (options.MasterWorker)
         {

@@ -18,11 +18,10 @@ public sealed partial class ConditionTests
         "streq(,)", "streq(a,)", "streq(\"a\" ,a)", "streq(a,'a')", "streq(\\\"a\\\",a)", "streq(\"a,b\",x)",
         "foo(1)", "a(b",
         "defined", "defined()", "defined(PATH)", "defined(NO_SUCH)", "defined (a)", "defined(a b)", "defined(a)b",
-        "version_atleast(2.6)", "version_atleast(2.6.12)", "version_atleast(2.7-dev0)", "version_before(2.6-dev0)",
+        "version_atleast(2.6)", "version_atleast(2.6.12)", "version_before(2.6-dev0)",
         "version_before(99)", "version_atleast", "version_before()", "version_before(x)",
         "version_atleast(2.5-dev4) && 1",
         "feature()", "feature(EPOLL)", "feature(NONE)", "streq(a,(b))", "streq(\"$NO_SUCH\",\"\")", "true",
-        "enabled(POLL)",
     ];
 
     [Theory, MemberData(nameof(Conditions))]
@@ -37,6 +36,27 @@ public sealed partial class ConditionTests
         int code = Buoy.Balancer.Host.BalancerProgram.Run(
             ["-cc", condition], new Host.FakeParts(), [], new StringWriter(), error);
         Assert.Equal($"{original} exit {process.ExitCode}", $"{Plain(error.ToString())} exit {code}");
+    }
+
+    /// <summary>The version, and predicates that came after 2.6. HAProxy 3.2 words its errors differently.</summary>
+    [Theory]
+    [InlineData("version_atleast(2.7-dev0)")]
+    [InlineData("version_atleast(3.2)")]
+    [InlineData("version_atleast(3.3-dev0)")]
+    [InlineData("version_before(2.8)")]
+    [InlineData("enabled(POLL)")]
+    [InlineData("enabled(KQUEUE)")]
+    [InlineData("enabled(SERVER-SSL-VERIFY-NONE)")]
+    [InlineData("enabled()")]
+    [InlineData("strstr(abc,b)")]
+    [InlineData("strstr(b,abc)")]
+    [InlineData("strstr(a)")]
+    public void Evaluate_OfNewerCondition_AgreesWithHaproxy32(string condition)
+    {
+        using var process = Process.Start(NewestOriginal.Require(), ["-cc", condition]);
+        process.WaitForExit();
+        Assert.Equal(process.ExitCode, Buoy.Balancer.Host.BalancerProgram.Run(
+            ["-cc", condition], new Host.FakeParts(), [], new StringWriter(), new StringWriter()));
     }
 
     private static string Plain(string messages) => Alert().Match(messages).Value;

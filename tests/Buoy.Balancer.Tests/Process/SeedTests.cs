@@ -35,7 +35,7 @@ public sealed partial class SeedTests
         using var process = Process.Start(s.AsHaproxy("-c", "-f", s.Config))!;
         Assert.EndsWith("Configuration file is valid\n", s.End(process).Split("[WARNING]")[0]);
         using var version = Process.Start(s.AsHaproxy("-v"))!;
-        Assert.StartsWith("HAProxy version 2.6.12", s.End(version));
+        Assert.StartsWith("HAProxy version 3.2.26", s.End(version));
     }
 
     [Fact]
@@ -83,7 +83,7 @@ public sealed partial class SeedTests
         string html = Stage.Talk(s.StatsPort, $"GET / HTTP/1.0\r\n{Login}\r\n");
         said.Append(WithoutFraming(html.Split("\r\n\r\n")[0]));
         Assert.Contains("kube-mast03", html);
-        Assert.DoesNotContain("2.6.12", html);
+        Assert.DoesNotContain("3.2.26", html);
         string unavailable = Stage.Talk(s.HttpPort, "GET / HTTP/1.0\r\n\r\n");
         said.Append(unavailable.Split("\r\n")[0]).Append(unavailable.Split("\r\n\r\n")[1]);
         return said.ToString();
