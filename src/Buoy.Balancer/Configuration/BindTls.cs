@@ -39,7 +39,9 @@ public sealed record BindTls
 }
 
 /// <summary>Certificates that a <c>crt</c>, or a line of a list, names.</summary>
-/// <param name="Paths">Their files; several where it is a folder or a bundle.</param>
+/// <param name="Paths">
+/// Their files; several where it is a bundle. None stands for a list or directory itself, which may be empty.
+/// </param>
 /// <param name="First">So many of them are the default certificate, if these are the first.</param>
 public sealed record NamedCertificates(IReadOnlyList<string> Paths, int First)
 {
@@ -51,4 +53,7 @@ public sealed record NamedCertificates(IReadOnlyList<string> Paths, int First)
 
     /// <summary>The list's path and line; null = a crt of the bind line.</summary>
     public SourcePlace? Place { get; init; }
+
+    /// <summary>The list is a directory. Its files have the line 0.</summary>
+    public bool IsDirectory { get; init; }
 }

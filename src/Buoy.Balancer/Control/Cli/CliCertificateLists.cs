@@ -18,10 +18,11 @@ internal static class CliCertificateLists
         var binds = Binds(c).ToList();
         if (name is null)
         {
-            return new CliReply(string.Concat(binds.SelectMany(static b => b.Tls!.Entrance!.Entries)
-                .Select(static e => e.List).OfType<string>().Distinct().Select(static l => l + "\n")));
+            return new CliReply(string.Concat(binds.SelectMany(Lists).Distinct().Order(StringComparer.Ordinal)
+                .Select(static l => l + "\n")));
         }
 
+        name = CertificateLines.ListName(name);
         if (binds.Find(b => Has(b, name)) is not { } bind)
         {
             return CliReply.Error("didn't find the specified filename");
@@ -49,7 +50,7 @@ internal static class CliCertificateLists
         }
 
         const string Head = "Can't edit the crt-list: ";
-        string list = w[3], path = line.Split([' ', '['], 2)[0];
+        string list = CertificateLines.ListName(w[3]), path = line.Split([' ', '['], 2)[0];
         var config = c.Plane.State.Config;
         var binds = Binds(c).Where(b => Has(b, list)).ToList();
         if (binds.Count == 0)
@@ -67,12 +68,19 @@ internal static class CliCertificateLists
             return CliReply.Error($"{Head}certificate '{path}' does not exist!");
         }
 
+        var present = binds[0].Tls!.Entrance!.Entries.Where(e => e.List == list).ToList();
+        if (binds[0].Tls!.Certificates.Any(n => n.IsDirectory && n.Place?.File == list)
+            && present.Exists(e => e.Paths.Contains(path)))
+        {
+            return CliReply.Error($"{Head}file already exists in this directory!");
+        }
+
         var context = new LoadingContext(Environment.GetEnvironmentVariable, config.Certificates)
         {
             Words = ["add"], Place = new SourcePlace(list, 0), AuthorityBase = config.Global.CaBase,
         };
         var finisher = new BindTlsFinisher(context, config.Global);
-        int number = binds[0].Tls!.Entrance!.Entries.Where(e => e.List == list).Max(static e => e.Line) + 1;
+        int number = present.Select(static e => e.Line).DefaultIfEmpty().Max() + 1;
         foreach (var bind in binds)
         {
             var entrance = bind.Tls!.Entrance!;
@@ -107,12 +115,13 @@ internal static class CliCertificateLists
         }
 
         const string Head = "Can't delete the entry: ";
+        string list = CertificateLines.ListName(w[3]);
         string[] parts = w[4].Split(':');
         int line = parts.Length > 1 ? Units.Atoi(parts[1]) : 0;
-        var binds = Binds(c).Where(b => Has(b, w[3])).ToList();
+        var binds = Binds(c).Where(b => Has(b, list)).ToList();
         if (binds.Count == 0)
         {
-            return CliReply.Error($"{Head}crt-list '{w[3]}' does not exist!");
+            return CliReply.Error($"{Head}crt-list '{list}' does not exist!");
         }
 
         if (!c.Plane.State.Config.Certificates.Certificates.ContainsKey(parts[0]))
@@ -120,12 +129,12 @@ internal static class CliCertificateLists
             return CliReply.Error($"{Head}certificate '{parts[0]}' does not exist!");
         }
 
-        bool Meant(CertificateEntry e) => e.List == w[3] && e.Paths.Contains(parts[0]) && (line == 0 || e.Line == line);
+        bool Meant(CertificateEntry e) => e.List == list && e.Paths.Contains(parts[0]) && (line == 0 || e.Line == line);
         int found = binds[0].Tls!.Entrance!.Entries.Count(Meant);
         if (found != 1)
         {
             return CliReply.Error(found == 0
-                ? $"{Head}certificate '{parts[0]}' can't be found in crt-list '{w[3]}'!"
+                ? $"{Head}certificate '{parts[0]}' can't be found in crt-list '{list}'!"
                 : $"{Head}the certificate '{parts[0]}' is several times there, please use its line number!");
         }
 
@@ -135,12 +144,15 @@ internal static class CliCertificateLists
             _ = entrance.Renew(out _);
         }
 
-        return CliReply.Note($"Entry '{parts[0]}' deleted in crtlist '{w[3]}'!");
+        return CliReply.Note($"Entry '{parts[0]}' deleted in crtlist '{list}'!");
     }
 
     private static IEnumerable<BindConfig> Binds(CliContext c) =>
         c.Plane.State.Config.Binds.Where(static b => b.Tls?.Entrance is not null);
 
-    private static bool Has(BindConfig bind, string list) =>
-        bind.Tls!.Entrance!.Entries.Any(e => e.List == list);
+    private static bool Has(BindConfig bind, string list) => Lists(bind).Contains(list);
+
+    /// <summary>Its lists and directories, also those that are empty now.</summary>
+    private static IEnumerable<string> Lists(BindConfig bind) =>
+        bind.Tls!.Certificates.Select(static n => n.Place?.File).OfType<string>();
 }

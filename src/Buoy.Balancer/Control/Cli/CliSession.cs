@@ -14,14 +14,12 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     /// <summary>Before a level: the master says what its own session may do.</summary>
     internal const string Lower = "_level ";
 
-    /// <summary>Ends a command whose payload follows, up to an empty line.</summary>
-    private const string PayloadMark = " <<";
-
     /// <summary>Characters of a payload at most: a larger list is given in several.</summary>
     private const int MaxPayload = 4 << 20;
     private readonly List<byte> _input = [];
     private readonly StringBuilder _payload = new();
     private string? _payloadOf;
+    private string _payloadEnd = "";
     private byte[] _output = [];
     private int _sent;
     private bool _prompt;
@@ -203,16 +201,16 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
                 continue;
             }
 
-            if (_payloadOf is null && line.EndsWith(PayloadMark, StringComparison.Ordinal))
+            if (_payloadOf is null && CliParser.Payload(line) is { } announced)
             {
-                _payloadOf = line[..^PayloadMark.Length];
+                (_payloadOf, _payloadEnd) = announced;
                 _payload.Clear();
                 continue;
             }
 
             if (_payloadOf is not null)
             {
-                if (line.Length > 0)
+                if (line != _payloadEnd)
                 {
                     _payload.Append(line).Append('\n');
                     if (_payload.Length > MaxPayload)
@@ -225,6 +223,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
                 }
 
                 (line, Payload, _payloadOf) = (_payloadOf, _payload.ToString(), null);
+                _input.RemoveRange(0, _payloadEnd.Length > 0 && _input is [(byte)'\n', ..] ? 1 : 0);
             }
 
             any = true;
@@ -356,6 +355,19 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
 /// <summary>Splits a line of the runtime API into commands and words.</summary>
 public static class CliParser
 {
+    private const int LongestPattern = 7;
+
+    /// <summary>
+    /// For a line that ends in <c>&lt;&lt;</c> or <c>&lt;&lt;PATTERN</c>: its commands, and the line that ends the
+    /// payload. Null for any other. Clients often send an empty line behind a pattern, which is no command.
+    /// </summary>
+    public static (string Commands, string End)? Payload(string line)
+    {
+        int at = line.LastIndexOf(' ');
+        return at >= 0 && line.AsSpan(at) is [' ', '<', '<', .. { Length: <= LongestPattern } end]
+            ? (line[..at], end.ToString()) : null;
+    }
+
     /// <summary>Commands lie between ';', words between blanks; a backslash takes the next character as it
     /// is.</summary>
     public static IReadOnlyList<string[]> Split(string line)

@@ -41,21 +41,21 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
     {
         string where = $"for bind '{bind.Text}' at [{bind.Place}]";
         var general = Complete(tls, proxy.Name, where);
-        var entries = tls.Certificates.Select(
-            named => Entry(tls, named, general, proxy.Name, where)).ToList();
-        if (entries.All(static e => e.Paths.Count == 0) && !tls.IsStrict)
+        var certificates = tls.Certificates.Where(static named => named.Paths.Count > 0).ToList();
+        var entries = certificates.ConvertAll(named => Entry(tls, named, general, proxy.Name, where));
+        if (entries.Count == 0 && !tls.IsStrict)
         {
             throw new ConfigurationException($"no SSL certificate specified {where} (use 'crt').");
         }
 
-        if (entries.All(static e => e.Paths.Count == 0))
+        if (entries.Count == 0)
         {
             context.Add(Severity.Warning, $"config : Proxy '{proxy.Name}': no SSL certificate specified {where}, ssl "
                 + "connections will fail (use 'crt').");
         }
 
         Outdated(entries, proxy.Name, where);
-        int first = tls.Certificates.Count > 0 ? tls.Certificates[0].First : 0;
+        int first = certificates.Count > 0 ? certificates[0].First : 1;
         var entrance = new TlsEntrance(context.Certificates, general, entries, first, tls.IsStrict,
             tls.Tickets ?? context.Tickets) { Forge = tls.MakesCertificates ? Forge(tls, where) : null };
         return entrance.Renew(out var wrong) ? tls with { Entrance = entrance }

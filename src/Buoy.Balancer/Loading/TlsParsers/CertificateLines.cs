@@ -19,7 +19,7 @@ internal static class CertificateLines
             switch (context[i])
             {
                 case "crt":
-                    found.Add(Find(context, context.CertificateName(context[++i])));
+                    found.AddRange(Files(context, context.CertificateName(context[++i])));
                     break;
                 case "default-crt":
                     defaults.Add(Find(context, context.CertificateName(context[++i])));
@@ -43,6 +43,22 @@ internal static class CertificateLines
         context.Certificates.Find(path, out int first, out string? problem) is { } all
         ? new NamedCertificates(all, first) : throw new ConfigurationException(problem!.TrimEnd('.') + ".");
 
+    /// <summary>A directory is a list of its files, so that the runtime API can add to it.</summary>
+    private static IEnumerable<NamedCertificates> Files(LoadingContext context, string path)
+    {
+        if (!Directory.Exists(path))
+        {
+            return [Find(context, path)];
+        }
+
+        string name = ListName(path);
+        var directory = new NamedCertificates([], 1) { Place = new SourcePlace(name, 0), IsDirectory = true };
+        return [directory, .. Find(context, name).Paths.Select(file => directory with { Paths = [file] })];
+    }
+
+    /// <summary>What the runtime API calls a list or a directory: its path without a final slash.</summary>
+    public static string ListName(string path) => path.TrimEnd('/') is { Length: > 0 } name ? name : path;
+
     private static List<NamedCertificates> List(LoadingContext context, string path)
     {
         string text;
@@ -56,7 +72,7 @@ internal static class CertificateLines
             throw new ConfigurationException($"'crt-list' : cannot open file '{path}' : {why}");
         }
 
-        var found = new List<NamedCertificates>();
+        List<NamedCertificates> found = [new([], 1) { Place = new SourcePlace(path, 0) }];
         string[] lines = text.Split('\n');
         for (int i = 0; i < lines.Length; i++)
         {
