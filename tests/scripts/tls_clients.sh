@@ -31,7 +31,7 @@ listen up
   http-request return status 200
 listen tls
   log global
-  bind 127.0.0.1:8443 name in ssl crt server.pem $*
+  bind 127.0.0.1:8443 name in ssl alpn none crt server.pem $*
   log-format "%ft %sslv %sslc used=%[ssl_c_used] verify=%[ssl_c_verify] err=%[ssl_c_err]/%[ssl_c_ca_err]/%[ssl_c_ca_err_depth] resumed=%[ssl_fc_is_resumed]"
   http-request return status 200 content-type text/plain lf-string "%[ssl_fc],%[ssl_fc_has_crt],%[ssl_fc_sni],%[ssl_fc_alpn],%[ssl_fc_protocol],%[ssl_fc_use_keysize]/%[ssl_fc_alg_keysize]|%[ssl_c_s_dn]|%[ssl_c_s_dn(CN)]|%[ssl_c_s_dn(OU,2)]|%[ssl_c_s_dn(OU,-1)]|%[ssl_c_s_dn(X)]|%[ssl_c_i_dn(CN)]|%[ssl_c_serial,hex]|%[ssl_c_version]|%[ssl_c_key_alg]|%[ssl_c_sig_alg]|%[ssl_f_s_dn]|%[ssl_f_version]|%[ssl_c_sha1,hex,length]|%[ssl_c_der,hex,length]|%[ssl_c_notafter,length]|%[ssl_fc_session_key,hex,length]\n"
 L

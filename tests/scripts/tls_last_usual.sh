@@ -3,7 +3,7 @@
 run 'the usual fields' <<'L'
 frontend web
   bind 127.0.0.1:8080
-  bind 127.0.0.1:8443 ssl crt site.pem
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem
   option forwardfor
   http-request set-header X-Forwarded-Proto https if { ssl_fc }
   http-request set-header X-Forwarded-Proto http unless { ssl_fc }
@@ -41,7 +41,7 @@ L
 ask https://app.test:8443/a; end
 run 'statistics for those with a password' <<'L'
 listen stats
-  bind 127.0.0.1:8443 ssl crt site.pem
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem
   stats enable
   stats uri /stats
   stats auth admin:secret
@@ -50,7 +50,7 @@ ask -o /dev/null https://app.test:8443/stats; ask -o /dev/null -u admin:secret h
 printf 'app.test app\nwww.app.test www\n' > hosts.map
 run 'backends by a map of names' <<'L'
 frontend web
-  bind 127.0.0.1:8443 ssl crt site.pem
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem
   use_backend %[ssl_fc_sni,lower,map(hosts.map,none)]
 backend app
   http-request return status 200 content-type text/plain string "app\n"
@@ -62,7 +62,7 @@ L
 ask https://app.test:8443/; ask https://WWW.app.test:8443/; ask -o /dev/null https://x.test:8443/; end
 run 'one name for the site' <<'L'
 frontend web
-  bind 127.0.0.1:8443 ssl crt site.pem
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem
   http-request redirect prefix https://www.app.test code 301 if { hdr(host) -i -m beg app.test }
   default_backend app
 backend app
@@ -71,7 +71,7 @@ L
 ask https://app.test:8443/x?y; ask https://www.app.test:8443/x; end
 run 'who comes too often' <<'L'
 frontend web
-  bind 127.0.0.1:8443 ssl crt site.pem
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem
   stick-table type ip size 100k expire 30m store http_req_rate(10m)
   http-request track-sc0 src
   http-request deny deny_status 429 if { sc_http_req_rate(0) gt 2 }
@@ -80,7 +80,7 @@ L
 ask -o /dev/null https://app.test:8443/a https://app.test:8443/b https://app.test:8443/c https://app.test:8443/d; end
 run 'names that are not here' <<'L'
 frontend web
-  bind 127.0.0.1:8443 ssl crt site.pem strict-sni
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem strict-sni
   http-request deny deny_status 421 unless { hdr(host),field(1,:) -i -m end app.test }
   http-request return status 200 content-type text/plain string "ok\n"
 L

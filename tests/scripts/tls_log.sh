@@ -17,14 +17,14 @@ listen up
 listen web
   log global
   option httpslog
-  bind 127.0.0.1:8443 name in ssl crt server.pem
+  bind 127.0.0.1:8443 name in ssl alpn http/1.1 crt server.pem
   bind 127.0.0.1:8002
   http-request return status 200 content-type text/plain string "hello\n"
 listen hasty
   log global
   option httpslog
   timeout client 500
-  bind 127.0.0.1:8444 name in ssl crt server.pem
+  bind 127.0.0.1:8444 name in ssl alpn http/1.1 crt server.pem
 L
 "$HAPROXY" -db -f haproxy.cfg >lines 2>log & p=$!
 # Lines of requests count the open connections.

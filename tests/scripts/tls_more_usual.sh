@@ -26,7 +26,7 @@ backend here
   mode tcp
   server a 127.0.0.1:9003 send-proxy-v2
 frontend inner
-  bind 127.0.0.1:9003 ssl crt site.pem accept-proxy
+  bind 127.0.0.1:9003 ssl alpn http/1.1 crt site.pem accept-proxy
   http-request set-header X-From %[src]
   default_backend app
 backend app
@@ -36,7 +36,7 @@ ask https://www.app.test:8443/; ask https://app.test:8443/; end
 run 'redirects the old way, and challenges of an authority' <<'L'
 frontend web
   bind 127.0.0.1:8080
-  bind 127.0.0.1:8443 ssl crt site.pem
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem
   acl challenge path_beg /.well-known/acme-challenge/
   redirect scheme https code 301 if !{ ssl_fc } !challenge
   use_backend challenges if challenge
@@ -49,7 +49,7 @@ L
 ask http://app.test:8080/.well-known/acme-challenge/token; ask http://app.test:8080/; ask https://app.test:8443/; end
 run 'what a client showed, for the server' <<'L'
 frontend web
-  bind 127.0.0.1:8443 ssl crt site.pem ca-file ca.pem verify optional crt-ignore-err all ca-ignore-err all
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem ca-file ca.pem verify optional crt-ignore-err all ca-ignore-err all
   http-request set-header X-SSL %[ssl_fc]
   http-request set-header X-SSL-Client-Verify %[ssl_c_verify]
   http-request set-header X-SSL-Client-DN %{+Q}[ssl_c_s_dn]
@@ -63,13 +63,13 @@ ask --cert user.pem https://app.test:8443/; ask --cert other.pem https://app.tes
 printf 'site.pem [verify required ca-file ca.pem] app.test\nother.pem [alpn h2 ssl-min-ver TLSv1.3]\n' > closed
 run 'a list: one name for members only, HTTP/2 for the rest' <<'L'
 frontend web
-  bind 127.0.0.1:8443 ssl crt-list closed
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt-list closed
   http-request return status 200 content-type text/plain lf-string "%[ssl_fc_sni] %[ssl_c_s_dn(CN)] %[req.ver]\n"
 L
 ask --cert user.pem https://app.test:8443/; ask --tls-max 1.2 https://app.test:8443/; ask https://other.test:8443/; ask --tls-max 1.2 https://other.test:8443/; end
 run 'servers by their own names, and checked' <<'L'
 frontend web
-  bind 127.0.0.1:8443 ssl crt site.pem
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem
   default_backend app
 backend app
   http-reuse always
@@ -83,7 +83,7 @@ L
 ask https://app.test:8443/; ask https://www.app.test:8443/; ask https://wrong.test:8443/ | tail -1; end >told; grep -v '^\[\|^Server\|^Health\|^ app' told
 run 'a cookie for TLS only' <<'L'
 listen web
-  bind 127.0.0.1:8443 ssl crt site.pem
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem
   cookie SRV insert indirect nocache httponly secure
   default-server ssl verify none
   server a 127.0.0.1:9002 cookie a
@@ -113,10 +113,10 @@ frontend web
   bind 127.0.0.1:8443 ssl crt site.pem no-sslv3 no-tlsv10 no-tlsv11 ciphers ECDHE-ECDSA-AES128-GCM-SHA256 force-tlsv12
   http-request return status 200 content-type text/plain lf-string "%sslv %sslc\n"
 L
-ask https://app.test:8443/; ask --tlsv1.3 https://app.test:8443/; end
+ask --http1.1 https://app.test:8443/; ask --tlsv1.3 https://app.test:8443/; end
 run 'a log format of its own' <<'L'
 frontend web
-  bind 127.0.0.1:8443 ssl crt site.pem
+  bind 127.0.0.1:8443 ssl alpn none crt site.pem
   log-format "%ft %b/%s %ST %{+Q}r sni=%[ssl_fc_sni] %sslv %sslc alpn=%[ssl_fc_alpn] resumed=%[ssl_fc_is_resumed] cert=%[ssl_f_s_dn(CN)]"
   default_backend app
 backend app

@@ -14,7 +14,7 @@ L
 ask http://app.test:8080/x; ask https://app.test:8443/x; end
 run 'a folder of certificates' <<'L'
 frontend web
-  bind 127.0.0.1:8443 ssl crt certs strict-sni
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt certs strict-sni
   http-request set-header X-Name %[ssl_fc_sni]
   default_backend app
 backend app
@@ -23,7 +23,7 @@ L
 ask https://app.test:8443/; ask https://other.test:8443/; ask https://third.test:8443/; end
 run 'a list, and a backend by name' <<'L'
 frontend web
-  bind 127.0.0.1:8443 ssl crt-list list
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt-list list
   use_backend other if { ssl_fc_sni -m end .other.test }
   default_backend app
 backend app
@@ -34,7 +34,7 @@ L
 ask https://app.test:8443/; ask https://x.other.test:8443/; end
 run 'clients with certificates' <<'L'
 frontend web
-  bind 127.0.0.1:8443 ssl crt site.pem ca-file ca.pem verify required
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem ca-file ca.pem verify required
   http-request set-header X-User %{+Q}[ssl_c_s_dn(cn)]
   http-request set-header X-Dn %[ssl_c_s_dn]
   default_backend app
@@ -44,7 +44,7 @@ L
 ask --cert user.pem https://app.test:8443/; ask --tls-max 1.2 https://app.test:8443/; end
 run 'clients that may have one' <<'L'
 frontend web
-  bind 127.0.0.1:8443 ssl crt site.pem ca-file ca.pem verify optional
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem ca-file ca.pem verify optional
   http-request deny deny_status 403 if { path_beg /admin } !{ ssl_c_used }
   default_backend app
 backend app
@@ -56,13 +56,13 @@ run 'TLS ends here, bytes go on' <<'L'
 listen tcp
   mode tcp
   option tcplog
-  bind 127.0.0.1:8443 ssl crt site.pem
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem
   server a 127.0.0.1:9001
 L
 ask https://app.test:8443/; end
 run 'encrypted again, unchecked' <<'L'
 listen web
-  bind 127.0.0.1:8443 ssl crt site.pem
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem
   server a 127.0.0.1:9002 ssl verify none
 L
 ask https://app.test:8443/; end
@@ -89,7 +89,7 @@ L
 ask https://app.test:8443/; until_true grep -q app/a lines; ask https://other.test:8443/; end
 run 'behind another balancer' <<'L'
 listen web
-  bind 127.0.0.1:8443 ssl crt site.pem accept-proxy
+  bind 127.0.0.1:8443 ssl alpn http/1.1 crt site.pem accept-proxy
   http-request set-header X-From %[src]
   server a 127.0.0.1:9001
 L

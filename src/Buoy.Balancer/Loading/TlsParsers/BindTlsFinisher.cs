@@ -14,6 +14,9 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
 {
     private const int Tls12 = 0x303, Tls13 = 0x304, Tls10 = 0x301;
 
+    /// <summary>Every HTTP/2 client may send frames of this size (RFC 9113, 4.2).</summary>
+    private const int Http2Frame = 16384;
+
     /// <summary>Gives the binds of a proxy what they need.</summary>
     public void Finish(ProxyBuilder proxy)
     {
@@ -28,6 +31,11 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
             try
             {
                 tls = tls with { Certificates = [.. tls.Certificates, .. proxy.Certificates] };
+                if (tls.Settings.Protocols is null && OffersHttp2(proxy, bind))
+                {
+                    tls = tls with { Settings = tls.Settings with { Protocols = "h2,http/1.1" } };
+                }
+
                 proxy.Binds[i] = bind with { Tls = Finish(tls, proxy, bind) };
             }
             catch (ConfigurationException e)
@@ -36,6 +44,10 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
             }
         }
     }
+
+    /// <summary>Without <c>alpn</c>, HTTP/2 is offered wherever it can be served (configuration manual 5.1).</summary>
+    private bool OffersHttp2(ProxyBuilder proxy, BindConfig bind) =>
+        proxy.Settings.Mode == ProxyMode.Http && bind.Protocol != "h1" && global.BufferSize >= Http2Frame;
 
     private BindTls Finish(BindTls tls, ProxyBuilder proxy, BindConfig bind)
     {

@@ -68,8 +68,9 @@ internal static class BindTlsParser
                 return tls;
             case "npn":
                 // OpenSSL offers it to clients of TLS 1.2 and below only; ALPN took its place.
+                // As in HAProxy, a line with npn gets no default for ALPN.
                 _ = Value(o, value);
-                return tls;
+                return tls with { Settings = s with { Protocols = s.Protocols ?? "" } };
             case "alpn":
                 return tls with { Settings = s with { Protocols = Value(o, value) } };
             case "ca-file":
