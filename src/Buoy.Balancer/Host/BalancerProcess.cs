@@ -293,7 +293,7 @@ internal sealed class BalancerProcess : IDisposable
         if (_worker is not null)
         {
             _messages.Started();
-            _worker.SayReady(_state.Config, _nullDescriptor);
+            _worker.SayReady(_state.Config, _nullDescriptor, _messages.Said);
         }
         else if (_notify && SystemdNotifier.Send("READY=1\n") is { } problem)
         {

@@ -91,15 +91,21 @@ public static class BalancerProgram
             return 1;
         }
 
+        WorkerRole? role = null;
         try
         {
-            return Start(line, args, parts, prefix, messages, output);
+            role = WorkerRole.Read();
+            return Start(line, args, role, parts, prefix, messages, output);
         }
         catch (Exception e)
         {
             // The last line of defence: whatever went wrong, whoever started this reads one line and sees exit code 1.
             messages.Write(Severity.Alert, $"[haproxy.main()] {e.GetType().Name}: {e.Message}");
             return 1;
+        }
+        finally
+        {
+            role?.SayFailed(messages.Said);
         }
     }
 
@@ -118,10 +124,9 @@ public static class BalancerProgram
     }
 
     private static int Start(
-        CommandLine line, string[] args, IBalancerParts parts, IReadOnlyList<string> prefix, Messages messages,
-        TextWriter output)
+        CommandLine line, string[] args, WorkerRole? role, IBalancerParts parts, IReadOnlyList<string> prefix,
+        Messages messages, TextWriter output)
     {
-        var role = WorkerRole.Read();
         messages.ProcessId = role?.Master ?? messages.ProcessId;
         var loaded = ConfigurationLoader.Load(
             line.Files,

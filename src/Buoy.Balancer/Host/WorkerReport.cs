@@ -7,7 +7,7 @@ namespace Buoy.Balancer.Host;
 /// <summary>
 /// What a worker tells its master once, when it accepts connections: the master reads no configuration of its own. A
 /// line with the numbers, then texts that each end with a zero byte. A master reads the line alone where it is older
-/// than its worker.
+/// than its worker. The start-up messages come last and have no zero byte, so older masters skip them.
 /// </summary>
 /// <param name="MaxReloads">mworker-max-reloads; null = any number.</param>
 /// <param name="NoExitOnFailure">master-worker no-exit-on-failure.</param>
@@ -16,8 +16,17 @@ namespace Buoy.Balancer.Host;
 internal sealed record WorkerReport(
     int? MaxReloads, bool NoExitOnFailure, IReadOnlyList<ProgramConfig> Programs, IReadOnlyList<string> Environment)
 {
+    /// <summary>What a worker sends instead when it cannot start. <see cref="Read"/> makes null of it.</summary>
+    public static byte[] Failure(string messages) => Encoding.UTF8.GetBytes("failed\n" + Plain(messages));
+
+    /// <summary>The start-up messages in a report or a failure.</summary>
+    public static string Messages(ReadOnlySpan<byte> bytes) =>
+        Encoding.UTF8.GetString(bytes[(Math.Max(bytes.IndexOf((byte)'\n'), bytes.LastIndexOf((byte)0)) + 1)..]);
+
+    private static string Plain(string messages) => messages.Replace('\0', ' ');
+
     /// <summary>As it goes through the pipe.</summary>
-    public byte[] Write()
+    public byte[] Write(string messages)
     {
         var s = new StringBuilder().Append(Number(MaxReloads)).Append(NoExitOnFailure ? " 1\n" : " 0\n");
         foreach (var p in Programs)
@@ -31,7 +40,7 @@ internal sealed record WorkerReport(
         }
 
         s.Append(Programs.Count > 0 ? "\0" : "").AppendJoin("", Environment.Select(e => e + '\0'));
-        return Encoding.UTF8.GetBytes(s.ToString());
+        return Encoding.UTF8.GetBytes(s.Append(Plain(messages)).ToString());
     }
 
     /// <summary>Null: the worker ended before it was ready.</summary>

@@ -33,6 +33,8 @@ internal sealed record WorkerRole(int Master, int Channel, int Report, int Forme
     /// <summary>The environment variable: the fields above as numbers, separated by commas.</summary>
     public const string Variable = "BUOY_WORKER";
 
+    private bool _reported;
+
     /// <summary>This process's role; null: it is no worker.</summary>
     public static WorkerRole? Read()
     {
@@ -65,7 +67,7 @@ internal sealed record WorkerRole(int Master, int Channel, int Report, int Forme
     /// <summary>
     /// Tells the master that connections are accepted now, and what it must know of the configuration.
     /// </summary>
-    public void SayReady(BalancerConfig config, int nullDescriptor)
+    public void SayReady(BalancerConfig config, int nullDescriptor, string messages)
     {
         if (Detach)
         {
@@ -75,8 +77,20 @@ internal sealed record WorkerRole(int Master, int Channel, int Report, int Forme
         var report = new WorkerReport(
             config.Global.MaxReloads, config.Global.NoExitOnFailure, config.Programs,
             config.Programs.Count == 0 ? [] : ProgramVariables(config.Global));
-        ProcessControl.Write(Report, report.Write());
-        ProcessControl.Close(Report);
+        Send(report.Write(messages));
+    }
+
+    /// <summary>The process is about to exit. If it never got ready, the master learns why.</summary>
+    public void SayFailed(string messages) => Send(WorkerReport.Failure(messages));
+
+    private void Send(byte[] report)
+    {
+        if (!_reported)
+        {
+            _reported = true;
+            ProcessControl.Write(Report, report);
+            ProcessControl.Close(Report);
+        }
     }
 
     /// <summary>

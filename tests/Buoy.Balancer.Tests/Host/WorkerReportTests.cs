@@ -17,7 +17,9 @@ public sealed class WorkerReportTests
                 new ProgramConfig("b", ["b"], null, 0, StartOnReload: true),
             ],
             ["A=1", "EMPTY="]);
-        var read = WorkerReport.Read(sent.Write())!;
+        byte[] bytes = sent.Write("one\ntwo\n");
+        Assert.Equal("one\ntwo\n", WorkerReport.Messages(bytes));
+        var read = WorkerReport.Read(bytes)!;
         Assert.Equal((3, true), (read.MaxReloads, read.NoExitOnFailure));
         Assert.Equal(sent.Environment, read.Environment);
         Assert.Equal(

@@ -14,6 +14,9 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     /// <summary>Before a level: the master says what its own session may do.</summary>
     internal const string Lower = "_level ";
 
+    /// <summary>Before a command without a response: the master passes on a setting of its own session.</summary>
+    internal const string Quiet = "_quiet ";
+
     /// <summary>Characters of a payload at most: a larger list is given in several.</summary>
     private const int MaxPayload = 4 << 20;
     private readonly List<byte> _input = [];
@@ -198,6 +201,12 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             {
                 Level = line.EndsWith("operator", StringComparison.Ordinal) && Level > CliLevel.User
                     ? CliLevel.Operator : CliLevel.User;
+                continue;
+            }
+
+            if (_payloadOf is null && line.StartsWith(Quiet, StringComparison.Ordinal))
+            {
+                _ = CliCommands.Run(new CliContext(plane, this), CliParser.Split(line[Quiet.Length..])[0]);
                 continue;
             }
 

@@ -18,6 +18,9 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
     private readonly List<byte> _input = [];
     private readonly Queue<string> _commands = new();
     private readonly Queue<byte[]> _output = new();
+
+    /// <summary>Settings of this session, as commands that a worker gets before each relayed one.</summary>
+    private readonly Dictionary<string, string> _settings = [];
     private int _sent;
     private int _relay = -1;
     private Worker? _target;
@@ -26,6 +29,7 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
     private bool _closing;
     private bool _closed;
     private bool _any;
+    private bool _reloading;
     private PollEvents _wanted = PollEvents.Readable;
 
     /// <summary>What it may do; can only be lowered.</summary>
@@ -87,81 +91,8 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
             Want(_output.Count > 0 ? PollEvents.Writable : PollEvents.None);
         }
 
-        TakeLines();
+        MasterInput.Take(_input, _end, _commands);
         Work();
-    }
-
-    /// <summary>
-    /// Complete lines become commands; at the end of input the rest is one. A payload stays with its command.
-    /// </summary>
-    private void TakeLines()
-    {
-        while (true)
-        {
-            int at = _input.IndexOf((byte)'\n');
-            if (at < 0 && !(_end && _input.Count > 0))
-            {
-                return;
-            }
-
-            int length = at < 0 ? _input.Count : at;
-            string line = ByteText.Of([.. _input[..length]]).TrimEnd('\r');
-            if (line.EndsWith(" <<", StringComparison.Ordinal))
-            {
-                int close = IndexOfEmptyLine(length);
-                if (close < 0 && !_end)
-                {
-                    return;
-                }
-
-                length = close < 0 ? _input.Count : close;
-                line = ByteText.Of([.. _input[..length]]);
-                _input.RemoveRange(0, length);
-                _commands.Enqueue(line);
-                continue;
-            }
-
-            _input.RemoveRange(0, at < 0 ? length : length + 1);
-            foreach (string command in Split(line))
-            {
-                _commands.Enqueue(command);
-            }
-        }
-    }
-
-    /// <summary>
-    /// Index behind the empty line that ends a payload, which begins after <paramref name="from"/>; -1 = not there yet.
-    /// </summary>
-    private int IndexOfEmptyLine(int from)
-    {
-        for (int i = from; i + 1 < _input.Count; i++)
-        {
-            if (_input[i] == '\n' && _input[i + 1] == '\n')
-            {
-                return i + 2;
-            }
-        }
-
-        return -1;
-    }
-
-    private static IEnumerable<string> Split(string line)
-    {
-        int begin = 0;
-        for (int i = 0; i < line.Length; i++)
-        {
-            if (line[i] == '\\')
-            {
-                i++;
-            }
-            else if (line[i] == ';')
-            {
-                yield return line[begin..i];
-                begin = i + 1;
-            }
-        }
-
-        yield return line[begin..];
     }
 
     private void Work()
@@ -170,6 +101,10 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
         {
             _any = true;
             Run(command.Trim(' ', '\t'));
+            if (_reloading)
+            {
+                return;
+            }
         }
 
         if (!_closed && _relay < 0 && _commands.Count == 0 && (_end || (_any && !_prompt)))
@@ -186,11 +121,24 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
     private void Run(string command)
     {
         var target = _target;
+        if (TakeSetting(command.Split(' ', StringSplitOptions.RemoveEmptyEntries)))
+        {
+            return;
+        }
+
         if (command.StartsWith('@'))
         {
             int space = command.IndexOf(' ');
             string prefix = space < 0 ? command : command[..space];
-            if (!Find(prefix, out target))
+            bool wholeLine = prefix.StartsWith("@@", StringComparison.Ordinal);
+            if (wholeLine && space < 0)
+            {
+                _closing = true;
+                Say($"'{prefix}' without a command is not supported. Use '{prefix[1..]}'.\n");
+                return;
+            }
+
+            if (!Find(wholeLine ? prefix[1..] : prefix, out target))
             {
                 _closing = true;
                 Say($"Can't find the target PID matching the prefix '{prefix}'\n");
@@ -227,13 +175,45 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
                 Level = (CliLevel)Math.Min((int)Level, (int)(words[0] == "user" ? CliLevel.User : CliLevel.Operator));
                 Prompt("");
                 break;
-            case ["reload", ..] when Level == CliLevel.Admin:
-                _closing = true;
-                loop.Post(master.Reload);
+            case ["reload" or "hard-reload", ..] when Level == CliLevel.Admin:
+                // Nothing is read meanwhile: a client that has left would be readable all the time.
+                _reloading = true;
+                loop.Remove(fd);
+                loop.Post(() => master.Reload(words[0] == "hard-reload", OnReloaded));
                 break;
             default:
                 Prompt(MasterCommands.Answer(master, Level, words) + "\n");
                 break;
+        }
+    }
+
+    /// <summary>False if the command is no setting of the session.</summary>
+    private bool TakeSetting(string[] words)
+    {
+        switch (words)
+        {
+            case ["set", "severity-output", "none" or "number" or "string"]:
+            case ["expert-mode" or "experimental-mode", "on" or "off"] when Level == CliLevel.Admin:
+                _settings[words[0]] = string.Join(' ', words);
+                Prompt("");
+                return true;
+            case ["set", "severity-output", ..]:
+                Prompt("one of 'none', 'number', 'string' is a required argument\n");
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    /// <summary>As in HAProxy, the result of a reload is the session's last response.</summary>
+    private void OnReloaded(bool success)
+    {
+        if (!_closed)
+        {
+            (_reloading, _closing) = (false, true);
+            loop.Add(fd, _wanted, OnReady);
+            Say($"Success={(success ? 1 : 0)}\n--\n{master.StartupLogs}\n");
+            Work();
         }
     }
 
@@ -270,7 +250,9 @@ internal sealed class MasterCliSession(EventLoop loop, MasterProcess master, Mas
         string lower = Level == CliLevel.Admin
             ? "" : $"{CliSession.Lower}{(Level == CliLevel.Operator ? "operator" : "user")}\n";
         _ = ControlSocket.Adopt(_relay);
-        _ = ControlSocket.Send(_relay, ByteText.Bytes(lower + command + "\n"));
+        string settings = string.Concat(_settings.Values.Select(static s => $"{CliSession.Quiet}{s}\n"));
+        string lines = command.EndsWith('\n') ? command : command + "\n";
+        _ = ControlSocket.Send(_relay, ByteText.Bytes(lower + settings + lines));
         ControlSocket.ShutdownWrite(_relay);
         loop.Add(_relay, PollEvents.Readable, _ => OnRelay());
     }

@@ -25,6 +25,16 @@ internal static class MasterCommands
         ("quit", "disconnect"),
     ];
 
+    /// <summary>Those that came after 2.6. As on a worker's socket, <c>help WORD</c> finds them.</summary>
+    private static readonly (string Usage, string Help)[] Newer =
+    [
+        ("@@<relative pid>", "send the rest of the line to the <relative pid> process"),
+        ("echo <text>", "print text to the output"),
+        ("hard-reload", "achieve a hard-reload (-st) of haproxy"),
+        ("set severity-output [none|number|string]", "set presence of severity level in workers' responses"),
+        ("show startup-logs", "report logs emitted during HAProxy startup"),
+    ];
+
     /// <summary>The answer to a command that changes nothing.</summary>
     public static string Answer(MasterProcess master, CliLevel level, string[] words) => words switch
     {
@@ -35,7 +45,9 @@ internal static class MasterCommands
             CliLevel.Admin => "admin\n", CliLevel.Operator => "operator\n", _ => "user\n",
         },
         ["show", "cli", "sockets", ..] => "",
-        ["reload", ..] => "Permission denied\n",
+        ["show", "startup-logs", ..] => master.StartupLogs,
+        ["echo", .. var text] => string.Join(' ', text) + "\n",
+        ["reload" or "hard-reload", ..] => "Permission denied\n",
         ["help"] => List("The following commands are valid at this level:", All),
         ["help", .. var what] => List("The following commands are valid at this level:", Near(what)),
         [_, ..] when Near(words) is { Count: > 3 } near =>
@@ -98,7 +110,7 @@ internal static class MasterCommands
     }
 
     private static List<(string Usage, string Help)> Near(string[] words) =>
-        [.. All[..^3].Where(c => c.Usage.Split(' ')[0] == words[0]
+        [.. All[..^3].Concat(Newer).Where(c => c.Usage.Split(' ')[0] == words[0]
             || c.Usage.StartsWith(string.Join(' ', words), StringComparison.Ordinal)), .. All[^3..]];
 
     private static string List(string title, IEnumerable<(string Usage, string Help)> commands)

@@ -39,7 +39,10 @@ internal sealed class MasterProcess : IDisposable
     private int? _maxReloads;
     private bool _noExit;
     private bool _stopping;
-    private bool _again;
+    private ReloadRequest? _next;
+    private ReloadRequest? _loading;
+    private string _workerMessages = "";
+    private int _ownMessagesFrom;
     private bool _served;
     private int _code;
 
@@ -55,6 +58,9 @@ internal sealed class MasterProcess : IDisposable
 
     /// <summary>Failed reloads since the last that succeeded.</summary>
     public int Failed { get; private set; }
+
+    /// <summary>The messages of the last start or reload, failed or not.</summary>
+    public string StartupLogs { get; private set; } = "";
 
     /// <summary>Time in ms since the start.</summary>
     public long Uptime => EventLoop.Now - _begun;
@@ -72,8 +78,8 @@ internal sealed class MasterProcess : IDisposable
         On(ProcessControl.SigTerm, () => Stop(ProcessControl.SigTerm));
         On(ProcessControl.SigInt, () => Stop(ProcessControl.SigInt));
         On(ProcessControl.SigUsr1, () => Stop(ProcessControl.SigUsr1));
-        On(ProcessControl.SigUsr2, Reload);
-        On(ProcessControl.SigHup, Reload);
+        On(ProcessControl.SigUsr2, () => Reload());
+        On(ProcessControl.SigHup, () => Reload());
         On(ProcessControl.SigQuit, static () => { });
         if (_line.MasterSocket is { } address)
         {
@@ -96,14 +102,17 @@ internal sealed class MasterProcess : IDisposable
     }
 
     /// <summary>Starts the next worker; the present ones go on until it is ready.</summary>
-    public void Reload()
+    public void Reload(bool hard = false, Action<bool>? done = null)
     {
+        _next ??= new ReloadRequest();
+        _next.Hard |= hard;
+        _next.Done += done;
         if (_workers.Exists(w => !w.Ready))
         {
-            _again = true;
             return;
         }
 
+        (_loading, _next) = (_next, null);
         _messages.Begin();
         Notify("RELOADING=1");
         _messages.Write(Severity.Notice, "Reloading HAProxy");
@@ -141,6 +150,7 @@ internal sealed class MasterProcess : IDisposable
 
     private bool Start()
     {
+        (_workerMessages, _ownMessagesFrom) = ("", _messages.Said.Length);
         var (ours, theirs) = DescriptorPassing.SocketPair();
         var (read, write) = ProcessControl.Pipe();
         int former = _workers.Find(w => !w.Former)?.Channel ?? (_served ? WorkerRole.NoFormer : WorkerRole.AsTold);
@@ -207,6 +217,7 @@ internal sealed class MasterProcess : IDisposable
         _loop.Remove(worker.Report);
         ProcessControl.Close(worker.Report);
         worker.Report = -1;
+        _workerMessages = WorkerReport.Messages(CollectionsMarshal.AsSpan(bytes));
         if (WorkerReport.Read(CollectionsMarshal.AsSpan(bytes)) is { } report)
         {
             (_maxReloads, _noExit) = (report.MaxReloads, report.NoExitOnFailure);
@@ -223,15 +234,16 @@ internal sealed class MasterProcess : IDisposable
         _messages.Write(Severity.Notice, "Loading success.");
         Failed = 0;
         WritePid();
+        int stop = _line.OldPidsTerminate || _loading is { Hard: true }
+            ? ProcessControl.SigTerm : ProcessControl.SigUsr1;
         foreach (var w in _workers.Where(w => w != worker))
         {
             w.Former = true;
             bool tooOld = _maxReloads is { } most && w.Reloads > most;
-            w.Process.Signal(tooOld ? ProcessControl.SigTerm : _line.OldPidsTerminate ? ProcessControl.SigTerm
-                : ProcessControl.SigUsr1);
+            w.Process.Signal(tooOld ? ProcessControl.SigTerm : stop);
         }
 
-        _programs.Signal(_line.OldPidsTerminate ? ProcessControl.SigTerm : ProcessControl.SigUsr1, formerOnly: true);
+        _programs.Signal(stop, formerOnly: true);
         if (!_served)
         {
             _served = true;
@@ -251,6 +263,7 @@ internal sealed class MasterProcess : IDisposable
         }
 
         Notify(string.Create(CultureInfo.InvariantCulture, $"READY=1\nMAINPID={Environment.ProcessId}"));
+        EndLoading(success: true);
         ReloadAgain();
     }
 
@@ -334,6 +347,7 @@ internal sealed class MasterProcess : IDisposable
         _messages.Started(); // its worker said the version before it said why
         _messages.Write(Severity.Warning, "Loading failure!");
         Notify(string.Create(CultureInfo.InvariantCulture, $"READY=1\nMAINPID={Environment.ProcessId}"));
+        EndLoading(success: false);
         if (_workers.Count == 0)
         {
             _messages.Write(Severity.Warning, "All workers exited. Exiting... (1)");
@@ -345,11 +359,17 @@ internal sealed class MasterProcess : IDisposable
         ReloadAgain();
     }
 
+    private void EndLoading(bool success)
+    {
+        StartupLogs = _workerMessages + _messages.Said[_ownMessagesFrom..];
+        _loading?.Done?.Invoke(success);
+        _loading = null;
+    }
+
     private void ReloadAgain()
     {
-        if (_again)
+        if (_next is not null)
         {
-            _again = false;
             Reload();
         }
     }
@@ -357,7 +377,8 @@ internal sealed class MasterProcess : IDisposable
     private void Stop(int signal)
     {
         _stopping = true;
-        _again = false;
+        _next?.Done?.Invoke(false);
+        _next = null;
         Notify("STOPPING=1");
         _messages.Write(Severity.Warning, "Exiting Master process...");
         foreach (var w in _workers)
