@@ -1,5 +1,13 @@
 namespace Buoy.Tls;
 
+/// <summary>A transaction of <c>set ssl cert</c>.</summary>
+/// <param name="Path">The certificate's name.</param>
+/// <param name="Texts">What it has so far.</param>
+/// <param name="Certificate">Null while certificate and key do not match.</param>
+/// <param name="Problem">Why there is no certificate.</param>
+public sealed record PendingCertificate(
+    string Path, CertificateTexts Texts, TlsCertificate? Certificate, string? Problem);
+
 /// <summary>
 /// What the runtime API prepares of a store's files before it counts (management manual 9.3): one certificate, and one
 /// file of authorities or revocations, at a time.
@@ -16,7 +24,7 @@ public sealed class CertificateChanges(CertificateStore store)
     public SortedSet<string> AddedRevocations { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The prepared certificate; null = none is.</summary>
-    public (string Path, TlsCertificate Certificate)? Pending { get; private set; }
+    public PendingCertificate? Pending { get; private set; }
 
     /// <summary>The prepared authorities or revocations; null = none are.</summary>
     public (string Path, byte[] Pem)? PendingAuthorities { get; set; }
@@ -26,49 +34,60 @@ public sealed class CertificateChanges(CertificateStore store)
     /// </summary>
     public string? Prepare(string path, string ending, byte[] content)
     {
-        var before = Pending is { } pending && pending.Path == path ? pending.Certificate.Texts
+        var before = Pending is { } pending && pending.Path == path ? pending.Texts
             : store.Certificates.TryGetValue(path, out var known) ? known.Texts : new CertificateTexts([]);
         var texts = ending switch
         {
-            ".key" => before with { Key = content },
+            ".key" => before with { Key = content, IsKeyNamed = true },
             ".issuer" => before with { Issuer = content },
             ".ocsp" => before with { Status = content },
             ".sctl" => before with { Timestamps = content },
 
             // A certificate that comes without its key is the old one's renewal.
-            _ => before with { Pem = content, Key = before.Key ?? before.Pem, IsKeyNamed = false },
+            _ => before with
+            {
+                Pem = content, Key = !before.IsKeyNamed && HasKey(before.Pem) ? before.Pem : before.Key,
+                IsKeyNamed = false,
+            },
         };
-        if (store.Read(texts, path, path, out string? problem) is not { } certificate)
+        var certificate = store.Read(texts, path, path, out string? problem);
+
+        // Certificate and key may come one after the other. They must match only at the commit.
+        bool awaitsOther = ending switch
+        {
+            "" => !HasKey(content) && TlsCertificate.HasCertificate(content),
+            ".key" => HasKey(content),
+            _ => Pending is { Certificate: null },
+        };
+        if (certificate is null && !awaitsOther)
         {
             return problem;
         }
 
-        if (Pending is { } old)
-        {
-            old.Certificate.Dispose();
-        }
-
-        Pending = (path, certificate);
+        Pending?.Certificate?.Dispose();
+        Pending = new PendingCertificate(path, texts, certificate, problem);
         return null;
     }
+
+    private static bool HasKey(ReadOnlySpan<byte> pem) => pem.IndexOf("PRIVATE KEY-----"u8) >= 0;
 
     /// <summary>The prepared certificate is the file's from here on; contexts that are made now have it.</summary>
     public TlsCertificate? Commit()
     {
-        if (Pending is not { } pending)
+        if (Pending is not { Certificate: { } certificate } pending)
         {
             return null;
         }
 
         Pending = null;
         Empty.Remove(pending.Path);
-        return store.Replace(pending.Path, pending.Certificate);
+        return store.Replace(pending.Path, certificate);
     }
 
     /// <summary>Forgets what is prepared.</summary>
     public void Abort()
     {
-        Pending?.Certificate.Dispose();
+        Pending?.Certificate?.Dispose();
         Pending = null;
     }
 }

@@ -83,6 +83,13 @@ public sealed unsafe class TlsCertificate : SafeHandle
         return null;
     }
 
+    /// <summary>Can a certificate be read from the text, with or without its key?</summary>
+    internal static bool HasCertificate(byte[] pem)
+    {
+        Read(new CertificateTexts(pem), out var result)?.Dispose();
+        return result != CertificateResult.NotACertificate;
+    }
+
     /// <inheritdoc/>
     protected override bool ReleaseHandle()
     {

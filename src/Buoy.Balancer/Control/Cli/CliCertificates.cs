@@ -44,7 +44,8 @@ internal static class CliCertificates
 
         if (name[0] == '*' && changes.Pending is { } pending && pending.Path == name[1..])
         {
-            return new CliReply(Details(name, pending.Certificate, used: false));
+            return pending.Certificate is { } prepared ? new CliReply(Details(name, prepared, used: false))
+                : CliReply.Error($"Can't display the certificate: {pending.Problem}");
         }
 
         return changes.Empty.Contains(name) ? new CliReply($"Filename: {name}\nStatus: Empty\nOCSP Response Key: \n")
@@ -65,6 +66,7 @@ internal static class CliCertificates
         if (!IsKnown(store, path) && Array.Find(Endings, e => path.EndsWith(e, StringComparison.Ordinal)) is { } found)
         {
             (path, ending) = (path[..^found.Length], found);
+            path += store.DropsExtension && !IsKnown(store, path) ? ".crt" : "";
         }
 
         if (store.Changes.Pending is { } other && other.Path != path)
@@ -104,7 +106,7 @@ internal static class CliCertificates
         }
 
         var store = Store(c);
-        if (Mismatch(store, w[3]) is { } problem)
+        if ((Mismatch(store, w[3]) ?? store.Changes.Pending!.Problem) is { } problem)
         {
             return CliReply.Error($"{problem}\nCan't commit {w[3]}!");
         }
