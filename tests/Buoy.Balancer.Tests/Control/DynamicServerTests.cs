@@ -18,7 +18,7 @@ public sealed class DynamicServerTests
         "add server st/x 127.0.0.1:1", "add server src/x 127.0.0.1:1", "add server srcc/x 127.0.0.1:1",
         "add server tcpb/x 127.0.0.1:1", "add server first/x 127.0.0.1:1", "add server rnd/x 127.0.0.1:1",
         "add server a/s1 127.0.0.1:1", "add server a/s1", "add server a/x2 127.0.0.1:1 foo",
-        "add server a/x3 127.0.0.1:1 cookie a",
+        "add server a/x3 127.0.0.1:1 redir http://a",
         "add server a/x4 127.0.0.1:1 init-addr none", "add server a/x5 127.0.0.1:1 resolvers x",
         "add server a/x6 127.0.0.1:1 weight 300", "add server a/x6 127.0.0.1:1 weight -1",
         "add server a/x8 127.0.0.1:1 id 77 weight 3 maxconn 4 check inter 2s rise 1 fall 2 backup slowstart 3s",

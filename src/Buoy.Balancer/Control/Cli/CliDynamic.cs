@@ -58,7 +58,9 @@ internal static class CliDynamic
 
             c.Plane.AddServer(server with { Index = slot });
             c.Plane.State.Console?.Invoke(Severity.Notice, $"CLI : 'server {full}' : New server registered.");
-            return CliReply.Note("New server registered.");
+            bool ignoresCookie = server.Cookie is not null && backend.Config.Mode != ProxyMode.Http;
+            return CliReply.Note(
+                (ignoresCookie ? "Ignoring cookie as HTTP mode is disabled.\n" : "") + "New server registered.");
         }
         catch (ConfigurationException e)
         {
