@@ -81,12 +81,6 @@ internal static class Freshness
             return false;
         }
 
-        if (plain == 0)
-        {
-            // Also where s-maxage says otherwise, as in the original.
-            return false;
-        }
-
         lifetime = shared ?? plain;
         if (lifetime is null && m.Find("expires"u8) >= 0)
         {

@@ -24,7 +24,7 @@ internal sealed class HttpCache(CacheConfig config)
         lock (_lock)
         {
             return _entries.GetValueOrDefault(request.Key)?.Find(
-                e => e.Head.Expires > now && e.Vary.Fits(request.Codings, request.Referer));
+                e => e.Head.Expires > now && e.Vary.Fits(request));
         }
     }
 
@@ -111,7 +111,7 @@ internal sealed class HttpCache(CacheConfig config)
 /// <param name="Safe">The method changes nothing.</param>
 /// <param name="MayKeep">Its answer may be kept.</param>
 internal sealed record CacheRequest(
-    HttpCache Cache, string Key, ContentCodings Codings, uint Referer, bool Safe, bool MayKeep);
+    HttpCache Cache, string Key, ContentCodings Codings, uint Referer, string Origin, bool Safe, bool MayKeep);
 
 /// <summary>Collects one answer, and keeps it when it is complete.</summary>
 internal sealed class CacheWriter(CacheRequest request, CacheHead head, VaryKey vary)

@@ -38,8 +38,8 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
             || m.MethodBytes.SequenceEqual("TRACE"u8);
         bool vary = cache.Config.ProcessVary;
         var request = st.CacheRequest = new CacheRequest(
-            cache, Key(m), vary ? AcceptedEncodings.Of(m) : ContentCodings.All, vary ? VaryKey.HashReferer(m) : 0, safe,
-            get && !IsPrivate(m));
+            cache, Key(m), vary ? AcceptedEncodings.Of(m) : ContentCodings.All, vary ? VaryKey.HashReferer(m) : 0,
+            vary ? VaryKey.OriginOf(m) : "", safe, get && !IsPrivate(m));
         if (!(get || m.MethodBytes.SequenceEqual("HEAD"u8)) || AsksAnew(m))
         {
             return RuleResult.Continue;
@@ -168,7 +168,7 @@ internal sealed class CacheStoreAction(CacheReference reference) : RuleAction
         }
 
         if (m.Minor == 0 || m.BodySize > cache.MaxObjectSize || (m.Find("vary"u8) >= 0 && !cache.Config.ProcessVary)
-            || VaryKey.Of(m, request.Referer) is not { } vary)
+            || VaryKey.Of(m, request) is not { } vary)
         {
             return RuleResult.Continue;
         }
