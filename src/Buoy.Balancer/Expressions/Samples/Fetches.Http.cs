@@ -301,7 +301,8 @@ internal static unsafe class HttpFetches
         Span<byte> address = stackalloc byte[16];
         while (Header(scope, m, arguments, ref sample))
         {
-            int n = SampleCasts.Address(sample.Bytes, address);
+            bool bracketed = sample.Bytes is [(byte)'[', .., (byte)']'] && sample.Bytes.Contains((byte)':');
+            int n = SampleCasts.Address(bracketed ? sample.Bytes[1..^1] : sample.Bytes, address);
             if (n > 0)
             {
                 sample.SetAddress(address[..n]);
