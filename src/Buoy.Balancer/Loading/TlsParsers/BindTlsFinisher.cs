@@ -14,6 +14,9 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
 {
     private const int Tls12 = 0x303, Tls13 = 0x304, Tls10 = 0x301;
 
+    /// <summary>Every HTTP/2 client may send frames of this size (RFC 9113, 4.2).</summary>
+    private const int Http2Frame = 16384;
+
     /// <summary>Gives the binds of a proxy what they need.</summary>
     public void Finish(ProxyBuilder proxy)
     {
@@ -28,6 +31,11 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
             try
             {
                 tls = tls with { Certificates = [.. tls.Certificates, .. proxy.Certificates] };
+                if (tls.Settings.Protocols is null && OffersHttp2(proxy, bind))
+                {
+                    tls = tls with { Settings = tls.Settings with { Protocols = "h2,http/1.1" } };
+                }
+
                 proxy.Binds[i] = bind with { Tls = Finish(tls, proxy, bind) };
             }
             catch (ConfigurationException e)
@@ -37,25 +45,29 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         }
     }
 
+    /// <summary>Without <c>alpn</c>, HTTP/2 is offered wherever it can be served (configuration manual 5.1).</summary>
+    private bool OffersHttp2(ProxyBuilder proxy, BindConfig bind) =>
+        proxy.Settings.Mode == ProxyMode.Http && bind.Protocol != "h1" && global.BufferSize >= Http2Frame;
+
     private BindTls Finish(BindTls tls, ProxyBuilder proxy, BindConfig bind)
     {
         string where = $"for bind '{bind.Text}' at [{bind.Place}]";
         var general = Complete(tls, proxy.Name, where);
-        var entries = tls.Certificates.Select(
-            named => Entry(tls, named, general, proxy.Name, where)).ToList();
-        if (entries.All(static e => e.Paths.Count == 0) && !tls.IsStrict)
+        var certificates = tls.Certificates.Where(static named => named.Paths.Count > 0).ToList();
+        var entries = certificates.ConvertAll(named => Entry(tls, named, general, proxy.Name, where));
+        if (entries.Count == 0 && !tls.IsStrict)
         {
             throw new ConfigurationException($"no SSL certificate specified {where} (use 'crt').");
         }
 
-        if (entries.All(static e => e.Paths.Count == 0))
+        if (entries.Count == 0)
         {
             context.Add(Severity.Warning, $"config : Proxy '{proxy.Name}': no SSL certificate specified {where}, ssl "
                 + "connections will fail (use 'crt').");
         }
 
         Outdated(entries, proxy.Name, where);
-        int first = tls.Certificates.Count > 0 ? tls.Certificates[0].First : 0;
+        int first = certificates.Count > 0 ? certificates[0].First : 1;
         var entrance = new TlsEntrance(context.Certificates, general, entries, first, tls.IsStrict,
             tls.Tickets ?? context.Tickets) { Forge = tls.MakesCertificates ? Forge(tls, where) : null };
         return entrance.Renew(out var wrong) ? tls with { Entrance = entrance }
