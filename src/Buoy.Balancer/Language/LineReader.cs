@@ -139,7 +139,9 @@ internal static class LineReader
             return ("forbidden first char in environment variable name", at);
         }
 
-        while (at < line.Length && (char.IsAsciiLetterOrDigit(line[at]) || line[at] is '_' or '.'))
+        // A dot may only begin a name, as in .FILE.
+        at++;
+        while (at < line.Length && (char.IsAsciiLetterOrDigit(line[at]) || line[at] == '_'))
         {
             at++;
         }

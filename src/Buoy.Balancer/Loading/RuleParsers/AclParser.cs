@@ -76,7 +76,7 @@ internal static class AclParser
         for (int i = index + 1; i < words.Count; i++)
         {
             string word = words[i];
-            if (word is "or" or "||")
+            if (word == "||" || word.Equals("or", StringComparison.OrdinalIgnoreCase))
             {
                 End(terms);
                 negated = false;
