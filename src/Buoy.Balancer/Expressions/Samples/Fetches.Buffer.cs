@@ -266,7 +266,7 @@ internal static unsafe class BufferFetches
     /// <summary>More bytes may come and change it.</summary>
     private static void Open(SampleScope scope, ref Sample sample)
     {
-        if (!scope.Final)
+        if (scope.AwaitsBytes)
         {
             sample.Flags |= SampleFlags.MayChange;
         }

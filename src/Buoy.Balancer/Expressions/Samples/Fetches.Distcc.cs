@@ -69,7 +69,7 @@ internal static unsafe class DistccFetches
             at += (int)size;
         }
 
-        if (!scope.Final)
+        if (scope.AwaitsBytes)
         {
             sample.Flags |= SampleFlags.MayChange;
         }

@@ -49,7 +49,7 @@ internal static unsafe class TlsHelloFetches
     private static bool Client(SampleScope scope, ref Sample sample, out TlsHello hello)
     {
         var result = TlsHello.Read(new ReadOnlySpan<byte>(scope.RequestBytes, scope.RequestLength), out hello);
-        if (result == HelloResult.Incomplete && !scope.Final)
+        if (result == HelloResult.Incomplete && scope.AwaitsBytes)
         {
             sample.Flags |= SampleFlags.MayChange;
         }
@@ -66,7 +66,7 @@ internal static unsafe class TlsHelloFetches
     private static bool Type(SampleScope scope, ReadOnlySpan<byte> data, ref Sample sample)
     {
         var result = TlsHello.Read(data, out var hello);
-        if (result == HelloResult.Incomplete && !scope.Final)
+        if (result == HelloResult.Incomplete && scope.AwaitsBytes)
         {
             sample.Flags |= SampleFlags.MayChange;
         }

@@ -104,6 +104,9 @@ internal unsafe class SampleScope : IDisposable
     /// </summary>
     public bool Final { get; set; } = true;
 
+    /// <summary>May more raw bytes come? In HTTP mode rules see messages, so there are none to wait for.</summary>
+    public bool AwaitsBytes => !Final && !Http;
+
     /// <summary>
     /// The expression is asked for all values one after the other (ACLs), not for the one that stands for all.
     /// </summary>
