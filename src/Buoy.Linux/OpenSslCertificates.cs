@@ -50,6 +50,21 @@ internal static unsafe partial class OpenSslCertificates
     [LibraryImport(OpenSsl.Crypto)]
     public static partial int EVP_PKEY_get_bits(nint key);
 
+    [LibraryImport(OpenSsl.Crypto, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial nint EVP_PKEY_CTX_new_from_name(nint library, string name, nint properties);
+
+    [LibraryImport(OpenSsl.Crypto, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int EVP_PKEY_CTX_set_group_name(nint context, string name);
+
+    [LibraryImport(OpenSsl.Crypto)]
+    public static partial int EVP_PKEY_paramgen_init(nint context);
+
+    [LibraryImport(OpenSsl.Crypto)]
+    public static partial int EVP_PKEY_paramgen(nint context, nint* made);
+
+    [LibraryImport(OpenSsl.Crypto)]
+    public static partial void EVP_PKEY_CTX_free(nint context);
+
     [LibraryImport(OpenSsl.Crypto)]
     public static partial void EVP_PKEY_free(nint key);
 

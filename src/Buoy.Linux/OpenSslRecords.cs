@@ -72,6 +72,9 @@ internal static unsafe partial class OpenSslRecords
     public static partial int SSL_CTX_set0_tmp_dh_pkey(nint context, nint parameters);
 
     [LibraryImport(OpenSsl.Ssl)]
+    public static partial nint SSL_CTX_set_timeout(nint context, nint seconds);
+
+    [LibraryImport(OpenSsl.Ssl)]
     public static partial nint SSL_set_SSL_CTX(nint ssl, nint context);
 
     [LibraryImport(OpenSsl.Ssl)]

@@ -68,6 +68,8 @@ public sealed unsafe class TlsCertificate : SafeHandle
     /// <summary>Own parameters for ephemeral Diffie-Hellman; 0 = none.</summary>
     internal nint Parameters => _parameters;
 
+    internal int KeyBits => EVP_PKEY_get_bits(_key);
+
     /// <summary>Reads one; null with the reason. Needs <see cref="TlsLibrary.Problem"/> to be null.</summary>
     public static TlsCertificate? Read(CertificateTexts texts, out CertificateResult result)
     {
@@ -118,16 +120,7 @@ public sealed unsafe class TlsCertificate : SafeHandle
             bio = OpenSsl.BIO_new_mem_buf(pem, Texts.Pem.Length);
             _key = Texts.IsKeyNamed ? 0 : PEM_read_bio_PrivateKey(bio, 0, 0, &none);
             _ = OpenSsl.BIO_free(bio);
-            bio = OpenSsl.BIO_new_mem_buf(pem, Texts.Pem.Length);
-            _parameters = PEM_read_bio_Parameters(bio, 0);
-            _ = OpenSsl.BIO_free(bio);
-            if (_parameters != 0 && EVP_PKEY_is_a(_parameters, Dh) != 1)
-            {
-                // Those of an elliptic key stand before it in many files.
-                EVP_PKEY_free(_parameters);
-                _parameters = 0;
-            }
-
+            _parameters = DhParameters.Read(Texts.Pem);
             if (Texts.Issuer is { Length: > 0 } beside)
             {
                 bio = OpenSsl.BIO_new_mem_buf(issuer, beside.Length);
@@ -173,7 +166,7 @@ public sealed unsafe class TlsCertificate : SafeHandle
     }
 
     /// <summary>Connections of a context show it, with its chain.</summary>
-    internal void ShowIn(nint context)
+    internal void ShowIn(nint context, bool skipRoots = false)
     {
         _ = OpenSslRecords.SSL_CTX_use_certificate(context, handle);
         _ = OpenSslRecords.SSL_CTX_use_PrivateKey(context, _key);
@@ -183,7 +176,7 @@ public sealed unsafe class TlsCertificate : SafeHandle
         }
 
         nint chain = OPENSSL_sk_new_null();
-        foreach (nint one in _chain)
+        foreach (nint one in _chain.Where(c => !skipRoots || X509_check_issued(c, c) != 0))
         {
             _ = OPENSSL_sk_push(chain, one);
         }

@@ -62,6 +62,9 @@ public sealed unsafe class TlsClientContext : SafeHandle
         OpenSsl.SSL_CTX_set_verify(handle, VerifyPeer, 0);
     }
 
+    /// <summary>Sets SSL_OP_NO_TICKET: up to TLS 1.2, sessions are resumed only by their id.</summary>
+    public void RefuseTickets() => _ = OpenSslRecords.SSL_CTX_set_options(handle, 1UL << 14);
+
     /// <summary>Trusts the certificates in a file's text. How many there were.</summary>
     public int Trust(ReadOnlySpan<byte> pem) => Each(pem, static (store, bio) =>
     {

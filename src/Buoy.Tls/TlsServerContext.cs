@@ -85,11 +85,9 @@ public sealed unsafe class TlsServerContext : SafeHandle
             return null;
         }
 
-        foreach (var certificate in certificates)
-        {
-            made.Add(certificate);
-        }
-
+        TlsCertificate[] all = [.. certificates];
+        Array.ForEach(all, made.Add);
+        made.ChooseDh(all);
         OpenSsl.ERR_clear_error();
         return made;
     }
@@ -142,6 +140,7 @@ public sealed unsafe class TlsServerContext : SafeHandle
             SSL_CTX_set_security_level(handle, level);
         }
 
+        LimitSessions();
         if (Settings.KeepsSecrets)
         {
             SSL_CTX_set_keylog_callback(
@@ -216,6 +215,20 @@ public sealed unsafe class TlsServerContext : SafeHandle
                 + $"{Settings.Revocations}\n{Settings.IgnoredErrors}\n{Settings.IgnoredAuthorityErrors}\n{trusted}");
     }
 
+    private void LimitSessions()
+    {
+        if (Settings.SessionLifetime > 0)
+        {
+            _ = SSL_CTX_set_timeout(handle, Settings.SessionLifetime);
+        }
+
+        // To OpenSSL a size of 0 is no limit; the mode 0 turns the cache off.
+        if (Settings.CachedSessions is { } most)
+        {
+            _ = OpenSsl.SSL_CTX_ctrl(handle, most == 0 ? OpenSsl.SetCacheMode : OpenSsl.SetCacheSize, most, 0);
+        }
+    }
+
     private bool SetList(int command, string? list) =>
         list is null || OpenSsl.SSL_CTX_ctrl(handle, command, 0, list) == 1;
 
@@ -284,11 +297,25 @@ public sealed unsafe class TlsServerContext : SafeHandle
     {
         // Its status may come later.
         CertificateStatus.Offer(handle);
-        certificate.ShowIn(handle);
-        if (certificate.Parameters != 0 && EVP_PKEY_up_ref(certificate.Parameters) == 1
-            && SSL_CTX_set0_tmp_dh_pkey(handle, certificate.Parameters) != 1)
+        certificate.ShowIn(handle, Settings.SkipsRoots);
+    }
+
+    /// <summary>A certificate's own parameters come first, then those of the settings, then a standard group.</summary>
+    private void ChooseDh(TlsCertificate[] certificates)
+    {
+        nint own = certificates.Select(static c => c.Parameters).LastOrDefault(static p => p != 0);
+        nint chosen = own != 0 && EVP_PKEY_up_ref(own) == 1 ? own
+            : Settings.DhParameters is { } pem ? DhParameters.Read(Encoding.Latin1.GetBytes(pem))
+            : Settings.DhBits > 0 && certificates.Length > 0
+            ? DhParameters.Standard(Math.Min(Settings.DhBits, certificates.Max(static c => c.KeyBits))) : 0;
+        if (chosen != 0 && SSL_CTX_set0_tmp_dh_pkey(handle, chosen) == 1)
         {
-            EVP_PKEY_free(certificate.Parameters);
+            // OpenSSL's automatic choice would override them.
+            _ = OpenSsl.SSL_CTX_ctrl(handle, OpenSsl.SetDhAuto, 0, 0);
+        }
+        else
+        {
+            EVP_PKEY_free(chosen);
         }
     }
 

@@ -43,6 +43,21 @@ public sealed record TlsServerSettings
     /// <summary>Connections remember the secrets that somebody needs who is to read them from outside.</summary>
     public bool KeepsSecrets { get; init; }
 
+    /// <summary>DH parameters in PEM, for certificates without their own; null = none.</summary>
+    public string? DhParameters { get; init; }
+
+    /// <summary>Without DH parameters: the largest standard group to use, in bits; 0 = OpenSSL chooses.</summary>
+    public int DhBits { get; init; }
+
+    /// <summary>How long a session can be resumed, in seconds; 0 = OpenSSL's default.</summary>
+    public int SessionLifetime { get; init; }
+
+    /// <summary>Sessions in the cache at most; 0 = no cache, null = OpenSSL's default.</summary>
+    public int? CachedSessions { get; init; }
+
+    /// <summary>Root certificates in a chain are not sent.</summary>
+    public bool SkipsRoots { get; init; }
+
     /// <summary>No session tickets.</summary>
     public bool NoTickets { get; init; }
 

@@ -77,7 +77,7 @@ public sealed class ReleasedTests
             }
             else if (line.EndsWith(':'))
             {
-                takes = line is "Supported:" or "Accepted:";
+                takes = line is "Supported:" or "Accepted:" or "Warned:";
             }
             else if (takes && line.StartsWith('`'))
             {

@@ -152,6 +152,21 @@ public sealed record GlobalConfig
     public int BufferSize { get; init; } = 16384;
     public TuningConfig Tuning { get; init; } = new();
 
+    /// <summary>dns-accept-family; null = both.</summary>
+    public System.Net.Sockets.AddressFamily? DnsFamily { get; init; }
+
+    /// <summary>setcap: one bit for each capability that outlasts the change of user.</summary>
+    public uint Capabilities { get; init; }
+
+    /// <summary>The text of ssl-dh-param-file; null = none.</summary>
+    public string? DhParameters { get; init; }
+
+    /// <summary>tune.ssl.lifetime, seconds; 0 = OpenSSL's default.</summary>
+    public int TlsSessionLifetime { get; init; }
+
+    /// <summary>close-spread-time infinite: a soft stop leaves idle connections open.</summary>
+    public bool KeepsIdleClients { get; init; }
+
     /// <summary>Accepted settings without effect here or kept for later (ssl-default-*, tune.*), by keyword.</summary>
     public IReadOnlyDictionary<string, string> Kept { get; init; } = new Dictionary<string, string>();
 }

@@ -714,7 +714,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             }
             else if (c->Client.Kind == LinkKind.Client && !c->Client.Has(LinkFlags.Dead | LinkFlags.ReadReady)
                 && c->State == StreamState.Request && c->Has(StreamFlags.NotFirst) && c->Client.InLength == 0
-                && !_config.Proxies[c->Frontend].IdleCloseOnResponse)
+                && !_config.Proxies[c->Frontend].IdleCloseOnResponse && !_config.Global.KeepsIdleClients)
             {
                 CloseClient(c);
             }

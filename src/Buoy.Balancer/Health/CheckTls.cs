@@ -22,6 +22,9 @@ public sealed record CheckTls
     /// <summary>no-ssl-reuse: every connection agrees on keys of its own.</summary>
     public bool NoReuse { get; init; }
 
+    /// <summary>no-tls-tickets; null = as ssl-default-server-options says.</summary>
+    public bool? NoTickets { get; init; }
+
     /// <summary>What traffic offers of <see cref="TrafficProtocols"/>, as the wire has it.</summary>
     public byte[] TrafficWire { get; init; } = [];
 

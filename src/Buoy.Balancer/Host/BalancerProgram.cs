@@ -402,9 +402,13 @@ public static class BalancerProgram
             }
 
             step = $"Cannot set uid {global.Uid}.";
-            if (global.Uid is { } uid)
+            if (global.Uid is { } uid && (uid == 0 || global.Capabilities == 0))
             {
                 ProcessControl.SetUser(uid);
+            }
+            else if (global.Uid is { } user && !ProcessCapabilities.SetUserKeeping(user, global.Capabilities))
+            {
+                messages.Write(Severity.Warning, "'setcap' names a capability that the process was started without.");
             }
 
             step = "Failed to set the dumpable flag, no core will be dumped.";

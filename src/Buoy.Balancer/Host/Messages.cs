@@ -22,7 +22,9 @@ internal sealed class Messages(TextWriter output, bool quiet)
     {
         foreach (var d in diagnostics)
         {
+            bool before = HasWarnings;
             Write(d.Severity, d.Text);
+            HasWarnings = d.Advisory ? before : HasWarnings;
         }
     }
 

@@ -8,6 +8,11 @@ public enum Severity { Diagnosis, Notice, Warning, Alert }
 /// </summary>
 public sealed record Diagnostic(Severity Severity, string Text)
 {
+    /// <summary>
+    /// A warning that HAProxy does not give. It does not count for <c>zero-warning</c>, or valid files would not start.
+    /// </summary>
+    public bool Advisory { get; init; }
+
     /// <summary>The complete line.</summary>
     public string Format(int pid) => Severity switch
     {

@@ -6,15 +6,18 @@ public enum KeywordStatus
     /// <summary>Read, checked and acted upon.</summary>
     Supported,
 
-    /// <summary>Allowed, kept, without effect here: a tuning of the original's internals.</summary>
+    /// <summary>Allowed and without effect: it tunes HAProxy's internals, or a feature that is refused.</summary>
     Accepted,
+
+    /// <summary>HAProxy acts on it and Buoy does not: a warning says so (<see cref="IgnoredKeywords"/>).</summary>
+    Warned,
 
     /// <summary>Known by name: an alert says that it is not supported yet.</summary>
     Refused,
 }
 
 /// <summary>
-/// Every keyword of the configuration manual (2.6) by section; docs/haproxy-keywords.md is printed from it.
+/// Every keyword of the configuration manual (3.2) by section; docs/haproxy-keywords.md is printed from it.
 /// </summary>
 public static class Keywords
 {
@@ -23,7 +26,8 @@ public static class Keywords
         "ring log-forward crt-store acme log-profile "
         + "global defaults frontend backend listen resolvers userlist http-errors cache peers mailers program",
         "",
-        "fcgi-app");
+        "fcgi-app "
+        + "traces");
 
     /// <summary>Keywords of the global section.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Global { get; } = Table(
@@ -44,49 +48,42 @@ public static class Keywords
         + "ssl-default-server-sigalgs ssl-default-server-client-sigalgs "
         + "ssl-load-extra-files ssl-load-extra-del-ext issuers-chain-path maxsslconn maxsslrate "
         + "ocsp-update.disable ocsp-update.httpproxy ocsp-update.maxdelay ocsp-update.mindelay ocsp-update.mode "
-        + "tune.ssl.ocsp-update.maxdelay tune.ssl.ocsp-update.mindelay acme.scheduler http-err-codes http-fail-codes",
-        "ssl-default-server-ciphers ssl-default-server-ciphersuites ssl-default-server-options ssl-dh-param-file "
-        + "ssl-server-verify ssl-skip-self-issued-ca ssl-mode-async maxpipes "
-        + "maxzlibmem maxcompcpuusage maxcomprate "
-        + "no-memory-trimming noepoll noevports nogetaddrinfo nokqueue nopoll nosplice profiling.tasks "
-        + "busy-polling insecure-fork-wanted insecure-setuid-wanted numa-cpu-mapping cpu-map "
-        + "thread-group thread-groups close-spread-time "
-        + "tune.buffers.limit tune.buffers.reserve tune.chksize tune.comp.maxlevel tune.fail-alloc "
-        + "tune.fd.edge-triggered "
-        + "tune.h2.header-table-size tune.h2.max-frame-size "
-        + "tune.idle-pool.shared tune.idletimer "
+        + "tune.ssl.ocsp-update.maxdelay tune.ssl.ocsp-update.mindelay acme.scheduler http-err-codes http-fail-codes "
+        + "ssl-default-server-options tune.idle-pool.shared tune.ssl.keylog tune.ssl.capture-cipherlist-size "
+        + "httpclient.resolvers.prefer httpclient.resolvers.id httpclient.ssl.verify httpclient.ssl.ca-file "
+        + "pp2-never-send-local ssl-skip-self-issued-ca ssl-default-server-ciphers ssl-default-server-ciphersuites "
+        + "ssl-server-verify tune.ssl.capture-buffer-size noepoll insecure-fork-wanted dns-accept-family setcap "
+        + "ssl-dh-param-file close-spread-time tune.ssl.lifetime tune.ssl.cachesize tune.ssl.default-dh-param",
+        "ssl-mode-async maxpipes maxzlibmem no-memory-trimming noevports nogetaddrinfo nokqueue nopoll nosplice "
+        + "profiling.tasks busy-polling insecure-setuid-wanted numa-cpu-mapping thread-group thread-groups "
+        + "tune.buffers.reserve tune.chksize tune.comp.maxlevel tune.fd.edge-triggered tune.idletimer "
         + "tune.listener.multi-queue tune.lua.forced-yield tune.lua.maxmem tune.lua.service-timeout "
-        + "tune.lua.session-timeout tune.lua.task-timeout tune.maxaccept tune.maxpollevents "
-        + "tune.pattern.cache-size tune.peers.max-updates-at-once tune.pipesize tune.pool-high-fd-ratio "
-        + "tune.pool-low-fd-ratio tune.recv_enough tune.runqueue-depth "
-        + "tune.sched.low-latency tune.ssl.cachesize tune.ssl.capture-buffer-size "
-        + "tune.ssl.capture-cipherlist-size tune.ssl.default-dh-param tune.ssl.force-private-cache "
-        + "tune.ssl.hard-maxrecord tune.ssl.keylog tune.ssl.lifetime tune.ssl.maxrecord tune.ssl.ssl-ctx-cache-size "
-        + "tune.vars.check-max-size tune.vars.global-max-size tune.vars.proc-max-size tune.vars.reqres-max-size "
-        + "tune.vars.sess-max-size tune.vars.txn-max-size tune.zlib.memlevel tune.zlib.windowsize "
-        + "pp2-never-send-local cluster-secret cpu-policy cpu-set dns-accept-family "
-        + "expose-deprecated-directives force-cfg-parser-pause h1-do-not-close-on-insecure-transfer-encoding "
-        + "harden.reject-privileged-ports.quic harden.reject-privileged-ports.tcp httpclient.resolvers.disabled "
-        + "httpclient.retries httpclient.timeout.connect prealloc-fd setcap stress-level thread-hard-limit "
+        + "tune.lua.session-timeout tune.lua.task-timeout tune.maxaccept tune.maxpollevents tune.pattern.cache-size "
+        + "tune.peers.max-updates-at-once tune.pipesize tune.pool-high-fd-ratio tune.pool-low-fd-ratio "
+        + "tune.recv_enough tune.runqueue-depth tune.sched.low-latency tune.ssl.force-private-cache "
+        + "tune.ssl.ssl-ctx-cache-size tune.zlib.memlevel tune.zlib.windowsize cluster-secret "
+        + "expose-deprecated-directives harden.reject-privileged-ports.quic prealloc-fd "
         + "tune.applet.zero-copy-forwarding tune.bufsize.small tune.disable-fast-forward "
         + "tune.disable-zero-copy-forwarding tune.epoll.mask-events tune.events.max-events-at-once "
-        + "tune.glitches.kill.cpu-usage tune.h1.zero-copy-fwd-recv tune.h1.zero-copy-fwd-send "
-        + "tune.h2.be.glitches-threshold tune.h2.be.initial-window-size tune.h2.be.max-concurrent-streams "
-        + "tune.h2.be.max-frames-at-once tune.h2.be.rxbuf tune.h2.fe.glitches-threshold "
-        + "tune.h2.fe.max-frames-at-once tune.h2.fe.max-rst-at-once tune.h2.fe.max-total-streams tune.h2.fe.rxbuf "
-        + "tune.h2.log-errors tune.h2.zero-copy-fwd-send tune.listener.default-shards tune.max-checks-per-thread "
-        + "tune.max-rules-at-once tune.memory.hot-size tune.notsent-lowat.client tune.notsent-lowat.server "
-        + "tune.pt.zero-copy-forwarding tune.rcvbuf.backend tune.rcvbuf.frontend tune.renice.runtime "
-        + "tune.renice.startup tune.ring.queues tune.sndbuf.backend tune.sndbuf.frontend "
-        + "tune.ssl.certificate-compression "
-        + "tune.stick-counters tune.takeover-other-tg-connections warn-blocked-traffic-after "
-        + "httpclient.resolvers.prefer httpclient.resolvers.id httpclient.ssl.verify httpclient.ssl.ca-file",
+        + "tune.h1.zero-copy-fwd-recv tune.h1.zero-copy-fwd-send tune.h2.be.max-frames-at-once "
+        + "tune.h2.fe.max-frames-at-once tune.h2.fe.max-rst-at-once tune.h2.log-errors tune.h2.zero-copy-fwd-send "
+        + "tune.listener.default-shards tune.max-rules-at-once tune.memory.hot-size tune.pt.zero-copy-forwarding "
+        + "tune.ring.queues tune.takeover-other-tg-connections warn-blocked-traffic-after profiling.memory "
+        + "debug.counters lua-prepend-path tune.lua.bool-sample-conversion tune.lua.burst-timeout "
+        + "tune.lua.log.loggers tune.lua.log.stderr limited-quic no-quic tune.quic.cc-hystart "
+        + "tune.quic.cc.cubic.min-losses tune.quic.disable-tx-pacing tune.quic.disable-udp-gso "
+        + "tune.quic.frontend.conn-tx-buffers.limit tune.quic.frontend.default-max-window-size "
+        + "tune.quic.frontend.glitches-threshold tune.quic.frontend.max-data-size "
+        + "tune.quic.frontend.max-idle-timeout tune.quic.frontend.max-streams-bidi tune.quic.frontend.max-tx-mem "
+        + "tune.quic.frontend.stream-data-ratio tune.quic.max-frame-loss tune.quic.reorder-ratio "
+        + "tune.quic.retry-threshold tune.quic.socket-owner tune.quic.zero-copy-fwd-send",
         "51degrees-cache-size 51degrees-data-file 51degrees-property-name-list 51degrees-property-separator "
-        + "deviceatlas-json-file deviceatlas-log-level deviceatlas-properties-cookie "
-        + "deviceatlas-separator lua-load lua-load-per-thread "
-        + "lua-prepend-path "
-        + "ssl-engine ssl-propquery ssl-provider ssl-provider-path nbproc wurfl-cache-size wurfl-data-file "
-        + "wurfl-information-list wurfl-information-list-separator");
+        + "deviceatlas-json-file deviceatlas-log-level deviceatlas-properties-cookie deviceatlas-separator lua-load "
+        + "lua-load-per-thread ssl-engine ssl-propquery ssl-provider ssl-provider-path nbproc wurfl-cache-size "
+        + "wurfl-data-file wurfl-information-list wurfl-information-list-separator 51degrees-use-performance-graph "
+        + "51degrees-use-predictive-graph 51degrees-drift 51degrees-difference 51degrees-allow-unmatched "
+        + "wurfl-patch-file stats-file anonkey quick-exit",
+        IgnoredKeywords.Global.Keys);
 
     /// <summary>Keywords of defaults, frontend, backend and listen.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Proxy { get; } = Table(
@@ -101,8 +98,9 @@ public static class Keywords
         + "transparent "
         + "ssl-f-use log-steps hash-preserve-affinity "
         + "max-keep-alive-queue clitcpka-cnt clitcpka-idle clitcpka-intvl srvtcpka-cnt srvtcpka-idle srvtcpka-intvl",
-        "bind-process guid",
-        "quic-initial appsession block clitimeout contimeout grace monitor-net srvtimeout use-fcgi-app");
+        "bind-process guid "
+        + "quic-initial",
+        "appsession block clitimeout contimeout grace monitor-net srvtimeout use-fcgi-app max-session-srv-conns");
 
     /// <summary>What may follow <c>option</c>.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Options { get; } = Table(
@@ -116,8 +114,9 @@ public static class Keywords
         + "accept-invalid-http-request accept-invalid-http-response "
         + "h1-case-adjust-bogus-client h1-case-adjust-bogus-server http-restrict-req-hdr-names "
         + "http-use-proxy-header contstats socket-stats disable-h2-upgrade",
-        "independent-streams tcp-smart-accept tcp-smart-connect",
-        "");
+        "tcp-smart-accept tcp-smart-connect",
+        "http-drop-request-trailers http-drop-response-trailers",
+        IgnoredKeywords.Options.Keys);
 
     /// <summary>Options of a <c>bind</c> line.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Bind { get; } = Table(
@@ -128,8 +127,10 @@ public static class Keywords
         + "no-tls-tickets no-tlsv10 no-tlsv11 no-tlsv12 no-tlsv13 prefer-client-ciphers ssl-max-ver ssl-min-ver "
         + "strict-sni verify tls-ticket-keys ca-sign-file ca-sign-pass generate-certificates default-crt sigalgs "
         + "client-sigalgs no-alpn tls-tickets no-strict-sni",
-        "level expose-fd severity-output nice shards thread process allow-0rtt npn guid-prefix idle-ping label",
-        "quic-cc-algo quic-force-retry quic-socket");
+        "level expose-fd severity-output nice shards thread process allow-0rtt npn guid-prefix label",
+        "quic-cc-algo quic-force-retry quic-socket "
+        + "nbconn",
+        IgnoredKeywords.Bind.Keys);
 
     /// <summary>Options of a <c>server</c> or <c>default-server</c> line.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Server { get; } = Table(
@@ -145,10 +146,12 @@ public static class Keywords
         + "force-sslv3 force-tlsv10 force-tlsv11 force-tlsv12 force-tlsv13 no-sslv3 no-tlsv10 no-tlsv11 no-tlsv12 "
         + "no-tlsv13 "
         + "curves sigalgs client-sigalgs init-state "
-        + "npn sni ssl no-ssl ssl-reuse no-ssl-reuse ssl-max-ver ssl-min-ver verify verifyhost",
-        "allow-0rtt no-tfo no-tls-tickets tls-tickets tfo guid idle-ping check-pool-conn-name check-reuse-pool "
-        + "no-check-reuse-pool strict-maxconn",
-        "hash-key log-bufsize pool-conn-name set-proxy-v2-tlv-fmt shard");
+        + "npn sni ssl no-ssl ssl-reuse no-ssl-reuse ssl-max-ver ssl-min-ver verify verifyhost "
+        + "no-tls-tickets tls-tickets",
+        "allow-0rtt no-tfo tfo guid no-check-reuse-pool",
+        "hash-key log-bufsize pool-conn-name set-proxy-v2-tlv-fmt shard "
+        + "no-verifyhost",
+        IgnoredKeywords.Server.Keys);
 
     /// <summary>Options of a server line that take a value; the others of <see cref="Server"/> are switches.</summary>
     internal static IReadOnlySet<string> ServerWithValue { get; } = new HashSet<string>(
@@ -185,7 +188,9 @@ public static class Keywords
     /// <summary>What may follow <c>stats</c> in a proxy.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Stats { get; } = Table(
         "admin enable uri realm auth refresh scope hide-version show-node show-desc show-legends http-request",
-        "show-modules", "");
+        "",
+        "",
+        IgnoredKeywords.Stats.Keys);
 
     /// <summary>Algorithms of <c>balance</c>.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Balance { get; } = Table(
@@ -199,11 +204,13 @@ public static class Keywords
         ("resolvers", Resolvers), ("userlist", UserList),
     ];
 
-    private static Dictionary<string, KeywordStatus> Table(string supported, string accepted, string refused)
+    private static Dictionary<string, KeywordStatus> Table(
+        string supported, string accepted, string refused, IEnumerable<string>? warned = null)
     {
         var table = new Dictionary<string, KeywordStatus>(StringComparer.Ordinal);
         Add(supported, KeywordStatus.Supported);
         Add(accepted, KeywordStatus.Accepted);
+        Add(string.Join(' ', warned ?? []), KeywordStatus.Warned);
         Add(refused, KeywordStatus.Refused);
         return table;
 

@@ -135,6 +135,16 @@ internal partial class ParseContext(Func<string, string?> environment)
         return error;
     }
 
+    /// <summary>Warns that a setting has no effect, once for each line.</summary>
+    public void Ignored(string what, string why, SourcePlace? place = null)
+    {
+        string text = $"config : parsing [{place ?? Place}] : '{what}' is ignored: {why}.";
+        if (!Diagnostics.Exists(d => d.Text == text))
+        {
+            Diagnostics.Add(new Diagnostic(Severity.Warning, text) { Advisory = true });
+        }
+    }
+
     public void NotSupported(string what) => Alert($"'{what}' is not supported yet");
 
     /// <summary>Lines that end with options, and the word from which on an empty one cannot be a value.</summary>

@@ -29,6 +29,11 @@ internal static class AcceptedSettings
         + "ssl-default-server-client-sigalgs ssl-server-verify profiling.tasks "
         + "tune.h2.initial-window-size tune.h2.max-concurrent-streams tune.http.maxhdr ";
 
+    /// <summary>Other supported settings that are read from what is kept.</summary>
+    private const string Others = " ssl-default-server-options tune.idle-pool.shared tune.ssl.keylog "
+        + "tune.ssl.capture-cipherlist-size httpclient.resolvers.prefer httpclient.resolvers.id httpclient.ssl.verify "
+        + "httpclient.ssl.ca-file pp2-never-send-local ssl-skip-self-issued-ca ";
+
     /// <summary>Checks the line; false, with an alert, where it is not as it must be.</summary>
     public static bool Check(LoadingContext context)
     {
@@ -61,7 +66,10 @@ internal static class AcceptedSettings
         {
             wrong = a.Length == 0 ? $"global statement '{k}' expects an option as an argument."
                 : context.Words.Skip(1).FirstOrDefault(option => !SslOption(option)) is { } option
-                    ? $"unknown option '{option}' on global statement '{k}'." : null;
+                    ? option is "strict-sni" or "no-strict-sni" or "tls-tickets"
+                        ? $"'{k} {option}' is not supported yet"
+                        : $"unknown option '{option}' on global statement '{k}'."
+                    : null;
         }
         else if (In(Choices, k) || k == "profiling.tasks")
         {
@@ -100,7 +108,7 @@ internal static class AcceptedSettings
 
     /// <summary>Is it read here, and its value taken from what is kept (<see cref="TuningConfig"/>)?</summary>
     public static bool Knows(string keyword) => In(Switches, keyword) || In(Integers, keyword) || In(OneWord, keyword)
-        || TlsParsers.StatusUpdateParser.Knows(keyword) || keyword == "acme.scheduler"
+        || In(Others, keyword) || TlsParsers.StatusUpdateParser.Knows(keyword) || keyword == "acme.scheduler"
         || TlsParsers.CertificateFiles.Knows(keyword) || keyword is "server-state-base" or "ssl-default-bind-options";
 
     private static bool In(string list, string word) => list.Contains($" {word} ", StringComparison.Ordinal);

@@ -21,11 +21,19 @@ internal static class BindParser
         }
 
         var found = new List<BindConfig>();
+        var quic = new List<BindConfig>();
         try
         {
             foreach (string one in text.Split(',', StringSplitOptions.RemoveEmptyEntries))
             {
-                found.AddRange(Addresses(context, proxy, one));
+                if (QuicBinds.IsQuic(one))
+                {
+                    quic.Add(Addresses(context, proxy, QuicBinds.AsTcp(one)).First() with { Text = one });
+                }
+                else
+                {
+                    found.AddRange(Addresses(context, proxy, one));
+                }
             }
         }
         catch (ConfigurationException e)
@@ -36,12 +44,19 @@ internal static class BindParser
 
         try
         {
+            var binds = found.Count > 0 ? found : quic;
             for (int i = 2; i < context.Words.Count; i++)
             {
-                for (int b = 0, at = i; b < found.Count; b++)
+                if (quic.Count > 0 && QuicBinds.OptionLength(context, i) is > 0 and var length)
+                {
+                    i += length - 1;
+                    continue;
+                }
+
+                for (int b = 0, at = i; b < binds.Count; b++)
                 {
                     i = at;
-                    found[b] = Option(context, found[b], ref i, $"'bind {text}' in section '{section}'");
+                    binds[b] = Option(context, binds[b], ref i, $"'bind {text}' in section '{section}'");
                 }
             }
         }
@@ -68,6 +83,7 @@ internal static class BindParser
         }
 
         proxy.Binds.AddRange(found);
+        proxy.QuicAddresses.AddRange(quic.Select(static b => (b.Text, b.Place)));
     }
 
     /// <summary>Reads the certificates of a line with TLS. False, with an alert, where one cannot be had.</summary>
@@ -134,6 +150,7 @@ internal static class BindParser
             throw new ConfigurationException($"{head} : '{option}' is not supported yet");
         }
 
+        IgnoredKeywords.Warn(context, IgnoredKeywords.Bind, option);
         switch (option)
         {
             case "v4v6":

@@ -19,6 +19,7 @@ internal sealed class ConfigurationFinisher(
 
     public BalancerConfig? Finish(GlobalConfig global)
     {
+        QuicBinds.Finish(context, proxies);
         var ids = ProxyIds();
         var tls = new CheckTlsFinisher(context, global);
         var binds = new TlsParsers.BindTlsFinisher(context, global);
@@ -68,7 +69,8 @@ internal sealed class ConfigurationFinisher(
         {
             Global = global, Proxies = built, Servers = servers, Binds = addresses,
             SavedServers = ServerStateFile.Load(context, proxies, global),
-            Resolvers = [.. resolvers.Select(r => r.Build()), .. DefaultResolvers()],
+            Resolvers = [.. resolvers.Select(r => r.Build()).Concat(DefaultResolvers())
+                .Select(r => r with { Family = global.DnsFamily })],
             UserLists = [.. userLists.Select(u => u.Build())],
             Certificates = context.Certificates, Tickets = context.Tickets, Patterns = context.Patterns,
             Variables = context.Rules.Variables,
@@ -176,7 +178,7 @@ internal sealed class ConfigurationFinisher(
             return;
         }
 
-        if (proxy.HasFrontend && proxy.Binds.Count == 0 && proxy.Kind == ProxyKind.Frontend)
+        if (proxy.HasFrontend && proxy.Binds.Count + proxy.QuicAddresses.Count == 0 && proxy.Kind == ProxyKind.Frontend)
         {
             context.Add(Severity.Warning, $"config : {proxy.TypeName} '{proxy.Name}' has no 'bind' directive. "
                 + "Please declare it as a backend if this was intended.");

@@ -72,6 +72,18 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
             case KeywordStatus.Accepted:
                 Keep();
                 break;
+            case KeywordStatus.Warned:
+                if ((k, context[1]) is not (("harden.reject-privileged-ports.tcp", "off")
+                    or ("tune.stick-counters", "3")))
+                {
+                    IgnoredKeywords.Warn(context, IgnoredKeywords.Global, k);
+                }
+
+                Keep();
+                break;
+            case KeywordStatus.Supported when LenientSettings.Parse(context, _global) is { } changed:
+                _global = changed;
+                break;
             default:
                 Directive(k);
                 break;
@@ -219,6 +231,9 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 break;
             case "max-spread-checks":
                 MaxSpread(a);
+                break;
+            case "external-check" when a == "preserve-env":
+                context.NotSupported("external-check preserve-env");
                 break;
             case "external-check" when context.AtMost(0):
                 _global = _global with { ExternalCheck = true };
@@ -565,6 +580,9 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                     case "expose-fd":
                         expose = value == "listeners" ? true : throw new ConfigurationException(
                             $"''expose-fd' only supports 'listeners' (got '{value}')'");
+                        break;
+                    case "severity-output" when value != "none":
+                        context.Ignored(option, "send 'set severity-output' on each connection");
                         break;
                     case "name" or "backlog" or "maxconn" or "severity-output" or "thread" or "process"
                         or "id" or "nice":

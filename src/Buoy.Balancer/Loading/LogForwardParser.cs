@@ -57,6 +57,9 @@ internal sealed class LogForwardParser(
                 break;
             case "backlog":
                 break;
+            case "option" when a is "assume-rfc6587-ntf" or "dont-parse-log" or "host":
+                context.NotSupported($"option {a}");
+                break;
             case "timeout" when a != "client":
                 context.Alert($"unknown keyword 'timeout {a}' in log-forward section.");
                 break;

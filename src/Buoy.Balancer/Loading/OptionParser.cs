@@ -55,6 +55,8 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
         }
         else
         {
+            IgnoredKeywords.Warn(context, IgnoredKeywords.Options, o);
+
             // Since 3.1 two options have other names.
             Set(o.Replace("unsafe-violations-in", "invalid", StringComparison.Ordinal));
         }

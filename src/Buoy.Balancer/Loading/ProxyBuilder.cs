@@ -115,6 +115,7 @@ internal sealed class ProxyBuilder(string name, ProxyKind kind, SourcePlace plac
     /// <summary>A default_backend of a section without frontend: checked, and never used.</summary>
     public string? StrayBackend { get; set; }
     public List<BindConfig> Binds { get; } = [];
+    public List<(string Address, SourcePlace Place)> QuicAddresses { get; } = [];
 
     /// <summary>ssl-f-use: for all binds with TLS.</summary>
     public List<NamedCertificates> Certificates { get; } = [];

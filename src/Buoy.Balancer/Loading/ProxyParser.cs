@@ -462,6 +462,9 @@ internal sealed class ProxyParser(
             case "tcp" or "http":
                 settings.Mode = a == "tcp" ? ProxyMode.Tcp : ProxyMode.Http;
                 break;
+            case "log" or "spop":
+                context.NotSupported($"mode {a}");
+                break;
             case "health":
                 context.Alert(
                     "'mode health' doesn't exist anymore. Please use 'http-request return status 200' instead.");

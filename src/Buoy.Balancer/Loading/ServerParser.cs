@@ -119,7 +119,8 @@ internal static class ServerParser
         LoadingContext context, ProxyBuilder? proxy, ServerConfig server, bool isDefault, ref int i)
     {
         string o = context[i];
-        if (!Keywords.Server.TryGetValue(o, out var status))
+        bool isTlv = o.StartsWith("set-proxy-v2-tlv-fmt(", StringComparison.Ordinal);
+        if (!Keywords.Server.TryGetValue(isTlv ? o[..o.IndexOf('(')] : o, out var status))
         {
             string hint = Suggestions.For(o, Names);
             string end = isDefault ? " Hint: no address was expected for this server." : "";
@@ -136,8 +137,9 @@ internal static class ServerParser
             throw new ConfigurationException($"'{o}' is not supported yet");
         }
 
-        if (status == KeywordStatus.Accepted)
+        if (status is KeywordStatus.Accepted or KeywordStatus.Warned)
         {
+            IgnoredKeywords.Warn(context, IgnoredKeywords.Server, o);
             i += Keywords.ServerWithValue.Contains(o) ? 1 : 0;
             return server;
         }

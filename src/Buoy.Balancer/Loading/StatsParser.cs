@@ -35,6 +35,7 @@ internal static class StatsParser
             return;
         }
 
+        IgnoredKeywords.Warn(context, IgnoredKeywords.Stats, k);
         if (k is "uri" or "auth" or "realm" or "scope" && a.Length == 0)
         {
             string needs = k switch

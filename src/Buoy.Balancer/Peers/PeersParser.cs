@@ -182,7 +182,9 @@ internal sealed class PeersParser(ParseContext context, string name)
                 return;
             }
 
-            i += status == KeywordStatus.Accepted && known == Keywords.Server
+            IgnoredKeywords.Warn(context, known == Keywords.Server ? IgnoredKeywords.Server : IgnoredKeywords.Bind, o);
+            i += known == Keywords.Server
+                && (status != KeywordStatus.Supported || o is "tls-tickets" or "no-tls-tickets")
                 ? Keywords.ServerWithValue.Contains(o) ? 1 : 0 : Switches.Contains(o) ? 0 : 1;
         }
     }

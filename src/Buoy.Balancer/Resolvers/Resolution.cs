@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 
 namespace Buoy.Balancer.Resolvers;
 
@@ -74,7 +75,7 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
     public ushort QueryId { get; private set; }
 
     /// <summary>Type of the question on its way.</summary>
-    public DnsType QueryType { get; private set; } = First(name, preferIpv4);
+    public DnsType QueryType { get; private set; } = First(section, name, preferIpv4);
 
     /// <summary>When <see cref="OnDeadline"/> is due, in ms.</summary>
     public long Deadline { get; private set; }
@@ -94,9 +95,9 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         if (!Asking)
         {
             _triesLeft = Math.Max(1, section.ResolveRetries);
-            _bothAsked = IsService;
+            _bothAsked = IsService || section.Family is not null;
             _lastError = null;
-            return Ask(First(name, preferIpv4), now);
+            return Ask(First(section, name, preferIpv4), now);
         }
 
         if (--_triesLeft > 0)
@@ -151,8 +152,11 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
     private void Learn(DnsAnswer answer, long now)
     {
         var addresses = answer.Addresses.ToHashSet();
-        foreach (var service in answer.Services)
+        foreach (var offered in answer.Services)
         {
+            // A SRV response may carry addresses of both families.
+            var service = section.Family is not { } only ? offered
+                : offered with { Addresses = [.. offered.Addresses.Where(a => a.AddressFamily == only)] };
             int known = _services.FindIndex(s => s.Service.Port == service.Port
                 && s.Service.Host.Equals(service.Host, StringComparison.OrdinalIgnoreCase));
             if (known >= 0)
@@ -200,11 +204,12 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         return ResolutionEffect.Ended;
     }
 
-    private static DnsType First(string name, bool preferIpv4) =>
-        name.StartsWith('_') ? DnsType.Srv : preferIpv4 ? DnsType.A : DnsType.Aaaa;
+    private static DnsType First(ResolversConfig section, string name, bool preferIpv4) =>
+        name.StartsWith('_') ? DnsType.Srv
+        : (section.Family is { } only ? only == AddressFamily.InterNetwork : preferIpv4) ? DnsType.A : DnsType.Aaaa;
 
-    private static DnsType Other(DnsType t) =>
-        t == DnsType.Srv ? t : t == DnsType.A ? DnsType.Aaaa : DnsType.A;
+    private DnsType Other(DnsType t) =>
+        t == DnsType.Srv || section.Family is not null ? t : t == DnsType.A ? DnsType.Aaaa : DnsType.A;
 
     private static ResolutionStatus Of(DnsOutcome outcome) => outcome switch
     {

@@ -8,6 +8,9 @@ public sealed record ResolversConfig
 {
     public required string Name { get; init; }
     public required IReadOnlyList<NameServerConfig> NameServers { get; init; }
+
+    /// <summary>dns-accept-family: the only family that is asked for and accepted; null = both.</summary>
+    public System.Net.Sockets.AddressFamily? Family { get; init; }
     public int ResolveRetries { get; init; } = 3;
     public int TimeoutResolve { get; init; } = 1000;
     public int TimeoutRetry { get; init; } = 1000;

@@ -97,9 +97,13 @@ public sealed class KeywordTests
         var text = new StringBuilder("""
             # Keywords of haproxy.cfg
 
-            Printed from `src/Buoy.Balancer/Language/Keywords.cs` by a test. **Supported** keywords are read, checked and acted
-            upon; **accepted** ones are allowed and have no effect here (tuning of the original's internals); **refused** ones are
-            known by name, and an alert says that they are not supported yet.
+            Printed from `src/Buoy.Balancer/Language/Keywords.cs` by a test.
+
+            - **Supported** keywords are read, checked and acted upon.
+            - **Accepted** ones have no effect. They tune HAProxy's speed or memory, or Lua and QUIC, which do not run.
+            - **Warned** ones have an effect in HAProxy and none here. A warning says what happens instead. It does not
+              count for `zero-warning` or `-dW`, so the file still starts.
+            - **Refused** ones cause an alert that they are not supported yet.
 
             """.ReplaceLineEndings("\n"));
         foreach (var (title, table) in Keywords.All)

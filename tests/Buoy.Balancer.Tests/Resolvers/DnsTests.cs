@@ -211,6 +211,27 @@ public sealed class ResolutionTests
         Assert.False(r.HoldExpired(999_999));
     }
 
+    [Theory]
+    [InlineData(System.Net.Sockets.AddressFamily.InterNetwork, DnsType.A)]
+    [InlineData(System.Net.Sockets.AddressFamily.InterNetworkV6, DnsType.Aaaa)]
+    public void Round_WithOneFamily_NeverAsksForTheOther(System.Net.Sockets.AddressFamily family, DnsType type)
+    {
+        var r = new Resolution(Section with { Family = family }, "x", preferIpv4: type != DnsType.A, () => 1);
+        Assert.Equal((ResolutionEffect.Ask, type), (r.OnDeadline(0), r.QueryType));
+        Assert.Equal((ResolutionEffect.Ask, type), (r.OnDeadline(300), r.QueryType));
+        Assert.Equal(ResolutionEffect.Ended, r.OnAnswer(0, Bad(DnsOutcome.NoAddress), 310));
+    }
+
+    [Fact]
+    public void Service_WithOneFamily_LosesAddressesOfTheOther()
+    {
+        var r = new Resolution(Section with { Family = IPAddress.Loopback.AddressFamily }, "_x", false, () => 1);
+        var service = new DnsService("a", 80, 0, 1, [IPAddress.IPv6Loopback, IPAddress.Loopback]);
+        r.OnDeadline(0);
+        r.OnAnswer(0, new DnsAnswer(DnsOutcome.Valid, [], false) { Services = [service] }, 10);
+        Assert.Equal([IPAddress.Loopback], Assert.Single(r.Services).Service.Addresses);
+    }
+
     [Fact]
     public void Round_WithoutAnswers_EndsAfterItsRetries()
     {

@@ -31,7 +31,7 @@ internal static class SampleParser
 
         if (SampleRegistry.FindFetch(name) is not { } fetch)
         {
-            error = $"unknown fetch method '{name}'";
+            error = UnsupportedSamples.OfFetch(name);
             return null;
         }
 
@@ -113,7 +113,7 @@ internal static class SampleParser
         string name = Name(word, ref at);
         if (SampleRegistry.FindConverter(name) is not { } converter)
         {
-            error = $"unknown converter '{name}'";
+            error = UnsupportedSamples.OfConverter(name);
             return false;
         }
 

@@ -14,7 +14,7 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
     /// <summary>Reads <c>option NAME …</c>.</summary>
     public void Option(string name)
     {
-        int most = name switch { "httpchk" => 3, "mysql-check" => 3, "pgsql-check" => 2, "smtpchk" => 2, _ => 0 };
+        int most = name switch { "httpchk" => 4, "mysql-check" => 3, "pgsql-check" => 2, "smtpchk" => 2, _ => 0 };
         if (!context.AtMostAfter(1 + most, $"option {name}"))
         {
             return;
@@ -117,6 +117,11 @@ internal sealed class CheckOptionParser(LoadingContext context, ProxySettings se
         string b = context[3];
         string version = context[4].Length > 0 ? context[4] : "HTTP/1.0";
         var headers = new List<(string, string)>();
+        if (context[5].Length > 0)
+        {
+            headers.Add(("host", context[5]));
+        }
+
         string? body = null;
         int hidden = version.IndexOfAny(['\r', '\n']);
         if (hidden >= 0)

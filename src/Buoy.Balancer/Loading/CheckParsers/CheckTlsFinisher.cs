@@ -104,6 +104,7 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         {
             Verify = verifies, Ciphers = tls.Ciphers ?? Setting("ssl-default-server-ciphers"),
             CipherSuites = tls.CipherSuites ?? Setting("ssl-default-server-ciphersuites"),
+            NoTickets = tls.NoTickets ?? Setting("ssl-default-server-options")?.Split(' ').Contains("no-tls-tickets"),
             Curves = tls.Curves ?? Setting("ssl-default-server-curves"),
             Signatures = tls.Signatures ?? Setting("ssl-default-server-sigalgs"),
             ClientSignatures = tls.ClientSignatures ?? Setting("ssl-default-server-client-sigalgs"),
@@ -120,6 +121,11 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         if (level is { } weakest)
         {
             made.SetSecurityLevel(weakest);
+        }
+
+        if (tls.NoTickets == true)
+        {
+            made.RefuseTickets();
         }
 
         made.SetVersions(versions.Lowest, versions.Highest);

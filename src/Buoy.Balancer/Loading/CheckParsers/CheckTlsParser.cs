@@ -67,6 +67,8 @@ internal static class CheckTlsParser
                 return tls;
             case "ssl" or "no-ssl":
                 return tls with { IsOn = o == "ssl" };
+            case "tls-tickets" or "no-tls-tickets":
+                return tls with { NoTickets = o == "no-tls-tickets" };
             case "ssl-reuse" or "no-ssl-reuse":
                 return tls with { NoReuse = o == "no-ssl-reuse" };
             case "sni":

@@ -1,0 +1,24 @@
+using System.Text.RegularExpressions;
+
+namespace Buoy.Balancer.Expressions.Samples;
+
+/// <summary>Fetches and converters of HAProxy 3.2 that Buoy lacks. They are refused as such, not as typos.</summary>
+internal static partial class UnsupportedSamples
+{
+    /// <summary>The error for a fetch that is not in the registry.</summary>
+    public static string OfFetch(string name) =>
+        Fetches().IsMatch(name) ? $"fetch method '{name}' is not supported yet" : $"unknown fetch method '{name}'";
+
+    /// <summary>The error for a converter that is not in the registry.</summary>
+    public static string OfConverter(string name) =>
+        Converters().IsMatch(name) ? $"converter '{name}' is not supported yet" : $"unknown converter '{name}'";
+
+    [GeneratedRegex(@"^(bc_(err_name|nb_streams|settings_streams_limit)|[bf]c_glitches|bs\.id"
+        + @"|[bf]s\.(aborted|debug_str|rst_code)|fcgi\.(docroot|index)|spoe\.engine-id|internal\.htx(_blk)?\.\w+"
+        + @"|(last|waiting)_entity|quic_enabled|term_events|txn\.id32|(sc[012]?|src)_glitch_(cnt|rate)"
+        + @"|ssl_bc_\w+_secret(_0)?|51d\.all|wurfl-get(-all)?|da-csv-fetch|lua\..+)$")]
+    private static partial Regex Fetches();
+
+    [GeneratedRegex(@"^(table_glitch_(cnt|rate)|wt6|51d\.single|da-csv-conv|lua\..+)$")]
+    private static partial Regex Converters();
+}

@@ -1,0 +1,60 @@
+namespace Buoy.Balancer.Language;
+
+/// <summary>
+/// Keywords that HAProxy acts on and Buoy does not, each with what happens instead. A release accepted them, so they
+/// cause a warning and are not refused.
+/// </summary>
+internal static class IgnoredKeywords
+{
+    public static IReadOnlyDictionary<string, string> Global { get; } = Table(
+        ("cpu-map cpu-policy cpu-set", "threads are not bound to CPUs; use systemd's CPUAffinity="),
+        ("thread-hard-limit", "use 'nbthread' to limit the threads"),
+        ("tune.renice.runtime tune.renice.startup", "the priority stays as it is; use systemd's Nice="),
+        ("harden.reject-privileged-ports.tcp",
+            "such clients are served; use 'tcp-request connection reject if { src_port lt 1024 }'"),
+        ("h1-do-not-close-on-insecure-transfer-encoding", "such connections are not kept alive"),
+        ("httpclient.resolvers.disabled httpclient.retries httpclient.timeout.connect",
+            "the HTTP client keeps its own settings"),
+        ("maxcompcpuusage maxcomprate", "compression is not throttled"),
+        ("tune.buffers.limit", "the number of buffers is not limited"),
+        ("tune.max-checks-per-thread", "the number of concurrent checks is not limited"),
+        ("tune.stick-counters", "there are always three counters, sc0 to sc2"),
+        ("tune.vars.check-max-size tune.vars.global-max-size tune.vars.proc-max-size tune.vars.reqres-max-size "
+            + "tune.vars.sess-max-size tune.vars.txn-max-size", "this limit on variables is not enforced"),
+        ("tune.h2.be.glitches-threshold tune.h2.fe.glitches-threshold tune.glitches.kill.cpu-usage",
+            "glitches are not counted"),
+        ("tune.h2.fe.max-total-streams", "a connection is not closed after that many streams"),
+        ("tune.h2.header-table-size tune.h2.max-frame-size tune.h2.be.initial-window-size "
+            + "tune.h2.be.max-concurrent-streams tune.h2.be.rxbuf tune.h2.fe.rxbuf", "HTTP/2 keeps its default"),
+        ("tune.ssl.hard-maxrecord tune.ssl.maxrecord", "TLS records carry up to 16 kB"),
+        ("tune.ssl.certificate-compression", "OpenSSL's default applies"),
+        ("tune.notsent-lowat.client tune.notsent-lowat.server tune.rcvbuf.backend tune.rcvbuf.frontend "
+            + "tune.sndbuf.backend tune.sndbuf.frontend", "the kernel's default applies"),
+        ("tune.fail-alloc stress-level force-cfg-parser-pause", "it is for debugging HAProxy"));
+
+    public static IReadOnlyDictionary<string, string> Options { get; } = Table(
+        ("independent-streams", "traffic in either direction restarts the timeouts"));
+
+    public static IReadOnlyDictionary<string, string> Stats { get; } = Table(
+        ("show-modules", "the page has no counters of modules"));
+
+    public static IReadOnlyDictionary<string, string> Bind { get; } = Table(
+        ("idle-ping", "idle connections are not probed"));
+
+    public static IReadOnlyDictionary<string, string> Server { get; } = Table(
+        ("idle-ping", "idle connections are not probed"),
+        ("check-reuse-pool check-pool-conn-name", "each check opens a new connection"),
+        ("strict-maxconn", "'maxconn' limits requests, and idle connections are not counted"));
+
+    /// <summary>Warns if the table has the keyword.</summary>
+    public static void Warn(ParseContext context, IReadOnlyDictionary<string, string> table, string keyword)
+    {
+        if (!context.Negated && table.TryGetValue(keyword, out string? instead))
+        {
+            context.Ignored(keyword, instead);
+        }
+    }
+
+    private static Dictionary<string, string> Table(params (string Keywords, string Instead)[] rows) =>
+        rows.SelectMany(static r => r.Keywords.Split(' ').Select(k => (k, r.Instead))).ToDictionary();
+}

@@ -1,0 +1,93 @@
+using System.Net.Sockets;
+using System.Text;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Language;
+using Buoy.Tls;
+
+namespace Buoy.Balancer.Loading;
+
+/// <summary>
+/// Global settings that a release accepted with any value. Such a file must still start, so a value that cannot be
+/// used causes a warning and leaves the default.
+/// </summary>
+internal static class LenientSettings
+{
+    /// <summary>Their numbers in capabilities(7).</summary>
+    private static readonly Dictionary<string, int> Capabilities = new(StringComparer.Ordinal)
+    {
+        ["cap_net_bind_service"] = 10, ["cap_net_admin"] = 12, ["cap_net_raw"] = 13, ["cap_sys_admin"] = 21,
+    };
+
+    /// <summary>The settings with the line applied; null = it is none of these.</summary>
+    public static GlobalConfig? Parse(LoadingContext context, GlobalConfig global)
+    {
+        string a = context[1];
+        return context.Keyword switch
+        {
+            "dns-accept-family" => Family(context, global),
+            "setcap" => SetCap(context, global),
+            "ssl-dh-param-file" => DhFile(context, global),
+            "close-spread-time" when a == "infinite" => global with { KeepsIdleClients = true },
+            "close-spread-time" =>
+                Ignore(context, global, "a soft stop closes idle connections at once; only 'infinite' is supported"),
+            "tune.ssl.lifetime" => Units.Time(a, out int ms, out _, unit: 1000) == Units.TimeError.None
+                ? global with { TlsSessionLifetime = ms / 1000 }
+                : Ignore(context, global, $"expected a time of up to 24 days, but got '{a}'"),
+            _ => null,
+        };
+    }
+
+    private static GlobalConfig Family(LoadingContext context, GlobalConfig global)
+    {
+        string[] words = context[1].Split(',');
+        if (Array.Find(words, static w => w is not ("ipv4" or "ipv6")) is { } other)
+        {
+            return Ignore(context, global,
+                $"both families are accepted; expected 'ipv4' or 'ipv6', but got '{other}'");
+        }
+
+        return global with
+        {
+            DnsFamily = words.Distinct().Count() > 1 ? null
+                : words[0] == "ipv4" ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6,
+        };
+    }
+
+    private static GlobalConfig SetCap(LoadingContext context, GlobalConfig global)
+    {
+        foreach (string name in context[1].Split(','))
+        {
+            if (Capabilities.TryGetValue(name, out int number))
+            {
+                global = global with { Capabilities = global.Capabilities | (1U << number) };
+            }
+            else
+            {
+                context.Ignored($"setcap {name}", $"expected one of {string.Join(", ", Capabilities.Keys)}");
+            }
+        }
+
+        return global;
+    }
+
+    private static GlobalConfig DhFile(LoadingContext context, GlobalConfig global)
+    {
+        try
+        {
+            byte[] pem = File.ReadAllBytes(context.FilePath(context[1]));
+            return TlsLibrary.Problem is null && DhParameters.AreIn(pem)
+                ? global with { DhParameters = Encoding.Latin1.GetString(pem) }
+                : Ignore(context, global, TlsLibrary.Problem ?? $"'{context[1]}' has no DH parameters in PEM");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return Ignore(context, global, $"cannot read '{context[1]}'");
+        }
+    }
+
+    private static GlobalConfig Ignore(LoadingContext context, GlobalConfig global, string why)
+    {
+        context.Ignored(context.Keyword, why);
+        return global;
+    }
+}

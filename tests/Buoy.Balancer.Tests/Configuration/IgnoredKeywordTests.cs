@@ -1,0 +1,110 @@
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Loading;
+
+namespace Buoy.Balancer.Tests.Configuration;
+
+/// <summary>A valid line of HAProxy 3.2 takes effect, causes a warning, or is refused by name.</summary>
+public sealed class IgnoredKeywordTests
+{
+    public static TheoryData<string> WarnedGlobals =>
+        [.. Keywords.Global.Where(static k => k.Value == KeywordStatus.Warned).Select(static k => k.Key)];
+
+    [Theory, MemberData(nameof(WarnedGlobals))]
+    public void GlobalKeyword_WithoutItsEffect_Warns(string keyword) =>
+        Line_WithoutItsEffect_LoadsWithOneWarning($"global\n {keyword} 1", keyword);
+
+    [Theory]
+    [InlineData("option independent-streams", "independent-streams")]
+    [InlineData("stats show-modules", "show-modules")]
+    [InlineData("bind 127.0.0.1:2-4 idle-ping 5s name a", "idle-ping")]
+    [InlineData("server s 127.0.0.1:1 idle-ping 5s weight 2", "idle-ping")]
+    [InlineData("server s 127.0.0.1:1 strict-maxconn weight 2", "strict-maxconn")]
+    [InlineData("server-template s 3 127.0.0.1:1 check-reuse-pool", "check-reuse-pool")]
+    [InlineData("global\n stats socket /run/s severity-output number", "severity-output")]
+    [InlineData("global\n close-spread-time 10s", "close-spread-time")]
+    [InlineData("global\n dns-accept-family auto", "dns-accept-family")]
+    [InlineData("global\n setcap cap_net_raw,cap_none", "setcap cap_none")]
+    [InlineData("global\n ssl-dh-param-file /nonexistent", "ssl-dh-param-file")]
+    [InlineData("global\n ssl-dh-param-file /dev/null", "ssl-dh-param-file")]
+    [InlineData("global\n tune.ssl.lifetime soon", "tune.ssl.lifetime")]
+    [InlineData("bind quic4@:443 ssl crt a.pem alpn h3 quic-cc-algo bbr quic-force-retry", "bind quic4@:443")]
+    [InlineData("frontend h3\n bind quic6@:443 ssl crt a.pem", "bind quic6@:443")]
+    public void Line_WithoutItsEffect_LoadsWithOneWarning(string line, string named)
+    {
+        var result = Load(line);
+        var warning = Assert.Single(result.Diagnostics);
+        Assert.NotNull(result.Config);
+        Assert.Equal((Severity.Warning, true), (warning.Severity, warning.Advisory));
+        Assert.Contains($"'{named}' is ignored: ", warning.Text);
+    }
+
+    [Theory]
+    [InlineData("global\n limited-quic\n no-quic\n tune.quic.frontend.max-idle-timeout 10s")]
+    [InlineData("global\n tune.lua.bool-sample-conversion normal\n lua-prepend-path /a/?.lua\n tune.lua.log.stderr on")]
+    [InlineData("global\n harden.reject-privileged-ports.tcp off\n tune.stick-counters 3")]
+    [InlineData("global\n dns-accept-family ipv4,ipv6\n tune.ssl.default-dh-param 2048")]
+    [InlineData("quic-initial reject")]
+    [InlineData("no option independent-streams")]
+    public void Line_ThatChangesNothing_LoadsWithoutAMessage(string line)
+    {
+        var result = Load(line);
+        Assert.Empty(result.Diagnostics);
+        Assert.NotNull(result.Config);
+    }
+
+    [Theory]
+    [InlineData("global\n stats-file counters", "'stats-file'")]
+    [InlineData("global\n lua-load a.lua", "'lua-load'")]
+    [InlineData("global\n external-check preserve-env", "'external-check preserve-env'")]
+    [InlineData("global\n ssl-default-bind-options strict-sni", "'ssl-default-bind-options strict-sni'")]
+    [InlineData("traces\n trace h1 sink stderr", "'traces section'")]
+    [InlineData("mode log", "'mode log'")]
+    [InlineData("max-session-srv-conns 5", "'max-session-srv-conns'")]
+    [InlineData("option http-drop-request-trailers", "'option http-drop-request-trailers'")]
+    [InlineData("bind abnsz@inner", "'abnsz@'")]
+    [InlineData("server s mptcp@127.0.0.1:1", "'mptcp@'")]
+    [InlineData("bind :2 nbconn 1", "'nbconn'")]
+    [InlineData("bind :2 quic-force-retry", "'quic-force-retry'")]
+    [InlineData("server s 127.0.0.1:1 set-proxy-v2-tlv-fmt(0xE7) %[src]", "'set-proxy-v2-tlv-fmt(0xE7)'")]
+    [InlineData("log-forward f\n option dont-parse-log", "'option dont-parse-log'")]
+    [InlineData("http-request deny if { fc_glitches gt 99 }", "'fc_glitches'")]
+    [InlineData("http-request set-header a %[bs.id]", "'bs.id'")]
+    [InlineData("http-request set-var(txn.a) path,wt6", "'wt6'")]
+    [InlineData("disabled\nfrontend h3\n bind quic4@:443 ssl crt a.pem", "QUIC")]
+    public void Line_ThatIsNotSupported_IsRefusedAsSuch(string line, string named) =>
+        Assert.Contains($"{named} is not supported yet", Refusal(line));
+
+    [Theory]
+    [InlineData("bind quic4@:443 alpm h3", "unknown keyword 'alpm'")]
+    [InlineData("bind quic4@:70000", "invalid port")]
+    [InlineData("global\n tune.quic.nothing 1", "unknown keyword")]
+    [InlineData("http-request deny if { fc_glitch gt 99 }", "unknown fetch method")]
+    [InlineData("option httpchk a b c d e", "unexpected argument 'e'")]
+    public void Line_WithATypo_IsRefusedAsOne(string line, string said) => Assert.Contains(said, Refusal(line));
+
+    [Fact]
+    public void Bind_WithQuicAndTcpAddresses_KeepsTheTcpOne() => Assert.Equal(
+        ["127.0.0.1:1", ":2"], Load("bind quic4@:2,:2").Config!.Proxies[0].Binds.Select(static b => b.Text));
+
+    [Fact]
+    public void DnsAcceptFamily_ReachesEverySection() => Assert.All(
+        Load("resolvers r\n nameserver a 127.0.0.1:53\nglobal\n dns-accept-family ipv4").Config!.Resolvers,
+        static r => Assert.Equal(System.Net.Sockets.AddressFamily.InterNetwork, r.Family));
+
+    private static string Refusal(string line)
+    {
+        var result = Load(line);
+        Assert.Null(result.Config);
+        return string.Join('\n', result.Diagnostics.Select(static d => d.Text));
+    }
+
+    private static LoadResult Load(string line)
+    {
+        string path = Path.GetTempFileName();
+        File.WriteAllText(path, "defaults\n mode http\n timeout client 9s\n timeout server 9s\n timeout connect 9s\n"
+            + $"listen l\n bind 127.0.0.1:1\n {line}\n");
+        var result = ConfigurationLoader.Load([path], new LoadOptions());
+        File.Delete(path);
+        return result;
+    }
+}

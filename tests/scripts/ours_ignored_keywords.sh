@@ -1,0 +1,13 @@
+# Warnings that HAProxy does not give are printed, and do not stop a file with zero-warning.
+# shellcheck shell=bash
+serve '  zero-warning\n  maxcomprate 100' <<'C'
+frontend f
+  bind quic4@127.0.0.1:8002 ssl crt site.pem
+  bind 127.0.0.1:8002
+  http-request return status 200 content-type text/plain string "over TCP\n"
+C
+get 127.0.0.1:8002; grep -o "'.* is ignored.*" log
+finish
+#> over TCP
+#> 'maxcomprate' is ignored: compression is not throttled.
+#> 'bind quic4@127.0.0.1:8002' is ignored: QUIC is not supported yet, so clients must use TCP.
