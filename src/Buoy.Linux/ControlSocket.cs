@@ -24,7 +24,11 @@ public static unsafe partial class ControlSocket
 
     /// <summary>As above, from an address of our own.</summary>
     /// <param name="refused">The address could not be had: there was no attempt.</param>
-    public static int ConnectTcp(IPEndPoint to, NetworkNamespace? from, OwnAddress? source, out bool refused)
+    /// <param name="holdAck">
+    /// Delays the handshake's last ACK (TCP_QUICKACK off). If a reset follows, the server's accept(2) sees nothing.
+    /// </param>
+    public static int ConnectTcp(
+        IPEndPoint to, NetworkNamespace? from, OwnAddress? source, out bool refused, bool holdAck = false)
     {
         refused = false;
         int fd = Open(to.AddressFamily, 1, from);
@@ -34,6 +38,11 @@ public static unsafe partial class ControlSocket
         }
 
         Set(fd, 6, 1, 1);
+        if (holdAck)
+        {
+            Set(fd, 6, 12, 0);
+        }
+
         if (source is not null && Bind(fd, source) is var errno and not 0)
         {
             refused = true;

@@ -109,6 +109,13 @@ public sealed unsafe class TlsClientSession : IDisposable
         }
     }
 
+    /// <summary>Writes close_notify. Call it only after the handshake.</summary>
+    public void Shutdown()
+    {
+        _ = OpenSslRecords.SSL_shutdown(_ssl);
+        OpenSsl.ERR_clear_error();
+    }
+
     /// <inheritdoc/>
     public void Dispose()
     {

@@ -72,6 +72,9 @@ public sealed partial class HealthChecker : IDisposable
         public CheckRun? Run { get; set; }
         public bool Connected { get; set; }
         public bool Linger { get; set; }
+
+        /// <summary>Nothing is sent or expected on this connection.</summary>
+        public bool OnlyConnects { get; set; }
         public bool SendProxy { get; set; }
 
         /// <summary>null = the connection is not encrypted.</summary>
@@ -330,6 +333,7 @@ public sealed partial class HealthChecker : IDisposable
         bool elsewhere = s.CheckAddress is not null || s.CheckPort > 0
             || rule is { Port: not null } or { Address: not null };
         c.Linger = rule?.Linger ?? false;
+        c.OnlyConnects = c.Run!.OnlyConnects;
         c.SendProxy = !c.IsAgent && (rule is { SendProxy: true }
             || (server && (s.Config.CheckSendProxy || (s.Config.SendProxy > 0 && !elsewhere))));
         c.Out = [];
@@ -351,8 +355,11 @@ public sealed partial class HealthChecker : IDisposable
         c.Target = proxy is null ? null : to;
         c.Asked = false;
         bool refused = false;
+
+        // Servers count a connection that is reset after accept(2) as broken, so this one must not get that far.
+        bool unseen = !c.IsAgent && !c.Linger && !c.SendProxy && c.Tls is null && proxy is null && c.OnlyConnects;
         c.Fd = to is null ? ControlSocket.ConnectUnix(ByteText.ToSystem(s.Config.UnixPath!))
-            : ControlSocket.ConnectTcp(proxy ?? to, s.Config.Namespace, Source(s), out refused);
+            : ControlSocket.ConnectTcp(proxy ?? to, s.Config.Namespace, Source(s), out refused, holdAck: unseen);
         if (c.Fd < 0)
         {
             string errno = ControlSocket.ErrorText(-c.Fd);
@@ -609,6 +616,14 @@ public sealed partial class HealthChecker : IDisposable
 
     private void CloseSocket(Check c)
     {
+        if (c is { Tls: { } tls, Fd: >= 0, Connected: true, Shaking: false, OnlyConnects: false }
+            && c.Sent == c.Out.Length)
+        {
+            // Without close_notify the server logs an unexpected EOF. HAProxy sends none after a bare handshake.
+            tls.Shutdown();
+            _ = ControlSocket.Send(c.Fd, tls.Take());
+        }
+
         c.Tls?.Dispose();
         c.Tls = null;
         c.Shaking = false;
@@ -627,15 +642,18 @@ public sealed partial class HealthChecker : IDisposable
         c.Fd = -1;
     }
 
-    private static byte[] ProxyHeader(Check c)
+    private byte[] ProxyHeader(Check c)
     {
-        if (c.Server.Config.SendProxy == 2)
-        {
-            return [.. "\r\n\r\n\0\r\nQUIT\n"u8, 0x20, 0, 0, 0];
-        }
-
         var from = ControlSocket.LocalEndPoint(c.Fd);
         var to = ControlSocket.RemoteEndPoint(c.Fd);
+        if (c.Server.Config.SendProxy == 2)
+        {
+            // Without a source the header's command is LOCAL.
+            Span<byte> header = stackalloc byte[Engine.ProxyProtocolWriter.Longest];
+            var source = _config.Global.Kept.ContainsKey("pp2-never-send-local") ? from : null;
+            return header[..Engine.ProxyProtocolWriter.WriteBinary(header, source, to, default, null)].ToArray();
+        }
+
         string family = from?.Address.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6
             ? "TCP6" : "TCP4";
         return System.Text.Encoding.ASCII.GetBytes(from is null || to is null ? "PROXY UNKNOWN\r\n"

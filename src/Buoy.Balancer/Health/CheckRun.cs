@@ -39,6 +39,10 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
 
     private CheckStep? Current => _at >= 0 && _at < script.Steps.Count ? script.Steps[_at] : null;
 
+    /// <summary>Nothing is sent or expected on the connection that is being opened.</summary>
+    public bool OnlyConnects => script.Steps.Skip(_at + 1).TakeWhile(static s => s is not CheckConnect)
+        .All(static s => s is not (CheckSend or CheckHttpSend or CheckExpect));
+
     /// <summary>The first thing to do.</summary>
     public CheckEffect Begin() => script.ImplicitConnect ? new(CheckAct.Connect) : Next();
 
