@@ -20,6 +20,7 @@ internal sealed class ConfigurationFinisher(
     public BalancerConfig? Finish(GlobalConfig global)
     {
         QuicBinds.Finish(context, proxies);
+        context.Links.Finish(global);
         var ids = ProxyIds();
         var tls = new CheckTlsFinisher(context, global);
         var binds = new TlsParsers.BindTlsFinisher(context, global);

@@ -654,7 +654,7 @@ public sealed class ConfigurationLoader
             return;
         }
 
-        var peers = new PeersParser(_context, name);
+        var peers = new PeersParser(_context, name, _context.Links);
         _peers.Add(peers);
         _line = peers.Parse;
     }

@@ -29,6 +29,9 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
     /// <summary>Keys for them that several balancers share.</summary>
     public TicketFiles TicketFiles { get; } = new();
 
+    /// <summary>TLS of peers, rings and log-forward sections.</summary>
+    public LinkTlsReader Links => field ??= new(this);
+
     /// <summary>log-profile sections.</summary>
     public Dictionary<string, Logging.LogProfile> LogProfiles { get; } = new(StringComparer.Ordinal);
 

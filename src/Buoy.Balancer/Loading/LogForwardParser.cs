@@ -83,6 +83,7 @@ internal sealed class LogForwardParser(
 
     private void Listen(string text, bool stream)
     {
+        LinkTls? tls;
         try
         {
             string plain = text;
@@ -97,6 +98,7 @@ internal sealed class LogForwardParser(
                 throw new ConfigurationException($"stream-type address not acceptable in '{text}'");
             }
 
+            tls = stream ? context.Links.Bind(name, text, context.Words[2..]) : null;
             foreach (string one in plain.Split(',', StringSplitOptions.RemoveEmptyEntries))
             {
                 var a = AddressParser.Parse(
@@ -107,7 +109,7 @@ internal sealed class LogForwardParser(
                 }
 
                 var end = a.Address is null ? null : new IPEndPoint(a.Address, a.Port);
-                (stream ? _streams : _datagrams).Add(new LogListenConfig(end, a.Fd, one, context.Place));
+                (stream ? _streams : _datagrams).Add(new LogListenConfig(end, a.Fd, one, context.Place, tls));
             }
         }
         catch (ConfigurationException e)
@@ -124,6 +126,10 @@ internal sealed class LogForwardParser(
                 string head = stream ? $"'bind {text}' in section 'log-forward': " : "";
                 string where = stream ? "" : " in 'log-forward' section";
                 context.Alert($"{head}unknown keyword '{option}'{where}{Suggestions.For(option, Keywords.Bind.Keys)}");
+            }
+            else if (tls is not null && TlsParsers.LinkTlsReader.BindWords(option) is > 0 and var length)
+            {
+                i += length - 2;
             }
             else if (option != "name")
             {

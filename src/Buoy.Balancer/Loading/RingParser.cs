@@ -121,6 +121,12 @@ internal sealed class RingParser(LoadingContext context, string name)
             bool octets = false;
             for (int i = 3; i < context.Words.Count; i++)
             {
+                if (TlsParsers.LinkTlsReader.ServerWords(context[i]) is > 0 and var length)
+                {
+                    i += length - 1;
+                    continue;
+                }
+
                 octets = context[i] != "log-proto"
                     ? throw new ConfigurationException($"'{context[i]}' is not supported yet")
                     : context[++i] switch
@@ -134,7 +140,8 @@ internal sealed class RingParser(LoadingContext context, string name)
 
             const int SyslogPort = 514;
             var end = a.Address is null ? null : new IPEndPoint(a.Address, a.Port == 0 ? SyslogPort : a.Port);
-            _servers.Add(new RingServer(server, end, a.UnixPath, octets));
+            var tls = context.Links.Server(name, server, context.Words[3..]);
+            _servers.Add(new RingServer(server, end, a.UnixPath, octets, tls));
         }
         catch (ConfigurationException e)
         {

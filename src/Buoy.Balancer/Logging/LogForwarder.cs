@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
+using Buoy.Tls;
 
 namespace Buoy.Balancer.Logging;
 
@@ -12,7 +13,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
     : IDisposable
 {
     private const int LongestMessage = 65536;
-    private readonly List<(Socket Socket, int Section, bool Stream)> _listeners = [];
+    private readonly List<(Socket Socket, int Section, bool Stream, LinkTls? Tls)> _listeners = [];
     private readonly HashSet<Socket> _connections = [];
     private readonly HashSet<Socket> _inherited = [];
 
@@ -28,7 +29,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
                 string? error = null;
                 try
                 {
-                    _listeners.Add((Listen(listen, stream), i, stream));
+                    _listeners.Add((Listen(listen, stream), i, stream, listen.Tls));
                 }
                 catch (SocketException e)
                 {
@@ -45,15 +46,15 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
 
     public void Start()
     {
-        foreach (var (socket, section, stream) in _listeners)
+        foreach (var (socket, section, stream, tls) in _listeners)
         {
-            Run(() => (stream ? (Action<Socket, int>)Accept : Receive)(socket, section));
+            Run(stream ? () => Accept(socket, section, tls) : () => Receive(socket, section));
         }
     }
 
     public void Dispose()
     {
-        foreach (var (socket, _, _) in _listeners)
+        foreach (var (socket, _, _, _) in _listeners)
         {
             // An inherited listener is others' too: it cannot be shut down, so the thread that accepts on it ends with
             // the process.
@@ -128,7 +129,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
         }
     }
 
-    private void Accept(Socket listener, int section)
+    private void Accept(Socket listener, int section, LinkTls? tls)
     {
         while (true)
         {
@@ -148,7 +149,8 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
             {
                 try
                 {
-                    Read(socket, section);
+                    using var pipe = tls?.Open();
+                    Read(socket, section, pipe);
                 }
                 finally
                 {
@@ -163,14 +165,36 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
         }
     }
 
-    private void Read(Socket socket, int section)
+    /// <summary>Waits for clear bytes; 0 = the end. Those that do not fit stay in <paramref name="clear"/>.</summary>
+    private static int Decrypt(Socket socket, TlsPipe tls, List<byte> clear, Span<byte> into)
     {
+        Span<byte> records = stackalloc byte[4096];
+        for (bool good = true; good && clear.Count == 0;)
+        {
+            int received = socket.Receive(records);
+            good = received > 0 && tls.Receive(records[..received], clear);
+
+            // A sender may be gone before our tickets reach it. Its messages still count.
+            _ = socket.Send(tls.Records.ToArray().AsSpan(), SocketFlags.None, out _);
+            tls.Records.Clear();
+        }
+
+        int count = Math.Min(clear.Count, into.Length);
+        clear[..count].CopyTo(into);
+        clear.RemoveRange(0, count);
+        return count;
+    }
+
+    private void Read(Socket socket, int section, TlsPipe? tls)
+    {
+        List<byte> clear = [];
         socket.ReceiveTimeout = sections[section].ClientTimeout ?? 0;
         byte[] buffer = new byte[LongestMessage];
         int have = 0;
         while (have < buffer.Length)
         {
-            int n = socket.Receive(buffer, have, buffer.Length - have, SocketFlags.None);
+            int n = tls is null ? socket.Receive(buffer.AsSpan(have))
+                : Decrypt(socket, tls, clear, buffer.AsSpan(have));
             if (n == 0)
             {
                 return;

@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text;
 using Buoy.Balancer.Language;
 using Buoy.Linux;
+using Buoy.Tls;
 
 namespace Buoy.Balancer.Logging;
 
@@ -156,7 +157,8 @@ public sealed class LogRing(RingConfig config) : IDisposable
         while (!_closing)
         {
             using var socket = Connect(server);
-            if (socket is null)
+            using var tls = socket is null ? null : server.Tls?.Open();
+            if (socket is null || (tls is not null && !Handshake(socket, tls)))
             {
                 lock (_gate)
                 {
@@ -175,8 +177,8 @@ public sealed class LogRing(RingConfig config) : IDisposable
                 {
                     try
                     {
-                        ExpectOpen(socket);
-                        socket.Send(Framed(server, message));
+                        ExpectOpen(socket, tls);
+                        Send(socket, tls, Framed(server, message));
                     }
                     catch (SocketException)
                     {
@@ -196,15 +198,50 @@ public sealed class LogRing(RingConfig config) : IDisposable
     /// Throws where the server has ended the connection: a write would still succeed, and its message be lost. What a
     /// server says is not of interest.
     /// </summary>
-    private static void ExpectOpen(Socket socket)
+    private static void ExpectOpen(Socket socket, TlsPipe? tls)
     {
-        Span<byte> said = stackalloc byte[1024];
         while (socket.Poll(0, SelectMode.SelectRead))
         {
-            if (socket.Receive(said) == 0)
+            Receive(socket, tls);
+        }
+    }
+
+    private static void Receive(Socket socket, TlsPipe? tls)
+    {
+        Span<byte> said = stackalloc byte[1024];
+        int count = socket.Receive(said);
+        if (count == 0 || tls?.Receive(said[..count], []) == false)
+        {
+            throw new SocketException((int)SocketError.ConnectionReset);
+        }
+    }
+
+    private static void Send(Socket socket, TlsPipe? tls, byte[] clear)
+    {
+        if (tls is { IsOpen: true } && !tls.Send(clear))
+        {
+            throw new SocketException((int)SocketError.ConnectionReset);
+        }
+
+        socket.Send(tls is null ? clear : [.. tls.Records]);
+        tls?.Records.Clear();
+    }
+
+    private bool Handshake(Socket socket, TlsPipe tls)
+    {
+        try
+        {
+            socket.ReceiveTimeout = config.ConnectTimeout ?? config.ServerTimeout ?? 0;
+            for (Send(socket, tls, []); !tls.IsOpen; Send(socket, tls, []))
             {
-                throw new SocketException((int)SocketError.ConnectionReset);
+                Receive(socket, tls);
             }
+
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
         }
     }
 

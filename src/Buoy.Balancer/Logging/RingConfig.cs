@@ -30,7 +30,8 @@ public sealed record RingConfig
 }
 
 /// <summary>Where a ring sends its messages.</summary>
-public sealed record RingServer(string Name, IPEndPoint? Address, string? UnixPath, bool OctetCount);
+public sealed record RingServer(
+    string Name, IPEndPoint? Address, string? UnixPath, bool OctetCount, LinkTls? Tls = null);
 
 /// <summary>A log-forward section (configuration manual 3.10).</summary>
 public sealed record LogForwardConfig
@@ -54,4 +55,4 @@ public sealed record LogForwardConfig
 }
 
 /// <summary>Where a log-forward section listens: an address, or an inherited descriptor.</summary>
-public sealed record LogListenConfig(IPEndPoint? Address, int? Fd, string Text, SourcePlace Place);
+public sealed record LogListenConfig(IPEndPoint? Address, int? Fd, string Text, SourcePlace Place, LinkTls? Tls = null);

@@ -1,9 +1,12 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
+using System.Runtime.InteropServices;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Logging;
 using Buoy.Balancer.StickTables;
 using Buoy.Linux;
+using Buoy.Tls;
 
 namespace Buoy.Balancer.Peers;
 
@@ -42,7 +45,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
 
         internal List<(StickTable Table, string Name)> Tables => tables;
 
-        internal List<int> Listeners { get; } = [];
+        internal List<(int Fd, LinkTls? Tls)> Listeners { get; } = [];
 
         internal List<Peer> Peers { get; } = [.. config.Peers.Select(p => new Peer(p))];
 
@@ -77,6 +80,9 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
 
         /// <summary>We made it.</summary>
         public bool Ours => ours;
+
+        /// <summary>null = it is not encrypted.</summary>
+        public TlsPipe? Tls { get; init; }
 
         public PeerSession? Session { get; set; }
 
@@ -117,7 +123,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
                     continue;
                 }
 
-                section.Listeners.Add(fd);
+                section.Listeners.Add((fd, bind.Tls));
             }
         }
     }
@@ -127,9 +133,9 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     {
         foreach (var section in _sections)
         {
-            foreach (int fd in section.Listeners)
+            foreach (var (fd, tls) in section.Listeners)
             {
-                loop.Add(fd, PollEvents.Readable, _ => Accept(section, fd));
+                loop.Add(fd, PollEvents.Readable, _ => Accept(section, fd, tls));
             }
 
             foreach (var (table, _) in section.Tables)
@@ -148,7 +154,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     {
         foreach (var section in _sections)
         {
-            foreach (int fd in section.Listeners)
+            foreach (var (fd, _) in section.Listeners)
             {
                 loop.Remove(fd);
                 ControlSocket.Close(fd);
@@ -173,7 +179,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     {
         foreach (var section in _sections)
         {
-            section.Listeners.ForEach(ControlSocket.Close);
+            section.Listeners.ForEach(static l => ControlSocket.Close(l.Fd));
             section.Peers.Select(p => p.Link).OfType<Link>().ToList().ForEach(End);
         }
     }
@@ -242,17 +248,17 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
             return;
         }
 
-        var link = peer.Link = new Link(section, fd, peer, ours: true);
+        var link = peer.Link = new Link(section, fd, peer, ours: true) { Tls = peer.Config.Tls?.Open() };
         link.Out.AddRange(ByteText.Bytes(string.Create(CultureInfo.InvariantCulture,
             $"HAProxyS 2.1\n{peer.Config.Name}\n{section.Config.Local} {Environment.ProcessId} 1\n")));
         loop.Add(fd, PollEvents.Readable | PollEvents.Writable, _ => OnReady(link));
     }
 
-    private void Accept(Section section, int listener)
+    private void Accept(Section section, int listener, LinkTls? tls)
     {
         for (int fd = ControlSocket.Accept(listener); fd >= 0; fd = ControlSocket.Accept(listener))
         {
-            var link = new Link(section, fd, null, ours: false);
+            var link = new Link(section, fd, null, ours: false) { Tls = tls?.Open() };
             loop.Add(fd, PollEvents.Readable, _ => OnReady(link));
         }
     }
@@ -275,20 +281,43 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
             }
 
             link.LastIn = EventLoop.Now;
-            if (link.Session is { } session ? !session.Take(buffer[..n], link.LastIn) : !Greet(link, buffer[..n]))
+            if (link.Tls is not { } tls)
             {
-                link.Last = true;
+                Take(link, buffer[..n]);
+                continue;
             }
 
-            if (link.Session is { Taught: true })
+            var clear = new List<byte>();
+            bool good = tls.Receive(buffer[..n], clear);
+            if (clear.Count > 0)
             {
-                link.Section.Synchronized = true;
+                Take(link, CollectionsMarshal.AsSpan(clear));
+            }
+
+            if (!good)
+            {
+                // A last response, or the alert, tells the peer why.
+                Flush(link);
+                End(link);
             }
         }
 
         if (!link.Closed)
         {
             Flush(link);
+        }
+    }
+
+    private void Take(Link link, ReadOnlySpan<byte> clear)
+    {
+        if (link.Session is { } session ? !session.Take(clear, link.LastIn) : !Greet(link, clear))
+        {
+            link.Last = true;
+        }
+
+        if (link.Session is { Taught: true })
+        {
+            link.Section.Synchronized = true;
         }
     }
 
@@ -394,8 +423,14 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
             session.Out.Clear();
         }
 
-        int sent = link.Out.Count == 0 ? 0
-            : ControlSocket.Send(link.Fd, System.Runtime.InteropServices.CollectionsMarshal.AsSpan(link.Out));
+        if (link.Tls is { IsOpen: true } tls)
+        {
+            link.Last |= !tls.Send(CollectionsMarshal.AsSpan(link.Out));
+            link.Out.Clear();
+        }
+
+        var wire = link.Tls?.Records ?? link.Out;
+        int sent = wire.Count == 0 ? 0 : ControlSocket.Send(link.Fd, CollectionsMarshal.AsSpan(wire));
         if (sent < 0 && sent != -ControlSocket.EAgain)
         {
             End(link);
@@ -405,16 +440,16 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         if (sent > 0)
         {
             link.LastOut = EventLoop.Now;
-            link.Out.RemoveRange(0, sent);
+            wire.RemoveRange(0, sent);
         }
 
-        if ((link.Last && link.Out.Count == 0) || link.Out.Count > MostWaiting)
+        if ((link.Last && wire.Count == 0) || wire.Count > MostWaiting)
         {
             End(link);
             return;
         }
 
-        loop.Modify(link.Fd, PollEvents.Readable | (link.Out.Count > 0 ? PollEvents.Writable : 0));
+        loop.Modify(link.Fd, PollEvents.Readable | (wire.Count > 0 ? PollEvents.Writable : 0));
     }
 
     private void End(Link link)
@@ -425,6 +460,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         }
 
         link.Closed = true;
+        link.Tls?.Dispose();
         loop.Remove(link.Fd);
         ControlSocket.Close(link.Fd);
         if (link.Peer?.Link == link)

@@ -23,4 +23,4 @@ internal sealed record PeersConfig(string Name, SourcePlace Place)
 }
 
 /// <summary>A peer. Without an address it is this process, which listens on the section's <c>bind</c>.</summary>
-internal sealed record PeerConfig(string Name, IPEndPoint? Address);
+internal sealed record PeerConfig(string Name, IPEndPoint? Address, LinkTls? Tls = null);

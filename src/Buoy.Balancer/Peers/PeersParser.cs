@@ -7,18 +7,21 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Peers;
 
 /// <summary>A peers section (configuration manual 3.5).</summary>
-internal sealed class PeersParser(ParseContext context, string name)
+internal sealed class PeersParser(ParseContext context, string name, ILinkTlsReader tls)
 {
     private readonly List<PeerConfig> _peers = [];
     private readonly List<LogListenConfig> _binds = [];
     private readonly List<(string Name, StickTableConfig Table)> _tables = [];
     private readonly SourcePlace _place = context.Place;
+    private readonly List<string> _bindDefaults = [];
+    private readonly List<string> _serverDefaults = [];
     private bool _disabled;
     private bool _hasBind;
     private bool _hasPeer;
 
     /// <summary>The local peer's own line has its address.</summary>
     private IPEndPoint? _own;
+    private LinkTls? _ownTls;
 
     public string Name => name;
 
@@ -48,9 +51,11 @@ internal sealed class PeersParser(ParseContext context, string name)
                 break;
             case "default-bind":
                 Options(1, Keywords.Bind, $"'default-bind {context[1]}' in section 'peers'");
+                _bindDefaults.AddRange(context.Words.Skip(1));
                 break;
             case "default-server":
                 Options(1, Keywords.Server, "'default-server'");
+                _serverDefaults.AddRange(context.Words.Skip(1));
                 break;
             case "log":
                 // Of the listener, which has nothing to tell here.
@@ -78,6 +83,7 @@ internal sealed class PeersParser(ParseContext context, string name)
 
         try
         {
+            var secure = tls.Bind(name, context[1], [.. _bindDefaults, .. context.Words.Skip(2)]);
             foreach (string one in context[1].Split(',', StringSplitOptions.RemoveEmptyEntries))
             {
                 var a = AddressParser.Parse(
@@ -88,7 +94,7 @@ internal sealed class PeersParser(ParseContext context, string name)
                 }
 
                 _binds.Add(new LogListenConfig(
-                    a.Address is null ? null : new IPEndPoint(a.Address, a.Port), a.Fd, one, context.Place));
+                    a.Address is null ? null : new IPEndPoint(a.Address, a.Port), a.Fd, one, context.Place, secure));
             }
         }
         catch (ConfigurationException e)
@@ -121,7 +127,7 @@ internal sealed class PeersParser(ParseContext context, string name)
                 return;
             }
 
-            _peers.Add(new PeerConfig(peer, null));
+            Add(peer, null, 2);
             return;
         }
 
@@ -142,7 +148,8 @@ internal sealed class PeersParser(ParseContext context, string name)
 
             var address = new IPEndPoint(a.Address, a.Port);
             _own = self ? address : _own;
-            _peers.Add(new PeerConfig(peer, address));
+            _ownTls = self ? tls.Bind(name, context[2], _bindDefaults) : _ownTls;
+            Add(peer, address, 3);
         }
         catch (ConfigurationException e)
         {
@@ -153,17 +160,31 @@ internal sealed class PeersParser(ParseContext context, string name)
         Options(3, Keywords.Server, $"'server (null)/{peer}'");
     }
 
+    /// <summary>The local peer's own TLS options are for the connection to its successor at a reload.</summary>
+    private void Add(string peer, IPEndPoint? address, int options)
+    {
+        try
+        {
+            _peers.Add(new PeerConfig(
+                peer, address, tls.Server(name, peer, [.. _serverDefaults, .. context.Words.Skip(options)])));
+        }
+        catch (ConfigurationException e)
+        {
+            context.Add(Severity.Alert, $"config : [{context.Place}] : 'server {name}/{peer}' : {e.Message}");
+        }
+    }
+
     /// <summary>Options of bind and server lines that stand alone; all others have a value.</summary>
     private static readonly HashSet<string> Switches = [.. ("v4v6 v6only transparent tfo defer-accept accept-proxy "
         + "agent-check backup check check-send-proxy disabled enabled non-stick stick send-proxy send-proxy-v2 "
         + "send-proxy-v2-ssl send-proxy-v2-ssl-cn no-agent-check no-backup no-check no-check-send-proxy no-send-proxy "
         + "no-send-proxy-v2 no-send-proxy-v2-ssl no-send-proxy-v2-ssl-cn check-ssl no-check-ssl force-sslv3 "
-        + "force-tlsv10 "
+        + "force-tlsv10 ssl tls-tickets no-alpn no-strict-sni allow-0rtt generate-certificates "
         + "force-tlsv11 force-tlsv12 force-tlsv13 no-sslv3 no-tlsv10 no-tlsv11 no-tlsv12 no-tlsv13 no-ssl "
         + "ssl-reuse no-ssl-reuse strict-sni no-ca-names no-tls-tickets prefer-client-ciphers").Split(' ')];
 
     /// <summary>
-    /// Options that concern the transport are few here: those of TLS are refused, the others mean nothing.
+    /// Looks for unknown and refused options. Of the others, only those of TLS have an effect here.
     /// </summary>
     private void Options(int from, IReadOnlyDictionary<string, KeywordStatus> known, string head)
     {
@@ -176,15 +197,14 @@ internal sealed class PeersParser(ParseContext context, string name)
                 return;
             }
 
-            if (status == KeywordStatus.Refused || o == "ssl")
+            if (status == KeywordStatus.Refused)
             {
                 context.NotSupported(o);
                 return;
             }
 
             IgnoredKeywords.Warn(context, known == Keywords.Server ? IgnoredKeywords.Server : IgnoredKeywords.Bind, o);
-            i += known == Keywords.Server
-                && (status != KeywordStatus.Supported || o is "tls-tickets" or "no-tls-tickets")
+            i += status != KeywordStatus.Supported && known == Keywords.Server
                 ? Keywords.ServerWithValue.Contains(o) ? 1 : 0 : Switches.Contains(o) ? 0 : 1;
         }
     }
@@ -202,7 +222,7 @@ internal sealed class PeersParser(ParseContext context, string name)
         return new PeersConfig(name, _place)
         {
             Disabled = _disabled || !complete, Local = Local, Peers = _peers, Tables = _tables,
-            Binds = _own is null ? _binds : [new LogListenConfig(_own, null, _own.ToString(), _place)],
+            Binds = _own is null ? _binds : [new LogListenConfig(_own, null, _own.ToString(), _place, _ownTls)],
         };
     }
 }
