@@ -163,7 +163,7 @@ public static class Keywords
     internal static IReadOnlySet<string> DynamicServer { get; } = new HashSet<string>((
         "agent-addr agent-check agent-inter agent-port agent-send allow-0rtt alpn addr backup ca-file check check-alpn "
         + "check-proto check-send-proxy check-sni check-ssl check-via-socks4 ciphers ciphersuites crl-file crt curves "
-        + "sigalgs client-sigalgs guid "
+        + "sigalgs client-sigalgs guid cookie init-state "
         + "disabled "
         + "downinter enabled error-limit fall fastinter force-sslv3 force-tlsv10 force-tlsv11 force-tlsv12 "
         + "force-tlsv13 id "

@@ -127,7 +127,7 @@ internal static class ServerParser
             throw new ConfigurationException($"unknown keyword '{o}'{(hint.Length > 0 ? hint : ".")}{end}");
         }
 
-        if (server.Dynamic && !Keywords.DynamicServer.Contains(o) && o is not ("cookie" or "init-state"))
+        if (server.Dynamic && !Keywords.DynamicServer.Contains(o))
         {
             throw new ConfigurationException($"'{o}' option is not accepted for dynamic server");
         }
