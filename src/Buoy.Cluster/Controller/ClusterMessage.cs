@@ -59,6 +59,7 @@ public sealed record StateMessage : ClusterMessage
     public ulong QuorateRing { get; init; }
 
     /// <summary><see cref="CibReplica.ProtectsByDefault"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool ProtectsByDefault { get; init; }
 
     /// <summary>Transition keys of starts in flight whose failure is still on its way to the members.</summary>
