@@ -48,12 +48,8 @@ public sealed class AgentExecutor : IAgentExecutor
         _options = options ?? new AgentExecutorOptions();
         _ipAddress = new IpAddressAgent(loop, _options, Report);
         _haproxy = new HaproxyAgent(loop, _options, Report);
-        _options.Guard?.BalancerFault = () => _haproxy.Fault;
-        _haproxy.MayKeep = () => _ipAddress.Serves;
-        _haproxy.StillNeeded = () => _ipAddress.Leaves || _ipAddress.Comes;
-        _ipAddress.EndKept = _haproxy.EndKept;
-        _ipAddress.KeptProcesses = () => _haproxy.KeptProcesses;
-        _ipAddress.Busy = () => _operations.IsBusy;
+        _ipAddress.LeaveBalancers = _haproxy.Leave;
+        _options.Addresses?.IsBusy = () => _operations.IsBusy;
         _failures = new TransientFailures(static () => EventLoop.Now, (ms, look) => _ = loop.Schedule(ms, look),
             (resource, known) => ReasonGone?.Invoke(resource, known));
         _haproxy.Readiness.ReasonGone = (resource, known) =>
@@ -68,7 +64,7 @@ public sealed class AgentExecutor : IAgentExecutor
             }
         };
         _ipAddress.NetworkChanged = _failures.Look;
-        _options.Guard?.Refused += resource =>
+        _ipAddress.Refused = resource =>
         {
             if (_ipAddress.InUse(resource) is { } conflict)
             {
@@ -77,12 +73,7 @@ public sealed class AgentExecutor : IAgentExecutor
         };
         _haproxy.Readiness.Told = OnReadiness;
         _haproxy.ReloadAsked = resource => Reload(resource, static _ => { });
-        _ipAddress.OpenPassages();
-        if (_options is { Early: { } early, Guard: not null })
-        {
-            _ipAddress.TakeEarly(early, _haproxy.Standby);
-        }
-
+        _ipAddress.Begin();
         _ocf = new OcfAgent(loop, _options);
         _lsb = new LsbAgent(loop, _options);
         _systemd = new SystemdAgent(loop, _options);
@@ -335,7 +326,7 @@ public sealed class AgentExecutor : IAgentExecutor
         {
             // An address may have waited for this program: the start is over when it is here.
             operation.Settled = true;
-            if (_ipAddress.WhenHere(operation.Request.ResourceId, () => End(operation, outcome)))
+            if (_ipAddress.WhenHere(() => End(operation, outcome)))
             {
                 return;
             }

@@ -73,14 +73,11 @@ public sealed record AgentExecutorOptions
     /// <summary>Milliseconds without a heartbeat after which a balancer counts as hanging.</summary>
     public int HeartbeatLimitMs { get; init; } = 1000;
 
-    /// <summary>Milliseconds between looks whether an address still needs a balancer that was stopped.</summary>
+    /// <summary>A balancer that is not started ends when no floating IP has needed it for so long, ms.</summary>
     public int KeptLookMs { get; init; } = 10_000;
 
-    /// <summary>What the guard of addresses knows of the cluster; null: addresses are not guarded.</summary>
-    public GuardContext? Guard { get; init; }
-
-    /// <summary>What early takeovers of addresses know of the cluster; null: there are none.</summary>
-    public EarlyContext? Early { get; init; }
+    /// <summary>The node's floating IPs; null: addresses are not guarded.</summary>
+    public Network.Floating.AddressNode? Addresses { get; init; }
 
     /// <summary>What the splicing of connections is told; null: they stay with the balancer.</summary>
     public SpliceContext? Splice { get; init; }

@@ -11,6 +11,8 @@ namespace Buoy.Agents;
 /// <remarks>
 /// The child's descriptors: 3 = BUOY_READY_FD, one byte when it listens; 4 = BUOY_HEARTBEAT_FD, a byte per turn of its
 /// shards, at least one in a quarter of the limit; 5 = BUOY_RELOAD_FD, a byte when somebody asks it to reload;
+/// 6 = BUOY_SUPERVISOR_FD, a socket: it sends its listening sockets before it is ready and a byte when it stops
+/// listening, and reads whether it serves or stands by;
 /// then BUOY_SPLICE_FD, connections that the kernel can pass on, and BUOY_LISTENER_FDS, where new clients wait already.
 /// The watch on the heartbeat begins with the first one,
 /// so a balancer that beats sends it before the ready byte. <see cref="HangWatch"/> judges it.
@@ -26,7 +28,10 @@ internal sealed class BalancerProcess : IDisposable
     private readonly HangWatch _heart;
     private readonly LineBuffer? _lines;
     private readonly Action<string>? _log;
+    private readonly List<int> _listeners = [];
     private EventLoop.LoopTimer? _watch;
+    private int _channel = -1;
+    private bool? _serves;
 
     private BalancerProcess(EventLoop loop, PidFd process, int limitMs, Action<string>? log)
     {
@@ -56,6 +61,9 @@ internal sealed class BalancerProcess : IDisposable
     /// <summary>True: no heartbeat for the limit; false: it beats again.</summary>
     public event Action<bool>? HangChanged;
 
+    /// <summary>It has closed its listening sockets for a soft stop.</summary>
+    public event Action? StoppedListening;
+
     public int Pid => _process.Pid;
 
     /// <summary>Milliseconds without a heartbeat while it hangs; null: it does not hang, as far as is known.</summary>
@@ -84,9 +92,11 @@ internal sealed class BalancerProcess : IDisposable
             environment["BUOY_READY_FD"] = "3";
             environment["BUOY_HEARTBEAT_FD"] = "4";
             environment["BUOY_RELOAD_FD"] = "5";
+            environment["BUOY_SUPERVISOR_FD"] = "6";
         }
 
-        List<int> given = ours ? [ready!.WriteFd, beat!.WriteFd, requests!.Value] : [];
+        var (near, far) = ours ? DescriptorPassing.SocketPair(packets: true) : (-1, -1);
+        List<int> given = ours ? [ready!.WriteFd, beat!.WriteFd, requests!.Value, far] : [];
         if (splices is { } channel)
         {
             environment["BUOY_SPLICE_FD"] = Next();
@@ -115,10 +125,12 @@ internal sealed class BalancerProcess : IDisposable
         catch (LinuxException)
         {
             Array.ForEach(pipes, static p => p.Dispose());
+            _ = ours ? DataSyscalls.close(near) : 0;
             throw;
         }
         finally
         {
+            _ = ours ? DataSyscalls.close(far) : 0;
             if (splices is { } own)
             {
                 _ = DataSyscalls.close(own);
@@ -129,6 +141,9 @@ internal sealed class BalancerProcess : IDisposable
         result.Watch(output, n => result._lines!.Add(result._buffer.AsSpan(0, n)));
         if (ours)
         {
+            result._channel = near;
+            _ = ProcessControl.MakeNonBlocking(near);
+            loop.Add(near, PollEvents.Readable, _ => result.ReadChannel());
             result.Watch(ready!, _ => result.BecameReady?.Invoke());
             result.Watch(beat!, _ => result.OnBeat());
         }
@@ -140,10 +155,9 @@ internal sealed class BalancerProcess : IDisposable
     /// Takes over a living process that was started with <paramref name="arguments"/> in its command line; null: there
     /// is none.
     /// </summary>
-    public static BalancerProcess? Adopt(EventLoop loop, string pidFile, IReadOnlyList<string> arguments, int limitMs)
+    public static BalancerProcess? Adopt(EventLoop loop, int pid, IReadOnlyList<string> arguments, int limitMs)
     {
-        if (!File.Exists(pidFile) || !int.TryParse(File.ReadAllText(pidFile).Trim(), out int pid) || pid <= 1
-            || PidFd.Open(pid) is not { } process)
+        if (pid <= 1 || PidFd.Open(pid) is not { } process)
         {
             return null;
         }
@@ -161,9 +175,30 @@ internal sealed class BalancerProcess : IDisposable
     /// <summary>Asks it to end, or makes it end; false: it has ended already.</summary>
     public bool Signal(int signal) => _process.Fd >= 0 && _process.Signal(signal);
 
+    /// <summary>Copies of its listening sockets, which are the caller's to close.</summary>
+    public IReadOnlyList<int> TakeListeners()
+    {
+        ReadChannel();
+        int[] listeners = [.. _listeners];
+        _listeners.Clear();
+        return listeners;
+    }
+
+    /// <summary>Whether clients reach it. One that stands by orders no certificates.</summary>
+    public void SetServing(bool serves)
+    {
+        if (_channel >= 0 && serves != _serves && DescriptorPassing.Send(_channel, serves ? "S"u8 : "W"u8, []) > 0)
+        {
+            _serves = serves;
+        }
+    }
+
     /// <summary>Lets go of it; it lives on.</summary>
     public void Dispose()
     {
+        CloseChannel();
+        _listeners.ForEach(ProcessControl.Close);
+        _listeners.Clear();
         _watch?.Cancel();
         foreach (var pipe in _pipes)
         {
@@ -174,6 +209,33 @@ internal sealed class BalancerProcess : IDisposable
         {
             _loop.Remove(_process.Fd);
             _process.Dispose();
+        }
+    }
+
+    private void ReadChannel()
+    {
+        int n = -1;
+        while (_channel >= 0 && (n = DescriptorPassing.Receive(_channel, _buffer, _listeners)) > 0)
+        {
+            if (_buffer[0] == 'X')
+            {
+                StoppedListening?.Invoke();
+            }
+        }
+
+        if (n != -DataSyscalls.EAGAIN)
+        {
+            CloseChannel();
+        }
+    }
+
+    private void CloseChannel()
+    {
+        if (_channel >= 0)
+        {
+            _loop.Remove(_channel);
+            ProcessControl.Close(_channel);
+            _channel = -1;
         }
     }
 

@@ -10,11 +10,11 @@ namespace Buoy.Agents;
 /// <summary>
 /// A small process that stays when the cluster daemon ends while old connections of a moved address are still served
 /// here: it ends the balancer that has them, and takes away the address's rules, when they are over. A daemon that is
-/// started later and gets the address again takes that over (<see cref="Relieve"/>).
+/// started later takes that over (<see cref="Relieve"/>).
 /// </summary>
 public static class DrainKeeper
 {
-    private const int LookMs = 1000, EndMs = 5000, SigUsr1 = 10;
+    private const int LookMs = 1000, EndMs = 5000, KillMs = 100, SigUsr1 = 10;
 
     /// <summary>Leaves a keeper behind.</summary>
     /// <param name="command">This program's word for <see cref="Run"/>, its path first.</param>
@@ -54,21 +54,13 @@ public static class DrainKeeper
     internal static IReadOnlyCollection<IPAddress> Addresses(string folder) =>
         KeptDrain.All(folder).Select(static k => k.Address).ToHashSet();
 
-    /// <summary>
-    /// The daemon needs the address itself: the keeper ends, and the balancer takes no more connections.
-    /// </summary>
-    internal static bool Relieve(string folder, string resource)
+    /// <summary>The daemon takes the drain over. The keeper is killed, so that it touches nothing any more.</summary>
+    internal static void Relieve(string folder, string resource)
     {
-        if (Keeper(folder, resource) is not { } keeper)
-        {
-            return false;
-        }
-
-        keeper.Signal(PidFd.SigTerm);
-        keeper.Dispose();
+        using var keeper = Keeper(folder, resource);
+        _ = keeper?.Signal(PidFd.SigKill) == true && keeper.WaitForEnd(KillMs);
         File.Delete(PathOf(folder, resource));
         DrainTerms.Delete(PathOf(folder, resource));
-        return true;
     }
 
     /// <summary>The keeper itself: FOLDER RESOURCE ADDRESS LINK LEFT-MS IDLE-AFTER-MS PIDS.</summary>
@@ -102,6 +94,10 @@ public static class DrainKeeper
         {
             rules?.Keep(args[1], address, Math.Max(1, until - EventLoop.Now));
             stack.KeepLocal(address, link);
+            if (rules is not null && stack.Links().FirstOrDefault(l => l.Index == link) is { } present)
+            {
+                new KernelForwarding(rules, sockets, args[1], address).KeepReturning(present);
+            }
         });
         int alive;
         while ((alive = sockets.Flows(address).Alive) > 0 && EventLoop.Now < until && !relieved)

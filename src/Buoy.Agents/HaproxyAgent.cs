@@ -1,46 +1,48 @@
-using System.Globalization;
 using Buoy.Catalog;
 using Buoy.Linux;
-using Buoy.Network;
 
 namespace Buoy.Agents;
 
 /// <summary>
 /// The built-in ocf:heartbeat:haproxy: our balancer as a child of this process, or with <c>binpath</c> a real HAProxy.
+/// Each resource's processes are a <see cref="BalancerSupervisor"/>'s.
 /// </summary>
-/// <remarks>
-/// <code>
-/// (none) --start--> starting --ready byte, or 50 ms alive--> running --SIGTERM--> stopping --exit--> (none)
-///              \--exit or timeout--> (none), failed          \--exit--> (none), every recurring monitor says 7 at once
-/// </code>
-/// </remarks>
-internal sealed partial class HaproxyAgent(EventLoop loop, AgentExecutorOptions options, Action<string, Outcome> report)
-    : IAgent, IDisposable
+internal sealed class HaproxyAgent : IAgent, IDisposable
 {
-    /// <summary>
-    /// A real HAProxy tells nobody when it listens: it is looked for, so often. One that has no TCP listener counts as
-    /// started after a second.
-    /// </summary>
-    private const int ListenLookMs = 10, AliveMs = 1000;
+    private readonly EventLoop _loop;
+    private readonly AgentExecutorOptions _options;
+    private readonly Action<string, Outcome> _report;
+    private readonly BalancerLauncher _launcher;
+    private readonly Dictionary<string, BalancerSupervisor> _supervisors = [];
 
-    private readonly Dictionary<string, BalancerProcess> _running = [];
-    private readonly StandInListeners _standIns = new(loop);
+    /// <summary>Those whose status page has failed: their next stop is a real one.</summary>
+    private readonly HashSet<BalancerSupervisor> _unwell = [];
+
+    public HaproxyAgent(EventLoop loop, AgentExecutorOptions options, Action<string, Outcome> report)
+    {
+        (_loop, _options, _report) = (loop, options, report);
+        _launcher = new BalancerLauncher(loop, options, OnReloadAsked);
+        Readiness = new HaproxyAgentReadiness(loop, (request, p, end) => Check(request, p, end, quiet: true));
+        if (_options.Addresses is { } node)
+        {
+            node.BalancerFault = () => Fault;
+            node.BalancerObstacle = resource => SupervisorOf(resource).Obstacle;
+            node.Changed += () => _supervisors.Values.ToList().ForEach(static s => s.Follow());
+        }
+    }
+
+    /// <summary>Whether this node could start each resource's balancer.</summary>
+    public HaproxyAgentReadiness Readiness { get; }
+
+    /// <summary>A balancer was sent SIGUSR2; gets its resource.</summary>
+    public Action<string> ReloadAsked { get; set; } = static _ => { };
 
     /// <summary>
     /// The one balancer of this node hangs. Where there are several nobody knows which address is whose: then none is
     /// at fault.
     /// </summary>
-    public string? Fault => _running.Count == 1 && _running.Values.First().HangsForMs is { } ms
-        ? $"its balancer hangs (no heartbeat for {ms} ms)" : null;
-
-    private sealed class Step : IRunningOperation
-    {
-        public Action? OnAbort { get; set; }
-
-        public EventLoop.LoopTimer? Timer { get; set; }
-
-        public void Abort() => OnAbort?.Invoke();
-    }
+    private string? Fault => _supervisors.Values.Select(static s => s.Started).OfType<BalancerProcess>().ToList()
+        is [{ HangsForMs: { } ms }] ? $"its balancer hangs (no heartbeat for {ms} ms)" : null;
 
     public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
     {
@@ -50,7 +52,7 @@ internal sealed partial class HaproxyAgent(EventLoop loop, AgentExecutorOptions 
             return null;
         }
 
-        var p = HaproxyParameters.Read(request, options, out var failure);
+        var p = HaproxyParameters.Read(request, _options, out var failure);
         if (p is null)
         {
             // With parameters that cannot be read nothing can have been started.
@@ -64,19 +66,20 @@ internal sealed partial class HaproxyAgent(EventLoop loop, AgentExecutorOptions 
         }
 
         p = p.BinPath is { } program && IsOurs(program) ? p with { BinPath = null } : p;
-        Marks.EndLeftovers();
+        var supervisor = SupervisorOf(request.ResourceId);
+        supervisor.Know(request, p);
         Readiness.Know(request, p);
         switch (request.Task)
         {
             case "start":
-                return Up(request, p, o =>
+                return Up(supervisor, request, p, o =>
                 {
                     bool well = o is { Rc: Ocf.Ok, Status: OperationStatus.Done };
                     Readiness.Started(request.ResourceId, well, o.Reason);
                     end(o);
                 });
             case "reload":
-                return Reload(request, p, o =>
+                return Reload(supervisor, request, p, o =>
                 {
                     if (o.Rc != Ocf.NotRunning)
                     {
@@ -86,9 +89,12 @@ internal sealed partial class HaproxyAgent(EventLoop loop, AgentExecutorOptions 
                     end(o);
                 });
             case "stop":
-                return Down(request, p, end);
+                bool keeps = request.Attributes.ContainsKey(AddressMove.Successor) && !_unwell.Contains(supervisor)
+                    && _options.Addresses?.HasClients(request.ResourceId) == true;
+                _unwell.Remove(supervisor);
+                return supervisor.Stop(request, p, keeps, end);
             case "monitor" or "status":
-                return Watched(request, p, end);
+                return Watched(supervisor, request, p, end);
             case "validate-all":
                 return Check(request, p, end);
             default:
@@ -97,56 +103,46 @@ internal sealed partial class HaproxyAgent(EventLoop loop, AgentExecutorOptions 
         }
     }
 
+    /// <summary>The daemon ends: the processes that have old connections are left to a keeper.</summary>
+    public IReadOnlyList<int> Leave() => [.. _supervisors.Values.SelectMany(static s => s.Leave())];
+
     public void Dispose()
     {
-        foreach (var process in _running.Values)
+        foreach (var supervisor in _supervisors.Values)
         {
-            process.Dispose();
+            supervisor.Dispose();
         }
 
-        _running.Clear();
-        foreach (var kept in _kept)
-        {
-            kept.Process.Dispose();
-        }
-
-        _kept.Clear();
-        _standIns.Dispose();
-        _standby?.Dispose();
-        _readiness?.Dispose();
-        _requests?.Dispose();
+        Readiness.Dispose();
+        _launcher.Dispose();
     }
 
-    private IRunningOperation? Up(AgentRequest request, HaproxyParameters p, Action<Outcome> end)
+    private BalancerSupervisor SupervisorOf(string resource) =>
+        _supervisors.TryGetValue(resource, out var there) ? there : _supervisors[resource] =
+            new BalancerSupervisor(_loop, _options, resource, _launcher, outcome => _report(resource, outcome));
+
+    private void OnReloadAsked(string file)
+    {
+        if (_supervisors.FirstOrDefault(s => s.Value.Started is not null
+            && _launcher.PathOf(s.Key, BalancerLauncher.RequestEnd) == file).Key is { } resource)
+        {
+            ReloadAsked(resource);
+        }
+    }
+
+    private IRunningOperation? Up(
+        BalancerSupervisor supervisor, AgentRequest request, HaproxyParameters p, Action<Outcome> end)
     {
         foreach (string name in p.Unknown)
         {
-            options.Log(new AgentLogLine(request.ResourceId, "start", true, $"parameter {name} is unknown to haproxy"));
+            _options.Log(
+                new AgentLogLine(request.ResourceId, "start", true, $"parameter {name} is unknown to haproxy"));
         }
 
-        if (Find(request.ResourceId, p) is { } there)
+        if (supervisor.Started is { } there)
         {
-            if (there.HangsForMs is null)
-            {
-                end(new Outcome(Ocf.Ok));
-            }
-            else
-            {
-                end(Hanging(there));
-            }
-
+            end(there.HangsForMs is null ? new Outcome(Ocf.Ok) : BalancerSupervisor.Hanging(there));
             return null;
-        }
-
-        if (Resume(request, p))
-        {
-            end(new Outcome(Ocf.Ok));
-            return null;
-        }
-
-        if (_standby?.Take(request.ResourceId) is { } standby)
-        {
-            return Promote(request, p, standby, end);
         }
 
         if (!File.Exists(p.ConfFile))
@@ -155,308 +151,118 @@ internal sealed partial class HaproxyAgent(EventLoop loop, AgentExecutorOptions 
             return null;
         }
 
-        if (p.BinPath is null)
-        {
-            // The address may be back already: whoever waits at the kept balancer's sockets would be reset with them.
-            var kept = Listening(request.ResourceId)?.Process;
-            return Launch(request, p, end, kept?.HangsForMs is null ? kept : null);
-        }
-
         // A real HAProxy checks its file first: its own message is the exit reason.
-        var whole = new Step();
-        var check = Check(request, p, outcome =>
+        return p.BinPath is null ? supervisor.Start(request, p, anew: false, end)
+            : Checked(request, p, quiet: false, end, () => supervisor.Start(request, p, anew: false, end));
+    }
+
+    /// <summary>
+    /// A changed configuration without a lost connection: the files are checked, the next process takes the listening
+    /// sockets over, and only then does the one before finish its connections. What is wrong keeps that one running.
+    /// </summary>
+    private OperationStep Reload(
+        BalancerSupervisor supervisor, AgentRequest request, HaproxyParameters p, Action<Outcome> end) =>
+        Checked(request, p, quiet: true, end, () =>
+        {
+            const int sigUsr2 = 12;
+            if (supervisor.Started is not { } former)
+            {
+                supervisor.Renew();
+                end(new Outcome(Ocf.NotRunning));
+            }
+            else if (p is { BinPath: not null } && p.Extra.Any(static a => a is "-W" or "-Ws"))
+            {
+                former.Signal(sigUsr2);
+                end(new Outcome(Ocf.Ok));
+            }
+            else
+            {
+                return supervisor.Start(request, p, anew: true, end);
+            }
+
+            return null;
+        });
+
+    /// <summary>Checks the files, and goes on with <paramref name="next"/> if they are good.</summary>
+    private OperationStep Checked(
+        AgentRequest request, HaproxyParameters p, bool quiet, Action<Outcome> end, Func<IRunningOperation?> next)
+    {
+        IRunningOperation? running = null;
+        running = Check(request, p, outcome =>
         {
             if (outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done })
             {
-                var launched = Launch(request, p, end);
-                whole.OnAbort = () => launched?.Abort();
+                running = next();
             }
             else
             {
                 end(outcome);
             }
-        });
-        whole.OnAbort = () => check?.Abort();
-        return whole;
+        }, quiet);
+        return new OperationStep { OnAbort = () => running?.Abort() };
     }
 
-    /// <param name="former">
-    /// The balancer that serves, and whose listeners the new one takes over; null: there is none.
-    /// </param>
-    private Step? Launch(AgentRequest request, HaproxyParameters p, Action<Outcome> end, BalancerProcess? former = null)
+    private IRunningOperation? Watched(
+        BalancerSupervisor supervisor, AgentRequest request, HaproxyParameters p, Action<Outcome> end)
     {
-        bool ours = p.BinPath is null;
-        BalancerProcess process;
-        try
+        if (supervisor.Started is { HangsForMs: null } && p.StatusUrl is { } url)
         {
-            process = Spawn(request, p, former, standby: false);
-        }
-        catch (LinuxException e)
-        {
-            end(e.Errno == 2 ? ProgramRunner.NotInstalled(PathOf(p)) : new Outcome(Ocf.Error, e.Message));
-            return null;
-        }
-
-        var step = new Step();
-        bool started = false, timedOut = false, aborted = false;
-        void Started()
-        {
-            if (!started && !timedOut && !aborted)
+            return StatusPage.Ask(_loop, url, request.TimeoutMs, outcome =>
             {
-                started = true;
-                step.Timer?.Cancel();
-                _running[request.ResourceId] = process;
-                Replace(request.ResourceId, process, p, former);
-                WritePidFile(request, p, process.Pid);
-                _standIns.Close(request.ResourceId);
-                if (ours)
-                {
-                    _standIns.Note(request.ResourceId, process.Pid);
-                }
-
-                end(new Outcome(Ocf.Ok));
-            }
+                _ = outcome.Rc == Ocf.Ok ? _unwell.Remove(supervisor) : _unwell.Add(supervisor);
+                end(outcome);
+            });
         }
 
-        process.BecameReady += Started;
-        process.Ended += words =>
-        {
-            step.Timer?.Cancel();
-            if (!started)
-            {
-                end(timedOut ? ProgramRunner.TimedOut(request.TimeoutMs)
-                    : aborted ? new Outcome(Ocf.Error, "", OperationStatus.Cancelled)
-                    : new Outcome(Ocf.Error, process.LastWords.Length > 0 ? process.LastWords : words));
-                return;
-            }
-
-            OnEnded(request.ResourceId, process, p.PidFile, words);
-        };
-        step.OnAbort = () =>
-        {
-            aborted = true;
-            process.Signal(PidFd.SigKill);
-        };
-        step.Timer = loop.Schedule(request.TimeoutMs, () =>
-        {
-            timedOut = true;
-            process.Signal(PidFd.SigKill);
-        });
-        if (!ours)
-        {
-            long begun = EventLoop.Now;
-            void Look()
-            {
-                if (!started && !timedOut && !aborted && process.Signal(0))
-                {
-                    if (Listens(process.Pid) || EventLoop.Now - begun >= AliveMs)
-                    {
-                        Started();
-                    }
-                    else
-                    {
-                        _ = loop.Schedule(ListenLookMs, Look);
-                    }
-                }
-            }
-
-            _ = loop.Schedule(ListenLookMs, Look);
-        }
-
-        return step;
-    }
-
-    private string PathOf(HaproxyParameters p) => p.BinPath ?? options.BalancerCommand[0];
-
-    /// <param name="standby">It does not listen until it is told to.</param>
-    private BalancerProcess Spawn(AgentRequest request, HaproxyParameters p, BalancerProcess? former, bool standby)
-    {
-        bool ours = p.BinPath is null;
-        List<string> arguments = ours ? [.. FirstArguments, .. p.FileArguments(), "-db"]
-            : [.. p.FileArguments(), "-db"];
-        if (!ours)
-        {
-            arguments.AddRange(["-p", p.PidFile]);
-        }
-        else if (former is not null)
-        {
-            arguments.AddRange(["-x", SocketOf(request.ResourceId)]);
-        }
-
-        var environment = AgentEnvironment.Inherited();
-        if (standby)
-        {
-            environment["BUOY_STANDBY"] = "1";
-        }
-
-        using var requests = ours ? OpenRequests(request.ResourceId, environment) : null;
-        var process = BalancerProcess.Start(
-            loop, PathOf(p), arguments, environment, ours ? options.BalancerName : null,
-            requests?.DangerousGetHandle().ToInt32(), ours ? options.Splice?.Connect() : null,
-            ours && !standby ? _standIns.For(request.ResourceId) : [],
-            options.HeartbeatLimitMs,
-            line => options.Log(new AgentLogLine(
-                request.ResourceId, "balancer", !line.StartsWith("[NOTICE]", StringComparison.Ordinal), line)));
-        process.HangChanged += hangs => OnHang(request.ResourceId, process, hangs);
-        return process;
-    }
-
-    /// <summary>Whether a process has a TCP socket that listens.</summary>
-    private static bool Listens(int pid)
-    {
-        try
-        {
-            using var sockets = new SocketTable();
-            return sockets.ListenersOf(pid).Count > 0;
-        }
-        catch (LinuxException)
-        {
-            return false;
-        }
-    }
-
-    private Step? Down(AgentRequest request, HaproxyParameters p, Action<Outcome> end)
-    {
-        if (request.Attributes.ContainsKey(AddressMove.Successor))
-        {
-            _standIns.Close(request.ResourceId);
-        }
-
-        if (Find(request.ResourceId, p) is not { } process)
-        {
-            end(new Outcome(Ocf.Ok));
-            return null;
-        }
-
-        // Out of the table first: an end that was asked for is no news.
-        _running.Remove(request.ResourceId);
-        if (request.Attributes.ContainsKey(AddressMove.Successor) && process.HangsForMs is null && MayKeep())
-        {
-            Keep(request.ResourceId, process, p);
-            end(new Outcome(Ocf.Ok));
-            return null;
-        }
-
-        EndReplaced(request.ResourceId);
-        var step = new Step();
-        process.Ended += _ =>
-        {
-            step.Timer?.Cancel();
-            Forget(p.PidFile);
-            end(new Outcome(Ocf.Ok));
-        };
-        int margin = Math.Min(2000, request.TimeoutMs / 2);
-        if (process.HangsForMs is not null)
-        {
-            // One that hangs will not hear a polite word.
-            margin = request.TimeoutMs;
-        }
-
-        step.OnAbort = () => process.Signal(PidFd.SigKill);
-        step.Timer = loop.Schedule(request.TimeoutMs - margin, () => process.Signal(PidFd.SigKill));
-        process.Signal(PidFd.SigTerm);
-        return step;
-    }
-
-    private IRunningOperation? Watched(AgentRequest request, HaproxyParameters p, Action<Outcome> end)
-    {
-        if (Find(request.ResourceId, p) is not { } process)
-        {
-            end(new Outcome(Ocf.NotRunning));
-            return null;
-        }
-
-        if (process.HangsForMs is not null)
-        {
-            end(Hanging(process));
-            return null;
-        }
-
-        if (p.StatusUrl is { } url)
-        {
-            return StatusPage.Ask(loop, url, request.TimeoutMs, end);
-        }
-
-        end(new Outcome(Ocf.Ok));
+        end(supervisor.Started is not { } process ? new Outcome(Ocf.NotRunning)
+            : process.HangsForMs is null ? new Outcome(Ocf.Ok) : BalancerSupervisor.Hanging(process));
         return null;
     }
 
-    private BalancerProcess? Find(string resourceId, HaproxyParameters p)
+    /// <summary>
+    /// The program's own check (<c>-c</c>): its files, and of our balancer also what else a start needs. What is wrong
+    /// is this node's matter, not the parameters': another node may be fine.
+    /// </summary>
+    private IRunningOperation? Check(AgentRequest request, HaproxyParameters p, Action<Outcome> end, bool quiet = false)
     {
-        if (_running.TryGetValue(resourceId, out var known))
+        string path = p.BinPath ?? _options.BalancerCommand[0];
+        List<string> arguments = p.BinPath is null ? [.. _options.BalancerCommand.Skip(1)] : [];
+        arguments.AddRange(["-c", .. p.FileArguments()]);
+        var environment = AgentEnvironment.Inherited();
+        environment["BUOY_CHECK_START"] = "1";
+        static Outcome Judge(ProcessResult r) => r is { End: { Code: 0, Signalled: false }, TimedOut: false }
+            ? new Outcome(Ocf.Ok)
+            : new Outcome(Ocf.NotInstalled, r.TimedOut ? "the check of its configuration does not end"
+                : BalancerWords.Reason(r.Errors));
+        if (!quiet)
         {
-            return known;
+            return ProgramRunner.Run(_loop, _options, request, path, arguments, environment, Judge, end);
         }
 
-        List<string> part = p.BinPath is { } program
-            ? [program, .. p.FileArguments()] : [.. FirstArguments, .. p.FileArguments()];
-        if (BalancerProcess.Adopt(loop, p.PidFile, part, options.HeartbeatLimitMs) is not { } found)
+        try
         {
+            return ProcessRun.Start(
+                _loop, path, arguments, AgentEnvironment.Lines(environment), request.TimeoutMs, static (_, _) => { },
+                r => end(Judge(r)));
+        }
+        catch (LinuxException e)
+        {
+            end(new Outcome(Ocf.NotInstalled, e.Message));
             return null;
         }
-
-        options.Log(new AgentLogLine(resourceId, "monitor", false, $"took over balancer process {found.Pid}"));
-        found.Ended += words => OnEnded(resourceId, found, p.PidFile, words);
-        _running[resourceId] = found;
-        if (Directory.Exists(options.StateDirectory))
-        {
-            // A SIGUSR2 may have come while no daemon was here.
-            WatchRequests();
-            loop.Post(() => OnRequest(Path.Combine(options.StateDirectory, NameOf(resourceId) + RequestEnd)));
-        }
-
-        return found;
     }
 
-    private void OnEnded(string resourceId, BalancerProcess process, string pidFile, string words)
-    {
-        if (_running.TryGetValue(resourceId, out var current) && current == process)
-        {
-            _running.Remove(resourceId);
-            _standIns.Open(resourceId);
-            report(resourceId, new Outcome(Ocf.NotRunning, words));
-            Forget(pidFile);
-        }
-    }
-
-    private void OnHang(string resourceId, BalancerProcess process, bool hangs)
-    {
-        if (_running.TryGetValue(resourceId, out var current) && current == process)
-        {
-            report(resourceId, hangs ? Hanging(process) : new Outcome(Ocf.Ok));
-        }
-    }
-
-    private static Outcome Hanging(BalancerProcess process) =>
-        new(Ocf.Error, $"balancer hangs (no heartbeat for {process.HangsForMs} ms)");
-
-    /// <summary>A balancer that serves is worth more than its pidfile: an error here is only logged.</summary>
-    private void WritePidFile(AgentRequest request, HaproxyParameters p, int pid)
+    /// <summary>A link or a copy under HAProxy's name that is this program: it is started as ours.</summary>
+    private static bool IsOurs(string program)
     {
         try
         {
-            Directory.CreateDirectory(Path.GetDirectoryName(p.PidFile) ?? "/");
-
-            // Renamed: whoever reads it during a reload finds one number or the other.
-            string fresh = p.PidFile + ".new";
-            File.WriteAllText(fresh, pid.ToString(CultureInfo.InvariantCulture) + "\n");
-            File.Move(fresh, p.PidFile, overwrite: true);
+            return (File.ResolveLinkTarget(program, returnFinalTarget: true)?.FullName
+                ?? program) == Environment.ProcessPath;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (IOException)
         {
-            options.Log(new AgentLogLine(request.ResourceId, "start", true, $"pidfile {p.PidFile}: {e.Message}"));
-        }
-    }
-
-    private void Forget(string pidFile)
-    {
-        try
-        {
-            File.Delete(pidFile);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            options.Log(new AgentLogLine("", "stop", true, $"pidfile {pidFile}: {e.Message}"));
+            return false;
         }
     }
 }

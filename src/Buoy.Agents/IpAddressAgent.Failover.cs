@@ -36,7 +36,7 @@ internal sealed partial class IpAddressAgent
 
     private void NoteAnnounced(string id, IPAddress address)
     {
-        if (_context?.NoteStep($"{id} announced") == true && _awaited.Count < MostAwaited
+        if (_node?.NoteStep($"{id} announced") == true && _awaited.Count < MostAwaited
             && _awaited.All(a => a.Id != id))
         {
             _awaited.Enqueue(new AwaitedClient(id, address, EventLoop.Now + ClientsMs, EventLoop.Now));
@@ -74,7 +74,7 @@ internal sealed partial class IpAddressAgent
             }
             else if (EventLoop.Now - next.LookedAt <= ExactMs)
             {
-                _ = _context!.NoteStep($"{next.Id} first answer");
+                _ = _node!.NoteStep($"{next.Id} first answer");
             }
         }
         catch (LinuxException)

@@ -1,6 +1,7 @@
 using Buoy.Catalog;
 using Buoy.Linux;
 using Buoy.Network;
+using Buoy.Network.Floating;
 using Buoy.Network.GuardHost;
 
 namespace Buoy.Agents;
@@ -11,7 +12,7 @@ namespace Buoy.Agents;
 /// - monitor says 1, not 7, when the address is on another interface than <c>nic</c>, and stop takes it away
 ///   from there too: an address of the cluster left somewhere answers for it;
 /// - <c>check_link_status</c> (of newer versions) is on unless turned off: an address on a dead link serves nobody;
-/// - in a cluster an address is guarded unless <c>guard</c> is off (IpAddressAgent.Guard.cs);
+/// - in a cluster an address is guarded unless <c>guard</c> is off (IpAddressAgent.Floating.cs);
 /// - announcements always go on in the background (<c>arp_bg</c> changes nothing), closer together at first.
 /// </summary>
 internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOptions options, Action<string,
@@ -150,7 +151,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
 
         _held.Clear();
-        DisposeGuards();
+        DisposeHosts();
         foreach (var sender in _senders.Values)
         {
             sender.Dispose();
@@ -201,9 +202,11 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         if (IsGuarded(p, link))
         {
             _known[request.ResourceId] = p;
-            return TakeGuarded(request, p, link, prefix, end);
+            return StartGuarded(request, p, link, prefix, end);
         }
 
+        _known.Remove(request.ResourceId);
+        HostOf(request.ResourceId)?.Remove();
         bool there = Same(p).Any(a => a.Interface == link.Index && a.PrefixLength == prefix);
         if (p is { ProbeFirst: true, IsIPv4: true } && !there && Announcer.Applies(link))
         {
@@ -298,18 +301,13 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             held.Announcer?.Dispose();
         }
 
-        _early?.Stopped(request.ResourceId);
-        bool removed = _guards.ContainsKey(request.ResourceId);
-        if (removed || IsLeaving(request.ResourceId))
+        var host = HostOf(request.ResourceId);
+        bool removed = host?.IsOpen == true;
+        host?.Stop(AddressMove.StopOf(request));
+        if (host?.Machine is { Drains: true } or { Role: AddressRole.Active })
         {
-            Passage(request.ResourceId).Stop(request.Attributes.ContainsKey(AddressMove.Successor), p.DrainMs,
-                p.DrainIdleMs);
-            if (IsLeaving(request.ResourceId))
-            {
-                // It answers until its successor does, and keeps its connections.
-                options.Splice?.Given(p.Address);
-                return new Outcome(Ocf.Ok);
-            }
+            // It answers until its successor does, and keeps its connections.
+            return new Outcome(Ocf.Ok);
         }
 
         options.Splice?.Stopped(p.Address, request.Attributes.ContainsKey(AddressMove.Successor));
@@ -328,7 +326,14 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
     private Waiting? Watch(AgentRequest request, IpAddressParameters? p, Outcome failure, Action<Outcome> end)
     {
-        if (IsLeaving(request.ResourceId) || _early?.IsProvisional(request.ResourceId) == true)
+        string id = request.ResourceId;
+        if (_node is not null && p is { Guard: true })
+        {
+            _known[id] = p;
+            ConfigureKnown();
+        }
+
+        if (HostOf(id)?.Machine is { IsStarted: false } and ({ Drains: true } or { Role: not AddressRole.Passive }))
         {
             // What is still done for it, or done already, is no matter of the cluster's.
             end(new Outcome(Ocf.NotRunning));
@@ -336,21 +341,19 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
 
         var outcome = Watched(request, p, failure);
-        if (_context is not null && p is { Guard: true })
+        if (_node is not null && p is { Guard: true } && HostOf(id)?.Machine?.IsStarted != true)
         {
-            _known[request.ResourceId] = p;
-            if (outcome.Rc == Ocf.NotRunning && !_guards.ContainsKey(request.ResourceId))
+            if (outcome.Rc == Ocf.NotRunning)
             {
-                LiftLeftRules(request.ResourceId, p);
+                LiftLeftRules(id, p);
             }
-            else if (outcome.Rc == Ocf.Ok && !_guards.ContainsKey(request.ResourceId)
-                && _context.RunsElsewhere(request.ResourceId))
+            else if (outcome.Rc == Ocf.Ok && _node.RunsElsewhere(id))
             {
                 Same(p).ForEach(a => Stack.Delete(a));
+                LiftLeftRules(id, p);
                 outcome = new Outcome(Ocf.NotRunning);
             }
-            else if (outcome.Rc == Ocf.Ok && !_guards.ContainsKey(request.ResourceId)
-                && Place(p, out var link, out _) is null && IsGuarded(p, link)
+            else if (outcome.Rc == Ocf.Ok && Place(p, out var link, out _) is null && IsGuarded(p, link)
                 && Adopt(request, p, link, end) is { } adoption)
             {
                 return adoption;
@@ -370,7 +373,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
                 ? failure with { Rc = Ocf.NotRunning } : failure;
         }
 
-        var outcome = Look(p, out var link);
+        var outcome = Look(request.ResourceId, p, out var link);
         if (request.IntervalMs > 0 || outcome.Rc == Ocf.Ok)
         {
             var held = Hold(request.ResourceId, p);
@@ -384,15 +387,18 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         return outcome;
     }
 
-    private Outcome Look(IpAddressParameters p, out LinkInfo? link)
+    private Outcome Look(string id, IpAddressParameters p, out LinkInfo? link)
     {
+        PutBack(id, p);
         var links = Stack.Links();
         var found = Same(p);
         link = p.Nic is null ? null : links.FirstOrDefault(l => l.Name == p.Nic);
         int? wanted = link?.Index;
         if (found.Count == 0)
         {
-            return new Outcome(Ocf.NotRunning);
+            // One that another node serves for the moment is asked for, and its host reports if that fails.
+            return new Outcome(
+                HostOf(id)?.Machine is { IsStarted: true, Role: not AddressRole.Active } ? Ocf.Ok : Ocf.NotRunning);
         }
 
         var address = p.Nic is null ? found[0] : found.FirstOrDefault(a => a.Interface == wanted);
@@ -458,7 +464,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
 
         _ = new AddressInquiry(loop, link, p.Address, (holder, asked) => tell(asked
-            && (holder is not { } mac || (_context?.Members.TryGetValue(mac, out var m) == true && m.InView))));
+            && (holder is not { } mac || (_node?.Members.TryGetValue(mac, out var m) == true && m.InView))));
     });
 
     /// <summary>
@@ -525,9 +531,14 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     private void Announce(string resourceId, Held held, LinkInfo link, int count)
     {
         held.Announcer?.Dispose();
-        var guard = _guards.GetValueOrDefault(resourceId);
+        var host = HostOf(resourceId);
+        if (host is null)
+        {
+            options.Splice?.Taken(held.Parameters.Address);
+        }
+
         held.Announcer = Announcer.Applies(link)
-            ? Announcement(resourceId, held.Parameters, link, count, guard is null ? null : () => guard.IsHolder, null)
+            ? Announcement(resourceId, held.Parameters, link, count, host is null ? null : () => host.Answers, null)
             : null;
     }
 
@@ -545,7 +556,6 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             var announcer = new Announcer(
                 loop, sender, link, p.Address, count, p.ArpIntervalMs,
                 text => options.Log(new AgentLogLine(resourceId, "start", true, text)), p.ArpRepliesOnly, may, packet);
-            options.Splice?.Taken(p.Address);
             loop.Post(() => NoteAnnounced(resourceId, p.Address));
             return announcer;
         }
@@ -565,6 +575,15 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             waiting.Look?.Invoke();
         }
 
+        try
+        {
+            ConfigureKnown();
+        }
+        catch (LinuxException e)
+        {
+            options.Log(new AgentLogLine("guard", "monitor", true, e.Message));
+        }
+
         foreach (var (id, held) in _held.ToArray())
         {
             if (!concerns(held.Parameters))
@@ -574,7 +593,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
             try
             {
-                var outcome = Look(held.Parameters, out _);
+                var outcome = Look(id, held.Parameters, out _);
                 if (outcome.Rc != Ocf.Ok)
                 {
                     held.Announcer?.Dispose();

@@ -59,6 +59,9 @@ internal sealed record IpAddressParameters
     /// <summary>Ours: how long, after a planned move, old connections go on at most, ms; 0: they end with it.</summary>
     public long DrainMs { get; init; }
 
+    /// <summary>drain_limit is given: connections outlive a move whatever service has them.</summary>
+    public bool IsDrainAsked { get; init; }
+
     /// <summary>
     /// Ours: how long after a planned move old connections are closed that carry nothing at the moment, ms. Not before
     /// <see cref="DrainMs"/>: never.
@@ -118,6 +121,7 @@ internal sealed record IpAddressParameters
             EarlyTakeover = r.Flag("early_takeover"),
             DrainMs = r.Time("drain_limit", LongestDrainMs,
                 "a time up to 24h, as 30min; 0: old connections end with a move"),
+            IsDrainAsked = r.Given("drain_limit") is not null,
             DrainIdleMs = r.Time("drain_idle", LongestDrainMs,
                 "a time up to 24h, as 5min; not below drain_limit: never"),
             WrongProtection = CheckProtection(attributes),

@@ -5,8 +5,8 @@ using Buoy.Linux;
 namespace Buoy.Agents;
 
 /// <summary>
-/// Old connections that a stopped daemon left to a <see cref="DrainKeeper"/>, as tools see them. A daemon that was
-/// started since does not list them.
+/// Old connections that a stopped daemon left to a <see cref="DrainKeeper"/>, as tools see them. The next daemon
+/// takes them over at its first probe.
 /// </summary>
 public sealed class KeptDrain
 {
@@ -32,6 +32,9 @@ public sealed class KeptDrain
     /// <summary>When the connections are closed at the latest.</summary>
     public long LeftMs => Math.Max(0, DrainTerms.Read(_pidFile) is { } terms ? terms.Until - EventLoop.Now
         : _limitMs - (long)(DateTime.UtcNow - File.GetLastWriteTimeUtc(_pidFile)).TotalMilliseconds);
+
+    /// <summary>From when on idle connections are closed, in the loop's clock.</summary>
+    internal long IdleFrom => DrainTerms.Read(_pidFile)?.IdleFrom ?? long.MaxValue;
 
     /// <summary>Those of the daemon's run folder whose keepers are alive.</summary>
     public static IEnumerable<KeptDrain> All(string folder)

@@ -21,14 +21,11 @@ public sealed class SpliceContext
     /// <summary>An address is here from now on.</summary>
     public Action<IPAddress> Taken { get; set; } = static _ => { };
 
-    /// <summary>It was stopped here, and goes to another node.</summary>
+    /// <summary>It goes to another node.</summary>
     public Action<IPAddress> Given { get; set; } = static _ => { };
 
-    /// <summary>It was taken early, and its former node is back.</summary>
-    public Action<IPAddress> GivenBack { get; set; } = static _ => { };
-
     /// <summary>The connections that stay here after <see cref="Given"/>.</summary>
-    public Network.GuardHost.ISplicedDrain? Drain { get; set; }
+    public Network.Floating.ISplicedDrain? Drain { get; set; }
 
     /// <summary>It was stopped and does not drain. The flag: the cluster starts it on another node.</summary>
     public Action<IPAddress, bool> Stopped { get; set; } = static (_, _) => { };

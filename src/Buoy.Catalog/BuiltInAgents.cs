@@ -52,10 +52,10 @@ public static class BuiltInAgents
             Number("guard_probes", 3, "Probes of the guard",
                 "How many probes, 40 ms apart, must remain without an answer; five where the segment loses packets."),
             Flag("early_takeover", true, "Answer before the cluster has decided",
-                "When the node that has the address has been silent on every path for 300 ms, the next one answers for "
-                    + "it, while the cluster still waits for the token. Only where nothing but the built-in balancer "
-                    + "is tied to the address; that balancer then runs on the next node too, and waits. \"buoy check\" "
-                    + "tells both times."),
+                "When the active node has been out of contact for 300 ms (with a witness: 700 ms), the standby takes "
+                    + "over while the cluster still waits for the token. Only where nothing but the built-in balancer "
+                    + "is tied to the address; that balancer then listens on the standby too. \"buoy check\" reports "
+                    + "both times."),
             Text("protection", "auto", "Connections outlive their node",
                 "auto, on or off. With on, connections in mode tcp outlive their balancer and their node, and servers "
                     + "see the floating IP as their client. auto leaves out backends whose servers are known to judge "
@@ -65,9 +65,9 @@ public static class BuiltInAgents
                 IsReloadable = true,
             },
             Time("drain_limit", "30min", "How long old connections outlive a move",
-                "After a planned move the connections that the former node has go on there, and the new one passes "
-                    + "them on to it, until they end, or for so long. 0: they end with the move. \"buoy drain\" "
-                    + "shows and ends them."),
+                "After a planned move, connections go on at the previous node until they end, or for so long. 0: "
+                    + "they end with the move. The default is for the built-in balancer; any other service drains "
+                    + "only where this is set. \"buoy drain\" lists and ends them."),
             Time("drain_idle", "5min", "When old connections that are idle are closed",
                 "Some clients, as those of Kubernetes, keep one connection for ever. So long after a planned move "
                     + "the connections that the former node still has are closed, each when it carries nothing for "

@@ -155,6 +155,9 @@ public sealed record MembershipReport
     /// <summary>Null: the daemon is older.</summary>
     public ProtectionDetails? ProtectionDetails { get; init; }
 
+    /// <summary>One for each floating IP that has a standby. Null: the daemon is older.</summary>
+    public IReadOnlyList<TakeoverReport>? Takeovers { get; init; }
+
     /// <summary>What corosync-qdevice-tool prints; null: there is no quorum device.</summary>
     public DeviceReport? Device { get; init; }
 
@@ -176,6 +179,11 @@ public sealed record WitnessReport(string Host, string State, IReadOnlyList<Witn
 
 /// <summary>Whether a member reaches the witness.</summary>
 public sealed record WitnessMemberReport(string Node, bool Reaches);
+
+/// <summary>How soon a standby would take a floating IP over if the active node died now.</summary>
+/// <param name="Obstacle">Why not sooner; null: nothing delays it.</param>
+/// <param name="IsConfigured">The obstacle is part of the configuration, and no fault.</param>
+public sealed record TakeoverReport(string Resource, string Node, int Ms, string? Obstacle, bool IsConfigured);
 
 /// <summary>Open connections of a floating address.</summary>
 /// <param name="Node">The node that serves them.</param>

@@ -64,6 +64,13 @@ public sealed class NetworkStack : IDisposable
         return errno == 0 ? _messages.FirstOrDefault(static m => m.Route is not null).Route : null;
     }
 
+    /// <summary>The routers that this node reaches through an interface.</summary>
+    public IReadOnlyList<IPAddress> Gateways(int link) =>
+        [.. ((AddressFamily[])[AddressFamily.InterNetwork, AddressFamily.InterNetworkV6])
+            .SelectMany(family => Ask(NetlinkCodec.DumpRoutes(++_sequence, family), "RTM_GETROUTE")
+                .Where(m => m.Route?.Interface == link).Select(static m => m.Route!.Gateway).ToList())
+            .OfType<IPAddress>().Distinct()];
+
     /// <summary>Adds an address; false: it is there already with that prefix length.</summary>
     public bool Add(AddressInfo address) =>
         !Do(NetlinkCodec.AddAddress(++_sequence, address, false), "RTM_NEWADDR", 17);

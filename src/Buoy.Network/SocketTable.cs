@@ -86,9 +86,9 @@ public sealed class SocketTable : IDisposable
 
     /// <summary>
     /// Open connections with the address that have carried nothing in either direction for <paramref name="ms"/>, and
-    /// have nothing on its way or waiting to be read.
+    /// have nothing on its way or waiting to be read. Null: all that this node has not closed.
     /// </summary>
-    public IReadOnlyList<IdleSocket> Idle(IPAddress address, int ms)
+    public IReadOnlyList<IdleSocket> Idle(IPAddress address, int? ms)
     {
         const ushort information = 2;
         const int lastSent = 44, lastReceived = 52;
@@ -96,7 +96,7 @@ public sealed class SocketTable : IDisposable
         byte[] own = address.GetAddressBytes();
         foreach (byte family in own.Length == 4 ? (byte[])[FamilyIPv4, FamilyIPv6] : [FamilyIPv6])
         {
-            Dump(family, 1u << Established, own, (_, s) =>
+            Dump(family, (1u << Established) | (ms is null ? 1u << CloseWait : 0), own, (_, s) =>
             {
                 for (var rest = s[MessageBytes..]; rest.Length >= 4;)
                 {
@@ -109,9 +109,9 @@ public sealed class SocketTable : IDisposable
                     // struct tcp_info (linux/tcp.h)
                     if (BinaryPrimitives.ReadUInt16LittleEndian(rest[2..]) == information && length >= 4 + lastReceived
                         + 4
-                        && BinaryPrimitives.ReadUInt64LittleEndian(s[56..]) == 0
-                        && BinaryPrimitives.ReadUInt32LittleEndian(rest[(4 + lastSent)..]) >= ms
-                        && BinaryPrimitives.ReadUInt32LittleEndian(rest[(4 + lastReceived)..]) >= ms)
+                        && (ms is null || (BinaryPrimitives.ReadUInt64LittleEndian(s[56..]) == 0
+                            && BinaryPrimitives.ReadUInt32LittleEndian(rest[(4 + lastSent)..]) >= ms
+                            && BinaryPrimitives.ReadUInt32LittleEndian(rest[(4 + lastReceived)..]) >= ms)))
                     {
                         idle.Add(new IdleSocket(
                             BinaryPrimitives.ReadUInt32LittleEndian(s[68..]), [family, .. s.Slice(4, 48)]));

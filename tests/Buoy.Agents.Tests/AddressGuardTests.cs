@@ -1,6 +1,7 @@
 using System.Net;
 using Buoy.Linux;
 using Buoy.Network;
+using Buoy.Network.Floating;
 using Buoy.Network.GuardHost;
 using Buoy.Tests;
 
@@ -38,7 +39,7 @@ public sealed class AddressGuardTests
             "10.9.0.20 is in use by 02:00:00:00:00:99, which is no node of this cluster", result.ExitReason);
         Assert.DoesNotContain("10.9.0.20/", NetNamespace.Ip("-o addr show dev v0"));
         bench.Loop.Until(() => session.Resources().Count == 0);
-        Assert.Contains(bench.Options.Guard!.Counters, static c => c is { Key: "guard.conflict", Value: 1 });
+        Assert.Contains(bench.Options.Addresses!.Counters, static c => c is { Key: "guard.conflict", Value: 1 });
     });
 
     [Fact]
@@ -84,7 +85,7 @@ public sealed class AddressGuardTests
         }
 
         bench.Loop.Until(() => asker.Answers(patienceMs: 1));
-        Assert.Contains(bench.Options.Guard!.Counters, static c => c is { Key: "guard.lease-lost", Value: 1 });
+        Assert.Contains(bench.Options.Addresses!.Counters, static c => c is { Key: "guard.lease-lost", Value: 1 });
     });
 
     [Fact]
@@ -104,7 +105,8 @@ public sealed class AddressGuardTests
         }
 
         using var stranger = new Stranger(bench.Loop);
-        bench.Loop.Until(() => !NetNamespace.Ip("-o addr show dev v0").Contains("10.9.0.20/"));
+        bench.Loop.Until(() => news.Count > 1);
+        Assert.DoesNotContain("10.9.0.20/", NetNamespace.Ip("-o addr show dev v0"));
         Assert.Equal(7, Run(bench, "monitor", ("ip", "10.9.0.20"), ("nic", "v0")).Rc);
         Assert.Equal([0, 1], news.Select(static r => r.Rc));
     });
@@ -137,7 +139,7 @@ public sealed class AddressGuardTests
         Assert.SkipWhen(session is null, $"no nf_tables: {why}");
         // The pair's other end is on this host too, and would answer for the address itself.
         File.WriteAllText("/proc/sys/net/ipv4/conf/v1/arp_ignore", "8");
-        using var bench = new Bench(guard: new GuardContext());
+        using var bench = new Bench(guard: new AddressNode());
         body(bench, session!);
     });
 

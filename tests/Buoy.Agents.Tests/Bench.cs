@@ -8,7 +8,9 @@ internal sealed class Bench : IDisposable
 {
     /// <param name="heartbeatLimitMs">A balancer of shell lines waits for others to beat, so it is excused for long
     /// where its hanging is not what is tried.</param>
-    public Bench(string? balancer = null, GuardContext? guard = null, int heartbeatLimitMs = 60_000, int flapMs = 500)
+    public Bench(
+        string? balancer = null, Network.Floating.AddressNode? guard = null, int heartbeatLimitMs = 60_000,
+        int flapMs = 500, int keptMs = 10_000)
     {
         Folder = Directory.CreateTempSubdirectory("buoy-agents-").FullName;
         Directory.CreateDirectory(Path.Combine(Folder, "resource.d", "test"));
@@ -24,7 +26,8 @@ internal sealed class Bench : IDisposable
             FlapMs = flapMs,
             SystemdRunFolder = Directory.CreateDirectory(Path.Combine(Folder, "systemd")).FullName,
             Log = Lines.Add,
-            Guard = guard,
+            Addresses = guard,
+            KeptLookMs = keptMs,
         };
         Executor = new AgentExecutor(Loop, Options);
     }

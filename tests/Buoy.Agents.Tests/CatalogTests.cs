@@ -32,7 +32,9 @@ public sealed class CatalogTests
         var said = IpAddressParameters.Read(written, out var failure);
         Assert.True(said is not null, failure.Reason);
         var silent = IpAddressParameters.Read(new Dictionary<string, string> { ["ip"] = "192.0.2.1" }, out _)!;
-        Assert.Equal(silent with { Unknown = said.Unknown }, said);
+
+        // A written drain_limit also names the service as one that may drain.
+        Assert.Equal(silent with { Unknown = said.Unknown, IsDrainAsked = true }, said);
         Assert.Empty(said.Unknown);
     }
 

@@ -1,4 +1,5 @@
 using Buoy.Linux;
+using Buoy.Network.Floating;
 using Buoy.Tests;
 
 namespace Buoy.Agents.Tests;
@@ -38,61 +39,72 @@ public sealed class HaproxyAgentTests
     }
 
     [Fact]
-    public void Stop_WhileItsAddressMoves_KeepsTheBalancerAsLongAsTheAddressNeedsIt()
+    public void Standby_ListensWhileItsNodeIsNext_AndTheStartTakesItAsItIs()
     {
-        using var bench =
-            new Bench(Balancer.Replace("trap 'exit 0' TERM", "trap 'touch \"$3.soft\"; exit 0' TERM USR1"));
-        var at = Configuration(bench, "good");
-        int looks = 0;
-        bool needed = true;
-        using var agent = new HaproxyAgent(bench.Loop, bench.Options with { KeptLookMs = 1 }, static (_, _) => { })
-        {
-            MayKeep = static () => true,
-            StillNeeded = () => ++looks > 0 && needed,
-        };
-        Succeed(bench, agent, "start", at);
-        Succeed(bench, agent, "stop", at, (AddressMove.Successor, "true"));
-        bench.Loop.Until(() => looks > 3);
-        Assert.Single(agent.KeptProcesses);
-        needed = false;
-        bench.Loop.Until(() => File.Exists(at.Value + ".soft"));
-        Assert.Empty(agent.KeptProcesses);
+        using var bench = Standby(out var node, out var at);
+        string standby = Workers(bench).Single();
+        Assert.Equal(7, Run(bench, "monitor", at).Rc);
+        Assert.Equal(0, Run(bench, "start", at).Rc);
+        Assert.Equal(standby, File.ReadAllText(Path.Combine(bench.Options.StateDirectory, "r.pid")).Trim());
+        node.SetPlans(new Dictionary<string, AddressPlan>());
+        Assert.Equal(0, Run(bench, "stop", at).Rc);
+        Assert.Empty(Workers(bench));
     }
 
     [Fact]
-    public void Start_FromAChangedFileBesideAKeptBalancer_TakesItsListenersOver()
+    public void Standby_OfOtherFiles_HandsItsListenersToTheStartedOne()
     {
-        using var bench = new Bench(Balancer.Replace("trap 'exit 0' TERM",
-            "trap 'exit 0' TERM; trap 'touch \"$3.soft\"' USR1; echo \"$@\" > \"$3.words\""));
-        var at = Configuration(bench, "good");
-        using var agent = new HaproxyAgent(bench.Loop, bench.Options, static (_, _) => { })
-        {
-            MayKeep = static () => true,
-            StillNeeded = static () => true,
-        };
-        Succeed(bench, agent, "start", at);
-        Succeed(bench, agent, "stop", at, (AddressMove.Successor, "true"));
-        int former = Assert.Single(agent.KeptProcesses);
+        using var bench = Standby(out var node, out var at);
         File.AppendAllText(at.Value, " and more");
-        Succeed(bench, agent, "start", at);
+        Assert.Equal(0, Run(bench, "start", at).Rc);
         bench.Loop.Until(() => File.Exists(at.Value + ".soft"));
-        Succeed(bench, agent, "stop", at, (AddressMove.Successor, "true"));
-        int[] kept = [.. agent.KeptProcesses];
-        bool gone = false;
-        agent.EndKept(connections: 1, () => gone = true);
-        bench.Loop.Until(() => gone);
-
         Assert.Contains(" -x ", File.ReadAllText(at.Value + ".words"), StringComparison.Ordinal);
-        Assert.Equal((2, former), (kept.Length, kept[0]));
+        node.SetPlans(new Dictionary<string, AddressPlan>());
+        Assert.Equal(0, Run(bench, "stop", at).Rc);
     }
 
-    private static void Succeed(Bench bench, HaproxyAgent agent, string task, params (string, string)[] attributes)
+    [Fact]
+    public void Standby_ThatDies_IsStartedAgain_AndEndsWhenItsNodeIsNotNext()
     {
-        Outcome? outcome = null;
-        agent.Start(Bench.Request(AgentCatalog.Haproxy, task, attributes: attributes), o => outcome = o);
-        bench.Loop.Until(() => outcome is not null);
-        Assert.Equal(0, outcome!.Value.Rc);
+        using var bench = Standby(out var node, out var at, keptMs: 1);
+        string first = Workers(bench).Single();
+        using (var process = PidFd.Open(int.Parse(first, System.Globalization.CultureInfo.InvariantCulture)))
+        {
+            Assert.True(process!.Signal(PidFd.SigKill));
+        }
+
+        bench.Loop.Until(() => Workers(bench) is [var next] && next != first);
+        node.SetPlans(new Dictionary<string, AddressPlan> { ["vip"] = new("r", true, null, "it runs nowhere") });
+        bench.Loop.Until(() => Workers(bench) is []);
+        Assert.True(File.Exists(at.Value + ".soft"));
     }
+
+    [Fact]
+    public void Standby_ThatCannotStart_IsAnObstacleWithItsWords()
+    {
+        var node = new AddressNode();
+        using var bench = new Bench(Balancer, node);
+        Assert.Equal(7, Run(bench, "monitor", Configuration(bench, "bad")).Rc);
+        node.SetPlans(new Dictionary<string, AddressPlan> { ["vip"] = new("r", true, null, null) });
+        bench.Loop.Until(() => node.BalancerObstacle("r") == "its balancer r fails: cannot bind");
+    }
+
+    private static Bench Standby(out AddressNode node, out (string, string Value) at, int keptMs = 600_000)
+    {
+        var addresses = node = new AddressNode();
+        var bench = new Bench(Balancer.Replace("trap 'exit 0' TERM",
+            "trap 'exit 0' TERM; trap 'touch \"$3.soft\"; exit 0' USR1; echo \"$@\" > \"$3.words\""), node,
+            keptMs: keptMs);
+        at = Configuration(bench, "good");
+        Assert.Equal(7, Run(bench, "monitor", at).Rc);
+        node.SetPlans(new Dictionary<string, AddressPlan> { ["vip"] = new("r", true, null, null) });
+        bench.Loop.Until(() => addresses.BalancerObstacle("r") is null);
+        return bench;
+    }
+
+    private static string[] Workers(Bench bench) => KeptDrain
+        .TextOf(Path.Combine(bench.Options.StateDirectory, "balancer-r.workers"))
+        .Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     [Fact]
     public void Start_OfABalancerThatCannot_SaysItsWords()
@@ -150,7 +162,7 @@ public sealed class HaproxyAgentTests
     [Long(Tier.RealTime)]
     public void Monitor_Recurring_SaysWhenTheHeartbeatStopsAndWhenItIsBack()
     {
-        using var bench = new Bench(Balancer, new GuardContext(), heartbeatLimitMs: 1000);
+        using var bench = new Bench(Balancer, new AddressNode(), heartbeatLimitMs: 1000);
         var at = Configuration(bench, "good");
         Run(bench, "start", at);
         var news = Watch(bench, at);
@@ -158,12 +170,12 @@ public sealed class HaproxyAgentTests
         bench.Loop.Until(() => news.Count == 2);
         Assert.Equal(1, news[1].Rc);
         Assert.Matches(@"balancer hangs \(no heartbeat for \d+ ms\)", news[1].ExitReason);
-        Assert.Matches("its balancer hangs", bench.Options.Guard!.BalancerFault());
+        Assert.Matches("its balancer hangs", bench.Options.Addresses!.BalancerFault());
         Assert.Equal(1, Run(bench, "monitor", at).Rc);
         File.Delete(at.Value + ".hang");
         bench.Loop.Until(() => news.Count == 3);
         Assert.Equal(0, news[2].Rc);
-        Assert.Null(bench.Options.Guard!.BalancerFault());
+        Assert.Null(bench.Options.Addresses!.BalancerFault());
         Assert.Equal(0, Run(bench, "stop", at).Rc);
     }
 

@@ -1,6 +1,7 @@
 using System.Net;
 using Buoy.Linux;
 using Buoy.Network;
+using Buoy.Network.Floating;
 using Buoy.Tests;
 
 namespace Buoy.Agents.Tests;
@@ -249,7 +250,7 @@ public sealed class IpAddressAgentTests
         using var bench = new Bench();
         using var agent = new IpAddressAgent(bench.Loop, bench.Options with
         {
-            Guard = new GuardContext
+            Addresses = new AddressNode
             {
                 NoteStep = what =>
                 {

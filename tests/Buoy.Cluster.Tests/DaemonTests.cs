@@ -120,7 +120,7 @@ public sealed class DaemonTests : IDisposable
     }
 
     /// <summary>Runs a daemon on a thread of its own, the body with its socket, then stops it in order.</summary>
-    private void WithDaemon(Action body, EarlyContext? early = null)
+    private void WithDaemon(Action body, Network.Floating.AddressNode? early = null)
     {
         int status = -1;
         using var ready = new ManualResetEventSlim();
@@ -132,7 +132,7 @@ public sealed class DaemonTests : IDisposable
                 HandleSignals = false,
                 Ready = ready.Set,
                 Logger = new LineLogger((_, line) => _log.Add(line)),
-                Early = early,
+                Addresses = early,
             },
             l => new LoopbackEngine(l), l => new MemoryExecutor(l), new ScriptedScheduler()));
         thread.Start();
@@ -176,15 +176,15 @@ public sealed class DaemonTests : IDisposable
             [new CibOperation(CibOperationKind.Create, "crm_config", Xml: $"<cluster_property_set id='{name}'>"
                 + $"<nvpair id='{name}-v' name='{name}' value='{to}'/></cluster_property_set>")],
             CibJson.Default.ListCibOperation)).Status;
-        var early = new EarlyContext();
+        var early = new Network.Floating.AddressNode();
         WithDaemon(() =>
         {
             Assert.Equal(0, Set("stonith-enabled", "false"));
             Assert.Equal(0, Call(ControlCommand.CibApply, Operation(Group)).Status);
             Assert.Equal(0, Call(ControlCommand.WaitIdle, null, ("timeout", "60")).Status);
-            early.SetPlans(new Dictionary<string, EarlyPlan> { ["vip"] = new("lb", null) });
+            Assert.Null(early.Plans["vip"].NoEarly);
             Assert.Equal(0, Set(option, value));
-            Assert.Equal(stays, early.Plans["vip"].Denied is null);
+            Assert.Equal(stays, early.Plans["vip"].NoEarly is null);
         }, early);
     }
 

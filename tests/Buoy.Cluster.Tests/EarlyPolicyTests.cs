@@ -54,6 +54,26 @@ public sealed class EarlyPolicyTests
         Assert.StartsWith("fencing", EarlyPolicy.Refusal(cib, "vip", out _), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("", null)]
+    [InlineData("promotable", "lb is part of a clone")]
+    public void ClonedBalancer_IsAStandby_UnlessItHasRoles(string option, string? expected)
+    {
+        var cib = Cib("<rsc_colocation id='c' score='INFINITY' rsc='vip' with-rsc='lbs'/>", "", "false");
+        var lb = cib.Descendants("primitive").Single(static p => (string?)p.Attribute("id") == "lb");
+        lb.ReplaceWith(new XElement("clone", new XAttribute("id", "lbs"), lb,
+            XElement.Parse($"<meta_attributes><nvpair name='{option}' value='true'/></meta_attributes>")));
+        Assert.Equal(new("lb", true, expected, null), EarlyPolicy.PlanOf(cib, "vip", 3000, hasWitness: false));
+    }
+
+    /// <summary>Clients of a demoted database must connect again.</summary>
+    [Theory]
+    [InlineData(Colocation, true)]
+    [InlineData("", true)]
+    [InlineData("<rsc_colocation id='d' score='INFINITY' rsc='vip' with-rsc='db'/>", false)]
+    public void Connections_OutliveAMove_OnlyBehindABalancer(string constraints, bool drains) =>
+        Assert.Equal(drains, EarlyPolicy.PlanOf(Cib(constraints, "", "true"), "vip", 3000, hasWitness: false).Drains);
+
     [Fact]
     public void GroupWithAnythingElse_IsRefused()
     {
@@ -93,7 +113,7 @@ public sealed class EarlyPolicyTests
         var cib = Cib(Colocation, "", "false");
         cib.Descendants("rsc_location").Remove();
         cib.Descendants("node_state").First().ReplaceWith(XElement.Parse(State(1, "one", booted ? 7 : 0)));
-        var starts = new EarlyPreference(new ClusterScheduler(), "two", () => answers ? ["vip"] : [])
+        var starts = new EarlyPreference(new ClusterScheduler(), _ => answers ? 2 : null)
             .Compute(cib, DateTimeOffset.UnixEpoch.AddDays(20_000)).Synapses.Select(static s => s.Action)
             .Where(static a => a is { Task: "start", Resource.Id: "vip" or "lb" });
         Assert.Equal(at, string.Join(' ', starts.Select(static a => a.Node)));

@@ -27,6 +27,20 @@ public sealed class CheckTests
         Assert.Contains("haproxy.cfg:", said, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Budget_WithHaproxyAsASystemService_CountsItsStartAndItsMonitor()
+    {
+        var cib = Buoy.Cib.CibDocument.Empty();
+        cib.Root.Element("configuration")!.Element("resources")!.Add(System.Xml.Linq.XElement.Parse("""
+            <primitive id="lb" class="systemd" type="haproxy">
+              <operations><op id="m" name="monitor" interval="20"/></operations>
+            </primitive>
+            """));
+        var budget = Budget.Of(new CheckedFiles(null, null, cib)).ToDictionary();
+        Assert.StartsWith("about 1.5 s", budget["planned move, cluster stop"], StringComparison.Ordinal);
+        Assert.StartsWith("21.5 s", budget["the balancer dies"], StringComparison.Ordinal);
+    }
+
     /// <summary>
     /// What the advice says is written into the file: it must start, here and with HAProxy, and be enough.
     /// </summary>

@@ -100,7 +100,7 @@ public sealed class EarlyTakeoverTests
     }
 
     private static string Waiting(LabCluster c, string node) =>
-        c.World.InNode(node, ["sh", "-c", "cat /run/buoy/balancer-haproxy-resource.standby"]).Output.Trim();
+        c.World.InNode(node, ["sh", "-c", "head -1 /run/buoy/balancer-haproxy-resource.workers"]).Output.Trim();
 
     internal static bool Waits(LabCluster c, string node) => Waiting(c, node).Length > 0;
 }

@@ -71,13 +71,12 @@ public sealed class FailoverTests
         c.World.InNode(active, ["ip", "addr", "del", $"{c.World.Network.Vip}/{c.World.Network.Bits}", "dev",
             c.World.Network.Nic]).Require("ip addr del");
 
-        // The failure first: while the holder's daemon is late, the standby may answer and the cluster is still idle.
-        c.WaitFor(() => c.Status(active).Contains("virtual-ip-resource 20s-interval monitor", StringComparison.Ordinal),
-            "the failure is recorded", 10_000);
+        c.WaitFor(() => c.Logs().Contains("it is put back", StringComparison.Ordinal), "it is logged", 10_000);
         c.WaitFor(() => c.World.Holders().Count == 1, "the address is back", 10_000);
         Assert.True(c.Client!.WaitUp(10_000), c.Logs());
         c.WaitIdle();
-        Assert.Contains("virtual-ip-resource 20s-interval monitor", c.Status(active));
+        Assert.Equal(active, c.Holder());
+        Assert.DoesNotContain("Failed Resource Actions", c.Status(active));
     }
 
     [Fact]

@@ -80,25 +80,6 @@ public sealed class PlannedMoveTests
     }
 
     [Fact]
-    public void MoveBack_WhileAFormerDaemonsBalancerStillListens_WaitsForIt()
-    {
-        using var c = Start(out var client);
-        using var _ = client;
-        string active = c.Holder(), other = c.Other(active);
-        StopDaemon(c, active);
-        c.World.StartDaemon(active);
-        c.AwaitAllOnline("it is back");
-        c.WaitIdle();
-
-        // The keeper would tell its balancer to stop listening: it stands still, as on a busy machine.
-        c.World.InNode(active, ["sh", "-c", "kill -STOP $(cat /run/buoy/drain-*.pid)"]).Require("the keeper");
-        c.World.Buoy(other, null, "crm", "node", "standby", other).Require("standby");
-        c.WaitFor(() => c.Logs().Contains("handover: taken, though", StringComparison.Ordinal),
-            "the address waits as long as it may");
-        c.WaitFor(() => c.World.Holders().SequenceEqual([active]), "the address is back");
-    }
-
-    [Fact]
     public void Drain_ShownAndEndedByHand_LeavesNothingBehind()
     {
         using var c = Start(out var client);

@@ -33,7 +33,7 @@ public sealed class ClusterMetricsTests
         NodeId = 1, NodeName = "lb1", ClusterName = "lb", Transport = "knet", RingSeq = 8, RingRep = 1,
         State = "operational", Quorate = true,
         QuorumProvider = "corosync_votequorum", ExpectedVotes = 3, HighestExpected = 3, TotalVotes = 2, Quorum = 2,
-        Flags = [],
+        Flags = [], Takeovers = [new("vip", "lb2", 300, null, false)],
         Members =
             [new(1, "lb1", 1, true, true, []), new(2, "lb2", 1, true, false, []), new(3, "lb3", 1, false, false, [])],
         Links = [new(0, "udp", "10.0.0.1", [new(1, "localhost"), new(2, "connected"), new(3, "disconnected")])],
@@ -68,6 +68,7 @@ public sealed class ClusterMetricsTests
                 """buoy_resource_failures{resource="web",node="lb2"} +Inf""",
                 "buoy_failovers_total 2", "buoy_failover_seconds_total 1.5", "buoy_last_failover_seconds 0.64",
                 "buoy_last_failover_timestamp_seconds 100", """buoy_draining_connections{resource="vip",node="lb2"} 12""",
+                """buoy_takeover_wait_seconds{resource="vip",node="lb2"} 0.3""",
                 """buoy_fencing_timestamp_seconds{node="lb3",action="reboot",state="success"} 90""",
                 """buoy_link_up{link="0",node="lb2"} 1""", """buoy_link_up{link="0",node="lb3"} 0""",
                 """buoy_link_latency_seconds{link="0",node="lb2"} 0.00025""",

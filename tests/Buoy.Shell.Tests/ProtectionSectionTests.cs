@@ -46,6 +46,21 @@ public sealed class ProtectionSectionTests
     }
 
     [Fact]
+    public void Status_NamesAFailoverThatAFaultDelays_AndNoOther()
+    {
+        var ring = s_ring with
+        {
+            Takeovers =
+            [
+                new("fast", "lb2", 300, null, false), new("fenced", "lb2", 3000, "fencing is on", true),
+                new("vip", "lb2", 3000, "its balancer web is not ready", false),
+            ],
+        };
+        Assert.EndsWith("\nSlow Failover:\n  * vip: lb2 would take over after 3.0 s: its balancer web is not ready",
+            Crm(ring, "status").Output.TrimEnd('\n'), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Metrics_HaveTheReasonsAndTheLack()
     {
         var text = new MetricText();

@@ -259,11 +259,10 @@ public sealed partial class ControlPlane : IDisposable
     }
 
     /// <inheritdoc/>
-    public void BeginServing(Action done) => _loop.Post(() =>
+    public void BeginServing() => _loop.Post(() =>
     {
         _operations.TrustAnew(EventLoop.Now);
         Flush();
-        done();
     });
 
     /// <summary>Soft stop: reports every proxy stopped and closes the stats sockets. From any thread.</summary>

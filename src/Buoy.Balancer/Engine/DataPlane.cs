@@ -45,12 +45,6 @@ public sealed class DataPlane : IDataPlane
     }
 
     /// <summary>
-    /// Its frontends will be paused at once, so their ports do not open even for a moment: a planned move would take
-    /// that for a balancer that is ready, and clients of another balancer at that port would be reset.
-    /// </summary>
-    internal bool BindsPaused { get; init; }
-
-    /// <summary>
     /// Pollers are opened here, before the process gives up its rights: rings may be forbidden to its later user, or
     /// count against the memory that user may lock. Where they cannot be had all shards use epoll, unless io_uring is
     /// forced.
@@ -123,7 +117,7 @@ public sealed class DataPlane : IDataPlane
 
             foreach (var shard in _shards.Skip(inherited.Count))
             {
-                int fd = ListenerFactory.Open(config, bind, out problem, BindsPaused);
+                int fd = ListenerFactory.Open(config, bind, out problem);
                 if (fd < 0)
                 {
                     return problem;
@@ -136,7 +130,7 @@ public sealed class DataPlane : IDataPlane
             return "";
         }
 
-        int one = inherited.Count > 0 ? inherited[0] : ListenerFactory.Open(config, bind, out problem, BindsPaused);
+        int one = inherited.Count > 0 ? inherited[0] : ListenerFactory.Open(config, bind, out problem);
         if (one < 0)
         {
             return problem;

@@ -34,8 +34,7 @@ internal static unsafe class ListenerFactory
     private static bool SharesPorts(BalancerConfig config) => !config.Global.Kept.ContainsKey("noreuseport");
 
     /// <summary>The listening descriptor, or -1 and the message.</summary>
-    /// <param name="paused">A TCP port is only bound; it listens when its frontend is enabled.</param>
-    public static int Open(BalancerConfig config, BindConfig bind, out string error, bool paused = false)
+    public static int Open(BalancerConfig config, BindConfig bind, out string error)
     {
         error = "";
         if (bind.Fd is int inherited)
@@ -54,7 +53,7 @@ internal static unsafe class ListenerFactory
 
         return bind.UnixPath is { } path
             ? OpenUnix(path, bind, Backlog(config, bind), out error)
-            : OpenInternet(config, bind, paused, out error);
+            : OpenInternet(config, bind, out error);
     }
 
     /// <summary>
@@ -156,7 +155,7 @@ internal static unsafe class ListenerFactory
         }
     }
 
-    private static int OpenInternet(BalancerConfig config, BindConfig bind, bool paused, out string error)
+    private static int OpenInternet(BalancerConfig config, BindConfig bind, out string error)
     {
         var end = bind.EndPoint!;
         bool six = end.AddressFamily == AddressFamily.InterNetworkV6;
@@ -190,6 +189,13 @@ internal static unsafe class ListenerFactory
             return Fail(fd, "cannot make receiving socket transparent", Name(end), out error);
         }
 
+        // A standby listens before its node has the floating IP.
+        if (Environment.GetEnvironmentVariable("BUOY_FLOATING_IPS")?.Split(',').Contains($"{end.Address}") == true)
+        {
+            const int freeBind = 15;
+            Set(fd, IPPROTO_IP, freeBind, 1);
+        }
+
         if (bind.Interface is { } device)
         {
             byte[] name = Encoding.UTF8.GetBytes(device + "\0");
@@ -221,7 +227,7 @@ internal static unsafe class ListenerFactory
             Set(fd, IPPROTO_TCP, TCP_FASTOPEN, backlog);
         }
 
-        if (!paused && listen(fd, backlog) < 0)
+        if (listen(fd, backlog) < 0)
         {
             return Fail(fd, "cannot listen to socket", Name(end), out error);
         }

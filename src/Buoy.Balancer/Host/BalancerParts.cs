@@ -12,7 +12,7 @@ public sealed class BalancerParts : IBalancerParts
 {
     /// <inheritdoc/>
     public IDataPlane CreateDataPlane(BalancerState state, ILogSink logs, ILocalService? local) =>
-        new DataPlane(state, logs, local, TlsChannels.For(state.Config)) { BindsPaused = BalancerProcess.IsStandby };
+        new DataPlane(state, logs, local, TlsChannels.For(state.Config));
 
     /// <inheritdoc/>
     public IControlPlane CreateControl(BalancerState state) => new Control(state);
@@ -46,7 +46,7 @@ public sealed class BalancerParts : IBalancerParts
 
         public void AttachMaster(int channel, Action gone) => _plane.AttachMaster(channel, gone);
 
-        public void BeginServing(Action done) => _plane.BeginServing(done);
+        public void BeginServing() => _plane.BeginServing();
 
         public void WhenNamed(int limitMs, Action done) => _plane.WhenNamed(limitMs, done);
 

@@ -30,12 +30,8 @@ internal sealed class BalancerProcess : IDisposable
     private readonly List<PosixSignalRegistration> _signals = [];
     private int _heartbeat = -1;
 
-    /// <summary>
-    /// It waits on a node that may have to answer at once: it does not listen until it is told to (SIGTTIN).
-    /// </summary>
-    internal static bool IsStandby { get; } = Environment.GetEnvironmentVariable("BUOY_STANDBY") == "1";
+    private readonly SupervisorLink? _supervisor = SupervisorLink.Open();
 
-    private bool _paused;
     private bool _pinging;
     private bool _serves;
     private bool _stopAsked;
@@ -51,7 +47,7 @@ internal sealed class BalancerProcess : IDisposable
     {
         (_state, _plane, _control, _messages) = (state, plane, control, messages);
         _notify = notify;
-        state.StandsBy = IsStandby;
+        state.StandsBy = Environment.GetEnvironmentVariable("BUOY_STANDBY") == "1";
 
         // Whoever reads the standard error slowly must hold up neither checks nor shards.
         state.Console = (severity, text) => _loop.Post(() => _messages.Tell(severity, text));
@@ -114,11 +110,12 @@ internal sealed class BalancerProcess : IDisposable
     private void Serve()
     {
         _plane.Start();
-        if (IsStandby)
+        if (_state.Config.Binds.All(static b => b.Namespace is null))
         {
-            SetPaused(true);
+            _supervisor?.SendListeners(_plane.Listening);
         }
 
+        _supervisor?.Listen(_loop, SetServing);
         Ready();
         StartHeartbeat();
         _serves = true;
@@ -159,33 +156,26 @@ internal sealed class BalancerProcess : IDisposable
         }
     }
 
-    private void SetPaused(bool paused)
+    private void SetServing(bool serves)
     {
-        bool resumes = _paused && !paused;
-        _paused = paused;
-        _state.StandsBy = paused;
-        if (IsStandby && resumes)
+        if (serves && _state.StandsBy)
         {
-            _control.BeginServing(() => _loop.Post(SetFrontends));
+            _control.BeginServing();
         }
-        else
-        {
-            SetFrontends();
-        }
+
+        _state.StandsBy = !serves;
     }
 
-    private void SetFrontends()
+    private void SetPaused(bool paused)
     {
-        bool paused = _paused;
+        _state.StandsBy = paused;
         foreach (var p in _stopping ? [] : _state.Config.Proxies.Where(static p => !p.Disabled && p.Binds.Count > 0))
         {
             _plane.SetFrontend(p.Index, !paused);
-            if (!IsStandby)
-            {
-                // It is said when it is true of every shard.
-                string text = $"{(paused ? "Paused" : "Resumed")} proxy {p.Name}.";
-                _plane.Ping(() => _loop.Post(() => _messages.Write(Severity.Warning, text)));
-            }
+
+            // It is said when it is true of every shard.
+            string text = $"{(paused ? "Paused" : "Resumed")} proxy {p.Name}.";
+            _plane.Ping(() => _loop.Post(() => _messages.Write(Severity.Warning, text)));
         }
     }
 
@@ -196,6 +186,8 @@ internal sealed class BalancerProcess : IDisposable
             // A younger worker beats from now on.
             _heartbeat = -1;
         }
+
+        _supervisor?.TellStopped();
 
         // Nobody is told that it has stopped before every shard has: they take their mail in order.
         _plane.StopListening();

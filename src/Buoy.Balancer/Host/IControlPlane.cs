@@ -39,9 +39,11 @@ public interface IControlPlane : IDisposable
     /// <summary>
     /// A balancer that only waited on its node begins to serve. Where its checks left a backend without a server, they
     /// may have told of the node, which had just booted, and not of the servers: these count as up until they are
-    /// checked again, as after a start. <paramref name="done"/> is called then, on any thread.
+    /// checked again, as after a start.
     /// </summary>
-    void BeginServing(Action done) => done();
+    void BeginServing()
+    {
+    }
 
     /// <summary>A soft stop began: checks may end, log and statistics go on until disposal.</summary>
     void Stopping();

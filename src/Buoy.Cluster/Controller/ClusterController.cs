@@ -236,10 +236,18 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
     }
 
     /// <summary>Whether a member knows what this release tells beyond what the first one did.</summary>
-    public bool Knows(uint node) => _protocols.GetValueOrDefault(node) >= ClusterProtocol.Current;
+    public bool Knows(uint node) => _protocols.GetValueOrDefault(node) >= ClusterProtocol.Second;
 
     /// <summary>Whether all members do. False until the first view's members have told their states.</summary>
-    public bool AllKnow => _protocols.Count > 0 && _protocols.Values.All(static p => p >= ClusterProtocol.Current);
+    public bool AllKnow => _protocols.Count > 0 && _protocols.Values.All(static p => p >= ClusterProtocol.Second);
+
+    /// <summary>Whether all members exchange statuses of floating IPs.</summary>
+    public bool AllExchangeStatuses => _protocols.Values.All(static p => p >= ClusterProtocol.Current);
+
+    public string NodeName => _options.NodeName;
+
+    /// <summary>The time of the last event.</summary>
+    public DateTimeOffset Wall => _now.Wall;
 
     /// <summary>Whether a floating IP without the parameter has <c>protection=auto</c>; false: it has none.</summary>
     public bool ProtectsByDefault => _cib.ProtectsByDefault;

@@ -17,8 +17,11 @@ internal static class ClusterProtocol
     /// </summary>
     public const int First = 0;
 
+    /// <summary>Release 6d3d760d. It moves a floating IP by lists of connections, and knows no statuses.</summary>
+    public const int Second = 1;
+
     /// <summary>This program's.</summary>
-    public const int Current = 1;
+    public const int Current = 2;
 
     /// <summary>Why a member of the first release refuses a change that is valid today; null: it does not.</summary>
     public static string? FirstRefuses(XElement before, XElement after)

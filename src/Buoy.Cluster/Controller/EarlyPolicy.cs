@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Network.Floating;
 using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller;
@@ -18,6 +19,7 @@ public readonly record struct EarlyChoice(string Address, string Balancer, strin
 public static class EarlyPolicy
 {
     private const string Parameter = "early_takeover";
+    private const string Address = "ocf:heartbeat:IPaddr2", Balancer = "ocf:heartbeat:haproxy";
 
     /// <summary>Each node foresees what the cluster would do, after every change: that must cost nothing.</summary>
     private const int MostResources = 100;
@@ -25,6 +27,20 @@ public static class EarlyPolicy
     /// <summary>Addresses for which neither their parameter nor the configuration forbids it.</summary>
     public static IReadOnlyList<string> Candidates(XElement cib) =>
         [.. Wanted(cib).Where(address => Refusal(cib, address, out _) is null)];
+
+    /// <summary>What the configuration says of an address. Who is next in line is left open.</summary>
+    public static AddressPlan PlanOf(XElement cib, string address, int tokenMs, bool hasWitness)
+    {
+        var tied = Tied(cib, address).Select(id => Primitive(cib, id)).ToList();
+        var balancers = tied.FindAll(p => Type(cib, p) == Balancer);
+        bool isAlone = tied.TrueForAll(p => Type(cib, p) == Address);
+        return new AddressPlan(
+            balancers is [var one] && Value(cib, one!, "binpath") is null ? (string?)one!.Attribute("id") : null,
+            balancers.Count > 0
+                || (isAlone && Resources(cib).Descendants("primitive").Any(p => Type(cib, p) == Balancer)),
+            !Wanted(cib).Contains(address) ? $"its parameter {Parameter} is false" : Refusal(cib, address, out _)
+                ?? (TakeoverWatch.WaitMs(hasWitness) >= tokenMs ? "the token is as short" : null), null);
+    }
 
     /// <summary>All candidates.</summary>
     /// <param name="quorateWithout">Whether the others have quorum when the node of that id is lost.</param>
@@ -36,7 +52,7 @@ public static class EarlyPolicy
         foreach (string address in Candidates(cib))
         {
             _ = Refusal(cib, address, out string balancer);
-            var holder = HolderOf(cib, address);
+            var holder = HoldersOf(cib, address).FirstOrDefault();
             if (holder is not null && (string?)holder.Attribute("uname") != node && !starts.ContainsKey(holder))
             {
                 starts[holder] = StartsWithout(
@@ -46,15 +62,17 @@ public static class EarlyPolicy
             found.Add(new EarlyChoice(address, balancer, holder is null ? "it runs nowhere"
                 : !starts.TryGetValue(holder, out var here) ? "it runs here"
                 : here is null ? "what the cluster would do cannot be foreseen"
-                : here.Contains(address) && here.Contains(balancer) ? null : "this node would not be the next one"));
+                : here.Contains(address) && (here.Contains(balancer) || Runs(cib, node, balancer)) ? null
+                : "this node would not be the next one"));
         }
 
         return found;
     }
 
-    /// <summary>The state of the member that runs it; null: none does.</summary>
-    public static XElement? HolderOf(XElement cib, string address) => cib.Element("status")?.Elements("node_state")
-        .FirstOrDefault(n => (string?)n.Attribute("in_ccm") is not "false" && StatusWriter.RanLast(n, address));
+    /// <summary>The states of the members that run it.</summary>
+    public static IEnumerable<XElement> HoldersOf(XElement cib, string address) => cib.Elements("status")
+        .Elements("node_state")
+        .Where(n => (string?)n.Attribute("in_ccm") is not "false" && StatusWriter.RanLast(n, address));
 
     /// <summary>Resources whose parameter is not off, in the words that the agent takes.</summary>
     public static IEnumerable<string> Wanted(XElement cib) => Primitives(cib)
@@ -67,7 +85,7 @@ public static class EarlyPolicy
         Primitives(cib).Select(static p => (string)p.Attribute("id")!);
 
     internal static IEnumerable<XElement> Primitives(XElement cib) => Resources(cib).Descendants("primitive")
-        .Where(p => Type(cib, p) == "ocf:heartbeat:IPaddr2");
+        .Where(p => Type(cib, p) == Address);
 
     /// <summary>What in the configuration forbids it; null: nothing.</summary>
     public static string? Refusal(XElement cib, string address, out string balancer)
@@ -87,20 +105,21 @@ public static class EarlyPolicy
         var balancers = new List<string>();
         foreach (string id in tied)
         {
-            var primitive = Resources(cib).Descendants("primitive")
-                .FirstOrDefault(p => (string?)p.Attribute("id") == id);
-            switch (primitive is null ? null : Type(cib, primitive))
+            var primitive = Primitive(cib, id);
+            switch (Type(cib, primitive))
             {
-                case "ocf:heartbeat:haproxy" when Value(cib, primitive!, "binpath") is null:
+                case Balancer when Value(cib, primitive!, "binpath") is null:
                     balancers.Add(id);
                     break;
-                case "ocf:heartbeat:IPaddr2":
+                case Address:
                     break;
                 default:
                     return $"{id} is tied to it, and may write";
             }
 
-            if (primitive!.Ancestors().Any(static a => a.Name.LocalName is "clone" or "master" or "bundle"))
+            // A plain clone of the balancer is a standby that the cluster has started.
+            if (primitive!.Ancestors().Any(a => a.Name.LocalName is "master" or "bundle"
+                || (a.Name == "clone" && (!balancers.Contains(id) || IsSpecial(a)))))
             {
                 return $"{id} is part of a clone";
             }
@@ -143,9 +162,11 @@ public static class EarlyPolicy
     private static HashSet<string> Tied(XElement cib, string resource)
     {
         var ties = new List<HashSet<string>>();
-        foreach (var group in Resources(cib).Descendants("group"))
+        var parents = Resources(cib).Descendants()
+            .Where(static e => e.Name.LocalName is "group" or "clone" or "master").ToList();
+        foreach (var parent in parents)
         {
-            ties.Add([(string)group.Attribute("id")!, .. Ids(group.Elements("primitive"), "id")]);
+            ties.Add([(string)parent.Attribute("id")!, .. Ids(parent.Descendants("primitive"), "id")]);
         }
 
         foreach (var c in cib.Element("configuration")?.Element("constraints")?.Elements() ?? [])
@@ -163,7 +184,7 @@ public static class EarlyPolicy
             tied.UnionWith(more);
         }
 
-        tied.ExceptWith(Ids(Resources(cib).Descendants("group"), "id"));
+        tied.ExceptWith(Ids(parents, "id"));
         return tied;
     }
 
@@ -176,8 +197,23 @@ public static class EarlyPolicy
     internal static XElement? Template(XElement cib, XElement primitive) => Resources(cib).Elements("template")
         .FirstOrDefault(t => (string?)t.Attribute("id") == (string?)primitive.Attribute("template"));
 
-    private static string Type(XElement cib, XElement primitive)
+    private static XElement? Primitive(XElement cib, string id) =>
+        Resources(cib).Descendants("primitive").FirstOrDefault(p => (string?)p.Attribute("id") == id);
+
+    private static bool Runs(XElement cib, string node, string resource) =>
+        StatusWriter.FindNodeByName(cib.Element("status")!, node) is { } state && StatusWriter.RanLast(state, resource);
+
+    private static bool IsSpecial(XElement clone) => clone.Elements("meta_attributes").Elements("nvpair")
+        .Any(static p => (string?)p.Attribute("name") is "promotable" or "globally-unique"
+            && ((string?)p.Attribute("value"))?.ToLowerInvariant() is not ("false" or "no" or "off" or "0" or "n"));
+
+    private static string Type(XElement cib, XElement? primitive)
     {
+        if (primitive is null)
+        {
+            return "";
+        }
+
         var from = primitive.Attribute("type") is null ? Template(cib, primitive) ?? primitive : primitive;
         return $"{(string?)from.Attribute("class")}:{(string?)from.Attribute("provider")}:"
             + (string?)from.Attribute("type");

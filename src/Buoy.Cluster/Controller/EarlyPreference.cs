@@ -4,21 +4,25 @@ using Buoy.Scheduler;
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
-/// Breaks a tie in favour of the node that answers for an address already. A holder that crashed may be back before the
-/// cluster has decided. Then the address runs nowhere, and the first node by name would get it: a second outage.
+/// Breaks a tie in favour of the node that serves a floating IP already. After a crash the address may run nowhere as
+/// the cluster sees it, and after a split brain on two nodes. The first node by name would get it: a needless move.
 /// </summary>
-/// <param name="node">This node. It is the DC then, unless a third one has been a member for longer.</param>
-/// <param name="provisional">The address resources that it answers for early.</param>
-public sealed class EarlyPreference(ISchedulerSeam scheduler, string node, Func<IReadOnlyList<string>> provisional)
-    : ISchedulerSeam
+/// <param name="serverOf">The id of the member that serves a resource's address.</param>
+public sealed class EarlyPreference(ISchedulerSeam scheduler, Func<string, uint?> serverOf) : ISchedulerSeam
 {
     /// <inheritdoc/>
     public Transition Compute(XElement cib, DateTimeOffset now)
     {
-        var preferences = provisional().Where(address => EarlyPolicy.HolderOf(cib, address) is null)
-            .Select(address => new XElement("rsc_location", new XAttribute("id", "early-takeover-" + address),
-                new XAttribute("rsc", address), new XAttribute("node", node), new XAttribute("score", 1)))
-            .ToList();
+        var states = cib.Element("status")?.Elements("node_state") ?? [];
+        var preferences = (
+            from address in EarlyPolicy.Addresses(cib)
+            let server = serverOf(address)
+            where server is not null && EarlyPolicy.HoldersOf(cib, address).Count() != 1
+            from state in states
+            where (string?)state.Attribute("id") == $"{server}"
+            select new XElement("rsc_location", new XAttribute("id", "early-takeover-" + address),
+                new XAttribute("rsc", address), new XAttribute("node", (string?)state.Attribute("uname") ?? ""),
+                new XAttribute("score", 1))).ToList();
         if (preferences.Count > 0)
         {
             cib = new XElement(cib);

@@ -1,17 +1,49 @@
-using Buoy.Agents;
+using System.Globalization;
+using Buoy.Cib;
 using Buoy.Membership;
+using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 
 namespace Buoy.Cluster.Controller;
 
+/// <summary>What the ring says beside its views.</summary>
+/// <param name="HasDevice">A quorum device votes.</param>
+/// <param name="IsQuorateWithout">Whether the other members keep quorum when a node is lost.</param>
+internal readonly record struct RingVotes(bool HasDevice, Func<uint, bool> IsQuorateWithout);
+
 /// <summary>
-/// What the guard of addresses is told of the cluster: who is in the view, who left it in order, and whether leases may
-/// be renewed. No I/O and no clock: the daemon's host and the simulator use the same.
+/// What the floating IPs are told of the cluster: the view, the members' releases, whether leases may be renewed, and
+/// each address's plan. No I/O and no clock of its own: the daemon and the simulator run the same code.
 /// </summary>
-internal sealed class GuardStanding(ClusterController controller, GuardContext context, StationTable stations)
+internal sealed class GuardStanding
 {
+    /// <summary>A cluster that does not come to rest is planned for no more often, ms.</summary>
+    private const int PlanMs = 1000;
+
+    private readonly ClusterController _controller;
+    private readonly AddressNode _node;
+    private readonly StationTable _stations;
+    private readonly ISchedulerSeam _scheduler;
+    private readonly Func<RingVotes> _votes;
+    private readonly AwakeGauge _awake;
     private ClusterView? _view;
-    private bool _quorate;
+    private (CibVersion Version, bool HasWitness, int TokenMs)? _configured;
+    private CibVersion? _foreseen;
+    private long _foreseenAt;
+    private bool _quorate, _awaitsReleases;
+
+    public GuardStanding(
+        ClusterController controller, AddressNode node, StationTable stations, ISchedulerSeam scheduler,
+        Func<RingVotes> votes)
+    {
+        (_controller, _node, _stations, _scheduler, _votes) = (controller, node, stations, scheduler, votes);
+        var guard = new GuardParameters();
+        _awake = new AwakeGauge(node.Clock.Now, guard.LeaseMs);
+
+        // What waited in the sockets while this daemon stalled is old news.
+        node.WasReleased = resource => _awake.IsAwake(node.Clock.Now)
+            && controller.WasReleased(resource, node.Clock.Now, guard.ReleasedWithinMs);
+    }
 
     /// <summary>A new view.</summary>
     public void OnView(ClusterView view)
@@ -19,18 +51,19 @@ internal sealed class GuardStanding(ClusterController controller, GuardContext c
         _view = view;
         OnStations();
         uint[] members = [.. view.Members.Select(static m => m.NodeId)];
-        uint[] leftInOrder = [.. controller.Cib.Descendants("node_state")
+        uint[] leftInOrder = [.. _controller.Cib.Descendants("node_state")
             .Where(static n => (string?)n.Attribute("expected") == "down")
             .Select(static n => uint.TryParse((string?)n.Attribute("id"), out uint id) ? id : 0)
             .Where(id => !members.Contains(id))];
+        OnQuorum(view.Quorate);
         if (members.Intersect(view.Left).Any())
         {
             // Started again before its loss was seen: it knows nothing of what it had.
-            context.SetNodes([.. members.Except(view.Left)], leftInOrder);
+            _node.SetNodes([.. members.Except(view.Left)], leftInOrder);
         }
 
-        context.SetNodes(members, leftInOrder);
-        OnQuorum(view.Quorate);
+        _node.SetNodes(members, leftInOrder);
+        _awaitsReleases = true;
     }
 
     /// <summary>Another verdict on quorum.</summary>
@@ -40,11 +73,77 @@ internal sealed class GuardStanding(ClusterController controller, GuardContext c
         Judge();
     }
 
-    /// <summary>A node told other stations.</summary>
-    public void OnStations() => context.SetView(
-        stations.Members([.. _view?.Members.Select(static m => m.NodeId) ?? []]), _view?.RingId.Seq ?? 0);
+    /// <summary>A node told other MAC addresses.</summary>
+    public void OnStations() => _node.SetView(
+        _stations.Members([.. _view?.Members.Select(static m => m.NodeId) ?? []]), _view?.RingId.Seq ?? 0);
 
-    /// <summary>no-quorum-policy and the balancer's health may have changed.</summary>
-    public void Judge() => context.SetDenied(
-        _quorate || controller.KeepsWithoutQuorum ? context.BalancerFault() : "this node has no quorum");
+    /// <summary>After each event of the controller. What a change forbids holds before it is answered.</summary>
+    public void OnTurn()
+    {
+        if (_view is null || _controller.Syncing)
+        {
+            return;
+        }
+
+        if (_awaitsReleases)
+        {
+            _awaitsReleases = false;
+            _node.SetReleases(_controller.AllKnow, _controller.AllExchangeStatuses);
+        }
+
+        var configured = (_controller.Version with { NumUpdates = 0 }, _node.HasWitness, _node.TokenMs);
+        if (configured != _configured)
+        {
+            (_configured, _foreseen) = (configured, null);
+            Configure();
+        }
+
+        if (_controller.Version != _foreseen && (_controller.Idle || _node.Clock.Now - _foreseenAt >= PlanMs))
+        {
+            (_foreseen, _foreseenAt) = (_controller.Version, _node.Clock.Now);
+            Foresee();
+        }
+    }
+
+    /// <summary>Several times a second: no-quorum-policy and the balancer's health change without an event.</summary>
+    public void Look()
+    {
+        _awake.Look(_node.Clock.Now);
+        Judge();
+        OnTurn();
+    }
+
+    private void Judge() => _node.SetDenied(
+        _quorate || _controller.KeepsWithoutQuorum ? _node.BalancerFault() : "this node has no quorum");
+
+    private void Configure()
+    {
+        var cib = _controller.Cib;
+        string? other = _votes().HasDevice || (WitnessStanding.HostOf(cib) is not null && !_node.HasWitness)
+            ? "a quorum device decides who may have it" : null;
+        _node.SetPlans(EarlyPolicy.Addresses(cib).ToDictionary(static address => address, address =>
+        {
+            var plan = EarlyPolicy.PlanOf(cib, address, _node.TokenMs, _node.HasWitness);
+            return plan with
+            {
+                NoEarly = plan.NoEarly ?? other,
+                NotNext = _node.Plans.TryGetValue(address, out var before) ? before.NotNext : "it runs nowhere",
+            };
+        }));
+    }
+
+    private void Foresee()
+    {
+        if (_node.Plans.Values.All(static p => p.NoEarly is not null))
+        {
+            return;
+        }
+
+        var votes = _votes();
+        var choices = EarlyPolicy.Of(_controller.Cib, _controller.NodeName, _scheduler, _controller.Wall, id =>
+            _node.HasWitness || (uint.TryParse(id, CultureInfo.InvariantCulture, out uint lost)
+                && votes.IsQuorateWithout(lost))).ToDictionary(static c => c.Address, static c => c.Denied);
+        _node.SetPlans(_node.Plans.ToDictionary(static p => p.Key,
+            p => p.Value with { NotNext = choices.GetValueOrDefault(p.Key, p.Value.NotNext) }));
+    }
 }

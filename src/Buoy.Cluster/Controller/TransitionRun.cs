@@ -80,25 +80,42 @@ internal sealed class TransitionRun
     public int Left => _transition.Synapses.Count - _fired;
 
     /// <summary>
-    /// Where a resource that this stop ends is started in the same transition, on another node; null: nowhere. A
-    /// balancer counts only where an address makes the same move.
+    /// Where the same transition starts what this stop ends, if that is a floating IP or the balancer behind one; null:
+    /// nowhere. The agent then serves on until the successor does.
     /// </summary>
     public string? SuccessorOf(GraphAction stop)
     {
-        if (stop.Task != "stop" || stop.Resource is not { Class: "ocf", Provider: "heartbeat" } r)
+        if (stop is not { Task: "stop", Resource: { Class: "ocf", Provider: "heartbeat" } }
+            || stop.Resource.Type is not ("IPaddr2" or "haproxy"))
         {
             return null;
         }
 
         string? to = TargetOf(stop);
-        return to is null || r.Type == "IPaddr2" ? to
-            : r.Type == "haproxy"
-                && _transition.Synapses.Any(s => s.Action is { Task: "stop", Resource.Type: "IPaddr2" } a
-                && a.Node == stop.Node && TargetOf(a) == to) ? to : null;
+        if (stop.Resource.Type == "IPaddr2" || to == stop.Node)
+        {
+            return to;
+        }
+
+        // A clone's instance runs on the address's next node already.
+        bool isCloned = stop.Attributes.ContainsKey("CRM_meta_clone");
+        return Actions("stop").Where(a => a.Resource!.Type == "IPaddr2" && a.Node == stop.Node).Select(TargetOf)
+            .FirstOrDefault(next => next is not null && (next == to || (isCloned && next != stop.Node)));
     }
 
-    private string? TargetOf(GraphAction stop) => _transition.Synapses.Select(static s => s.Action).FirstOrDefault(a =>
-        a.Task == "start" && a.Resource is { } r && r == stop.Resource && a.Node != stop.Node)?.Node;
+    /// <summary>
+    /// A restart on the same node counts only for a resource that was found on several: nothing is wrong with it there.
+    /// </summary>
+    private string? TargetOf(GraphAction stop)
+    {
+        var starts = Actions("start").Where(a => a.Resource == stop.Resource).ToList();
+        bool ranTwice = !stop.Attributes.ContainsKey("CRM_meta_clone")
+            && Actions("stop").Any(a => a.Resource == stop.Resource && a.Node != stop.Node);
+        return (starts.Find(a => a.Node != stop.Node) ?? (ranTwice ? starts.FirstOrDefault() : null))?.Node;
+    }
+
+    private IEnumerable<GraphAction> Actions(string task) =>
+        _transition.Synapses.Select(static s => s.Action).Where(a => a.Task == task && a.Resource is not null);
 
     public void Abort(string why) => Aborted ??= why;
 

@@ -1,7 +1,7 @@
 using System.Xml.Linq;
-using Buoy.Agents;
 using Buoy.Membership;
 using Buoy.Membership.Witness;
+using Buoy.Network.Floating;
 
 namespace Buoy.Cluster.Controller;
 
@@ -17,7 +17,7 @@ internal sealed class WitnessStanding
     public const string Host = "quorum-witness", Key = "quorum-witness-password", Lost = "quorum-witness-lost";
 
     private readonly ClusterController _controller;
-    private readonly GuardContext? _guard;
+    private readonly AddressNode? _guard;
     private readonly IReadOnlyList<uint> _configured;
     private readonly Func<uint, PeerSigns?> _signs;
     private readonly MajorityRight _majority;
@@ -34,14 +34,16 @@ internal sealed class WitnessStanding
     /// </param>
     /// <param name="backedAt">See <see cref="IClusterEngine.BackedAt"/>: it counts where no witness decides.</param>
     public WitnessStanding(
-        ClusterController controller, GuardContext? guard, WitnessClient client, IReadOnlyList<uint> configured,
+        ClusterController controller, AddressNode? guard, WitnessClient client, IReadOnlyList<uint> configured,
         Func<uint, PeerSigns?> signs, Func<long> backedAt)
     {
         (_controller, _guard, Client, _configured, _signs) = (controller, guard, client, configured, signs);
         _majority = new MajorityRight(backedAt);
         if (guard is not null)
         {
-            guard.LeaseUntil = () => client.Applies ? client.LeaseUntil(Peer) : _majority.Until;
+            guard.LeaseUntil = () => client.Applies ? client.LeaseUntil(Peer, guard.ShortRightUntil)
+                : _majority.Until is < long.MaxValue and var until ? Math.Min(until, guard.IsolatedUntil)
+                : long.MaxValue;
             guard.RunsElsewhere = resource => (client.Applies || _majority.Applies) && States.Any(n =>
                 (string?)n.Attribute("in_ccm") is not "false" && (string?)n.Attribute("id") != $"{controller.NodeId}"
                 && StatusWriter.RanLast(n, resource));
@@ -111,9 +113,10 @@ internal sealed class WitnessStanding
     public void Feed(WitnessEvent e, long now)
     {
         var effects = Client.Handle(e, Signs, now);
+        _guard?.HasWitness = Client.Applies;
         if (e is WitnessAnswered { Answer.Word: WitnessWord.Granted })
         {
-            _guard?.TellLease();
+            _guard?.TellContext();
         }
 
         foreach (var effect in effects)
@@ -129,7 +132,10 @@ internal sealed class WitnessStanding
 
     private PeerSigns Peer => _signs(_other) ?? PeerSigns.None;
 
-    private WitnessSigns Signs => new(Peer, _guard?.HoldsAny() == true);
+    private WitnessSigns Signs => new(Peer, _guard?.HoldsAny == true)
+    {
+        HasShortRight = _guard?.HasShortRight == true, IsUrgent = _guard?.WantsWitness == true,
+    };
 
     /// <summary>
     /// What holds without a witness. The scheduler heeds a lost quorum where there is one, whatever no-quorum-policy

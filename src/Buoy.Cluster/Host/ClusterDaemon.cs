@@ -11,6 +11,7 @@ using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Services;
+using Buoy.Network.Floating;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -51,11 +52,8 @@ public sealed record ClusterDaemonOptions
     /// too.</summary>
     public Action? RunFolderMade { get; init; }
 
-    /// <summary>What the executor's guard of addresses is told, and tells; null: it has none.</summary>
-    public GuardContext? Guard { get; init; }
-
-    /// <summary>What the executor's agents are told of early takeovers; null: there are none.</summary>
-    public EarlyContext? Early { get; init; }
+    /// <summary>The floating IPs, which the executor's agents operate; null: no address is guarded.</summary>
+    public AddressNode? Addresses { get; init; }
 
     /// <summary>What the executor's agents say of connections that the kernel can pass on; null: none are.</summary>
     public SpliceContext? Splice { get; init; }
@@ -97,7 +95,6 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
     private readonly ControlServer _control;
     private readonly DaemonServices _services;
     private readonly GuardHost? _guard;
-    private readonly BeatHost? _beats;
     private readonly SpliceHost? _splice;
     private readonly WitnessHost _witness;
     private readonly RunFolderKeeper _folder;
@@ -125,6 +122,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         _loop = loop;
         _engine = engine;
         _executor = executor;
+        options.Addresses?.Clock = new Network.GuardHost.LoopClock(loop);
         Directory.CreateDirectory(options.RunFolder);
         _pidFile = Path.Combine(options.RunFolder, "cluster.pid");
         var store = new CibStore(options.StateFolder, FolderSync.Sync);
@@ -142,7 +140,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             ClusterName = engine.ClusterName,
             ConfiguredNodes = [.. engine.ConfiguredNodes.Select(n => n.NodeId)],
             TransitionUuid = Guid.NewGuid().ToString(),
-            Scheduler = new EarlyPreference(scheduler, engine.LocalNodeName, () => options.Early?.Provisional() ?? []),
+            Scheduler = new EarlyPreference(scheduler, resource => options.Addresses?.ServerOf(resource)),
             Editor = CibEditing.Apply,
             InitialCib = load.Document?.Root ?? CibReplica.OfNewCluster(),
             DcVersion = options.DcVersion,
@@ -158,6 +156,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
                 Carry(effect);
             }
 
+            _guard?.OnTurn();
             _splice?.OnTurn();
         });
         _writer = new CibWriter(store, loop, (sequence, error) => Feed(new CibPersisted(sequence, error)),
@@ -167,13 +166,11 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             id => Feed(new ControlGone(id)), text => Log.Control(_log, text));
         _services = new DaemonServices(
             loop, engine, options.RunFolder, options.ConfigurationKeys, EndAtOnce, text => Log.Control(_log, text));
-        _guard = options.Guard is null ? null : new GuardHost(
-            loop, engine, options.Guard, _controller, Path.Combine(options.StateFolder, "..", "stations"), SendBehind,
-            text => Log.Guard(_log, text));
+        _guard = options.Addresses is null ? null : new GuardHost(
+            loop, engine, options.Addresses, _controller, scheduler,
+            Path.Combine(options.StateFolder, "..", "stations"), SendBehind, text => Log.Guard(_log, text));
         _witness = new WitnessHost(
-            loop, engine, options.Guard, _controller, SendBehind, OnJudged, text => Log.Witness(_log, text));
-        _beats = options.Early is null || _guard is null ? null
-            : new BeatHost(loop, engine, options.Early, _controller, scheduler, _guard.Link, SendBehind);
+            loop, engine, options.Addresses, _controller, SendBehind, OnJudged, text => Log.Witness(_log, text));
         _splice = options.Splice is null ? null : new SpliceHost(
             loop, engine, options.Splice, _controller, () => _guard?.NodeAddresses ?? [], SendBehind,
             text => Log.Guard(_log, text), options.RunFolder);
@@ -202,7 +199,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             _acme.Listen();
             options.RunFolderMade?.Invoke();
         }, text => Log.Control(_log, text));
-        if (options.Guard is { } guard)
+        if (options.Addresses is { } guard)
         {
             guard.NoteStep = what =>
             {
@@ -293,7 +290,6 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         _reload.OnView(view);
         _acme.OnView(view);
         _splice?.OnView(view);
-        _beats?.OnView();
         long now = EventLoop.Now;
         Feed(new ViewInstalled(view, _engine.Status.ExpectedVotes, _sleep.SleptMs(now, _controller.SleepsCountFrom),
             MajorityRight.LeftMs(_engine.PartedAt, _engine.TokenMs, now), _guard?.Speaks == true));
@@ -314,7 +310,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
     /// <inheritdoc/>
     public void OnSilence(bool silent)
     {
-        _options.Guard?.SetSuspicious(silent);
+        _options.Addresses?.SetSuspicious(silent);
         _witness.OnSilence(silent);
     }
 
@@ -332,10 +328,6 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         else if (AcmeHost.Owns(payload))
         {
             _acme.OnMessage(payload);
-        }
-        else if (BeatHost.Owns(payload))
-        {
-            _beats?.OnMessage(sender, payload);
         }
         else if (SpliceHost.Owns(payload))
         {
@@ -367,7 +359,6 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         _control.Dispose();
         _acme.Dispose();
         _services.Dispose();
-        _beats?.Dispose();
         _guard?.Dispose();
         _witness.Dispose();
         _splice?.Dispose();
@@ -427,7 +418,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
                 _loop.Schedule(0, () => Feed(new TurnEnded()));
                 break;
             case PersistCib p:
-                EarlyWithdrawal.Apply(_options.Early, _controller.Cib);
+                _guard?.OnTurn();
                 _splice?.OnConfiguration();
                 _writer.Write(p.Sequence, p.Xml);
                 break;
@@ -440,7 +431,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             case EndFenced end:
                 _status = end.Status;
                 _events.End();
-                _options.Guard?.SetDenied("this node was fenced");
+                _options.Addresses?.SetDenied("this node was fenced");
                 if (end.Panic)
                 {
                     _options.Panic();
@@ -470,8 +461,9 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         }
 
         _leaving = true;
-        if (_options.Guard?.WhenHandedOver(Leave) == true)
+        if (_options.Addresses is { IsOffering: true } addresses)
         {
+            addresses.Changed += () => _ = addresses.IsOffering ? null : _loop.Schedule(0, Leave);
             _ = _loop.Schedule(patienceMs, Leave);
         }
         else
@@ -485,7 +477,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             {
                 _status = status;
                 _events.End();
-                _options.Guard?.EndsInOrder = status == 0;
+                _options.Addresses?.EndsInOrder = status == 0;
                 _engine.Leave();
                 _loop.Stop();
             }
@@ -588,19 +580,19 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
                 return new ControlResponse(ControlStatus.Usage, "", $"limit is '{text}', expected milliseconds");
             }
 
-            if (_options.Guard?.LimitDrain(resource, ms) != true)
+            if (_options.Addresses?.TellLeaving(resource, new LimitChanged(ms)) != true)
             {
                 return Nothing(resource);
             }
         }
 
         if (r.Arguments.ContainsKey("idle")
-            && _options.Guard?.EndIdle(r.Arguments.GetValueOrDefault("resource")) != true)
+            && _options.Addresses?.TellLeaving(r.Arguments.GetValueOrDefault("resource"), new IdleUnwanted()) != true)
         {
             return Nothing(r.Arguments.GetValueOrDefault("resource"));
         }
 
-        var drains = _options.Guard?.Draining().Select(d =>
+        var drains = _options.Addresses?.Draining().Select(d =>
             new DrainReport(d.Resource, NameOf(d.Node, null), d.Connections, d.LeftMs, d.Answers,
                 [.. d.Clients.Select(static c => c.ToString())])).ToList() ?? [];
         return new ControlResponse(ControlStatus.Ok,
@@ -665,11 +657,14 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
                     l.Address,
                 [.. l.Peers.Select(p => new LinkPeerReport(
                     p.NodeId, p.State, s.LinkMtus.GetValueOrDefault((l.LinkId, p.NodeId))))]))],
-            Counters = s.Counters.Concat(_controller.Counters).Concat(_options.Guard?.Counters ?? [])
+            Counters = s.Counters.Concat(_controller.Counters).Concat(_options.Addresses?.Counters ?? [])
                 .Concat(_splice?.Counters ?? [])
                 .ToDictionary(static c => c.Key, static c => c.Value),
             Protection = _splice?.Protection(id => NameOf(id, null)),
             ProtectionDetails = _splice?.Details(id => NameOf(id, null)),
+            Takeovers = _options.Addresses is not { } floating ? null : [.. floating.Outlooks().Select(o =>
+                new TakeoverReport(o.Resource, NameOf(o.Node, null), o.Outlook.Ms, o.Outlook.Obstacle,
+                    floating.Plans.GetValueOrDefault(o.Resource).NoEarly is not null))],
             Device = s.Device is var (brief, full) ? new DeviceReport(brief, full) : null,
             Witness = _witness.Report(id => NameOf(id, null)),
         };

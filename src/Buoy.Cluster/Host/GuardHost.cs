@@ -1,58 +1,64 @@
-using Buoy.Agents;
+using System.Net;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Linux;
 using Buoy.Membership;
+using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 
 namespace Buoy.Cluster.Host;
 
 /// <summary>
 /// What the daemon does for the guard of addresses: what it is told of the cluster (<see cref="GuardStanding"/>), the
-/// stations (<see cref="GuardLink"/>), and what is known of stops.
+/// stations (<see cref="GuardLink"/>), and the paths of the heartbeats.
 /// </summary>
 internal sealed class GuardHost : IDisposable
 {
-    private const int LookMs = 250;
+    private const int LookMs = 250, PathsMs = 1000, MostPaths = 8;
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
     private readonly GuardStanding _standing;
-    private readonly GuardContext _context;
+    private readonly AddressNode _context;
     private readonly GuardLink _link;
     private readonly StationTable _table = new();
+    private IReadOnlyList<IPAddress> _paths = [];
+    private long _pathsAt;
     private CibVersion? _told;
     private bool _disposed;
 
     public GuardHost(
-        EventLoop loop, IClusterEngine engine, GuardContext context, ClusterController controller, string stations,
-        Action<byte[]> send, Action<string> problem)
+        EventLoop loop, IClusterEngine engine, AddressNode context, ClusterController controller,
+        ISchedulerSeam scheduler, string stations, Action<byte[]> send, Action<string> problem)
     {
         _loop = loop;
         _engine = engine;
         _controller = controller;
         _context = context;
-        _standing = new GuardStanding(controller, context, _table);
-        _link = new GuardLink(loop, engine, context, _table, _standing.OnStations, Path.GetFullPath(stations),
-            () => controller.AllKnow, send, problem);
-        context.WasReleased = (resource, ms) => controller.WasReleased(resource, EventLoop.Now, ms);
+        _standing = new GuardStanding(controller, context, _table, scheduler, Votes);
+        _link = new GuardLink(
+            loop, engine, context, _table, _standing.OnStations, Path.GetFullPath(stations), send, problem);
+        context.SendHeartbeat = SendHeartbeat;
         Look();
     }
 
-    /// <summary>What asks the other nodes past the ring.</summary>
-    public GuardLink Link => _link;
-
     /// <summary>The addresses that the other nodes reported last, also those of absent nodes.</summary>
-    public IEnumerable<System.Net.IPAddress> NodeAddresses => _table.Addresses();
+    public IEnumerable<IPAddress> NodeAddresses => _table.Addresses();
 
     /// <summary>This node answers for an address now.</summary>
-    public bool Speaks => FloatingAddresses.Of(_controller.Cib)
-        .Any(f => _context.Holds(System.Net.IPAddress.Parse(f.Address.ToString())));
+    public bool Speaks => _context.Hosts.Any(static h => h.Answers && h.Machine!.IsStarted);
 
     public void OnView(ClusterView view)
     {
         _standing.OnView(view);
         _link.TellStations();
+        _pathsAt = 0;
+    }
+
+    public void OnTurn()
+    {
+        _standing.OnTurn();
+        FindPaths();
     }
 
     public void OnQuorum(bool quorate) => _standing.OnQuorum(quorate);
@@ -71,8 +77,45 @@ internal sealed class GuardHost : IDisposable
         if (!_disposed)
         {
             TellRing();
-            _standing.Judge();
+            _context.TokenMs = _engine.TokenMs;
+            _standing.Look();
+            FindPaths();
             _ = _loop.ScheduleAligned(LookMs, Look);
+        }
+    }
+
+    private RingVotes Votes()
+    {
+        var s = _engine.Status;
+        return new RingVotes(s.Flags.Contains("Qdevice"), node =>
+            s.TotalVotes - s.Nodes.Where(n => n.NodeId == node && n.Present).Sum(static n => n.Votes) >= s.Quorum);
+    }
+
+    private void SendHeartbeat(ReadOnlySpan<byte> datagram)
+    {
+        foreach (var path in _paths)
+        {
+            _link.Send(datagram, path);
+        }
+    }
+
+    /// <summary>Heartbeats take the ring's links and every network that the nodes share, but no floating IP.</summary>
+    private void FindPaths()
+    {
+        if (!_context.Beats || EventLoop.Now < _pathsAt)
+        {
+            return;
+        }
+
+        _pathsAt = EventLoop.Now + PathsMs;
+        var floating = FloatingAddresses.Of(_controller.Cib).Select(static f => IPAddress.Parse(f.Address.ToString()));
+        try
+        {
+            _paths = [.. _link.Addresses().Except(floating).Take(MostPaths)];
+        }
+        catch (LinuxException)
+        {
+            // Those of a second ago stay.
         }
     }
 

@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Buoy.Agents;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Network;
+using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 
 namespace Buoy.Cluster.Host;
@@ -21,18 +21,15 @@ namespace Buoy.Cluster.Host;
 /// </remarks>
 internal sealed class GuardLink : IDisposable
 {
-    /// <summary>
-    /// First bytes of the stations' message and of a word about a handover; the cluster's own are JSON, the services'
-    /// begin with 1.
-    /// </summary>
-    private const byte Mark = 2, HandoverMark = 3;
+    /// <summary>First byte of the stations' message; the cluster's own are JSON, the services' begin with 1.</summary>
+    private const byte Mark = 2;
 
     /// <summary>UDP port of the question: behind those of eight links from 5405 on.</summary>
     private const ushort Port = 5415;
 
     private const int NonceBytes = 8, MaxOpen = 64;
     private readonly EventLoop _loop;
-    private readonly GuardContext _context;
+    private readonly AddressNode _context;
     private readonly IClusterEngine _engine;
     private readonly Action<byte[]> _send;
     private readonly Action<string> _problem;
@@ -41,16 +38,15 @@ internal sealed class GuardLink : IDisposable
     private readonly Action _changed;
     private readonly Dictionary<ulong, Action<bool>> _open = [];
     private readonly List<UdpSocket> _sockets = [];
-    private readonly byte[] _buffer = new byte[Beat.MostBytes];
+    private readonly byte[] _buffer = new byte[Heartbeats.MostBytes];
     private ulong _nonce = (ulong)EventLoop.NowMicros << 16;
 
     /// <summary>Reads the last known stations from <paramref name="file"/> and opens the port.</summary>
     /// <param name="table">The stations that are known.</param>
     /// <param name="changed">Called when a node told its stations.</param>
-    /// <param name="allKnow">Whether every member is of this release.</param>
     public GuardLink(
-        EventLoop loop, IClusterEngine engine, GuardContext context, StationTable table, Action changed, string file,
-        Func<bool> allKnow, Action<byte[]> send, Action<string> problem)
+        EventLoop loop, IClusterEngine engine, AddressNode context, StationTable table, Action changed, string file,
+        Action<byte[]> send, Action<string> problem)
     {
         _table = table;
         _changed = changed;
@@ -62,13 +58,7 @@ internal sealed class GuardLink : IDisposable
         _problem = problem;
         _context.Ask = Ask;
         _context.Node = engine.LocalNodeId;
-        _context.Say = word =>
-        {
-            if (HandoverCodec.IsOfFirstRelease(word) || allKnow())
-            {
-                _send([HandoverMark, .. word]);
-            }
-        };
+        _context.SendOrdered = send;
         _context.StationsChanged += TellStations;
         Load();
         foreach (string any in (string[])["0.0.0.0", "::"])
@@ -78,13 +68,7 @@ internal sealed class GuardLink : IDisposable
     }
 
     /// <summary>Whether a message of the total order is the guard's.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] is Mark or HandoverMark;
-
-    /// <summary>Gets datagrams that are meant to be beats, of whomever.</summary>
-    public BeatReceiver Beats { get; set; } = static _ => { };
-
-    /// <summary>Takes a datagram.</summary>
-    public delegate void BeatReceiver(ReadOnlySpan<byte> datagram);
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..] || AddressNode.Owns(message);
 
     /// <summary>Addresses of the other nodes that this node reaches over a network of its own, or the ring's.</summary>
     public IReadOnlyList<IPAddress> Addresses()
@@ -127,9 +111,9 @@ internal sealed class GuardLink : IDisposable
             return;
         }
 
-        if (message[0] == HandoverMark)
+        if (message[0] != Mark)
         {
-            if (!_context.Hear(sender, message[1..]))
+            if (!_context.Hear(sender, message))
             {
                 _problem($"cannot decode the handover message from node {sender}");
             }
@@ -156,6 +140,7 @@ internal sealed class GuardLink : IDisposable
     public void Dispose()
     {
         _context.StationsChanged -= TellStations;
+        _context.SendOrdered = static _ => { };
         foreach (var socket in _sockets)
         {
             _loop.Remove(socket.Fd);
@@ -254,9 +239,9 @@ internal sealed class GuardLink : IDisposable
         while (socket.Fd >= 0 && (n = socket.Receive(_buffer, out var from)) >= 0)
         {
             var message = _buffer.AsSpan(0, n);
-            if (Beat.Is(message))
+            if (Heartbeats.Is(message))
             {
-                Beats(message);
+                _context.HearHeartbeat(message);
                 continue;
             }
 

@@ -62,7 +62,6 @@ internal sealed class SpliceHost : IDisposable
         context.Drain = _drain = new SplicedDrain(() => _service);
         context.Connect = () => SpliceNetwork.SocketForBalancer(_service, folder);
         context.Taken = address => Hold(address, true, static (s, a) => s.Take(a));
-        context.GivenBack = address => Hold(address, false, static (s, a) => s.Give(a));
         context.Given = address => Hold(address, false, _ledger.AllAble ? static (s, a) => s.Give(a)
             : (_, a) => _drain.Begin(a));
         context.Stopped = (address, moves) => Hold(address, false, (s, a) => Stop(s, a, moves));

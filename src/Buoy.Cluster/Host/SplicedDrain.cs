@@ -1,6 +1,6 @@
 using System.Net;
+using Buoy.Network.Floating;
 using Buoy.Network.Guard;
-using Buoy.Network.GuardHost;
 using Buoy.Splice;
 
 namespace Buoy.Cluster.Host;
@@ -30,11 +30,10 @@ internal sealed class SplicedDrain(Func<SpliceService?> service) : ISplicedDrain
     }
 
     /// <inheritdoc/>
-    public (IReadOnlyList<FlowKey> Flows, long Packets) Of(IPAddress address)
+    public IReadOnlyList<FlowKey> Of(IPAddress address)
     {
-        var (records, packets) = _draining.Contains(address) && service() is { } open ? open.List(address) : ([], 0);
-        return ([.. records.SelectMany(static r => (FlowKey[])[Key(r.Client, r.Front), Key(r.Server, r.Source)])],
-            packets);
+        var (records, _) = _draining.Contains(address) && service() is { } open ? open.List(address) : ([], 0);
+        return [.. records.SelectMany(static r => (FlowKey[])[Key(r.Client, r.Front), Key(r.Server, r.Source)])];
 
         static FlowKey Key(Endpoint peer, Endpoint own) =>
             FlowKey.Of(peer.Address.Address.GetAddressBytes(), (ushort)peer.Port, (ushort)own.Port);

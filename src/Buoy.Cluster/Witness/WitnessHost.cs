@@ -1,9 +1,9 @@
-using Buoy.Agents;
 using Buoy.Cluster.Controller;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Membership.Witness;
+using Buoy.Network.Floating;
 
 namespace Buoy.Cluster.Witness;
 
@@ -31,7 +31,7 @@ internal sealed class WitnessHost : IDisposable
     /// <param name="send">Into the total order.</param>
     /// <param name="judged">Gets each change of the verdict on quorum that comes between two views.</param>
     public WitnessHost(
-        EventLoop loop, IClusterEngine engine, GuardContext? guard, ClusterController controller, Action<byte[]> send,
+        EventLoop loop, IClusterEngine engine, AddressNode? guard, ClusterController controller, Action<byte[]> send,
         Action<bool> judged, Action<string> log)
     {
         (_loop, _engine, _controller, _send, _judged, _log) = (loop, engine, controller, send, judged, log);
@@ -42,6 +42,11 @@ internal sealed class WitnessHost : IDisposable
             () => engine.BackedAt)
         {
             Carry = Carry,
+        };
+        guard?.WitnessWanted += () =>
+        {
+            _standing.Feed(new WitnessTick(), EventLoop.Now);
+            Rearm();
         };
         Look();
     }

@@ -29,7 +29,11 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     /// </summary>
     public const int MarginMs = 30;
 
-    private const int PingMs = 1000, LostMs = 10_000, Remembered = 64, AsksInToken = 6;
+    private const int PingMs = 1000, LostMs = 10_000, Remembered = 64, AsksInToken = 6, UrgentMs = 100;
+
+    /// <summary>Less than a daemon that starts alone waits before it starts anything.</summary>
+    private const int GraceMs = 1000;
+
     private const long Never = long.MinValue / 2;
     private readonly List<WitnessEffect> _effects = [];
     private readonly Dictionary<uint, bool> _reach = [];
@@ -43,6 +47,14 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     private WitnessStamp _seen;
     private long _askedAt = Never, _grantedAt = Never, _answeredAt = Never;
     private bool _wanted;
+
+    /// <summary>Since when this node has a reason to ask, and when it sent the last question that was answered.
+    /// </summary>
+    private long? _needsSince;
+    private long _reachedAt = Never;
+
+    /// <summary>The other node has left in order: the ring's verdict holds until the witness gives its own.</summary>
+    private long _graceUntil = Never;
     private TellReach? _told;
 
     /// <summary>The other node's lease is measured by its own token, which differs where the files do.</summary>
@@ -78,14 +90,15 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     /// <summary>
     /// N1: until then this node may speak for what it has; <see cref="long.MaxValue"/>: there is no end.
     /// </summary>
-    public long LeaseUntil(PeerSigns peer)
+    /// <param name="shortUntil">When the right from the other node ends by the heartbeats.</param>
+    public long LeaseUntil(PeerSigns peer, long shortUntil = long.MaxValue)
     {
         if (!Applies || IsAbsent || (IsAlone && IsLong))
         {
             return long.MaxValue;
         }
 
-        return (IsAlone ? _grantedAt : Math.Max(_grantedAt, peer.Answered)) + LeaseMs;
+        return Math.Max(_grantedAt + LeaseMs, IsAlone ? _graceUntil : Math.Min(peer.Answered + LeaseMs, shortUntil));
     }
 
     /// <summary>When a <see cref="WitnessTick"/> is wanted.</summary>
@@ -98,18 +111,21 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
                 return long.MaxValue;
             }
 
-            long next = _askedAt + (_wanted && !IsLong ? Math.Max(10, TokenMs / AsksInToken) : PingMs);
-            if (IsParted && !_wanted)
+            long next = _askedAt + IntervalMs;
+            if (IsParted && _needsSince is null)
             {
                 next = Math.Min(next, AsksFrom);
             }
 
             return IsAlone && IsQuorate && Applies && !IsAbsent && !IsLong
-                ? Math.Min(next, _grantedAt + LeaseMs) : next;
+                ? Math.Min(next, Math.Max(_grantedAt + LeaseMs, _graceUntil)) : next;
         }
     }
 
     private int LeaseMs => Math.Max(TokenMs - MarginMs, TokenMs / 2);
+
+    private int IntervalMs => _needsSince is null || IsLong ? PingMs
+        : _signs.IsUrgent && _grantedAt < _needsSince ? UrgentMs : Math.Max(10, TokenMs / AsksInToken);
 
     private bool IsAlone => _view.Members.Count == 1;
 
@@ -129,7 +145,7 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
                 OnSet(s, now);
                 break;
             case WitnessView v:
-                OnView(v);
+                OnView(v, now);
                 break;
             case QuorumWithout q:
                 _view = _view with { Quorate = q.Quorate };
@@ -164,8 +180,10 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         IsLong &= set.Exists;
     }
 
-    private void OnView(WitnessView view)
+    private void OnView(WitnessView view, long now)
     {
+        _graceUntil = view is { LeftInOrder: true, Members.Count: 1 } && _view.Members.Count == 2 && IsQuorate
+            ? Math.Min(now + GraceMs, _signs.Peer.Answered + LeaseMs) : Never;
         _view = view;
         if (IsAlone)
         {
@@ -197,6 +215,8 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         bool isAnother = a.Stamp.Run != _seen.Run;
         (_accepted, _seen, _answeredAt, Word) = (a.Number, a.Stamp, now, a.Word);
         IsLong = a.IsLong && IsAlone;
+        _reachedAt = _sentAt[a.Number % Remembered];
+        _graceUntil = a.Word == WitnessWord.Refused ? Never : _graceUntil;
         if (a.Word == WitnessWord.Granted)
         {
             _grantedAt = Math.Max(_grantedAt, _sentAt[a.Number % Remembered] + a.WaitedMs);
@@ -237,9 +257,13 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
             return;
         }
 
-        bool wants = IsParted && now >= AsksFrom;
-        bool isDue = now >= _askedAt + (wants && !IsLong ? Math.Max(10, TokenMs / AsksInToken) : PingMs);
-        if (isDue || (wants && !_wanted))
+        bool needs = (IsParted && now >= AsksFrom) || (Applies && _signs.IsUrgent);
+        bool begins = needs && _needsSince is null;
+        _needsSince = needs ? _needsSince ?? now : null;
+
+        // A node that receives nothing would get a right that it never learns of, and keep the other from taking over.
+        bool wants = needs && (_wanted || IsAlone || !_signs.HasShortRight || _reachedAt >= _needsSince);
+        if (begins || now >= _askedAt + IntervalMs || (wants && !_wanted))
         {
             _number++;
             (_askedAt, _sentAt[_number % Remembered]) = (now, now);
@@ -260,7 +284,8 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
 
     private void Judge(long now)
     {
-        bool quorate = !Applies || !IsAlone || IsAbsent ? _view.Quorate : IsLong || now < _grantedAt + LeaseMs;
+        bool quorate = !Applies || !IsAlone || IsAbsent ? _view.Quorate
+            : IsLong || now < Math.Max(_grantedAt + LeaseMs, _graceUntil);
         if (quorate != IsQuorate)
         {
             IsQuorate = quorate;

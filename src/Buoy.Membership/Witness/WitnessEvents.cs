@@ -34,7 +34,14 @@ public sealed record WitnessTick : WitnessEvent;
 /// <summary>What is known of the other node, and of this one, at the moment of an event.</summary>
 /// <param name="Peer">Signs between the two.</param>
 /// <param name="Holds">This node has what clients use: it asks first.</param>
-public readonly record struct WitnessSigns(PeerSigns Peer, bool Holds);
+public readonly record struct WitnessSigns(PeerSigns Peer, bool Holds)
+{
+    /// <summary>Heartbeats bound the right that the other node gives, so that it may take over early.</summary>
+    public bool HasShortRight { get; init; }
+
+    /// <summary>They have stopped: the witness must decide long before the ring does.</summary>
+    public bool IsUrgent { get; init; }
+}
 
 /// <summary>Something the host must do.</summary>
 public abstract record WitnessEffect;

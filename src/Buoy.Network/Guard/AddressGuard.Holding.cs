@@ -116,17 +116,10 @@ public sealed partial class AddressGuard
         BeginTake(Purpose.Retake, now);
     }
 
-    private void OnRightChanged(string? denied, bool atOnce, long now)
+    private void OnRightChanged(string? denied, long now)
     {
         bool back = _denied is not null && denied is null;
         _denied = denied;
-        if (denied is not null && atOnce
-            && (State == GuardState.Held || (State == GuardState.Probing && _purpose == Purpose.Retake)))
-        {
-            EnterMuted(retakeable: true);
-            Do(new DropLease());
-        }
-
         if (!back)
         {
             if (State == GuardState.Held && denied is null && (RightUntil < _leaseUntil

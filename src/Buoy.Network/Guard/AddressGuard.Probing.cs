@@ -18,6 +18,8 @@ public sealed partial class AddressGuard
     /// then.</summary>
     private const int LingerMs = 2000;
 
+    private const int StarvedAfter = 5;
+
     private Purpose _purpose;
     private Phase _phase;
     private long _windowStart;
@@ -37,10 +39,16 @@ public sealed partial class AddressGuard
     private int _questions;
     private bool _disowned;
 
+    /// <summary>All probes of this window said that this node is taking the address.</summary>
+    private bool _hasClaimed;
+
     /// <summary>The segment had no reason against this take, but the node had no right then.</summary>
     private bool _waitedForRight;
     private long _decidedAt;
     private int _decideWithin;
+
+    /// <summary>Windows in a row that came to nothing because this daemon was late.</summary>
+    private int _lates;
 
     /// <summary><see cref="RightUntil"/> when the address was activated.</summary>
     private long _rightGiven;
@@ -64,6 +72,13 @@ public sealed partial class AddressGuard
         Pausing,
         Deciding,
     }
+
+    /// <summary>
+    /// How late this daemon may be beyond the usual. A starved machine would never be in time: it takes the small risk
+    /// of a second owner, which the next announcement settles, over serving nobody.
+    /// </summary>
+    private int Slack => _lates < StarvedAfter ? 0
+        : Math.Min(parameters.LeaseMs, parameters.ProbeIntervalMs << Math.Min(_lates - StarvedAfter, 8));
 
     private long? NextProbing => _phase == Phase.Deciding ? null
         : _nextQuestion is { } question ? Math.Min(question, _next) : _next;
@@ -153,7 +168,7 @@ public sealed partial class AddressGuard
     {
         _cache = _holder = _former = null;
         _nextQuestion = null;
-        _unconfirmedWindows = 0;
+        _unconfirmedWindows = _lates = 0;
         _yielded = _disowned = _waitedForRight = false;
         _rivalAt = null;
     }
@@ -183,12 +198,15 @@ public sealed partial class AddressGuard
 
         _sent++;
         _lastProbe = now;
-        Do(new SendProbe(_purpose != Purpose.Watch));
+
+        // A node without a right claims nothing: if it also receives nothing, it would hold up the other for ever.
+        _hasClaimed = (_sent == 1 || _hasClaimed) && _purpose != Purpose.Watch && RightUntil > now;
+        Do(new SendProbe(_hasClaimed));
         bool last = _purpose != Purpose.Watch && _sent == parameters.Probes;
         _next = now + (last ? parameters.ProbeWaitMs : parameters.ProbeIntervalMs);
         if (last)
         {
-            Do(new PlaceTicket(parameters.ProbeWaitMs + parameters.ActivateWithinMs, Confirm: false));
+            Do(new PlaceTicket(parameters.ProbeWaitMs + parameters.ActivateWithinMs + Slack, Confirm: false));
         }
     }
 
@@ -222,7 +240,7 @@ public sealed partial class AddressGuard
                 Ask(now);
                 break;
             case Phase.Asking when _sent < parameters.Probes:
-                if (now - _next > parameters.ProbeIntervalMs)
+                if (now - _next > parameters.ProbeIntervalMs + Slack)
                 {
                     // This node slept in the window: its probes were not spread as they must be to survive losses.
                     ReportLate(now - _next);
@@ -241,9 +259,16 @@ public sealed partial class AddressGuard
     /// <summary>6. Nobody was heard: take it now, or ask again.</summary>
     private void OnWindowOver(long now)
     {
-        if (now > _next + parameters.ActivateWithinMs)
+        if (now > _next + parameters.ActivateWithinMs + Slack)
         {
             ReportLate(now - _next);
+            BeginWindow(now);
+            return;
+        }
+
+        if (!_hasClaimed && RightUntil > now)
+        {
+            _waitedForRight = true;
             BeginWindow(now);
             return;
         }
@@ -336,8 +361,14 @@ public sealed partial class AddressGuard
         }
     }
 
-    private void ReportLate(long ms) => Report(GuardNotice.LateActivation,
-        $"{address}: the verdict was {ms} ms old when it could be used: the segment is asked again");
+    private void ReportLate(long ms)
+    {
+        if (_lates++ == 0)
+        {
+            Report(GuardNotice.LateActivation,
+                $"{address}: the verdict was {ms} ms old when it could be used: the segment is asked again");
+        }
+    }
 
     private void OnProbeFailed(string error, long now)
     {

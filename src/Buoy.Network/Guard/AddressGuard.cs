@@ -16,7 +16,7 @@ namespace Buoy.Network.Guard;
 /// The rules, with what carries them here: <see cref="MembersChanged"/> (1); the lease (2) and what it is worth after a
 /// sleep (8) in AddressGuard.Holding.cs; probes (3), answers (4), rivals (5) and activation (6) in
 /// AddressGuard.Probing.cs; announcements of others (7) in Holding. That nothing is proven about a segment which both
-/// cannot reach (9) is for quorum and fencing. LIFECYCLE.md tells the whole.
+/// cannot reach (9) is for quorum and fencing. docs/design/address.md has the whole.
 /// </summary>
 /// <remarks>
 /// The core's own clock checks cannot see a freeze between a check and the call that follows it. Both calls that make
@@ -115,7 +115,7 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
                 OnHolderAnswered(a);
                 break;
             case RightChanged r:
-                OnRightChanged(r.Denied, r.AtOnce, now);
+                OnRightChanged(r.Denied, now);
                 break;
             case MembersChanged m:
                 _members = m.Members;
@@ -140,9 +140,6 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
                 }
 
                 break;
-            case NeighboursMisled when State == GuardState.Held:
-                Do(new BeginAnnouncing());
-                break;
             case RulesRemoved when State != GuardState.Gone:
                 OnRulesRemoved(now);
                 break;
@@ -159,7 +156,7 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
 
     private void OnHeard(Sighting s, long now)
     {
-        if (s.Kind == SightingKind.Claim && s.Mac == _former && s.Term == _term
+        if (s.Kind == SightingKind.Claim && s.Mac == _former && s.Term <= _term
             && (State == GuardState.Held || _phase == Phase.Deciding))
         {
             // Said before it handed the address over, read after that. Neighbours may have believed it.

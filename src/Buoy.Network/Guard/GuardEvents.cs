@@ -83,11 +83,7 @@ public sealed record Heard(Sighting Sighting) : GuardEvent;
 public sealed record HolderAnswered(LinkAddress Mac, bool Holds) : GuardEvent;
 
 /// <summary>Whether the lease may be renewed; a reason: it may not.</summary>
-/// <param name="AtOnce">Nor may what is left of it be used.</param>
-public sealed record RightChanged(string? Denied, bool AtOnce = false) : GuardEvent;
-
-/// <summary>Another node has spoken for the address for a while: a holder announces it again.</summary>
-public sealed record NeighboursMisled : GuardEvent;
+public sealed record RightChanged(string? Denied) : GuardEvent;
 
 /// <summary>Stations of the cluster's nodes, also of those that are away.</summary>
 public sealed record MembersChanged(IReadOnlyDictionary<LinkAddress, GuardMember> Members) : GuardEvent;

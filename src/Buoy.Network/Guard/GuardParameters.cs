@@ -1,7 +1,7 @@
 namespace Buoy.Network.Guard;
 
-/// <summary>The guard's times, all in ms. The defaults are measured ones; LIFECYCLE.md tells where each comes
-/// from.</summary>
+/// <summary>The guard's times, all in ms. The defaults are measured ones; docs/design/address.md has the
+/// reasons.</summary>
 public sealed record GuardParameters
 {
     /// <summary>Probes of a window: three miss a holder that loses 30 % of its packets once in forty, five once in
@@ -36,7 +36,7 @@ public sealed record GuardParameters
     public int ReleasedWithinMs { get; init; } = 120;
 
     /// <summary>From window to window while a holder answers whose daemon does not.</summary>
-    public int FrozenRetryMs { get; init; } = 200;
+    public int FrozenRetryMs { get; init; } = 80;
 
     /// <summary>Leases after which a kernel that still answers will not stop by itself.</summary>
     public int FrozenLeases { get; init; } = 2;

@@ -24,11 +24,10 @@ internal sealed class LeaseRules
     /// <summary>What the names of all our tables begin with.</summary>
     public const string Prefix = "buoy-";
 
-    private const string Lease = "lease", Open = "open", Ticket = "ticket", In = "in", Out = "out",
-        Hushed = "hushed";
+    private const string Lease = "lease", Open = "open", Ticket = "ticket", In = "in", Out = "out";
     private const uint ArpIn = 0, ArpOut = 1, LocalIn = 1, LocalOut = 3;
-    private const int EthernetSender = 14, EthernetTarget = 24;
-    private const byte IcmpV6 = 58, Solicitation = 135, Advertisement = 136;
+    private const int ArpOperation = 6, EthernetSender = 14, EthernetTarget = 24;
+    private const byte ArpRequest = 1, IcmpV6 = 58, Solicitation = 135, Advertisement = 136;
 
     /// <summary>Before connection tracking sees it (NF_IP_PRI_RAW).</summary>
     private const int Early = -300;
@@ -101,6 +100,21 @@ internal sealed class LeaseRules
                 b.Lookup(Lease, 0, inside: false);
                 b.Write(NftBase.Network, EthernetSender, _own, 0);
             });
+            if (_own.AsSpan().ContainsAnyExcept((byte)0))
+            {
+                // Requests also with a lease: a node that receives nothing would draw neighbours back to itself.
+                b.AddRule(NftBatch.FamilyArp, _table, Out, () =>
+                {
+                    b.Load(NftBase.Network, ArpOperation, 2, 0);
+                    b.Compare(0, [0, ArpRequest]);
+                    b.Load(NftBase.Network, EthernetTarget, 4, 0);
+                    b.Compare(0, _key, equal: false);
+                    b.Load(NftBase.Network, EthernetSender, 4, 0);
+                    b.Compare(0, _key);
+                    b.Write(NftBase.Network, EthernetSender, _own, 0);
+                });
+            }
+
             b.AddChain(NftBatch.FamilyIPv4, _table, In, LocalIn, Early);
             b.AddDropUnlessIn(NftBatch.FamilyIPv4, _table, In, Open, Network(16));
             return b;
@@ -195,38 +209,6 @@ internal sealed class LeaseRules
         return b;
     }
 
-    /// <summary>
-    /// For so long this node does not say in the address's name that it has no such connection: the connection may be
-    /// one of a holder that is silent, but lives. 0: it says so again.
-    /// </summary>
-    public NftBatch Hush(uint sequence, int ms)
-    {
-        const byte tcp = 6, reset = 4;
-        const uint transport = 16, flags = 13;
-        var b = new NftBatch(sequence);
-        b.AddTimeoutSet(Second, _table, Hushed, _v4 ? 7u : 8u, (uint)_key.Length);
-        b.Flush(Second, _table, Hushed);
-        b.AddChain(Second, _table, Hushed, LocalOut, Early);
-        b.ClearChain(Second, _table, Hushed);
-        if (ms > 0)
-        {
-            b.AddElement(Second, _table, Hushed, _key, ms);
-            b.AddRule(Second, _table, Hushed, () =>
-            {
-                b.LoadMeta(transport, 0);
-                b.Compare(0, [tcp]);
-                b.Load(NftBase.Transport, flags, 1, 0);
-                b.Mask(0, [reset]);
-                b.Compare(0, [0], equal: false);
-                b.Load(NftBase.Network, _v4 ? 12u : 8u, (uint)_key.Length, 0);
-                b.Lookup(Hushed, 0);
-                b.End(NftBatch.Verdict.Drop);
-            });
-        }
-
-        return b;
-    }
-
     /// <summary>A table of its own that drops incoming UDP to a port: nothing is ever in its set.</summary>
     public static NftBatch DropUdp(uint sequence, string name, ushort port)
     {
@@ -256,28 +238,6 @@ internal sealed class LeaseRules
         });
         return b;
     }
-
-    /// <summary>From now on TCP packets to the address that a station sends or passes on are counted.</summary>
-    public NftBatch CountIncoming(uint sequence, LinkAddress from)
-    {
-        const byte tcp = 6;
-        const uint transport = 16;
-        var b = new NftBatch(sequence);
-        b.AddRule(Second, _table, In, () =>
-        {
-            b.Load(NftBase.Network, _v4 ? 16u : 24u, (uint)_key.Length, 0);
-            b.Compare(0, _key);
-            b.LoadMeta(transport, 0);
-            b.Compare(0, [tcp]);
-            b.Load(NftBase.Link, LinkAddress.Bytes, LinkAddress.Bytes, 0);
-            b.Compare(0, from.ToBytes());
-            b.Count();
-        });
-        return b;
-    }
-
-    /// <summary>The table of <see cref="CountIncoming"/>.</summary>
-    public (byte Family, string Table) Incoming => (Second, _table);
 
     /// <summary>Tables that have rules while the address is guarded.</summary>
     public IEnumerable<(byte Family, string Table)> Tables => Families.Select(f => (f, _table));

@@ -10,7 +10,6 @@ internal sealed partial class NftBatch
     /// <summary>NFT_REG32_00 (linux/netfilter/nf_tables.h).</summary>
     private const uint FirstRegister = 8;
 
-    private const ushort DelRule = 8;
     private const uint EvaluatedFlag = 0x20;
 
     /// <summary>What a rule does at its end.</summary>
@@ -18,16 +17,6 @@ internal sealed partial class NftBatch
     {
         Drop = 0,
         Accept = 1,
-    }
-
-    /// <summary>What a packet does to a set.</summary>
-    public enum SetChange : uint
-    {
-        Add = 0,
-
-        /// <summary>Adds, or makes the element last anew.</summary>
-        Update = 1,
-        Delete = 2,
     }
 
     /// <summary>
@@ -78,15 +67,6 @@ internal sealed partial class NftBatch
         int list = BeginNest(4);
         body();
         EndNest(list);
-        End(at);
-    }
-
-    /// <summary>Removes all rules of a chain.</summary>
-    public void ClearChain(byte family, string table, string chain)
-    {
-        int at = Begin(Command(DelRule), 0, family, 0);
-        Text(1, table);
-        Text(2, chain);
         End(at);
     }
 
@@ -172,27 +152,35 @@ internal sealed partial class NftBatch
         Number(3, random);
     });
 
-    /// <summary>Expression: the packet changes the set.</summary>
-    public void Change(SetChange change, string set, uint register) => Expression("dynset", () =>
+    /// <summary>Expression: adds the key to the set, or makes it last anew, for <paramref name="ms"/>.</summary>
+    public void Update(string set, uint register, long ms) => Expression("dynset", () =>
     {
+        const uint update = 1;
         Text(1, set);
-        Number(3, (uint)change);
+        Number(3, update);
         Number(4, FirstRegister + register);
+        Long(6, ms);
     });
 
-    /// <summary>Expressions: writes bytes into the packet, by way of a register. Checksums stay as they are.</summary>
-    public void Write(NftBase to, uint offset, byte[] value, uint register)
+    /// <summary>Expressions: writes bytes into the packet, by way of a register.</summary>
+    /// <param name="checksumAt">Where the header has a checksum that must follow; null: none changes.</param>
+    public void Write(NftBase to, uint offset, byte[] value, uint register, uint? checksumAt = null)
     {
         Put(register, value);
+        Store(to, offset, (uint)value.Length, register, checksumAt);
+    }
+
+    /// <summary>Expression: writes a register's bytes into the packet.</summary>
+    public void Store(NftBase to, uint offset, uint length, uint register, uint? checksumAt = null) =>
         Expression("payload", () =>
         {
             Number(5, FirstRegister + register);
             Number(2, (uint)to);
             Number(3, offset);
-            Number(4, (uint)value.Length);
-            Number(6, 0);
+            Number(4, length);
+            Number(6, checksumAt is null ? 0u : 1u);
+            Number(7, checksumAt ?? 0);
         });
-    }
 
     /// <summary>
     /// Expressions: the packet leaves at an interface, link header and all; nobody else here sees it.
@@ -213,10 +201,10 @@ internal sealed partial class NftBatch
     });
 
     /// <summary>
-    /// Packets that the rules in a datagram of a dump have counted are added to <paramref name="packets"/>, which stays
-    /// null where none counts; false: it was the last datagram.
+    /// The counters of the rules in a datagram of a dump are appended to <paramref name="packets"/>; false: it was the
+    /// last datagram.
     /// </summary>
-    public static bool ReadCounters(ReadOnlySpan<byte> datagram, uint sequence, ref long? packets)
+    public static bool ReadCounters(ReadOnlySpan<byte> datagram, uint sequence, List<long> packets)
     {
         while (datagram.Length >= 16)
         {
@@ -243,7 +231,7 @@ internal sealed partial class NftBatch
                     if (Attribute(expression, 1).StartsWith("counter"u8)
                         && Attribute(Attribute(expression, 2), 2) is { Length: 8 } count)
                     {
-                        packets = (packets ?? 0) + BinaryPrimitives.ReadInt64BigEndian(count);
+                        packets.Add(BinaryPrimitives.ReadInt64BigEndian(count));
                     }
 
                     list = list[Math.Min(Align(element), list.Length)..];

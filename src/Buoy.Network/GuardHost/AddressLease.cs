@@ -26,9 +26,6 @@ internal interface IAddressLease
     /// <summary>Lays its rules again, with what is left of them.</summary>
     void Restore(long openMs, long leaseMs);
 
-    /// <summary>Connections that are not here are not denied for so long; 0: they are.</summary>
-    void Hush(int ms);
-
     /// <summary>Leaves nothing behind. An address that is still there speaks without a guard.</summary>
     void Lift();
 }
@@ -82,8 +79,6 @@ internal sealed class NftLease(
 
     public void Restore(long openMs, long leaseMs) =>
         _lease = new KernelLease(session, resource, address.Address, own, openMs, leaseMs);
-
-    public void Hush(int ms) => Anew(l => l.Hush(ms));
 
     public void Lift() => session.Lift(resource);
 
@@ -152,10 +147,6 @@ internal sealed class LifetimeLease(NetworkStack stack, AddressInfo address, Act
     {
         _there = false;
         stack.Delete(address);
-    }
-
-    public void Hush(int ms)
-    {
     }
 
     public void Lift()

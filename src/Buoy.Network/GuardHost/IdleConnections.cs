@@ -20,11 +20,11 @@ public sealed class IdleConnections(EventLoop loop, SocketTable sockets)
     private bool _busy;
 
     /// <summary>
-    /// Closes those that carry nothing now; nothing is done while the last call is still being carried out.
+    /// Closes those that carry nothing now, unless the last call is still being carried out; or all.
     /// </summary>
-    public void Close(IPAddress address)
+    public void Close(IPAddress address, bool onlyIdle = true)
     {
-        if (_busy || sockets.Idle(address, QuietMs) is not { Count: > 0 } idle)
+        if ((_busy && onlyIdle) || sockets.Idle(address, onlyIdle ? QuietMs : null) is not { Count: > 0 } idle)
         {
             return;
         }

@@ -80,9 +80,6 @@ public sealed class KernelLease
     /// more.</summary>
     public void Drop(long openMs = 0) => Must(_session.Run(s => _rules.Drop(s, openMs)), "nf_tables: end of the lease");
 
-    /// <summary>Connections that are not here are not denied for so long; 0: they are.</summary>
-    public void Hush(int ms) => Must(_session.Run(s => _rules.Hush(s, ms)), "nf_tables: resets");
-
     /// <summary>Removes the rules. An address that is still on the interface speaks again.</summary>
     public void Lift() => Must(_session.Run(_rules.Lift), "nf_tables: removal of the rules");
 
@@ -182,7 +179,7 @@ public sealed class NftSession : IDisposable
         }
 
         return [.. names.Where(static n => n.StartsWith(LeaseRules.Prefix, StringComparison.Ordinal))
-            .Select(static n => n[LeaseRules.Prefix.Length..].Split(RelayRules.Mark)[0]).Distinct()];
+            .Select(static n => n[LeaseRules.Prefix.Length..].Split(ForwardRules.Mark)[0]).Distinct()];
     }
 
     /// <summary>Removes a resource's rules of all families.</summary>
@@ -193,13 +190,19 @@ public sealed class NftSession : IDisposable
             _ = Run(new LeaseRules(resource, any).Lift);
         }
 
-        var relays = new HashSet<string>();
-        Names(NftBatch.FamilyNetdev, relays);
-        foreach (string relay in relays.Where(n =>
-            n.StartsWith(LeaseRules.Prefix + resource + RelayRules.Mark, StringComparison.Ordinal)))
+        if (ForwardingTables(resource) is { Count: > 0 } tables)
         {
-            _ = Run(s => RelayRules.Lift(s, relay[LeaseRules.Prefix.Length..]));
+            _ = Run(s => ForwardRules.Lift(s, tables));
         }
+    }
+
+    /// <summary>The names of a resource's forwarding tables, also of a daemon that is gone.</summary>
+    internal List<string> ForwardingTables(string resource)
+    {
+        var names = new HashSet<string>();
+        Names(NftBatch.FamilyNetdev, names);
+        return [.. names.Where(n => n.StartsWith(LeaseRules.Prefix + resource + ForwardRules.Mark,
+            StringComparison.Ordinal))];
     }
 
     /// <summary>Drops incoming UDP over IPv4 to a port until <see cref="Lift"/>: a fault that is made on
@@ -228,24 +231,14 @@ public sealed class NftSession : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _socket.Dispose();
 
-    /// <summary>
-    /// TCP packets to a guarded address that a station sent or passed on since <see cref="CountArriving"/>; null:
-    /// nothing counts, or somebody has removed the rules since.
-    /// </summary>
-    public long? Arrived(string resource, IPAddress address) => Counted(new LeaseRules(resource, address).Incoming);
-
-    /// <summary>Begins to count them.</summary>
-    public void CountArriving(string resource, IPAddress address, LinkAddress from) =>
-        _ = Run(s => new LeaseRules(resource, address).CountIncoming(s, from));
-
-    /// <summary>Packets that a table's rules have counted; null: none counts.</summary>
-    internal long? Counted((byte Family, string Table) table)
+    /// <summary>The packets that each of a table's counters has counted, in the order of the rules.</summary>
+    internal List<long> Counters((byte Family, string Table) table)
     {
         uint sequence = _sequence++;
-        long? packets = null;
+        List<long> packets = [];
         _socket.Send(NftBatch.DumpRules(sequence, table.Family, table.Table));
         int n;
-        while ((n = _socket.Receive(_buffer)) > 0 && NftBatch.ReadCounters(_buffer.AsSpan(0, n), sequence, ref packets))
+        while ((n = _socket.Receive(_buffer)) > 0 && NftBatch.ReadCounters(_buffer.AsSpan(0, n), sequence, packets))
         {
             // Until the end of the dump.
         }

@@ -105,6 +105,7 @@ internal static class StatusCommand
                 crm.Output, cib, view, options with { Inactive = !options.GroupByNode || full }, now);
             DrainingSection.Print(crm.Output, crm.Source, crm.Connection);
             ProtectionSection.Print(crm.Output, crm.Source, crm.Connection);
+            TakeoverSection.Print(crm.Output, crm.Source, crm.Connection);
             WitnessSection.Print(crm.Output, crm.Source, crm.Connection, cib);
             ReadinessSection.Print(crm.Output, cib, view);
             crm.Output.Write("\n");

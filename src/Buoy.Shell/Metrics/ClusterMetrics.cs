@@ -62,6 +62,9 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             "How long they took together, from the first sign until the cluster was at rest."),
         LastFailover = Gauge("buoy_last_failover_seconds", "How long the last one took."),
         LastFailoverAt = Gauge("buoy_last_failover_timestamp_seconds", "When the last one began."),
+        Takeover = Gauge("buoy_takeover_wait_seconds",
+            "How long the standby would wait before it takes a floating IP over, if the active node died now.",
+            "resource", "node"),
         Draining = Gauge("buoy_draining_connections",
             "Connections that still go on at a node that an address was moved away from.", "resource", "node"),
         KnownClients = Gauge("buoy_known_client_connections",
@@ -204,6 +207,11 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         {
             to.Add(LastFailover, last.Milliseconds / 1000);
             to.Add(LastFailoverAt, record.At.ToUnixTimeMilliseconds() / 1000.0);
+        }
+
+        foreach (var t in facts.Membership.Takeovers ?? [])
+        {
+            to.Add(Takeover, t.Ms / 1000.0, t.Resource, t.Node);
         }
 
         foreach (var d in facts.Drains)

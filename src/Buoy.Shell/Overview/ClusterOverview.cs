@@ -137,5 +137,8 @@ public sealed class ClusterOverview
             new Finding(Health.Warning, $"{n.Node} could not start {n.Resource} now", "") { Quote = n.Reason }),
         .. ProtectionSection.Lacks(Facts.Membership).Select(static l => new Finding(Health.Warning,
             $"{l.Node} cannot continue connections", "New connections are not protected.") { Quote = l.Lack }),
+        .. TakeoverSection.Delayed(Facts.Membership).Select(t => new Finding(Health.Warning,
+            $"A failover of {AddressOf(t.Resource)} would be slow", $"{TakeoverSection.Wait(t)}.")
+            { Quote = t.Obstacle }),
     ];
 }

@@ -229,6 +229,7 @@ internal sealed class CrmMon(ShellServices services)
             StatusReport.Print(output, cib, view, shown, now);
             DrainingSection.Print(output, source, connection);
             ProtectionSection.Print(output, source, connection);
+            TakeoverSection.Print(output, source, connection);
             WitnessSection.Print(output, source, connection, cib);
             ReadinessSection.Print(output, cib, view);
             return ExitCode.Ok;

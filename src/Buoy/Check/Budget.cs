@@ -1,6 +1,9 @@
 using System.Globalization;
+using System.Xml.Linq;
+using Buoy.Agents;
+using Buoy.Cib;
 using Buoy.Cluster.Controller;
-using Buoy.Network.Guard;
+using Buoy.Network.Floating;
 
 namespace Buoy.Check;
 
@@ -10,33 +13,49 @@ internal static class Budget
     /// <summary>From the last datagram of a lost node to the first answer of the other, beside the token.</summary>
     private const int TakeoverMs = 80;
 
+    /// <summary>With a witness the wait counts from the last consent, which may come after the fault.</summary>
+    private const int WitnessMs = AddressTimes.SuspectMs;
+
     /// <summary>The kernel's lease of an address, and the questions about it.</summary>
     private const int LeaseMs = 1000, AskMs = 200;
 
     /// <summary>Silence of a balancer after which it counts as hanging.</summary>
     private const int HangMs = 1000;
 
+    /// <summary>A stop and a start of HAProxy as a system service; the promise matrix measures 0.6 to 1.2 s.</summary>
+    private const int UnitMs = 1500;
+
     public static IEnumerable<(string What, string Text)> Of(CheckedFiles f)
     {
-        yield return ("planned move, cluster stop", "nothing: old connections go on, new ones are never refused");
+        var unit = f.Cib?.Root.Elements("configuration").Descendants("primitive").FirstOrDefault(static p =>
+            (string?)p.Attribute("class") is "systemd" or "service" or "lsb"
+            && (string?)p.Attribute("type") is "haproxy" or "haproxy.service");
+        int start = unit is null ? 0 : UnitMs;
+        yield return ("planned move, cluster stop", unit is null
+            ? "nothing: old connections go on, new ones are never refused"
+            : $"about {Seconds(start)}: the service haproxy is stopped and started, and its connections end");
         if (f.Ring is { } ring)
         {
             int token = ring.Totem.Token;
-            yield return ("a node dies", $"{Seconds(token + TakeoverMs)} (token {token} ms)");
+            yield return ("a node dies", $"{Seconds(token + TakeoverMs + start)} (token {token} ms"
+                + (unit is null ? ")" : ", and the start of haproxy)"));
             foreach (var early in Early(f, token))
             {
                 yield return early;
             }
 
             int hang = ring.HasHeartbeat ? token + ring.Totem.StallLimit : token;
-            yield return ("a node's cluster daemon hangs", $"{Seconds(Math.Max(hang, LeaseMs) + AskMs)} ("
+            yield return ("a node's cluster daemon hangs", $"{Seconds(Math.Max(hang, LeaseMs) + AskMs + start)} ("
                 + (ring.HasHeartbeat
                     ? "its heartbeat process vouches for it so long" : "token, or the address's lease of 1 s") + ")");
         }
 
-        yield return ("the balancer dies", "its restart, some 0.1 s: its death is seen at once");
-        yield return ("the balancer hangs",
-            $"{Seconds(HangMs)} and its restart; up to 10 s on a machine without processor time");
+        yield return ("the balancer dies", unit is null ? "its restart, some 0.1 s: its death is seen at once"
+            : MonitorMs(unit) is { } every ? $"{Seconds(every + start)}: its next monitor, and its restart"
+            : "until systemd restarts it: the resource has no monitor");
+        yield return ("the balancer hangs", unit is null
+            ? $"{Seconds(HangMs)} and its restart; up to 10 s on a machine without processor time"
+            : "for ever: a monitor only sees whether the service runs");
         foreach (var proxy in f.Balancer?.Proxies.Where(p => p.HasBackend && !p.Disabled) ?? [])
         {
             foreach (var kind in
@@ -58,28 +77,29 @@ internal static class Budget
         }
     }
 
-    /// <summary>What a node's death costs where the address is answered for before the token.</summary>
+    /// <summary>What a node's death costs where the standby takes over before the token, by the daemon's own rules.
+    /// </summary>
     private static IEnumerable<(string What, string Text)> Early(CheckedFiles f, int token)
     {
-        var times = new EarlyParameters { TokenMs = token };
-        if (f.Cib is not { } cib || times.TakeMs >= token)
+        if (f.Cib?.Root is not { } cib)
         {
             yield break;
         }
 
-        var wanted = EarlyPolicy.Wanted(cib.Root).ToHashSet();
-        foreach (string address in EarlyPolicy.Addresses(cib.Root))
+        bool hasWitness = ClusterProperties.Value(cib, "quorum-witness") is { Length: > 0 };
+        string time = Seconds(TakeoverWatch.WaitMs(hasWitness) + (hasWitness ? WitnessMs : 0) + TakeoverMs);
+        foreach (string address in TakeoverWatch.WaitMs(hasWitness) < token ? EarlyPolicy.Addresses(cib) : [])
         {
-            string? refusal = EarlyPolicy.Refusal(cib.Root, address, out _);
-            string time = Seconds(times.TakeMs + TakeoverMs);
-            yield return ($"  with {address} early", (refusal, wanted.Contains(address)) switch
-            {
-                (null, true) => $"{time} (its parameter early_takeover)",
-                (null, false) => $"{time}, if its parameter early_takeover were not false",
-                _ => $"not possible: {refusal}",
-            });
+            yield return ($"  with {address} early", EarlyPolicy.Refusal(cib, address, out _) is { } refusal
+                ? $"not possible: {refusal}" : EarlyPolicy.PlanOf(cib, address, token, hasWitness).NoEarly is null
+                ? $"{time} (its parameter early_takeover)" : $"{time}, if its parameter early_takeover were not false");
         }
     }
+
+    private static int? MonitorMs(XElement primitive) => (int?)primitive.Elements("operations").Elements("op")
+        .Where(static op => (string?)op.Attribute("name") == "monitor")
+        .Select(static op => Interval.Parse((string?)op.Attribute("interval") ?? "0", 1000))
+        .Where(static ms => ms is > 0 and < int.MaxValue - UnitMs).Min();
 
     private static string Seconds(int ms) => string.Create(CultureInfo.InvariantCulture, $"{ms / 1000.0:0.0#} s");
 }

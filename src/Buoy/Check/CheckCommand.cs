@@ -50,6 +50,12 @@ internal static class CheckCommand
         }
 
         var daemon = folder is null ? SpliceTraps.AskDaemon() : null;
+        foreach (var takeover in Buoy.Shell.Status.TakeoverSection.Delayed(daemon))
+        {
+            output.WriteLine($"  {$"at present, {takeover.Resource}",-34} "
+                + $"{Buoy.Shell.Status.TakeoverSection.Wait(takeover)}: {takeover.Obstacle}");
+        }
+
         List<Trap> traps = [.. Traps.Of(facts), .. SpliceTraps.Of(facts, daemon)];
         output.WriteLine();
         output.WriteLine(traps.Count == 0 ? "Nothing in these files is known to hurt." : "What will hurt");

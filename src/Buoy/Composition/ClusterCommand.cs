@@ -100,8 +100,7 @@ internal static class ClusterCommand
         var logger = new LineLogger(
             log.Write, config.Logging.Debug ? LogLevel.Debug : LogLevel.Information, config.Logging.Timestamp != "off");
         string? fatal = null;
-        var guard = new GuardContext();
-        var early = new EarlyContext();
+        var addresses = new Network.Floating.AddressNode();
         var splice = new SpliceContext { Variable = SpliceVariable(logger) };
         Watchdog? watchdog = null;
         Web.OverviewPublisher? overview = null;
@@ -120,8 +119,7 @@ internal static class ClusterCommand
                         overview = new Web.OverviewPublisher(loop, text => RingLog.Overview(logger, text));
                         overview.Open();
                     },
-                    Guard = guard,
-                    Early = early,
+                    Addresses = addresses,
                     Splice = splice,
                     RunFolderMade = () =>
                     {
@@ -159,8 +157,7 @@ internal static class ClusterCommand
                     BalancerName = "haproxy",
                     KeeperCommand = [OwnProgram.Path, DrainCommand.KeeperWord],
                     BalancerPidFile = "/run/haproxy.pid",
-                    Guard = guard,
-                    Early = early,
+                    Addresses = addresses,
                     Splice = splice,
                     Log = line => RingLog.Agent(
                         logger, line.IsError ? LogLevel.Warning : LogLevel.Information, line.ResourceId, line.Task,

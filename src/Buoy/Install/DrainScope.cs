@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using Buoy.Agents;
+using Buoy.Control;
 
 namespace Buoy.Install;
 
@@ -13,11 +15,20 @@ internal static class DrainScope
 
     private const int Attempts = 3, PatienceMs = 1000;
 
+    /// <summary>At a shutdown, requests that are under way get so long.</summary>
+    private const int ShutdownMs = 1500;
+
     public static int Run()
     {
         // After a crash systemd's report is right.
         if (Environment.GetEnvironmentVariable("SERVICE_RESULT") != "success" || MembersFile() is not { } file)
         {
+            return 0;
+        }
+
+        if (IsShuttingDown())
+        {
+            EndDrains();
             return 0;
         }
 
@@ -37,6 +48,22 @@ internal static class DrainScope
         return 0;
     }
 
+    private static bool IsShuttingDown()
+    {
+        using var call = Process.Start(
+            new ProcessStartInfo("systemctl", "is-system-running") { RedirectStandardOutput = true })!;
+        return call.StandardOutput.ReadToEnd().Trim() == "stopping";
+    }
+
+    /// <summary>This unit stops before the network does: the last moment at which clients can be told.</summary>
+    private static void EndDrains()
+    {
+        var drains = KeptDrain.All(ControlPaths.RunFolder).ToList();
+        drains.ForEach(static d => d.Shorten(null, idle: true));
+        _ = SpinWait.SpinUntil(() => !KeptDrain.All(ControlPaths.RunFolder).Any(), ShutdownMs);
+        drains.ForEach(static d => d.End());
+    }
+
     /// <summary>The list of the service's processes; null without cgroup2.</summary>
     private static string? MembersFile() => File.ReadLines("/proc/self/cgroup")
         .Where(static l => l.StartsWith("0::", StringComparison.Ordinal))
@@ -54,8 +81,8 @@ internal static class DrainScope
             ["Description", "s", "Buoy's processes that outlive the cluster daemon"],
             ["PIDs", "au", $"{pids.Length}", .. pids],
             ["TasksMax", "t", $"{ulong.MaxValue}"],
-            // At a shutdown they serve for as long as they can.
-            ["DefaultDependencies", "b", "false"],
+            // At a shutdown they close their connections while the network is still up.
+            ["After", "as", "1", "network.target"],
             ["CollectMode", "s", "inactive-or-failed"],
         ];
         using var call = Process.Start(new ProcessStartInfo("busctl",

@@ -74,7 +74,10 @@ public sealed class GuardPropertyTests
                 world.Run(HorizonMs);
                 var p = world.Parameters;
                 long silent = stillAt + p.LeaseMs;
-                long window = p.WindowMs + p.FrozenRetryMs + Slack;
+
+                // The lease may end during the pause, or while the holder is asked by unicast.
+                long confirming = ((p.UnicastTries - 1) * p.ProbeIntervalMs) + p.ProbeWaitMs + MaxDelay;
+                long window = p.WindowMs + Math.Max(p.FrozenRetryMs, confirming) + Slack;
                 long latest = Math.Max(silent, stillAt + askedAfter) + window;
                 Assert.Equal(0, world.Dual());
                 Assert.True(b.Answers is [null], $"answers: {string.Join(", ", b.Answers)}");

@@ -25,21 +25,6 @@ public enum Broken
 
     /// <summary>Nobody is asked at all.</summary>
     NoProbe = 32,
-
-    /// <summary>A former holder says that it is silent before it is.</summary>
-    EarlyWord = 64,
-
-    /// <summary>A new holder does not wait until it listens.</summary>
-    BlindToPorts = 128,
-
-    /// <summary>Old connections are not passed on.</summary>
-    NoRelay = 256,
-
-    /// <summary>Only connections that the former holder listed are passed on from the first moment.</summary>
-    NoLateRelay = 512,
-
-    /// <summary>A client that uses a port again is still taken for its old connection.</summary>
-    DeafToBeginnings = 1024,
 }
 
 /// <summary>

@@ -1,68 +1,130 @@
-using Buoy.Network.Tests.Guard;
+using Buoy.Network.Guard;
 
 namespace Buoy.Simulation.Cluster;
 
-/// <summary>
-/// The segment of one address: which machine each station is, who reaches whom, and the address's clients.
-/// </summary>
+/// <summary>The floating IP's segment: ARP between the machines, and the clients with their router.</summary>
 internal sealed class AddressSegment(ClusterWorld world)
-    : HandoverSimulation(world.Setup.Broken, maxDelay: 1, world.Chance.Next)
 {
-    private readonly List<Machine> _owners = [];
+    private const int BeginMs = 60, SpeakMs = 400, LongestLearnMs = 300, FirstTtl = 64;
+    private readonly HashSet<int> _open = [];
+    private readonly Random _chance = new(world.Chance.Next());
 
-    /// <summary>A kernel with guard and handover for a run of a machine's daemon.</summary>
-    public Host Add(Machine machine)
-    {
-        _owners.Add(machine);
-        return AddHost(Create(machine.Mac), machine.Id);
-    }
+    /// <summary>Where the clients' router sends packets for the address, and when it heard so.</summary>
+    private (SimulatedKernel? Kernel, long Heard) _entry;
+    private int _connections;
 
-    /// <summary>Times in which the kernels of two machines both spoke.</summary>
-    public IEnumerable<(Machine A, Machine B, long From, long To)> Overlaps()
+    /// <summary>Connections that were refused, reset or closed.</summary>
+    public List<string> Faults { get; } = [];
+
+    /// <summary>Packets of clients that nobody took.</summary>
+    public int Lost { get; private set; }
+
+    /// <summary>Packets that one node forwarded to another.</summary>
+    public int Forwarded { get; private set; }
+
+    /// <summary>From now on clients come, talk and leave.</summary>
+    public void BeginClients() => world.After(BeginMs, () =>
     {
-        for (int i = 0; i < Nodes.Count; i++)
+        BeginClients();
+        int connection = ++_connections;
+        Deliver(_entry.Kernel, connection, isSyn: true, FirstTtl);
+        Talk(connection, _chance.Next(10) == 0 ? 100 : _chance.Next(5));
+    });
+
+    public void Send(SimulatedKernel from, Sighting sighting, LinkAddress? to)
+    {
+        if (sighting.Kind == SightingKind.Claim && to is null && from.Machine.IsPlugged)
         {
-            for (int j = i + 1; j < Nodes.Count; j++)
+            long sent = world.Now;
+            world.After(_chance.Next(LongestLearnMs), () => _entry = sent >= _entry.Heard ? (from, sent) : _entry);
+        }
+
+        foreach (var machine in world.Machines.Where(m => m != from.Machine && (to ?? m.Mac) == m.Mac
+            && world.Passes(from.Machine.Id, m.Id)))
+        {
+            world.After(_chance.Next(2), () =>
             {
-                if (_owners[i] == _owners[j])
+                if (machine.IsAsleep)
                 {
-                    continue;
+                    return;
                 }
 
-                foreach (var a in Spoken(Nodes[i]))
+                machine.Kernel.Hear(sighting);
+                if (sighting.Kind != SightingKind.Claim && machine.Kernel.Speaks)
                 {
-                    foreach (var b in Spoken(Nodes[j]))
-                    {
-                        var (from, to) = (Math.Max(a.From, b.From), Math.Min(a.To, b.To));
-                        if (from < to)
-                        {
-                            yield return (_owners[i], _owners[j], from, to);
-                        }
-                    }
+                    Send(machine.Kernel, new Sighting(SightingKind.Claim, machine.Mac), from.Mac);
                 }
-            }
+            });
         }
     }
 
-    /// <summary>Without the seams that renewals of the lease leave.</summary>
-    private List<(long From, long To)> Spoken(Node node)
+    /// <summary>A machine's connections are over.</summary>
+    public void End(SimulatedKernel kernel, string why)
     {
-        var all = new List<(long From, long To)>();
-        foreach (var next in node.Spoken(Now))
-        {
-            if (all.Count > 0 && all[^1].To >= next.From)
-            {
-                all[^1] = (all[^1].From, next.To);
-            }
-            else
-            {
-                all.Add(next);
-            }
-        }
-
-        return all;
+        Faults.AddRange(kernel.Sockets.Where(_open.Remove)
+            .Select(c => $"connection {c} on {kernel.Machine.Name} ends at {world.Now}: {why}"));
+        kernel.Sockets.Clear();
     }
 
-    protected override bool Passes(int from, int to) =>
-        from < 0 || to < 0 || _owners[from] == _owners[to] || world.Passes(_owners[from].Id, _owners[to].Id);
+    /// <summary>A client is made to send a packet.</summary>
+    public void Provoke(int connection) => Deliver(_entry.Kernel, connection, isSyn: false, FirstTtl);
+
+    /// <summary>Times in which the kernels of two machines both answered.</summary>
+    public IEnumerable<(Machine A, Machine B, long From, long To)> Overlaps() =>
+        from a in world.Machines
+        from b in world.Machines
+        where a.Id < b.Id
+        from x in a.Kernel.Spoken
+        from y in b.Kernel.Spoken
+        let both = (From: Math.Max(x.From, y.From), To: Math.Min(world.Now, Math.Min(x.To, y.To)))
+        where both.From < both.To
+        select (a, b, both.From, both.To);
+
+    private void Talk(int connection, int times) => world.After(SpeakMs, () =>
+    {
+        Provoke(connection);
+        if (times > 0)
+        {
+            Talk(connection, times - 1);
+            return;
+        }
+
+        _open.Remove(connection);
+        foreach (var machine in world.Machines)
+        {
+            machine.Kernel.Sockets.Remove(connection);
+        }
+    });
+
+    /// <summary>What <see cref="ForwardRules"/> and the kernel's TCP do with a packet.</summary>
+    private void Deliver(SimulatedKernel? at, int connection, bool isSyn, int ttl)
+    {
+        if (!isSyn && !_open.Contains(connection))
+        {
+            return;
+        }
+
+        if (at is { Plan.Next: { } next } && !isSyn && ttl > 1 && !at.Sockets.Contains(connection))
+        {
+            var to = world.Machines.Single(m => m.Mac == next);
+            Forwarded++;
+            Deliver(world.Passes(at.Machine.Id, to.Id) ? to.Kernel : null, connection, isSyn,
+                ttl == FirstTtl ? at.Plan.Hops : ttl - 1);
+        }
+        else if (at is not { Receives: true })
+        {
+            Lost++;
+            world.Tell("", $"a packet of connection {connection} is lost at {at?.Machine.Name}");
+        }
+        else if (isSyn && at.Machine.Listens)
+        {
+            _ = _open.Add(connection) && at.Sockets.Add(connection);
+        }
+        else if (!at.Sockets.Contains(connection))
+        {
+            _open.Remove(connection);
+            Faults.Add(
+                $"connection {connection} is {(isSyn ? "refused" : "reset")} by {at.Machine.Name} at {world.Now}");
+        }
+    }
 }

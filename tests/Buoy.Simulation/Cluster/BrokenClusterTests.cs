@@ -1,5 +1,4 @@
 using Buoy.Network.Guard;
-using Buoy.Network.Tests.Guard;
 
 namespace Buoy.Simulation.Cluster;
 
@@ -12,16 +11,19 @@ public sealed class BrokenClusterTests
     internal sealed record Case(string Violation, ClusterSetup Sound, Func<ClusterSetup, ClusterSetup> Break,
         Action<ClusterWorld> Story, int Seed = 1);
 
+    /// <summary>A right that lasts well beyond the probes before a takeover.</summary>
+    private static readonly ClusterSetup SlowWitnessed = ClusterSetup.Witnessed with { TokenMs = 700 };
+
     internal static readonly Dictionary<string, Case> Cases = new()
     {
         ["nobody is asked for the address"] = new("C1", ClusterSetup.TwoNodes,
-            static s => s with { Broken = Broken.NoProbe }, static w =>
+            static s => s with { Mutation = ClusterMutation.NeverProbes }, static w =>
             {
                 CutRing(w);
                 w.Run(3000);
             }),
         ["a lease never ends"] = new("C1", ClusterSetup.TwoNodes,
-            static s => s with { Broken = Broken.EndlessLease }, static w =>
+            static s => s with { Mutation = ClusterMutation.EndlessLease }, static w =>
             {
                 w.CutSegment(1, 2);
                 Owner(w).KillDaemon();
@@ -39,12 +41,6 @@ public sealed class BrokenClusterTests
             }),
         ["a holder that misses a node does not look around"] = new("C1", ClusterSetup.TwoNodes,
             static s => s with { Guard = new GuardParameters { LookAroundMs = int.MaxValue } }, ApartAndBack),
-        ["a daemon that stood still does not say so"] = new("C6", ClusterSetup.TwoNodes,
-            static s => s with { Mutation = ClusterMutation.HidesItsSleep }, static w =>
-            {
-                Owner(w).Pause(5000);
-                w.Run(15_000);
-            }),
         ["leases are renewed without quorum"] = new("C7", ClusterSetup.ThreeNodes,
             static s => s with { Mutation = ClusterMutation.RenewsWithoutQuorum }, static w =>
             {
@@ -80,7 +76,7 @@ public sealed class BrokenClusterTests
                 w.Witness!.Cut(Owner(w).Id);
                 w.Run(3000);
             }),
-        ["a witness that is started again forgets who may go on"] = new("C11", ClusterSetup.Witnessed,
+        ["a witness that is started again forgets who may go on"] = new("C11", SlowWitnessed,
             static s => s with { Mutation = ClusterMutation.WitnessForgets }, static w =>
             {
                 var owner = Owner(w);
@@ -91,7 +87,7 @@ public sealed class BrokenClusterTests
                 w.Witness.Start();
                 w.Run(3000);
             }),
-        ["a lost node's address is taken as soon as the ring is another"] = new("C11", ClusterSetup.Witnessed,
+        ["a lost node's address is taken as soon as the ring is another"] = new("C11", SlowWitnessed,
             static s => s with { Mutation = ClusterMutation.TakesTooEarly }, static w =>
             {
                 var owner = Owner(w);

@@ -12,12 +12,20 @@ internal static class ClusterCommand
     public static ClusterSetup Setup(int seed) => (seed % 5 == 4 ? ClusterSetup.ThreeNodes
         : seed % 5 == 2
             ? ClusterSetup.Witnessed with { IsWitnessStrict = seed % 10 == 2, IsWitnessALease = seed % 11 < 5 }
-        : ClusterSetup.TwoNodes) with { HasSpareLink = seed % 3 == 0 };
+        : ClusterSetup.TwoNodes) with
+    {
+        HasSpareLink = seed % 3 == 0, TokenMs = TokenOf(seed),
+        Mutation = seed % 13 == 12 ? ClusterMutation.BlocksHeartbeats : ClusterMutation.None,
+    };
+
+    /// <summary>Most seeds have early takeovers. A longer token than this only makes the stories longer.</summary>
+    private static int TokenOf(int seed) => seed % 17 < 12 ? 1500 : 300;
 
     /// <summary>Two nodes with a witness, whatever the seed.</summary>
     private static ClusterSetup Witnessed(int seed) => ClusterSetup.Witnessed with
     {
         IsWitnessStrict = seed % 4 != 0, HasSpareLink = seed % 3 == 0, IsWitnessALease = seed % 11 < 5,
+        TokenMs = TokenOf(seed),
     };
 
     /// <summary>0: all held; 1: a violation, printed with its seed.</summary>

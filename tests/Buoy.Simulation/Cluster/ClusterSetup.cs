@@ -1,7 +1,6 @@
 using Buoy.Cluster.Controller;
 using Buoy.Membership.Quorum;
 using Buoy.Network.Guard;
-using Buoy.Network.Tests.Guard;
 
 namespace Buoy.Simulation.Cluster;
 
@@ -39,16 +38,10 @@ internal sealed record ClusterSetup
     /// <summary>no-quorum-policy.</summary>
     public string WithoutQuorum { get; init; } = "ignore";
 
-    /// <summary>
-    /// Makes what stands between an address's resource and its guard; yours to run a core beside the guard.
-    /// </summary>
-    public Func<SimulatedDaemon, string, HandoverSimulation.Host, SimulatedAddress> Address { get; init; } =
-        static (daemon, resource, host) => new SimulatedAddress(daemon, resource, host);
+    /// <summary>The ring's token. Above 300 ms, and above 700 with a witness, a standby takes over before it.</summary>
+    public int TokenMs { get; init; } = 300;
 
     public GuardParameters Guard { get; init; } = new();
-
-    /// <summary>What is taken away from the guard.</summary>
-    public Broken Broken { get; init; }
 
     /// <summary>What the daemons do wrong.</summary>
     public ClusterMutation Mutation { get; init; }
@@ -109,9 +102,6 @@ internal enum ClusterMutation
     /// <summary>That a refused address is free again is never told.</summary>
     NeverForgives = 2,
 
-    /// <summary>A daemon that stood still does not say so.</summary>
-    HidesItsSleep = 4,
-
     /// <summary>A new daemon does not wait for agents that one before it began.</summary>
     ForgetsLeftovers = 8,
 
@@ -129,4 +119,13 @@ internal enum ClusterMutation
 
     /// <summary>The quorum of a view holds until the next view, however long that takes.</summary>
     TrustsItsView = 256,
+
+    /// <summary>No probe leaves a node.</summary>
+    NeverProbes = 512,
+
+    /// <summary>The kernel's lease does not run out.</summary>
+    EndlessLease = 1024,
+
+    /// <summary>No heartbeat gets through, as behind a firewall. That alone must do no harm.</summary>
+    BlocksHeartbeats = 2048,
 }

@@ -145,7 +145,7 @@ internal sealed class ClusterStory
     {
         _world.StartAll();
         _world.Run(BeginMs);
-        var segment = _world.Segment(ClusterSetup.Address1);
+        var segment = _world.Segment;
         if (_isPlanned)
         {
             segment.BeginClients();

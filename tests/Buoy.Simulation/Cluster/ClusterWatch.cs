@@ -114,27 +114,24 @@ internal sealed class ClusterWatch(ClusterWorld world)
     /// <summary>What can be said at the end of a story.</summary>
     public void Conclude()
     {
-        foreach (var segment in world.Segments)
+        foreach (var (a, b, from, to) in world.Segment.Overlaps())
         {
-            foreach (var (a, b, from, to) in segment.Overlaps())
+            if (world.Setup is { HasWitness: true, IsWitnessStrict: true })
             {
-                if (world.Setup is { HasWitness: true, IsWitnessStrict: true })
-                {
-                    Violations.Add($"C11: {a.Name} and {b.Name} both speak from {from} to {to}");
-                    continue;
-                }
+                Violations.Add($"C11: {a.Name} and {b.Name} both speak from {from} to {to}");
+                continue;
+            }
 
-                var cuts = world.SegmentCuts(a.Id, b.Id);
-                long parted = cuts.Where(c => c.From < to && c.To > from - HearingMs).Select(static c => c.To)
-                    .DefaultIfEmpty(0).Max();
-                if (parted == 0 || (parted < to && to - Math.Max(parted, from) > SettledMs))
-                {
-                    Violations.Add($"C1: {a.Name} and {b.Name} both speak from {from} to {to}");
-                }
-                else if (world.Setup.WithoutQuorum == "stop" && to - from > world.Setup.Guard.LeaseMs)
-                {
-                    Violations.Add($"C7: {a.Name} and {b.Name} both speak from {from} to {to}, with one majority");
-                }
+            var cuts = world.SegmentCuts(a.Id, b.Id);
+            long parted = cuts.Where(c => c.From < to && c.To > from - HearingMs).Select(static c => c.To)
+                .DefaultIfEmpty(0).Max();
+            if (parted == 0 || (parted < to && to - Math.Max(parted, from) > SettledMs))
+            {
+                Violations.Add($"C1: {a.Name} and {b.Name} both speak from {from} to {to}");
+            }
+            else if (world.Setup.WithoutQuorum == "stop" && to - from > world.Setup.Guard.LeaseMs)
+            {
+                Violations.Add($"C7: {a.Name} and {b.Name} both speak from {from} to {to}, with one majority");
             }
         }
 

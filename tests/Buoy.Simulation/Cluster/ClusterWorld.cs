@@ -1,5 +1,4 @@
 using Buoy.Membership.Links;
-using Buoy.Network.Guard;
 
 namespace Buoy.Simulation.Cluster;
 
@@ -8,29 +7,20 @@ namespace Buoy.Simulation.Cluster;
 /// the scheduler, the guard of addresses on a simulated segment, agents that are functions.
 /// <code>
 ///   ClusterWorld ── one clock ──┬── Simulation: the ring's cores and their network
-///                               ├── AddressSegment, one for each address: kernels, guards, handovers, clients
-///                               └── Machine, one for each node ── SimulatedDaemon, one for each run of the daemon
+///                               ├── AddressSegment: ARP and the clients
+///                               └── Machine, one for each node ─┬─ SimulatedKernel
+///                                                               └─ SimulatedDaemon, one for each run of the daemon
 ///                                                                    ├── ClusterController, ClusterScheduler
-///                                                                    └── SimulatedAgents ── SimulatedAddress
+///                                                                    ├── AddressNode, AddressHost: the product's
+///                                                                    └── SimulatedAgents
 /// </code>
-/// <para>
-/// <b>To run a core of your own in it</b> (event, now in; effects out): derive from <see cref="SimulatedAddress"/>,
-/// which is what stands between an address's resource and its guard on one node, and give it to the cluster:
-/// <c>ClusterStory.Run(seed, new ClusterSetup { Address = (daemon, resource, host) => new Yours(daemon, resource,
-/// host) })</c>. Feed your core from the virtual methods (the cluster starts and stops the address, the ring falls
-/// silent, the guard lost it); carry out its effects with <c>Guard.Feed</c>, <c>Daemon.After</c> (timers; they wait
-/// while the daemon stands still, and end with it) and <c>Daemon.Send</c> (a datagram past the ring's order, over the
-/// ring's network or the segment). All invariants of <see cref="ClusterWatch"/> then hold for it too.
-/// </para>
 /// </summary>
 internal sealed class ClusterWorld
 {
     private const int PackedContents = 1300, RingLink = 0, SpareLink = 1;
     private readonly PriorityQueue<Action, (long At, long Order)> _agenda = new();
-    private readonly Dictionary<string, AddressSegment> _segments = [];
     private readonly Dictionary<(uint, uint), List<(long From, long To)>> _segmentCuts = [];
     private readonly HashSet<(uint From, uint To)> _deaf = [];
-    private AddressSegment[] _all = [];
     private long _order;
 
     public ClusterWorld(int seed, ClusterSetup setup)
@@ -41,6 +31,12 @@ internal sealed class ClusterWorld
         Ring.Stage(setup.Quorum, setup.HasSpareLink ? 2 : 1, LinkMode.Passive, spare: setup.HasSpareLink);
         Ring.StageUser(node => Machines![(int)node.Id - 1].OnDaemonStarts(node), PackedContents);
         Machines = [.. Ring.Nodes.Select(n => new Machine(this, n))];
+        Segment = new AddressSegment(this);
+        foreach (var machine in Machines.Where(_ => setup.TokenMs != Ring.Parameters.Token))
+        {
+            machine.WriteToken(setup.TokenMs);
+        }
+
         Watch = new ClusterWatch(this);
         Operator = new Operator(this);
         Witness = setup.HasWitness ? new SimulatedWitness(this) : null;
@@ -71,28 +67,12 @@ internal sealed class ClusterWorld
     /// <summary>What happened, for people.</summary>
     public List<(long At, string Who, string Text)> Story { get; } = [];
 
-    public IEnumerable<AddressSegment> Segments => _all;
+    public AddressSegment Segment { get; }
 
     public void Tell(string who, string text) => Story.Add((Now, who, text));
 
     /// <summary>Does something in so many ms.</summary>
     public void After(long ms, Action action) => _agenda.Enqueue(action, (Now + Math.Max(0, ms), _order++));
-
-    /// <summary>The segment of a resource's address.</summary>
-    public AddressSegment Segment(string resource)
-    {
-        if (!_segments.TryGetValue(resource, out var segment))
-        {
-            _segments[resource] = segment = new AddressSegment(this)
-            {
-                Parameters = Setup.Guard, BeginMs = 60, SpeakMs = 400, DrainMs = 3_600_000,
-            };
-            _all = [.. _all, segment];
-            segment.Run(Now);
-        }
-
-        return segment;
-    }
 
     /// <summary>Runs until a moment; every step is watched.</summary>
     public void RunTo(long end)
@@ -100,18 +80,8 @@ internal sealed class ClusterWorld
         while (true)
         {
             long next = Math.Min(Ring.NextAt, _agenda.TryPeek(out _, out var due) ? due.At : long.MaxValue);
-            foreach (var segment in _all)
-            {
-                next = Math.Min(next, segment.NextAt);
-            }
-
             next = Math.Clamp(next, Now, end);
             Ring.RunTo(next);
-            foreach (var segment in _all)
-            {
-                segment.Run(next);
-            }
-
             while (_agenda.TryPeek(out var action, out due) && due.At <= next)
             {
                 _agenda.Dequeue();
@@ -163,6 +133,11 @@ internal sealed class ClusterWorld
     {
         Ring.Heal(SpareLink);
         _deaf.Clear();
+        foreach (var machine in Machines)
+        {
+            machine.IsPlugged = true;
+        }
+
         foreach (var cuts in _segmentCuts.Values)
         {
             for (int i = 0; i < cuts.Count; i++)

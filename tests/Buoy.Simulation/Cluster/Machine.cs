@@ -1,5 +1,5 @@
+using Buoy.Network.Floating;
 using Buoy.Network.Guard;
-using Buoy.Network.Tests.Guard;
 
 namespace Buoy.Simulation.Cluster;
 
@@ -11,10 +11,26 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
 {
     public ClusterWorld World => world;
 
-    private readonly Dictionary<string, HandoverSimulation.Host> _kernels = [];
+    private const int StandbyMs = 100, LingerMs = 10_000;
+    private long _neededAt;
 
-    /// <summary>The newest of them, which is asked after each step of time.</summary>
-    private (string? Resource, GuardSimulation.Node Node) _newest;
+    public SimulatedKernel Kernel => field ??= new SimulatedKernel(this);
+
+    /// <summary>A balancer runs that the cluster has not started here.</summary>
+    public bool HasStandby { get; private set; }
+
+    public bool Listens => HasStandby || Programs.Contains(ClusterSetup.Balancer);
+
+    /// <summary>It reaches the clients and the other hosts of the segment.</summary>
+    public bool IsPlugged
+    {
+        get;
+        set
+        {
+            _wellSince = value == field ? _wellSince : Math.Max(_wellSince, world.Now);
+            field = value;
+        }
+    } = true;
 
     public uint Id => ring.Id;
 
@@ -32,7 +48,8 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
     /// do what they say, and it has quorum where that matters; null: something is.
     /// </summary>
     public long? WellSince => Daemon is not { } daemon || ring.PausedUntil > world.Now || AgentFault != AgentFault.None
-        || IsAside ? null : world.Setup is { WithoutQuorum: "ignore", HasWitness: false } ? _wellSince
+        || IsAside || !IsPlugged ? null
+        : world.Setup is { WithoutQuorum: "ignore", HasWitness: false } ? _wellSince
         : daemon.QuorateSince is { } quorate ? Math.Max(quorate, _wellSince) : null;
 
     private long _wellSince;
@@ -82,9 +99,6 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
     /// <summary>Programs that run, by resource.</summary>
     public SortedSet<string> Programs { get; } = [];
 
-    /// <summary>Addresses that are on the interface, silent or not, by resource.</summary>
-    public HashSet<string> Addresses { get; } = [];
-
     /// <summary>The configuration on the disk.</summary>
     public string Cib { get; set; } = world.Setup.Cib;
 
@@ -95,8 +109,7 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
     public string? DiskError { get; set; }
 
     /// <summary>The kernel speaks for an address.</summary>
-    public bool Speaks(string resource) => resource == _newest.Resource ? _newest.Node.Speaks
-        : _kernels.TryGetValue(resource, out var kernel) && kernel.Node.Speaks;
+    public bool Speaks(string resource) => resource == ClusterSetup.Address1 && Kernel.Speaks;
 
     /// <summary>Powers the machine on and starts its daemon, whichever is missing.</summary>
     public void Start()
@@ -116,16 +129,10 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
         world.Tell(Name, "LOSES POWER");
         IsOn = false;
         EndRing(kill: false);
-        foreach (var kernel in _kernels.Values)
-        {
-            kernel.Node.Crash();
-            kernel.EndConnections();
-        }
-
-        _kernels.Clear();
+        Kernel.Clear();
         Programs.Clear();
         Agents.Clear();
-        Addresses.Clear();
+        HasStandby = false;
     }
 
     /// <summary>A program dies; the daemon hears of it, as from a pidfd.</summary>
@@ -151,10 +158,6 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
         world.Tell(Name, $"its daemon STANDS STILL for {ms} ms");
         ring.PausedUntil = Math.Max(ring.PausedUntil, world.Now + ms);
         _wellSince = ring.PausedUntil;
-        foreach (var kernel in _kernels.Values)
-        {
-            kernel.Node.Freeze(ms);
-        }
     }
 
     /// <summary>The whole machine stands still, kernel and all; its clock shows the true time afterwards.</summary>
@@ -164,11 +167,6 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
         world.Tell(Name, "and so does its KERNEL");
         _sleepsUntil = world.Now + ms;
         ring.PauseHeartbeat(_sleepsUntil);
-        foreach (var kernel in _kernels.Values)
-        {
-            kernel.Node.Sleep(ms, clockGoesOn: true);
-        }
-
         foreach (var other in world.Machines.Where(m => m != this))
         {
             world.NoteApart(Id, other.Id, _sleepsUntil);
@@ -200,36 +198,42 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
         {
             // What is still here is served on without the address.
             ring.Leave(world.Now);
-            foreach (var kernel in _kernels.Values)
-            {
-                kernel.Node.Crash();
-            }
+            Kernel.Clear();
+            HasStandby = false;
         }
         else
         {
             EndRing(kill: false);
         }
-
-        FreezeKernels();
     }
 
     /// <summary>The ring node starts and asks for what stands on it.</summary>
-    public SimulatedDaemon OnDaemonStarts(SimulatedNode node) => Daemon = new SimulatedDaemon(world, this, node);
-
-    public void OnDaemonEnded() => Daemon = null;
-
-    /// <summary>A new daemon's guard of an address: its rules take the place of those before.</summary>
-    public HandoverSimulation.Host Guard(string resource)
+    public SimulatedDaemon OnDaemonStarts(SimulatedNode node)
     {
-        if (_kernels.Remove(resource, out var former))
-        {
-            former.Node.Crash();
-        }
+        Kernel.SetLocal(false);
+        return Daemon = new SimulatedDaemon(world, this, node);
+    }
 
-        var host = _kernels[resource] = world.Segment(resource).Add(this);
-        _newest = (resource, host.Node);
-        host.Listens = Programs.Contains(ClusterSetup.Balancer);
-        return host;
+    public void OnDaemonEnded()
+    {
+        Daemon = null;
+        Kernel.Dispose();
+    }
+
+    /// <summary>What the balancer's supervisor does: it follows what the floating IP needs.</summary>
+    public void FollowNeed(SimulatedDaemon daemon)
+    {
+        var need = daemon.Context.NeedOf(ClusterSetup.Balancer);
+        _neededAt = need == BalancerNeed.None ? _neededAt : world.Now;
+        if (need.HasFlag(BalancerNeed.Standby) && !Listens && AgentFault == AgentFault.None)
+        {
+            daemon.After(StandbyMs, () => HasStandby = !Programs.Contains(ClusterSetup.Balancer));
+        }
+        else if (HasStandby && world.Now - _neededAt >= LingerMs)
+        {
+            HasStandby = false;
+            world.Segment.End(Kernel, "its balancer is not needed");
+        }
     }
 
     /// <summary>
@@ -239,23 +243,16 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
     {
         if (runs)
         {
-            HasFailure = false;
+            (HasFailure, HasStandby) = (false, false);
             Programs.Add(resource);
         }
         else if (Programs.Remove(resource))
         {
-            ServedUntil = world.Now;
-        }
-
-        foreach (var host in resource == ClusterSetup.Balancer ? _kernels.Values.ToArray() : [])
-        {
-            if (runs)
+            ServedUntil = _neededAt = world.Now;
+            HasStandby = moves && Daemon?.Context.HasClients(resource) == true;
+            if (!HasStandby)
             {
-                host.Serve();
-            }
-            else if (!moves || !host.Node.IsOwn)
-            {
-                host.EndConnections();
+                world.Segment.End(Kernel, "its balancer has ended");
             }
         }
     }
@@ -274,17 +271,6 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
         else
         {
             ring.Crash(world.Now);
-        }
-
-        FreezeKernels();
-    }
-
-    /// <summary>Nobody renews a lease any more.</summary>
-    private void FreezeKernels()
-    {
-        foreach (var kernel in _kernels.Values)
-        {
-            kernel.Node.Freeze(int.MaxValue);
         }
     }
 }

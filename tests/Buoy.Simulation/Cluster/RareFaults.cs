@@ -100,6 +100,7 @@ internal sealed class RareFaults(ClusterWorld world, int seed, Action<string> co
     private void Isolate(Machine machine, List<Machine> others)
     {
         world.Tell(machine.Name, "IS ISOLATED");
+        machine.IsPlugged = false;
         world.Witness?.Cut(machine.Id);
         foreach (var other in others)
         {

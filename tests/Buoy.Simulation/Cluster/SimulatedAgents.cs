@@ -1,6 +1,7 @@
 using Buoy.Agents;
 using Buoy.Agents.Operations;
 using Buoy.Cluster.Controller;
+using Buoy.Network.Floating;
 
 namespace Buoy.Simulation.Cluster;
 
@@ -15,14 +16,12 @@ internal sealed class SimulatedAgents
     private readonly OperationQueues _operations = new();
     private readonly Dictionary<string, SimulatedAddress> _addresses = [];
     private readonly TransientFailures _failures;
-    private readonly AwakeGauge _awake;
     private bool _woken;
     private long? _timer;
 
     public SimulatedAgents(SimulatedDaemon daemon)
     {
         _daemon = daemon;
-        _awake = new AwakeGauge(daemon.World.Now, daemon.World.Setup.Guard.LeaseMs);
         _failures = new TransientFailures(() => daemon.World.Now, daemon.After, (resource, known) =>
         {
             if (!daemon.Has(ClusterMutation.NeverForgives))
@@ -30,7 +29,8 @@ internal sealed class SimulatedAgents
                 daemon.Feed(new FailureOver(resource, known));
             }
         });
-        daemon.Context.HoldsAny = () => HasAny;
+        daemon.Context.IsBusy = () => _operations.IsBusy;
+        daemon.Context.BalancerObstacle = _ => Machine.Listens ? null : "its balancer is not ready";
         foreach (var run in Machine.Agents.Where(_ => !daemon.Has(ClusterMutation.ForgetsLeftovers)))
         {
             var leftover = new Operation(run.Request with { IntervalMs = 0 }, static _ => { });
@@ -72,34 +72,6 @@ internal sealed class SimulatedAgents
         foreach (var operation in _operations.Recurring(resource))
         {
             Cancel(resource, operation.Request.Task, operation.Request.IntervalMs);
-        }
-    }
-
-    /// <summary>An address was stopped here, and still answers until its successor does.</summary>
-    public bool IsOffering => _addresses.Values.Any(static a => a.IsOffering);
-
-    /// <summary>Something is being done that runs once.</summary>
-    public bool IsBusy => _operations.IsBusy;
-
-    /// <summary>This node may speak for an address now.</summary>
-    public bool Holds(string resource) => _addresses.TryGetValue(resource, out var address) && address.Holds;
-
-    /// <summary>An address is this node's, though perhaps silent for a moment.</summary>
-    public bool HasAny => _addresses.Values.Any(static a => a.IsOwn);
-
-    /// <summary>The daemon turns.</summary>
-    public void Beat() => _awake.Look(Now);
-
-    /// <summary>The holder has just told that it gave a resource up.</summary>
-    public bool WasReleased(string resource) => _awake.IsAwake(Now)
-        && _daemon.Context.WasReleased(resource, _daemon.World.Setup.Guard.ReleasedWithinMs);
-
-    /// <summary>Another view, right or suspicion.</summary>
-    public void OnContext()
-    {
-        foreach (var address in _addresses.Values)
-        {
-            address.OnContext();
         }
     }
 
@@ -161,7 +133,7 @@ internal sealed class SimulatedAgents
         if (request.Agent == AgentCatalog.IpAddress)
         {
             var address = Address(request.ResourceId);
-            operation.Running = new Running(address.Abandon);
+            operation.Running = new Running(() => address.Host.Stop(new StopAsked(Moves: false)));
             Begin(address, operation);
         }
         else
@@ -194,8 +166,8 @@ internal sealed class SimulatedAgents
                 address.Start(refused => End(operation, refused is null ? 0 : 1, refused ?? ""));
                 break;
             case "stop":
-                address.Stop(operation.Request.Attributes.ContainsKey(AddressMove.Successor),
-                    () => End(operation, 0, ""));
+                address.Host.Stop(AddressMove.StopOf(operation.Request));
+                End(operation, 0, "");
                 break;
             default:
                 address.Monitor(rc => End(operation, rc, ""));
@@ -214,7 +186,8 @@ internal sealed class SimulatedAgents
                 return;
             }
 
-            if (operation.Request.Task == "start" && rc == 0 && _addresses.Values.Any(static a => a.IsArriving))
+            _daemon.Context.Turn();
+            if (operation.Request.Task == "start" && rc == 0 && _addresses.Values.Any(static a => a.Host.IsArriving))
             {
                 // An address may have waited for this program: the start is over when it is here.
                 _daemon.After(1, () => End(operation, rc, why, status));
@@ -261,8 +234,7 @@ internal sealed class SimulatedAgents
     {
         if (!_addresses.TryGetValue(resource, out var address))
         {
-            _addresses[resource] = address = _daemon.World.Setup.Address(_daemon, resource, Machine.Guard(resource));
-            address.OnContext();
+            _addresses[resource] = address = new SimulatedAddress(_daemon, resource);
         }
 
         return address;

@@ -1,11 +1,11 @@
 using System.Net;
 using System.Text;
 using System.Xml.Linq;
-using Buoy.Agents;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Witness;
 using Buoy.Membership;
 using Buoy.Membership.Witness;
+using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 
 namespace Buoy.Simulation.Cluster;
@@ -14,10 +14,10 @@ namespace Buoy.Simulation.Cluster;
 /// One run of a node's daemon: controller, scheduler, what the guard is told, the agents. It does what
 /// <c>ClusterDaemon</c> does, without I/O.
 /// </summary>
-internal sealed class SimulatedDaemon : IRingUser
+internal sealed class SimulatedDaemon : IRingUser, IAddressClock
 {
-    /// <summary>First bytes of messages with stations, and of words on a handover; the controller's are JSON.</summary>
-    private const byte StationsMark = 2, HandoverMark = 3;
+    /// <summary>First byte of messages with stations; the controller's are JSON.</summary>
+    private const byte StationsMark = 2;
 
     private const int DiskMs = 3, HandOverMs = 10_000, LookMs = 5;
     private static readonly DateTimeOffset Epoch = DateTimeOffset.FromUnixTimeSeconds(1_795_355_989);
@@ -39,22 +39,29 @@ internal sealed class SimulatedDaemon : IRingUser
     public SimulatedDaemon(ClusterWorld world, Machine machine, SimulatedNode ring)
     {
         (World, Machine, _ring) = (world, machine, ring);
+        Context = new AddressNode
+        {
+            Node = machine.Id,
+            Clock = this,
+            TokenMs = ring.Parameters.Token,
+            SendOrdered = message => _ring.SendOfUser(message),
+            SendHeartbeat = SendHeartbeat,
+            Ask = Ask,
+        };
         Controller = new ClusterController(new ControllerOptions
         {
             NodeId = machine.Id,
             NodeName = machine.Name,
             ClusterName = "simulated",
             TransitionUuid = $"u{machine.Id}-{ring.Incarnation}",
-            Scheduler = new ClusterScheduler(),
+            Scheduler = new EarlyPreference(new ClusterScheduler(), Context.ServerOf),
             Editor = CibEditing.Apply,
             InitialCib = XElement.Parse(machine.Cib),
             Broken = world.Setup.BrokenRules,
         });
         Assert.Empty(_table.Load(machine.Stations));
-        Context = new GuardContext { Node = machine.Id };
-        Context.WasReleased = (resource, ms) => Controller.WasReleased(resource, world.Now, ms);
-        Context.Say = word => After(0, () => _ring.SendOfUser([HandoverMark, .. word]));
-        _standing = new GuardStanding(Controller, Context, _table);
+        _standing = new GuardStanding(Controller, Context, _table, new ClusterScheduler(),
+            () => new RingVotes(false, _ => world.Setup.Nodes == 2 || Context.Nodes.Count > 2));
         _sleep = new SleepGauge(world.Now);
         _agents = new SimulatedAgents(this);
         _witness = new WitnessStanding(Controller, Context,
@@ -66,7 +73,18 @@ internal sealed class SimulatedDaemon : IRingUser
             Carry = Carry,
         };
         _witness.Look(world.Now);
-        Context.Changed += _agents.OnContext;
+        Context.Changed += () => machine.FollowNeed(this);
+        Context.WitnessWanted += () => FeedWitness(() => _witness.Feed(new WitnessTick(), world.Now));
+        if (Has(ClusterMutation.OutlivesItsRight))
+        {
+            Context.LeaseUntil = static () => long.MaxValue;
+        }
+
+        if (Has(ClusterMutation.TakesTooEarly))
+        {
+            Context.TakeFrom = static () => long.MinValue;
+        }
+
         After(0, Beat);
     }
 
@@ -76,8 +94,10 @@ internal sealed class SimulatedDaemon : IRingUser
 
     public ClusterController Controller { get; }
 
-    /// <summary>What the guards are told of the cluster.</summary>
-    public GuardContext Context { get; }
+    /// <summary>The floating IPs.</summary>
+    public AddressNode Context { get; }
+
+    public long Now => World.Now;
 
     public SimulatedAgents Agents => _agents;
 
@@ -131,6 +151,8 @@ internal sealed class SimulatedDaemon : IRingUser
             {
                 Carry(effect);
             }
+
+            _standing.OnTurn();
         }
 
         _feeding = false;
@@ -150,10 +172,10 @@ internal sealed class SimulatedDaemon : IRingUser
         };
         _ring.SendOfUser([StationsMark, .. Encoding.UTF8.GetBytes(StationTable.Write(Machine.Name, own))]);
         Feed(new ViewInstalled(view, _ring.Quorum!.ExpectedVotes,
-            Has(ClusterMutation.HidesItsSleep) ? 0 : _sleep.SleptMs(World.Now, Controller.SleepsCountFrom),
+            _sleep.SleptMs(World.Now, Controller.SleepsCountFrom),
             Has(ClusterMutation.TakesTooEarly) ? 0
                 : MajorityRight.LeftMs(_ring.Core!.PartedAt(World.Now), Witness.TokenMs, World.Now),
-            _agents.Holds(ClusterSetup.Address1)));
+            Context.Hosts.Any(static h => h.Answers && h.Machine!.IsStarted)));
     }
 
     void IRingUser.OnQuorum(bool quorate) => FeedWitness(() => _witness.OnQuorum(quorate, World.Now));
@@ -176,7 +198,7 @@ internal sealed class SimulatedDaemon : IRingUser
     public void Reload() => After(0, () =>
     {
         _ring.Reconfigure(World.Now, _ring.Parameters);
-        Witness.TokenMs = _ring.Parameters.Token;
+        Context.TokenMs = Witness.TokenMs = _ring.Parameters.Token;
     });
 
     /// <summary>The witness answered.</summary>
@@ -227,13 +249,13 @@ internal sealed class SimulatedDaemon : IRingUser
             var word = ReachWord.Read(sender, message)!;
             FeedWitness(() => _witness.Feed(word, World.Now));
         }
-        else if (message[0] is not (StationsMark or HandoverMark))
+        else if (AddressNode.Owns(message))
+        {
+            Assert.True(Context.Hear(sender, message));
+        }
+        else if (message[0] != StationsMark)
         {
             Feed(new MessageDelivered(sender, message.ToArray()));
-        }
-        else if (sender != Machine.Id && message[0] == HandoverMark)
-        {
-            Assert.True(Context.Hear(sender, message[1..]));
         }
         else if (sender != Machine.Id)
         {
@@ -248,6 +270,26 @@ internal sealed class SimulatedDaemon : IRingUser
         _ended = true;
         Machine.OnDaemonEnded();
     }
+
+    private void SendHeartbeat(ReadOnlySpan<byte> datagram)
+    {
+        byte[] bytes = datagram.ToArray();
+        foreach (var to in World.Machines)
+        {
+            // One copy is enough: the second is dropped unread.
+            if (to != Machine && !Has(ClusterMutation.BlocksHeartbeats))
+            {
+                Send(to, World.Passes(Machine.Id, to.Id), other => other.Context.HearHeartbeat(bytes));
+            }
+        }
+    }
+
+    private void Ask(LinkAddress mac, IPAddress address, Action<bool> answered) =>
+        Send(World.Machines.Single(m => m.Mac == mac), overSegment: true, other =>
+        {
+            bool holds = other.Context.Holds(address);
+            other.Send(Machine, overSegment: true, _ => After(0, () => answered(holds)));
+        });
 
     private void SetQuorate(bool quorate) => QuorateSince = quorate ? QuorateSince ?? World.Now : null;
 
@@ -276,8 +318,8 @@ internal sealed class SimulatedDaemon : IRingUser
             (Machine.Cib, _unwritten) = (_unwritten, null);
         }
 
-        _agents.Beat();
-        _standing.Judge();
+        _standing.Look();
+        Machine.FollowNeed(this);
         FeedWitness(() => _witness.Look(World.Now));
         After(SleepGauge.BeatMs - (World.Now % SleepGauge.BeatMs), Beat);
     }
@@ -344,7 +386,7 @@ internal sealed class SimulatedDaemon : IRingUser
     /// <summary>An address that this node still answers for is left to its successor, not to nobody.</summary>
     private void LeaveWhenHandedOver(long limit)
     {
-        if (_agents.IsOffering && World.Now < limit)
+        if (Context.IsOffering && World.Now < limit)
         {
             After(LookMs, () => LeaveWhenHandedOver(limit));
         }

@@ -94,7 +94,7 @@ public sealed class TakeoverStoryTests
             _ = ClusterStory.Run(ClusterSetup.ThreeNodes with { Mutation = mutation }, world =>
             {
                 TearTheRing(world);
-                two = world.Segment(ClusterSetup.Address1).Overlaps().Any();
+                two = world.Segment.Overlaps().Any();
             }, SendJoinSeed);
             return two;
         }

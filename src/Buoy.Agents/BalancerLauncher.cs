@@ -1,0 +1,227 @@
+using System.Globalization;
+using Buoy.Linux;
+using Buoy.Network;
+
+namespace Buoy.Agents;
+
+/// <summary>An operation that goes through several steps. Each step says how it is aborted.</summary>
+internal sealed class OperationStep : IRunningOperation
+{
+    public Action? OnAbort { get; set; }
+
+    public void Abort() => OnAbort?.Invoke();
+}
+
+/// <summary>How a balancer process begins.</summary>
+/// <param name="IsStandby">The resource is not started here.</param>
+/// <param name="Inherits">It fetches the listening sockets from the process before it.</param>
+/// <param name="Listeners">Sockets in which clients wait for it already.</param>
+internal readonly record struct LaunchTerms(bool IsStandby, bool Inherits, IReadOnlyList<int> Listeners);
+
+/// <summary>Starts balancer processes, finds those of a previous daemon, and keeps the files that name them.</summary>
+/// <param name="reloadAsked">A balancer was sent SIGUSR2; gets the name of its request file.</param>
+internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions options, Action<string> reloadAsked)
+    : IDisposable
+{
+    /// <summary>A balancer notes a SIGUSR2 in a file: a daemon that was not there finds it later.</summary>
+    public const string RequestEnd = ".reload";
+
+    /// <summary>
+    /// HAProxy tells nobody when it listens, so it is looked for. One without a TCP listener counts as started after a
+    /// second.
+    /// </summary>
+    private const int ListenLookMs = 10, AliveMs = 1000;
+
+    private FileChanges? _requests;
+
+    private IEnumerable<string> FirstArguments => options.BalancerName is null ? options.BalancerCommand.Skip(1) : [];
+
+    /// <summary>A file of a resource in the run folder.</summary>
+    public string PathOf(string resource, string end) =>
+        Path.Combine(options.StateDirectory, "balancer-" + resource.Replace('/', '-') + end);
+
+    /// <summary>Starts a process. <paramref name="end"/> is called when it listens, or has failed to.</summary>
+    /// <returns>Null: it could not be started, and <paramref name="end"/> has been called.</returns>
+    public BalancerProcess? Launch(
+        AgentRequest request, HaproxyParameters p, LaunchTerms terms, OperationStep step, Action<Outcome> end)
+    {
+        BalancerProcess process;
+        try
+        {
+            process = Spawn(request.ResourceId, p, terms);
+        }
+        catch (Exception e) when (e is LinuxException or IOException or UnauthorizedAccessException)
+        {
+            end(e is LinuxException { Errno: 2 } ? ProgramRunner.NotInstalled(p.BinPath ?? options.BalancerCommand[0])
+                : new Outcome(Ocf.Error, e.Message));
+            return null;
+        }
+
+        Outcome? killed = null;
+        bool isOver = false;
+        var limit = loop.Schedule(request.TimeoutMs, () => Kill(ProgramRunner.TimedOut(request.TimeoutMs)));
+        step.OnAbort = () => Kill(new Outcome(Ocf.Error, "", OperationStatus.Cancelled));
+        process.BecameReady += () => End(killed is null ? new Outcome(Ocf.Ok) : null);
+        process.Ended += words =>
+            End(killed ?? new Outcome(Ocf.Error, process.LastWords.Length > 0 ? process.LastWords : words));
+        if (p.BinPath is not null)
+        {
+            Look(EventLoop.Now + AliveMs);
+        }
+
+        return process;
+
+        void End(Outcome? outcome)
+        {
+            if (!isOver && outcome is { } result)
+            {
+                isOver = true;
+                limit.Cancel();
+                end(result);
+            }
+        }
+
+        void Kill(Outcome why)
+        {
+            killed = why;
+            _ = !isOver && process.Signal(PidFd.SigKill);
+        }
+
+        void Look(long until) => loop.Schedule(ListenLookMs, () =>
+        {
+            if (isOver || killed is not null || !process.Signal(0))
+            {
+                return;
+            }
+
+            if (Listens(process.Pid) || EventLoop.Now >= until)
+            {
+                End(new Outcome(Ocf.Ok));
+            }
+            else
+            {
+                Look(until);
+            }
+        });
+    }
+
+    /// <summary>The processes that these files name, and that run with these parameters.</summary>
+    public List<BalancerProcess> Adopt(HaproxyParameters p, IEnumerable<string> files)
+    {
+        List<string> part = [.. p.BinPath is { } program ? [program] : FirstArguments, .. p.FileArguments()];
+        return [.. files.SelectMany(static file => KeptDrain.TextOf(file).Split('\n'))
+            .Select(static line => int.TryParse(line, CultureInfo.InvariantCulture, out int pid) ? pid : 0).Distinct()
+            .Select(pid => BalancerProcess.Adopt(loop, pid, part, options.HeartbeatLimitMs))
+            .OfType<BalancerProcess>()];
+    }
+
+    /// <summary>A list of processes, and the files in which release 6d3d760d named one each.</summary>
+    public string[] Lists(string list) => !Directory.Exists(options.StateDirectory) ? [] :
+    [
+        list, .. Directory.GetFiles(options.StateDirectory, "balancer-*.kept"),
+        .. Directory.GetFiles(options.StateDirectory, "balancer-*.standby"),
+    ];
+
+    /// <summary>Whether a process has a TCP socket that listens.</summary>
+    public static bool Listens(int pid)
+    {
+        try
+        {
+            using var sockets = new SocketTable();
+            return sockets.ListenersOf(pid).Count > 0;
+        }
+        catch (LinuxException)
+        {
+            return false;
+        }
+    }
+
+    public void WritePidFile(string resource, HaproxyParameters p, int pid) =>
+        WriteList(resource, p.PidFile, [pid.ToString(CultureInfo.InvariantCulture)]);
+
+    public void DeletePidFile(HaproxyParameters p) => WriteList("", p.PidFile, []);
+
+    /// <summary>A balancer that serves is worth more than the file that names it, so an error is only logged.</summary>
+    /// <param name="lines">None: the file goes.</param>
+    public void WriteList(string resource, string file, IReadOnlyList<string> lines)
+    {
+        try
+        {
+            if (lines.Count > 0)
+            {
+                // Renamed: whoever reads it during a reload finds one number or the other.
+                Directory.CreateDirectory(Path.GetDirectoryName(file) ?? "/");
+                File.WriteAllLines(file + ".new", lines);
+                File.Move(file + ".new", file, overwrite: true);
+            }
+            else if (File.Exists(file))
+            {
+                File.Delete(file);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            options.Log(new AgentLogLine(resource, lines.Count > 0 ? "start" : "stop", true,
+                $"pidfile {file}: {e.Message}"));
+        }
+    }
+
+    /// <summary>Watches for requests to reload, also one that came while no daemon was here.</summary>
+    public void WatchRequests(string resource)
+    {
+        if (Directory.Exists(options.StateDirectory))
+        {
+            // Once more each time: the folder may have been made anew.
+            _requests ??= new FileChanges(loop, OnRequest);
+            _requests.Add(options.StateDirectory);
+            loop.Post(() => OnRequest(PathOf(resource, RequestEnd)));
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _requests?.Dispose();
+
+    private BalancerProcess Spawn(string resource, HaproxyParameters p, LaunchTerms terms)
+    {
+        var environment = AgentEnvironment.Inherited();
+        void Log(string line) => options.Log(
+            new AgentLogLine(resource, "balancer", !line.StartsWith("[NOTICE]", StringComparison.Ordinal), line));
+        if (p.BinPath is { } program)
+        {
+            return BalancerProcess.Start(loop, program, [.. p.FileArguments(), "-db", "-p", p.PidFile], environment,
+                null, null, null, [], options.HeartbeatLimitMs, Log);
+        }
+
+        // The next process fetches the listening sockets from this socket of the runtime API.
+        string socket = environment["BUOY_BALANCER_SOCKET"] = PathOf(resource, ".sock");
+        environment["BUOY_STANDBY"] = terms.IsStandby ? "1" : "0";
+        environment["BUOY_FLOATING_IPS"] = string.Join(',',
+            options.Addresses?.Hosts.Select(static h => h.Kernel?.Address).OfType<System.Net.IPAddress>() ?? []);
+        Directory.CreateDirectory(options.StateDirectory);
+        using var requests = File.OpenHandle(PathOf(resource, RequestEnd), FileMode.OpenOrCreate, FileAccess.Write,
+            FileShare.ReadWrite | FileShare.Delete);
+        WatchRequests(resource);
+        return BalancerProcess.Start(
+            loop, options.BalancerCommand[0],
+            [.. FirstArguments, .. p.FileArguments(), "-db", .. terms.Inherits ? (string[])["-x", socket] : []],
+            environment, options.BalancerName, requests.DangerousGetHandle().ToInt32(), options.Splice?.Connect(),
+            terms.Listeners, options.HeartbeatLimitMs, Log);
+    }
+
+    private void OnRequest(string path)
+    {
+        if (!path.EndsWith(RequestEnd, StringComparison.Ordinal)
+            || new FileInfo(path) is not { Exists: true, Length: > 0 })
+        {
+            return;
+        }
+
+        using (var file = File.OpenHandle(
+            path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete))
+        {
+            RandomAccess.SetLength(file, 0);
+        }
+
+        reloadAsked(path);
+    }
+}

@@ -1,0 +1,412 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using Buoy.Linux;
+using Buoy.Network.Floating;
+
+namespace Buoy.Agents;
+
+/// <summary>
+/// Owns the processes and listening sockets of one balancer resource on this node. There is one current process. The
+/// cluster's start and stop only say whether the resource is started; the floating IPs say whether a process is needed
+/// besides: as a standby, or for old connections.
+/// <code>
+/// (none) --started, or next in line--> current --a newer one has its sockets--> older --no connection left--> (none)
+///                                         \--stopped, and no floating IP needs it--> (none)
+/// </code>
+/// </summary>
+/// <param name="report">The started balancer has died or hangs, or responds again.</param>
+internal sealed class BalancerSupervisor(
+    EventLoop loop, AgentExecutorOptions options, string resource, BalancerLauncher launcher, Action<Outcome> report)
+    : IDisposable
+{
+    /// <summary>Clients wait so long in the sockets of a balancer that died. Then they are refused.</summary>
+    private const int HoldMs = 3000;
+
+    /// <summary>Time for a soft stop: what is left then is no connection of a floating IP.</summary>
+    private const int SoftMs = 10_000;
+
+    private const int FirstRetryMs = 200, LastRetryMs = 10_000, SigUsr1 = 10;
+    private readonly List<BalancerProcess> _older = [];
+    private readonly List<Action> _afterLaunch = [];
+    private BalancerProcess? _current, _launching;
+    private IReadOnlyList<int> _listeners = [];
+    private EventLoop.LoopTimer? _timer, _hold;
+    private (AgentRequest Request, HaproxyParameters Parameters)? _known;
+
+    /// <summary>What the current process was started from; empty: a previous daemon started it.</summary>
+    private string _files = "";
+    private string? _problem;
+    private long _neededAt, _retryAt;
+    private int _retryMs = FirstRetryMs;
+    private bool _isLeft, _isDisposed;
+
+    /// <summary>The process of the resource; null: it is not started here, or has died.</summary>
+    public BalancerProcess? Started { get => field == _current ? field : null; private set; }
+
+    /// <summary>Why no balancer listens here; null: one does.</summary>
+    public string? Obstacle => _current is { HangsForMs: null } ? null
+        : _problem is null ? $"its balancer {resource} is not ready" : $"its balancer {resource} fails: {_problem}";
+
+    private BalancerNeed Need => options.Addresses?.NeedOf(resource) ?? BalancerNeed.None;
+
+    private string WorkersFile => launcher.PathOf(resource, ".workers");
+
+    /// <summary>Each operation tells the parameters. The first also finds what a previous daemon left.</summary>
+    public void Know(AgentRequest request, HaproxyParameters p)
+    {
+        bool isFirst = _known is null;
+        _known = (request, p);
+        if (Started is null && launcher.Adopt(p, [p.PidFile]) is [var found] && Keep(found))
+        {
+            options.Log(new AgentLogLine(resource, "monitor", false, $"took over balancer process {found.Pid}"));
+            Become(found, "");
+            Started = found;
+            launcher.WatchRequests(resource);
+        }
+
+        // Release 6d3d760d left one file for each process.
+        string[] lists = isFirst ? launcher.Lists(WorkersFile) : [];
+        foreach (var left in launcher.Adopt(p, lists).Where(Keep))
+        {
+            _neededAt = EventLoop.Now;
+            if (_current is null && BalancerLauncher.Listens(left.Pid))
+            {
+                Become(left, "");
+            }
+            else
+            {
+                Retire(left);
+            }
+        }
+
+        loop.Post(Follow);
+
+        bool Keep(BalancerProcess process)
+        {
+            bool isNew = _current?.Pid != process.Pid && !_older.Exists(o => o.Pid == process.Pid);
+            if (!isNew)
+            {
+                process.Dispose();
+            }
+
+            return isNew;
+        }
+    }
+
+    /// <summary>Makes a process of the present files the resource's. One that listens already is taken as it is.
+    /// </summary>
+    /// <param name="anew">A new one replaces it in any case.</param>
+    public IRunningOperation? Start(AgentRequest request, HaproxyParameters p, bool anew, Action<Outcome> end)
+    {
+        var step = new OperationStep();
+        AfterLaunch(step, end, () =>
+        {
+            if (!anew && _current is { HangsForMs: null } && _files.Length > 0 && _files == Files(p))
+            {
+                Done(new Outcome(Ocf.Ok));
+            }
+            else
+            {
+                Launch(request, p, isStandby: false, step, Done);
+            }
+        });
+        return step;
+
+        void Done(Outcome outcome)
+        {
+            if (outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done })
+            {
+                Started = _current;
+                launcher.WritePidFile(resource, p, _current!.Pid);
+                Follow();
+            }
+
+            end(outcome);
+        }
+    }
+
+    /// <summary>The files have changed while the resource is not started here: a standby follows them.</summary>
+    public void Renew()
+    {
+        (_files, _retryAt, _retryMs) = ("", 0, FirstRetryMs);
+        Follow();
+    }
+
+    /// <param name="keeps">A floating IP moves away, and needs the process until it has drained.</param>
+    public IRunningOperation? Stop(AgentRequest request, HaproxyParameters p, bool keeps, Action<Outcome> end)
+    {
+        if (Started is not { } process)
+        {
+            end(new Outcome(Ocf.Ok));
+            return null;
+        }
+
+        Started = null;
+        if (keeps && process.HangsForMs is null)
+        {
+            _neededAt = EventLoop.Now;
+            launcher.DeletePidFile(p);
+            Follow();
+            end(new Outcome(Ocf.Ok));
+            return null;
+        }
+
+        // One that hangs is restarted, and its clients may wait for that.
+        bool hangs = process.HangsForMs is not null;
+        CloseListeners(hangs ? HoldMs : 0);
+        _current = null;
+        _older.ForEach(static o => o.Signal(PidFd.SigTerm));
+        var kill = loop.Schedule(hangs ? 0 : request.TimeoutMs - Math.Min(2000, request.TimeoutMs / 2),
+            () => process.Signal(PidFd.SigKill));
+        process.Ended += _ =>
+        {
+            kill.Cancel();
+            launcher.DeletePidFile(p);
+            end(new Outcome(Ocf.Ok));
+        };
+        process.Signal(PidFd.SigTerm);
+        return new OperationStep { OnAbort = () => process.Signal(PidFd.SigKill) };
+    }
+
+    /// <summary>The daemon ends, and a keeper looks after the processes that have old connections.</summary>
+    public IEnumerable<int> Leave()
+    {
+        _isLeft = Started is null && (_isLeft || Need.HasFlag(BalancerNeed.Keep));
+        return _isLeft ? Processes.Select(static p => p.Pid) : [];
+    }
+
+    /// <summary>Starts or ends the process that only the floating IPs need, and tells it whether it serves.</summary>
+    public void Follow()
+    {
+        if (_isDisposed || _known is not var (request, p))
+        {
+            return;
+        }
+
+        _current?.SetServing(Started is not null || options.Addresses?.IsReached(resource) == true);
+        _timer?.Cancel();
+        if (Started is not null || _launching is not null)
+        {
+            return;
+        }
+
+        var (need, now) = (Need, EventLoop.Now);
+        _neededAt = need == BalancerNeed.None ? _neededAt : now;
+
+        // A soft stop closes idle connections and may have a deadline, so a process that drains is not renewed.
+        bool isUnfit = _current is not { HangsForMs: null } || (_files.Length == 0 && need == BalancerNeed.Standby);
+        if (need.HasFlag(BalancerNeed.Standby) && isUnfit && p.BinPath is null && now >= _retryAt)
+        {
+            Launch(request, p, isStandby: true, new OperationStep(), OnStandbyLaunched);
+        }
+        else if (need == BalancerNeed.None && _current is { } unneeded && now - _neededAt >= options.KeptLookMs)
+        {
+            CloseListeners(0);
+            _current = null;
+            Retire(unneeded);
+            _older.ForEach(o => loop.Schedule(SoftMs, () => o.Signal(PidFd.SigTerm)));
+        }
+        else if (_current is not null || need != BalancerNeed.None)
+        {
+            // Between two decisions of the cluster nobody needs it for a moment, so the end waits.
+            _timer = loop.Schedule(isUnfit && _retryAt > now ? _retryAt - now : options.KeptLookMs / 10, Follow);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _isDisposed = true;
+        _timer?.Cancel();
+        CloseListeners(0);
+        bool ends = Started is null && !_isLeft;
+        foreach (var process in Processes.Concat(_launching is null ? [] : [_launching]))
+        {
+            _ = (ends || process == _launching) && process.Signal(PidFd.SigTerm);
+            process.Dispose();
+        }
+
+        if (ends)
+        {
+            launcher.WriteList(resource, WorkersFile, []);
+        }
+    }
+
+    private IEnumerable<BalancerProcess> Processes => _current is null ? _older : _older.Prepend(_current);
+
+    private void OnStandbyLaunched(Outcome outcome)
+    {
+        bool well = outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done };
+        string? problem = well ? null : outcome.Reason;
+        if (problem is not null && problem != _problem)
+        {
+            options.Log(new AgentLogLine(resource, "standby", true, $"the standby balancer does not start: {problem}"));
+        }
+
+        // Also after a success: one that dies again and again must not be started without a pause.
+        (_problem, _retryAt) = (problem, EventLoop.Now + _retryMs);
+        _retryMs = well ? FirstRetryMs : Math.Min(2 * _retryMs, LastRetryMs);
+    }
+
+    private void AfterLaunch(OperationStep step, Action<Outcome> end, Action action)
+    {
+        if (_launching is null)
+        {
+            action();
+            return;
+        }
+
+        _afterLaunch.Add(action);
+        step.OnAbort = () =>
+        {
+            if (_afterLaunch.Remove(action))
+            {
+                end(new Outcome(Ocf.Error, "", OperationStatus.Cancelled));
+            }
+        };
+    }
+
+    private void Launch(
+        AgentRequest request, HaproxyParameters p, bool isStandby, OperationStep step, Action<Outcome> end)
+    {
+        string files = Files(p);
+        bool inherits = _current is { HangsForMs: null };
+        _launching = launcher.Launch(request, p, new(isStandby, inherits, inherits ? [] : _listeners), step, outcome =>
+        {
+            var process = _launching;
+            _launching = null;
+            if (outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done })
+            {
+                bool wasStarted = Started is not null;
+                Become(process!, files);
+                Started = wasStarted ? process : null;
+            }
+            else if (_current is null)
+            {
+                CloseListeners(0);
+            }
+
+            end(outcome);
+            Action[] waiting = [.. _afterLaunch];
+            _afterLaunch.Clear();
+            Array.ForEach(waiting, static action => action());
+            loop.Post(Follow);
+            options.Addresses?.Turn();
+        });
+    }
+
+    /// <summary>A process listens, and takes the place of the current one.</summary>
+    private void Become(BalancerProcess process, string files)
+    {
+        var former = _current;
+        (_current, _files, _problem) = (process, files, null);
+        CloseListeners(0);
+        _listeners = process.TakeListeners();
+        process.HangChanged += hangs => OnHang(process, hangs);
+        process.StoppedListening += () => CloseListeners(process == _current ? 0 : null);
+        process.Ended += words => OnEnded(process, words);
+        if (former is not null)
+        {
+            Retire(former);
+        }
+
+        WriteList();
+    }
+
+    private void Retire(BalancerProcess process)
+    {
+        _older.Add(process);
+        process.Ended += _ =>
+        {
+            _older.Remove(process);
+            WriteList();
+        };
+        process.Signal(process.HangsForMs is null ? SigUsr1 : PidFd.SigKill);
+    }
+
+    private void OnEnded(BalancerProcess process, string words)
+    {
+        bool wasStarted = Started == process;
+        if (process == _current)
+        {
+            _current = null;
+            CloseListeners(HoldMs);
+            if (wasStarted)
+            {
+                report(new Outcome(Ocf.NotRunning, words));
+                launcher.DeletePidFile(_known!.Value.Parameters);
+            }
+            else
+            {
+                options.Log(new AgentLogLine(resource, "standby", true, words));
+            }
+        }
+
+        WriteList();
+        Follow();
+    }
+
+    private void OnHang(BalancerProcess process, bool hangs)
+    {
+        if (Started == process)
+        {
+            report(hangs ? Hanging(process) : new Outcome(Ocf.Ok));
+        }
+
+        Follow();
+    }
+
+    public static Outcome Hanging(BalancerProcess process) =>
+        new(Ocf.Error, $"balancer hangs (no heartbeat for {process.HangsForMs} ms)");
+
+    /// <param name="afterMs">Null: they stay.</param>
+    private void CloseListeners(int? afterMs)
+    {
+        if (afterMs is not { } ms)
+        {
+            return;
+        }
+
+        _hold?.Cancel();
+        if (ms > 0)
+        {
+            _hold = loop.Schedule(ms, () => CloseListeners(0));
+            return;
+        }
+
+        foreach (int listener in _listeners)
+        {
+            ProcessControl.Close(listener);
+        }
+
+        _listeners = [];
+    }
+
+    private void WriteList() => launcher.WriteList(
+        resource, WorkersFile, [.. Processes.Select(static p => p.Pid.ToString(CultureInfo.InvariantCulture))]);
+
+    /// <summary>A digest of the arguments and of the files that they name; empty: those cannot be read.</summary>
+    private static string Files(HaproxyParameters p)
+    {
+        try
+        {
+            using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+            foreach (string word in (string[])[p.BinPath ?? "", .. p.FileArguments()])
+            {
+                hash.AppendData(System.Text.Encoding.UTF8.GetBytes(word + "\0"));
+                string[] files = Directory.Exists(word) ? [.. Directory.GetFiles(word).Order(StringComparer.Ordinal)]
+                    : File.Exists(word) ? [word] : [];
+                foreach (string file in files)
+                {
+                    hash.AppendData(File.ReadAllBytes(file));
+                }
+            }
+
+            return Convert.ToHexString(hash.GetHashAndReset());
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return "";
+        }
+    }
+}

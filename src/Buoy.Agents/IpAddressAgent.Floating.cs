@@ -1,0 +1,349 @@
+using System.Net;
+using Buoy.Linux;
+using Buoy.Network;
+using Buoy.Network.Floating;
+using Buoy.Network.Guard;
+using Buoy.Network.GuardHost;
+
+namespace Buoy.Agents;
+
+/// <summary>In a cluster, each guarded address has an <see cref="AddressHost"/>. This gives it its kernel.</summary>
+internal sealed partial class IpAddressAgent : IAddressAgent
+{
+    /// <summary>Guarded resources, as their last operation named them.</summary>
+    private readonly Dictionary<string, IpAddressParameters> _known = [];
+
+    /// <summary>MAC addresses of the interfaces, as they were last.</summary>
+    private readonly Dictionary<int, LinkAddress> _stations = [];
+    private readonly AddressNode? _node = options.Addresses;
+    private readonly List<Action> _arrivals = [];
+    private HashSet<string> _leftRules = [];
+    private SocketTable? _sockets;
+    private NftSession? _nft;
+    private KernelWatch? _watch;
+    private bool _opened, _disposed;
+
+    /// <summary>A resource could not have its address, because somebody else has it.</summary>
+    public Action<string> Refused { get; set; } = static _ => { };
+
+    /// <summary>Leaves the balancers that have old connections to a keeper, and names their processes.</summary>
+    public Func<IReadOnlyList<int>> LeaveBalancers { get; set; } = static () => [];
+
+    ISplicedDrain? IAddressAgent.Spliced => _disposed ? null : options.Splice?.Drain;
+
+    public void Begin()
+    {
+        if (_node is null)
+        {
+            return;
+        }
+
+        _node.Clock = new LoopClock(loop);
+        _node.Changed += TellArrivals;
+        EndLeftRoutes();
+        foreach (var link in Stack.Links().Where(static l => l.Mac.Length == LinkAddress.Bytes))
+        {
+            _stations[link.Index] = LinkAddress.From(link.Mac);
+        }
+
+        _monitor!.LinkChanged += OnLinkChanged;
+    }
+
+    /// <summary>
+    /// A resource has been started on this node. True: an address that waited for it is arriving, and
+    /// <paramref name="done"/> is called when it is here.
+    /// </summary>
+    public bool WhenHere(Action done)
+    {
+        _node?.Turn();
+        if (_node?.Hosts.Any(static h => h.IsArriving) != true)
+        {
+            return false;
+        }
+
+        _arrivals.Add(done);
+        return true;
+    }
+
+    void IAddressAgent.OnFailure(string resource, string reason)
+    {
+        // One event is one failure: that the address is gone from the interface follows from it.
+        if (_held.Remove(resource, out var held))
+        {
+            held.Announcer?.Dispose();
+        }
+
+        Refused(resource);
+        report(resource, new Outcome(Ocf.Error, reason));
+    }
+
+    void IAddressAgent.OnOwnership(IPAddress address, bool isOwn)
+    {
+        if (!_disposed)
+        {
+            (isOwn ? options.Splice?.Taken : options.Splice?.Given)?.Invoke(address);
+        }
+    }
+
+    void IAddressAgent.Log(string resource, string topic, bool isProblem, string text) =>
+        options.Log(new AgentLogLine(resource, topic, isProblem, text));
+
+    private void TellArrivals()
+    {
+        if (_arrivals.Count > 0 && !_node!.Hosts.Any(static h => h.IsArriving))
+        {
+            Action[] arrivals = [.. _arrivals];
+            _arrivals.Clear();
+            Array.ForEach(arrivals, static done => done());
+        }
+    }
+
+    /// <summary>A guard works where neighbours are found by ARP or neighbour discovery.</summary>
+    private bool IsGuarded(IpAddressParameters p, LinkInfo link) =>
+        _node is not null && p.Guard && Announcer.Applies(link);
+
+    private AddressHost? HostOf(string id) => _node?.Find(id) is { Machine: not null } host ? host : null;
+
+    private void Open()
+    {
+        if (_opened)
+        {
+            return;
+        }
+
+        _opened = true;
+        _nft = NftSession.Open(out string? why);
+        if (_nft is null)
+        {
+            options.Log(new AgentLogLine("guard", "start", true,
+                $"{why}: addresses are guarded by their lifetimes, in whole seconds, instead of nf_tables"));
+        }
+
+        _leftRules = [.. _nft?.Resources() ?? []];
+        try
+        {
+            _watch = new KernelWatch(loop, () => _node!.Hosts.ToList().ForEach(static h => h.Repair()));
+        }
+        catch (LinuxException e)
+        {
+            options.Log(new AgentLogLine("guard", "start", true,
+                $"{e.Message}: a firewall that removes the rules of an address is noticed only while it is active"));
+        }
+    }
+
+    private Waiting StartGuarded(
+        AgentRequest request, IpAddressParameters p, LinkInfo link, byte prefix, Action<Outcome> end,
+        bool answers = false)
+    {
+        string id = request.ResourceId;
+        var host = Configure(id, p, link, prefix);
+        _leftRules.Remove(id);
+        var waiting = new Waiting(end) { GivenUp = () => host.Stop(new StopAsked(Moves: false)) };
+        waiting.Timeout = loop.Schedule(request.TimeoutMs, () =>
+            waiting.GiveUp(ProgramRunner.TimedOut(request.TimeoutMs)));
+        host.Start(refused =>
+        {
+            if (refused is null)
+            {
+                Hold(id, p);
+                waiting.End(new Outcome(Ocf.Ok));
+                return;
+            }
+
+            Refused(id);
+            waiting.End(new Outcome(Ocf.Error, refused) { LeftNothing = true });
+        }, answers);
+        return waiting;
+    }
+
+    /// <summary>
+    /// A monitor found the address, but it is not started here: a previous daemon left it. It is taken as at a start,
+    /// and goes if somebody else has it by now. Without that daemon's rules it answers, and goes on so meanwhile.
+    /// </summary>
+    private Waiting? Adopt(AgentRequest request, IpAddressParameters p, LinkInfo link, Action<Outcome> end) =>
+        Same(p).Find(a => a.Interface == link.Index) is not { } there ? null
+            : StartGuarded(request, p, link, there.PrefixLength, outcome =>
+                end(outcome.Status == OperationStatus.Done && outcome.Rc != Ocf.Ok
+                    ? outcome with { Rc = Ocf.NotRunning } : outcome), !_leftRules.Contains(request.ResourceId));
+
+    /// <summary>Gives hosts to addresses that can have one now, so that they can take over early.</summary>
+    private void ConfigureKnown()
+    {
+        foreach (var (id, p) in _known.Where(k => HostOf(k.Key) is not { IsOpen: true } and not
+            { Machine.IsStarted: true }).ToList())
+        {
+            if (Place(p, out var link, out byte prefix) is null && IsGuarded(p, link))
+            {
+                Configure(id, p, link, prefix);
+            }
+        }
+    }
+
+    private AddressHost Configure(string id, IpAddressParameters p, LinkInfo link, byte prefix)
+    {
+        Open();
+        var address = p.On(link, prefix);
+
+        // The guard has probed already.
+        address = p.IsIPv4 ? address : address with { Flags = address.Flags | AddressFlags.NoDad };
+        var settings = new AddressSettings(
+            new GuardParameters { Probes = p.GuardProbes }, p.DrainMs, p.DrainIdleMs, p.IsDrainAsked);
+        var host = _node!.Host(id);
+        if (host.Kernel is LinuxAddressKernel there && there.Info == address
+            && (host.IsOpen || host.Settings!.Guard == settings.Guard))
+        {
+            host.Settings = settings;
+            return host;
+        }
+
+        host.Configure(new LinuxAddressKernel(loop, new AddressKernelOptions
+        {
+            Resource = id,
+            Link = link,
+            Address = address,
+            Session = _nft,
+            Stack = Stack,
+            Sockets = _sockets ??= new SocketTable(),
+            Set = a => Set(p, a),
+            Remove = () => Same(p).ForEach(a => Stack.Delete(a)),
+            Announce = (present, may, packet) => _known.GetValueOrDefault(id, p) is var now
+                ? Announcement(id, now, present, now.ArpCount, may, packet) : null,
+            IsMember = mac => _node.Members.ContainsKey(mac),
+        }), this, settings);
+        if (KeptDrain.All(options.StateDirectory).FirstOrDefault(k => k.Resource == id && k.Address.Equals(p.Address))
+            is { } kept)
+        {
+            var drain = new DrainInherited(EventLoop.Now + kept.LeftMs, kept.IdleFrom);
+            DrainKeeper.Relieve(options.StateDirectory, id);
+            _leftRules.Remove(id);
+            host.Turn(drain);
+        }
+
+        return host;
+    }
+
+    private void Set(IpAddressParameters p, AddressInfo address)
+    {
+        if (address.ValidLifetime == AddressInfo.Forever)
+        {
+            Stack.Add(address);
+        }
+        else
+        {
+            Stack.Replace(address);
+        }
+
+        foreach (var other in Same(p)
+            .Where(a => a.Interface != address.Interface || a.PrefixLength != address.PrefixLength))
+        {
+            Stack.Delete(other);
+        }
+    }
+
+    /// <summary>A network manager removes addresses that it does not know. That is no reason to fail over.</summary>
+    private void PutBack(string id, IpAddressParameters p)
+    {
+        if (HostOf(id) is { Answers: true, Kernel.CanBeSilent: true } host && Same(p).Count == 0)
+        {
+            host.Repair();
+            options.Log(new AgentLogLine(id, "guard", true,
+                $"{p.Address} was removed from its interface, perhaps by a network manager: it is put back"));
+        }
+    }
+
+    /// <summary>No interface has the address, so a previous daemon's rules have no purpose.</summary>
+    private void LiftLeftRules(string id, IpAddressParameters p)
+    {
+        Open();
+        if (!DrainKeeper.Serves(options.StateDirectory, id) && _leftRules.Remove(id)
+            && HostOf(id) is not { IsOpen: true })
+        {
+            Stack.EndLocal(p.Address);
+            _nft?.Lift(id);
+        }
+    }
+
+    /// <summary>
+    /// A daemon that was killed while it drained leaves the address as a local route. The route goes whether or not the
+    /// resource is still configured. The rules, which alone keep the address silent, go later.
+    /// </summary>
+    private void EndLeftRoutes()
+    {
+        try
+        {
+            var served = DrainKeeper.Addresses(options.StateDirectory);
+            foreach (var address in Stack.KeptLocal().Where(a => !served.Contains(a)))
+            {
+                Stack.EndLocal(address);
+                options.Log(new AgentLogLine("guard", "start", true,
+                    $"{address} was left on this node by a daemon that was killed after a planned move: it was "
+                        + $"removed"));
+            }
+        }
+        catch (LinuxException e)
+        {
+            options.Log(new AgentLogLine("guard", "start", true, $"routes of a former daemon: {e.Message}"));
+        }
+    }
+
+    /// <summary>A bond may change its MAC address with its active port. Neighbours and members must learn it.</summary>
+    private void OnLinkChanged(LinkInfo link, bool gone)
+    {
+        if (gone || link.Mac.Length != LinkAddress.Bytes)
+        {
+            return;
+        }
+
+        bool other = _stations.TryGetValue(link.Index, out var known) && known != LinkAddress.From(link.Mac);
+        _stations[link.Index] = LinkAddress.From(link.Mac);
+        foreach (var kernel in _node!.Hosts.Select(static h => h.Kernel).OfType<LinuxAddressKernel>()
+            .Where(k => k.Link.Index == link.Index))
+        {
+            kernel.SetLink(link);
+        }
+
+        if (other)
+        {
+            _node.TellStationsChanged();
+            foreach (var (id, held) in _held.Where(h => HostOf(h.Key) is null).ToArray())
+            {
+                if (Same(held.Parameters).Any(a => a.Interface == link.Index))
+                {
+                    Announce(id, held, link, held.Parameters.ArpCount);
+                }
+            }
+        }
+    }
+
+    private void DisposeHosts()
+    {
+        _disposed = true;
+        foreach (var host in _node?.Hosts.Where(static h => h.Machine is not null).ToList() ?? [])
+        {
+            var machine = host.Machine!;
+            if (machine.Drains && _node!.EndsInOrder && options.KeeperCommand.Count > 0)
+            {
+                var address = ((LinuxAddressKernel)host.Kernel!).Info;
+                host.Kernel.SetAddress(false);
+                DrainKeeper.Leave(
+                    options.KeeperCommand, options.StateDirectory, host.Resource, address.Address, address.Interface,
+                    machine.Until - EventLoop.Now, machine.IdleFrom - EventLoop.Now, LeaveBalancers());
+            }
+            else if (machine is not { IsStarted: true, Role: AddressRole.Active })
+            {
+                host.Remove();
+            }
+            else if (_node!.EndsInOrder)
+            {
+                // Left running on purpose (maintenance, unmanaged): it serves on without a daemon.
+                host.Kernel!.Close();
+            }
+
+            host.Abandon();
+        }
+
+        _sockets?.Dispose();
+        _watch?.Dispose();
+        _nft?.Dispose();
+    }
+}

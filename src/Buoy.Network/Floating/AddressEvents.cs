@@ -1,0 +1,115 @@
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>What an <see cref="AddressMachine"/> must know at each step, beside the other nodes' statuses.</summary>
+public readonly record struct AddressFacts
+{
+    /// <summary>The guard has the address, or is silent for a moment and will have it again.</summary>
+    public bool GuardWants { get; init; }
+
+    /// <summary>The kernel answers for it.</summary>
+    public bool Answers { get; init; }
+
+    /// <summary>It can be on the interface and silent: the kernel has nf_tables.</summary>
+    public bool CanBeSilent { get; init; }
+
+    /// <summary>What listened on the active node listens here, or will not.</summary>
+    public bool IsServiceReady { get; init; }
+
+    /// <summary>This node has quorum where it needs it, and its balancer does not hang.</summary>
+    public bool MayRenew { get; init; }
+
+    /// <summary>The configuration allows early takeovers.</summary>
+    public bool AllowsEarly { get; init; }
+
+    /// <summary>Also, this node is next in line and its balancer listens.</summary>
+    public bool MayTakeEarly { get; init; }
+
+    public NeighbourVerdict Neighbours { get; init; }
+
+    /// <summary>A witness decides between the two nodes.</summary>
+    public bool HasWitness { get; init; }
+
+    /// <summary>This node's own right ends soon after the other's consent.</summary>
+    public bool HasShortRight { get; init; }
+
+    public bool IsRingSilent { get; init; }
+
+    public bool HasLegacyMembers { get; init; }
+
+    /// <summary>The cluster has just stopped it on the one node that had it.</summary>
+    public bool WasReleased { get; init; }
+
+    /// <summary>The cluster has it on another member, and a witness or a majority decides.</summary>
+    public bool RunsElsewhere { get; init; }
+
+    /// <summary>A lost node's right to it lasts until then.</summary>
+    public long TakeFrom { get; init; }
+
+    /// <summary>The ring's number.</summary>
+    public ulong Ring { get; init; }
+
+    public int TokenMs { get; init; }
+
+    /// <summary>How long connections outlive a move; 0: they do not.</summary>
+    public long DrainMs { get; init; }
+
+    public long DrainIdleMs { get; init; }
+
+    /// <summary>The nodes' MAC addresses.</summary>
+    public required IReadOnlyDictionary<LinkAddress, GuardMember> Members { get; init; }
+
+    internal string NameOf(AddressPeer peer) =>
+        Members.TryGetValue(peer.Status.Mac, out var m) ? $"{m.Name} ({peer.Status.Mac})" : $"node {peer.Node}";
+}
+
+/// <summary>Something that happened.</summary>
+public abstract record AddressEvent;
+
+/// <summary>Time has passed, or a fact or a status has changed.</summary>
+public sealed record LookAgain : AddressEvent;
+
+/// <summary>The cluster starts it here. <see cref="AnswerStart"/> follows, unless a stop comes first.</summary>
+public sealed record StartAsked : AddressEvent;
+
+/// <summary>The cluster stops it here.</summary>
+/// <param name="Moves">The same transition starts it again.</param>
+/// <param name="IsInPlace">It does so on this node.</param>
+public sealed record StopAsked(bool Moves, bool IsInPlace = false) : AddressEvent;
+
+/// <summary>The guard has taken the address, or says why not.</summary>
+public sealed record TakeEnded(string? Refused) : AddressEvent;
+
+/// <summary>A previous daemon left a drain.</summary>
+public sealed record DrainInherited(long Until, long IdleFrom) : AddressEvent;
+
+/// <summary>So many connections of the address are open here.</summary>
+public sealed record ConnectionsCounted(int Connections) : AddressEvent;
+
+/// <summary>The drain has so long left; 0: it ends now.</summary>
+public sealed record LimitChanged(long Ms) : AddressEvent;
+
+/// <summary>The drain closes idle connections from now on.</summary>
+public sealed record IdleUnwanted : AddressEvent;
+
+/// <summary>Something that the host must do.</summary>
+public abstract record AddressEffect;
+
+public sealed record TellGuard(GuardEvent Event) : AddressEffect;
+
+/// <summary>Put the address on the interface, silently.</summary>
+public sealed record PrepareAddress : AddressEffect;
+
+/// <summary>The start is over. A reason: it failed.</summary>
+public sealed record AnswerStart(string? Refused) : AddressEffect;
+
+/// <summary>It was started and cannot be had: the monitor must say so.</summary>
+public sealed record ReportFailure(string Reason) : AddressEffect;
+
+/// <summary>Give the address up.</summary>
+/// <param name="Closes">Its connections are closed first.</param>
+public sealed record EndService(bool Closes) : AddressEffect;
+
+/// <summary>A line for the log.</summary>
+public sealed record AddressNote(string Text) : AddressEffect;

@@ -1,0 +1,110 @@
+using Buoy.Linux;
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.Floating;
+
+// Carries out what the guard says.
+public sealed partial class AddressHost
+{
+    private void RunGuard(Parts p)
+    {
+        while (_guardEvents.TryDequeue(out var e))
+        {
+            p.Guard.RightUntil = _node.LeaseUntil();
+            // An early takeover is for an address that the cluster still has on the other node.
+            p.Guard.IsAnothers = p.Guard.State == GuardState.Probing && !p.Machine.Watch.Suspects
+                && _node.RunsElsewhere(Resource);
+            foreach (var effect in p.Guard.Handle(e, Now))
+            {
+                Carry(p, effect);
+            }
+        }
+    }
+
+    private void Carry(Parts p, GuardEffect effect)
+    {
+        var kernel = p.Kernel;
+        switch (effect)
+        {
+            case SendProbe probe:
+                if (kernel.Send(probe.Claiming ? SightingKind.Probe : SightingKind.Watch, p.Machine.Epoch, probe.To)
+                    is { } error)
+                {
+                    _guardEvents.Enqueue(new ProbeFailed(error));
+                }
+
+                break;
+            case PlaceTicket ticket:
+                Place(kernel, ticket);
+                break;
+            case Activate a:
+                _guardEvents.Enqueue(Activation(p, a.Until));
+                break;
+            case RenewLease r:
+                // Rules that are gone end a lease as time does, but then this daemon was not late.
+                _guardEvents.Enqueue(kernel.Renew(p.Settings.Guard.LeaseMs, r.Until) ? new LeaseRenewed(true)
+                    : kernel.HasRules ? new LeaseRenewed(false) : new RulesRemoved());
+                break;
+            case RestoreRules r:
+                Try("rules", () => kernel.Open(r.OpenMs, r.LeaseMs));
+                break;
+            case DropLease d when _isOpen:
+                Try("lease", () => kernel.Drop(d.OpenMs));
+                break;
+            case RemoveAddress:
+                Try("address", () => kernel.SetAddress(false));
+                break;
+            case BeginAnnouncing:
+                kernel.Announce(p.Machine.Epoch, () => Answers);
+                break;
+            case Defend:
+                _ = kernel.Send(SightingKind.Claim, p.Machine.Epoch, null);
+                break;
+            case AskHolder ask:
+                _node.Ask(ask.Mac, kernel.Address, holds => OnGuardEvent(new HolderAnswered(ask.Mac, holds)));
+                break;
+            case TakeAnswered answered:
+                _events.Enqueue(new TakeEnded(answered.Refused));
+                break;
+            case GuardReport report:
+                _node.Count(report.Notice);
+                p.Agent.Log(Resource, "guard", true, report.Text);
+                break;
+        }
+    }
+
+    private void Place(IAddressKernel kernel, PlaceTicket ticket)
+    {
+        string? error = null;
+        try
+        {
+            kernel.PlaceTicket(ticket.Ms);
+            if (ticket.Confirm)
+            {
+                kernel.Read();
+            }
+        }
+        catch (LinuxException e)
+        {
+            error = e.Message;
+        }
+
+        if (ticket.Confirm)
+        {
+            _guardEvents.Enqueue(new TicketPlaced(error));
+        }
+    }
+
+    private Activated Activation(Parts p, long until)
+    {
+        try
+        {
+            return new Activated(p.Kernel.Activate((int)Math.Clamp(until - Now, 1, p.Settings.Guard.LeaseMs))
+                ? ActivationResult.Done : ActivationResult.TooLate);
+        }
+        catch (LinuxException e)
+        {
+            return new Activated(ActivationResult.Failed, e.Message);
+        }
+    }
+}

@@ -1,0 +1,294 @@
+using System.Net.Sockets;
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.Floating;
+
+// What the host looks at from time to time, and what it exchanges with the other nodes.
+public sealed partial class AddressHost
+{
+    private const int CountMs = 1000;
+
+    /// <summary>The socket table is read no more than this part of the time: the loop has leases to renew.</summary>
+    private const int CostPart = 20;
+
+    private readonly ClientLedger _ledger = new();
+    private readonly LegacyHandover _legacy;
+    private AddressDetails _details = AddressDetails.None;
+    private AddressStatus? _published;
+    private bool _hasNews, _wasLeaving;
+    private long _countAt, _ledgerAt, _probeAt, _serviceSince, _toldUntil;
+    private int _portsOpen, _silentPeers;
+
+    /// <summary>As the other nodes were told last.</summary>
+    public AddressStatus Status { get; private set; }
+
+    public AddressDetails Details => _details with { LeftMs = IsLeaving ? Math.Max(1, Machine!.Until - Now) : 0 };
+
+    internal AddressPeer PeerOf(uint node)
+    {
+        foreach (var peer in _peers)
+        {
+            if (peer.Node == node)
+            {
+                return peer;
+            }
+        }
+
+        _peers.Add(new AddressPeer(node, _node.Heartbeats.Of(node)) { IsInView = _node.Nodes.Contains(node) });
+        return _peers[^1];
+    }
+
+    internal void OnView(IReadOnlyCollection<uint> members, IReadOnlyCollection<uint> leftInOrder)
+    {
+        foreach (var peer in _peers)
+        {
+            // A status that heartbeats repeat is current whatever the ring says.
+            bool isCurrent = Plan.NoEarly is null && peer.Beats(Now) && !leftInOrder.Contains(peer.Node);
+            if (peer.IsInView != members.Contains(peer.Node) && !isCurrent)
+            {
+                peer.Forget(drains: !peer.IsInView || !peer.IsLegacy || leftInOrder.Contains(peer.Node));
+            }
+
+            peer.IsInView = members.Contains(peer.Node);
+        }
+
+        Turn();
+    }
+
+    /// <summary>New members must be told everything.</summary>
+    internal void Repeat()
+    {
+        _published = null;
+        _ledger.Restart();
+        _legacy.Restart();
+        Turn();
+    }
+
+    internal void Hear(uint from, HandoverWord word, bool isLegacy)
+    {
+        if (word.Kind is HandoverWordKind.Clients or HandoverWordKind.ClientsLeft)
+        {
+            ClientLedger.Hear(PeerOf(from).Clients, word);
+        }
+        else if (isLegacy)
+        {
+            _legacy.Hear(PeerOf(from), word, Now);
+            Turn();
+        }
+    }
+
+    private void Look(Parts p)
+    {
+        var (m, now) = (p.Machine, Now);
+        if (m.Watch.Owner is not null && _neighbours.Look(
+            m.Watch.IsInTouch, m.Watch.Suspects || _node.Suspicious || (m.IsStarted && !m.Watch.IsInTouch)
+                || (m.Drains && !m.Watch.IsInTouch), now))
+        {
+            Try("neighbours", p.Kernel.AskNeighbours);
+        }
+
+        if (_plan is not null && now >= _probeAt)
+        {
+            _probeAt = now + ForwardPlan.ProbeMs;
+            Try("forwarding", () => Probe(p));
+        }
+
+        if (IsLeaving && now >= _countAt)
+        {
+            Count(p);
+        }
+
+        if ((m.Role == AddressRole.Active || m.Drains) && now >= _ledgerAt && _node.SendsClients)
+        {
+            Try("connections", () =>
+            {
+                foreach (var word in _ledger.Look(p.Kernel.Established()))
+                {
+                    Say(word);
+                }
+            });
+            _ledgerAt = now + Math.Max(ClientLedger.LookMs - AddressTimes.HeartbeatMs, CostPart * (Now - now));
+        }
+    }
+
+    private void Probe(Parts p)
+    {
+        foreach (var peer in _peers.Where(peer => ForwardPlan.IsProbed(p.Machine, peer, Now)))
+        {
+            FlowKey? sample = peer.Details.Clients is [var first, ..] ? first : null;
+            peer.Misses = p.Kernel.ProbeForwarding(peer.Status.Mac, sample) ? 0 : peer.Misses + 1;
+            if (peer.Misses == ForwardPlan.MostMisses && p.Machine.Role == AddressRole.Active)
+            {
+                p.Agent.Log(Resource, "handover", false, $"packets forwarded to {peer.Status.Mac} do not come back: "
+                    + "the node has finished or is gone, or the network drops them (port security, allowed address "
+                    + "pairs). Its clients are reset");
+            }
+        }
+    }
+
+    private void Count(Parts p)
+    {
+        _countAt = Now + CountMs;
+        Try("connections", () =>
+        {
+            if (p.Machine.Drains && Now >= p.Machine.IdleFrom)
+            {
+                p.Kernel.CloseConnections(onlyIdle: true);
+                p.Agent.Spliced?.Close(p.Kernel.Address, onlyIdle: true);
+            }
+
+            var flows = p.Kernel.Connections();
+            int count = flows.Alive + (p.Agent.Spliced?.Of(p.Kernel.Address).Count ?? 0);
+            _hasNews |= count != _details.Connections;
+            _details = _details with { Connections = count, Clients = flows.Clients };
+            _events.Enqueue(new ConnectionsCounted(count));
+        });
+    }
+
+    /// <summary>Whether every port that is open on the active node is open here, whatever opens it.</summary>
+    private bool IsServiceReady(Parts p)
+    {
+        if (p.Machine.Giver is not { } giver)
+        {
+            return false;
+        }
+
+        IReadOnlyCollection<ushort> open = [];
+        Try("open ports", () => open = p.Kernel.OpenPorts());
+        List<ushort> missing = [.. giver.Details.Ports.Except(open)];
+        if (_node.IsBusy() || _portsOpen != giver.Details.Ports.Count - missing.Count)
+        {
+            (_serviceSince, _portsOpen) = (Now, giver.Details.Ports.Count - missing.Count);
+        }
+
+        if (missing.Count == 0 && (Plan.Balancer is not { } balancer || _node.BalancerObstacle(balancer) is null))
+        {
+            return true;
+        }
+
+        bool isLate = Now - _serviceSince >= AddressTimes.PatienceMs;
+        if (isLate && missing.Count > 0)
+        {
+            p.Agent.Log(Resource, "handover", false,
+                $"taken, though nobody listens here at port {string.Join(", ", missing)} as on the active node");
+        }
+
+        return isLate;
+    }
+
+    private void Publish(Parts p)
+    {
+        var m = p.Machine;
+        var status = m.Status(p.Kernel.Mac, Answers);
+        if (IsLeaving != _wasLeaving)
+        {
+            (_wasLeaving, _hasNews, _countAt) = (IsLeaving, true, Now);
+            _details = AddressDetails.None;
+            if (IsLeaving)
+            {
+                Try("open ports", () => _details = _details with { Ports = p.Kernel.OpenPorts() });
+            }
+        }
+
+        if (m.Watch.IsInTouch && m.Watch.Outlook(Obstacle(Plan), Facts(p), Now) is var outlook
+            && outlook != _details.Outlook)
+        {
+            (_details, _hasNews) = (_details with { Outlook = outlook }, true);
+        }
+
+        bool changed = status != Status;
+        if (changed && status.Role == AddressRole.Active && Status.Role != AddressRole.Active)
+        {
+            // Whoever took over meanwhile has dropped the list.
+            _ledger.Restart();
+        }
+
+        Status = status;
+        if (_hasNews || status != _published || (IsLeaving && m.Until != _toldUntil))
+        {
+            (_hasNews, _published, _toldUntil) = (false, status, m.Until);
+            _node.Publish(this);
+        }
+
+        if (_node.HasLegacyMembers)
+        {
+            _legacy.Tell(m, status, Details, _peers, Now);
+        }
+
+        _node.OnTurn(changed);
+    }
+
+    /// <summary>A node that was out of contact, or has answered too, may have drawn the neighbours to itself.</summary>
+    private void AnnounceAfterSplit(Parts p)
+    {
+        int silent = 0;
+        foreach (var peer in _peers)
+        {
+            bool isHere = peer.Contact.HadContact ? Now - peer.Contact.ContactAt < AddressTimes.TakeMs : peer.IsInView;
+            silent += isHere && !peer.Status.Answers ? 1 : 0;
+        }
+
+        if (silent > _silentPeers && Answers)
+        {
+            p.Kernel.Announce(p.Machine.Epoch, () => Answers);
+        }
+
+        _silentPeers = silent;
+    }
+
+    /// <summary>Connections of a node that neither serves nor drains are over, and their clients must learn it.
+    /// </summary>
+    private void ResetLostClients(Parts p)
+    {
+        foreach (var peer in _peers)
+        {
+            if (p.Machine.Watch.Owner?.Status is { Answers: true } owner && owner.Epoch > peer.Status.Epoch
+                && !peer.Status.Drains && !peer.IsLegacy)
+            {
+                // The node that has taken over has told them.
+                peer.Clients.Clear();
+            }
+
+            if (peer.Clients.Count == 0 || p.Machine.Role != AddressRole.Active || !Answers
+                || ForwardPlan.IsInCircle(p.Machine, peer, Now) || peer.Status.Epoch > p.Machine.Epoch)
+            {
+                continue;
+            }
+
+            p.Agent.Log(Resource, "handover", false,
+                $"{peer.Clients.Count} clients of the previous node are told that their connections are over");
+            FlowKey[] lost = [.. peer.Clients];
+            peer.Clients.Clear();
+
+            // The first time after the first announcement, the second for those who have missed that.
+            _node.Clock.After(AddressTimes.HeartbeatMs, () => Reset(lost, 0));
+            _node.Clock.After(AddressTimes.LearnMs / 2, () => Reset(lost, 0));
+        }
+
+        void Reset(FlowKey[] lost, int from)
+        {
+            // Some milliseconds of work in each turn of the loop.
+            const int atOnce = 1000;
+            if (_parts == p && Answers && from < lost.Length)
+            {
+                Try("clients of the previous node", () => p.Kernel.ResetClients(lost.Skip(from).Take(atOnce)));
+                _node.Clock.After(1, () => Reset(lost, from + atOnce));
+            }
+        }
+    }
+
+    private IReadOnlyList<FlowKey> AllFlows()
+    {
+        IReadOnlyList<FlowKey> all = [];
+        if (_parts is { } p)
+        {
+            Try("connections",
+                () => all = [.. p.Kernel.Connections().All, .. p.Agent.Spliced?.Of(p.Kernel.Address) ?? []]);
+        }
+
+        return all;
+    }
+
+    private void Say(HandoverWord word) => _node.Say(HandoverCodec.Encode(
+        Resource, word with { Station = Kernel!.Mac }, Kernel.Address.AddressFamily == AddressFamily.InterNetwork));
+}

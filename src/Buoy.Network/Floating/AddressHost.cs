@@ -1,0 +1,439 @@
+using Buoy.Linux;
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>
+/// Runs one floating IP's <see cref="AddressMachine"/> and <see cref="AddressGuard"/> against a kernel. It decides
+/// nothing and does no I/O of its own, so the simulator runs it too. Whatever happens ends in <see cref="Turn()"/>,
+/// which makes kernel and status what the machine says.
+/// </summary>
+public sealed partial class AddressHost
+{
+    /// <summary>The last packets of closed connections need the local route for so long.</summary>
+    private const int ClosingMs = 1000;
+
+    private static readonly LookAgain Again = new();
+    private readonly AddressNode _node;
+    private readonly List<AddressPeer> _peers = [];
+    private readonly Queue<AddressEvent> _events = new();
+    private readonly Queue<GuardEvent> _guardEvents = new();
+    private readonly NeighbourCheck _neighbours = new();
+    private Parts? _parts;
+    private Action<string?>? _started;
+    private ForwardPlan? _plan;
+    private bool _isTurning, _isOpen, _isLocal, _isWatching, _ownsSpliced, _isStopping;
+    private long _closingUntil, _wakeAt = long.MaxValue;
+    private int _leaseAtOpen;
+    private (string What, string Error) _lastError;
+
+    internal AddressHost(AddressNode node, string resource)
+    {
+        (_node, Resource, Name) = (node, resource, AddressStatus.NameOf(resource));
+        _legacy = new LegacyHandover(node.Node, AllFlows, Say);
+    }
+
+    private sealed record Parts(IAddressKernel Kernel, IAddressAgent Agent, AddressGuard Guard, AddressMachine Machine)
+    {
+        public required AddressSettings Settings { get; set; }
+    }
+
+    /// <summary>The resource's parameters. Those of the guard stay as they were configured.</summary>
+    public AddressSettings? Settings
+    {
+        get => _parts?.Settings;
+        set => _parts?.Settings = value ?? _parts.Settings;
+    }
+
+    public string Resource { get; }
+
+    /// <summary>Null: no operation has named the address and its interface yet.</summary>
+    public AddressMachine? Machine => _parts?.Machine;
+
+    public IAddressKernel? Kernel => _parts?.Kernel;
+
+    public IReadOnlyList<AddressPeer> Peers => _peers;
+
+    /// <summary>The kernel answers for the address now.</summary>
+    public bool Answers => _parts?.Guard.IsHolder(Now) == true;
+
+    /// <summary>It is this node's, though perhaps silent for a moment.</summary>
+    public bool IsOwn => _parts?.Guard.IsOwn == true;
+
+    /// <summary>It was stopped here, and is still served or drained.</summary>
+    public bool IsLeaving => Machine is { IsOffering: true } or { Drains: true };
+
+    /// <summary>It was started here, waits for nothing on this node, and is not here yet.</summary>
+    public bool IsArriving => Machine is { IsStarted: true, Role: AddressRole.Requesting or AddressRole.Taking };
+
+    /// <summary>It has rules in the kernel.</summary>
+    public bool IsOpen => _isOpen;
+
+    internal uint Name { get; }
+
+    private long Now => _node.Clock.Now;
+
+    private AddressPlan Plan => _node.PlanOf(Resource);
+
+    /// <summary>From now on the address is this kernel's. What an earlier one served ends.</summary>
+    public void Configure(IAddressKernel kernel, IAddressAgent agent, AddressSettings settings)
+    {
+        Remove();
+        string address = kernel.Address.ToString();
+        _parts = new Parts(kernel, agent, new AddressGuard(settings.Guard, address, kernel.Mac),
+            new AddressMachine(_node.Node, address, _peers)) { Settings = settings };
+        kernel.Attach(this);
+        TellContext();
+    }
+
+    /// <summary>Starts it. <paramref name="done"/> gets null, or why it failed. It may still be silent then.</summary>
+    /// <param name="answers">It answers already without a guard, and goes on so while the segment is probed.</param>
+    public void Start(Action<string?> done, bool answers = false)
+    {
+        (_started, _leaseAtOpen) = (done, answers ? _parts!.Settings.Guard.LeaseMs : 0);
+        _serviceSince = Now;
+        Turn(new StartAsked());
+    }
+
+    /// <summary>When this returns, the cluster may count it as stopped.</summary>
+    public void Stop(StopAsked stop)
+    {
+        (_started, _isStopping) = (null, true);
+        Turn(stop);
+        _isStopping = false;
+    }
+
+    /// <summary>Hands over a command of the operator's, or a drain that a previous daemon left.</summary>
+    public void Turn(AddressEvent e)
+    {
+        _events.Enqueue(e);
+        Turn();
+    }
+
+    /// <summary>Ends what is served, and leaves nothing behind.</summary>
+    public void Remove()
+    {
+        if (_parts is { } parts && !_isOpen && !parts.Machine.IsStarted)
+        {
+            // An address that is on the interface is not this host's.
+            Abandon();
+        }
+        else if (_parts is { } used)
+        {
+            // The first stop leaves the drain of a node that was started and never active.
+            Stop(new StopAsked(Moves: false));
+            Stop(new StopAsked(Moves: false));
+            Close(used);
+            Abandon();
+        }
+    }
+
+    /// <summary>Ends without touching address, connections or rules. The lease runs out.</summary>
+    public void Abandon()
+    {
+        _parts?.Kernel.Dispose();
+        (_parts, _plan, _isOpen, _isLocal, _isWatching) = (null, null, false, false, false);
+    }
+
+    /// <summary>A packet about the address, a daemon's response, or a change of the interface.</summary>
+    public void OnGuardEvent(GuardEvent e)
+    {
+        _guardEvents.Enqueue(e);
+        Turn();
+    }
+
+    public void OnNeighbour()
+    {
+        _neighbours.OnAnswer(Now);
+        Turn();
+    }
+
+    /// <summary>Somebody has changed the interface, or removed rules, routes or addresses.</summary>
+    public void Repair()
+    {
+        if (_parts is not { } p || !_isOpen)
+        {
+            return;
+        }
+
+        Try("repair", () =>
+        {
+            p.Kernel.Forward(_plan);
+            if (p.Guard.State != GuardState.Gone && !p.Kernel.HasRules)
+            {
+                OnGuardEvent(new RulesRemoved());
+            }
+
+            if (_isLocal && p.Kernel.IsUsable)
+            {
+                p.Kernel.SetLocal(true);
+            }
+
+            if (p.Kernel.CanBeSilent && (p.Machine.IsPrepared || p.Guard.State == GuardState.Held))
+            {
+                p.Kernel.SetAddress(true);
+            }
+        });
+    }
+
+    /// <summary>The view, the right to renew, or the ring's silence has changed.</summary>
+    internal void TellContext()
+    {
+        _guardEvents.Enqueue(new MembersChanged(_node.Members));
+        OnGuardEvent(new RightChanged(_node.Denied));
+    }
+
+    /// <summary>Does what is due. A call from within is left to the turn that runs.</summary>
+    public void Turn()
+    {
+        if (_isTurning)
+        {
+            return;
+        }
+
+        if (_parts is not { } p)
+        {
+            _guardEvents.Clear();
+            return;
+        }
+
+        _isTurning = true;
+        try
+        {
+            if (p.Guard.NextAt <= Now)
+            {
+                // What was heard before the deadline counts before it.
+                Try("segment", p.Kernel.Read);
+                _guardEvents.Enqueue(new GuardTick());
+            }
+
+            Look(p);
+            while (Step(p) || _events.Count > 0 || _guardEvents.Count > 0)
+            {
+            }
+
+            Settle(p);
+        }
+        finally
+        {
+            _isTurning = false;
+        }
+
+        Rearm(p);
+    }
+
+    /// <summary>True: the machine has done something, and must look again.</summary>
+    private bool Step(Parts p)
+    {
+        RunGuard(p);
+        var role = p.Machine.Role;
+        var effects = p.Machine.Handle(_events.TryDequeue(out var e) ? e : Again, Facts(p), Now);
+        _closingUntil = effects.Count > 0 && effects.Contains(new EndService(true)) && _isOpen
+            && (_isLocal || role == AddressRole.Active) ? Now + ClosingMs : _closingUntil;
+
+        // Route and forwarding come first: the guard's next step makes packets arrive that need them.
+        bool watches = (_node.Suspicious || p.Machine.Watch.Suspects) && p.Kernel.IsUsable;
+        if (!_isOpen && (watches || p.Machine is not { Role: AddressRole.Passive, Drains: false, IsPrepared: false })
+            && !Open(p))
+        {
+            effects = [.. effects.Where(static x => x is not TellGuard and not PrepareAddress)];
+        }
+
+        Route(p);
+        foreach (var effect in effects)
+        {
+            Carry(p, effect);
+        }
+
+        // A take ends the guard's watch, so it is told again.
+        if (_isOpen && (watches != _isWatching || (watches && p.Guard.State != GuardState.Probing
+            && p.Machine.Role is AddressRole.Passive or AddressRole.Requesting && effects.Count > 0)))
+        {
+            _isWatching = watches;
+            _guardEvents.Enqueue(new SuspicionChanged(watches));
+        }
+
+        return effects.Count > 0 || role != p.Machine.Role;
+    }
+
+    private AddressFacts Facts(Parts p)
+    {
+        var (machine, plan, now) = (p.Machine, Plan, Now);
+        bool starts = machine.Role != AddressRole.Active && (machine.IsStarted || _started is not null);
+        bool decides = starts || machine.Drains || (machine.Role == AddressRole.Active && !p.Guard.IsWanted);
+        return new AddressFacts
+        {
+            GuardWants = p.Guard.IsWanted,
+            Answers = p.Guard.IsHolder(now),
+            CanBeSilent = p.Kernel.CanBeSilent,
+            IsServiceReady = starts && machine.Role == AddressRole.Passive && IsServiceReady(p),
+            MayRenew = _node.Denied is null,
+            AllowsEarly = plan.NoEarly is null && _node.Beats,
+            MayTakeEarly = Obstacle(plan) is null,
+            Neighbours = _neighbours.Verdict(now),
+            HasWitness = _node.HasWitness,
+            HasShortRight = _node.HasShortRight,
+            IsRingSilent = _node.Suspicious,
+            HasLegacyMembers = _node.HasLegacyMembers,
+            WasReleased = starts && _node.WasReleased(Resource),
+            RunsElsewhere = decides && machine.Role == AddressRole.Active && _node.RunsElsewhere(Resource),
+            TakeFrom = decides ? _node.TakeFrom() : 0,
+            Ring = _node.Term,
+            TokenMs = _node.TokenMs,
+            DrainMs = plan.Drains || p.Settings.IsDrainAsked ? p.Settings.DrainMs : 0,
+            DrainIdleMs = p.Settings.DrainIdleMs,
+            Members = _node.Members,
+        };
+    }
+
+    private string? Obstacle(AddressPlan plan) => plan.NoEarly ?? plan.NotNext
+        ?? (plan.Balancer is { } balancer ? _node.BalancerObstacle(balancer) : null);
+
+    private bool Open(Parts p)
+    {
+        try
+        {
+            p.Kernel.Open(p.Machine.Drains ? Math.Max(1, p.Machine.Until - Now) : 0, _leaseAtOpen);
+            (_isOpen, _leaseAtOpen) = (true, 0);
+        }
+        catch (LinuxException e)
+        {
+            Report(p, "guard", e.Message);
+            if (p.Machine.Role == AddressRole.Taking)
+            {
+                _events.Enqueue(new TakeEnded(e.Message));
+            }
+        }
+
+        return _isOpen;
+    }
+
+    private void Route(Parts p)
+    {
+        bool isLocal = _isOpen && (p.Machine.Drains || (Now < _closingUntil && p.Machine.Role != AddressRole.Active));
+        if (isLocal != _isLocal)
+        {
+            _isLocal = isLocal;
+            Try("local route", () => p.Kernel.SetLocal(isLocal));
+        }
+
+        var plan = _isOpen && p.Kernel.CanBeSilent ? ForwardPlan.Of(p.Machine, _node.Node, _peers, Now) : null;
+        if (plan is null ? _plan is not null : !plan.IsSame(_plan))
+        {
+            _plan = plan;
+            Try("forwarding", () => p.Kernel.Forward(plan));
+        }
+    }
+
+    private void Carry(Parts p, AddressEffect effect)
+    {
+        switch (effect)
+        {
+            case TellGuard t:
+                _guardEvents.Enqueue(t.Event);
+                RunGuard(p);
+                break;
+            case PrepareAddress:
+                Try("address", () => p.Kernel.SetAddress(true));
+                break;
+            case AnswerStart a:
+                var started = _started;
+                _started = null;
+                _node.Clock.After(0, () => started?.Invoke(a.Refused));
+                break;
+            case ReportFailure f:
+                _node.Clock.After(0, () => p.Agent.OnFailure(Resource, f.Reason));
+                break;
+            case EndService end:
+                if (end.Closes && Now < _closingUntil)
+                {
+                    p.Agent.Spliced?.Close(p.Kernel.Address, onlyIdle: false);
+                    Try("connections", () => p.Kernel.CloseConnections(onlyIdle: false));
+                }
+
+                _guardEvents.Enqueue(new ReleaseAsked());
+                RunGuard(p);
+                break;
+            case AddressNote n:
+                p.Agent.Log(Resource, "handover", false, n.Text);
+                break;
+        }
+    }
+
+    /// <summary>The machine is at rest: everybody who depends on it is brought up to date.</summary>
+    private void Settle(Parts p)
+    {
+        if (_isOpen && !_isLocal && !_isWatching && p.Guard.State is GuardState.Free or GuardState.Gone
+            && p.Machine is { Role: AddressRole.Passive, Drains: false, IsPrepared: false })
+        {
+            Close(p);
+        }
+
+        bool owns = p.Machine is { Role: AddressRole.Active, IsOffering: false };
+        if (owns != _ownsSpliced)
+        {
+            // A stop without a drain is the agent's to report: the connections may have to be closed.
+            _ownsSpliced = owns;
+            if (owns || IsLeaving || !_isStopping)
+            {
+                p.Agent.OnOwnership(p.Kernel.Address, owns);
+            }
+        }
+
+        Publish(p);
+        AnnounceAfterSplit(p);
+        ResetLostClients(p);
+    }
+
+    private void Close(Parts p)
+    {
+        if (_isOpen)
+        {
+            (_isOpen, _isLocal, _plan) = (false, false, null);
+            Try("rules", p.Kernel.Close);
+        }
+    }
+
+    private void Rearm(Parts p)
+    {
+        var m = p.Machine;
+        bool isBusy = _plan is not null || _neighbours.IsUrgent(Now) || (m.IsStarted && m.Role != AddressRole.Active);
+        int every = isBusy ? AddressTimes.HeartbeatMs : ClientLedger.LookMs;
+        long at = isBusy || _isOpen || m.Watch.Owner is not null ? ((Now / every) + 1) * every : long.MaxValue;
+        at = Math.Min(at, p.Guard.NextAt ?? long.MaxValue);
+        if (at < _wakeAt)
+        {
+            _wakeAt = at;
+            _node.Clock.After(at - Now, () =>
+            {
+                if (_wakeAt == at)
+                {
+                    _wakeAt = long.MaxValue;
+                    Turn();
+                }
+            });
+        }
+    }
+
+    private void Try(string what, Action action)
+    {
+        try
+        {
+            action();
+        }
+        catch (LinuxException e)
+        {
+            Report(_parts, what, e.Message);
+        }
+    }
+
+    /// <summary>What fails in every turn is logged once.</summary>
+    private void Report(Parts? p, string what, string error)
+    {
+        if (_lastError != (what, error))
+        {
+            _lastError = (what, error);
+            p?.Agent.Log(Resource, "guard", true, $"{what}: {error}");
+        }
+    }
+}

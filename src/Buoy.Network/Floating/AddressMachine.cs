@@ -1,0 +1,450 @@
+using Buoy.Network.Guard;
+using static Buoy.Network.Floating.AddressTimes;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>
+/// One floating IP on one node: planned move, crash, early takeover and return. Pure: facts and the time go in, effects
+/// and a status come out. The cluster says where the address should be. The node that serves it releases it when that
+/// node asks.
+/// <code>
+///   Passive --started, another node serves, the service is ready--> Requesting --released--> Active
+///      |                                                                                       ^ |
+///      +--started and nobody serves; or the active node is out of contact--> Taking --free-----+ |
+///      ^                                                                                         |
+///      +--------- drains: not started and asked for it; or a node with a later epoch serves -----+
+/// </code>
+/// </summary>
+/// <param name="address">For the log.</param>
+public sealed class AddressMachine(uint node, string address, IReadOnlyList<AddressPeer> peers)
+{
+    private const int RetryMs = 200;
+    private readonly List<AddressEffect> _effects = [];
+    private readonly TakeoverWatch _watch = new();
+    private AddressFacts _facts;
+    private long _now;
+    private ulong _epoch;
+    private uint _request;
+    private (uint Node, uint Request) _released;
+    private long _requestedAt, _firstRequestAt, _releasedAt = PeerContact.Never, _retryAt = PeerContact.Never;
+    private Purpose _purpose;
+    private bool _startWaits, _isStopped, _hasServed, _mayTakeBack, _isInPlace;
+    private int _emptyCounts;
+
+    /// <summary>The node whose status is stale while this one takes the address.</summary>
+    private AddressPeer? _against;
+
+    private enum Purpose
+    {
+        Start,
+        Early,
+
+        /// <summary>This node drains, and its successor is lost.</summary>
+        Return,
+    }
+
+    public AddressRole Role { get; private set; }
+
+    /// <summary>The cluster has started the resource here.</summary>
+    public bool IsStarted { get; private set; }
+
+    /// <summary>Connections from before another node took over are served here.</summary>
+    public bool Drains { get; private set; }
+
+    /// <summary>It is active after an early takeover, and the cluster has not decided yet.</summary>
+    public bool IsProvisional { get; private set; }
+
+    /// <summary>It is on the interface and silent, so that services can bind it.</summary>
+    public bool IsPrepared { get; private set; }
+
+    /// <summary>When what is served here without being started ends.</summary>
+    public long Until { get; private set; }
+
+    /// <summary>From when on a drain closes idle connections.</summary>
+    public long IdleFrom { get; private set; }
+
+    /// <summary>It was stopped here and still serves, until its successor is ready.</summary>
+    public bool IsOffering => Role == AddressRole.Active && !IsStarted && !IsProvisional;
+
+    /// <summary>The node that must release the address before this one can have it.</summary>
+    public AddressPeer? Giver { get; private set; }
+
+    public TakeoverWatch Watch => _watch;
+
+    public ulong Epoch => _epoch;
+
+    public AddressStatus Status(LinkAddress mac, bool answers) => new()
+    {
+        Role = Role, Answers = answers && Role == AddressRole.Active, IsStarted = IsStarted, IsStopped = _isStopped,
+        Drains = Drains, Epoch = _epoch, Mac = mac, Request = _request, Released = _released,
+    };
+
+    /// <summary>Handles one event. The effects are to be carried out in order, and then it is to look again.</summary>
+    public IReadOnlyList<AddressEffect> Handle(AddressEvent e, in AddressFacts facts, long now)
+    {
+        _effects.Clear();
+        (_facts, _now) = (facts, now);
+        switch (e)
+        {
+            case StartAsked:
+                (IsStarted, _startWaits, _isStopped, _hasServed) = (true, true, false, false);
+                break;
+            case StopAsked stop:
+                OnStop(stop);
+                break;
+            case TakeEnded ended when Role == AddressRole.Taking:
+                OnTakeEnded(ended.Refused);
+                break;
+            case DrainInherited left:
+                (Until, IdleFrom) = (left.Until, left.IdleFrom);
+                BeginDrain();
+                break;
+            case ConnectionsCounted counted:
+                // Once is not enough: the last one may have been spliced, and its record be on its way.
+                _emptyCounts = counted.Connections == 0 && now - _releasedAt >= LearnMs ? _emptyCounts + 1 : 0;
+                break;
+            case LimitChanged limit when !IsProvisional:
+                // A successor that is about to be ready shall find no gap.
+                Until = now + Math.Max(limit.Ms, IsOffering ? AnswerMs : 0);
+                break;
+            case IdleUnwanted:
+                IdleFrom = now;
+                break;
+        }
+
+        Decide();
+        return _effects.Count == 0 ? [] : _effects.ToArray();
+    }
+
+    private void Decide()
+    {
+        var seen = new Survey(peers, _now);
+        Giver = Role == AddressRole.Active ? null : seen.Giver;
+        _isStopped &= !seen.AnyStarted;
+        _mayTakeBack |= Drains && seen.AnyInCharge;
+        _watch.Look(seen, Role == AddressRole.Active, _facts.MayTakeEarly || IsStarted || MayReturnEarly, _facts, _now);
+        bool isStoppedElsewhere = !IsStarted && !seen.AnyStarted && seen.StoppedEpoch >= _epoch;
+        switch (Role)
+        {
+            case AddressRole.Active:
+                WhileActive(seen, isStoppedElsewhere);
+                break;
+            case AddressRole.Taking:
+                WhileTaking(seen);
+                break;
+            case var _ when IsStarted:
+                WhileStarted(seen);
+                break;
+            default:
+                WhilePassive(seen);
+                break;
+        }
+
+        if (Drains && Role == AddressRole.Passive && (isStoppedElsewhere || _now >= Until || _emptyCounts >= 2))
+        {
+            End(isStoppedElsewhere ? "it was stopped: its old connections end"
+                : _now >= Until ? "the drain has reached its limit: its old connections end"
+                : "its last old connection has ended");
+        }
+    }
+
+    private bool MayReturnEarly => Drains && _facts.AllowsEarly;
+
+    private void WhileActive(in Survey seen, bool isStoppedElsewhere)
+    {
+        if (IsStarted)
+        {
+            if (IsProvisional)
+            {
+                Note("the cluster has started here what was answered for already");
+            }
+
+            (IsProvisional, _hasServed) = (false, true);
+            AnswerStart(null);
+        }
+
+        if (!_facts.GuardWants || seen.Server?.Status.Epoch > _epoch)
+        {
+            Note($"{address} is silent here: another node has taken over");
+            Release(default);
+            if (IsStarted && seen.Server is null && _facts.RunsElsewhere)
+            {
+                Fail($"the cluster has {address} on another node by now");
+            }
+        }
+        else if (!IsStarted && seen.Taker is { } taker)
+        {
+            if (IsProvisional)
+            {
+                Note($"{address} is given back to the node on which the cluster has it");
+            }
+
+            // After a lapse of the lease somebody else may have it, so the taker must probe.
+            bool isSure = _facts.Answers && taker.Status.Role == AddressRole.Requesting;
+            Release((taker.Node, isSure ? taker.Status.Request : 0));
+        }
+        else if (!IsStarted && (isStoppedElsewhere || _now >= Until))
+        {
+            End($"{address} is given up: " + (isStoppedElsewhere ? "the cluster has stopped it"
+                : IsProvisional ? "the cluster did not start it here" : "no successor was ready in time"));
+        }
+    }
+
+    private void WhileTaking(in Survey seen)
+    {
+        bool isNeedless = _purpose switch
+        {
+            Purpose.Early => !_watch.Suspects,
+            Purpose.Return => seen.AnyInCharge || IsStarted,
+            _ => false,
+        };
+        if (isNeedless || ((seen.Giver ?? seen.Server) is { } other && other != _against))
+        {
+            Role = AddressRole.Passive;
+            Tell(new TakeWithdrawn());
+        }
+    }
+
+    private void WhileStarted(in Survey seen)
+    {
+        if (Role == AddressRole.Requesting && seen.ReleasedFor(node, _request) is { } former)
+        {
+            BeginTake(Purpose.Start, null, seen);
+            Tell(new HandedOver(_epoch, former.Status.Mac));
+        }
+        else if (seen.Server is { Status.IsStarted: true } rival)
+        {
+            // In one view the cluster sees both, and stops one.
+            Role = AddressRole.Passive;
+            if (_startWaits || !rival.IsInView)
+            {
+                Fail($"{_facts.NameOf(rival)} holds {address}, its lease is valid: only the ring has failed");
+            }
+        }
+        else if (seen.Giver is { } giver)
+        {
+            Request(giver, seen);
+        }
+        else if (_now >= _facts.TakeFrom && IsTicketOver(seen) && !_watch.IsCutOff(_facts))
+        {
+            BeginTake(Purpose.Start, null, seen);
+            Tell(new TakeAsked(_epoch, _facts.WasReleased && _watch.Owner is null));
+        }
+        else
+        {
+            Role = AddressRole.Passive;
+        }
+
+        // A node that is heard serves, whether it hears this one or not.
+        if (IsStarted && Role != AddressRole.Taking && _watch.Owner?.Beats(_now) == false)
+        {
+            TakeEarly(seen);
+        }
+    }
+
+    private void Request(AddressPeer giver, in Survey seen)
+    {
+        if (_facts.CanBeSilent && !IsPrepared)
+        {
+            IsPrepared = true;
+            _effects.Add(new PrepareAddress());
+        }
+
+        if (IsPrepared)
+        {
+            AnswerStart(null);
+        }
+
+        if (Role == AddressRole.Passive && (_facts.IsServiceReady || !IsPrepared))
+        {
+            (Role, _firstRequestAt, _requestedAt) = (AddressRole.Requesting, _now, PeerContact.Never);
+        }
+
+        if (Role != AddressRole.Requesting)
+        {
+            return;
+        }
+
+        if (_now - _firstRequestAt >= AnswerMs && !giver.Beats(_now))
+        {
+            Note("the active node does not respond: the segment is probed");
+            BeginTake(Purpose.Start, giver, seen);
+            Tell(new TakeAsked(_epoch, Released: false));
+        }
+        else if (_now - _requestedAt >= TicketMs)
+        {
+            // The ticket comes first: however long this daemon stalls, the kernel refuses what comes too late.
+            // A new daemon must not repeat a number that another node still names in its status.
+            (_request, _requestedAt) = (Math.Max(_request + 1, (uint)_now), _now);
+            Tell(new HandoverExpected(TicketMs));
+        }
+    }
+
+    private void WhilePassive(in Survey seen)
+    {
+        Role = AddressRole.Passive;
+        if (Drains && _mayTakeBack && !seen.AnyInCharge && !(seen.StoppedEpoch >= _epoch) && _facts.MayRenew
+            && _now >= _facts.TakeFrom && IsTicketOver(seen) && !_watch.IsCutOff(_facts))
+        {
+            _mayTakeBack = false;
+            BeginTake(Purpose.Return, null, seen);
+            Tell(new TakeAsked(_epoch, Released: false));
+        }
+        else
+        {
+            TakeEarly(seen);
+        }
+    }
+
+    private void TakeEarly(in Survey seen)
+    {
+        if (_watch.IsDue(_facts, _now) && _now >= _retryAt && IsTicketOver(seen)
+            && (seen.Server is null || seen.Server == _watch.Owner))
+        {
+            BeginTake(Purpose.Early, _watch.Owner, seen);
+            Tell(new TakeAsked(_epoch, Released: false));
+        }
+    }
+
+    /// <summary>The node that this one released the address for cannot take it without probing any more.</summary>
+    private bool IsTicketOver(in Survey seen) =>
+        _released.Request == 0 || _now - _releasedAt >= TicketMs || seen.HasUsed(_released, _epoch);
+
+    private void BeginTake(Purpose purpose, AddressPeer? against, in Survey seen)
+    {
+        (Role, _purpose, _against, _released) = (AddressRole.Taking, purpose, against, default);
+
+        // An earlier release compares ring numbers, and would yield to a late announcement with a higher one.
+        _epoch = _facts.HasLegacyMembers ? _facts.Ring : Math.Max(Math.Max(_epoch, seen.Epoch) + 1, _facts.Ring);
+    }
+
+    private void OnTakeEnded(string? refused)
+    {
+        if (refused is not null)
+        {
+            (Role, IsPrepared, _retryAt) = (AddressRole.Passive, false, _now + RetryMs);
+            if (_purpose == Purpose.Start)
+            {
+                Fail(refused);
+            }
+
+            return;
+        }
+
+        Role = AddressRole.Active;
+        if (_purpose == Purpose.Early && !IsStarted)
+        {
+            Note($"{address} is answered here for now: the active node has been out of contact for "
+                + $"{_watch.SilentMs(_now)} ms");
+            IsProvisional = !Drains;
+            Until = Math.Max(Drains ? Until : 0, _now + _facts.TokenMs + DecideMs);
+        }
+        else if (_purpose == Purpose.Return)
+        {
+            Note("its successor is lost: taken back, for old connections and new ones");
+        }
+
+        (Drains, IsPrepared, _mayTakeBack, _isStopped) = (false, false, false, false);
+    }
+
+    private void OnStop(StopAsked stop)
+    {
+        bool wasStarted = IsStarted;
+        if (wasStarted && _hasServed && !stop.Moves)
+        {
+            (_isStopped, _epoch) = (true, Math.Max(_epoch, new Survey(peers, _now).Epoch));
+        }
+
+        (IsStarted, _startWaits) = (false, false);
+        if (Role == AddressRole.Active && stop.Moves && _facts is { DrainMs: > 0, CanBeSilent: true })
+        {
+            if (wasStarted)
+            {
+                SetLimits(_facts.DrainMs);
+                (_isInPlace, Until) = (stop.IsInPlace, stop.IsInPlace ? _now + DecideMs : Until);
+            }
+        }
+        else if (Drains && (wasStarted || stop.Moves))
+        {
+            // Its start came to nothing. What was served before is still served.
+            (Role, IsPrepared) = (AddressRole.Passive, false);
+            Tell(new DrainAsked(Math.Max(1, Until - _now)));
+        }
+        else
+        {
+            End(null, closes: !wasStarted);
+        }
+    }
+
+    private void Release((uint Node, uint Request) to)
+    {
+        if (IsProvisional)
+        {
+            _watch.NoteNeedless(_now);
+        }
+
+        // The limit counts from the stop, where there was one.
+        if (!IsOffering || _isInPlace)
+        {
+            SetLimits(_facts.DrainMs);
+        }
+
+        (Role, IsProvisional, _released, _releasedAt) = (AddressRole.Passive, false, to, _now);
+        if (_facts is { DrainMs: > 0, CanBeSilent: true })
+        {
+            BeginDrain();
+        }
+        else
+        {
+            End(null, closes: false);
+        }
+    }
+
+    private void SetLimits(long ms) => (Until, IdleFrom) = (_now + ms, _now + Math.Min(ms, _facts.DrainIdleMs));
+
+    private void BeginDrain()
+    {
+        (Drains, _emptyCounts) = (true, 0);
+        Tell(new DrainAsked(Math.Max(1, Until - _now)));
+    }
+
+    private void End(string? why, bool closes = true)
+    {
+        if (why is not null)
+        {
+            Note(why);
+        }
+
+        (Role, Drains, IsProvisional, IsPrepared, _mayTakeBack) = (AddressRole.Passive, false, false, false, false);
+        _effects.Add(new EndService(closes));
+    }
+
+    private void Fail(string why)
+    {
+        IsStarted = false;
+        _effects.Add(_startWaits ? new AnswerStart(why) : new ReportFailure(why));
+        _startWaits = false;
+        if (Drains)
+        {
+            IsPrepared = false;
+            Tell(new DrainAsked(Math.Max(1, Until - _now)));
+        }
+        else
+        {
+            End(null, closes: false);
+        }
+    }
+
+    private void AnswerStart(string? refused)
+    {
+        if (_startWaits)
+        {
+            _startWaits = false;
+            _effects.Add(new AnswerStart(refused));
+        }
+    }
+
+    private void Tell(GuardEvent e) => _effects.Add(new TellGuard(e));
+
+    private void Note(string text) => _effects.Add(new AddressNote(text));
+}

@@ -1,0 +1,266 @@
+using System.Security.Cryptography;
+using static Buoy.Network.Floating.AddressTimes;
+
+namespace Buoy.Network.Floating;
+
+// A status goes into the ring when it changes. Where early takeovers are allowed, every heartbeat repeats it.
+public sealed partial class AddressNode
+{
+    /// <summary>First bytes of messages in the ring. Release 6d3d760d ignores those of ours with the second.</summary>
+    private const byte WordMark = 3, StatusMark = 6;
+
+    private const byte KeyKind = 1, StatusKind = 2;
+
+    /// <summary>A lease that was granted before the right became short is over after this.</summary>
+    private const int PromiseAfterMs = 1000;
+
+    /// <summary>Without the other node's consent for so long, the active node asks the witness.</summary>
+    private const int AskWitnessMs = 150;
+
+    private const int IsolatedMs = 1000;
+
+    private readonly byte[] _datagram = new byte[Heartbeats.MostBytes];
+    private readonly (uint, AddressStatus)[] _statuses = new (uint, AddressStatus)[Heartbeats.MostAddresses];
+
+    /// <summary>Members that have sent their key, and so send statuses.</summary>
+    private readonly HashSet<uint> _current = [];
+    private ulong _number;
+    private bool _sendsStatuses, _allowsEarly, _hasNews, _wantsWitness, _suspects;
+    private long _shortSince, _shortUntil = PeerContact.Never;
+    private PeerContact? _other;
+    private Heartbeats.Receiver? _receiver;
+
+    public delegate void DatagramSender(ReadOnlySpan<byte> datagram);
+
+    /// <summary><see cref="WantsWitness"/> has changed.</summary>
+    public event Action? WitnessWanted;
+
+    /// <summary>Sends to all members, in the ring's order.</summary>
+    public Action<byte[]> SendOrdered { get; set; } = static _ => { };
+
+    /// <summary>Sends to the other nodes by every path.</summary>
+    public DatagramSender SendHeartbeat { get; set; } = static _ => { };
+
+    /// <summary>Heartbeats are being sent.</summary>
+    public bool Beats { get; private set; }
+
+    /// <summary>A member runs an earlier release.</summary>
+    public bool HasLegacyMembers { get; private set; }
+
+    /// <summary>This node has promised, or is about to, that its right ends soon after the other's consent.</summary>
+    public bool HasShortRight => Clock.Now < _shortUntil;
+
+    /// <summary>When the right ends that the other node's consent gives.</summary>
+    public long ShortRightUntil => HasShortRight ? _other!.Evidence + WitnessTakeMs - MarginMs : long.MaxValue;
+
+    /// <summary>
+    /// Where a majority decides, a node that hears no other must not answer beside a standby that took over early
+    /// until the token is lost. So its right ends one lease after the last contact.
+    /// </summary>
+    public long IsolatedUntil => Beats && Suspicious && Nodes.Count > 1
+        ? Nodes.Where(n => n != Node).Select(Heartbeats.Of)
+            .Max(static c => c.HadContact ? c.ContactAt + IsolatedMs : long.MaxValue) : long.MaxValue;
+
+    /// <summary>The heartbeats call for the witness's decision.</summary>
+    public bool WantsWitness => _wantsWitness;
+
+    internal Heartbeats Heartbeats { get; } = new(RandomNumberGenerator.GetBytes(Heartbeats.KeyBytes));
+
+    internal bool SendsClients => _sendsStatuses && Nodes.Count > 1;
+
+    /// <summary>Whether a message of the ring is one of these.</summary>
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [WordMark or StatusMark, ..];
+
+    /// <summary>The members of a new view have told their releases.</summary>
+    /// <param name="ignoreUnknown">None of them is of the first release, which logs what it does not know.</param>
+    /// <param name="areCurrent">All of them exchange statuses.</param>
+    public void SetReleases(bool ignoreUnknown, bool areCurrent)
+    {
+        (_sendsStatuses, HasLegacyMembers) = (ignoreUnknown, !areCurrent);
+        if (_sendsStatuses && Nodes.Count > 1)
+        {
+            SendOrdered([StatusMark, KeyKind, .. Heartbeats.Key]);
+        }
+
+        Array.ForEach(_all, static h => h.Repeat());
+    }
+
+    /// <summary>A message of the ring. False: it cannot be read.</summary>
+    public bool Hear(uint sender, ReadOnlySpan<byte> message)
+    {
+        if (sender == Node)
+        {
+            return true;
+        }
+
+        if (message[0] == WordMark)
+        {
+            if (HandoverCodec.Decode(message[1..]) is not var (resource, word))
+            {
+                return false;
+            }
+
+            Host(resource).Hear(sender, word, isLegacy: !_current.Contains(sender));
+        }
+        else if (message is [_, KeyKind, .. { Length: Heartbeats.KeyBytes } key])
+        {
+            _current.Add(sender);
+            if (Heartbeats.SetKey(sender, key))
+            {
+                Array.ForEach(_all, h => h.PeerOf(sender).Forget(drains: true));
+            }
+        }
+        else if (message is [_, StatusKind, ..] && _current.Contains(sender))
+        {
+            if (StatusMessage.Read(message[2..]) is not { } m)
+            {
+                return false;
+            }
+
+            var host = Host(m.Resource);
+            _ = host.PeerOf(sender).Hear(m.Number, m.Status);
+            host.PeerOf(sender).Set(m.Details, Clock.Now);
+            host.Turn();
+        }
+
+        return true;
+    }
+
+    /// <summary>A datagram that may be a heartbeat.</summary>
+    public void HearHeartbeat(ReadOnlySpan<byte> datagram)
+    {
+        long before = ShortRightUntil;
+        if (!Heartbeats.Read(datagram, Node, Clock.Now, _receiver ??= OnStatus))
+        {
+            return;
+        }
+
+        if (_hasNews || _suspects)
+        {
+            _hasNews = false;
+            Turn();
+        }
+
+        if (before - Clock.Now < WitnessTakeMs / 2 && ShortRightUntil > before)
+        {
+            TellContext();
+        }
+    }
+
+    private void OnStatus(uint node, ulong number, uint resource, AddressStatus status)
+    {
+        foreach (var host in _all)
+        {
+            _hasNews |= host.Name == resource && host.PeerOf(node).Hear(number, status);
+        }
+    }
+
+    internal void Publish(AddressHost host)
+    {
+        if (_sendsStatuses && Nodes.Count > 1)
+        {
+            SendOrdered([StatusMark, StatusKind,
+                .. new StatusMessage(host.Resource, ++_number, host.Status, host.Details).Write()]);
+        }
+    }
+
+    internal void Say(byte[] word) => SendOrdered([WordMark, .. word]);
+
+    /// <summary>A host has come to rest.</summary>
+    internal void OnTurn(bool hasNewStatus)
+    {
+        bool suspects = Array.Exists(_all, static h => h.Machine?.Watch.Suspects == true);
+        if (hasNewStatus && Beats)
+        {
+            Send();
+        }
+
+        if (hasNewStatus || suspects != _suspects)
+        {
+            _suspects = suspects;
+            Clock.After(0, () => Changed?.Invoke());
+        }
+    }
+
+    private void BeginBeats()
+    {
+        _allowsEarly = Plans.Values.Any(static p => p.NoEarly is null);
+        if (_allowsEarly && !Beats)
+        {
+            Beats = true;
+            Beat();
+        }
+    }
+
+    private void Beat()
+    {
+        long now = Clock.Now;
+        if (!_allowsEarly && !HasShortRight)
+        {
+            (Beats, _wantsWitness) = (false, false);
+            Heartbeats.Pause();
+            return;
+        }
+
+        Heartbeats.Beat(now);
+        KeepPromise(now);
+        Turn();
+        Send();
+        bool wants = HasShortRight && (HoldsAny ? now - _other!.Evidence >= AskWitnessMs
+            : _suspects && now - _other!.ConsentedAt >= WitnessTakeMs * 2 / 3);
+        if (wants != _wantsWitness)
+        {
+            _wantsWitness = wants;
+            WitnessWanted?.Invoke();
+        }
+
+        Clock.After(HeartbeatMs - (Clock.Now % HeartbeatMs), Beat);
+    }
+
+    /// <summary>
+    /// With a witness, a standby may take over early only if the active node's right ends that early. The promise is
+    /// kept for two tokens after its last mention, because the standby may act on it for one.
+    /// </summary>
+    private void KeepPromise(long now)
+    {
+        if (!Promises)
+        {
+            return;
+        }
+
+        if (!HasShortRight)
+        {
+            _other = Nodes.Where(n => n != Node).Select(Heartbeats.Of)
+                .FirstOrDefault(c => now - c.Evidence < SuspectMs);
+            if (_other is null)
+            {
+                return;
+            }
+
+            _shortSince = now;
+        }
+
+        // It does not end while this daemon stalls.
+        _shortUntil = long.MaxValue;
+    }
+
+    private bool Promises => _allowsEarly && HasWitness && !HasLegacyMembers && TokenMs > WitnessTakeMs;
+
+    private void Send()
+    {
+        int count = 0;
+        foreach (var host in _all)
+        {
+            if (host.Machine is not null && count < _statuses.Length && PlanOf(host.Resource).NoEarly is null)
+            {
+                _statuses[count++] = (host.Name, host.Status);
+            }
+        }
+
+        long now = Clock.Now;
+        _shortUntil = !Promises && _shortUntil == long.MaxValue ? now + (2L * TokenMs) : _shortUntil;
+        bool promises = _shortUntil == long.MaxValue && now - _shortSince >= PromiseAfterMs;
+        SendHeartbeat(_datagram.AsSpan(
+            0, Heartbeats.Write(_datagram, Node, ++_number, promises, _statuses.AsSpan(0, count), now)));
+    }
+}

@@ -1,0 +1,278 @@
+using System.Net;
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>What a floating IP asks of a balancer that the cluster has not started on this node.</summary>
+[Flags]
+public enum BalancerNeed
+{
+    None = 0,
+
+    /// <summary>One that runs goes on: it has the address's connections.</summary>
+    Keep = 1,
+
+    /// <summary>One listens, because this node is next in line.</summary>
+    Standby = 2,
+}
+
+/// <summary>A floating IP that has moved, and still has connections where it was.</summary>
+/// <param name="Node">Id of the node that has them.</param>
+/// <param name="Answers">No successor is ready: the node still answers for the address.</param>
+/// <param name="Clients">Addresses of the clients, a few where there are many.</param>
+public readonly record struct DrainingAddress(
+    string Resource, uint Node, int Connections, long LeftMs, bool Answers, IReadOnlyList<IPAddress> Clients);
+
+/// <summary>
+/// The floating IPs of one node, with what they share: the view, the right to serve, and the heartbeats. The daemon
+/// tells it of the cluster, and the agents operate its hosts. All on one loop, and without I/O of its own.
+/// </summary>
+public sealed partial class AddressNode
+{
+    private static readonly AddressPlan Unplanned = new(null, true, "its configuration is not known yet", null);
+    private readonly Dictionary<string, AddressHost> _hosts = [];
+    private readonly Dictionary<GuardNotice, long> _counts = [];
+    private AddressHost[] _all = [];
+    private IAddressClock? _clock;
+
+    /// <summary>A status, a plan or a suspicion has changed.</summary>
+    public event Action? Changed;
+
+    /// <summary>An interface of this node has another MAC address: the members have to know it.</summary>
+    public event Action? StationsChanged;
+
+    /// <summary>Id of this node.</summary>
+    public uint Node { get; set; }
+
+    public IAddressClock Clock
+    {
+        get => _clock ?? throw new InvalidOperationException("the floating IPs have no clock yet");
+        set => _clock = value;
+    }
+
+    public IReadOnlyList<AddressHost> Hosts => _all;
+
+    // ── What the daemon tells ────────────────────────────────────────────────────────────────────────────────────
+
+    /// <summary>MAC addresses of the other nodes, also of those that are away.</summary>
+    public IReadOnlyDictionary<LinkAddress, GuardMember> Members { get; private set; } =
+        new Dictionary<LinkAddress, GuardMember>();
+
+    /// <summary>Ids of the nodes in the view, this one included.</summary>
+    public IReadOnlyCollection<uint> Nodes { get; private set; } = [];
+
+    public IReadOnlyDictionary<string, AddressPlan> Plans { get; private set; } = new Dictionary<string, AddressPlan>();
+
+    /// <summary>The number of the ring, which grows with each.</summary>
+    public ulong Term { get; private set; }
+
+    public int TokenMs { get; set; } = 1000;
+
+    /// <summary>Why leases may not be renewed; null: they may.</summary>
+    public string? Denied { get; private set; }
+
+    /// <summary>The ring is silent.</summary>
+    public bool Suspicious { get; private set; }
+
+    /// <summary>A witness decides between this node and the other.</summary>
+    public bool HasWitness { get; set; }
+
+    /// <summary>The daemon ends in order: addresses that it leaves behind are meant to serve on.</summary>
+    public bool EndsInOrder { get; set; }
+
+    /// <summary>Until when a witness or a majority lets this node answer for addresses.</summary>
+    public Func<long> LeaseUntil { get; set; } = static () => long.MaxValue;
+
+    /// <summary>A lost node's right lasts until then.</summary>
+    public Func<long> TakeFrom { get; set; } = static () => long.MinValue;
+
+    /// <summary>Whether another member runs the resource, where a witness or a majority decides.</summary>
+    public Func<string, bool> RunsElsewhere { get; set; } = static _ => false;
+
+    /// <summary>Whether the one node that had the resource has stopped it just now.</summary>
+    public Func<string, bool> WasReleased { get; set; } = static _ => false;
+
+    /// <summary>Asks the daemon at a MAC address whether it holds an address. No response: no call.</summary>
+    public Action<LinkAddress, IPAddress, Action<bool>> Ask { get; set; } = static (_, _, _) => { };
+
+    /// <summary>A step of a failover that only this node can see. False: none is being recorded.</summary>
+    public Func<string, bool> NoteStep { get; set; } = static _ => false;
+
+    // ── What the agents tell ─────────────────────────────────────────────────────────────────────────────────────
+
+    /// <summary>What is wrong with the balancer behind the addresses; null: nothing.</summary>
+    public Func<string?> BalancerFault { get; set; } = static () => null;
+
+    /// <summary>Why a balancer resource does not listen on this node; null: it does.</summary>
+    public Func<string, string?> BalancerObstacle { get; set; } = static _ => null;
+
+    /// <summary>Something is being started on this node.</summary>
+    public Func<bool> IsBusy { get; set; } = static () => false;
+
+    /// <summary>
+    /// How often each notice was given, how many old connections are served here, and how many of others are known.
+    /// </summary>
+    public IEnumerable<KeyValuePair<string, long>> Counters =>
+    [
+        .. Enum.GetValues<GuardNotice>().Select(n => KeyValuePair.Create(NameOf(n), _counts.GetValueOrDefault(n))),
+        new("guard.draining", _all.Sum(static h => h.IsLeaving ? h.Details.Connections : 0)),
+        new("guard.known-clients", _all.SelectMany(static h => h.Peers).Sum(static p => p.Clients.Count)),
+    ];
+
+    /// <summary>An address was stopped here, and is served until its successor is ready.</summary>
+    public bool IsOffering => Array.Exists(_all, static h => h.Machine?.IsOffering == true);
+
+    /// <summary>An address is this node's, though perhaps silent for a moment.</summary>
+    public bool HoldsAny => Array.Exists(_all, static h => h.IsOwn);
+
+    /// <summary>The host of a resource; one that knows no address yet, if there was none.</summary>
+    public AddressHost Host(string resource)
+    {
+        if (!_hosts.TryGetValue(resource, out var host))
+        {
+            _hosts[resource] = host = new AddressHost(this, resource);
+            _all = [.. _all, host];
+        }
+
+        return host;
+    }
+
+    public AddressHost? Find(string resource) => _hosts.GetValueOrDefault(resource);
+
+    public bool Holds(IPAddress address) => Array.Exists(_all, h => h.Answers && h.Kernel!.Address.Equals(address));
+
+    /// <summary>The member that serves a resource's address, whatever the cluster has recorded.</summary>
+    public uint? ServerOf(string resource) => Find(resource) is not { } host ? null
+        : host.Peers.Where(static p => p is { IsInView: true, Status.Answers: true })
+            .Select(static p => (p.Status.Epoch, p.Node)).Concat(host.Answers ? [(host.Status.Epoch, Node)] : [])
+            .OrderByDescending(static s => s.Epoch).Select(static s => (uint?)s.Node).FirstOrDefault();
+
+    public BalancerNeed NeedOf(string balancer) =>
+        (Plans.Values.Any(p => p.Balancer == balancer && p is { NoEarly: null, NotNext: null })
+            ? BalancerNeed.Standby : BalancerNeed.None)
+        | (Behind(balancer).Any(static m => m.Drains || m is { Role: not AddressRole.Passive, IsStarted: false })
+            ? BalancerNeed.Keep : BalancerNeed.None);
+
+    /// <summary>A floating IP has connections with a balancer on this node, or gets new ones.</summary>
+    public bool HasClients(string balancer) =>
+        Behind(balancer).Any(static m => m.Drains || m.Role == AddressRole.Active);
+
+    /// <summary>Clients reach a balancer on this node, or may in a moment.</summary>
+    public bool IsReached(string balancer) =>
+        Behind(balancer).Any(static m => m.Role != AddressRole.Passive || m.IsStarted || m.Watch.Suspects);
+
+    /// <summary>Addresses whose old connections are served on a member.</summary>
+    public IEnumerable<DrainingAddress> Draining()
+    {
+        foreach (var host in _all)
+        {
+            if (host.IsLeaving)
+            {
+                yield return Report(host, Node, host.Status, host.Details);
+            }
+
+            foreach (var peer in host.Peers.Where(static p => p is { IsInView: true, Details.LeftMs: > 0 }
+                && (p.Status.Drains || p.Status.Role == AddressRole.Active)))
+            {
+                yield return Report(host, peer.Node, peer.Status,
+                    peer.Details with { LeftMs = Math.Clamp(peer.DrainsUntil - Clock.Now, 0, peer.Details.LeftMs) });
+            }
+        }
+
+        // No client has one of the IPv6 addresses that are as small as an IPv4 address (RFC 4291 section 2.5.5.1).
+        static DrainingAddress Report(AddressHost host, uint node, AddressStatus s, AddressDetails d) => new(
+            host.Resource, node, d.Connections, d.LeftMs, !s.Drains,
+            [.. d.Clients.Select(static f => f.Address(v4: f.Client <= uint.MaxValue))]);
+    }
+
+    /// <summary>For each address, the member that would take over first, and how soon by its own account.</summary>
+    public IEnumerable<(string Resource, uint Node, TakeoverOutlook Outlook)> Outlooks() => _all
+        .SelectMany(h => h.Peers.Where(static p => p.IsInView).Select(p => (h.Resource, p.Node, p.Details.Outlook))
+            .Append((h.Resource, Node, h.Details.Outlook))
+            .Where(o => o.Outlook.Ms > 0 && ServerOf(h.Resource) is { } server && server != o.Node)
+            .OrderBy(static o => (o.Outlook.Ms, o.Node)).Take(1));
+
+    /// <summary>Hands a command to the addresses that drain here (null: all). False: none does.</summary>
+    public bool TellLeaving(string? resource, AddressEvent command)
+    {
+        var leaving = Array.FindAll(_all, h => h.IsLeaving && (resource is null || h.Resource == resource));
+        Array.ForEach(leaving, h => h.Turn(command));
+        return leaving.Length > 0;
+    }
+
+    /// <summary>Another view, or other MAC addresses.</summary>
+    public void SetView(IReadOnlyDictionary<LinkAddress, GuardMember> members, ulong term)
+    {
+        (Members, Term) = (members, term);
+        TellContext();
+    }
+
+    /// <summary>These nodes are in the view.</summary>
+    /// <param name="leftInOrder">Nodes that are not, and said so before.</param>
+    public void SetNodes(IReadOnlyCollection<uint> nodes, IReadOnlyCollection<uint> leftInOrder)
+    {
+        (Nodes, _sendsStatuses) = (nodes, false);
+        _current.IntersectWith(nodes);
+        Array.ForEach(_all, h => h.OnView(nodes, leftInOrder));
+    }
+
+    public void SetPlans(IReadOnlyDictionary<string, AddressPlan> plans)
+    {
+        if (plans.Count == Plans.Count && plans.All(p => Plans.TryGetValue(p.Key, out var old) && old == p.Value))
+        {
+            return;
+        }
+
+        foreach (string deleted in Plans.Keys.Except(plans.Keys))
+        {
+            // An orphan that still runs is stopped by the cluster.
+            if (Find(deleted) is { Machine: null or { IsStarted: false } } host)
+            {
+                host.Remove();
+                _hosts.Remove(deleted);
+                _all = [.. _hosts.Values];
+            }
+        }
+
+        Plans = plans;
+        BeginBeats();
+        Turn();
+        Changed?.Invoke();
+    }
+
+    public void SetDenied(string? denied)
+    {
+        if (denied != Denied)
+        {
+            Denied = denied;
+            TellContext();
+        }
+    }
+
+    public void SetSuspicious(bool suspicious)
+    {
+        Suspicious = suspicious;
+        Turn();
+    }
+
+    /// <summary><see cref="LeaseUntil"/> has changed: a lease that is about to end is renewed at once.</summary>
+    public void TellContext() => Array.ForEach(_all, static h => h.TellContext());
+
+    /// <summary>Something has changed that a host may wait for.</summary>
+    public void Turn() => Array.ForEach(_all, static h => h.Turn());
+
+    public void TellStationsChanged() => StationsChanged?.Invoke();
+
+    internal AddressPlan PlanOf(string resource) => Plans.TryGetValue(resource, out var plan) ? plan : Unplanned;
+
+    internal void Count(GuardNotice notice) => _counts[notice] = _counts.GetValueOrDefault(notice) + 1;
+
+    /// <summary>An address without a balancer of its own may be any balancer's.</summary>
+    private IEnumerable<AddressMachine> Behind(string balancer) => _all
+        .Where(h => (PlanOf(h.Resource).Balancer ?? balancer) == balancer).Select(static h => h.Machine)
+        .OfType<AddressMachine>();
+
+    /// <summary>guard.late-activation and so on.</summary>
+    private static string NameOf(GuardNotice notice) => "guard." + string.Concat(notice.ToString()
+        .Select(static (c, i) => (char.IsUpper(c) && i > 0 ? "-" : "") + char.ToLowerInvariant(c)));
+}

@@ -1,0 +1,78 @@
+using Buoy.Network.Guard;
+using static Buoy.Network.Floating.AddressTimes;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>What this node knows of another node and one floating IP.</summary>
+public sealed class AddressPeer(uint node, PeerContact contact)
+{
+    private ulong _number;
+
+    public uint Node => node;
+
+    public PeerContact Contact => contact;
+
+    public AddressStatus Status { get; private set; }
+
+    public AddressDetails Details { get; private set; } = AddressDetails.None;
+
+    /// <summary>When its drain ends at the latest.</summary>
+    public long DrainsUntil { get; private set; } = long.MaxValue;
+
+    public bool IsInView { get; set; }
+
+    /// <summary>Its status is translated from the messages of an earlier release.</summary>
+    public bool IsLegacy { get; private set; }
+
+    /// <summary>Its connections that have sockets. Their clients are reset when it is lost.</summary>
+    public HashSet<FlowKey> Clients { get; } = [];
+
+    /// <summary>Probes through its forwarding rule that have not come back, in a row.</summary>
+    public int Misses { get; set; }
+
+    /// <summary>Its heartbeats arrive.</summary>
+    public bool Beats(long now) => now - contact.HeardAt < TakeMs;
+
+    /// <summary>Its status counts.</summary>
+    public bool IsHeard(long now) => IsInView || Beats(now);
+
+    /// <summary>It hears this node too.</summary>
+    public bool IsInTouch(long now) => Beats(now) ? now - contact.ContactAt < SuspectMs || !contact.HadContact
+        : IsInView;
+
+    /// <summary>A status by any path. True: it is news.</summary>
+    public bool Hear(ulong number, AddressStatus status)
+    {
+        if (number <= _number)
+        {
+            return false;
+        }
+
+        _number = number;
+        bool news = status != Status || IsLegacy;
+        Set(status, isLegacy: false);
+        return news;
+    }
+
+    public void Set(AddressStatus status, bool isLegacy)
+    {
+        if (status.Drains != Status.Drains || status.Epoch != Status.Epoch)
+        {
+            Misses = 0;
+        }
+
+        DrainsUntil = status.Drains && !Status.Drains ? long.MaxValue : DrainsUntil;
+        (Status, IsLegacy) = (status, isLegacy);
+    }
+
+    public void Set(AddressDetails details, long now) =>
+        (Details, DrainsUntil) = (details, details.LeftMs > 0 ? now + details.LeftMs : long.MaxValue);
+
+    /// <summary>Its daemon has left the view, or is another one. Its kernel may drain on.</summary>
+    public void Forget(bool drains)
+    {
+        _number = 0;
+        Status = new AddressStatus { Drains = drains && Status.Drains, Epoch = Status.Epoch, Mac = Status.Mac };
+        Details = Details with { Outlook = default };
+    }
+}

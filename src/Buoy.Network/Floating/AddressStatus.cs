@@ -1,0 +1,165 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>What a node does with a floating IP.</summary>
+public enum AddressRole : byte
+{
+    Passive,
+
+    /// <summary>It asks the active node to release the address.</summary>
+    Requesting,
+
+    /// <summary>Its guard probes the segment.</summary>
+    Taking,
+    Active,
+}
+
+/// <summary>
+/// All that a node tells the others of one floating IP. It is complete each time, so a lost, late or repeated status
+/// needs no rule of its own.
+/// </summary>
+public readonly record struct AddressStatus
+{
+    /// <summary>Size on the wire.</summary>
+    public const int Bytes = 28;
+
+    public AddressRole Role { get; init; }
+
+    /// <summary>Its kernel answers for the address at this moment.</summary>
+    public bool Answers { get; init; }
+
+    /// <summary>The cluster has started the resource on this node.</summary>
+    public bool IsStarted { get; init; }
+
+    /// <summary>The cluster has stopped it here and starts it nowhere else.</summary>
+    public bool IsStopped { get; init; }
+
+    /// <summary>It serves connections from before another node took over.</summary>
+    public bool Drains { get; init; }
+
+    /// <summary>Grows with each takeover. Of two active nodes the later one stays.</summary>
+    public ulong Epoch { get; init; }
+
+    public LinkAddress Mac { get; init; }
+
+    /// <summary>The number of its last request.</summary>
+    public uint Request { get; init; }
+
+    /// <summary>The node and the request for which it has released the address.</summary>
+    public (uint Node, uint Request) Released { get; init; }
+
+    /// <summary>A resource as heartbeats name it.</summary>
+    public static uint NameOf(string resource) =>
+        BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(resource)));
+
+    public static AddressStatus Read(ReadOnlySpan<byte> b) => new()
+    {
+        Role = (AddressRole)(b[0] & 3),
+        Answers = (b[1] & 1) != 0,
+        IsStarted = (b[1] & 2) != 0,
+        IsStopped = (b[1] & 4) != 0,
+        Drains = (b[1] & 8) != 0,
+        Mac = LinkAddress.From(b.Slice(2, LinkAddress.Bytes)),
+        Epoch = BinaryPrimitives.ReadUInt64BigEndian(b[8..]),
+        Request = BinaryPrimitives.ReadUInt32BigEndian(b[16..]),
+        Released = (BinaryPrimitives.ReadUInt32BigEndian(b[20..]), BinaryPrimitives.ReadUInt32BigEndian(b[24..])),
+    };
+
+    public void Write(Span<byte> b)
+    {
+        BinaryPrimitives.WriteUInt64BigEndian(b, Mac.Value);
+        b[0] = (byte)Role;
+        b[1] = (byte)((Answers ? 1 : 0) | (IsStarted ? 2 : 0) | (IsStopped ? 4 : 0) | (Drains ? 8 : 0));
+        BinaryPrimitives.WriteUInt64BigEndian(b[8..], Epoch);
+        BinaryPrimitives.WriteUInt32BigEndian(b[16..], Request);
+        BinaryPrimitives.WriteUInt32BigEndian(b[20..], Released.Node);
+        BinaryPrimitives.WriteUInt32BigEndian(b[24..], Released.Request);
+    }
+}
+
+/// <summary>What is too long for a heartbeat. It travels with the status in the ring.</summary>
+public sealed record AddressDetails
+{
+    public static readonly AddressDetails None = new();
+
+    /// <summary>How long the node still serves an address that has moved; 0: it has none.</summary>
+    public long LeftMs { get; init; }
+
+    public int Connections { get; init; }
+
+    /// <summary>The ports that its successor must have open.</summary>
+    public IReadOnlyCollection<ushort> Ports { get; init; } = [];
+
+    /// <summary>One connection of each client, of a few clients.</summary>
+    public IReadOnlyList<FlowKey> Clients { get; init; } = [];
+
+    /// <summary>How fast this node could take over.</summary>
+    public TakeoverOutlook Outlook { get; init; }
+}
+
+/// <summary>How soon a standby would take over from an active node that dies.</summary>
+/// <param name="Ms">0: it is no standby.</param>
+/// <param name="Obstacle">Why not sooner; null: nothing delays it.</param>
+public readonly record struct TakeoverOutlook(int Ms, string? Obstacle);
+
+/// <summary>A status with its details, as a message of the ring. Bytes after the known ones are ignored.</summary>
+public sealed record StatusMessage(string Resource, ulong Number, AddressStatus Status, AddressDetails Details)
+{
+    public byte[] Write()
+    {
+        using var bytes = new MemoryStream();
+        using var w = new BinaryWriter(bytes);
+        Span<byte> status = stackalloc byte[AddressStatus.Bytes];
+        Status.Write(status);
+        w.Write(status);
+        w.Write(Number);
+        w.Write(Resource);
+        w.Write(Details.LeftMs);
+        w.Write(Details.Connections);
+        w.Write(Details.Outlook.Ms);
+        w.Write(Details.Outlook.Obstacle ?? "");
+        w.Write((ushort)Details.Ports.Count);
+        foreach (ushort port in Details.Ports)
+        {
+            w.Write(port);
+        }
+
+        w.Write((byte)Details.Clients.Count);
+        foreach (var client in Details.Clients)
+        {
+            w.Write(client.ToBytes(v4: false));
+        }
+
+        return bytes.ToArray();
+    }
+
+    /// <summary>Null: it cannot be read.</summary>
+    public static StatusMessage? Read(ReadOnlySpan<byte> message)
+    {
+        using var r = new BinaryReader(new MemoryStream(message.ToArray()));
+        try
+        {
+            var status = AddressStatus.Read(Next(AddressStatus.Bytes));
+            ulong number = r.ReadUInt64();
+            return new StatusMessage(r.ReadString(), number, status, new AddressDetails
+            {
+                LeftMs = r.ReadInt64(),
+                Connections = r.ReadInt32(),
+                Outlook = new(r.ReadInt32(), r.ReadString() is { Length: > 0 } obstacle ? obstacle : null),
+                Ports = [.. Enumerable.Range(0, r.ReadUInt16()).Select(_ => r.ReadUInt16())],
+                Clients = [.. Enumerable.Range(0, r.ReadByte()).Select(_ => FlowKey.Read(Next(FlowKey.Bytes(false))))],
+            });
+        }
+        catch (Exception e) when (e is IOException or FormatException)
+        {
+            return null;
+        }
+
+        byte[] Next(int count) => r.ReadBytes(count) is var b && b.Length == count ? b
+            : throw new EndOfStreamException();
+    }
+}

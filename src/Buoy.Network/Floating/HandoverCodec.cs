@@ -1,0 +1,174 @@
+using System.Buffers.Binary;
+using System.Text;
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>The kinds of <see cref="HandoverWord"/>. Only the lists of clients pass between current nodes.</summary>
+public enum HandoverWordKind : byte
+{
+    /// <summary>The sender serves until another node is ready.</summary>
+    Offer = 1,
+    Drains,
+
+    /// <summary>The sender has finished with the address, or has taken it.</summary>
+    Done,
+
+    /// <summary>The sender is ready, and asks for the others' connections.</summary>
+    Ask,
+    Flows,
+
+    /// <summary>The sender requests the address.</summary>
+    Mute,
+
+    /// <summary>The sender has released it.</summary>
+    Muted,
+
+    /// <summary>Connections that began after the release.</summary>
+    More,
+
+    /// <summary>It was stopped and goes nowhere.</summary>
+    Stopped,
+
+    /// <summary>The sender was to take it, and has not.</summary>
+    Declined,
+
+    /// <summary>These clients are connected to the sender (<see cref="ClientLedger"/>).</summary>
+    Clients,
+    ClientsLeft,
+
+    /// <summary>An earlier release asks with these three whether forwarded packets arrive. It needs no response.
+    /// </summary>
+    Passed,
+    Arrived,
+    Dropped,
+}
+
+/// <summary>A message about one floating IP, in the format of the releases up to 6d3d760d.</summary>
+public sealed record HandoverWord(HandoverWordKind Kind)
+{
+    /// <summary>The sender's MAC address.</summary>
+    public LinkAddress Station { get; init; }
+
+    /// <summary>The node that a request is for.</summary>
+    public uint To { get; init; }
+
+    /// <summary>No further part of this list follows.</summary>
+    public bool Last { get; init; } = true;
+
+    /// <summary>The sender's lease had lapsed before it released the address.</summary>
+    public bool WasSilent { get; init; }
+
+    /// <summary>This list of clients replaces the earlier ones.</summary>
+    public bool Anew { get; init; }
+
+    /// <summary>Open connections.</summary>
+    public int Alive { get; init; }
+
+    /// <summary>Until they are closed.</summary>
+    public long LeftMs { get; init; }
+
+    public IReadOnlyCollection<ushort> Ports { get; init; } = [];
+
+    public IReadOnlyList<FlowKey> Flows { get; init; } = [];
+}
+
+/// <summary>
+/// <see cref="HandoverWord"/> on the ring, in network order: kind, flags (1 = IPv4 flows, 2 = last, 4 = was silent, 8 =
+/// anew), station (8 bytes), to (4), alive (4), left (8), length and name of the resource (2, UTF-8), number of ports
+/// (2) and ports, number of flows (4) and flows. Pure.
+/// </summary>
+public static class HandoverCodec
+{
+    private const int FixedBytes = 28;
+
+    /// <summary>To the wire.</summary>
+    public static byte[] Encode(string resource, HandoverWord word, bool v4)
+    {
+        byte[] name = Encoding.UTF8.GetBytes(resource);
+        int key = FlowKey.Bytes(v4);
+        byte[] b = new byte[FixedBytes + name.Length + 2 + (word.Ports.Count * 2) + 4 + (word.Flows.Count * key)];
+        b[0] = (byte)word.Kind;
+        b[1] = (byte)((v4 ? 1 : 0) | (word.Last ? 2 : 0) | (word.WasSilent ? 4 : 0) | (word.Anew ? 8 : 0));
+        BinaryPrimitives.WriteUInt64BigEndian(b.AsSpan(2), word.Station.Value);
+        BinaryPrimitives.WriteUInt32BigEndian(b.AsSpan(10), word.To);
+        BinaryPrimitives.WriteInt32BigEndian(b.AsSpan(14), word.Alive);
+        BinaryPrimitives.WriteInt64BigEndian(b.AsSpan(18), word.LeftMs);
+        BinaryPrimitives.WriteUInt16BigEndian(b.AsSpan(26), (ushort)name.Length);
+        name.CopyTo(b, FixedBytes);
+        int at = FixedBytes + name.Length;
+        BinaryPrimitives.WriteUInt16BigEndian(b.AsSpan(at), (ushort)word.Ports.Count);
+        at += 2;
+        foreach (ushort port in word.Ports)
+        {
+            BinaryPrimitives.WriteUInt16BigEndian(b.AsSpan(at), port);
+            at += 2;
+        }
+
+        BinaryPrimitives.WriteInt32BigEndian(b.AsSpan(at), word.Flows.Count);
+        at += 4;
+        foreach (var flow in word.Flows)
+        {
+            flow.ToBytes(v4).CopyTo(b, at);
+            at += key;
+        }
+
+        return b;
+    }
+
+    /// <summary>From the wire; null: it is none.</summary>
+    public static (string Resource, HandoverWord Word)? Decode(ReadOnlySpan<byte> b)
+    {
+        if (b.Length < FixedBytes || !Enum.IsDefined((HandoverWordKind)b[0]))
+        {
+            return null;
+        }
+
+        int name = BinaryPrimitives.ReadUInt16BigEndian(b[26..]), key = FlowKey.Bytes((b[1] & 1) != 0);
+        var rest = b[FixedBytes..];
+        if (rest.Length < name + 2)
+        {
+            return null;
+        }
+
+        string resource = Encoding.UTF8.GetString(rest[..name]);
+        int ports = BinaryPrimitives.ReadUInt16BigEndian(rest[name..]);
+        rest = rest[(name + 2)..];
+        if (rest.Length < (ports * 2) + 4)
+        {
+            return null;
+        }
+
+        ushort[] open = new ushort[ports];
+        for (int i = 0; i < ports; i++)
+        {
+            open[i] = BinaryPrimitives.ReadUInt16BigEndian(rest[(i * 2)..]);
+        }
+
+        long flows = BinaryPrimitives.ReadUInt32BigEndian(rest[(ports * 2)..]);
+        rest = rest[((ports * 2) + 4)..];
+        if (rest.Length != flows * key)
+        {
+            return null;
+        }
+
+        var list = new FlowKey[flows];
+        for (int i = 0; i < list.Length; i++)
+        {
+            list[i] = FlowKey.Read(rest.Slice(i * key, key));
+        }
+
+        return (resource, new HandoverWord((HandoverWordKind)b[0])
+        {
+            Last = (b[1] & 2) != 0,
+            WasSilent = (b[1] & 4) != 0,
+            Anew = (b[1] & 8) != 0,
+            Station = new LinkAddress(BinaryPrimitives.ReadUInt64BigEndian(b[2..])),
+            To = BinaryPrimitives.ReadUInt32BigEndian(b[10..]),
+            Alive = BinaryPrimitives.ReadInt32BigEndian(b[14..]),
+            LeftMs = BinaryPrimitives.ReadInt64BigEndian(b[18..]),
+            Ports = open,
+            Flows = list,
+        });
+    }
+}

@@ -1,0 +1,191 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using static Buoy.Network.Floating.AddressTimes;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>What the heartbeats show of another node. Times are in this node's clock.</summary>
+public sealed class PeerContact
+{
+    internal const long Never = long.MinValue / 2;
+
+    /// <summary>When its last heartbeat arrived.</summary>
+    public long HeardAt { get; internal set; } = Never;
+
+    /// <summary>When it last showed that it hears this node. Time in which this node stalled is left out.</summary>
+    public long ContactAt { get; internal set; } = Never;
+
+    /// <summary>When the last heartbeat arrived that this node gave its consent to.</summary>
+    public long ConsentedAt { get; internal set; } = Never;
+
+    /// <summary>When this node sent the last heartbeat that the other gave its consent to.</summary>
+    public long Evidence { get; internal set; } = Never;
+
+    /// <summary>It has promised to be silent <see cref="WitnessTakeMs"/> after this node's last consent.</summary>
+    public bool Promises { get; internal set; }
+
+    public bool HadContact => ContactAt > Never;
+
+    internal byte[]? Key { get; set; }
+
+    internal ulong Number { get; set; }
+
+    /// <summary>The send time in its last heartbeat, and the one of ours that it repeated.</summary>
+    internal (long Theirs, long Ours) Echo { get; set; } = (Never, Never);
+}
+
+/// <summary>
+/// The datagrams that nodes send each other past the ring. Each repeats the send time of the last one heard, so a node
+/// knows whether it is heard too. Pure.
+/// <code>
+/// "BUOYS" | node 4 | number 8 | sent at 8 | promise 1 | count 1 | count x (node 4, sent at 8, consent 1)
+///         | any number of (resource 4, status) | HMAC-SHA256, first 16
+/// </code>
+/// Each daemon makes a key when it starts and sends it in the ring. The number grows, so a recording is ignored.
+/// </summary>
+/// <param name="key">This daemon's.</param>
+public sealed class Heartbeats(byte[] key)
+{
+    /// <summary>More addresses do not fit one packet. Theirs is the ring's failover time.</summary>
+    public const int MostAddresses = 32;
+
+    public const int KeyBytes = 32;
+    public const int MostBytes = HeadBytes + (MostPeers * EchoBytes) + (MostAddresses * EntryBytes) + SumBytes;
+
+    private const int MostPeers = 32, HeadBytes = 27, EchoBytes = 13, SumBytes = 16;
+    private const int EntryBytes = 4 + AddressStatus.Bytes;
+    private readonly Dictionary<uint, PeerContact> _peers = [];
+    private long? _lastBeat;
+
+    /// <summary>Gets the statuses of a heartbeat.</summary>
+    public delegate void Receiver(uint node, ulong number, uint resource, AddressStatus status);
+
+    public byte[] Key => key;
+
+    private static ReadOnlySpan<byte> Mark => "BUOYS"u8;
+
+    public static bool Is(ReadOnlySpan<byte> datagram) => datagram.StartsWith(Mark);
+
+    public PeerContact Of(uint node) => _peers.TryGetValue(node, out var peer) ? peer : _peers[node] = new();
+
+    /// <summary>A member's key. True: it is that of another daemon than before.</summary>
+    public bool SetKey(uint node, ReadOnlySpan<byte> theirs)
+    {
+        var peer = Of(node);
+        if (theirs.SequenceEqual(peer.Key))
+        {
+            return false;
+        }
+
+        (peer.Key, peer.Number, peer.Promises) = (theirs.ToArray(), 0, false);
+        return true;
+    }
+
+    /// <summary>The interval has passed. What this node was late is not the others' silence.</summary>
+    public void Beat(long now)
+    {
+        long late = now - (_lastBeat ?? now) - HeartbeatMs;
+        _lastBeat = now;
+        if (late > HeartbeatMs)
+        {
+            foreach (var peer in _peers.Values.Where(static p => p.HadContact))
+            {
+                peer.ContactAt = Math.Min(now, peer.ContactAt + late);
+            }
+        }
+    }
+
+    /// <summary>No heartbeats are sent from now on, so silence means nothing.</summary>
+    public void Pause()
+    {
+        _lastBeat = null;
+        foreach (var peer in _peers.Values)
+        {
+            peer.ContactAt = PeerContact.Never;
+        }
+    }
+
+    /// <summary>Writes this node's heartbeat and returns its length.</summary>
+    public int Write(
+        Span<byte> to, uint node, ulong number, bool promises, ReadOnlySpan<(uint, AddressStatus)> statuses, long now)
+    {
+        Mark.CopyTo(to);
+        BinaryPrimitives.WriteUInt32BigEndian(to[5..], node);
+        BinaryPrimitives.WriteUInt64BigEndian(to[9..], number);
+        BinaryPrimitives.WriteInt64BigEndian(to[17..], now);
+        (to[25], to[26]) = (promises ? (byte)1 : (byte)0, 0);
+        int at = HeadBytes;
+        foreach (var (id, peer) in _peers)
+        {
+            if (peer.Key is not null && to[26] < MostPeers)
+            {
+                // A node that may be about to take over must not prolong the other's right.
+                bool consents = now - peer.ContactAt < SuspectMs;
+                peer.ConsentedAt = consents ? peer.HeardAt : peer.ConsentedAt;
+                BinaryPrimitives.WriteUInt32BigEndian(to[at..], id);
+                BinaryPrimitives.WriteInt64BigEndian(to[(at + 4)..], peer.Echo.Theirs);
+                to[at + 12] = consents ? (byte)1 : (byte)0;
+                to[26]++;
+                at += EchoBytes;
+            }
+        }
+
+        foreach (var (resource, status) in statuses)
+        {
+            BinaryPrimitives.WriteUInt32BigEndian(to[at..], resource);
+            status.Write(to[(at + 4)..]);
+            at += EntryBytes;
+        }
+
+        Span<byte> sum = stackalloc byte[HMACSHA256.HashSizeInBytes];
+        HMACSHA256.HashData(key, to[..at], sum);
+        sum[..SumBytes].CopyTo(to[at..]);
+        return at + SumBytes;
+    }
+
+    /// <summary>Takes a datagram. False: it is no member's, or has come before by another path.</summary>
+    public bool Read(ReadOnlySpan<byte> datagram, uint own, long now, Receiver receiver)
+    {
+        if (datagram.Length < HeadBytes + SumBytes || !Is(datagram))
+        {
+            return false;
+        }
+
+        uint node = BinaryPrimitives.ReadUInt32BigEndian(datagram[5..]);
+        ulong number = BinaryPrimitives.ReadUInt64BigEndian(datagram[9..]);
+        var text = datagram[..^SumBytes];
+        int statuses = HeadBytes + (text[26] * EchoBytes);
+        if (!_peers.TryGetValue(node, out var peer) || peer.Key is null || number <= peer.Number
+            || statuses > text.Length)
+        {
+            return false;
+        }
+
+        Span<byte> sum = stackalloc byte[HMACSHA256.HashSizeInBytes];
+        HMACSHA256.HashData(peer.Key, text, sum);
+        if (!CryptographicOperations.FixedTimeEquals(sum[..SumBytes], datagram[^SumBytes..]))
+        {
+            return false;
+        }
+
+        (peer.Number, peer.HeardAt, peer.Promises) = (number, now, text[25] == 1);
+        peer.Echo = (BinaryPrimitives.ReadInt64BigEndian(text[17..]), peer.Echo.Ours);
+        for (var echo = text[HeadBytes..statuses]; !echo.IsEmpty; echo = echo[EchoBytes..])
+        {
+            long ours = BinaryPrimitives.ReadInt64BigEndian(echo[4..]);
+            if (BinaryPrimitives.ReadUInt32BigEndian(echo) == own && ours != peer.Echo.Ours && ours <= now)
+            {
+                peer.Echo = (peer.Echo.Theirs, ours);
+                peer.ContactAt = _lastBeat is null ? peer.ContactAt : now;
+                peer.Evidence = echo[12] == 1 ? Math.Max(peer.Evidence, ours) : peer.Evidence;
+            }
+        }
+
+        for (var rest = text[statuses..]; rest.Length >= EntryBytes; rest = rest[EntryBytes..])
+        {
+            receiver(node, number, BinaryPrimitives.ReadUInt32BigEndian(rest), AddressStatus.Read(rest[4..]));
+        }
+
+        return true;
+    }
+}

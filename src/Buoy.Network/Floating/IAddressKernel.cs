@@ -1,0 +1,118 @@
+using System.Net;
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>
+/// All of one floating IP that is in the kernel or on the wire. The simulator has another one. What cannot be done is a
+/// <see cref="Linux.LinuxException"/>.
+/// </summary>
+public interface IAddressKernel : IDisposable
+{
+    IPAddress Address { get; }
+
+    LinkAddress Mac { get; }
+
+    /// <summary>The address can be on the interface and silent.</summary>
+    bool CanBeSilent { get; }
+
+    /// <summary>The interface is up and has a carrier.</summary>
+    bool IsUsable { get; }
+
+    /// <summary>Nobody has removed the lease's rules.</summary>
+    bool HasRules { get; }
+
+    /// <summary>Gets what is heard.</summary>
+    void Attach(AddressHost host);
+
+    /// <summary>Lays the lease's rules and listens for the address. From now on it is silent without a lease.</summary>
+    /// <param name="openMs">Packets to it come in for so long.</param>
+    /// <param name="leaseMs">It answers already, and goes on for so long.</param>
+    void Open(long openMs, long leaseMs);
+
+    /// <summary>Removes the local route and all rules. An address that is on the interface answers again.</summary>
+    void Close();
+
+    /// <summary>Hands over what has been heard.</summary>
+    void Read();
+
+    /// <summary>Sends a probe or one announcement. Null, or why it failed.</summary>
+    string? Send(SightingKind kind, ulong epoch, LinkAddress? to);
+
+    /// <summary>Announces the address several times, while <paramref name="may"/> says so.</summary>
+    void Announce(ulong epoch, Func<bool> may);
+
+    void PlaceTicket(int ms);
+
+    /// <summary>Adds the address and turns the ticket into a lease. False: the ticket has run out.</summary>
+    bool Activate(int ms);
+
+    /// <summary>False: the lease has run out.</summary>
+    bool Renew(int ms, long until);
+
+    /// <summary>Ends the lease. Packets to the address come in for <paramref name="openMs"/>.</summary>
+    void Drop(long openMs);
+
+    /// <summary>Puts the address on the interface, or takes it off.</summary>
+    void SetAddress(bool isThere);
+
+    /// <summary>Whether a local route keeps the address this node's while it is off the interface.</summary>
+    void SetLocal(bool isLocal);
+
+    /// <summary>Null: nothing is forwarded, and no probe is returned.</summary>
+    void Forward(ForwardPlan? plan);
+
+    /// <summary>Sends a probe through another node's rule. True: an earlier one has come back.</summary>
+    /// <param name="sample">A connection of that node: the network shall treat the probe like its packets.</param>
+    bool ProbeForwarding(LinkAddress to, FlowKey? sample);
+
+    /// <summary>Responses go to <see cref="AddressHost.OnNeighbour"/>.</summary>
+    void AskNeighbours();
+
+    SocketFlows Connections();
+
+    /// <summary>Those that are open in both directions.</summary>
+    IReadOnlyCollection<FlowKey> Established();
+
+    IReadOnlyCollection<ushort> OpenPorts();
+
+    void CloseConnections(bool onlyIdle);
+
+    /// <summary>Makes each client send a packet, to which this node's kernel responds with a reset.</summary>
+    void ResetClients(IEnumerable<FlowKey> flows);
+}
+
+/// <summary>The daemon's loop, or the simulator's.</summary>
+public interface IAddressClock
+{
+    long Now { get; }
+
+    void After(long ms, Action action);
+}
+
+/// <summary>The resource agent of a floating IP.</summary>
+public interface IAddressAgent
+{
+    /// <summary>Protected connections that have no sockets; null: there are none.</summary>
+    ISplicedDrain? Spliced { get; }
+
+    /// <summary>It was started and cannot be had.</summary>
+    void OnFailure(string resource, string reason);
+
+    /// <summary>The protected connections of the address are this node's from now on, or another's.</summary>
+    void OnOwnership(IPAddress address, bool isOwn);
+
+    void Log(string resource, string topic, bool isProblem, string text);
+}
+
+/// <summary>The parameters of the resource.</summary>
+/// <param name="DrainMs">drain_limit.</param>
+/// <param name="IsDrainAsked">The operator has set it, so it holds for any service.</param>
+public sealed record AddressSettings(GuardParameters Guard, long DrainMs, long DrainIdleMs, bool IsDrainAsked);
+
+/// <summary>What the cluster's configuration and state say of a floating IP, for one node.</summary>
+/// <param name="Balancer">The one built-in balancer that is tied to it; null: there is none, or several.</param>
+/// <param name="Drains">A balancer is behind it, so its connections outlive a move by default.</param>
+/// <param name="NoEarly">Why no node may take over before the ring has decided; null: one may.</param>
+/// <param name="NotNext">Why this node is not the one; null: it is.</param>
+public readonly record struct AddressPlan(string? Balancer, bool Drains, string? NoEarly, string? NotNext);

@@ -1,0 +1,16 @@
+using System.Net;
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>
+/// Protected connections that the next node cannot continue. They have no sockets, and drain here as those that have.
+/// </summary>
+public interface ISplicedDrain
+{
+    /// <summary>Both flows of each connection of a floating IP.</summary>
+    IReadOnlyList<FlowKey> Of(IPAddress address);
+
+    /// <summary>Closes them: all, or those that carry nothing at the moment.</summary>
+    void Close(IPAddress address, bool onlyIdle);
+}

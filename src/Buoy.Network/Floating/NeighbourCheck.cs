@@ -1,0 +1,59 @@
+using static Buoy.Network.Floating.AddressTimes;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>Whether hosts on the segment that are no cluster nodes respond to this node.</summary>
+public enum NeighbourVerdict
+{
+    /// <summary>None is known to respond at all.</summary>
+    Unknown,
+
+    /// <summary>They have done so for as long as the guard probes.</summary>
+    Respond,
+
+    /// <summary>They used to, and have not just now.</summary>
+    Silent,
+}
+
+/// <summary>
+/// A node whose own link is broken misses the active node just as if that had died. The neighbours tell the two cases
+/// apart. Pure.
+/// </summary>
+internal sealed class NeighbourCheck
+{
+    private const int UrgentMs = 40, CalmMs = 2000, SteadyMs = 160, GapMs = (2 * UrgentMs) + HeartbeatMs;
+    private const int KnownMs = 10_000, LingerMs = 2000;
+    private long _askedAt = PeerContact.Never, _answeredAt = PeerContact.Never, _urgentUntil = PeerContact.Never;
+    private long _since, _unansweredSince = long.MaxValue;
+    private bool _expected;
+
+    /// <summary>The start that a suspicion was for comes a moment after it.</summary>
+    public bool IsUrgent(long now) => now < _urgentUntil;
+
+    public NeighbourVerdict Verdict(long now) => !_expected ? NeighbourVerdict.Unknown
+        : IsUrgent(now) && _answeredAt - _since >= SteadyMs - UrgentMs && now - _answeredAt <= GapMs
+            ? NeighbourVerdict.Respond : NeighbourVerdict.Silent;
+
+    /// <summary>True: the neighbours are to be asked now.</summary>
+    /// <param name="isInTouch">The active node is heard, so silent neighbours are gone, and not cut off.</param>
+    /// <param name="isUrgent">A takeover may follow.</param>
+    public bool Look(bool isInTouch, bool isUrgent, long now)
+    {
+        _expected &= !isInTouch || now - _unansweredSince < KnownMs;
+        _urgentUntil = isUrgent ? now + LingerMs : _urgentUntil;
+        if (now - _askedAt < (IsUrgent(now) ? UrgentMs : CalmMs))
+        {
+            return false;
+        }
+
+        (_askedAt, _unansweredSince) = (now, Math.Min(_unansweredSince, now));
+        return true;
+    }
+
+    public void OnAnswer(long now)
+    {
+        // A late question is this node's delay, and no gap.
+        _since = now - _unansweredSince > GapMs || now - _answeredAt > CalmMs / 4 ? now : _since;
+        (_answeredAt, _unansweredSince, _expected) = (now, long.MaxValue, true);
+    }
+}

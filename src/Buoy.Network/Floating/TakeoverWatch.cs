@@ -1,0 +1,85 @@
+using static Buoy.Network.Floating.AddressTimes;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>
+/// The part of an <see cref="AddressMachine"/> that watches the active node: whether it is out of contact, and when
+/// this node may take over before the ring has decided. Status and metrics get the same answer.
+/// </summary>
+public sealed class TakeoverWatch
+{
+    private readonly Queue<long> _needless = new();
+
+    /// <summary>The node that was last known to be active, or about to be.</summary>
+    public AddressPeer? Owner { get; private set; }
+
+    /// <summary>It is out of contact, and this node may take over: the guard probes all the time.</summary>
+    public bool Suspects { get; private set; }
+
+    /// <summary>Nothing shows that the owner is gone, or that this node is cut off.</summary>
+    public bool IsInTouch { get; private set; }
+
+    internal void Look(in Survey seen, bool isActive, bool isEligible, in AddressFacts facts, long now)
+    {
+        Owner = isActive ? null : seen.Server ?? seen.Active ?? seen.Taker ?? Owner;
+        if (Owner is { Status: { IsStarted: false, Role: AddressRole.Passive } } && Owner.IsHeard(now))
+        {
+            Owner = null;
+        }
+
+        long silent = SilentMs(now);
+        bool isLost = Owner is { Contact.HadContact: true } && silent >= SuspectMs;
+        IsInTouch = !isLost && !facts.IsRingSilent && Owner?.IsInTouch(now) != false;
+
+        // Once the ring has lost the owner, nobody is next in line any more. So a suspicion that has begun goes on.
+        Suspects = isLost && silent <= Math.Max(facts.TokenMs, WitnessTakeMs) + SuspectMs && facts.AllowsEarly
+            && (Suspects || isEligible) && WaitMs(facts, now) < facts.TokenMs;
+    }
+
+    /// <summary>The owner was only slow or cut off for a moment.</summary>
+    internal void NoteNeedless(long now) => _needless.Enqueue(now);
+
+    internal long SilentMs(long now) => now - (Owner?.Contact.ContactAt ?? now);
+
+    internal bool IsDue(in AddressFacts facts, long now) => Suspects && facts.MayRenew
+        && facts.Neighbours == NeighbourVerdict.Respond && SilentMs(now) >= WaitMs(facts, now)
+        && (!facts.HasWitness || (IsShort(facts) && now - Owner!.Contact.ConsentedAt >= WitnessTakeMs));
+
+    /// <summary>The owner is missing and so are the neighbours: it is this node that has lost its network.</summary>
+    internal bool IsCutOff(in AddressFacts facts) =>
+        Owner is not null && !IsInTouch && facts.Neighbours == NeighbourVerdict.Silent;
+
+    /// <summary>How soon this node would take over.</summary>
+    /// <param name="obstacle">What the configuration or this node's balancer has against an early takeover.</param>
+    public TakeoverOutlook Outlook(string? obstacle, in AddressFacts facts, long now)
+    {
+        if (Owner is null)
+        {
+            return default;
+        }
+
+        int wait = WaitMs(facts, now);
+        obstacle ??= !Owner.Contact.HadContact || (SilentMs(now) > facts.TokenMs && Owner.IsInView)
+                ? "no heartbeats are exchanged with the active node (UDP port 5415)"
+            : facts.Neighbours == NeighbourVerdict.Unknown
+                ? "no other host on the segment responds, so it cannot tell a dead node from its own dead link"
+            : facts.HasWitness && !IsShort(facts) ? "the nodes have not agreed on a short lease yet" : null;
+        return obstacle is not null ? new(facts.TokenMs, obstacle) : new(Math.Min(wait, facts.TokenMs),
+            _needless.Count > 0 ? $"{_needless.Count} needless takeovers in the last ten minutes" : null);
+    }
+
+    /// <summary>The wait that the configuration alone implies.</summary>
+    public static int WaitMs(bool hasWitness) => hasWitness ? WitnessTakeMs : TakeMs;
+
+    private bool IsShort(in AddressFacts facts) => facts.HasShortRight && Owner!.Contact.Promises;
+
+    private int WaitMs(in AddressFacts facts, long now)
+    {
+        while (_needless.TryPeek(out long old) && now - old > RememberMs)
+        {
+            _needless.Dequeue();
+        }
+
+        return Math.Max(WaitMs(facts.HasWitness), TakeMs << Math.Min(_needless.Count, 16));
+    }
+}

@@ -1,0 +1,268 @@
+using System.Net;
+using Buoy.Network.Floating;
+
+namespace Buoy.Network.Guard;
+
+/// <summary>
+/// The one rule that decides where a packet for a floating IP goes while a node drains: what began on this node stays,
+/// and the rest goes to the next node. Each node fills its own set, so no list of connections travels. Pure.
+/// <code>
+/// table netdev buoy-vip-from-1 {
+///   set here { client, ports; timeout }
+///   chain learn   { hook ingress; a SYN: add it to @here }
+///   chain forward { hook ingress; TCP to the address, and ICMP errors about it:
+///     another node's probe: back to its sender       an own probe that is back: count, drop
+///     a SYN, or in @here: accept
+///     TTL 1: accept, it has been round the circle    TTL 2 to 8: one less, to the next node
+///     any other: TTL = the number of nodes, to the next node }
+/// }
+/// </code>
+/// A packet that no node knows ends where it came in. So the active node's set is only a cache: it may be full, and it
+/// forgets a connection a minute after the client's FIN.
+/// </summary>
+/// <param name="generation">Names the table. A new plan is laid beside the old one, and then replaces it.</param>
+internal sealed class ForwardRules(string resource, IPAddress address, int generation)
+{
+    /// <summary>Between a resource's name and the generation in the names of the tables.</summary>
+    public const string Mark = "-from-";
+
+    /// <summary>Sequence and acknowledgement number of a probe.</summary>
+    public static readonly byte[] ProbeNumbers = "BuoyPing"u8.ToArray();
+
+    private const string Here = "here", Learn = "learn", Forward = "forward";
+    private const byte Family = NftBatch.FamilyNetdev, Tcp = 6, Fin = 1, Syn = 2, Rst = 4, MostHops = 8;
+    private const uint MetaProtocol = 1, MetaTransport = 16, FlagsAt = 13, MostFlows = 1 << 20, IcmpBytes = 8;
+    private const long OpenMs = 25 * 3_600_000L, ClosedMs = 60_000;
+    private readonly string _table = $"{LeaseRules.Prefix}{resource}{Mark}{generation}";
+    private readonly byte[] _address = address.GetAddressBytes();
+
+    public (byte Family, string Table) Table => (Family, _table);
+
+    private bool IsV4 => _address.Length == 4;
+
+    /// <summary>The register after the client's address.</summary>
+    private uint Ports => IsV4 ? 1u : 4u;
+
+    private uint TtlAt => IsV4 ? 8u : 7u;
+
+    /// <summary>First step: connections that begin from now on are in the set.</summary>
+    public NftBatch Begin(uint sequence, string link, uint flags)
+    {
+        var b = new NftBatch(sequence);
+        b.AddTable(Family, _table);
+        b.DeleteTable(Family, _table);
+        b.AddTable(Family, _table, flags);
+        b.AddChangingSet(Family, _table, Here, (uint)_address.Length + 8, MostFlows, OpenMs);
+        b.AddIngressChain(_table, Learn, link, -1);
+        b.AddRule(Family, _table, Learn, () =>
+        {
+            Ip(b, isOurs: true);
+            Destination(b, isOurs: true);
+            Transport(b, Tcp);
+            AnyFlag(b, Syn);
+            LoadKey(b);
+            b.Update(Here, 0, OpenMs);
+        });
+        return b;
+    }
+
+    /// <summary>Second step: those that began before.</summary>
+    public NftBatch Add(uint sequence, IEnumerable<FlowKey> flows)
+    {
+        var b = new NftBatch(sequence);
+        b.AddElements(Family, _table, Here, flows.Select(f => f.ToBytes(IsV4)).Select(static k =>
+            (byte[])[.. k[..^2], 0, 0, .. k[^2..], 0, 0]), 0);
+        return b;
+    }
+
+    /// <summary>Last step: the rule takes the place of those in other tables.</summary>
+    public NftBatch Complete(uint sequence, LinkInfo link, ForwardPlan plan, IEnumerable<string> replaced)
+    {
+        var b = Lift(sequence, replaced);
+        b.AddIngressChain(_table, Forward, link.Name, 0);
+        Accept(() => Ip(b, isOurs: false));
+        Accept(() => Destination(b, isOurs: false));
+
+        // A switch that floods delivers other nodes' frames too.
+        Accept(() => Match(b, NftBase.Link, 0, link.Mac, equal: false));
+        foreach (var peer in plan.Probed)
+        {
+            Rule(() =>
+            {
+                IsProbe(b, isBack: true);
+                Match(b, NftBase.Link, LinkAddress.Bytes, peer.ToBytes());
+                b.Count();
+                b.End(NftBatch.Verdict.Drop);
+            });
+        }
+
+        Rule(() =>
+        {
+            IsProbe(b, isBack: false);
+            b.Load(NftBase.Link, LinkAddress.Bytes, LinkAddress.Bytes, 0);
+            b.Store(NftBase.Link, 0, LinkAddress.Bytes, 0);
+            Send(b, link, 1);
+        });
+        Rule(() =>
+        {
+            IsProbe(b, isBack: true);
+            b.End(NftBatch.Verdict.Drop);
+        });
+        if (plan.Next is not { } next)
+        {
+            return b;
+        }
+
+        if (plan.IsActive)
+        {
+            Accept(() =>
+            {
+                Transport(b, Tcp);
+                AnyFlag(b, Fin | Rst);
+                LoadKey(b);
+                b.Lookup(Here, 0);
+                b.Update(Here, 0, ClosedMs);
+            });
+        }
+
+        AcceptOwn(b, Accept);
+        Accept(() => Match(b, NftBase.Network, TtlAt, [1]));
+        for (byte ttl = 2; ttl <= MostHops; ttl++)
+        {
+            Rule(() =>
+            {
+                Match(b, NftBase.Network, TtlAt, [ttl]);
+                b.Write(NftBase.Link, 0, next.ToBytes(), 0);
+                Send(b, link, ttl - 1);
+            });
+        }
+
+        Rule(() =>
+        {
+            b.Write(NftBase.Link, 0, next.ToBytes(), 0);
+            Send(b, link, Math.Min(plan.Hops, MostHops));
+        });
+        return b;
+
+        void Rule(Action body) => b.AddRule(Family, _table, Forward, body);
+
+        void Accept(Action match) => Rule(() =>
+        {
+            match();
+            b.End(NftBatch.Verdict.Accept);
+        });
+    }
+
+    /// <summary>Removes tables, whether they are there or not.</summary>
+    public static NftBatch Lift(uint sequence, IEnumerable<string> tables)
+    {
+        var b = new NftBatch(sequence);
+        foreach (string table in tables)
+        {
+            b.AddTable(Family, table);
+            b.DeleteTable(Family, table);
+        }
+
+        return b;
+    }
+
+    /// <summary>What belongs to a connection of this node, and what belongs to no TCP connection at all.</summary>
+    private void AcceptOwn(NftBatch b, Action<Action> accept)
+    {
+        // "Destination unreachable" has "fragmentation needed"; IPv6 has "packet too big".
+        var (icmp, error) = IsV4 ? ((byte)1, (byte)3) : ((byte)58, (byte)2);
+        uint inner = IcmpBytes + (IsV4 ? 20u : 40u);
+        accept(() =>
+        {
+            Transport(b, Tcp);
+            LoadKey(b);
+            b.Lookup(Here, 0);
+        });
+        accept(() =>
+        {
+            Transport(b, Tcp);
+            AnyFlag(b, Syn);
+        });
+        accept(() =>
+        {
+            Transport(b, Tcp, equal: false);
+            Transport(b, icmp, equal: false);
+        });
+        accept(() =>
+        {
+            Transport(b, icmp);
+            Match(b, NftBase.Transport, 0, [error], equal: false);
+        });
+        accept(() =>
+        {
+            Transport(b, icmp);
+            Match(b, NftBase.Transport, IcmpBytes + (IsV4 ? 9u : 6u), [Tcp], equal: false);
+        });
+        accept(() =>
+        {
+            Transport(b, icmp);
+            b.Load(NftBase.Transport, IcmpBytes + (IsV4 ? 16u : 24u), (uint)_address.Length, 0);
+            b.Load(NftBase.Transport, inner + 2, 2, Ports);
+            b.Load(NftBase.Transport, inner, 2, Ports + 1);
+            b.Lookup(Here, 0);
+        });
+        if (IsV4)
+        {
+            // Later fragments have no ports.
+            accept(() =>
+            {
+                b.Load(NftBase.Network, 6, 2, 0);
+                b.Mask(0, [0x1F, 0xFF]);
+                b.Compare(0, [0, 0], equal: false);
+            });
+        }
+    }
+
+    private void IsProbe(NftBatch b, bool isBack)
+    {
+        Transport(b, Tcp);
+        Match(b, NftBase.Transport, 4, ProbeNumbers);
+        Match(b, NftBase.Network, TtlAt, [1], equal: isBack);
+    }
+
+    private void Ip(NftBatch b, bool isOurs)
+    {
+        b.LoadMeta(MetaProtocol, 0);
+        b.Compare(0, IsV4 ? [0x08, 0x00] : [0x86, 0xDD], isOurs);
+    }
+
+    private void Destination(NftBatch b, bool isOurs) => Match(b, NftBase.Network, IsV4 ? 16u : 24u, _address, isOurs);
+
+    private static void Transport(NftBatch b, byte protocol, bool equal = true)
+    {
+        b.LoadMeta(MetaTransport, 0);
+        b.Compare(0, [protocol], equal);
+    }
+
+    private static void Match(NftBatch b, NftBase from, uint at, byte[] value, bool equal = true)
+    {
+        b.Load(from, at, (uint)value.Length, 0);
+        b.Compare(0, value, equal);
+    }
+
+    private static void AnyFlag(NftBatch b, byte flags)
+    {
+        b.Load(NftBase.Transport, FlagsAt, 1, 0);
+        b.Mask(0, [flags]);
+        b.Compare(0, [0], equal: false);
+    }
+
+    private void LoadKey(NftBatch b)
+    {
+        b.Load(NftBase.Network, IsV4 ? 12u : 8u, (uint)_address.Length, 0);
+        b.Load(NftBase.Transport, 0, 2, Ports);
+        b.Load(NftBase.Transport, 2, 2, Ports + 1);
+    }
+
+    private void Send(NftBatch b, LinkInfo link, int ttl)
+    {
+        b.Write(NftBase.Network, TtlAt, [(byte)ttl], 0, checksumAt: IsV4 ? 10u : null);
+        b.Write(NftBase.Link, LinkAddress.Bytes, link.Mac, 0);
+        b.Forward(link.Index, 0);
+    }
+}

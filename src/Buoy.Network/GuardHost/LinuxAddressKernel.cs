@@ -1,0 +1,278 @@
+using System.Net;
+using Buoy.Linux;
+using Buoy.Network.Floating;
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.GuardHost;
+
+/// <summary>What a <see cref="LinuxAddressKernel"/> is given.</summary>
+public sealed record AddressKernelOptions
+{
+    /// <summary>Names the rules in the kernel.</summary>
+    public required string Resource { get; init; }
+
+    public required LinkInfo Link { get; init; }
+
+    /// <summary>As it is added.</summary>
+    public required AddressInfo Address { get; init; }
+
+    /// <summary>Null: the kernel has no nf_tables, and the address's lifetime is its lease.</summary>
+    public required NftSession? Session { get; init; }
+
+    public required NetworkStack Stack { get; init; }
+
+    public required SocketTable Sockets { get; init; }
+
+    /// <summary>Adds the address, or changes its lifetimes.</summary>
+    public required Action<AddressInfo> Set { get; init; }
+
+    /// <summary>Takes it away, if it is there.</summary>
+    public required Action Remove { get; init; }
+
+    /// <summary>Makes an announcer of a packet; it may only announce while the function says so.</summary>
+    public required Func<LinkInfo, Func<bool>, byte[], Announcer?> Announce { get; init; }
+
+    public required Func<LinkAddress, bool> IsMember { get; init; }
+}
+
+/// <summary>A floating IP in Linux: packet sockets, nf_tables, netlink and the socket table.</summary>
+public sealed class LinuxAddressKernel : IAddressKernel
+{
+    private const ushort ProtocolIPv4 = 0x0800;
+    private readonly EventLoop _loop;
+    private readonly AddressKernelOptions _options;
+    private readonly KernelForwarding? _forwarding;
+    private readonly NeighbourProbe _neighbours;
+    private readonly IdleConnections _idle;
+    private readonly byte[] _buffer = new byte[512];
+    private GuardWire _wire;
+    private AddressHost? _host;
+    private IAddressLease? _lease;
+    private PacketSocket? _socket, _prober;
+    private Announcer? _announcer;
+
+    public LinuxAddressKernel(EventLoop loop, AddressKernelOptions options)
+    {
+        (_loop, _options, Link) = (loop, options, options.Link);
+        _wire = GuardWire.For(Address, Link);
+        _forwarding = options.Session is { } session
+            ? new KernelForwarding(session, options.Sockets, options.Resource, Address) : null;
+        _neighbours = new NeighbourProbe(loop, options.Stack, options.IsMember, () => _host?.OnNeighbour());
+        _idle = new IdleConnections(loop, options.Sockets);
+    }
+
+    public LinkInfo Link { get; private set; }
+
+    /// <summary>The address as it is added.</summary>
+    public AddressInfo Info => _options.Address;
+
+    public IPAddress Address => Info.Address;
+
+    public LinkAddress Mac => LinkAddress.From(Link.Mac);
+
+    public bool CanBeSilent => _options.Session is not null;
+
+    public bool IsUsable => Link is { IsUp: true, HasCarrier: true };
+
+    public bool HasRules => _lease?.IsThere == true;
+
+    public void Attach(AddressHost host) => _host = host;
+
+    /// <summary>The interface has changed: its MAC address, or it is up again without its routes.</summary>
+    public void SetLink(LinkInfo link)
+    {
+        var before = Mac;
+        (Link, _wire) = (link, GuardWire.For(Address, link));
+        _host?.Repair();
+        if (Mac != before)
+        {
+            _host?.OnGuardEvent(new StationChanged(Mac));
+        }
+    }
+
+    public void Open(long openMs, long leaseMs)
+    {
+        _socket ??= Listen();
+        if (_lease is not null)
+        {
+            _lease.Restore(openMs, leaseMs);
+            return;
+        }
+
+        _forwarding?.Apply(null, Link);
+        var own = _options.Stack.Addresses(System.Net.Sockets.AddressFamily.InterNetwork)
+            .FirstOrDefault(a => a.Interface == Link.Index && !a.Address.Equals(Address))?.Address;
+        _lease = _options.Session is { } session
+            ? new NftLease(session, _options.Resource, Info, own, openMs, leaseMs, () => _options.Set(Info))
+            : new LifetimeLease(_options.Stack, Info, _options.Set);
+    }
+
+    public void Close()
+    {
+        CloseSockets();
+
+        // The kernel answers for every address that a route calls local, and only the rules keep it silent.
+        _options.Stack.EndLocal(Address);
+        _forwarding?.Apply(null, Link);
+        var lease = _lease;
+        _lease = null;
+        lease?.Lift();
+    }
+
+    public void Read()
+    {
+        int n;
+        while (_socket is { } socket && (n = socket.Receive(_buffer, out ulong from)) >= 0)
+        {
+            if (_wire.Hear(_buffer.AsSpan(0, n)) is { } s)
+            {
+                _host?.OnGuardEvent(new Heard(s.Mac == default ? s with { Mac = new LinkAddress(from) } : s));
+            }
+        }
+    }
+
+    public string? Send(SightingKind kind, ulong epoch, LinkAddress? to) =>
+        _socket?.Send(_wire.Say(kind, epoch), to?.ToBytes() ?? _wire.Everybody) is { } errno and not 0
+            ? new LinuxException("probe", errno).Message : null;
+
+    public void Announce(ulong epoch, Func<bool> may)
+    {
+        _announcer?.Dispose();
+        _announcer = _options.Announce(Link, may, _wire.Say(SightingKind.Claim, epoch));
+    }
+
+    public void PlaceTicket(int ms) => _lease?.PlaceTicket(ms);
+
+    public bool Activate(int ms) => _lease?.Activate(ms) == true;
+
+    public bool Renew(int ms, long until)
+    {
+        try
+        {
+            return _lease?.Renew(ms, until) == true;
+        }
+        catch (LinuxException)
+        {
+            // The next take says what is wrong.
+            return false;
+        }
+    }
+
+    public void Drop(long openMs)
+    {
+        _announcer?.Dispose();
+        _lease?.Drop(openMs);
+    }
+
+    public void SetAddress(bool isThere)
+    {
+        if (isThere)
+        {
+            _options.Set(Info);
+        }
+        else
+        {
+            _options.Remove();
+        }
+    }
+
+    public void SetLocal(bool isLocal)
+    {
+        if (isLocal)
+        {
+            _options.Stack.KeepLocal(Address, Link.Index);
+        }
+        else
+        {
+            _options.Stack.EndLocal(Address);
+        }
+    }
+
+    public void Forward(ForwardPlan? plan) => _forwarding?.Apply(plan, Link);
+
+    public bool ProbeForwarding(LinkAddress to, FlowKey? sample)
+    {
+        if (_forwarding is null)
+        {
+            return false;
+        }
+
+        bool hasReturned = _forwarding.HasReturned(to);
+        _prober ??= PacketSocket.OpenSender(
+            _wire.Protocol == PacketSocket.ProtocolIPv6 ? PacketSocket.ProtocolIPv6 : ProtocolIPv4);
+        _ = _prober.Send(_forwarding.Probe(sample), to.ToBytes(), Link.Index);
+        return hasReturned;
+    }
+
+    public void AskNeighbours() => _neighbours.Ask(Link);
+
+    public SocketFlows Connections() => _options.Sockets.Flows(Address);
+
+    public IReadOnlyCollection<FlowKey> Established() => _options.Sockets.Open(Address);
+
+    public IReadOnlyCollection<ushort> OpenPorts() => _options.Sockets.OpenPorts(Address);
+
+    public void CloseConnections(bool onlyIdle) => _idle.Close(Address, onlyIdle);
+
+    public void ResetClients(IEnumerable<FlowKey> flows)
+    {
+        using var socket = new RawTcpSocket(Address);
+        bool v4 = _wire.Protocol == PacketSocket.ProtocolArp;
+        foreach (var flow in flows)
+        {
+            _ = socket.Provoke(flow.Port, flow.Address(v4), flow.ClientPort);
+        }
+    }
+
+    /// <summary>Leaves address, route and rules as they are.</summary>
+    public void Dispose()
+    {
+        _host = null;
+        CloseSockets();
+        _neighbours.Dispose();
+    }
+
+    private PacketSocket Listen()
+    {
+        var socket = PacketSocket.Open(Link.Index, _wire.Protocol, receive: true);
+        try
+        {
+            if (_wire.Protocol == PacketSocket.ProtocolIPv6)
+            {
+                socket.OnlyNeighbourDiscovery();
+                socket.HearMulticast(_wire.Everybody);
+                // RFC 4862 section 5.4.2. Where it fails, IPv6 is off on the interface.
+                _ = socket.JoinGroup(_wire.Group);
+            }
+        }
+        catch (LinuxException)
+        {
+            socket.Dispose();
+            throw;
+        }
+
+        _loop.Add(socket.Fd, PollEvents.Readable, _ => Read());
+        return socket;
+    }
+
+    private void CloseSockets()
+    {
+        _announcer?.Dispose();
+        _prober?.Dispose();
+        if (_socket is not null)
+        {
+            _loop.Remove(_socket.Fd);
+            _socket.Dispose();
+        }
+
+        (_socket, _prober) = (null, null);
+    }
+}
+
+/// <summary>The daemon's loop as the floating IPs' clock.</summary>
+public sealed class LoopClock(EventLoop loop) : IAddressClock
+{
+    public long Now => EventLoop.Now;
+
+    public void After(long ms, Action action) => _ = loop.Schedule(Math.Max(0, ms), action);
+}

@@ -1,0 +1,186 @@
+using System.Net;
+using Buoy.Linux;
+using Buoy.Network;
+using Buoy.Network.Floating;
+using Buoy.Network.Guard;
+using Buoy.Network.GuardHost;
+using Buoy.Tests;
+
+namespace Buoy.Network.Tests;
+
+/// <summary>A floating IP in the real kernel, while others change what it stands on: the firewall, the link.</summary>
+public sealed class AddressHostTests
+{
+    private static readonly IPAddress Vip = IPAddress.Parse("10.9.0.20");
+
+    [Fact]
+    public void FirewallReloaded_HolderGoesOnAndSaysWhy() => Run(Vip, t =>
+    {
+        t.Take();
+        NetNamespace.FlushRules();
+        t.Loop.Until(() => t.Problems.Count > 0);
+        Assert.All(t.Problems, static p => Assert.EndsWith("they are in place again", p, StringComparison.Ordinal));
+        Assert.True(t.Host.Answers);
+        Assert.Equal(["vip"], t.Session.Resources());
+        using var asker = new AddressAsker(Vip);
+        Assert.True(asker.Answers(patienceMs: 60_000));
+    });
+
+    [Fact]
+    public void FirewallReloaded_WhileOldConnectionsDrain_TheAddressStaysSilent() => Run(Vip, t =>
+    {
+        t.Take();
+        t.Host.Stop(new StopAsked(Moves: true));
+        t.Request();
+        Assert.True(t.Host.Machine!.Drains);
+        using var asker = new AddressAsker(Vip);
+        Assert.False(asker.Answers());
+        NetNamespace.FlushRules();
+        t.Loop.Until(() => t.Problems.Count > 0);
+        Assert.False(asker.Answers());
+    });
+
+    [Fact]
+    public void AddressRemoved_IsPutBack_AndAStopLeavesNothing() => Run(Vip, t =>
+    {
+        t.Take();
+        NetNamespace.Ip("addr del 10.9.0.20/24 dev v0");
+        t.Host.Repair();
+        using var asker = new AddressAsker(Vip);
+        Assert.True(asker.Answers(patienceMs: 60_000));
+        t.Host.Stop(new StopAsked(Moves: false));
+        Assert.DoesNotContain("10.9.0.20", NetNamespace.Ip("route show table all"), StringComparison.Ordinal);
+        Assert.Empty(t.Session.Resources());
+    });
+
+    [Fact]
+    public void LinkAddressChanged_IsAnnouncedWithTheNewOne() => Run(Vip, t =>
+    {
+        t.Take();
+        NetNamespace.Ip("link set v0 address 02:00:00:00:99:01");
+        t.Kernel.SetLink(t.Stack.Link("v0")!);
+        Assert.Equal("02:00:00:00:99:01", AddressProbeHost.MacText(ArpPacket.Read(t.Announced[^1])!.SenderMac));
+    });
+
+    [Fact]
+    public void IPv6_JoinsTheGroupOfTheAddressBeforeItAsks() => Run(IPAddress.Parse("fd09::77:20"), t =>
+    {
+        t.Host.Start(static _ => { });
+        Assert.Contains("ff0200000000000000000001ff770020", File.ReadAllText("/proc/thread-self/net/igmp6"));
+    });
+
+    [Fact]
+    public void KernelWatch_TellsOfRemovedRulesAndRoutes_NotOfRenewals() => Run(Vip, t =>
+    {
+        int told = 0;
+        using var loop = new EventLoop();
+        var lease = new KernelLease(t.Session, "other", Vip, leaseMs: 60_000);
+        using var watch = new KernelWatch(loop, () => told++);
+        Assert.True(lease.Renew(60_000));
+        loop.RunOnce(0);
+        Assert.Equal(0, told);
+        NetNamespace.FlushRules();
+        loop.Until(() => told == 1);
+        t.Stack.KeepLocal(Vip, t.Stack.Link("v0")!.Index);
+        loop.RunOnce(0);
+        Assert.Equal(1, told);
+        NetNamespace.Ip("route del table local local 10.9.0.20 dev v0");
+        loop.Until(() => told == 2);
+    });
+
+    private static void Run(IPAddress address, Action<Bench> body) => NetNamespace.Run(() =>
+    {
+        // The pair's other end is on this host too, and would answer for the address itself.
+        File.WriteAllText("/proc/sys/net/ipv4/conf/v1/arp_ignore", "8");
+        using var session = NftSession.Open(out string? why, own: false);
+        Assert.SkipWhen(session is null, $"no nf_tables: {why}");
+        using var bench = new Bench(session!, address);
+        body(bench);
+    });
+
+    private sealed class Bench : IDisposable, IAddressAgent
+    {
+        private readonly KernelWatch _watch;
+        private readonly SocketTable _sockets = new();
+        private readonly AddressNode _node;
+
+        public Bench(NftSession session, IPAddress address)
+        {
+            Session = session;
+            var link = Stack.Link("v0")!;
+            var info = new AddressInfo(link.Index, address, 24) { Flags = AddressFlags.NoDad };
+            Kernel = new LinuxAddressKernel(Loop, new AddressKernelOptions
+            {
+                Resource = "vip",
+                Link = link,
+                Address = info,
+                Session = session,
+                Stack = Stack,
+                Sockets = _sockets,
+                Set = a => Stack.Add(a),
+                Remove = () => Stack.Delete(info),
+                Announce = (_, _, packet) =>
+                {
+                    Announced.Add(packet);
+                    return null;
+                },
+                IsMember = static _ => false,
+            });
+            _node = new AddressNode { Node = 1, Clock = new LoopClock(Loop) };
+            _node.SetNodes([1, 2], []);
+            Host = _node.Host("vip");
+
+            // No test shall fail because its machine is busy for a second.
+            Host.Configure(Kernel, this, new(new GuardParameters { LeaseMs = 60_000 }, 600_000, 600_000, true));
+            _watch = new KernelWatch(Loop, Host.Repair);
+        }
+
+        public EventLoop Loop { get; } = new();
+
+        public NetworkStack Stack { get; } = new();
+
+        public NftSession Session { get; }
+
+        public LinuxAddressKernel Kernel { get; }
+
+        public AddressHost Host { get; }
+
+        public List<string> Problems { get; } = [];
+
+        public List<byte[]> Announced { get; } = [];
+
+        public ISplicedDrain? Spliced => null;
+
+        public void Take()
+        {
+            bool taken = false;
+            Host.Start(refused => taken = refused is null);
+            Loop.Until(() => taken);
+            // A machine that is busy may have asked twice.
+            Problems.Clear();
+        }
+
+        /// <summary>The other node asks for the address.</summary>
+        public void Request()
+        {
+            Host.PeerOf(2).Hear(1, new AddressStatus { IsStarted = true, Role = AddressRole.Requesting, Request = 1 });
+            Host.Turn();
+        }
+
+        public void OnFailure(string resource, string reason) => Assert.Fail(reason);
+
+        public void OnOwnership(IPAddress address, bool isOwn) => Assert.Equal(Kernel.Address, address);
+
+        public void Log(string resource, string topic, bool isProblem, string text) =>
+            Problems.AddRange(isProblem ? [text] : []);
+
+        public void Dispose()
+        {
+            _watch.Dispose();
+            Host.Abandon();
+            _sockets.Dispose();
+            Stack.Dispose();
+            Loop.Dispose();
+        }
+    }
+}

@@ -1,0 +1,68 @@
+using Buoy.Network.Floating;
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.Tests.Floating;
+
+/// <summary>What the next holder of an address knows of the clients of the one that is lost.</summary>
+public sealed class ClientLedgerTests
+{
+    private readonly ClientLedger _holder = new();
+    private readonly HashSet<FlowKey> _other = [];
+
+    [Fact]
+    public void ConnectionsThatLast_AreKnownToTheNextHolder_EachToldOnce()
+    {
+        Tell([1, 2, 3]);
+        Assert.Empty(_other);
+        Tell([2, 3, 4]);
+        Assert.Equal(2, _other.Count);
+        Tell([3, 4]);
+        Assert.Empty(_holder.Look([Flow(3), Flow(4)]));
+        Assert.Equal([3, 4], _other.Select(static f => (int)f.ClientPort).Order());
+    }
+
+    [Fact]
+    public void ManyConnections_AreToldInPiecesAndBounded()
+    {
+        int[] many = [.. Enumerable.Range(0, ClientLedger.Most + 1000)];
+        for (int looks = 0; looks < 2 + (ClientLedger.Most / ClientLedger.AtOnce); looks++)
+        {
+            Assert.All(Tell(many), static w => Assert.InRange(w.Flows.Count, 0, ClientLedger.AtOnce));
+        }
+
+        Assert.Equal(ClientLedger.Most, _other.Count);
+        Assert.Empty(Tell(many));
+    }
+
+    [Fact]
+    public void SomebodyCame_AllIsToldAnew_AndWhatIsOverIsForgotten()
+    {
+        Tell([1, 2]);
+        Tell([1, 2]);
+        _holder.Restart();
+        Tell([2]);
+        Assert.Equal([2], _other.Select(static f => (int)f.ClientPort));
+    }
+
+    [Fact]
+    public void Words_SurviveTheWire()
+    {
+        var word = new HandoverWord(HandoverWordKind.Clients) { Flows = [Flow(1)], Anew = true };
+        var (resource, read) = HandoverCodec.Decode(HandoverCodec.Encode("vip", word, v4: true))!.Value;
+        Assert.Equal(
+            ("vip", HandoverWordKind.Clients, true, Flow(1)), (resource, read.Kind, read.Anew, read.Flows.Single()));
+    }
+
+    private static FlowKey Flow(int number) => new(UInt128.One + (UInt128)(number >> 16), (ushort)number, 80);
+
+    private IReadOnlyList<HandoverWord> Tell(int[] open)
+    {
+        var words = _holder.Look([.. open.Select(Flow)]);
+        foreach (var word in words)
+        {
+            ClientLedger.Hear(_other, word);
+        }
+
+        return words;
+    }
+}

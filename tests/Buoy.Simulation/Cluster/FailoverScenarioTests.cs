@@ -1,0 +1,191 @@
+using Buoy.Network.Floating;
+
+namespace Buoy.Simulation.Cluster;
+
+/// <summary>The promise matrix on virtual time: the example's token, clients, and one fault.</summary>
+public sealed class FailoverScenarioTests(ITestOutputHelper output)
+{
+    private static readonly Dictionary<string, ClusterSetup> Setups = new()
+    {
+        ["two"] = ClusterSetup.TwoNodes,
+        ["three"] = ClusterSetup.ThreeNodes,
+        ["witness"] = ClusterSetup.Witnessed,
+        ["lease"] = ClusterSetup.Witnessed with { IsWitnessALease = true },
+    };
+
+    public static TheoryData<string> All() => [.. Setups.Keys];
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void Crash_TheStandbyServesBeforeTheToken_AndNoClientIsLeftWaiting(string setup) => Play(setup, s =>
+    {
+        s.Active.Crash();
+        Assert.InRange(s.Outage(10_000), 1, Limit(setup));
+        Assert.DoesNotContain(s.World.Story, static line => line.Text.Contains("guard:", StringComparison.Ordinal));
+    });
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void Crash_WhileTheOtherNodeDrains_IsAsShort_AndItsConnectionsGoOn(string setup) => Play(setup, s =>
+    {
+        var first = s.Active;
+        s.World.Operator.SetAside(first, first, aside: true);
+        s.World.Run(2000);
+        Assert.True(first.Daemon!.Context.Hosts.Single().Machine!.Drains);
+        s.Active.Crash();
+        Assert.InRange(s.Outage(10_000), 1, Limit(setup));
+        Assert.DoesNotContain(s.World.Segment.Faults, f => f.Contains($" on {first.Name} ", StringComparison.Ordinal));
+    });
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void ActiveNode_LosesItsPacketsOneWay_TheOtherServesAndKeepsTheAddress(string setup)
+    {
+        foreach (bool isDeaf in (bool[])[true, false])
+        {
+            Play(setup, s =>
+            {
+                var first = s.Active;
+                s.Cut(first, isDeaf);
+                Assert.InRange(s.Outage(5000), 1, Limit(setup));
+                var second = s.Active;
+                int faults = s.World.Segment.Faults.Count;
+                s.Heal();
+                Assert.Equal(0, s.Outage(15_000));
+                Assert.Same(second, s.Active);
+                Assert.DoesNotContain(s.World.Segment.Faults.Skip(faults),
+                    f => f.Contains($" on {second.Name} ", StringComparison.Ordinal));
+            });
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void PassiveNode_LosesItsPacketsOneWay_NobodyNotices(string setup)
+    {
+        foreach (bool isDeaf in (bool[])[true, false])
+        {
+            Play(setup, s =>
+            {
+                var passive = s.World.Machines.First(m => m != s.Active);
+                s.Cut(passive, isDeaf);
+                s.World.Run(5000);
+                s.Heal();
+                s.World.Run(15_000);
+                Assert.Empty(passive.Kernel.Spoken);
+                s.AssertUnnoticed();
+            });
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void PassiveNode_StopsInOrderOrCrashes_NobodyNotices(string setup)
+    {
+        foreach (bool isOrderly in (bool[])[true, false])
+        {
+            Play(setup, s =>
+            {
+                var passive = s.World.Machines.First(m => m != s.Active);
+                (isOrderly ? () => s.World.Operator.Stop(passive) : (Action)passive.Crash)();
+                s.World.Run(10_000);
+                Assert.Null(passive.Daemon);
+                s.AssertUnnoticed();
+            });
+        }
+    }
+
+    /// <summary>The active node was only paused: the address goes back as in a planned move.</summary>
+    [Theory]
+    [MemberData(nameof(All))]
+    public void NeedlessTakeover_IsGivenBackWithoutLoss_AndTheNextWaitsLonger(string setup) => Play(setup, s =>
+    {
+        var first = s.Active;
+        first.Sleep(1500);
+        s.World.Run(1400);
+        var second = s.Active;
+        Assert.NotSame(first, second);
+        s.World.Run(5000);
+        Assert.Same(first, s.Active);
+        Assert.DoesNotContain(s.World.Segment.Faults, f => f.Contains($" on {second.Name} ", StringComparison.Ordinal));
+        Assert.True(s.World.Segment.Forwarded > 0);
+        Assert.Contains(first.Daemon!.Context.Outlooks(),
+            o => o.Node == second.Id && o.Outlook is { Ms: >= 600, Obstacle: not null });
+    });
+
+    [Fact]
+    public void Outlook_NamesWhatDelaysATakeover() => Assert.Empty(ClusterStory.Run(
+        ClusterSetup.TwoNodes with { TokenMs = 3000, Mutation = ClusterMutation.BlocksHeartbeats }, static world =>
+            Assert.All(world.Machines, static m => Assert.Equal(
+                new TakeoverOutlook(3000, "no heartbeats are exchanged with the active node (UDP port 5415)"),
+                Assert.Single(m.Daemon!.Context.Outlooks()).Outlook))));
+
+    private static int Limit(string setup) => Setups[setup].HasWitness ? 1000 : 400;
+
+    private void Play(string setup, Action<Scenario> faults) =>
+        Assert.Empty(ClusterStory.Run(Setups[setup] with { TokenMs = 3000 }, world =>
+        {
+            world.Segment.BeginClients();
+            world.Run(4000);
+            try
+            {
+                faults(new Scenario(world));
+            }
+            finally
+            {
+                var story = new StringWriter();
+                ClusterStory.Tell(world, story);
+                output.WriteLine(story.ToString());
+            }
+        }));
+
+    private sealed record Scenario(ClusterWorld World)
+    {
+        public Machine Active => Assert.Single(World.Machines, Serves);
+
+        /// <summary>Runs, and returns the longest time in which no node served the clients.</summary>
+        public long Outage(int ms)
+        {
+            long longest = 0, since = World.Now;
+            for (long end = World.Now + ms; World.Now < end; World.Run(1))
+            {
+                since = World.Machines.Any(Serves) ? World.Now : since;
+                longest = Math.Max(longest, World.Now - since);
+            }
+
+            return longest;
+        }
+
+        public void Cut(Machine machine, bool isDeaf)
+        {
+            machine.IsPlugged = false;
+            foreach (var other in World.Machines.Where(m => m != machine))
+            {
+                var (from, to) = isDeaf ? (other.Id, machine.Id) : (machine.Id, other.Id);
+                World.CutRing(from, to);
+                World.CutSegmentOneWay(from, to);
+            }
+
+            if (World.Witness is { } witness)
+            {
+                (isDeaf ? witness.CutAnswers : (Action<uint>)witness.Cut)(machine.Id);
+            }
+        }
+
+        public void Heal()
+        {
+            World.HealRing();
+            World.HealSegment();
+            World.Witness?.Heal();
+        }
+
+        public void AssertUnnoticed()
+        {
+            Assert.Empty(World.Segment.Faults);
+            Assert.Equal(0, World.Segment.Lost);
+        }
+
+        private static bool Serves(Machine m) => m is { Kernel.Speaks: true, IsPlugged: true, Listens: true }
+            && !m.IsAsleep;
+    }
+}

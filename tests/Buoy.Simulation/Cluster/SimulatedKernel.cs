@@ -1,0 +1,210 @@
+using System.Net;
+using Buoy.Network;
+using Buoy.Network.Floating;
+using Buoy.Network.Guard;
+
+namespace Buoy.Simulation.Cluster;
+
+/// <summary>
+/// What a machine's kernel has of the floating IP: address, lease, forwarding rule and connections. It outlives the
+/// daemon. The product's <see cref="AddressHost"/> operates it.
+/// </summary>
+internal sealed class SimulatedKernel(Machine machine) : IAddressKernel
+{
+    private const ushort Port = 6443;
+    private readonly Queue<Sighting> _inbox = new();
+    private readonly HashSet<LinkAddress> _returned = [];
+    private AddressHost? _host;
+    private SimulatedDaemon? _daemon;
+    private long _ticketUntil, _leaseUntil, _openUntil;
+    private bool _isLocal, _listens;
+    private int _announcement;
+
+    public Machine Machine => machine;
+
+    public IPAddress Address { get; } = IPAddress.Parse("192.0.2.20");
+
+    public LinkAddress Mac => machine.Mac;
+
+    public bool CanBeSilent => true;
+
+    public bool IsUsable => true;
+
+    public bool HasRules { get; private set; }
+
+    public bool HasAddress { get; private set; }
+
+    public ForwardPlan? Plan { get; private set; }
+
+    /// <summary>The clients' connections that have sockets here.</summary>
+    public HashSet<int> Sockets { get; } = [];
+
+    /// <summary>When it answered for the address, without the seams of renewals.</summary>
+    public List<(long From, long To)> Spoken { get; } = [];
+
+    public bool Speaks => (HasAddress || _isLocal) && (!HasRules || Now < _leaseUntil);
+
+    /// <summary>Packets to the address reach its TCP.</summary>
+    public bool Receives => (HasAddress || _isLocal) && (!HasRules || Now < _openUntil);
+
+    private ClusterWorld World => machine.World;
+
+    private long Now => machine.World.Now;
+
+    public void Attach(AddressHost host) => (_host, _daemon) = (host, machine.Daemon);
+
+    public void Dispose()
+    {
+        (_host, _daemon, _listens) = (null, null, false);
+        _inbox.Clear();
+    }
+
+    /// <summary>The power goes.</summary>
+    public void Clear()
+    {
+        Dispose();
+        (HasAddress, _isLocal, HasRules, Plan) = (false, false, false, null);
+        SetLease(0, 0);
+        World.Segment.End(this, "its machine is off");
+    }
+
+    public void Open(long openMs, long leaseMs)
+    {
+        (Plan, HasRules, _listens, _ticketUntil) = (_listens ? Plan : null, true, true, 0);
+        SetLease(leaseMs, Math.Max(openMs, leaseMs));
+    }
+
+    public void Close()
+    {
+        (_isLocal, HasRules, Plan, _listens) = (false, false, null, false);
+        SetLease(0, 0);
+    }
+
+    /// <summary>A packet about the address arrives.</summary>
+    public void Hear(Sighting sighting)
+    {
+        if (_listens)
+        {
+            _inbox.Enqueue(sighting);
+            _daemon!.After(0, Read);
+        }
+    }
+
+    public void Read()
+    {
+        while (_inbox.TryDequeue(out var sighting))
+        {
+            _host?.OnGuardEvent(new Heard(sighting));
+        }
+    }
+
+    public string? Send(SightingKind kind, ulong epoch, LinkAddress? to)
+    {
+        if (kind == SightingKind.Claim || !_daemon!.Has(ClusterMutation.NeverProbes))
+        {
+            World.Segment.Send(this, new Sighting(kind, Mac, epoch), to);
+        }
+
+        return null;
+    }
+
+    public void Announce(ulong epoch, Func<bool> may)
+    {
+        int announcement = ++_announcement;
+        _ = Send(SightingKind.Claim, epoch, null);
+        for (int i = 1; AnnouncementSchedule.Offset(i, 6, 0) is { } offset; i++)
+        {
+            _daemon!.After(offset, () => _ = announcement == _announcement && may()
+                ? Send(SightingKind.Claim, epoch, null) : null);
+        }
+    }
+
+    public void PlaceTicket(int ms) => _ticketUntil = Now + ms;
+
+    public bool Activate(int ms)
+    {
+        HasAddress = true;
+        if (Now >= _ticketUntil)
+        {
+            return false;
+        }
+
+        _ticketUntil = 0;
+        SetLease(ms, ms);
+        return true;
+    }
+
+    public bool Renew(int ms, long until)
+    {
+        long left = Math.Min(ms, until - Now);
+        if (Now >= _leaseUntil || left <= 0)
+        {
+            return false;
+        }
+
+        SetLease(left, left);
+        return true;
+    }
+
+    public void Drop(long openMs)
+    {
+        _ticketUntil = 0;
+        SetLease(0, openMs);
+    }
+
+    public void SetAddress(bool isThere) => HasAddress = isThere;
+
+    public void SetLocal(bool isLocal) => _isLocal = isLocal;
+
+    public void Forward(ForwardPlan? plan) => Plan = plan;
+
+    public bool ProbeForwarding(LinkAddress to, FlowKey? sample)
+    {
+        var other = World.Machines.Single(m => m.Mac == to);
+        if (World.Reaches(machine.Id, other.Id) && other is { Kernel.Plan: not null, IsAsleep: false })
+        {
+            World.After(2, () => _returned.Add(to));
+        }
+
+        return _returned.Remove(to);
+    }
+
+    public void AskNeighbours()
+    {
+        if (machine.IsPlugged)
+        {
+            _daemon!.After(1, _host!.OnNeighbour);
+        }
+    }
+
+    public SocketFlows Connections() => new([.. Established()], Sockets.Count, []);
+
+    public IReadOnlyCollection<FlowKey> Established() => [.. Sockets.Select(static s => new FlowKey((uint)s, 1, Port))];
+
+    public IReadOnlyCollection<ushort> OpenPorts() => machine.Listens ? [Port] : [];
+
+    public void CloseConnections(bool onlyIdle) => World.Segment.End(this, "its drain is over");
+
+    public void ResetClients(IEnumerable<FlowKey> flows)
+    {
+        foreach (var flow in flows)
+        {
+            World.Segment.Provoke((int)flow.Client);
+        }
+    }
+
+    private void SetLease(long leaseMs, long openMs)
+    {
+        leaseMs = leaseMs > 0 && World.Setup.Mutation.HasFlag(ClusterMutation.EndlessLease) ? int.MaxValue : leaseMs;
+        bool spoke = Now < _leaseUntil;
+        (_leaseUntil, _openUntil) = (Now + leaseMs, Now + openMs);
+        if (spoke)
+        {
+            Spoken[^1] = (Spoken[^1].From, _leaseUntil);
+        }
+        else if (leaseMs > 0)
+        {
+            Spoken.Add((Now, _leaseUntil));
+        }
+    }
+}
