@@ -30,7 +30,17 @@ public sealed record AcmeConfig
     /// The map that rules answer challenges from: a challenge's token, and the thumbprint of the account's key.
     /// </summary>
     public string? Map { get; init; }
+
+    /// <summary>The kind of certificate to order, among those that the CA offers; null = its default.</summary>
+    public string? Profile { get; init; }
+
+    /// <summary>What a new account is bound to; null = nothing.</summary>
+    public ExternalAccount? External { get; init; }
 }
+
+/// <summary>Credentials that a CA gave for external account binding (RFC 8555, 7.3.4).</summary>
+/// <param name="Algorithm">HS256, HS384 or HS512.</param>
+public sealed record ExternalAccount(string KeyId, byte[] MacKey, string Algorithm);
 
 /// <summary>A certificate that is had from an authority.</summary>
 /// <param name="Name">Its name among the certificates.</param>

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 
 namespace Buoy.Balancer.Acme;
@@ -8,12 +9,12 @@ internal static class AcmeJson
     /// <summary>A string with its quotes.</summary>
     public static string Text(string text) => $"\"{JsonEncodedText.Encode(text)}\"";
 
-    /// <summary>The object in an answer; an empty one where it is none.</summary>
+    /// <summary>The object in a response; an empty one where it is none. Bytes need not be valid UTF-8.</summary>
     public static JsonElement Read(ReadOnlySpan<byte> body)
     {
         try
         {
-            var reader = new Utf8JsonReader(body);
+            var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(Encoding.UTF8.GetString(body)));
             var value = JsonElement.ParseValue(ref reader);
             return value.ValueKind == JsonValueKind.Object ? value : Empty;
         }
@@ -23,14 +24,17 @@ internal static class AcmeJson
         }
     }
 
+    /// <summary>A member of any kind; undefined = it is not there.</summary>
+    public static JsonElement Child(this JsonElement value, string name) =>
+        value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var member) ? member : default;
+
     /// <summary>A member that is a string; empty = it is not there.</summary>
     public static string Member(this JsonElement value, string name) =>
-        value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var member)
-        && member.ValueKind == JsonValueKind.String ? member.GetString()! : "";
+        value.Child(name) is { ValueKind: JsonValueKind.String } member ? member.GetString()! : "";
 
     /// <summary>The members of a list; none where there is no list.</summary>
     public static IEnumerable<JsonElement> Members(this JsonElement value, string name) =>
-        value.TryGetProperty(name, out var list) && list.ValueKind == JsonValueKind.Array ? list.EnumerateArray() : [];
+        value.Child(name) is { ValueKind: JsonValueKind.Array } list ? list.EnumerateArray() : [];
 
     private static readonly JsonElement Empty = Read("{}"u8);
 }

@@ -70,20 +70,28 @@ internal sealed class AcmeKey : IDisposable
     /// <param name="nonce">What the authority gave for this one request.</param>
     /// <param name="account">The account's address; null = there is none yet, and the key is told.</param>
     /// <param name="payload">JSON; empty = only an answer is wanted.</param>
-    public byte[] Sign(string url, string nonce, string? account, string payload)
+    public string Sign(string url, string nonce, string? account, string payload)
     {
         string who = account is null ? $"\"jwk\":{Public}" : $"\"kid\":{AcmeJson.Text(account)}";
-        string head = Encode(Encoding.UTF8.GetBytes(
-            $"{{\"alg\":\"{_algorithm}\",\"nonce\":{AcmeJson.Text(nonce)},\"url\":{AcmeJson.Text(url)},{who}}}"));
-        string body = Encode(Encoding.UTF8.GetBytes(payload));
-        byte[] signed = Encoding.ASCII.GetBytes($"{head}.{body}");
-        byte[] signature = _key is ECDsa curve ? curve.SignData(signed, _hash)
-            : ((RSA)_key).SignData(signed, _hash, RSASignaturePadding.Pkcs1);
-        return Encoding.ASCII.GetBytes(
-            $"{{\"protected\":\"{head}\",\"payload\":\"{body}\",\"signature\":\"{Encode(signature)}\"}}");
+        return Jws(_algorithm, $"\"nonce\":{AcmeJson.Text(nonce)},{who}", url, payload, signed => _key is ECDsa curve
+            ? curve.SignData(signed, _hash) : ((RSA)_key).SignData(signed, _hash, RSASignaturePadding.Pkcs1));
     }
 
+    /// <summary>This key, signed with the credentials of an external account (RFC 8555, 7.3.4).</summary>
+    public string Bind(ExternalAccount external, string url) => Jws(
+        external.Algorithm, $"\"kid\":{AcmeJson.Text(external.KeyId)}", url, Public,
+        signed => CryptographicOperations.HmacData(new("SHA" + external.Algorithm[2..]), external.MacKey, signed));
+
     public void Dispose() => _key.Dispose();
+
+    private static string Jws(string algorithm, string members, string url, string payload, Func<byte[], byte[]> sign)
+    {
+        string header = Encode(Encoding.UTF8.GetBytes(
+            $"{{\"alg\":\"{algorithm}\",\"url\":{AcmeJson.Text(url)},{members}}}"));
+        string body = Encode(Encoding.UTF8.GetBytes(payload));
+        string signature = Encode(sign(Encoding.ASCII.GetBytes($"{header}.{body}")));
+        return $"{{\"protected\":\"{header}\",\"payload\":\"{body}\",\"signature\":\"{signature}\"}}";
+    }
 
     private static ECCurve CurveOf(AcmeConfig section) => section.Curve switch
     {

@@ -1,202 +1,185 @@
 using System.Text;
 using System.Text.Json;
-using Buoy.Balancer.Outbound;
 
 namespace Buoy.Balancer.Acme;
 
-/// <summary>What has to be done next for a certificate.</summary>
-internal abstract record AcmeStep
-{
-    /// <summary>Ask the authority; its answer is the next <see cref="AcmeOrder.Reply"/>.</summary>
-    public sealed record Ask(string Method, string Url, byte[]? Body) : AcmeStep;
-
-    /// <summary>Let so many seconds pass.</summary>
-    public sealed record Wait(int Seconds) : AcmeStep;
-
-    /// <summary>From here on the authority may fetch the answer to a challenge from the host.</summary>
-    public sealed record Show(string Token) : AcmeStep;
-
-    /// <summary>The certificate with its chain, in PEM.</summary>
-    public sealed record Done(string Chain) : AcmeStep;
-}
-
-/// <summary>There will be no certificate; the message says why.</summary>
-internal sealed class AcmeException(string message) : Exception(message);
+/// <summary>What it takes to resume an order.</summary>
+/// <param name="Key">The private key of the certificate to come, in PEM.</param>
+internal sealed record PlacedOrder(Uri Url, string Key);
 
 /// <summary>
-/// The way to a certificate (RFC 8555, 7.1), without a network: each step says what to do, and finds the answer in
-/// <see cref="Reply"/>.
-/// <code>
-///   directory ─▶ account ─▶ order ─▶ for each host: show the answer, ask for the check, wait ─▶ the request ─▶ done
-/// </code>
+/// One attempt to get a certificate (RFC 8555, 7.1): account, order, an HTTP-01 challenge for each host, finalization,
+/// download. The process before a reload may have done some of it, or still be at it, so each step goes by the
+/// status that the CA reports.
 /// </summary>
-/// <param name="section">The authority.</param>
-/// <param name="account">Whose certificate it will be.</param>
-/// <param name="names">The hosts that it is to be for.</param>
-/// <param name="request">The request for it (PKCS #10, DER).</param>
-internal sealed class AcmeOrder(
-    AcmeConfig section, AcmeKey account, IReadOnlyList<string> names, byte[] request)
+internal sealed class AcmeOrder(AcmeClient client, AcmeConfig section, AcmeKey account, IReadOnlyList<string> hosts)
 {
-    /// <summary>Looks at something that is under way, before it is given up.</summary>
-    private const int MostLooks = 30;
-    private const int UsualWait = 2, LongestWait = 60;
+    private const int MostPolls = 30;
+    private static readonly TimeSpan UsualWait = TimeSpan.FromSeconds(2);
 
-    private JsonElement _directory;
-    private string? _address;
-    private string _nonce = "";
+    /// <summary>The order of an earlier attempt; null = there is none.</summary>
+    public PlacedOrder? Earlier { get; init; }
 
-    /// <summary>The answer to the last question.</summary>
-    public HttpAnswer Reply { private get; set; } = new(0, new Dictionary<string, string>(), []);
+    /// <summary>The ARI identifier of the certificate that is renewed (RFC 9773, 5).</summary>
+    public string? Replaces { get; init; }
 
-    private JsonElement Said => AcmeJson.Read(Reply.Body);
+    /// <summary>The private key to certify, in PEM; null = a new one.</summary>
+    public string? Key { get; init; }
 
-    /// <summary>All steps; throws <see cref="AcmeException"/> where they lead nowhere.</summary>
-    public IEnumerable<AcmeStep> Steps()
+    /// <summary>Stores a new order.</summary>
+    public required Func<PlacedOrder, Task> Placed { get; init; }
+
+    /// <summary>Puts a challenge's token where rules find it.</summary>
+    public required Func<string, Task> Publish { get; init; }
+
+    /// <summary>The tokens of the order's challenges, whichever attempt published them.</summary>
+    public List<string> Tokens { get; } = [];
+
+    /// <summary>The certificate with its chain and key, in PEM; throws <see cref="AcmeException"/>.</summary>
+    public async Task<string> Run()
     {
-        yield return new AcmeStep.Ask("GET", section.Directory.AbsoluteUri, null);
-        Expect("the directory");
-        _directory = Said;
-        string contact = section.Contact is { } mail ? $",\"contact\":[{AcmeJson.Text($"mailto:{mail}")}]" : "";
-        foreach (var step in Post(At("newAccount"), $"{{\"termsOfServiceAgreed\":true{contact}}}", "an account"))
+        const string What = "the certificate";
+        client.Account = await Register();
+        var (placed, order) = await Resume() ?? await Place();
+        foreach (var link in order.Json.Members("authorizations"))
         {
-            yield return step;
+            await Authorize(order.Link(link.ToString(), "an authorization"));
         }
 
-        _address = Reply.Field("location");
-        string hosts = string.Join(',', names.Select(static n => $"{{\"type\":\"dns\",\"value\":{AcmeJson.Text(n)}}}"));
-        foreach (var step in Post(At("newOrder"), $"{{\"identifiers\":[{hosts}]}}", "an order"))
+        if (order.State is not ("processing" or "valid"))
         {
-            yield return step;
+            using var key = AcmeKey.Import(placed.Key);
+            string csr = $"{{\"csr\":\"{AcmeKey.Encode(CertificateOrders.Request(hosts, key))}\"}}";
+            await Advance(order.Link(order.Json.Member("finalize"), "finalize"), csr, placed.Url, What);
         }
 
-        string order = Reply.Field("location");
-        var said = Said;
-        foreach (string host in said.Members("authorizations").Select(static a => a.GetString()!).ToList())
-        {
-            foreach (var step in Prove(host))
-            {
-                yield return step;
-            }
-        }
-
-        string csr = $"{{\"csr\":\"{AcmeKey.Encode(request)}\"}}";
-        foreach (var step in Post(said.Member("finalize"), csr, "the certificate"))
-        {
-            yield return step;
-        }
-
-        foreach (var step in Await(order, "the certificate"))
-        {
-            yield return step;
-        }
-
-        foreach (var step in Post(Said.Member("certificate"), "", "the certificate"))
-        {
-            yield return step;
-        }
-
-        yield return new AcmeStep.Done(Encoding.ASCII.GetString(Reply.Body));
+        order = await Poll(placed.Url, What);
+        var chain = await Post(order.Link(order.Json.Member("certificate"), What), "", What);
+        return $"{Encoding.ASCII.GetString(chain.Body)}\n{placed.Key}";
     }
 
-    /// <summary>Shows the authority that a host is ours (RFC 8555, 7.5 and 8.3).</summary>
-    private IEnumerable<AcmeStep> Prove(string authorization)
+    /// <summary>The account's URL. External credentials may be single-use, so it is looked up first.</summary>
+    private async Task<string> Register()
     {
-        foreach (var step in Post(authorization, "", "a host's state"))
+        const string What = "an account";
+        var url = await client.Resource("newAccount");
+        string contact = section.Contact is { } mail ? $",\"contact\":[{AcmeJson.Text($"mailto:{mail}")}]" : "";
+        string binding = section.External is { } external
+            ? $",\"externalAccountBinding\":{account.Bind(external, url.OriginalString)}" : "";
+        var response = (binding.Length > 0 ? await TryPost(url, "{\"onlyReturnExisting\":true}", What) : null)
+            ?? await Post(url, $"{{\"termsOfServiceAgreed\":true{contact}{binding}}}", What);
+        return response.Link(response.Location?.OriginalString, What).OriginalString;
+    }
+
+    /// <summary>Null if the earlier order has failed or expired, or is another account's.</summary>
+    private async Task<(PlacedOrder, AcmeResponse)?> Resume() =>
+        Earlier is not null && await TryPost(Earlier.Url, "", "an order") is { State: not "invalid" } order
+            ? (Earlier, order) : null;
+
+    private async Task<(PlacedOrder, AcmeResponse)> Place()
+    {
+        const string What = "an order";
+        var url = await client.Resource("newOrder");
+        var directory = await client.Directory();
+        string key = Key ?? AcmeKey.Make(section);
+        string names = string.Join(',', hosts.Select(static n => $"{{\"type\":\"dns\",\"value\":{AcmeJson.Text(n)}}}"));
+        string members = $"\"identifiers\":[{names}]{Profile(directory)}";
+
+        // A CA refuses "replaces" for another account's certificate, and for one that an order has replaced already.
+        var order = (Replaces is not null && directory.Member("renewalInfo").Length > 0
+            ? await TryPost(url, $"{{{members},\"replaces\":{AcmeJson.Text(Replaces)}}}", What) : null)
+            ?? await Post(url, $"{{{members}}}", What);
+        var placed = new PlacedOrder(order.Link(order.Location?.OriginalString, What), key);
+        await Placed(placed);
+        return (placed, order);
+    }
+
+    /// <summary>A CA without profiles would ignore the member and issue another kind of certificate.</summary>
+    private string Profile(JsonElement directory)
+    {
+        string[] offered = directory.Child("meta").Child("profiles") is { ValueKind: JsonValueKind.Object } profiles
+            ? [.. profiles.EnumerateObject().Select(static p => p.Name)] : [];
+        return section.Profile is not { } profile ? ""
+            : offered.Contains(profile) ? $",\"profile\":{AcmeJson.Text(profile)}"
+            : throw new AcmeException(
+                $"the CA has no profile '{profile}'; it offers {string.Join(", ", offered.DefaultIfEmpty("none"))}");
+    }
+
+    /// <summary>Proves control of one host (RFC 8555, 7.5 and 8.3).</summary>
+    private async Task Authorize(Uri url)
+    {
+        var authorization = await Post(url, "", "a host's state");
+        string host = authorization.Json.Child("identifier").Member("value");
+        var challenge = authorization.Json.Members("challenges")
+            .FirstOrDefault(static c => c.Member("type") == "http-01");
+        string token = challenge.Member("token"), what = $"the check of {host}";
+        Tokens.Add(token);
+        if (authorization.State == "valid")
         {
-            yield return step;
+            return;
         }
 
-        if (Said.Member("status") == "valid")
-        {
-            yield break;
-        }
-
-        string host = Said.TryGetProperty("identifier", out var name) ? name.Member("value") : authorization;
-        var challenge = Said.Members("challenges").FirstOrDefault(static c => c.Member("type") == "http-01");
-        if (challenge.Member("token") is not { Length: > 0 } token)
+        if (token.Length == 0 || !token.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '='))
         {
             throw new AcmeException($"{host}: the authority does not offer a check by HTTP (http-01)");
         }
 
-        yield return new AcmeStep.Show(token);
-        foreach (var step in Post(challenge.Member("url"), "{}", $"the check of {host}"))
+        await Publish(token);
+        if (challenge.Member("status") != "processing")
         {
-            yield return step;
+            await Advance(authorization.Link(challenge.Member("url"), "the challenge"), "{}", url, what);
         }
 
-        foreach (var step in Await(authorization, $"the check of {host}"))
-        {
-            yield return step;
-        }
+        await Poll(url, what);
     }
 
-    /// <summary>Looks at something until it is valid.</summary>
-    private IEnumerable<AcmeStep> Await(string url, string what)
+    /// <summary>Starts a validation or the issuance. A refusal is no failure if another process was first.</summary>
+    /// <param name="subject">The authorization or order that it changes.</param>
+    private async Task Advance(Uri url, string payload, Uri subject, string what)
     {
-        for (int i = 0; i < MostLooks; i++)
+        try
         {
-            foreach (var step in Post(url, "", what))
-            {
-                yield return step;
-            }
-
-            switch (Said.Member("status"))
-            {
-                case "valid":
-                    yield break;
-                case "invalid":
-                    throw new AcmeException($"{what}: {Why(Said)}");
-            }
-
-            yield return new AcmeStep.Wait(
-                int.TryParse(Reply.Field("retry-after"), out int s) ? Math.Clamp(s, 1, LongestWait) : UsualWait);
+            await Post(url, payload, what);
         }
-
-        throw new AcmeException($"{what}: the authority has not come to an end");
-    }
-
-    /// <summary>A signed question. A nonce may have become old: then it is asked once more with a new one.</summary>
-    private IEnumerable<AcmeStep> Post(string url, string payload, string what)
-    {
-        for (int attempt = 0; ; attempt++)
+        catch (AcmeException e) when (!e.IsTransient)
         {
-            if (_nonce.Length == 0)
+            var now = (await Post(subject, "", what)).Json;
+            if (!now.Members("challenges").Append(now).Any(static p => p.Member("status") is "processing" or "valid"))
             {
-                yield return new AcmeStep.Ask("HEAD", At("newNonce"), null);
-                Expect("a nonce");
-            }
-
-            byte[] body = account.Sign(url, _nonce, _address, payload);
-            _nonce = "";
-            yield return new AcmeStep.Ask("POST", url, body);
-            _nonce = Reply.Field("replay-nonce");
-            if (attempt > 0 || !Said.Member("type").EndsWith(":badNonce", StringComparison.Ordinal))
-            {
-                Expect(what);
-                yield break;
+                throw;
             }
         }
     }
 
-    private string At(string member) => _directory.Member(member) is { Length: > 0 } url ? url
-        : throw new AcmeException($"{section.Directory} is no ACME directory: it has no \"{member}\"");
-
-    private void Expect(string what)
+    /// <summary>Reads an authorization or order until it is valid.</summary>
+    private async Task<AcmeResponse> Poll(Uri url, string what)
     {
-        _nonce = Reply.Field("replay-nonce");
-        if (Reply.Status is < 200 or > 299)
+        for (int i = 0; i < MostPolls; i++)
         {
-            throw new AcmeException($"{what}: {Why(Said)} (status {Reply.Status})");
+            var response = await Post(url, "", what);
+            if (response.State is not ("pending" or "ready" or "processing"))
+            {
+                return response.State == "valid" ? response : throw new AcmeException($"{what}: {response.Problem()}");
+            }
+
+            await client.Wait(response.RetryAfter ?? UsualWait, what);
         }
+
+        throw new AcmeException($"{what}: the authority has not come to an end") { IsTransient = true };
     }
 
-    /// <summary>What is wrong, in the authority's words (RFC 7807).</summary>
-    private static string Why(JsonElement said)
+    private Task<AcmeResponse> Post(Uri url, string payload, string what) => client.Post(account, url, payload, what);
+
+    /// <summary>Null if the CA refuses it.</summary>
+    private async Task<AcmeResponse?> TryPost(Uri url, string payload, string what)
     {
-        var found = said.TryGetProperty("error", out var own) ? own : said.Members("challenges")
-            .Select(static c => c.TryGetProperty("error", out var e) ? e : default)
-            .FirstOrDefault(static e => e.ValueKind == JsonValueKind.Object, said);
-        return found.Member("detail") is { Length: > 0 } detail ? detail
-            : found.Member("type") is { Length: > 0 } type ? type : "refused";
+        try
+        {
+            return await Post(url, payload, what);
+        }
+        catch (AcmeException e) when (!e.IsTransient)
+        {
+            return null;
+        }
     }
 }

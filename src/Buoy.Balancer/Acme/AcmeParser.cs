@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Acme;
@@ -12,9 +13,25 @@ internal sealed class AcmeParser(ParseContext context, string name)
         AccountKey = context.FilePath(name + ".account.key"),
     };
 
+    private string? _keyId;
+    private byte[]? _macKey;
+    private string _macAlgorithm = "HS256";
+
+    public string Name => name;
+
     public SourcePlace Place { get; } = context.Place;
 
-    public AcmeConfig Build() => _section;
+    public AcmeConfig Build()
+    {
+        if (_keyId is null != _macKey is null)
+        {
+            context.Add(Severity.Alert,
+                $"config : [{Place}] : acme section '{name}' needs both 'eab-key-id' and 'eab-mac-key', or neither.");
+        }
+
+        return _keyId is null || _macKey is null ? _section
+            : _section with { External = new ExternalAccount(_keyId, _macKey, _macAlgorithm) };
+    }
 
     public void Parse()
     {
@@ -76,12 +93,57 @@ internal sealed class AcmeParser(ParseContext context, string name)
             case "reuse-key":
                 context.Alert($"'reuse-key' expects 'on' or 'off' but got '{a}'.");
                 break;
+            case "profile":
+                _section = _section with { Profile = a };
+                break;
+            case "eab-key-id":
+                _keyId = Credential();
+                break;
+            case "eab-mac-key":
+                _macKey = MacKey();
+                break;
+            case "eab-mac-alg" when a is "HS256" or "HS384" or "HS512":
+                _macAlgorithm = a;
+                break;
+            case "eab-mac-alg":
+                context.Alert($"'eab-mac-alg' expects HS256, HS384 or HS512 but got '{a}'.");
+                break;
+            case "challenge-ready" or "dns-delay" or "dns-timeout":
+                context.NotSupported(k);
+                break;
             case "provider-name" or "acme-vars":
                 context.Alert($"'{k}' is for challenges by DNS, and only 'HTTP-01' is supported.");
                 break;
             default:
                 context.Alert($"unknown keyword '{k}' in 'acme' section");
                 break;
+        }
+    }
+
+    /// <summary>Some CAs hand it out in plain base64.</summary>
+    private byte[]? MacKey()
+    {
+        string? text = Credential()?.Replace('+', '-').Replace('/', '_').TrimEnd('=');
+        if (text is not null && !Base64Url.IsValid(text))
+        {
+            context.Alert($"'eab-mac-key' expects a key in base64url in the file '{context[1]}'.");
+            return null;
+        }
+
+        return text is null ? null : Base64Url.DecodeFromChars(text);
+    }
+
+    /// <summary>The content of the file that the line names; null if it was emptied after use.</summary>
+    private string? Credential()
+    {
+        try
+        {
+            return File.ReadAllText(context.FilePath(context[1])).Trim() is { Length: > 0 } text ? text : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            context.Alert($"'{context.Keyword}' cannot read the file '{context[1]}': {e.Message}");
+            return null;
         }
     }
 }

@@ -4,187 +4,200 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Outbound;
 using Buoy.Balancer.State;
 using Buoy.Linux;
-using Buoy.Tls;
 
 namespace Buoy.Balancer.Acme;
 
 /// <summary>
-/// Orders certificates when they are due, one after the other, on the control thread. A balancer that stands by or is
-/// on its way out begins no order: the one that serves does.
+/// Orders certificates when they are due, one at a time. Its state belongs to the control thread; requests run on the
+/// thread pool. A balancer on standby begins no order, and one that stops leaves its order to the next process.
 /// </summary>
-internal sealed class AcmeService(EventLoop loop, BalancerState balancer, OwnClient client) : IDisposable
+internal sealed class AcmeService(EventLoop loop, BalancerState balancer, OutboundClient client) : IDisposable
 {
-    /// <summary>Ms between two looks at what is due, and between two orders of one certificate.</summary>
-    private const int LookEvery = 5000, Retry = 3600_000;
+    private const int LookEveryMs = 5000;
 
     private readonly BalancerConfig _config = balancer.Config;
-    private readonly Dictionary<string, (string State, long NotBefore)> _known = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _wanted = new(StringComparer.Ordinal);
-    private readonly List<(AcmeConfig Section, string Token)> _shown = [];
-    private AcmeHoldings? _holdings;
-    private AcmeKey? _account;
-    private IEnumerator<AcmeStep>? _steps;
-    private HttpCall? _call;
+    private readonly CancellationTokenSource _stop = new();
+    private List<ManagedCertificate> _all = [];
+    private AcmeStore? _store;
     private EventLoop.LoopTimer? _next;
+    private bool _busy;
+
+    private static DateTimeOffset Now => DateTimeOffset.UtcNow;
+
+    private IEnumerable<ManagedCertificate> Present => _all.Where(static c => c.Served is not null);
 
     /// <summary>Does what needs privileges.</summary>
     public void Prepare()
     {
-        _holdings = _config.Acme.Count > 0 ? new AcmeHoldings(loop, _config, Tell) : null;
-        _holdings?.Prepare();
+        if (_config.Acme.Count > 0)
+        {
+            var store = _store = new AcmeStore(loop, _config, Log);
+            store.Prepare();
+            _all = [.. _config.Acme.DistinctBy(static c => c.Name)
+                .Select(c => new ManagedCertificate(c, store, _config.Certificates))];
+        }
     }
 
     /// <summary>Begins to look after the certificates.</summary>
     public void Start() => Look();
 
+    /// <summary>Sends no more requests.</summary>
+    public void Stop()
+    {
+        _next?.Cancel();
+        _stop.Cancel();
+    }
+
     /// <inheritdoc/>
     public void Dispose()
     {
-        _next?.Cancel();
-        _call?.Dispose();
-        _steps?.Dispose();
-        _account?.Dispose();
-        _holdings?.Dispose();
+        Stop();
+        _store?.Dispose();
     }
 
-    /// <summary>When a certificate is renewed: with a third of its time left.</summary>
-    public static DateTimeOffset DueAt(CertificateFacts facts) =>
-        facts.NotAfter - ((facts.NotAfter - facts.NotBefore) / 3);
-
-    /// <summary>Asks for a certificate now, whatever time it has left. False: it is none of these.</summary>
+    /// <summary>Orders a certificate now, whatever time it has left. False: it is none of these.</summary>
     public bool Renew(string name)
     {
-        if (!_config.Acme.Any(c => c.Name == name))
+        if (Present.FirstOrDefault(c => c.Line.Name == name) is not { } certificate)
         {
             return false;
         }
 
-        _wanted.Add(name);
-        _known.Remove(name);
+        certificate.IsRequested = true;
         Look();
         return true;
     }
 
     /// <summary>Each certificate with its state, and when it is renewed.</summary>
-    public IEnumerable<(AcmeCertificate Certificate, string State, CertificateFacts Facts)> Status() =>
-        _config.Acme.Select(c => (c, _known.TryGetValue(c.Name, out var known) ? known.State : "Scheduled",
-            _config.Certificates.Certificates[c.Name].Facts));
+    public IEnumerable<(AcmeCertificate Line, string State, DateTimeOffset Expires, DateTimeOffset Due)> Status() =>
+        Present.Select(static c =>
+            (c.Line, c.State, c.Served!.Facts.NotAfter, c.PausedUntil > c.DueAt ? c.PausedUntil : c.DueAt));
 
     private void Look()
     {
-        if (_steps is not null || _holdings is null)
+        if (_busy || _store is null || _stop.IsCancellationRequested)
         {
             return;
         }
 
         _next?.Cancel();
-        _next = loop.Schedule(LookEvery, Look);
-        var due = _config.Acme.FirstOrDefault(c => _wanted.Contains(c.Name) || IsDue(c));
-        if (due is not null)
+        _next = loop.Schedule(LookEveryMs, Look);
+        _store.Refresh();
+        var now = Now;
+        var scheduled = balancer.StandsBy || balancer.Stopping
+            || _config.Global.Kept.GetValueOrDefault("acme.scheduler") == "off" ? [] : Present;
+
+        // The CA's advice may postpone a certificate that is due, so it comes first.
+        var next = Present.FirstOrDefault(static c => c.IsRequested)
+            ?? scheduled.FirstOrDefault(c => c.IsDue(now)) ?? scheduled.FirstOrDefault(c => c.NeedsRenewalInfo(now));
+        if (next is { IsRequested: false } && next.NeedsRenewalInfo(now))
         {
-            _wanted.Remove(due.Name);
-            Begin(due);
+            FetchRenewalInfo(next);
+        }
+        else if (next is not null)
+        {
+            Order(next, _store);
         }
     }
 
-    private bool IsDue(AcmeCertificate wanted) => !balancer.StandsBy && !balancer.Stopping
-        && _config.Global.Kept.GetValueOrDefault("acme.scheduler") != "off"
-        && _known.GetValueOrDefault(wanted.Name).NotBefore <= EventLoop.Now
-        && _config.Certificates.Certificates.GetValueOrDefault(wanted.Name)?.Facts is { } facts
-        && (DueAt(facts) <= DateTimeOffset.UtcNow || !AcmeHoldings.Covers(facts, wanted));
-
-    private void Begin(AcmeCertificate certificate)
+    private void FetchRenewalInfo(ManagedCertificate certificate)
     {
-        var section = _config.AcmeSections.First(s => s.Name == certificate.Section);
-        _known[certificate.Name] = ("Running", 0);
-        Tell(Severity.Notice, $"acme: {certificate.Name}: Starting update of the certificate.");
+        var (ca, id) = (ClientOf(certificate), certificate.Id!);
+        Run(certificate, () => RenewalInfo.Fetch(ca, id, Now), info => certificate.SetRenewal(id, info), why =>
+        {
+            certificate.RenewalInfoFailed(id, why, Now);
+            Log(Severity.Warning, $"acme: {certificate.Line.Name}: cannot ask when to renew: {Printable(why)}.");
+        });
+    }
+
+    private void Order(ManagedCertificate certificate, AcmeStore store)
+    {
+        var (line, section, served) = (certificate.Line, certificate.Section, certificate.Served!);
+        (certificate.State, certificate.IsRequested) = ("Running", false);
+        Log(Severity.Notice, $"acme: {line.Name}: Starting update of the certificate.");
+        AcmeKey account;
+        string? key = null;
         try
         {
-            var account = _account = AcmeKey.Read(_holdings!.Account(section));
-            var served = _config.Certificates.Certificates[certificate.Name];
-            bool real = File.Exists(certificate.File) || !served.Facts.Subject.SequenceEqual(served.Facts.Issuer);
-            using var key = section.ReusesKey && real
-                ? AcmeKey.Import(AcmeHoldings.TextOf(served)) : AcmeKey.New(section);
-            string pem = key.ExportPkcs8PrivateKeyPem() + "\n";
-            byte[] request = CertificateOrders.Request(certificate.Hosts, key);
-            var order = new AcmeOrder(section, account, certificate.Hosts, request);
-            _steps = order.Steps().GetEnumerator();
-            Go(certificate, section, account, order, pem);
+            bool isPlaceholder = !File.Exists(line.File) && served.Facts.Subject.SequenceEqual(served.Facts.Issuer);
+            if (section.ReusesKey && !isPlaceholder)
+            {
+                using var reused = AcmeKey.Import(AcmeStore.TextOf(served));
+                key = reused.ExportPkcs8PrivateKeyPem() + "\n";
+            }
+
+            account = AcmeKey.Read(store.Account(section));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException
             or ArgumentException)
         {
-            Fail(certificate, $"a key could not be had ('{section.AccountKey}' is the account's): {e.Message}");
+            Fail(certificate, new($"a key could not be had ('{section.AccountKey}' is the account's): {e.Message}"));
+            return;
         }
-    }
 
-    /// <summary>The next steps, up to one that takes time.</summary>
-    private void Go(AcmeCertificate certificate, AcmeConfig section, AcmeKey account, AcmeOrder order, string key)
-    {
-        try
+        var order = new AcmeOrder(ClientOf(certificate), section, account, line.Hosts)
         {
-            while (_steps!.MoveNext())
-            {
-                switch (_steps.Current)
-                {
-                    case AcmeStep.Ask ask:
-                        var question = new HttpQuestion(ask.Method, new(ask.Url), "application/jose+json", ask.Body);
-                        _call = client.Ask(question, (reply, problem) =>
-                        {
-                            if (reply is null)
-                            {
-                                Fail(certificate, $"{ask.Url}: {problem}");
-                                return;
-                            }
+            Earlier = certificate.Order, Replaces = certificate.Id, Key = key,
+            Placed = placed => client.OnControlThread(() => certificate.Placed(placed)),
+            Publish = token => client.OnControlThread(() => store.Publish(section, token, account.Thumbprint)),
+        };
+        Run(certificate, order.Run, pem => End(store.Take(line, pem) is { } wrong ? new(wrong) : null), End);
 
-                            order.Reply = reply;
-                            Go(certificate, section, account, order, key);
-                        });
-                        return;
-                    case AcmeStep.Wait wait:
-                        loop.Schedule(wait.Seconds * 1000L, () => Go(certificate, section, account, order, key));
-                        return;
-                    case AcmeStep.Show show:
-                        _shown.Add((section, show.Token));
-                        _holdings!.Show(section, show.Token, account.Thumbprint);
-                        break;
-                    case AcmeStep.Done done when _holdings!.Take(certificate, done.Chain + "\n" + key) is { } wrong:
-                        Fail(certificate, wrong);
-                        return;
-                    case AcmeStep.Done:
-                        End(certificate, "Scheduled");
-                        return;
-                }
+        void End(AcmeException? why)
+        {
+            account.Dispose();
+            if (why is not { IsTransient: true })
+            {
+                order.Tokens.ForEach(token => store.Publish(section, token, null));
+            }
+
+            if (why is null)
+            {
+                certificate.Succeeded(Now);
+            }
+            else
+            {
+                Fail(certificate, why);
             }
         }
-        catch (AcmeException e)
-        {
-            Fail(certificate, e.Message);
-        }
-        catch (UriFormatException e)
-        {
-            Fail(certificate, $"the authority gave an address that is none: {e.Message}");
-        }
     }
 
-    private void Tell(Severity severity, string text) => balancer.Console?.Invoke(severity, text);
-
-    private void Fail(AcmeCertificate certificate, string why)
+    /// <summary>Whatever goes wrong ends this job only.</summary>
+    private void Run<T>(ManagedCertificate certificate, Func<Task<T>> job, Action<T> done, Action<AcmeException> failed)
     {
-        Tell(Severity.Warning, $"acme: {certificate.Name}: {why}. It is tried again in an hour.");
-        End(certificate, "Failed");
+        _busy = true;
+        client.Run(job, task =>
+        {
+            _busy = false;
+            loop.Post(Look);
+            if (certificate.Served is null)
+            {
+                return;
+            }
+
+            if (task.IsCompletedSuccessfully)
+            {
+                done(task.Result);
+            }
+            else if (!_stop.IsCancellationRequested)
+            {
+                failed(task.Exception?.InnerException as AcmeException ?? new(OutboundClient.Problem(task.Exception)));
+            }
+
+            _store!.Compact();
+        });
     }
 
-    private void End(AcmeCertificate certificate, string state)
-    {
-        _shown.ForEach(shown => _holdings!.Show(shown.Section, shown.Token, null));
-        _shown.Clear();
-        _known[certificate.Name] = (state, EventLoop.Now + Retry);
-        _account?.Dispose();
-        _account = null;
-        _steps?.Dispose();
-        _steps = null;
-        _call = null;
-        Look();
-    }
+    private AcmeClient ClientOf(ManagedCertificate certificate) => new(
+        client.Through(null), certificate.Section.Directory, time => Task.Delay(time, _stop.Token), _stop.Token);
+
+    private void Fail(ManagedCertificate certificate, AcmeException why) => Log(Severity.Warning,
+        $"acme: {certificate.Line.Name}: {Printable(why)}. "
+        + $"It is tried again in {(int)certificate.Failed(why, Now).TotalMinutes} min.");
+
+    /// <summary>The CA's text must not break the line of the log.</summary>
+    private static string Printable(AcmeException why) =>
+        string.Concat(why.Message.TrimEnd('.').Select(static c => c is >= ' ' and <= '~' ? c : '?'));
+
+    private void Log(Severity severity, string text) => balancer.Console?.Invoke(severity, text);
 }

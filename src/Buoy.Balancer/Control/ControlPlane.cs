@@ -83,7 +83,7 @@ public sealed partial class ControlPlane : IDisposable
         }
 
         _mails = new Mailers.MailService(_loop, state.Config.Mailers, p => state.Config.Proxies[p].EmailAlert);
-        _client = new Outbound.OwnClient(_loop, state);
+        _client = new Outbound.OutboundClient(_loop, state);
         Acme = new Balancer.Acme.AcmeService(_loop, state, _client);
         Statuses = new Outbound.StatusUpdates(state.Config, _client, text => _logs.Message(-1, level: 5, text));
         _operations = new ServerOperations(
@@ -133,7 +133,7 @@ public sealed partial class ControlPlane : IDisposable
     /// <summary>Fetches what issuers say of them.</summary>
     internal Outbound.StatusUpdates Statuses { get; }
 
-    private readonly Outbound.OwnClient _client;
+    private readonly Outbound.OutboundClient _client;
     private readonly Peers.PeerService _peers;
     private readonly Mailers.MailService _mails;
 
@@ -276,6 +276,7 @@ public sealed partial class ControlPlane : IDisposable
 
         _stopping = true;
         _cli.StopListening();
+        Acme.Stop();
         _peers.TeachSuccessor();
         foreach (var p in _proxies.Where(p => p.Config.HasFrontend).Concat(_proxies.Where(p => !p.Config.HasFrontend)))
         {
@@ -297,7 +298,6 @@ public sealed partial class ControlPlane : IDisposable
         _peers.Dispose();
         _mails.Dispose();
         Acme.Dispose();
-        Statuses.Dispose();
         _client.Dispose();
         _cli.Dispose();
         _loop.Dispose();

@@ -160,7 +160,7 @@ public sealed class ConfigurationLoader
 
         MailersFinisher.Finish(_context, _proxies, _mailers);
         foreach (var (certificate, place) in _context.Ordered.Where(o =>
-            !_authorities.Exists(a => a.Build().Name == o.Certificate.Section)))
+            !_authorities.Exists(a => a.Name == o.Certificate.Section)))
         {
             _context.Add(Severity.Alert,
                 $"config : [{place}] : unable to find the acme section '{certificate.Section}'.");
@@ -686,7 +686,7 @@ public sealed class ConfigurationLoader
         {
             _context.Alert("missing name for acme section.");
         }
-        else if (_authorities.Exists(a => a.Build().Name == name))
+        else if (_authorities.Exists(a => a.Name == name))
         {
             _context.AlertTight($"'{name}' acme section already exists in the configuration.");
         }

@@ -1,3 +1,4 @@
+using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Tls;
 
@@ -25,7 +26,7 @@ internal sealed class StatusUpdate(string path, TlsCertificate certificate, Stat
 /// clients get the status that there is, until it expires.
 /// </summary>
 /// <param name="log">Gets a line for each answer.</param>
-internal sealed class StatusUpdates(BalancerConfig config, OwnClient client, Action<string> log) : IDisposable
+internal sealed class StatusUpdates(BalancerConfig config, OutboundClient client, Action<string> log)
 {
     /// <summary>One responder that is silent must not hold up the others.</summary>
     private const int AtOnce = 8;
@@ -33,7 +34,7 @@ internal sealed class StatusUpdates(BalancerConfig config, OwnClient client, Act
     private readonly StatusSettings _settings = new(config.Global.Kept);
     private readonly CertificateStore _store = config.Certificates;
     private readonly Dictionary<string, StatusUpdate> _known = new(StringComparer.Ordinal);
-    private readonly Dictionary<StatusUpdate, HttpCall> _open = [];
+    private readonly HashSet<StatusUpdate> _open = [];
     private Queue<StatusUpdate> _due = [];
 
     /// <summary>Does any line ask for it?</summary>
@@ -59,7 +60,7 @@ internal sealed class StatusUpdates(BalancerConfig config, OwnClient client, Act
         }
 
         var now = DateTimeOffset.UtcNow;
-        _due = new(All.Where(u => u.Next <= now && !_open.ContainsKey(u)));
+        _due = new(All.Where(u => u.Next <= now && !_open.Contains(u)));
         AskDue();
     }
 
@@ -78,9 +79,6 @@ internal sealed class StatusUpdates(BalancerConfig config, OwnClient client, Act
 
         return problem;
     }
-
-    /// <inheritdoc/>
-    public void Dispose() => _open.Values.ToList().ForEach(static call => call.Dispose());
 
     /// <summary>A certificate that took another's place begins anew.</summary>
     private StatusUpdate Of(string path)
@@ -110,31 +108,42 @@ internal sealed class StatusUpdates(BalancerConfig config, OwnClient client, Act
 
     private void Ask(StatusUpdate update)
     {
-        if (!_open.ContainsKey(update))
+        if (_open.Add(update))
         {
-            _open[update] = client.Ask(Request(update.Question!), (answer, problem) => End(update, answer, problem));
+            var (http, request) = (client.Through(_settings.Proxy), Request(update.Question!));
+            client.Run(() => Fetch(http, request), fetched => End(update, fetched));
         }
     }
 
     /// <summary>A short one is a GET, which the issuer's caches can answer (RFC 5019, 5).</summary>
-    private HttpQuestion Request(StatusQuestion question)
+    private static HttpRequestMessage Request(StatusQuestion question)
     {
         byte[] der = question.Write();
         string url = $"{question.Url.AbsoluteUri.TrimEnd('/')}/{Uri.EscapeDataString(Convert.ToBase64String(der))}";
-        var request = url.Length <= 255 ? new HttpQuestion("GET", new Uri(url), "", null)
-            : new HttpQuestion("POST", question.Url, "application/ocsp-request", der);
-        return request with { Proxy = _settings.Proxy };
+        return url.Length <= 255 ? new(HttpMethod.Get, url) : new(HttpMethod.Post, question.Url)
+        {
+            Content = new ByteArrayContent(der) { Headers = { ContentType = new("application/ocsp-request") } },
+        };
     }
 
-    private void End(StatusUpdate update, HttpAnswer? answer, string problem)
+    /// <summary>The OCSP response; null if the body is of another type.</summary>
+    private static async Task<byte[]?> Fetch(HttpClient http, HttpRequestMessage request)
+    {
+        using var response = await http.SendAsync(request);
+        string? type = response.Content.Headers.ContentType?.MediaType;
+        return response.StatusCode != HttpStatusCode.OK ? throw new IOException($"status {(int)response.StatusCode}")
+            : "application/ocsp-response".Equals(type, StringComparison.OrdinalIgnoreCase)
+            ? await response.Content.ReadAsByteArrayAsync() : null;
+    }
+
+    private void End(StatusUpdate update, Task<byte[]?> fetched)
     {
         var now = DateTimeOffset.UtcNow;
         _open.Remove(update);
-        var (code, text) = update.Result = answer?.Status != 200
-            ? (2, $"HTTP error ({update.Question!.Url}: {(answer is null ? problem : $"status {answer.Status}")})")
-            : !answer.Field("content-type").StartsWith("application/ocsp-response", StringComparison.OrdinalIgnoreCase)
-            ? (3, "Missing \"ocsp-response\" header")
-            : update.Question!.Take(answer.Body, now) is { } wrong ? (4, $"OCSP response check failure ({wrong})")
+        var (code, text) = update.Result = !fetched.IsCompletedSuccessfully
+            ? (2, $"HTTP error ({update.Question!.Url}: {OutboundClient.Problem(fetched.Exception)})")
+            : fetched.Result is not { } body ? (3, "Missing \"ocsp-response\" header")
+            : update.Question!.Take(body, now) is { } wrong ? (4, $"OCSP response check failure ({wrong})")
             : (1, "Update successful");
         if (code == 1)
         {

@@ -12,7 +12,7 @@ namespace Buoy.Balancer.Tests.RealProcess;
 /// </summary>
 public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
 {
-    private static readonly CaseFiles Files = new("scripts", ".sh", "lib", "run", "tls_lib", "tls_shapes");
+    private static readonly CaseFiles Files = new("scripts", ".sh", "acme_lib", "lib", "run", "tls_lib", "tls_shapes");
 
     public static TheoryData<string> Scripts => Files.Rows;
 

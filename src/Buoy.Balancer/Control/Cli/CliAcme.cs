@@ -10,10 +10,10 @@ internal static class CliAcme
     {
         var s = new StringBuilder("# certificate\tsection\tstate\texpiration date (UTC)\texpires in\t"
             + "scheduled date (UTC)\tscheduled in\n");
-        foreach (var (certificate, state, facts) in c.Plane.Acme.Status())
+        foreach (var (certificate, state, expires, due) in c.Plane.Acme.Status())
         {
             s.Append(CultureInfo.InvariantCulture, $"{certificate.Name}\t{certificate.Section}\t{state}\t")
-                .Append(When(facts.NotAfter)).Append('\t').Append(When(Acme.AcmeService.DueAt(facts))).Append('\n');
+                .Append(When(expires)).Append('\t').Append(When(due)).Append('\n');
         }
 
         return new CliReply(s.ToString());

@@ -1,0 +1,283 @@
+using System.Globalization;
+using System.Text;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Language;
+using Buoy.Linux;
+using Buoy.Tls;
+using Buoy.Tls.Sharing;
+
+namespace Buoy.Balancer.Acme;
+
+/// <summary>
+/// Keeps accounts, challenges, certificates and notes for the next process: in the cluster, else in a state file
+/// beside the account's key. Whichever process got them, they go into listeners, maps and files here. Of two
+/// certificates for the same line the later one counts.
+/// </summary>
+internal sealed class AcmeStore : IDisposable
+{
+    private static readonly TimeSpan ChallengeLife = TimeSpan.FromHours(1);
+
+    private readonly BalancerConfig _config;
+    private readonly Action<Severity, string> _log;
+    private readonly AcmeShare _share;
+    private readonly ILookup<string, AcmeCertificate> _certificates;
+
+    /// <summary>Keys that this node has in files of its own: no other node's replaces them.</summary>
+    private readonly Dictionary<AcmeConfig, string> _accounts = [];
+
+    /// <summary>By the path of the account's key.</summary>
+    private readonly Dictionary<string, AcmeStateFile> _stateFiles = [];
+
+    /// <summary>Certificates that are in their own files, so that no state file needs them.</summary>
+    private readonly Dictionary<string, string> _filed = [];
+
+    /// <summary>Paths now lead into a chroot, where the next process will not look.</summary>
+    private bool _confined;
+
+    public AcmeStore(EventLoop loop, BalancerConfig config, Action<Severity, string> log)
+    {
+        (_config, _log, _share) = (config, log, new AcmeShare(loop, Use));
+        _certificates = config.Acme.ToLookup(c => NameOf("certificate", c));
+    }
+
+    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeSeconds();
+
+    /// <summary>Did a CA issue it for all hosts of the line? One that is self-signed is a placeholder.</summary>
+    public static bool IsIssued(CertificateFacts facts, AcmeCertificate wanted) =>
+        !facts.Subject.SequenceEqual(facts.Issuer) && Covers(facts, wanted);
+
+    /// <summary>Is it for all hosts that the line names?</summary>
+    public static bool Covers(CertificateFacts facts, AcmeCertificate wanted) =>
+        !wanted.Hosts.Except(facts.HostNames, StringComparer.OrdinalIgnoreCase).Any();
+
+    /// <summary>With its key, wherever that stood.</summary>
+    public static string TextOf(TlsCertificate certificate) => Encoding.ASCII.GetString(
+        certificate.Texts.Key is { } key ? [.. certificate.Texts.Pem, (byte)'\n', .. key] : certificate.Texts.Pem);
+
+    /// <summary>Does what needs privileges, and brings the files up to date before the first client.</summary>
+    public void Prepare()
+    {
+        if (_config.ClusterSocket is { } socket && _share.Open(socket) is { } problem)
+        {
+            _log(Severity.Warning, $"acme: {problem}");
+        }
+
+        foreach (var section in _config.Acme.Select(SectionOf).Distinct())
+        {
+            // In a cluster a missing key waits for the first order, so that all nodes get the same one.
+            // An order reports what is wrong with the key.
+            _ = _share.IsKept && !File.Exists(section.AccountKey) ? null : Attempt(() => Account(section));
+            string path = section.AccountKey + ".state";
+            if (!_share.IsKept && !_stateFiles.ContainsKey(section.AccountKey)
+                && Attempt(() => _stateFiles[section.AccountKey] = new AcmeStateFile(path)) is { } why)
+            {
+                _log(Severity.Warning, $"acme: cannot open {path}, so a reload may repeat an order: {why}");
+            }
+        }
+
+        foreach (var wanted in _config.Acme)
+        {
+            var own = _config.Certificates.Certificates[wanted.Name];
+            if (IsIssued(own.Facts, wanted))
+            {
+                _share.Tell(SecretOf(wanted, own, 0));
+                _filed[NameOf("certificate", wanted)] = TextOf(own);
+            }
+        }
+
+        _share.Known.All.ToList().ForEach(Use);
+        Refresh();
+        Compact();
+        _confined = _config.Global.Chroot is not null;
+    }
+
+    public AcmeConfig SectionOf(AcmeCertificate wanted) => _config.AcmeSections.First(s => s.Name == wanted.Section);
+
+    /// <summary>Takes what another process has written, as the one before a reload may have.</summary>
+    public void Refresh() => EachStateFile(file =>
+    {
+        foreach (var secret in file.News().Where(s => _share.Known.Take(s, DateTimeOffset.UtcNow)))
+        {
+            Use(secret);
+        }
+    });
+
+    /// <summary>Keeps the state files small.</summary>
+    public void Compact() => EachStateFile(file => file.Compact(s =>
+        _filed.GetValueOrDefault(s.Name) != s.Text && !(_share.Known[s.Name]?.Version > s.Version)));
+
+    /// <summary>The account's key in PEM: of its file, else the cluster's, else a new one.</summary>
+    public string Account(AcmeConfig section)
+    {
+        string name = AcmeShare.Name("account", section.Directory.AbsoluteUri, section.AccountKey);
+        bool filed = File.Exists(section.AccountKey);
+        if ((_accounts.GetValueOrDefault(section) ?? (filed ? null : _share.Known[name]?.Text)) is { } known)
+        {
+            return known;
+        }
+
+        string pem = filed ? File.ReadAllText(section.AccountKey) : AcmeKey.Make(section);
+        AcmeKey.Read(pem).Dispose();
+        if (!filed && Attempt(() => PrivateFile.Write(section.AccountKey, pem)) is { } problem && !_share.IsKept)
+        {
+            throw new IOException(problem);
+        }
+
+        long made = filed ? new DateTimeOffset(File.GetLastWriteTimeUtc(section.AccountKey)).ToUnixTimeSeconds() : Now;
+        _share.Tell(new SharedSecret(name, made, long.MaxValue, pem));
+        return _accounts[section] = pem;
+    }
+
+    /// <summary>Puts the response to a challenge into the section's map; null takes it out.</summary>
+    public void Publish(AcmeConfig section, string token, string? thumbprint)
+    {
+        string name = AcmeShare.Name("challenge", section.Name, token);
+        if (thumbprint is not null || _share.Known[name] is not null)
+        {
+            Use(Put(section, name, $"{section.Name} {token} {thumbprint}", ChallengeLife));
+        }
+    }
+
+    /// <summary>The lines of a note on a certificate; none if it has expired.</summary>
+    public string[] Note(string kind, AcmeCertificate wanted) =>
+        _share.Known[NameOf(kind, wanted)] is { } note && note.Until > Now ? note.Text.Split('\n') : [];
+
+    public void SetNote(string kind, AcmeCertificate wanted, TimeSpan life, params string[] lines) =>
+        Put(SectionOf(wanted), NameOf(kind, wanted), string.Join('\n', lines), life);
+
+    /// <summary>The CA has issued a certificate. What is wrong with it; null = nothing.</summary>
+    public string? Take(AcmeCertificate wanted, string pem)
+    {
+        if (Read(wanted, pem, out string? problem) is { } certificate)
+        {
+            var secret = SecretOf(wanted, certificate, After(NameOf("certificate", wanted)));
+            _share.Tell(secret);
+            bool kept = Append(SectionOf(wanted), secret);
+            Serve(wanted, certificate, "Successful update of the certificate", kept);
+        }
+
+        return problem;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _share.Dispose();
+        _stateFiles.Values.ToList().ForEach(static file => file.Dispose());
+    }
+
+    private long After(string name) => (_share.Known[name]?.Version ?? 0) + 1;
+
+    /// <summary>Other hosts or another CA make it another certificate.</summary>
+    private string NameOf(string kind, AcmeCertificate wanted) => AcmeShare.Name(
+        kind, [wanted.Name, SectionOf(wanted).Directory.AbsoluteUri, .. wanted.Hosts.Order(StringComparer.Ordinal)]);
+
+    /// <summary>Its version is the CA's time, so the nodes' clocks decide nothing.</summary>
+    private SharedSecret SecretOf(AcmeCertificate wanted, TlsCertificate certificate, long least) => new(
+        NameOf("certificate", wanted), Math.Max(least, certificate.Facts.NotBefore.ToUnixTimeSeconds()),
+        certificate.Facts.NotAfter.ToUnixTimeSeconds(), TextOf(certificate));
+
+    private SharedSecret Put(AcmeConfig section, string name, string text, TimeSpan life)
+    {
+        // The count alone would start again after an expiry, below what an absent node still has.
+        var secret = new SharedSecret(name, Math.Max(After(name), Now), Now + (long)life.TotalSeconds, text);
+        _share.Tell(secret);
+        _ = Append(section, secret);
+        return secret;
+    }
+
+    /// <summary>Will the next process have it?</summary>
+    private bool Append(AcmeConfig section, SharedSecret secret) =>
+        _stateFiles.TryGetValue(section.AccountKey, out var file)
+            ? Try(section.AccountKey, () => file.Append(secret)) : _share.IsKept;
+
+    private void EachStateFile(Action<AcmeStateFile> work)
+    {
+        foreach (var (key, file) in _stateFiles)
+        {
+            _ = Try(key, () => work(file));
+        }
+    }
+
+    private bool Try(string accountKey, Action work)
+    {
+        if (Attempt(work) is { } problem)
+        {
+            _log(Severity.Warning, $"acme: cannot update {accountKey}.state: {problem}");
+            return false;
+        }
+
+        return true;
+    }
+
+    private void Use(SharedSecret secret)
+    {
+        if (secret.Name.StartsWith("challenge:", StringComparison.Ordinal)
+            && secret.Text.Split(' ') is [var section, var token, var thumbprint]
+            && _config.AcmeSections.FirstOrDefault(s => s.Name == section)?.Map is { } name
+            && _config.Patterns.Find(name) is { } map)
+        {
+            _ = map.Delete(token);
+            if (thumbprint.Length > 0)
+            {
+                _ = map.Add(token, thumbprint);
+            }
+        }
+
+        string whose = _share.IsKept ? "The cluster's" : "The stored";
+        foreach (var wanted in _certificates[secret.Name])
+        {
+            var served = _config.Certificates.Certificates.GetValueOrDefault(wanted.Name);
+            if (Read(wanted, secret.Text, out string? problem) is not { } certificate)
+            {
+                _log(Severity.Warning, $"acme: {wanted.Name}: {whose} certificate is not taken: {problem}");
+            }
+            else if (!certificate.Facts.Der.AsSpan().SequenceEqual(served?.Facts.Der))
+            {
+                Serve(wanted, certificate, $"{whose} certificate is served", kept: true);
+            }
+        }
+    }
+
+    private TlsCertificate? Read(AcmeCertificate wanted, string pem, out string? problem) => _config.Certificates.Read(
+        new CertificateTexts(Encoding.ASCII.GetBytes(pem)), wanted.Name, wanted.Name, out problem);
+
+    /// <param name="kept">The cluster or a state file has it, so its own file can wait for the next start.</param>
+    private void Serve(AcmeCertificate wanted, TlsCertificate certificate, string news, bool kept)
+    {
+        _config.Certificates.Replace(wanted.Name, certificate);
+        foreach (var entrance in _config.Binds.Select(static b => b.Tls?.Entrance).OfType<TlsEntrance>()
+            .Where(e => e.Entries.Any(x => x.Paths.Contains(wanted.Name))).Distinct())
+        {
+            _ = entrance.Renew(out _);
+        }
+
+        string? problem = Attempt(() =>
+        {
+            PrivateFile.Write(wanted.File, TextOf(certificate));
+            FolderSync.Sync(Path.GetDirectoryName(Path.GetFullPath(wanted.File))!);
+            if (!_confined)
+            {
+                _filed[NameOf("certificate", wanted)] = TextOf(certificate);
+            }
+        });
+        string lost = problem is null || kept ? ""
+            : $" It could not be written to its file, and the next process will not have it: {problem}";
+        _log(lost.Length > 0 ? Severity.Warning : Severity.Notice, string.Create(CultureInfo.InvariantCulture,
+            $"acme: {wanted.Name}: {news}, good until {certificate.Facts.NotAfter:yyyy-MM-dd}.{lost}"));
+    }
+
+    private static string? Attempt(Action action)
+    {
+        try
+        {
+            action();
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or LinuxException
+            or NotSupportedException or System.Security.Cryptography.CryptographicException)
+        {
+            return e.Message;
+        }
+    }
+}

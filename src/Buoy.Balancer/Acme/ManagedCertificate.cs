@@ -1,0 +1,116 @@
+using System.Globalization;
+using Buoy.Tls;
+
+namespace Buoy.Balancer.Acme;
+
+/// <summary>
+/// The schedule of one certificate. What the CA has said is in the store's notes, so that it outlives a reload and a
+/// failover; the count of failures does not, so that a corrected configuration is tried at once.
+/// </summary>
+internal sealed class ManagedCertificate(AcmeCertificate line, AcmeStore store, CertificateStore certificates)
+{
+    private static readonly TimeSpan Hour = TimeSpan.FromHours(1), Week = TimeSpan.FromDays(7);
+
+    /// <summary>The process after a reload may have started before the certificate was stored.</summary>
+    private static readonly TimeSpan CompletedOrderLife = TimeSpan.FromMinutes(10);
+
+    private (CertificateFacts? Of, string? Id) _id;
+    private DateTimeOffset _pausedUntil;
+    private int _failures;
+
+    public AcmeCertificate Line => line;
+
+    public AcmeConfig Section { get; } = store.SectionOf(line);
+
+    /// <summary>As <c>acme status</c> prints it.</summary>
+    public string State { get; set; } = "Scheduled";
+
+    /// <summary><c>acme renew</c> has asked for it.</summary>
+    public bool IsRequested { get; set; }
+
+    /// <summary>Null after <c>del ssl cert</c>.</summary>
+    public TlsCertificate? Served => certificates.Certificates.GetValueOrDefault(line.Name);
+
+    /// <summary>The ARI identifier of the served certificate; null for a placeholder.</summary>
+    public string? Id => (_id = _id.Of == Facts ? _id
+        : (Facts, AcmeStore.IsIssued(Facts, line) ? RenewalInfo.IdOf(Facts) : null)).Id;
+
+    /// <summary>The unfinished order for the successor of the served certificate.</summary>
+    public PlacedOrder? Order => store.Note("order", line) is [var purpose, var url, .. var key] && purpose == Purpose
+        && Uri.TryCreate(url, UriKind.Absolute, out var link) ? new PlacedOrder(link, string.Join('\n', key)) : null;
+
+    /// <summary>What the CA has last said about the served certificate.</summary>
+    public RenewalInfo? Renewal => store.Note("renewal", line) is [var id, var at, var poll] && id == Id
+        ? new RenewalInfo(Time(at), Time(poll) ?? default) : null;
+
+    /// <summary>When the CA suggests; else with a third of the lifetime left.</summary>
+    public DateTimeOffset DueAt => Renewal?.RenewAt is { } at && at < Facts.NotAfter ? at
+        : Facts.NotAfter - ((Facts.NotAfter - Facts.NotBefore) / 3);
+
+    /// <summary>Only <c>acme renew</c> orders it before that.</summary>
+    public DateTimeOffset PausedUntil =>
+        store.Note("retry", line) is [var text] && Time(text) is { } time && time > _pausedUntil ? time : _pausedUntil;
+
+    private CertificateFacts Facts => Served!.Facts;
+
+    /// <summary>An order is resumed only if it would be placed in the same way again.</summary>
+    private string Purpose => $"{(AcmeStore.IsIssued(Facts, line) ? Convert.ToHexString(Facts.Sha1) : "first")} "
+        + $"{Section.Profile} {Section.ReusesKey} {(Section.UsesRsa ? $"RSA-{Section.Bits}" : Section.Curve)}";
+
+    public bool IsDue(DateTimeOffset now) =>
+        (DueAt <= now || !AcmeStore.Covers(Facts, line) || Order is not null) && PausedUntil <= now;
+
+    /// <summary>An expired certificate is not asked about (RFC 9773, 4.3).</summary>
+    public bool NeedsRenewalInfo(DateTimeOffset now) =>
+        Id is not null && Facts.NotAfter > now && !(Renewal?.NextPoll > now) && PausedUntil <= now;
+
+    public void SetRenewal(string id, RenewalInfo info) =>
+        store.SetNote("renewal", line, Week + Week, id, Text(info.RenewAt), Text(info.NextPoll));
+
+    public void Placed(PlacedOrder order) =>
+        store.SetNote("order", line, Week + Week, Purpose, order.Url.OriginalString, order.Key);
+
+    /// <summary>The pause keeps a CA that always says "renew now" from causing a loop.</summary>
+    public void Succeeded(DateTimeOffset now)
+    {
+        store.SetNote("order", line, CompletedOrderLife, store.Note("order", line));
+        if (store.Note("retry", line).Length > 0)
+        {
+            store.SetNote("retry", line, Week);
+        }
+
+        (State, _failures, _pausedUntil) = ("Scheduled", 0, now + Hour);
+    }
+
+    /// <summary>The pause: a minute, doubled with each failure up to an hour, or the CA's if longer.</summary>
+    public TimeSpan Failed(AcmeException why, DateTimeOffset now)
+    {
+        var pause = TimeSpan.FromMinutes(Math.Min(Hour.TotalMinutes, Math.Pow(2, _failures++)));
+        if (why.RetryAfter > TimeSpan.Zero)
+        {
+            var asked = Limited(why.RetryAfter.Value) + TimeSpan.FromSeconds(1);
+            store.SetNote("retry", line, asked, Text(now + asked));
+            pause = asked > pause ? asked : pause;
+        }
+
+        if (!why.IsTransient && store.Note("order", line).Length > 1)
+        {
+            store.SetNote("order", line, Week + Week);
+        }
+
+        (State, _pausedUntil) = ("Failed", now + pause);
+        return pause;
+    }
+
+    /// <summary>The former advice stays, and the CA is asked again in an hour or when it says.</summary>
+    public void RenewalInfoFailed(string id, AcmeException why, DateTimeOffset now) => SetRenewal(
+        id, new RenewalInfo(Renewal?.RenewAt, now + (why.RetryAfter > Hour ? Limited(why.RetryAfter.Value) : Hour)));
+
+    /// <summary>One wrong Retry-After must not let a certificate expire.</summary>
+    private static TimeSpan Limited(TimeSpan retryAfter) => retryAfter < Week ? retryAfter : Week;
+
+    private static string Text(DateTimeOffset? time) => time?.ToString("u", CultureInfo.InvariantCulture) ?? "";
+
+    private static DateTimeOffset? Time(string text) =>
+        DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out var time) ? time : null;
+}

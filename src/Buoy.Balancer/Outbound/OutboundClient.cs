@@ -1,0 +1,180 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Buoy.Balancer.State;
+using Buoy.Linux;
+using Buoy.Tls;
+
+namespace Buoy.Balancer.Outbound;
+
+/// <summary>
+/// The balancer's own HTTP requests (ACME, OCSP), under the <c>httpclient.…</c> settings. They run on the thread pool,
+/// and their results come back to the control thread.
+/// </summary>
+internal sealed class OutboundClient(EventLoop loop, BalancerState state) : IDisposable
+{
+    private const int TimeoutSeconds = 30, LongestResponse = 1 << 20;
+
+    private readonly Dictionary<string, HttpClient> _byProxy = [];
+    private readonly Lock _posting = new();
+    private IReadOnlyList<byte[]>? _authorities;
+    private bool _disposed;
+
+    /// <summary>Reads the trusted CAs, which a chroot hides: the system's, unless a file is named.</summary>
+    public void Prepare()
+    {
+        if (_authorities is not null)
+        {
+            return;
+        }
+
+        string file = Setting("ssl.ca-file") is { Length: > 0 } named ? named : PemFiles.SystemAuthorities;
+        _authorities = Verifies ? state.Config.Certificates.Authorities(file) : [];
+        if (state.Config.Global.Chroot is not null && state.Config.Certificates.Certificates.Count > 0)
+        {
+            // The runtime looks up the user's home directory for its first chain, which may need /etc/passwd.
+            using var any = X509CertificateLoader.LoadCertificate(
+                state.Config.Certificates.Certificates.Values.First().Facts.Der);
+            using var chain = new X509Chain { ChainPolicy = Trust([]) };
+            _ = chain.Build(any);
+        }
+    }
+
+    /// <summary>The client that goes through <paramref name="proxy"/>; null = straight to the host.</summary>
+    public HttpClient Through(Uri? proxy)
+    {
+        Prepare();
+        string key = proxy?.Authority ?? "";
+        return _byProxy.TryGetValue(key, out var known) ? known : _byProxy[key] = new HttpClient(new SocketsHttpHandler
+        {
+            UseProxy = proxy is not null, Proxy = proxy is null ? null : new WebProxy(proxy),
+            UseCookies = false, AllowAutoRedirect = false, ConnectCallback = Connect,
+            ConnectTimeout = TimeSpan.FromSeconds(TimeoutSeconds),
+
+            // A POST fails if the server closes a kept connection at that moment, and requests are too few to save on.
+            PooledConnectionLifetime = TimeSpan.Zero,
+            SslOptions = new SslClientAuthenticationOptions
+            {
+                CertificateChainPolicy = Trust(_authorities!),
+                RemoteCertificateValidationCallback = Verifies ? null : static (_, _, _, _) => true,
+            },
+        })
+        {
+            Timeout = TimeSpan.FromSeconds(TimeoutSeconds), MaxResponseContentBufferSize = LongestResponse,
+            DefaultRequestHeaders = { { "User-Agent", "buoy" } },
+        };
+    }
+
+    /// <summary>Starts <paramref name="work"/>; <paramref name="done"/> gets its task on the control thread.</summary>
+    public void Run<T>(Func<Task<T>> work, Action<Task<T>> done) =>
+        Task.Run(work).ContinueWith(task => Post(() => done(task)), TaskScheduler.Default);
+
+    /// <summary>From the thread pool: runs <paramref name="action"/> on the control thread.</summary>
+    public Task OnControlThread(Action action)
+    {
+        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Post(() =>
+        {
+            try
+            {
+                action();
+            }
+            finally
+            {
+                done.SetResult();
+            }
+        });
+        return done.Task;
+    }
+
+    /// <summary>Why a request got no response. A task that timed out has no exception.</summary>
+    public static string Problem(Exception? e) => e is null or OperationCanceledException
+        ? $"no response within {TimeoutSeconds} s" : e.GetBaseException().Message.TrimEnd('.');
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        lock (_posting)
+        {
+            _disposed = true;
+        }
+
+        _byProxy.Values.ToList().ForEach(static client => client.Dispose());
+    }
+
+    private bool Verifies => Setting("ssl.verify") != "none";
+
+    /// <summary>A request may end after the loop has closed its descriptors.</summary>
+    private void Post(Action action)
+    {
+        lock (_posting)
+        {
+            if (!_disposed)
+            {
+                loop.Post(action);
+            }
+        }
+    }
+
+    private static X509ChainPolicy Trust(IEnumerable<byte[]> texts)
+    {
+        var policy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
+        foreach (byte[] text in texts)
+        {
+            try
+            {
+                policy.CustomTrustStore.ImportFromPem(Encoding.Latin1.GetString(text));
+            }
+            catch (CryptographicException)
+            {
+                // One damaged file in the system's directory must not take the others' trust away.
+            }
+        }
+
+        return policy;
+    }
+
+    private async ValueTask<Stream> Connect(SocketsHttpConnectionContext context, CancellationToken cancel)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            var addresses = await Resolve(context.DnsEndPoint.Host, cancel);
+            await socket.ConnectAsync(addresses, context.DnsEndPoint.Port, cancel);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>A resolvers section works in a chroot too; the system's library needs its files.</summary>
+    private async Task<IPAddress[]> Resolve(string host, CancellationToken cancel)
+    {
+        string section = Setting("resolvers.id") ?? "default";
+        if (IPAddress.TryParse(host, out var address))
+        {
+            return [address];
+        }
+
+        if (state.Resolve is not { } resolve || !state.Config.Resolvers.Any(r => r.Name == section))
+        {
+            return await Dns.GetHostAddressesAsync(host, cancel);
+        }
+
+        var found = new TaskCompletionSource<IPAddress?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Post(() => resolve(section, host, Setting("resolvers.prefer") != "ipv6", a => found.TrySetResult(a)));
+        return [await found.Task.WaitAsync(cancel) ?? throw new IOException("its name has no address")];
+    }
+
+    private string? Setting(string name) => state.Config.Global.Kept.GetValueOrDefault("httpclient." + name);
+}
