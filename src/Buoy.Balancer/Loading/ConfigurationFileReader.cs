@@ -1,0 +1,121 @@
+using System.Text;
+using Buoy.Balancer.Language;
+
+namespace Buoy.Balancer.Loading;
+
+/// <summary>Splits a file into lines and words, and passes on those that conditional blocks do not skip.</summary>
+internal sealed class ConfigurationFileReader(LoadingContext context, SectionDispatcher sections)
+{
+    private readonly ConditionalBlocks _blocks = new(context);
+
+    public void Read(string file, byte[] content)
+    {
+        // Some editors begin a file with a byte-order mark; to HAProxy it is an unknown keyword.
+        ReadOnlySpan<byte> bare = content.AsSpan().StartsWith(Encoding.UTF8.Preamble) ? content.AsSpan(3) : content;
+        string text = ByteText.Of(bare);
+        int number = 0;
+        sections.BeginFile();
+        for (int start = 0; start < text.Length;)
+        {
+            int end = text.IndexOf('\n', start);
+            string line = end < 0 ? text[start..] : text[start..end];
+            start = end < 0 ? text.Length : end + 1;
+            context.Place = new SourcePlace(file, ++number);
+            if (context.Aborted)
+            {
+                break;
+            }
+
+            if (context.TooMany)
+            {
+                context.AlertTight("too many fatal errors, stopping now.");
+                return;
+            }
+
+            if (line.Contains('\0'))
+            {
+                context.AlertTight($"Stray NUL character at position {line.IndexOf('\0') + 1}.");
+                return;
+            }
+
+            if (end < 0)
+            {
+                Line(line);
+                _blocks.End();
+                context.AlertTight(
+                    $"Missing LF on last line, file might have been truncated at position {line.Length + 1}.");
+                return;
+            }
+
+            Line(line);
+        }
+
+        _blocks.End();
+    }
+
+    private void Line(string line)
+    {
+        var (words, error, position) = LineReader.Split(line, context.Variable);
+        if (error is not null)
+        {
+            string shown = line.TrimStart(' ', '\t');
+            int column = Math.Max(0, position - (line.Length - shown.Length));
+            var (window, at) = Window(shown, column);
+            context.AlertTight($"{error} at position {position + 1}:\n  {window}\n  {new string(' ', at)}^");
+            return;
+        }
+
+        if (words.Count == 0)
+        {
+            return;
+        }
+
+        context.Words = words;
+        if (_blocks.Directive(words[0]) || _blocks.Skipping)
+        {
+            return;
+        }
+
+        if (words.Count > LineReader.MaxWords)
+        {
+            context.AlertTight(
+                $"too many words, truncating at word {LineReader.MaxWords + 1}: <{words[LineReader.MaxWords]}>.");
+            return;
+        }
+
+        context.Negated = words[0] is "no" or "default";
+        if (context.Negated && (words.Count > 1 || words[0] == "no"))
+        {
+            words.RemoveAt(0);
+            if (words.Count == 0)
+            {
+                words.Add("");
+            }
+        }
+
+        // An empty argument is as good as none: images leave a place for more options, which is empty mostly.
+        while (words.Count > 1 && words[^1].Length == 0)
+        {
+            words.RemoveAt(words.Count - 1);
+        }
+
+        context.Words = words;
+        context.EndAtEmptyWord();
+        sections.Dispatch(words[0]);
+    }
+
+    /// <summary>The part of a long line that is shown, and where <paramref name="column"/> is in it.</summary>
+    private static (string Text, int Column) Window(string line, int column)
+    {
+        const int Width = 80;
+        const int Middle = Width / 2;
+        const string Cut = "...";
+        if (column < Width)
+        {
+            return (line.Length <= Width ? line : line[..Width], column);
+        }
+
+        string rest = Cut + line[(column - Middle + Cut.Length)..];
+        return (rest.Length <= Width ? rest : rest[..(Width - Cut.Length)] + Cut, Middle);
+    }
+}

@@ -1,0 +1,33 @@
+namespace Buoy.Balancer.Loading;
+
+/// <summary>What the loader asks its surroundings. The defaults ask the process and the system.</summary>
+public sealed record LoadOptions
+{
+    /// <summary>Environment variables.</summary>
+    public Func<string, string?> Variable { get; init; } = System.Environment.GetEnvironmentVariable;
+
+    /// <summary>Number of a user by name, null = unknown.</summary>
+    public Func<string, int?> FindUser { get; init; } = Linux.ProcessAccounts.FindUser;
+
+    /// <summary>Number of a group by name, null = unknown.</summary>
+    public Func<string, int?> FindGroup { get; init; } = Linux.ProcessAccounts.FindGroup;
+
+    /// <summary>Is there a library that encrypts passwords?</summary>
+    public bool CanHash { get; init; } = Linux.PasswordHash.IsAvailable;
+
+    /// <summary>Told of each environment variable that the configuration sets or, with null, removes.</summary>
+    public Action<string, string?>? Export { get; init; }
+
+    /// <summary>Names of all environment variables, for <c>resetenv</c>.</summary>
+    public Func<IEnumerable<string>> VariableNames { get; init; } =
+        static () => [.. System.Environment.GetEnvironmentVariables().Keys.Cast<string>()];
+
+    /// <summary>Is this a worker, or to be a master? (<c>HAPROXY_MWORKER</c>)</summary>
+    public bool MasterWorker { get; init; }
+
+    /// <summary><c>-L</c>: name of this peer; null = the machine's.</summary>
+    public string? LocalPeer { get; init; }
+
+    /// <summary><c>-dD</c>: are suspicious things told?</summary>
+    public bool Diagnosing { get; init; }
+}

@@ -1,0 +1,162 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Language;
+
+namespace Buoy.Balancer.Loading;
+
+/// <summary>The headers of defaults and proxy sections: their names, and what inherits from what.</summary>
+internal sealed class ProxySections(LoadingContext context, GlobalParser global)
+{
+    private readonly Dictionary<string, ProxySettings> _namedDefaults = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SourcePlace> _defaultsPlaces = new(StringComparer.Ordinal);
+    private readonly ProxyIndex _byName = new();
+
+    /// <summary>Where a defaults section stands, and whether a frontend and a backend inherit from it.</summary>
+    private readonly Dictionary<ProxySettings, (SourcePlace Place, bool Frontend, bool Backend)> _defaultsUse = [];
+    private ProxySettings _defaults = new();
+
+    public List<ProxyBuilder> All { get; } = [];
+
+    /// <summary>Begins a defaults section; gives what parses its lines.</summary>
+    public Action Defaults(string name)
+    {
+        var settings = new ProxySettings();
+        string from = context[1] == "from" ? context[2] : context[2] == "from" ? context[3] : "";
+        _defaults = settings;
+        if (from.Length > 0)
+        {
+            if (!_namedDefaults.TryGetValue(from, out var parent))
+            {
+                context.Abort($"defaults section '{from}' not found for defaults '{name}'.");
+            }
+            else
+            {
+                settings = _defaults = parent.Copy();
+            }
+        }
+
+        if (name.Length > 0 && name != "from")
+        {
+            _namedDefaults[name] = settings;
+        }
+
+        bool named = name.Length > 0 && name != "from";
+        if (from.Length > 0 && settings.Rules.HasRules)
+        {
+            context.AlertTight("a defaults section cannot inherit from a defaults section defining TCP/HTTP rules "
+                + $"(defaults section at {_defaultsPlaces.GetValueOrDefault(from)}).");
+        }
+
+        if (named)
+        {
+            _defaultsPlaces[name] = context.Place;
+        }
+
+        _defaultsUse[settings] = (context.Place, false, false);
+
+        var parser = new ProxyParser(context, null, settings, "defaults", () => global.Logs, () => global.Description)
+        {
+            NamedDefaults = named,
+        };
+        return parser.Parse;
+    }
+
+    /// <summary>Begins a proxy; gives what parses its lines, or null where the header is wrong.</summary>
+    public Action? Proxy(string k, string name)
+    {
+        var kind = k switch { "frontend" => ProxyKind.Frontend, "backend" => ProxyKind.Backend, _ => ProxyKind.Listen };
+        if (name.Length == 0)
+        {
+            context.Abort($"'{k}' expects an <id> argument");
+            return null;
+        }
+
+        if (Units.BadNameCharacter(name) is { } bad)
+        {
+            context.Alert($"character '{bad}' is not permitted in '{k}' name '{name}'.");
+        }
+
+        var start = _defaults;
+        bool linked = true;
+        if (context[2] == "from" && context[3].Length > 0)
+        {
+            if (!_namedDefaults.TryGetValue(context[3], out var named))
+            {
+                context.Abort($"defaults section '{context[3]}' not found for {k} '{name}'.");
+                return null;
+            }
+
+            start = named ?? start;
+            linked = context.AtMost(3);
+        }
+        else if (context[2].Length > 0)
+        {
+            if (kind != ProxyKind.Backend)
+            {
+                context.AlertOnly("please use the 'bind' keyword for listening addresses.");
+            }
+
+            linked = false;
+        }
+
+        if (!linked)
+        {
+            // Each line, as the section does not exist.
+            return () => context.Alert("'listen' or 'defaults' expected.");
+        }
+
+        CheckInheritance(kind, start);
+        var proxy = new ProxyBuilder(name, kind, context.Place, All.Count, start.Copy());
+        var same = (proxy.HasFrontend ? _byName.Frontend(name) : null)
+            ?? (proxy.HasBackend ? _byName.Backend(name) : null);
+        if (same is not null)
+        {
+            context.Add(Severity.Alert,
+                $"config : Parsing [{context.Place}]: {proxy.TypeName} '{name}' has the same name as "
+                + $"{same.TypeName} '{same.Name}' declared at {same.Place}.");
+        }
+
+        All.Add(proxy);
+        _byName.Add(proxy);
+        context.ProxyCount = All.Count;
+        var parser = new ProxyParser(context, proxy, proxy.Settings, k, () => global.Logs,
+            () => global.Description) { Others = All };
+        return parser.Parse;
+    }
+
+    /// <summary>Rules of a defaults section are for one side only.</summary>
+    private void CheckInheritance(ProxyKind kind, ProxySettings defaults)
+    {
+        if (!defaults.Rules.HasRules || !_defaultsUse.TryGetValue(defaults, out var use))
+        {
+            return;
+        }
+
+        var rules = defaults.Rules;
+        context.Rules.DefaultsUsers[defaults] = kind;
+        if (kind == ProxyKind.Listen)
+        {
+            context.AlertTight("a listen section cannot inherit from a defaults section defining TCP/HTTP rules.");
+        }
+        else if (kind == ProxyKind.Frontend ? use.Backend : use.Frontend)
+        {
+            context.AbortTight(
+                "frontends and backends cannot inherit from the same defaults section if it defines TCP/HTTP "
+                + $"rules (defaults section at {use.Place}).");
+        }
+        else if (kind == ProxyKind.Frontend && rules.ResponseContent.Count > 0)
+        {
+            context.AlertTight(
+                "a frontend section cannot inherit from a defaults section defining 'tcp-response content' rules "
+                + $"(defaults section at {use.Place}).");
+        }
+        else if (kind == ProxyKind.Backend && rules.Connection.Count + rules.Session.Count > 0)
+        {
+            context.AlertTight(
+                "a backend section cannot inherit from a defaults section defining 'tcp-request connection' or "
+                + $"'tcp-request session' rules (defaults section at {use.Place}).");
+        }
+
+        _defaultsUse[defaults] =
+            (use.Place, use.Frontend || kind == ProxyKind.Frontend, use.Backend || kind == ProxyKind.Backend);
+    }
+}

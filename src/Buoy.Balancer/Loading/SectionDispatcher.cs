@@ -1,0 +1,341 @@
+using Buoy.Balancer.Acme;
+using Buoy.Balancer.Filters.Caching;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Loading.RuleParsers;
+using Buoy.Balancer.Mailers;
+using Buoy.Balancer.Peers;
+
+namespace Buoy.Balancer.Loading;
+
+/// <summary>Checks the header of each section, makes its parser, and gives that parser the lines below it.</summary>
+internal sealed class SectionDispatcher(LoadingContext context, GlobalParser global)
+{
+    private Action? _line;
+    private bool _refusedSection;
+
+    public ProxySections Proxies { get; } = new(context, global);
+    public List<ResolversParser> Resolvers { get; } = [];
+    public List<UserListParser> UserLists { get; } = [];
+    public List<RingParser> Rings { get; } = [];
+    public List<LogForwardParser> LogForwards { get; } = [];
+    public List<CacheParser> Caches { get; } = [];
+    public List<PeersParser> Peers { get; } = [];
+    public List<MailersParser> Mailers { get; } = [];
+    public List<ProgramParser> Programs { get; } = [];
+    public List<AcmeParser> Acme { get; } = [];
+
+    /// <summary>A section ends with its file.</summary>
+    public void BeginFile() => (_line, _refusedSection, context.Section) = (null, false, "");
+
+    /// <summary>Takes the line that begins with the keyword <paramref name="k"/>.</summary>
+    public void Dispatch(string k)
+    {
+        if (!context.Negated && Keywords.Sections.TryGetValue(k, out var status))
+        {
+            _refusedSection = status == KeywordStatus.Refused;
+            if (_refusedSection)
+            {
+                context.NotSupported($"{k} section");
+                _line = null;
+                return;
+            }
+
+            _line = null;
+            context.Section = context[1].Length > 0 && k != "global" ? context[1] : k;
+            Section(k);
+            return;
+        }
+
+        if (_line is not null)
+        {
+            _line();
+        }
+        else if (!_refusedSection)
+        {
+            context.AlertTight($"unknown keyword '{k}' out of section.");
+        }
+    }
+
+    private void Section(string k)
+    {
+        string name = context[1];
+        switch (k)
+        {
+            case "global":
+                context.AtMost(0);
+                _line = global.Parse;
+                break;
+            case "defaults":
+                _line = Proxies.Defaults(name);
+                break;
+            case "resolvers":
+                BeginResolvers(name);
+                break;
+            case "userlist":
+                BeginUserList(name);
+                break;
+            case "http-errors":
+                _line = new HttpErrorsParser(context, name).Parse;
+                break;
+            case "ring":
+                BeginRing(name);
+                break;
+            case "log-forward":
+                BeginLogForward(name);
+                break;
+            case "cache":
+                BeginCache(name);
+                break;
+            case "mailers":
+                BeginMailers(name);
+                break;
+            case "peers":
+                BeginPeers(name);
+                break;
+            case "program":
+                BeginProgram(name);
+                break;
+            case "crt-store" when context.AtMost(1):
+                _line = new TlsParsers.CertificateStoreParser(context, name).Parse;
+                break;
+            case "log-profile":
+                _line = new LogProfileParser(context, name).Parse;
+                break;
+            case "acme":
+                BeginAcme(name);
+                break;
+            default:
+                _line = Proxies.Proxy(k, name);
+                break;
+        }
+    }
+
+    private void BeginResolvers(string name)
+    {
+        if (name.Length == 0)
+        {
+            context.Abort("missing name for resolvers section.");
+            return;
+        }
+
+        if (Units.BadNameCharacter(name) is { } bad)
+        {
+            context.Abort($"character '{bad}' is not permitted in 'resolvers' name '{name}'.");
+            return;
+        }
+
+        if (Resolvers.Find(r => r.Name == name) is { } same)
+        {
+            context.Add(Severity.Alert,
+                $"config : Parsing [{context.Place}]: resolvers '{name}' has same name as another "
+                + $"resolvers (declared at {same.Place}).");
+        }
+
+        var parser = new ResolversParser(context, name, context.Place);
+        Resolvers.Add(parser);
+        _line = parser.Parse;
+    }
+
+    private void BeginRing(string name)
+    {
+        _line = static () => { };
+        if (name.Length == 0)
+        {
+            context.Alert("missing ring name.");
+            return;
+        }
+
+        if (Units.BadNameCharacter(name) is { } bad)
+        {
+            context.Alert($"invalid ring name '{name}' (character '{bad}' is not permitted).");
+            return;
+        }
+
+        if (Rings.Exists(r => r.Name == name))
+        {
+            context.Alert($"sink named '{name}' already exists.");
+            _line = () => context.Alert($"'{context.Keyword}' directive not usable with this type of sink.");
+            return;
+        }
+
+        var ring = new RingParser(context, name);
+        Rings.Add(ring);
+        _line = ring.Parse;
+    }
+
+    private void BeginLogForward(string name)
+    {
+        _line = static () => { };
+        if (name.Length == 0)
+        {
+            context.Abort("missing name for ip-forward section.");
+            return;
+        }
+
+        if (!context.AtMost(1))
+        {
+            return;
+        }
+
+        if (LogForwards.Find(f => f.Name == name) is { } same)
+        {
+            context.Add(Severity.Alert,
+                $"config : Parsing [{context.Place}]: log-forward section '{name}' has the same name as "
+                + $"another log-forward section declared at {same.Place}.");
+        }
+
+        var forward = new LogForwardParser(context, name, () => global.Logs);
+        LogForwards.Add(forward);
+        _line = forward.Parse;
+    }
+
+    private void BeginPeers(string name)
+    {
+        _line = static () => { };
+        if (name.Length == 0)
+        {
+            context.Alert("missing name for peers section.");
+            return;
+        }
+
+        if (Units.BadNameCharacter(name) is { } bad)
+        {
+            context.Alert($"character '{bad}' is not permitted in 'peers' name '{name}'.");
+            return;
+        }
+
+        if (!context.AtMost(1))
+        {
+            return;
+        }
+
+        if (Peers.Find(p => p.Name == name) is { } same)
+        {
+            context.Add(Severity.Alert,
+                $"config : Parsing [{context.Place}]: peers section '{name}' has the same name as another "
+                + $"peers section declared at {same.Place}.");
+            return;
+        }
+
+        var peers = new PeersParser(context, name, context.Links);
+        Peers.Add(peers);
+        _line = peers.Parse;
+    }
+
+    private void BeginProgram(string name)
+    {
+        _line = static () => { };
+        if (name.Length == 0)
+        {
+            context.Alert("'program' expects an <id> argument");
+        }
+        else if (Programs.Exists(p => p.Name == name))
+        {
+            context.AlertTight($"'{name}' program section already exists in the configuration.");
+        }
+        else if (context.AtMost(1))
+        {
+            var program = new ProgramParser(context, name);
+            Programs.Add(program);
+            _line = program.Parse;
+        }
+    }
+
+    private void BeginAcme(string name)
+    {
+        _line = static () => { };
+        if (name.Length == 0)
+        {
+            context.Alert("missing name for acme section.");
+        }
+        else if (Acme.Exists(a => a.Name == name))
+        {
+            context.AlertTight($"'{name}' acme section already exists in the configuration.");
+        }
+        else if (context.AtMost(1))
+        {
+            var authority = new AcmeParser(context, name);
+            Acme.Add(authority);
+            _line = authority.Parse;
+        }
+    }
+
+    private void BeginMailers(string name)
+    {
+        _line = static () => { };
+        if (name.Length == 0)
+        {
+            context.Alert("missing name for mailers section.");
+            return;
+        }
+
+        if (Units.BadNameCharacter(name) is { } bad)
+        {
+            context.Alert($"character '{bad}' is not permitted in 'mailers' name '{name}'.");
+            return;
+        }
+
+        if (Mailers.Find(m => m.Name == name) is { } same)
+        {
+            context.Add(Severity.Alert,
+                $"config : Parsing [{context.Place}]: mailers section '{name}' has the same name as another "
+                + $"mailers section declared at {same.Place}.");
+            return;
+        }
+
+        var mailers = new MailersParser(context, name);
+        Mailers.Add(mailers);
+        _line = mailers.Parse;
+    }
+
+    private void BeginCache(string name)
+    {
+        _line = static () => { };
+        if (name.Length == 0)
+        {
+            context.Alert("'cache' expects a <name> argument");
+            return;
+        }
+
+        if (!context.AtMost(1))
+        {
+            return;
+        }
+
+        if (Caches.Exists(c => c.Name == name))
+        {
+            context.AlertTight($"Duplicate cache name '{name}'.");
+            return;
+        }
+
+        var cache = new CacheParser(context, name);
+        Caches.Add(cache);
+        _line = cache.Parse;
+    }
+
+    private void BeginUserList(string name)
+    {
+        if (!context.AtMost(1))
+        {
+            _line = static () => { };
+            return;
+        }
+
+        if (name.Length == 0)
+        {
+            context.AlertTight("'userlist' expects <name> as arguments.");
+        }
+
+        var parser = new UserListParser(context, name);
+        if (UserLists.Exists(u => u.Name == name))
+        {
+            context.WarningTight($"ignoring duplicated userlist '{name}'.");
+        }
+        else
+        {
+            UserLists.Add(parser);
+        }
+
+        _line = parser.Parse;
+    }
+}
