@@ -20,9 +20,9 @@ internal static unsafe partial class OpenSsl
     /// <summary>SSL_CTX_ctrl and SSL_ctrl: bounds of the protocol version.</summary>
     public const int SetMinVersion = 123, SetMaxVersion = 124;
 
-    /// <summary>SSL_CTX_ctrl: behaviour, session cache, ticket keys (they are 80 bytes), groups, chain, DH.</summary>
+    /// <summary>SSL_CTX_ctrl: behaviour, session cache, ticket keys (they are 80 bytes), groups, chain.</summary>
     public const int SetMode = 33, SetCacheSize = 42, SetCacheMode = 44, SetTicketKeys = 59, SetGroups = 92,
-        SetChain = 88, SetDhAuto = 118;
+        SetChain = 88;
 
     /// <summary>SSL_CTX_ctrl: signature algorithms of handshakes, and of clients' certificates.</summary>
     public const int SetSignatures = 98, SetClientSignatures = 102;

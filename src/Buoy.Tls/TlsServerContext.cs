@@ -134,7 +134,6 @@ public sealed unsafe class TlsServerContext : SafeHandle
         _ = SSL_CTX_set_options(handle, Options);
         _ = OpenSsl.SSL_CTX_ctrl(handle, OpenSsl.SetMinVersion, Settings.Lowest, 0);
         _ = OpenSsl.SSL_CTX_ctrl(handle, OpenSsl.SetMaxVersion, Settings.Highest, 0);
-        _ = OpenSsl.SSL_CTX_ctrl(handle, OpenSsl.SetDhAuto, 1, 0);
         if (Settings.SecurityLevel is { } level)
         {
             SSL_CTX_set_security_level(handle, level);
@@ -308,12 +307,7 @@ public sealed unsafe class TlsServerContext : SafeHandle
             : Settings.DhParameters is { } pem ? DhParameters.Read(Encoding.Latin1.GetBytes(pem))
             : Settings.DhBits > 0 && certificates.Length > 0
             ? DhParameters.Standard(Math.Min(Settings.DhBits, certificates.Max(static c => c.KeyBits))) : 0;
-        if (chosen != 0 && SSL_CTX_set0_tmp_dh_pkey(handle, chosen) == 1)
-        {
-            // OpenSSL's automatic choice would override them.
-            _ = OpenSsl.SSL_CTX_ctrl(handle, OpenSsl.SetDhAuto, 0, 0);
-        }
-        else
+        if (chosen != 0 && SSL_CTX_set0_tmp_dh_pkey(handle, chosen) != 1)
         {
             EVP_PKEY_free(chosen);
         }

@@ -46,7 +46,7 @@ public sealed record TlsServerSettings
     /// <summary>DH parameters in PEM, for certificates without their own; null = none.</summary>
     public string? DhParameters { get; init; }
 
-    /// <summary>Without DH parameters: the largest standard group to use, in bits; 0 = OpenSSL chooses.</summary>
+    /// <summary>Without DH parameters: the largest standard group to use, in bits; 0 = no DHE.</summary>
     public int DhBits { get; init; }
 
     /// <summary>How long a session can be resumed, in seconds; 0 = OpenSSL's default.</summary>

@@ -24,6 +24,8 @@ start '  ssl-dh-param-file dh4096\n  tune.ssl.lifetime 60\n  tune.ssl.cachesize 
 dh 8443; dh 8444; client 8443 | grep -o 'lifetime hint.*'; counts; finish
 start '  tune.ssl.default-dh-param 2048\n  tune.ssl.lifetime 10m\n  tune.ssl.cachesize 100'
 dh 8445; dh 8444; client 8443 | grep -o 'lifetime hint.*'; counts; finish
+start ''
+dh 8443 || echo "no DHE"; dh 8444; finish
 #> DH, 4096 bits
 #> DH, 3072 bits
 #> lifetime hint: 60 (seconds)
@@ -32,3 +34,5 @@ dh 8445; dh 8444; client 8443 | grep -o 'lifetime hint.*'; counts; finish
 #> DH, 3072 bits
 #> lifetime hint: 600 (seconds)
 #> 5 resumed, 2 sent
+#> no DHE
+#> DH, 3072 bits
