@@ -79,7 +79,7 @@ internal static unsafe class CompressionChoice
             m.Add(TransferName.Data, TransferName.Length, Chunked.Data, Chunked.Length, KnownField.TransferEncoding);
         }
 
-        m.Add(VaryName.Data, VaryName.Length, VaryValue.Data, VaryValue.Length);
+        AddVary(scope, m);
         if (algorithm != CompressionAlgorithm.Identity)
         {
             var name = algorithm == CompressionAlgorithm.Gzip ? Gzip : Deflate;
@@ -209,6 +209,38 @@ internal static unsafe class CompressionChoice
         var tag = m.Lines[at].ValueBytes;
         tag = tag.StartsWith("W/"u8) ? tag[2..] : tag;
         return tag.Length >= 2 && tag[0] == '"' && tag[^1] == '"' && m.Find("etag"u8, at + 1) < 0;
+    }
+
+    /// <summary>Some caches read only one Vary line, so the server's is extended.</summary>
+    private static void AddVary(SampleScope scope, HttpMessage m)
+    {
+        int last = -1;
+        for (int at = m.Find("vary"u8); at >= 0; at = m.Find("vary"u8, at + 1))
+        {
+            var list = m.Lines[last = at].ValueBytes;
+            foreach (var part in list.Split((byte)','))
+            {
+                if (Ascii.EqualsIgnoreCase(list[part].Trim(" \t"u8), "accept-encoding"u8))
+                {
+                    return;
+                }
+            }
+        }
+
+        int before = last < 0 ? 0 : m.Lines[last].ValueLength;
+        byte* p = before == 0 ? null : scope.Temporary.Take(before + 1 + VaryValue.Length);
+        if (p == null)
+        {
+            m.Add(VaryName.Data, VaryName.Length, VaryValue.Data, VaryValue.Length);
+            return;
+        }
+
+        ref var line = ref m.Lines[last];
+        Buffer.MemoryCopy(line.Value, p, before, before);
+        p[before] = (byte)',';
+        Buffer.MemoryCopy(VaryValue.Data, p + before + 1, VaryValue.Length, VaryValue.Length);
+        line.Value = p;
+        line.ValueLength += 1 + VaryValue.Length;
     }
 
     /// <summary>A strong tag speaks of the very bytes, which change: it becomes a weak one.</summary>
