@@ -8,6 +8,9 @@ frontend f
 C
 get 127.0.0.1:8002; grep -o "'.* is ignored.*" log
 finish
+"$HAPROXY" -c -dW -m 64 -f haproxy.cfg 2>&1 | grep -o "option '.*\|.* is valid"
 #> over TCP
 #> 'maxcomprate' is ignored: compression is not throttled.
 #> 'bind quic4@127.0.0.1:8002' is ignored: QUIC is not supported yet, so clients must use TCP.
+#> option '-m' is ignored: memory is not limited; use 'maxconn' and systemd's MemoryMax=.
+#> Configuration file is valid

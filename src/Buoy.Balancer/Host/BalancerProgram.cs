@@ -160,7 +160,7 @@ public static class BalancerProgram
             return Manage(line, args, config.Global.PidFile, prefix, messages);
         }
 
-        messages.Write(loaded.Diagnostics);
+        messages.Write([.. line.Ignored, .. loaded.Diagnostics]);
         var addresses = InitialAddresses.Resolve(config);
         messages.Write(line.IgnoreUnresolved
             ? addresses.Diagnostics.Where(d => d.Severity != Severity.Alert) : addresses.Diagnostics);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Buoy.Balancer.Expressions.Conditions;
+using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Host;
 
@@ -40,6 +41,9 @@ internal sealed class CommandLine
     /// <summary>An option that is understood and refused.</summary>
     public string? Refused { get; private set; }
 
+    /// <summary>Warnings about options that HAProxy acts on and Buoy does not.</summary>
+    public List<Diagnostic> Ignored { get; } = [];
+
     public static CommandLine? Parse(IReadOnlyList<string> args)
     {
         var line = new CommandLine();
@@ -64,6 +68,11 @@ internal sealed class CommandLine
     private bool Option(IReadOnlyList<string> args, ref int i)
     {
         string o = args[i];
+        if (IgnoredKeywords.CommandLine.TryGetValue(o, out string? instead))
+        {
+            Ignored.Add(new Diagnostic(Severity.Warning, $"option '{o}' is ignored: {instead}.") { Advisory = true });
+        }
+
         switch (o)
         {
             case "-v":

@@ -170,7 +170,8 @@ internal sealed class ConditionEvaluator
         {
             "streq" or "strneq" or "strstr" => 2,
             "defined" or "enabled" or "feature" or "version_atleast" or "version_before" or "openssl_version_atleast"
-                or "openssl_version_before" or "ssllib_name_startswith" => 1,
+                or "openssl_version_before" or "ssllib_name_startswith"
+                or "awslc_api_atleast" or "awslc_api_before" => 1,
             _ => 0,
         };
         if (wanted == 0)
@@ -203,6 +204,7 @@ internal sealed class ConditionEvaluator
             "strneq" => a != arguments[1],
             "version_atleast" => Compare(a, Version) <= 0,
             "version_before" => Compare(a, Version) > 0,
+            "awslc_api_atleast" or "awslc_api_before" => false,
             "ssllib_name_startswith" => LibraryName.StartsWith(a, StringComparison.Ordinal)
                 && Tls.TlsLibrary.Problem is null,
             _ => LibraryVersion is { } own && Compare(a, own) <= 0 == (name == "openssl_version_atleast"),

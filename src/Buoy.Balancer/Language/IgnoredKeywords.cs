@@ -6,6 +6,14 @@ namespace Buoy.Balancer.Language;
 /// </summary>
 internal static class IgnoredKeywords
 {
+    private const string NoNpn = "NPN is not negotiated; use 'alpn'";
+
+    /// <summary>Options of the command line.</summary>
+    public static IReadOnlyDictionary<string, string> CommandLine { get; } = Table(
+        ("-m", "memory is not limited; use 'maxconn' and systemd's MemoryMax="),
+        ("-dR", "use 'noreuseport' in the global section"),
+        ("-dV", "use 'ssl-server-verify none' in the global section"));
+
     public static IReadOnlyDictionary<string, string> Global { get; } = Table(
         ("cpu-map cpu-policy cpu-set", "threads are not bound to CPUs; use systemd's CPUAffinity="),
         ("thread-hard-limit", "use 'nbthread' to limit the threads"),
@@ -39,10 +47,10 @@ internal static class IgnoredKeywords
         ("show-modules", "the page has no counters of modules"));
 
     public static IReadOnlyDictionary<string, string> Bind { get; } = Table(
-        ("idle-ping", "idle connections are not probed"));
+        ("idle-ping", "idle connections are not probed"), ("npn", NoNpn));
 
     public static IReadOnlyDictionary<string, string> Server { get; } = Table(
-        ("idle-ping", "idle connections are not probed"),
+        ("idle-ping", "idle connections are not probed"), ("npn", NoNpn),
         ("check-reuse-pool check-pool-conn-name", "each check opens a new connection"),
         ("strict-maxconn", "'maxconn' limits requests, and idle connections are not counted"));
 

@@ -17,7 +17,7 @@ public enum KeywordStatus
 }
 
 /// <summary>
-/// Every keyword of the configuration manual (3.2) by section; docs/haproxy-keywords.md is printed from it.
+/// Every keyword of the configuration manuals (up to 3.4) by section; docs/haproxy-keywords.md is printed from it.
 /// </summary>
 public static class Keywords
 {
@@ -27,7 +27,7 @@ public static class Keywords
         + "global defaults frontend backend listen resolvers userlist http-errors cache peers mailers program",
         "",
         "fcgi-app "
-        + "traces");
+        + "traces healthcheck");
 
     /// <summary>Keywords of the global section.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Global { get; } = Table(
@@ -76,13 +76,27 @@ public static class Keywords
         + "tune.quic.frontend.glitches-threshold tune.quic.frontend.max-data-size "
         + "tune.quic.frontend.max-idle-timeout tune.quic.frontend.max-streams-bidi tune.quic.frontend.max-tx-mem "
         + "tune.quic.frontend.stream-data-ratio tune.quic.max-frame-loss tune.quic.reorder-ratio "
-        + "tune.quic.retry-threshold tune.quic.socket-owner tune.quic.zero-copy-fwd-send",
+        + "tune.quic.retry-threshold tune.quic.socket-owner tune.quic.zero-copy-fwd-send "
+        + "tune.lua.openlibs tune.quic.be.cc.cubic-min-losses tune.quic.be.cc.hystart "
+        + "tune.quic.be.cc.max-frame-loss tune.quic.be.cc.max-win-size tune.quic.be.cc.reorder-ratio "
+        + "tune.quic.be.max-idle-timeout tune.quic.be.sec.glitches-threshold tune.quic.be.stream.data-ratio "
+        + "tune.quic.be.stream.max-concurrent tune.quic.be.stream.rxbuf tune.quic.be.tx.pacing "
+        + "tune.quic.be.tx.udp-gso tune.quic.fe.cc.cubic-min-losses tune.quic.fe.cc.hystart "
+        + "tune.quic.fe.cc.max-frame-loss tune.quic.fe.cc.max-win-size tune.quic.fe.cc.reorder-ratio "
+        + "tune.quic.fe.max-idle-timeout tune.quic.fe.sec.glitches-threshold tune.quic.fe.sec.retry-threshold "
+        + "tune.quic.fe.sock-per-conn tune.quic.fe.stream.data-ratio tune.quic.fe.stream.max-concurrent "
+        + "tune.quic.fe.stream.max-total tune.quic.fe.stream.rxbuf tune.quic.fe.tx.pacing tune.quic.fe.tx.udp-gso "
+        + "tune.quic.listen tune.quic.mem.tx-max",
         "51degrees-cache-size 51degrees-data-file 51degrees-property-name-list 51degrees-property-separator "
         + "deviceatlas-json-file deviceatlas-log-level deviceatlas-properties-cookie deviceatlas-separator lua-load "
         + "lua-load-per-thread ssl-engine ssl-propquery ssl-provider ssl-provider-path nbproc wurfl-cache-size "
         + "wurfl-data-file wurfl-information-list wurfl-information-list-separator 51degrees-use-performance-graph "
         + "51degrees-use-predictive-graph 51degrees-drift 51degrees-difference 51degrees-allow-unmatched "
-        + "wurfl-patch-file stats-file anonkey quick-exit",
+        + "wurfl-patch-file stats-file anonkey quick-exit "
+        + "cpu-affinity jwt.allow_none_alg jwt.decrypt_alg_list jwt.decrypt_enc_list max-threads-per-group noktls "
+        + "shm-stats-file shm-stats-file-max-objects ssl-passphrase-cmd tune.bufsize.large "
+        + "tune.cli.max-payload-size tune.defaults.purge tune.h1.be.glitches-threshold "
+        + "tune.h1.fe.glitches-threshold tune.ssl.keyupdate-rate-limit tune.streams-elasticity",
         IgnoredKeywords.Global.Keys);
 
     /// <summary>Keywords of defaults, frontend, backend and listen.</summary>
@@ -100,7 +114,8 @@ public static class Keywords
         + "max-keep-alive-queue clitcpka-cnt clitcpka-idle clitcpka-intvl srvtcpka-cnt srvtcpka-idle srvtcpka-intvl",
         "bind-process guid "
         + "quic-initial",
-        "appsession block clitimeout contimeout grace monitor-net srvtimeout use-fcgi-app max-session-srv-conns");
+        "appsession block clitimeout contimeout grace monitor-net srvtimeout use-fcgi-app max-session-srv-conns "
+        + "be-unpublished force-be-switch");
 
     /// <summary>What may follow <c>option</c>.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Options { get; } = Table(
@@ -115,7 +130,7 @@ public static class Keywords
         + "h1-case-adjust-bogus-client h1-case-adjust-bogus-server http-restrict-req-hdr-names "
         + "http-use-proxy-header contstats socket-stats disable-h2-upgrade",
         "tcp-smart-accept tcp-smart-connect",
-        "http-drop-request-trailers http-drop-response-trailers",
+        "http-drop-request-trailers http-drop-response-trailers use-small-buffers",
         IgnoredKeywords.Options.Keys);
 
     /// <summary>Options of a <c>bind</c> line.</summary>
@@ -127,9 +142,9 @@ public static class Keywords
         + "no-tls-tickets no-tlsv10 no-tlsv11 no-tlsv12 no-tlsv13 prefer-client-ciphers ssl-max-ver ssl-min-ver "
         + "strict-sni verify tls-ticket-keys ca-sign-file ca-sign-pass generate-certificates default-crt sigalgs "
         + "client-sigalgs no-alpn tls-tickets no-strict-sni",
-        "level expose-fd severity-output nice shards thread process allow-0rtt npn guid-prefix label",
+        "level expose-fd severity-output nice shards thread process allow-0rtt guid-prefix label",
         "quic-cc-algo quic-force-retry quic-socket "
-        + "nbconn",
+        + "nbconn cc ech ktls tcp-md5sig tcp-ss",
         IgnoredKeywords.Bind.Keys);
 
     /// <summary>Options of a <c>server</c> or <c>default-server</c> line.</summary>
@@ -146,16 +161,18 @@ public static class Keywords
         + "force-sslv3 force-tlsv10 force-tlsv11 force-tlsv12 force-tlsv13 no-sslv3 no-tlsv10 no-tlsv11 no-tlsv12 "
         + "no-tlsv13 "
         + "curves sigalgs client-sigalgs init-state "
-        + "npn sni ssl no-ssl ssl-reuse no-ssl-reuse ssl-max-ver ssl-min-ver verify verifyhost "
+        + "sni ssl no-ssl ssl-reuse no-ssl-reuse ssl-max-ver ssl-min-ver verify verifyhost "
         + "no-tls-tickets tls-tickets",
         "allow-0rtt no-tfo tfo guid no-check-reuse-pool",
         "hash-key log-bufsize pool-conn-name set-proxy-v2-tlv-fmt shard "
-        + "no-verifyhost",
+        + "no-verifyhost "
+        + "cc check-sni-auto no-check-sni-auto healthcheck ktls quic-cc-algo renegotiate no-renegotiate sni-auto "
+        + "no-sni-auto tcp-md5sig",
         IgnoredKeywords.Server.Keys);
 
     /// <summary>Options of a server line that take a value; the others of <see cref="Server"/> are switches.</summary>
     internal static IReadOnlySet<string> ServerWithValue { get; } = new HashSet<string>(
-        "check-pool-conn-name guid idle-ping max-reuse pool-low-conn pool-max-conn pool-purge-delay".Split(' '));
+        "check-pool-conn-name guid idle-ping max-reuse npn pool-low-conn pool-max-conn pool-purge-delay".Split(' '));
 
     /// <summary>
     /// Options that a server may have that is added at run time (management manual 9.3 <c>add server</c>).
@@ -189,7 +206,7 @@ public static class Keywords
     public static IReadOnlyDictionary<string, KeywordStatus> Stats { get; } = Table(
         "admin enable uri realm auth refresh scope hide-version show-node show-desc show-legends http-request",
         "",
-        "",
+        "show-version",
         IgnoredKeywords.Stats.Keys);
 
     /// <summary>Algorithms of <c>balance</c>.</summary>

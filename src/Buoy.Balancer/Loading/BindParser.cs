@@ -230,7 +230,7 @@ internal static class BindParser
             case "proto" when value is "h1" or "h2" or "none":
                 return bind with { Protocol = value };
             case "proto":
-                throw new ConfigurationException(value is "fcgi"
+                throw new ConfigurationException(value is "fcgi" or "qmux"
                     ? $"{head} : 'proto {value}' is not supported yet"
                     : $"{head} : 'proto' :  unknown MUX protocol '{value}'");
             case "accept-netscaler-cip":

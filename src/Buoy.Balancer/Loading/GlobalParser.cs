@@ -498,6 +498,9 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
             case "socket":
                 StatsSocket();
                 break;
+            case "calculate-max-counters":
+                context.NotSupported($"stats {a}");
+                break;
             case "timeout":
                 var error = context.Time(context[2], out int ms, out string bad);
                 if (error != Units.TimeError.None)

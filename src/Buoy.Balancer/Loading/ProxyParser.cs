@@ -462,7 +462,7 @@ internal sealed class ProxyParser(
             case "tcp" or "http":
                 settings.Mode = a == "tcp" ? ProxyMode.Tcp : ProxyMode.Http;
                 break;
-            case "log" or "spop":
+            case "log" or "spop" or "haterm":
                 context.NotSupported($"mode {a}");
                 break;
             case "health":

@@ -10,7 +10,8 @@ namespace Buoy.Balancer.Loading;
 internal static class ServerParser
 {
     private const int MaxWeight = 256;
-    private static readonly string[] Names = [.. Keywords.Server.Keys];
+    private static readonly string[] Names =
+        [.. Keywords.Server.Where(static k => k.Value != KeywordStatus.Refused).Select(static k => k.Key)];
 
     public static void Parse(LoadingContext context, ProxyBuilder? proxy, ProxySettings settings)
     {
@@ -137,13 +138,6 @@ internal static class ServerParser
             throw new ConfigurationException($"'{o}' is not supported yet");
         }
 
-        if (status is KeywordStatus.Accepted or KeywordStatus.Warned)
-        {
-            IgnoredKeywords.Warn(context, IgnoredKeywords.Server, o);
-            i += Keywords.ServerWithValue.Contains(o) ? 1 : 0;
-            return server;
-        }
-
         if (isDefault && o == "id")
         {
             throw new ConfigurationException("'id' option is not accepted in default-server sections");
@@ -153,6 +147,13 @@ internal static class ServerParser
             proxy?.Settings.Mode, proxy?.Name ?? "", ref i) is { } changed)
         {
             return changed;
+        }
+
+        if (status is KeywordStatus.Accepted or KeywordStatus.Warned)
+        {
+            IgnoredKeywords.Warn(context, IgnoredKeywords.Server, o);
+            i += Keywords.ServerWithValue.Contains(o) ? 1 : 0;
+            return server;
         }
 
         switch (o)
@@ -287,7 +288,7 @@ internal static class ServerParser
                 {
                     "h1" or "h2" or "none" => server with { Protocol = a },
                     "" => throw new ConfigurationException("'proto' : missing value."),
-                    "fcgi" => throw new ConfigurationException($"'proto {a}' is not supported yet"),
+                    "fcgi" or "qmux" => throw new ConfigurationException($"'proto {a}' is not supported yet"),
                     _ => throw new ConfigurationException($"'proto' :  unknown MUX protocol '{a}'."),
                 };
             case "init-state":

@@ -3,7 +3,7 @@ using Buoy.Balancer.Loading;
 
 namespace Buoy.Balancer.Tests.Configuration;
 
-/// <summary>A valid line of HAProxy 3.2 takes effect, causes a warning, or is refused by name.</summary>
+/// <summary>A valid line of HAProxy up to 3.4 takes effect, causes a warning, or is refused by name.</summary>
 public sealed class IgnoredKeywordTests
 {
     public static TheoryData<string> WarnedGlobals =>
@@ -15,6 +15,8 @@ public sealed class IgnoredKeywordTests
 
     [Theory]
     [InlineData("option independent-streams", "independent-streams")]
+    [InlineData("bind 127.0.0.1:2 npn h2 name a", "npn")]
+    [InlineData("server s 127.0.0.1:1 npn h2 weight 2", "npn")]
     [InlineData("stats show-modules", "show-modules")]
     [InlineData("bind 127.0.0.1:2-4 idle-ping 5s name a", "idle-ping")]
     [InlineData("server s 127.0.0.1:1 idle-ping 5s weight 2", "idle-ping")]
@@ -43,6 +45,8 @@ public sealed class IgnoredKeywordTests
     [InlineData("global\n tune.lua.bool-sample-conversion normal\n lua-prepend-path /a/?.lua\n tune.lua.log.stderr on")]
     [InlineData("global\n harden.reject-privileged-ports.tcp off\n tune.stick-counters 3")]
     [InlineData("global\n dns-accept-family ipv4,ipv6\n tune.ssl.default-dh-param 2048")]
+    [InlineData("global\n tune.quic.listen off\n tune.quic.fe.max-idle-timeout 10s\n tune.lua.openlibs none")]
+    [InlineData("acme a\n directory http://127.0.0.1:1\n eab-key-id /dev/null\n eab-mac-key /dev/null")]
     [InlineData("quic-initial reject")]
     [InlineData("no option independent-streams")]
     public void Line_ThatChangesNothing_LoadsWithoutAMessage(string line)
@@ -71,6 +75,20 @@ public sealed class IgnoredKeywordTests
     [InlineData("http-request set-header a %[bs.id]", "'bs.id'")]
     [InlineData("http-request set-var(txn.a) path,wt6", "'wt6'")]
     [InlineData("disabled\nfrontend h3\n bind quic4@:443 ssl crt a.pem", "QUIC")]
+    [InlineData("global\n shm-stats-file a", "'shm-stats-file'")]
+    [InlineData("global\n stats calculate-max-counters off", "'stats calculate-max-counters'")]
+    [InlineData("healthcheck h\n type httpchk", "'healthcheck section'")]
+    [InlineData("force-be-switch if TRUE", "'force-be-switch'")]
+    [InlineData("option use-small-buffers", "'option use-small-buffers'")]
+    [InlineData("stats show-version", "'stats show-version'")]
+    [InlineData("bind :2 ktls on", "'ktls'")]
+    [InlineData("server s 127.0.0.1:1 sni-auto", "'sni-auto'")]
+    [InlineData("filter comp-res", "'filter comp-res'")]
+    [InlineData("http-request set-headers-bin req.hdrs_bin", "'http-request set-headers-bin'")]
+    [InlineData("http-request set-var(txn.a) req.bytes_in", "'req.bytes_in'")]
+    [InlineData("http-request set-var(txn.a) path,ip.ttl", "'ip.ttl'")]
+    [InlineData("crt-store\n load crt a.pem generate-dummy on", "'generate-dummy'")]
+    [InlineData("acme a\n directory http://127.0.0.1:1\n dns-delay 5s", "'dns-delay'")]
     public void Line_ThatIsNotSupported_IsRefusedAsSuch(string line, string named) =>
         Assert.Contains($"{named} is not supported yet", Refusal(line));
 
@@ -80,6 +98,10 @@ public sealed class IgnoredKeywordTests
     [InlineData("global\n tune.quic.nothing 1", "unknown keyword")]
     [InlineData("http-request deny if { fc_glitch gt 99 }", "unknown fetch method")]
     [InlineData("option httpchk a b c d e", "unexpected argument 'e'")]
+    [InlineData("acme a\n directory http://127.0.0.1:1\n eab-mac-alg HS1", "expects HS256")]
+    [InlineData("acme a\n directory http://127.0.0.1:1\n eab-key-id /nonexistent", "cannot read the file")]
+    [InlineData("acme a\n directory http://127.0.0.1:1\n eab-key-id /proc/version", "needs both")]
+    [InlineData("acme a\n directory http://127.0.0.1:1\n eab-mac-key /proc/version", "expects a key in base64url")]
     public void Line_WithATypo_IsRefusedAsOne(string line, string said) => Assert.Contains(said, Refusal(line));
 
     [Fact]

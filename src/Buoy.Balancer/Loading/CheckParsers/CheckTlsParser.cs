@@ -62,8 +62,8 @@ internal static class CheckTlsParser
             case "alpn":
                 return tls with { TrafficProtocols = CheckTls.ProtocolList(Value(context, o, NoProtocols, ref i)) };
             case "npn":
-                // OpenSSL offers it to clients of TLS 1.2 and below only; ALPN took its place.
                 Value(context, o, "missing the comma-delimited NPN protocol suite.", ref i);
+                IgnoredKeywords.Warn(context, IgnoredKeywords.Server, o);
                 return tls;
             case "ssl" or "no-ssl":
                 return tls with { IsOn = o == "ssl" };

@@ -62,6 +62,7 @@ internal static class ActionNames
             || (key.StartsWith("track-sc", StringComparison.Ordinal)
                 && list.Contains("'track-sc", StringComparison.Ordinal))
             || key is "set-bandwidth-limit" or "set-bc-mark" or "set-bc-tos" or "attach-srv"
+            || key is "add-headers-bin" or "del-headers-bin" or "set-headers-bin"
             || key is "cache-use" or "cache-store" || key.StartsWith("sc-", StringComparison.Ordinal);
     }
 }

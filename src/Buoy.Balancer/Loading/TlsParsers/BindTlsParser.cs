@@ -38,6 +38,10 @@ internal static class BindTlsParser
     /// <summary>May a crt-list have it in brackets?</summary>
     public static bool IsListed(string option) => Listed.Contains(option);
 
+    /// <summary>The error for an option that may not stand in a list.</summary>
+    public static string NotListed(string o) =>
+        o is "ech" or "ktls" ? $"'{o}' is not supported yet" : $"unknown ssl keyword {o}";
+
     /// <summary>
     /// The settings with the option at <paramref name="i"/> applied; null = not one of these options.
     /// </summary>
@@ -67,9 +71,9 @@ internal static class BindTlsParser
                 // Clients may send early data; they are asked to send it again.
                 return tls;
             case "npn":
-                // OpenSSL offers it to clients of TLS 1.2 and below only; ALPN took its place.
                 // As in HAProxy, a line with npn gets no default for ALPN.
                 _ = Value(o, value);
+                IgnoredKeywords.Warn(context, IgnoredKeywords.Bind, o);
                 return tls with { Settings = s with { Protocols = s.Protocols ?? "" } };
             case "alpn":
                 return tls with { Settings = s with { Protocols = Value(o, value) } };

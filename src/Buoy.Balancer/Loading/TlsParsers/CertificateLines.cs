@@ -151,7 +151,7 @@ internal static class CertificateLines
 
             if (!BindTlsParser.IsListed(o))
             {
-                throw new ConfigurationException($"{head}unknown ssl keyword {o}");
+                throw new ConfigurationException(head + BindTlsParser.NotListed(o));
             }
 
             if (BindTlsParser.TakesValue(o) && ++i == close)

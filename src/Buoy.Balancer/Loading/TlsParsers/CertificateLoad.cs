@@ -26,6 +26,11 @@ internal sealed class CertificateLoad
     /// <summary>Takes a word with its value; false where it is none of these.</summary>
     public bool Take(string word, string value)
     {
+        if (word is "bits" or "generate-dummy" or "ips" or "jwt" or "keytype")
+        {
+            throw new ConfigurationException($"'{word}' is not supported yet");
+        }
+
         if (word is not ("crt" or "key" or "issuer" or "ocsp" or "sctl" or "alias" or "ocsp-update" or "acme"
             or "domains"))
         {

@@ -44,7 +44,8 @@ internal sealed class CertificateStoreParser(LoadingContext context, string name
             {
                 if (!one.Take(context[i], context[i + 1]))
                 {
-                    throw new ConfigurationException($"unknown parameter '{context[i]}'");
+                    throw new ConfigurationException(context[i] == "curves"
+                        ? "'curves' is not supported yet" : $"unknown parameter '{context[i]}'");
                 }
             }
 

@@ -32,7 +32,7 @@ internal static class FrontendCertificates
 
                 if (!BindTlsParser.IsListed(o))
                 {
-                    throw new ConfigurationException($"unknown ssl keyword {o}");
+                    throw new ConfigurationException(BindTlsParser.NotListed(o));
                 }
 
                 string value = BindTlsParser.TakesValue(o) ? context[++i] : "";
