@@ -10,7 +10,7 @@ public sealed class CertificateStore
     private static readonly string[] Kinds = [".rsa", ".dsa", ".ecdsa"];
     private readonly Dictionary<string, TlsCertificate> _certificates = new(StringComparer.Ordinal);
     private readonly Dictionary<string, IReadOnlyList<byte[]>> _authorities = new(StringComparer.Ordinal);
-    private List<(string Subject, byte[] Pem)>? _chains;
+    private List<(string Subject, string File, byte[] Pem)>? _chains;
 
     /// <summary>
     /// ssl-load-extra-files: what is looked for beside a certificate: bundle, key, issuer, ocsp, sctl.
@@ -148,7 +148,8 @@ public sealed class CertificateStore
         }
 
         certificate.Dispose();
-        return TlsCertificate.Read(texts with { Pem = [.. texts.Pem, (byte)'\n', .. chain] }, out _);
+        return TlsCertificate.Read(
+            texts with { Pem = [.. texts.Pem, (byte)'\n', .. chain.Pem], ChainFile = chain.File }, out _);
     }
 
     /// <summary>Another certificate takes a file's place; the one before it, null = there was none.</summary>
@@ -195,7 +196,7 @@ public sealed class CertificateStore
         (DropsExtension && path.EndsWith(".crt", StringComparison.Ordinal) ? path[..^4] : path) + ending;
 
     /// <summary>The chain that begins with the certificate's issuer; null where the folder has none.</summary>
-    private byte[]? ChainOf(TlsCertificate certificate)
+    private (string File, byte[] Pem)? ChainOf(TlsCertificate certificate)
     {
         if (ChainFolder is null || CertificateFacts.OnOneLine(certificate.Facts.Issuer) is var issuer
             && issuer == CertificateFacts.OnOneLine(certificate.Facts.Subject))
@@ -203,9 +204,14 @@ public sealed class CertificateStore
             return null;
         }
 
-        _chains ??= [.. Directory.GetFiles(ChainFolder).Order(StringComparer.Ordinal).Select(ReadFile).OfType<byte[]>()
-            .Select(pem => (TlsCertificate.FirstSubject(pem), pem))];
-        return _chains.Find(c => c.Subject == issuer).Pem;
+        _chains ??=
+        [
+            .. from file in Directory.GetFiles(ChainFolder).Order(StringComparer.Ordinal)
+            let pem = ReadFile(file)
+            where pem is not null
+            select (TlsCertificate.FirstSubject(pem), file, pem),
+        ];
+        return _chains.Find(c => c.Subject == issuer) is (_, { } path, var text) ? (path, text) : null;
     }
 
     private static byte[]? ReadFile(string path)

@@ -14,6 +14,9 @@ public sealed record CertificateTexts(byte[] Pem)
     /// <summary>The key's file was named: a key in <see cref="Pem"/> does not count.</summary>
     public bool IsKeyNamed { get; init; }
 
+    /// <summary>The file in issuers-chain-path that completed <see cref="Pem"/>; null = none did.</summary>
+    public string? ChainFile { get; init; }
+
     /// <summary>.issuer</summary>
     public byte[]? Issuer { get; init; }
 

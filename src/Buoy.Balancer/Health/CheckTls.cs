@@ -16,6 +16,9 @@ public sealed record CheckTls
     /// <summary>ssl: its traffic is encrypted.</summary>
     public bool IsOn { get; init; }
 
+    /// <summary>Its line or default-server says <c>ssl</c>, so the runtime API may undo a <c>no-ssl</c>.</summary>
+    public bool IsOffered { get; init; }
+
     /// <summary>sni: the name that traffic asks for; null = none.</summary>
     internal SampleExpression? TrafficName { get; init; }
 

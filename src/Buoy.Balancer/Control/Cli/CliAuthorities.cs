@@ -143,7 +143,7 @@ internal sealed record CliAuthorities(string Word, string Kind)
         }
 
         store.Changes.PendingAuthorities = null;
-        return CliReply.Note($"Transaction aborted for {Kind} file '{w[3]}'!");
+        return CliReply.Note($"Transaction aborted for certificate '{w[3]}'!");
     }
 
     public CliReply New(CliContext c, string[] w)

@@ -207,14 +207,16 @@ internal static class CliCertificates
         where entry.Paths.Contains(path)
         select (entrance, entry);
 
-    /// <summary>Servers that are shown it.</summary>
+    /// <summary>Servers that are shown it. A deleted one keeps its slot, but is in no backend.</summary>
     private static IEnumerable<ServerConfig> Servers(CliContext c, string path) =>
-        c.Plane.State.Config.Servers.Where(s => s.Tls is { Exit: not null } tls && tls.Certificate == path);
+        c.Plane.State.Config.Proxies.SelectMany(static p => p.Servers)
+            .Where(s => s.Tls is { Exit: not null } tls && tls.Certificate == path);
 
     private static string Details(string name, TlsCertificate certificate, bool used)
     {
         var s = new StringBuilder();
         s.Append("Filename: ").Append(name).Append("\nStatus: ").Append(used ? "Used" : "Unused").Append('\n');
+        _ = certificate.Texts.ChainFile is { } chain ? s.Append("Chain Filename: ").Append(chain).Append('\n') : s;
         Facts(s, certificate.Facts, certificate.KeyName);
         foreach (var above in certificate.Chain)
         {

@@ -54,6 +54,8 @@ public static class CliCommands
             CliLevel.Operator, CliServedCertificates.Names),
         New("update ssl ocsp-response", "update ssl ocsp-response <certfile>", "ask for an OCSP response now",
             CliLevel.Admin, CliStatuses.Update),
+        New("wait", "wait {-h|<delay_ms>} cond [args...]", "wait the specified delay or condition (-h to see list)",
+            CliLevel.User, CliWait.Run),
     ];
 
     private static readonly Command[] All = Sorted(

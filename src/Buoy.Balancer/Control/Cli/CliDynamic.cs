@@ -37,7 +37,7 @@ internal static class CliDynamic
 
         try
         {
-            var server = Read(c.Plane.State.Config, backend.Config, name, words);
+            var server = Read(c.Plane.State, backend.Config, name, words);
             if (backend.Servers.Exists(s => s.Config.Name == name))
             {
                 return CliReply.Error("Already exists a server with the same name in backend.");
@@ -76,15 +76,9 @@ internal static class CliDynamic
             return error with { Text = error.Text.TrimEnd('\n') };
         }
 
-        if (s.Config.Pinned)
+        if (Unremovable(s) is { } why)
         {
-            return new CliReply(
-                "This server cannot be removed at runtime due to other configuration elements pointing to it.", Error);
-        }
-
-        if (!s.Health.InMaintenance)
-        {
-            return new CliReply("Only servers in maintenance mode can be deleted.", Error);
+            return new CliReply(why, Error);
         }
 
         if (c.Plane.Attached(s.Config.Index) > 0)
@@ -97,10 +91,15 @@ internal static class CliDynamic
         return new CliReply("Server deleted.", Note);
     }
 
+    /// <summary>Why a server cannot be deleted even without connections; null = it can.</summary>
+    public static string? Unremovable(ServerRuntime s) => s.Config.Pinned
+        ? "This server cannot be removed at runtime due to other configuration elements pointing to it."
+        : s.Health.InMaintenance ? null : "Only servers in maintenance mode can be deleted.";
+
     /// <summary>The arguments, read as a server line of that backend.</summary>
-    private static ServerConfig Read(BalancerConfig config, ProxyConfig backend, string name, string[] words)
+    private static ServerConfig Read(BalancerState state, ProxyConfig backend, string name, string[] words)
     {
-        var global = config.Global;
+        var (config, global) = (state.Config, state.Config.Global);
         var context = new LoadingContext(Environment.GetEnvironmentVariable, config.Certificates)
         {
             Words = ["server", name, .. words.Skip(3)], Place = new SourcePlace("", 0), Section = backend.Name,
@@ -110,6 +109,12 @@ internal static class CliDynamic
         var proxy = new ProxyBuilder(backend.Name, backend.Kind, backend.Place, backend.Index, settings);
         proxy.Servers.AddRange(backend.Servers);
         var server = ServerParser.Dynamic(context, proxy);
+        if (server.Protocol == "h2" && backend.Mode != ProxyMode.Http)
+        {
+            throw new ConfigurationException("MUX protocol is not usable for server.");
+        }
+
+        context.Diagnostics.ForEach(d => state.Console?.Invoke(d.Severity, d.Text));
         return server with
         {
             Tls = new CheckTlsFinisher(context, global).Finish(

@@ -21,6 +21,12 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     private const int MaxPayload = 4 << 20;
     private readonly List<byte> _input = [];
     private readonly StringBuilder _payload = new();
+
+    /// <summary>The rest of the current line.</summary>
+    private readonly Queue<string[]> _commands = [];
+    private EventLoop.LoopTimer? _wait;
+    private bool _inputEnded;
+    private bool _anyLine;
     private string? _payloadOf;
     private string _payloadEnd = "";
     private byte[] _output = [];
@@ -81,6 +87,21 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         ring.Written += OnWritten;
     }
 
+    /// <summary>Holds back the response to the current command, and all later commands.</summary>
+    /// <param name="step">Ms between two calls of <paramref name="result"/>.</param>
+    /// <param name="result">The response; null = not yet.</param>
+    internal void Suspend(int step, Func<CliReply?> result) => _wait = loop.Schedule(step, () =>
+    {
+        if (result() is not { } reply)
+        {
+            Suspend(step, result);
+            return;
+        }
+
+        _wait = null;
+        Work(Format(reply, new StringBuilder()));
+    });
+
     private void OnWritten() => loop.Post(Pour);
 
     private void Pour()
@@ -106,6 +127,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         {
             _closed = true;
             _idle?.Cancel();
+            _wait?.Cancel();
             if (_followed is not null)
             {
                 _followed.Written -= OnWritten;
@@ -120,7 +142,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     private void Touch()
     {
         _idle?.Cancel();
-        _idle = _followed is null ? loop.Schedule(Timeout, Close) : null;
+        _idle = _followed is null && _wait is null ? loop.Schedule(Timeout, Close) : null;
     }
 
     private void OnReady(PollEvents events)
@@ -131,14 +153,14 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             return;
         }
 
-        if (_followed is not null)
+        // While a command waits, only a hang-up is reported.
+        if (_followed is not null || _wait is not null)
         {
             Close();
             return;
         }
 
         Span<byte> buffer = stackalloc byte[4096];
-        bool end = false;
         while (true)
         {
             int n = ControlSocket.Receive(fd, buffer);
@@ -153,8 +175,8 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
                 return;
             }
 
-            end = n == 0;
-            if (end)
+            _inputEnded = n == 0;
+            if (_inputEnded)
             {
                 break;
             }
@@ -176,20 +198,25 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             if (!_closed)
             {
                 loop.Add(fd, PollEvents.Readable, OnReady);
-                Work(end);
+                Work(new StringBuilder());
             }
         });
     }
 
     /// <summary>Answers all complete lines; at the end of input the rest counts as one.</summary>
-    private void Work(bool end)
+    private void Work(StringBuilder answer)
     {
-        var answer = new StringBuilder();
-        bool any = false;
-        while (!_closing)
+        while (!_closing && _wait is null)
         {
+            if (_commands.TryDequeue(out string[]? words))
+            {
+                Run(words, answer);
+                continue;
+            }
+
+            Payload = null;
             int at = _input.IndexOf((byte)'\n');
-            if (at < 0 && !(end && _input.Count > 0))
+            if (at < 0 && !(_inputEnded && _input.Count > 0))
             {
                 break;
             }
@@ -235,7 +262,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
                 _input.RemoveRange(0, _payloadEnd.Length > 0 && _input is [(byte)'\n', ..] ? 1 : 0);
             }
 
-            any = true;
+            _anyLine = true;
             if (line == MasterChannel.GetTickets)
             {
                 if (Exposed && plane.State.Config.Tickets is { } tickets)
@@ -258,49 +285,49 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
                 return;
             }
 
-            foreach (string[] words in CliParser.Split(line))
+            foreach (string[] command in CliParser.Split(line))
             {
-                if (!Run(words, answer))
-                {
-                    break;
-                }
+                _commands.Enqueue(command);
             }
-
-            Payload = null;
         }
 
-        _closing |= end || (any && !_prompt && _followed is null);
+        if (_wait is null)
+        {
+            _closing |= _inputEnded || (_anyLine && !_prompt && _followed is null);
+            _anyLine = false;
+        }
+
         plane.Flush();
-        if (answer.Length > 0)
-        {
-            _output = Bytes(answer);
-            _sent = 0;
-            Write();
-        }
-        else if (_closing)
-        {
-            Close();
-        }
+        _output = _sent < _output.Length ? [.. _output.AsSpan(_sent), .. Bytes(answer)] : Bytes(answer);
+        _sent = 0;
+        Touch();
+        Write();
     }
 
-    /// <summary>False: the connection ends here.</summary>
-    private bool Run(string[] words, StringBuilder answer)
+    private void Run(string[] words, StringBuilder answer)
     {
         if (words is ["quit"])
         {
             _closing = true;
-            return false;
+            return;
         }
 
         var reply = CliCommands.Run(new CliContext(plane, this), words);
+        if (_wait is null)
+        {
+            Format(reply, answer);
+        }
+    }
+
+    private StringBuilder Format(CliReply reply, StringBuilder answer)
+    {
         if (reply.Text.Length > 0 && reply.Severity is { } s && SeverityOutput != "none")
         {
             answer.Append(
                 SeverityOutput == "number" ? FormattableString.Invariant($"[{s}]: ") : $"[{SeverityName(s)}]: ");
         }
 
-        answer.Append(reply.Text).Append(reply.Long).Append('\n').Append(_prompt ? "> " : "");
-        return true;
+        return answer.Append(reply.Text).Append(reply.Long).Append('\n').Append(_prompt ? "> " : "");
     }
 
     /// <summary>The answer's bytes, without another copy of its text: it may be long.</summary>
@@ -352,10 +379,10 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             return;
         }
 
+        loop.Modify(fd, _wait is null ? PollEvents.Readable : PollEvents.None);
         if (_writing)
         {
             _writing = false;
-            loop.Modify(fd, PollEvents.Readable);
             Pour();
         }
     }

@@ -49,8 +49,12 @@ internal static class CliSet
             case "ssl" when s.Config.Tls.Exit is not null && value is "on" or "off":
                 // Checks go on as before: they have settings of their own.
                 var line = c.Plane.State.Config.Servers[s.Config.Index];
-                c.Plane.State.Config.Servers.Put(
-                    s.Config.Index, line with { Tls = line.Tls with { IsOn = value == "on" } });
+                line = line with { Tls = line.Tls with { IsOn = value == "on" } };
+
+                // It may be the first use of TLS in this process, which the shards must be ready for.
+                c.Plane.DataPlane?.ServerAdded(line);
+                c.Plane.State.Config.Servers.Put(s.Config.Index, line);
+                c.Plane.State.Servers.RetireConnections(s.Config.Index);
                 return CliReply.Note("server ssl setting updated.");
             case "ssl":
                 return CliReply.Error(

@@ -49,14 +49,23 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         // Checks go the way of the traffic, unless they go elsewhere.
         bool apart = server is not { CheckPort: null, CheckAddress: null, CheckAddressPort: null };
         var tls = server.Tls with { Always = server.Tls.Always || (server.Tls.IsOn && !apart) };
-        if (!tls.Always && !tls.IsOn && !ruled)
+        bool needed = tls.Always || tls.IsOn || ruled;
+        try
         {
+            return needed || tls.IsOffered ? WithContext(tls, server, proxy, mode) : tls;
+        }
+        catch (ConfigurationException) when (!needed)
+        {
+            // The server works without TLS; "set server ssl on" is refused for it.
             return tls;
         }
+    }
 
+    private CheckTls WithContext(CheckTls tls, ServerConfig server, string proxy, ProxyMode mode)
+    {
         var key = tls with { Always = true, ServerName = null, VerifyName = null, Protocols = null,
-            TrafficProtocols = Array.Empty<string>(), IsOn = false, NoReuse = false, TrafficName = null,
-            TrafficWire = [] };
+            TrafficProtocols = Array.Empty<string>(), IsOn = false, IsOffered = false, NoReuse = false,
+            TrafficName = null, TrafficWire = [] };
         if (!_made.TryGetValue(key, out var made))
         {
             _made.Add(key, made = Make(tls, server, proxy));

@@ -66,7 +66,7 @@ internal static class CheckTlsParser
                 IgnoredKeywords.Warn(context, IgnoredKeywords.Server, o);
                 return tls;
             case "ssl" or "no-ssl":
-                return tls with { IsOn = o == "ssl" };
+                return tls with { IsOn = o == "ssl", IsOffered = tls.IsOffered || o == "ssl" };
             case "tls-tickets" or "no-tls-tickets":
                 return tls with { NoTickets = o == "no-tls-tickets" };
             case "ssl-reuse" or "no-ssl-reuse":

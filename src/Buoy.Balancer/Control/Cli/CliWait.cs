@@ -1,0 +1,64 @@
+using Buoy.Balancer.Language;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Control.Cli;
+
+/// <summary><c>wait</c>: for a time, or at most that long for a condition (management manual of 3.2, 9.3).</summary>
+internal static class CliWait
+{
+    /// <summary>Shards do not report the end of a server's last connection, so their counters are polled.</summary>
+    private const int PollMs = 10;
+
+    private const string Usage = """
+        Usage: wait {-h|<duration>} [condition [args...]]
+          - '-h' displays this help
+          - <duration> is the maximum wait time, optionally suffixed by the unit among
+            'us', 'ms', 's', 'm', 'h', and 'd'. ; the default unit is milliseconds.
+          - <condition> indicates what to wait for, no longer than the specified
+            duration. Supported conditions are:
+            - <none> : by default, just sleep for the specified duration.
+            - srv-removable <px>/<sv> : wait for this server to become removable.
+        """;
+
+    public static CliReply Run(CliContext c, string[] words)
+    {
+        if (words.Length < 2)
+        {
+            return CliReply.Error("Expects a duration in milliseconds.");
+        }
+
+        if (words is [_, "-h", ..] or [_, _, "-h", ..])
+        {
+            return CliReply.Note(Usage);
+        }
+
+        if (Units.Time(words[1], out int ms, out _) != Units.TimeError.None || ms < 1)
+        {
+            return CliReply.Error("Invalid duration.");
+        }
+
+        switch (words)
+        {
+            case [_, _]:
+                c.Session.Suspend(ms, static () => CliReply.Note("Done."));
+                return CliReply.Done;
+            case [_, _, "srv-removable"]:
+                return CliReply.Error("Missing server name (<backend>/<server>).");
+            case [_, _, "srv-removable", var name, ..] when !name.Contains('/'):
+                return CliReply.Error("Require 'backend/server'.");
+            case [_, _, "srv-removable", var name, ..]:
+                long end = EventLoop.Now + ms;
+                c.Session.Suspend(PollMs, () => Removable(c, name)
+                    ?? (EventLoop.Now >= end ? CliReply.Error("Wait delay expired.") : null));
+                return CliReply.Done;
+            default:
+                return CliReply.Error(Usage);
+        }
+    }
+
+    /// <summary>Null while the server has connections. Another session may delete it meanwhile.</summary>
+    private static CliReply? Removable(CliContext c, string name) =>
+        !CliSet.FindServer(c, name, out var s, out _) || CliDynamic.Unremovable(s) is not null
+        ? CliReply.Error("Failed.")
+        : c.Plane.Attached(s.Config.Index) == 0 ? CliReply.Note("Done.") : null;
+}
