@@ -7,9 +7,15 @@ root=${1:-$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)/sid}
 [ "$(id -u)" = 0 ] || { echo "originals.sh: run it as root: debootstrap and chroot need that" >&2; exit 1; }
 # Package scripts need /proc. It is mounted in namespaces of the command's own, so nothing outlives it.
 inside() { DEBIAN_FRONTEND=noninteractive unshare --pid --fork --mount-proc="$root/proc" chroot "$root" "$@"; }
+install_all() {
+  inside apt-get update -q
+  inside apt-get install -y -q --no-install-recommends --no-upgrade \
+    pacemaker pacemaker-cli-utils corosync crmsh haproxy pebble acme.sh
+}
 if [ -e "$root/usr/sbin/crm_simulate" ]; then
   # A run that was cut short has left packages unpacked.
   inside dpkg --configure --pending
+  [ -e "$root/usr/bin/pebble" ] && [ -e "$root/usr/bin/acme.sh" ] || install_all
   echo "originals.sh: $root is there already"; exit 0
 fi
 command -v debootstrap >/dev/null || { echo "originals.sh: debootstrap is missing; install it first" >&2; exit 1; }
@@ -23,6 +29,5 @@ printf '#!/bin/sh\nexit 101\n' >"$root/usr/sbin/policy-rc.d"
 chmod 755 "$root/usr/sbin/policy-rc.d"
 # A mirror that stands still serves a list past its date; the packages in it are signed all the same.
 printf 'Acquire::Check-Valid-Until "false";\n' >"$root/etc/apt/apt.conf.d/90dates"
-inside apt-get update -q
-inside apt-get install -y -q --no-install-recommends pacemaker pacemaker-cli-utils corosync crmsh haproxy
+install_all
 chroot "$root" crm_simulate --version | head -1

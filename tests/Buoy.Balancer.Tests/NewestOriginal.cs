@@ -5,12 +5,13 @@ namespace Buoy.Balancer.Tests;
 /// <summary>The haproxy in the root that <c>tests/originals.sh</c> makes.</summary>
 internal static class NewestOriginal
 {
-    /// <summary>What runs it; skips the calling test where there is none.</summary>
-    public static string Require()
+    public static string Root => Environment.GetEnvironmentVariable("BUOY_ORIGINALS") is { Length: > 0 } named
+        ? named : Path.Combine(SharedData.Repository, "..", "sid");
+
+    /// <summary>What runs it; skips the calling test where the root lacks <paramref name="program"/>.</summary>
+    public static string Require(string program = "usr/sbin/haproxy")
     {
-        string root = Environment.GetEnvironmentVariable("BUOY_ORIGINALS") is { Length: > 0 } named
-            ? named : Path.Combine(SharedData.Repository, "..", "sid");
-        Assert.SkipUnless(File.Exists(Path.Combine(root, "usr/sbin/haproxy")), "tests/originals.sh has made no root");
+        Assert.SkipUnless(File.Exists(Path.Combine(Root, program)), $"tests/originals.sh has not installed {program}");
         return Path.Combine(SharedData.Repository, "tests", "newest.sh");
     }
 }

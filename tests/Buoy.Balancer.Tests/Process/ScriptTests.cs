@@ -21,12 +21,21 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
     {
         RequireTools();
         string ours = VtcRuns.Ours();
-        runs.Require($"ours {Files.IsRealTime(script)}", Files.InTierOf(script), script, name =>
-        {
-            using var scratch = new Control.Scratch();
-            File.CreateSymbolicLink(scratch["haproxy"], ours);
-            return Difference(name, scratch["haproxy"]);
-        });
+        runs.Require($"ours {Files.IsRealTime(script)}", Files.InTierOf(script), script, s => AsHaproxy(s, ours));
+    }
+
+    /// <summary>Scripts in which Buoy talks to a program of Debian unstable.</summary>
+    [Theory]
+    [InlineData("tls_peers", "usr/sbin/haproxy")]
+    [InlineData("pebble", "usr/bin/pebble")]
+    [InlineData("deploy_hook", "usr/bin/acme.sh")]
+    [Long(Tier.Compare)]
+    public void Ours_WithAnotherProgram(string script, string program)
+    {
+        RequireTools();
+        _ = NewestOriginal.Require(program);
+        string wrong = AsHaproxy($"compare/{script}", VtcRuns.Ours());
+        Assert.True(wrong.Length == 0, wrong);
     }
 
     public static TheoryData<string> CommonScripts => [.. Common];
@@ -53,11 +62,19 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
         }
     }
 
+    private static string AsHaproxy(string script, string ours)
+    {
+        using var scratch = new Control.Scratch();
+        File.CreateSymbolicLink(scratch["haproxy"], ours);
+        return Difference(script, scratch["haproxy"]);
+    }
+
     private static string Difference(string script, string haproxy)
     {
         var start = new ProcessStartInfo(Files["run"], [script])
         {
-            RedirectStandardOutput = true, RedirectStandardError = true, Environment = { ["HAPROXY"] = haproxy },
+            RedirectStandardOutput = true, RedirectStandardError = true,
+            Environment = { ["HAPROXY"] = haproxy, ["BUOY_ORIGINALS"] = NewestOriginal.Root },
         };
         using var p = System.Diagnostics.Process.Start(start)!;
         var errors = p.StandardError.ReadToEndAsync();
