@@ -4,7 +4,7 @@ using System.Text;
 namespace Buoy.Agents;
 
 /// <summary>Intervals as people write them.</summary>
-internal static class Interval
+public static class Interval
 {
     /// <summary>90000 → 1m30s, 1500 → 1.500s, 20 → 20ms.</summary>
     public static string Text(long milliseconds)
