@@ -5,13 +5,12 @@ import random
 import sys
 import threading
 import time
-from dataclasses import replace
 from functools import partial
 
 import apart
 import dialogues
 from peers import begin, together
-from seeded import Layout, World, draw_layout
+from seeded import World, draw_layout
 
 # So many seeds share a network and run side by side. A seed is one connection.
 BLOCK = 50
@@ -24,22 +23,13 @@ def draw_event(block: int) -> tuple[str, float]:
     return draw.choice(("nothing", "nothing", "move", "reload")), draw.uniform(1.5, 3.5)
 
 
-def block_layout(block: int) -> Layout:
-    layout = draw_layout(block)
-    if draw_event(block)[0] != "move":
-        return layout
-    # ICMP errors do not reach a node that drains, so an unprotected connection would hang or not by luck.
-    return replace(layout, clients=[replace(each, narrow=False) for each in layout.clients],
-                   servers=[replace(each, narrow=False) for each in layout.servers])
-
-
 def draw_dialogue(seed: int) -> dialogues.Dialogue:
-    return dialogues.draw_dialogue(seed, block_layout(seed // BLOCK))
+    return dialogues.draw_dialogue(seed, draw_layout(seed // BLOCK))
 
 
 def play(seeds: list[int], splice: str) -> apart.Result:
     block = seeds[0] // BLOCK
-    world = World(block_layout(block), splice)
+    world = World(draw_layout(block), splice)
     outcomes: dict[int, dict[str, str]] = {}
     counts, over = [0], threading.Event()
 
@@ -64,7 +54,7 @@ def play(seeds: list[int], splice: str) -> apart.Result:
 
 def describe(seed: int, on: dict[str, str], off: dict[str, str]) -> str:
     """Empty where both runs went as written, with the same outcome."""
-    dialogue, layout = draw_dialogue(seed), block_layout(seed // BLOCK)
+    dialogue, layout = draw_dialogue(seed), draw_layout(seed // BLOCK)
     if on == off and dialogues.is_regular(dialogue, off):
         return ""
     return "\n    ".join([
