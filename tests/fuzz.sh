@@ -23,7 +23,8 @@ cp -r "${BUOY_FUZZ_BUILD:-$root/tests/Buoy.Balancer.Tests/bin/Release/net10.0}/.
 tool="$root/out/sharpfuzz"
 [ -x "$tool/sharpfuzz" ] || dotnet tool install SharpFuzz.CommandLine --version 2.3.0 --tool-path "$tool"
 export DOTNET_ROLL_FORWARD=Major
-"$tool/sharpfuzz" "$copy/Buoy.Balancer.dll" Buoy.Balancer.Engine.Http Buoy.Balancer.Expressions.Samples.{Tls,Hello}
+"$tool/sharpfuzz" "$copy/Buoy.Http.dll" Buoy.Http
+"$tool/sharpfuzz" "$copy/Buoy.Balancer.dll" Buoy.Balancer.Expressions.Samples.{Tls,Hello}
 "$tool/sharpfuzz" "$copy/Buoy.Tls.dll" Buoy.Tls.{TlsEntrance,TlsNames,TlsConnection,ConnectionFacts,ProtocolList}
 
 echo "How far they are stands in $copy/*.progress"

@@ -16,7 +16,7 @@ public sealed partial class BalancerFloorTests
     /// <summary>From the ground up.</summary>
     private static readonly string[][] Floors =
     [
-        ["Language", "Engine.Http", "Engine.Http2"],
+        ["Language"],
         ["Expressions.Samples", "Expressions.Patterns", "Expressions.Conditions"],
         ["StickTables", "Resolvers", "Mailers", "Health"],
         ["Logging", "Filters", "Filters.Caching"],
@@ -32,8 +32,8 @@ public sealed partial class BalancerFloorTests
     /// <summary>Small types whose file stands on the wrong floor. The list may only shrink.</summary>
     private static readonly string[] Misplaced =
     [
-        "Engine.Balance.Hashes", "Engine.ConnectionError", "Engine.ConnectionErrors", "Engine.Http.ErrorReplies",
-        "Engine.ProxyHeaderOptions", "Engine.SocketAddressBytes", "Engine.Sockets",
+        "Engine.Balance.Hashes", "Engine.ConnectionError", "Engine.ConnectionErrors", "Engine.ProxyHeaderOptions",
+        "Engine.SocketAddressBytes", "Engine.Sockets",
     ];
 
     [Fact]
@@ -73,6 +73,7 @@ public sealed partial class BalancerFloorTests
             ", ", Misplaced.Except(excused)));
     }
 
+    /// <summary>The engine's parts are one floor and share its namespace; their folders group them by job.</summary>
     [Fact]
     public void Namespaces_OfTheBalancer_AreItsFolders()
     {
@@ -83,7 +84,8 @@ public sealed partial class BalancerFloorTests
             if (folder.Split('.')[0] is not ("obj" or "bin" or "")
                 && Namespace().Match(File.ReadAllText(file)) is { Success: true } m)
             {
-                Assert.True(m.Groups[1].Value == $"{Root}.{folder}",
+                Assert.True(m.Groups[1].Value == $"{Root}.{folder}"
+                    || (m.Groups[1].Value == $"{Root}.Engine" && folder.Split('.') is ["Engine", _]),
                     $"{Path.GetRelativePath(src, file)} says {m.Groups[1].Value}");
             }
         }

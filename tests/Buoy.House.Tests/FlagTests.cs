@@ -8,7 +8,7 @@ namespace Buoy.House.Tests;
 public sealed class FlagTests
 {
     /// <summary>Which of the two a bit means says the frame's type (RFC 9113, 6).</summary>
-    private const string Shared = "Buoy.Balancer.Engine.Http2.FrameFlags";
+    private const string Shared = "Buoy.Http.Http2.FrameFlags";
 
     [Fact]
     public void Flags_OfAnEnum_HaveBitsOfTheirOwn()

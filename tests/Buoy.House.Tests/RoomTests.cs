@@ -8,6 +8,7 @@ public sealed class RoomTests
     private static readonly Dictionary<string, string[]> Allowed = new()
     {
         ["Buoy.Linux"] = [],
+        ["Buoy.Http"] = [],
         ["Buoy.Metrics"] = [],
         ["Buoy.Network"] = ["Buoy.Linux"],
         ["Buoy.Tls"] = ["Buoy.Linux"],
@@ -18,7 +19,7 @@ public sealed class RoomTests
         ["Buoy.Membership"] = ["Buoy.Linux"],
         ["Buoy.Scheduler"] = ["Buoy.Cib"],
         ["Buoy.Agents"] = ["Buoy.Catalog", "Buoy.Network", "Buoy.Linux"],
-        ["Buoy.Balancer"] = ["Buoy.Linux", "Buoy.Metrics", "Buoy.Splice", "Buoy.Tls"],
+        ["Buoy.Balancer"] = ["Buoy.Http", "Buoy.Linux", "Buoy.Metrics", "Buoy.Splice", "Buoy.Tls"],
         ["Buoy.Shell"] = ["Buoy.Catalog", "Buoy.Cib", "Buoy.Control", "Buoy.Linux", "Buoy.Metrics", "Buoy.Scheduler"],
         ["Buoy.Cluster"] =
             ["Buoy.Membership", "Buoy.Cib", "Buoy.Control", "Buoy.Scheduler", "Buoy.Agents", "Buoy.Network",

@@ -1,11 +1,11 @@
 using System.Net;
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Engine.Http2;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
+using Buoy.Http.Http2;
 using Buoy.Linux;
 using Buoy.Tls;
 

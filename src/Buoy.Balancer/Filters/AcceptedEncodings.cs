@@ -1,6 +1,6 @@
 using System.Text;
-using Buoy.Balancer.Engine.Http;
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Filters;
 

@@ -2,7 +2,7 @@ namespace Buoy.Balancer.Filters;
 
 /// <summary>
 /// Takes the framing off a chunked body that comes in pieces. The framing was checked before (<see
-/// cref="Engine.Http.BodyTracker"/>), so that nothing here can be wrong.
+/// cref="Http.BodyTracker"/>), so that nothing here can be wrong.
 /// </summary>
 internal struct ChunkDecoder
 {

@@ -628,7 +628,7 @@ internal sealed class ProxyParser(
             return;
         }
 
-        if (Engine.Http.ErrorFile.Problem(content) is { } problem)
+        if (Buoy.Http.ErrorFile.Problem(content) is { } problem)
         {
             context.Alert($"errorfile : '{path}': {problem}");
             return;

@@ -1,6 +1,6 @@
-using Buoy.Balancer.Engine.Http;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Rules;
 

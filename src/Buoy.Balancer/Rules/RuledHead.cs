@@ -1,6 +1,6 @@
 using System.Buffers.Text;
-using Buoy.Balancer.Engine.Http;
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Rules;
 

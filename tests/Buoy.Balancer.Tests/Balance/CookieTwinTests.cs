@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using Buoy.Balancer.Engine.Http;
 using Buoy.Balancer.Logging;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Tests.Balance;
 

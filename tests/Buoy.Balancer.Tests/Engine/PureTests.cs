@@ -3,7 +3,7 @@ using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine;
 using Buoy.Balancer.Engine.Balance;
-using Buoy.Balancer.Engine.Http;
+using Buoy.Http;
 using CsCheck;
 
 namespace Buoy.Balancer.Tests.Engine;

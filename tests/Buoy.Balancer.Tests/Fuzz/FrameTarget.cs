@@ -1,7 +1,7 @@
 using System.Text;
-using Buoy.Balancer.Engine.Http;
-using Buoy.Balancer.Engine.Http2;
 using Buoy.Balancer.Tests.Engine.Http2;
+using Buoy.Http;
+using Buoy.Http.Http2;
 using static Buoy.Balancer.Tests.Engine.Http2.HpackWriter;
 
 namespace Buoy.Balancer.Tests.Fuzz;

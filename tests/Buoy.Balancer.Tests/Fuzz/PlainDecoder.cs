@@ -1,5 +1,5 @@
 using System.Text;
-using Buoy.Balancer.Engine.Http2;
+using Buoy.Http.Http2;
 using static Buoy.Balancer.Tests.Engine.Http2.HpackWriter;
 
 namespace Buoy.Balancer.Tests.Fuzz;

@@ -2,8 +2,8 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Engine.Http;
 using Buoy.Balancer.Tests.Engine;
+using Buoy.Http;
 using CsCheck;
 
 namespace Buoy.Balancer.Tests.Reliability;

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text;
-using Buoy.Balancer.Engine.Http;
 using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Tests.Rules;
 

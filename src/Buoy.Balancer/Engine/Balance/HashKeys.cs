@@ -1,5 +1,5 @@
 using Buoy.Balancer.Configuration;
-using Buoy.Balancer.Engine.Http;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Engine.Balance;
 

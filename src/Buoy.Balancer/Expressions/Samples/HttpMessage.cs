@@ -1,4 +1,4 @@
-using Buoy.Balancer.Engine.Http;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Expressions.Samples;
 

@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Buoy.Balancer.Engine.Http;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Expressions.Samples;
 

@@ -45,7 +45,7 @@ internal sealed record CacheHead
 
     /// <summary>Lower-case names; without Age, which is told anew.</summary>
     public required IReadOnlyList<(SampleArgument Name, SampleArgument Value,
-        Engine.Http.KnownField Known)> Fields { get; init; }
+        Buoy.Http.KnownField Known)> Fields { get; init; }
 
     /// <summary>Its age when it came, seconds.</summary>
     public long Age { get; init; }

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Buoy.Balancer.Engine.Http;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Filters.Caching;
 

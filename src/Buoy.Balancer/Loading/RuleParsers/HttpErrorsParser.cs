@@ -51,7 +51,7 @@ internal sealed class HttpErrorsParser
         try
         {
             byte[] content = File.ReadAllBytes(_context.FilePath(path));
-            if (Engine.Http.ErrorFile.Problem(content) is { } problem)
+            if (Buoy.Http.ErrorFile.Problem(content) is { } problem)
             {
                 _context.Alert($"errorfile : '{path}': {problem}");
                 return;

@@ -175,7 +175,7 @@ internal static class ReplyParser
         if (kind == "errorfile")
         {
             p.File = Reply.OfFile(content);
-            return Engine.Http.ErrorFile.Problem(content) is not { } problem || Wrong(r, $"'{path}': {problem}");
+            return Buoy.Http.ErrorFile.Problem(content) is not { } problem || Wrong(r, $"'{path}': {problem}");
         }
 
         if (content.Length > LongestBody)

@@ -1,10 +1,10 @@
 using System.Text;
-using Buoy.Balancer.Engine.Http;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Filters;
 using Buoy.Balancer.Filters.Caching;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Rules.Actions;
 

@@ -1,8 +1,8 @@
-using Buoy.Balancer.Engine.Http;
 using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Rules.Actions;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
-using Buoy.Balancer.Engine.Http2;
+using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Tests.Engine.Http2;
 

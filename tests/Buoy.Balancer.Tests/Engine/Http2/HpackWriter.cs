@@ -1,4 +1,4 @@
-using Buoy.Balancer.Engine.Http2;
+using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Tests.Engine.Http2;
 

@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using Buoy.Balancer.Engine.Http2;
+using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Tests.Engine.Http2;
 

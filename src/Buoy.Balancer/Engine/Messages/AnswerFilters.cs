@@ -1,0 +1,134 @@
+using System.Runtime.InteropServices;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Filters;
+using Buoy.Balancer.Rules;
+using Buoy.Http;
+using static Buoy.Balancer.Engine.StreamCounters;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// Filters of answers (configuration manual 9): compression, what is kept for a cache, and answers out of one. Sections
+/// with such lines are ruled, so that the others pay one look at a flag.
+/// </summary>
+internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams streams)
+{
+    private readonly BalancerConfig _config = shard.Config;
+    private readonly RuleStreams _streams = streams;
+    private EncodedBytes? _encoded;
+
+    /// <summary>The request is ready for its server: how may the answer be compressed?</summary>
+    public void ChooseCompression(Stream* c, StreamRules st, HttpMessage request, int backend)
+    {
+        st.CompressionOf = (backend < 0 ? null : _config.Proxies[backend].Compression)
+            ?? _config.Proxies[c->Frontend].Compression;
+        if (st.CompressionOf is { } config)
+        {
+            st.Compression = CompressionChoice.Choose(request, config);
+        }
+    }
+
+    /// <summary>
+    /// A server's answer is about to be sent on: puts its body's filters in place and adapts its head.
+    /// </summary>
+    public void Start(Stream* c, RuleRun run, StreamRules st)
+    {
+        var s = c->ServerLink;
+        if (c->ResponseBody.Kind == BodyKind.None || c->Has(StreamFlags.HeadRequest)
+            || run.Scope.Response.Status is 204 or 304)
+        {
+            st.Storing = null;
+            return;
+        }
+
+        bool compress = st.Compression != CompressionAlgorithm.None
+            && CompressionChoice.Begin(run.Scope, st.Compression, st.CompressionOf!);
+        if (!compress && st.Storing is null)
+        {
+            return;
+        }
+
+        var encoder = compress ? new BodyEncoder(st.Compression, _encoded ??= new EncodedBytes()) : null;
+        st.Compressed = compress;
+        st.Filter = new ResponseFilter(c->ResponseBody.Kind == BodyKind.Chunked, encoder, st.Storing);
+        st.Storing = null;
+        s->Flags |= LinkFlags.Filtered;
+    }
+
+    /// <summary>A body that ends with its connection is complete.</summary>
+    public void End(Link* s, Stream* c)
+    {
+        if (s->Has(LinkFlags.Filtered) && _streams.Of(c) is { Filter: { } filter })
+        {
+            filter.Take([], last: true);
+        }
+    }
+
+    public static bool LoadCached(RuleRun run, StreamRules st)
+    {
+        var entry = st.Cached!;
+        var m = run.Scope.Response;
+        m.Clear();
+        m.Present = true;
+        m.Minor = 1;
+        m.Status = st.NotModified ? 304 : entry.Head.Status;
+        var reason = st.NotModified ? NotModified : entry.Head.Reason;
+        m.SetReason(reason.Data, reason.Length);
+        foreach (var (name, value, known) in entry.Head.Fields)
+        {
+            m.Add(name.Data, name.Length, value.Data, value.Length, known);
+        }
+
+        Span<byte> digits = stackalloc byte[20];
+        long age = entry.Head.Age + Math.Max(0, run.Scope.Clock().ToUnixTimeSeconds() - entry.Head.Stored);
+        _ = age.TryFormat(digits, out int n, default, System.Globalization.CultureInfo.InvariantCulture);
+        byte* text = run.Keep(digits[..n]);
+        if (!st.NotModified)
+        {
+            m.SetBody(entry.Body, entry.BodyLength, complete: true);
+        }
+
+        return text != null && m.Add(Age.Data, Age.Length, text, n);
+    }
+
+    private static readonly SampleArgument NotModified = new(ArgumentType.Text, "Not Modified");
+    private static readonly SampleArgument Age = new(ArgumentType.Text, "age");
+
+    /// <summary>
+    /// The body of a kept answer as it is sent: compressed, or in a chunk where its head says so. The result must live
+    /// as long as the message points to it.
+    /// </summary>
+    public byte[]? EncodeCached(Stream* c, RuleRun run, StreamRules st)
+    {
+        var m = run.Scope.Response;
+        if (st.Cached is not { } entry || m.Body != entry.Body || c->Has(StreamFlags.HeadRequest))
+        {
+            return null;
+        }
+
+        bool compress = st.Compression != CompressionAlgorithm.None
+            && CompressionChoice.Begin(run.Scope, st.Compression, st.CompressionOf!);
+        if (!compress && m.Find("transfer-encoding"u8) < 0)
+        {
+            return null;
+        }
+
+        var algorithm = compress ? st.Compression : CompressionAlgorithm.Identity;
+        using var encoder = new BodyEncoder(algorithm, _encoded ??= new EncodedBytes());
+        encoder.Begin();
+        encoder.Add(new ReadOnlySpan<byte>(entry.Body, entry.BodyLength));
+        var output = encoder.End(last: true, entry.Trailers);
+        st.Compressed = compress;
+        if (compress)
+        {
+            CountCompression(c->FrontendCounters, algorithm, entry.BodyLength, output.Length);
+            CountCompression(c->BackendCounters, algorithm, entry.BodyLength, output.Length);
+        }
+
+        byte[] bytes = GC.AllocateUninitializedArray<byte>(output.Length, pinned: true);
+        output.CopyTo(bytes);
+        m.SetBody((byte*)Marshal.UnsafeAddrOfPinnedArrayElement(bytes, 0), bytes.Length, complete: true);
+        return bytes;
+    }
+}

@@ -1,0 +1,526 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.State;
+using Buoy.Http;
+using Buoy.Http.Http2;
+using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>HTTP/1.1 on the wire: reads, checks and writes heads, and says where bodies end.</summary>
+internal sealed unsafe class Http1<TPoller>(
+    ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, PersistenceCookies cookies,
+    ServerChooser chooser,
+    Deadlines deadlines, HttpHeads heads, Wire<TPoller> wire, Relay<TPoller> relay)
+    where TPoller : struct, IPoller
+{
+    /// <summary>Room for the head of most responses, read alone where a long body is expected.</summary>
+    private const int UsualHead = 2048;
+
+    private readonly ShardContext _shard = shard;
+    private readonly Plane _plane = shard.Plane;
+    private readonly BalancerConfig _config = shard.Config;
+    private readonly Workspace _work = work;
+    private readonly HttpHead _head = work.Head;
+    private readonly byte* _scratch = work.Scratch;
+    private readonly byte* _headOut = work.HeadOut;
+    private readonly RuleStreams _streams = streams;
+    private readonly SessionAccounting _accounts = accounts;
+    private readonly PersistenceCookies _cookies = cookies;
+    private readonly ServerChooser _chooser = chooser;
+    private readonly Deadlines _deadlines = deadlines;
+    private readonly HttpHeads _heads = heads;
+    private readonly Wire<TPoller> _wire = wire;
+    private readonly Relay<TPoller> _relay = relay;
+
+    // Requests.
+
+    /// <summary>Reads until a request's head is complete, with the body where that is asked for.</summary>
+    public Outcome ReadRequest(Stream* c)
+    {
+        if (c->Client.OutLength > 0)
+        {
+            // Who does not take its answers is not asked for more.
+            return Next.Wait;
+        }
+
+        while (true)
+        {
+            int have = c->Client.InLength;
+            if (have > 0)
+            {
+                Buffer.MemoryCopy(c->Client.In, _scratch, _work.ScratchSize, have);
+            }
+
+            if (!c->Client.Has(LinkFlags.InFresh))
+            {
+                // While rules wait for a time or a name, what does not fit stays in the socket.
+                if (!c->Client.Has(LinkFlags.ReadReady) || (c->State == StreamState.Held && _streams.Of(c) is { } st
+                    && (st.Pause is not null || (st.Question is not null && have >= _work.HeadLimit))))
+                {
+                    return Next.Wait;
+                }
+
+                nint r = _wire.Read(&c->Client, _scratch + have, Math.Max(_work.HeadLimit, have + 1) - have);
+                if (r == -EPROTO)
+                {
+                    // A stream of HTTP/2 that was refused: there is nobody to answer.
+                    BeginRequest(c);
+                    c->Flags |= StreamFlags.Refused;
+                    return new Outcome(Next.BadRequest);
+                }
+
+                if (r <= 0)
+                {
+                    return r == -EAGAIN ? Next.Wait : new Outcome(Next.ClientLeft, have, silent: r < 0);
+                }
+
+                if (have == 0)
+                {
+                    BeginRequest(c);
+                }
+
+                CountIn(c, r);
+                have += (int)r;
+            }
+            else if (!c->Has(StreamFlags.InTransaction))
+            {
+                BeginRequest(c);
+                c->BytesIn = have;
+            }
+
+            c->Client.Flags &= ~LinkFlags.InFresh;
+            _head.Relaxed = _config.Proxies[c->Frontend].AcceptsInvalidRequests;
+            switch (_head.ParseRequest(_scratch, have))
+            {
+                case ParseResult.Complete when _work.IsTooLong():
+                    return new Outcome(Next.BadRequest, status: 400);
+                case ParseResult.Complete when _chooser.WantsBody(c):
+                    if (!AnswerExpect(c, ref have))
+                    {
+                        return Next.ClientGone;
+                    }
+
+                    if (have >= _work.HeadLimit || _work.BodyIsHere(have))
+                    {
+                        _wire.ReleaseIn(&c->Client);
+                        return new Outcome(Next.Request, have);
+                    }
+
+                    break;
+                case ParseResult.Complete:
+                    _wire.ReleaseIn(&c->Client);
+                    return new Outcome(Next.Request, have);
+                case ParseResult.Incomplete when have < _work.HeadLimit:
+                    break;
+                case ParseResult.Bad when MayBeHttp2(c, have):
+                    if (have >= Http2Connection.Preface.Length)
+                    {
+                        _wire.ReleaseIn(&c->Client);
+                        return new Outcome(Next.Multiplex, have);
+                    }
+
+                    break;
+                case ParseResult.Incomplete:
+                case ParseResult.Bad:
+                default:
+                    _plane.State.Errors.Add(
+                        request: true, c->Frontend, -1, -1, Sockets.Read(&c->Address),
+                        new ReadOnlySpan<byte>(_scratch, have), _head.ErrorAt);
+                    return new Outcome(Next.BadRequest, status: _head.ErrorStatus);
+            }
+
+            _wire.SaveIn(&c->Client, _scratch, have);
+            _deadlines.Arm(c);
+        }
+    }
+
+    /// <summary>
+    /// A connection that begins with the first bytes of HTTP/2, or all of them: its client knows that we speak it.
+    /// </summary>
+    private bool MayBeHttp2(Stream* c, int have) =>
+        !c->Has(StreamFlags.NotFirst) && !c->Client.Has(LinkFlags.Stream)
+        && !_config.Proxies[c->Frontend].RefusesHttp2 && _config.Binds[c->Bind].Protocol is null
+        && Http2Connection.Preface.StartsWith(
+            new ReadOnlySpan<byte>(_scratch, Math.Min(have, Http2Connection.Preface.Length)));
+
+    /// <summary>
+    /// Whose body is awaited here is told here to go on, and the server is not asked any more (RFC 9110, 10.1.1): the
+    /// field is taken out. False when the client's connection failed.
+    /// </summary>
+    private bool AnswerExpect(Stream* c, ref int have)
+    {
+        for (int i = 0; i < _head.Count; i++)
+        {
+            ref readonly var f = ref _head.Fields[i];
+            if (_head.Minor == 0 || !HttpHead.Name(_scratch, f).SequenceEqual("expect"u8)
+                || !System.Text.Ascii.EqualsIgnoreCase(HttpHead.Value(_scratch, f), "100-continue"u8))
+            {
+                continue;
+            }
+
+            int end = f.Value + f.ValueLength;
+            end += new ReadOnlySpan<byte>(_scratch + end, have - end).IndexOf((byte)'\n') + 1;
+            Buffer.MemoryCopy(_scratch + end, _scratch + f.Name, _work.ScratchSize, have - end);
+            have -= end - f.Name;
+            _ = _head.ParseRequest(_scratch, have);
+            fixed (byte* p = "HTTP/1.1 100 Continue\r\n\r\n"u8)
+            {
+                return _wire.Send(&c->Client, p, 25);
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>The log tells the client's version, not that of the words which the head is in.</summary>
+    private void KeepRequestLine(Stream* c)
+    {
+        byte* version = _scratch + _head.Target + _head.TargetLength + 6;
+        bool http2 = c->Client.Has(LinkFlags.Stream);
+        if (http2)
+        {
+            (version[0], version[2]) = ((byte)'2', (byte)'0');
+        }
+
+        _accounts.KeepRequestLine(c, _scratch + _head.Method, _head.Target + _head.TargetLength + 9 - _head.Method);
+        if (http2)
+        {
+            (version[0], version[2]) = ((byte)'1', (byte)'1');
+        }
+    }
+
+    public void BeginRequest(Stream* c)
+    {
+        c->Flags |= StreamFlags.InTransaction;
+        c->StateSince = c->Begin = _shard.Now;
+        _accounts.NumberRequest(c);
+    }
+
+    /// <summary>A new request's head stands in the scratch buffer: what it says of the exchange.</summary>
+    public void TakeRequest(Stream* c)
+    {
+        c->RequestAt = _shard.Now;
+        c->FrontendCounters[(int)Counter.Requests]++;
+        CountRequestHead(c, _head);
+        _accounts.Reach(c, Logging.LogStep.Accept);
+        KeepRequestLine(c);
+        _accounts.Introduce(c);
+        _accounts.Reach(c, Logging.LogStep.Request);
+        var method = new ReadOnlySpan<byte>(_scratch + _head.Method, _head.MethodLength);
+        bool http10 = _head.Minor == 0;
+        bool close = _head.Close || (http10 && !_head.KeepAlive) || _shard.Draining
+            || _config.Proxies[c->Frontend].HttpConnection == HttpConnectionMode.Close;
+        c->Set(StreamFlags.Http10, http10);
+        c->Client.Set(LinkFlags.CloseAfter, close);
+        c->Set(StreamFlags.HeadRequest | StreamFlags.AskedHead, method.SequenceEqual("HEAD"u8));
+        c->Set(StreamFlags.PostRequest, method.SequenceEqual("POST"u8));
+        c->Set(StreamFlags.ConnectRequest | StreamFlags.AskedConnect, method.SequenceEqual("CONNECT"u8));
+        c->Set(StreamFlags.UpgradeRequest, _head.HasUpgrade && _head.UpgradeToken);
+        c->Set(StreamFlags.WebSocketRequest, _head.IsWebSocket);
+        c->Flags &= ~(StreamFlags.Answered | StreamFlags.Complete);
+        c->Flags |= _head.AuthenticatesConnection ? StreamFlags.Authenticates : StreamFlags.None;
+        c->RequestBody = _head.RequestBody;
+    }
+
+    /// <summary>
+    /// Writes a request's head for its backend (-1: there is none) in front of what is here of the body. Gives the
+    /// length of both from <paramref name="start"/> on, -1 where the body's framing is broken.
+    /// </summary>
+    public int PassRequest(Stream* c, int have, int backend, out byte* start)
+    {
+        start = null;
+        int headLength = _head.Length;
+        int body = _work.TakeBody(ref c->RequestBody, headLength, ref have);
+        if (body < 0)
+        {
+            return -1;
+        }
+
+        int named = backend < 0 ? c->Frontend : backend;
+        _chooser.TakeKey(c, named, have);
+        _cookies.TakeCookie(c, named);
+
+        // Rewritten first: what is behind the body is saved from where it stands.
+        int written = _heads.WriteRequest(c, _config.Proxies[c->Frontend], _config.Proxies[named]);
+        if (headLength + body < have)
+        {
+            _wire.KeepBeyond(&c->Client, _scratch + headLength + body, have - headLength - body);
+        }
+
+        start = _scratch + headLength - written;
+        Buffer.MemoryCopy(_headOut, start, written, written);
+        c->Client.Mode = c->RequestBody.Done ? InMode.Done : InMode.Body;
+        return written + body;
+    }
+
+    // Responses.
+
+    /// <summary>Reads until a response's head is complete; interim ones are passed on.</summary>
+    public Outcome ReadResponse(Stream* c, Link* s)
+    {
+        while (true)
+        {
+            int have = s->InLength;
+            if (have > 0)
+            {
+                Buffer.MemoryCopy(s->In, _scratch, _work.ScratchSize, have);
+            }
+
+            if (!s->Has(LinkFlags.InFresh))
+            {
+                if (!s->Has(LinkFlags.ReadReady) || (have > 0 && _streams.Of(c)?.Pause is not null))
+                {
+                    return Next.Wait;
+                }
+
+                // Rules may make the head longer: what came behind it must still fit then.
+                nint want = _work.ScratchSize - have - (_streams.Of(c) is null ? 0 : Workspace.HeadRoom);
+                if (s->Has(LinkFlags.Bulky))
+                {
+                    want = Math.Min(want, UsualHead);
+                }
+
+                want = _wire.Bounded(&c->Client, want);
+                nint r = _wire.Read(s, _scratch + have, want);
+                if (r == -EAGAIN)
+                {
+                    return Next.Wait;
+                }
+
+                if (r <= 0)
+                {
+                    if (_streams.Of(c) is not { HeldResponse: >= 0 } held)
+                    {
+                        return new Outcome(Next.ServerLeft, have);
+                    }
+
+                    held.HeldToTheEnd = true;
+                    r = 0;
+                }
+
+                CountOut(c, r);
+                have += (int)r;
+            }
+
+            s->Flags &= ~LinkFlags.InFresh;
+            if (HttpHead.SkipEmptyLines(_scratch, have) is > 0 and var empty)
+            {
+                have -= empty;
+                Buffer.MemoryCopy(_scratch + empty, _scratch, _work.ScratchSize, have);
+                if (have == 0)
+                {
+                    _wire.ReleaseIn(s);
+                    continue;
+                }
+            }
+
+            _head.Relaxed = _config.Proxies[c->Backend].AcceptsInvalidResponses;
+            switch (_head.ParseResponse(_scratch, have))
+            {
+                case ParseResult.Complete when _head.Status < 200 && _head.Status != 101:
+                    if (!ForwardInterim(c, s, have))
+                    {
+                        return Next.ClientGone;
+                    }
+
+                    break;
+                case ParseResult.Complete when (_head.Status != 101 || c->Has(StreamFlags.UpgradeRequest))
+                    && !_work.IsTooLong() && !IsWordForTunnel(c):
+                    _wire.ReleaseIn(s);
+                    return new Outcome(Next.Response, have);
+                case ParseResult.Incomplete when have < _work.HeadLimit:
+                    _wire.SaveIn(s, _scratch, have);
+                    break;
+                case ParseResult.Incomplete:
+                case ParseResult.Bad:
+                default:
+                    _plane.State.Errors.Add(
+                        request: false, c->Frontend, c->Backend, c->Server, Sockets.Read(&c->Address),
+                        new ReadOnlySpan<byte>(_scratch, have), _head.ErrorAt);
+                    return new Outcome(Next.Junk, have);
+            }
+        }
+    }
+
+    /// <summary>
+    /// A client of HTTP/2 that asked for a WebSocket takes any 2xx for one (RFC 8441, 5), which in HTTP/1.1 is a page.
+    /// </summary>
+    private bool IsWordForTunnel(Stream* c) => _head.Status is >= 200 and < 300
+        && c->Client.Has(LinkFlags.Stream) && c->Has(StreamFlags.UpgradeRequest);
+
+    /// <summary>1xx: passed on; the response proper follows. False when the client's connection failed.</summary>
+    private bool ForwardInterim(Stream* c, Link* s, int have)
+    {
+        int length = _head.Length;
+        CountResponseHead(c, _head);
+        _head.DropFraming();
+        var w = new HeadWriter(_headOut);
+        w.Raw(_scratch, _head.Target + _head.TargetLength);
+        w.Raw("\r\n"u8);
+        w.Fields(_head, _scratch);
+        w.End();
+        _heads.AdjustCase(c, w.Length);
+        if (!_wire.Send(&c->Client, _headOut, w.Length))
+        {
+            return false;
+        }
+
+        _wire.ReleaseIn(s);
+        if (have > length)
+        {
+            _wire.SaveIn(s, _scratch + length, have - length);
+            s->Flags |= LinkFlags.InFresh;
+        }
+
+        return true;
+    }
+
+    /// <summary>Do bytes follow a response as bytes: 101, or CONNECT accepted?</summary>
+    public bool IsTunnel(Stream* c) =>
+        (_head.Status == 101 && c->Has(StreamFlags.UpgradeRequest))
+        || (c->Has(StreamFlags.ConnectRequest) && c->Has(StreamFlags.AskedConnect) && _head.Status is >= 200 and < 300);
+
+    /// <summary>Has a response no body, whatever it says of one?</summary>
+    public bool IsBodiless(Stream* c) => c->Has(StreamFlags.AskedHead) || _head.Status is 204 or 304;
+
+    /// <summary>
+    /// A response's head stands in the scratch buffer: where its body ends, and which connections end with it.
+    /// </summary>
+    /// <param name="c">The stream.</param>
+    /// <param name="s">Its server's connection.</param>
+    /// <param name="held">It is looked at again, after rules waited for more of it.</param>
+    public void TakeResponse(Stream* c, Link* s, bool held)
+    {
+        c->Flags |= _head.AuthenticatesConnection ? StreamFlags.Authenticates : StreamFlags.None;
+        c->ResponseBody = IsTunnel(c) || IsBodiless(c) ? BodyTracker.None
+            : _head.Chunked ? BodyTracker.Chunks
+            : _head.ContentLength >= 0 ? BodyTracker.OfLength(_head.ContentLength) : BodyTracker.UntilClose;
+        if (_head.Close || (_head.Minor == 0 && !_head.KeepAlive && !held))
+        {
+            s->Flags |= LinkFlags.CloseAfter;
+        }
+
+        // A rule changed the method: one of the two sides may take what follows for a tunnel. And HTTP/1.0 knows no
+        // chunks: who is behind us may see another end (RFC 9112, 6.1).
+        if (c->Has(StreamFlags.ConnectRequest) != c->Has(StreamFlags.AskedConnect)
+            || (_head.Chunked && _head.Minor == 0))
+        {
+            c->Client.Flags |= LinkFlags.CloseAfter;
+            s->Flags |= LinkFlags.CloseAfter;
+        }
+    }
+
+    /// <summary>
+    /// Rules may have changed the method on the way to the server, or the status on the way back, so that only one side
+    /// expects a body. One that the client does not expect would be taken for its next answer.
+    /// </summary>
+    public void MatchBody(Stream* c, Link* s, bool bodiless)
+    {
+        bool expected = !c->Has(StreamFlags.HeadRequest) && _head.Status is >= 200 and not (204 or 304);
+        if (!bodiless && !expected)
+        {
+            s->Flags |= LinkFlags.Unwanted;
+        }
+        else if (bodiless && expected)
+        {
+            _head.HasNoBody();
+        }
+    }
+
+    /// <summary>Step 7: the response goes to the client, with what is here of its body.</summary>
+    public Outcome PassResponse(Stream* c, Link* s, int have, bool tunnel)
+    {
+        int headLength = _head.Length;
+        int body = tunnel ? have - headLength : _work.TakeBody(ref c->ResponseBody, headLength, ref have);
+        if (body < 0)
+        {
+            // The client has nothing of it yet.
+            c->ResponseAt = 0;
+            c->BackendCounters[(int)Counter.ResponseErrors]++;
+            c->ServerCounters[(int)Counter.ResponseErrors]++;
+            return Outcome.Fail(502, 'P', 'H');
+        }
+
+        c->Status = (short)_head.Status;
+        c->Flags |= StreamFlags.Answered;
+        _accounts.LogEarly(c);
+        _accounts.Reach(c, Logging.LogStep.Response);
+        CountStatus(c, c->Status);
+        if (c->ResponseBody.Kind == BodyKind.Close)
+        {
+            c->Client.Flags |= LinkFlags.CloseAfter;
+        }
+
+        if (c->ResponseBody.Kind == BodyKind.Close
+            || _config.Proxies[c->Frontend].HttpConnection != HttpConnectionMode.KeepAlive
+            || _config.Proxies[c->Backend].HttpConnection != HttpConnectionMode.KeepAlive)
+        {
+            s->Flags |= LinkFlags.CloseAfter;
+        }
+
+        bool bulky = c->ResponseBody.Kind == BodyKind.Length && c->ResponseBody.Left > Relay<TPoller>.SpliceFrom;
+        s->Set(LinkFlags.Bulky, bulky && !s->Has(LinkFlags.Filtered));
+        if (headLength + body < have)
+        {
+            _wire.KeepBeyond(s, _scratch + headLength + body, have - headLength - body);
+        }
+
+        if (s->Has(LinkFlags.Unwanted))
+        {
+            CountOut(c, -body);
+            _ = c->ResponseBody.TakeFraming();
+            body = 0;
+        }
+
+        int written = _heads.WriteResponse(c, tunnel);
+        var start = _scratch + headLength - written;
+        Buffer.MemoryCopy(_headOut, start, written, written);
+        if (tunnel)
+        {
+            return StartTunnel(c, s, start, written + body);
+        }
+
+        s->Mode = c->ResponseBody.Done ? InMode.Done : InMode.Body;
+        bool sent = s->Has(LinkFlags.Filtered)
+            ? _relay.SendFiltered(
+                c, s, headLength, body, start, written) : _wire.Send(&c->Client, start, written + body);
+        if (!sent)
+        {
+            return Next.ClientGone;
+        }
+
+        if (s->Mode == InMode.Body && have == _work.ScratchSize && c->ResponseBody.Kind == BodyKind.Close)
+        {
+            // A body that fills the buffer is worth splicing from its second read on.
+            s->FullReads = Relay<TPoller>.SpliceAfter;
+        }
+
+        return Next.Answering;
+    }
+
+    /// <summary>From here on bytes are bytes.</summary>
+    private Outcome StartTunnel(Stream* c, Link* s, byte* data, int length)
+    {
+        c->Flags |= StreamFlags.Tunnel;
+        c->Client.Mode = s->Mode = InMode.Raw;
+        if (!_wire.Send(&c->Client, data, length))
+        {
+            return Next.ClientGone;
+        }
+
+        if (c->Client.InLength > 0)
+        {
+            c->Client.Flags &= ~LinkFlags.InFresh;
+            bool sent = _wire.Send(s, c->Client.In, c->Client.InLength);
+            _wire.ReleaseIn(&c->Client);
+            if (!sent)
+            {
+                return Next.ServerGone;
+            }
+        }
+
+        _deadlines.Arm(c);
+        return Next.Relay;
+    }
+}

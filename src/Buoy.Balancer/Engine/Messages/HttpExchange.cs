@@ -1,0 +1,275 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Loading;
+using Buoy.Balancer.Rules;
+using Buoy.Balancer.Rules.Actions;
+using Buoy.Balancer.State;
+using Buoy.Balancer.StickTables;
+using Buoy.Http;
+using static Buoy.Balancer.Engine.StreamCounters;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// A request with its response, or what came instead of either: each step of an exchange, and how the stream goes on
+/// after it.
+/// </summary>
+internal sealed unsafe class HttpExchange<TPoller>(
+    ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickMemory sticks,
+    LocalPages pages,
+    Wire<TPoller> wire, ServerPath<TPoller> path, Http1<TPoller> http, HttpRules<TPoller> rules)
+    where TPoller : struct, IPoller
+{
+    private readonly ShardContext _shard = shard;
+    private readonly Plane _plane = shard.Plane;
+    private readonly BalancerConfig _config = shard.Config;
+    private readonly HttpHead _head = work.Head;
+    private readonly byte* _scratch = work.Scratch;
+    private readonly RuleStreams _streams = streams;
+    private readonly SessionAccounting _accounts = accounts;
+    private readonly StickMemory _sticks = sticks;
+    private readonly LocalPages _pages = pages;
+    private readonly Wire<TPoller> _wire = wire;
+    private readonly ServerPath<TPoller> _path = path;
+    private readonly Http1<TPoller> _http = http;
+    private readonly HttpRules<TPoller> _rules = rules;
+
+    /// <summary>Step 3: a complete head stands in the scratch buffer, perhaps with bytes behind it.</summary>
+    public Outcome TakeRequest(Stream* c, int have)
+    {
+        var ruled = _streams.Of(c);
+        if (ruled is null || ruled.Phase == RulePhase.None)
+        {
+            _http.TakeRequest(c);
+        }
+
+        if (ruled is not null)
+        {
+            return _rules.RunRequest(c, have, ruled);
+        }
+
+        var frontend = _config.Proxies[c->Frontend];
+        int backend = frontend.DefaultBackend ?? (frontend.HasBackend ? frontend.Index : -1);
+        var method = new ReadOnlySpan<byte>(_scratch + _head.Method, _head.MethodLength);
+        var target = new ReadOnlySpan<byte>(_scratch + _head.Target, _head.TargetLength);
+        return _pages.Asked(c, method, target, backend) is >= 0 and var page
+            ? new Outcome(Next.Serve, have, page) : new Outcome(Next.Forward, have, backend);
+    }
+
+    /// <summary>What is in the scratch buffer goes to a backend, -1 = there is none, which is answered.</summary>
+    public Outcome Forward(Stream* c, int have, int backend)
+    {
+        if (!c->Has(StreamFlags.Http))
+        {
+            return _path.Enter(c, backend, _scratch, have);
+        }
+
+        int length = _http.PassRequest(c, have, backend, out byte* start);
+        return length < 0 ? new Outcome(Next.BadRequest, status: 400) : _path.Enter(c, backend, start, length);
+    }
+
+    public Outcome ClientLeft(Stream* c, int have, bool reset)
+    {
+        bool first = !c->Has(StreamFlags.NotFirst);
+        if (have == 0 && _config.Proxies[c->Frontend].IgnoreProbes)
+        {
+            return Next.Close;
+        }
+
+        if (have == 0 && first && !reset)
+        {
+            // A connection without a word counts and is logged as a bad request.
+            _http.BeginRequest(c);
+            c->FrontendCounters[(int)Counter.Requests]++;
+        }
+
+        if (have > 0 || reset || first)
+        {
+            c->FrontendCounters[(int)Counter.RequestErrors]++;
+        }
+
+        if (have > 0 || first)
+        {
+            CountBadRequest(c);
+        }
+
+        if ((have > 0 || first) && !reset)
+        {
+            // It may still read: half a request is answered.
+            _accounts.KeepRequestLine(c, "<BADREQ>"u8);
+            return Outcome.Fail(400, _streams.Of(c) is { Upgraded: not null } ? 'P' : 'C', 'R');
+        }
+
+        if (reset)
+        {
+            c->EndCause = (byte)'C';
+            c->EndPhase = (byte)'R';
+        }
+
+        return Next.Close;
+    }
+
+    /// <summary>What is tracked counts a request that came badly or not at all.</summary>
+    private void CountBadRequest(Stream* c)
+    {
+        if (_streams.Of(c) is { } st)
+        {
+            st.CountRequest(_shard.Now);
+            st.Count(StickEvents.Error, _shard.Now);
+        }
+    }
+
+    public Outcome RefuseRequest(Stream* c, int status)
+    {
+        CountBadRequest(c);
+        c->FrontendCounters[(int)Counter.RequestErrors]++;
+        c->FrontendCounters[(int)Counter.Requests]++;
+        _accounts.KeepRequestLine(c, "<BADREQ>"u8);
+        c->RequestAt = 0;
+        return Outcome.Fail(status, 'P', 'R');
+    }
+
+    /// <summary>No request came in time.</summary>
+    public Outcome RequestTimedOut(Stream* c)
+    {
+        if (c->Client.InLength == 0 && (c->Has(StreamFlags.NotFirst) || _config.Proxies[c->Frontend].IgnoreProbes))
+        {
+            return Next.Close;
+        }
+
+        c->Flags |= StreamFlags.InTransaction;
+        c->FrontendCounters[(int)Counter.RequestErrors]++;
+        _streams.Of(c)?.CountRequest(_shard.Now);
+        _accounts.KeepRequestLine(c, "<BADREQ>"u8);
+        return Outcome.Fail(408, 'c', 'R');
+    }
+
+    /// <summary>Step 7: a response's head stands in the scratch buffer.</summary>
+    public Outcome TakeResponse(Stream* c, Link* s, int have)
+    {
+        int status = _head.Status;
+        var ruled = _streams.Of(c);
+        bool held = ruled is { HeldResponse: >= 0 };
+        if (!held)
+        {
+            CountResponseHead(c, _head);
+            _plane.State.Observer?.Answered(c->Server, status);
+        }
+
+        if (c->HoldLength > 0)
+        {
+            if (status >= 400 && _path.Replay(c, RetryParser.OfStatus(status), out var next))
+            {
+                return next;
+            }
+
+            _wire.ReleaseHold(c);
+        }
+
+        c->ResponseAt = held ? c->ResponseAt : _shard.Now;
+        bool tunnel = _http.IsTunnel(c);
+        bool bodiless = _http.IsBodiless(c);
+        _http.TakeResponse(c, s, held);
+        if (ruled is null)
+        {
+            _sticks.Store(c);
+            return _http.PassResponse(c, s, have, tunnel);
+        }
+
+        ruled.Count(held ? StickEvents.None : _shard.Config.Global.Faults[status], _shard.Now);
+        if (!_rules.RunResponse(c, ruled, ref have, out var refused))
+        {
+            return refused;
+        }
+
+        if (c->ResponseBody.Kind == BodyKind.Length && _head.ContentLength < 0 && !_head.Chunked)
+        {
+            // A rule took the length away: the client knows the end by the close only.
+            c->Client.Flags |= LinkFlags.CloseAfter;
+        }
+
+        if (!tunnel)
+        {
+            _http.MatchBody(c, s, bodiless);
+        }
+
+        return _http.PassResponse(c, s, have, tunnel);
+    }
+
+    /// <summary>The server's connection ended before a complete response head.</summary>
+    public Outcome ServerLeft(Stream* c, int have)
+    {
+        if (_path.Replay(c, RetryOn.EmptyResponse, out var next))
+        {
+            return next;
+        }
+
+        if (have == 0 && c->Has(StreamFlags.NotFirst) && c->Client.Mode == InMode.Done && c->Retries == 0
+            && !(c->Client.Has(LinkFlags.Stream) && c->Has(StreamFlags.PostRequest)))
+        {
+            // The client is to try again, as it must on any kept connection that ends; the original logs nothing,
+            // either. HTTP/2 says so in words, which would be wrong of a request that must not be done twice. Where
+            // that was done for it (retry-on), it is told that it did not help.
+            CountServerAbort(c);
+            c->Flags |= StreamFlags.Logged;
+            return Outcome.Fail(0, 'S', 'D');
+        }
+
+        _plane.State.Observer?.NoAnswer(c->Server, "Close from server (http)");
+        CountResponseError(c);
+        return Outcome.Fail(502, 'S', 'H');
+    }
+
+    public Outcome RefuseResponse(Stream* c, int have)
+    {
+        _plane.State.Observer?.NoAnswer(c->Server, "Invalid http response (headers)");
+        CountOut(c, -have); // what is no answer counts no bytes
+        if (_path.Replay(c, RetryOn.JunkResponse, out var next))
+        {
+            return next;
+        }
+
+        CountResponseError(c);
+        return Outcome.Fail(502, 'P', 'H');
+    }
+
+    private void CountResponseError(Stream* c)
+    {
+        c->BackendCounters[(int)Counter.ResponseErrors]++;
+        c->ServerCounters[(int)Counter.ResponseErrors]++;
+        _streams.Of(c)?.Count(StickEvents.Failure, _shard.Now);
+    }
+
+    /// <summary>Client or server was silent for too long while they were joined.</summary>
+    public Outcome TimedOut(Stream* c, bool server)
+    {
+        bool http = c->Has(StreamFlags.Http) && !c->Has(StreamFlags.Tunnel);
+        if (server && http && _path.Replay(c, RetryOn.ResponseTimeout, out var next))
+        {
+            return next;
+        }
+
+        if (!http || c->Has(StreamFlags.Answered))
+        {
+            if (server)
+            {
+                CountServerAbort(c);
+            }
+            else
+            {
+                CountClientAbort(c);
+            }
+
+            return Outcome.Fail(0, server ? 's' : 'c', 'D');
+        }
+
+        if (!server)
+        {
+            CountClientAbort(c);
+            return Outcome.Fail(408, 'c', 'D');
+        }
+
+        _plane.State.Observer?.NoAnswer(c->Server, "Read timeout (http)");
+        CountResponseError(c);
+        return Outcome.Fail(504, 's', 'H');
+    }
+}

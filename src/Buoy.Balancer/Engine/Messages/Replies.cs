@@ -1,0 +1,245 @@
+using System.Text;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Rules;
+using Buoy.Balancer.State;
+using Buoy.Http;
+using static Buoy.Balancer.Engine.StreamCounters;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// Answers of the balancer's own: errors, what rules ask for, redirects. Each is written, counted, logged and sent
+/// here.
+/// </summary>
+internal sealed unsafe class Replies<TPoller>(
+    ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, ServerQueue queue,
+    AnswerFilters filters,
+    RuleStage stage, HttpHeads heads, Wire<TPoller> wire)
+    where TPoller : struct, IPoller
+{
+    private readonly ShardContext _shard = shard;
+    private readonly BalancerConfig _config = shard.Config;
+    private readonly Workspace _work = work;
+    private readonly HttpHead _head = work.Head;
+    private readonly byte* _headOut = work.HeadOut;
+    private readonly RuleStreams _streams = streams;
+    private readonly SessionAccounting _accounts = accounts;
+    private readonly ServerQueue _queue = queue;
+    private readonly AnswerFilters _filters = filters;
+    private readonly RuleStage _stage = stage;
+    private readonly HttpHeads _heads = heads;
+    private readonly Wire<TPoller> _wire = wire;
+
+    /// <summary>
+    /// An error for a request that was read: the connection stays, unless its page, the client or what is left of the
+    /// request says otherwise.
+    /// </summary>
+    public Outcome SendError(Stream* c, int status)
+    {
+        c->Status = (short)status;
+        c->Flags |= StreamFlags.Answered;
+        CountStatus(c, status, own: true);
+        var page = ErrorReplies.Get(
+            _config.Proxies[c->Backend >= 0 ? c->Backend : c->Frontend], _config.Proxies[c->Frontend], status);
+        if (page.Head.Length == 0)
+        {
+            // An empty errorfile: the connection ends without an answer.
+            return Next.Close;
+        }
+
+        bool close = page.Closes || c->Client.Has(LinkFlags.CloseAfter) || c->Client.Mode != InMode.Done
+            || _shard.Draining;
+        c->Client.Set(LinkFlags.CloseAfter, close);
+        var w = new HeadWriter(_headOut);
+        w.Raw(page.Head);
+        w.Raw(page.Old ? default : close ? "connection: close\r\n"u8 : c->Has(StreamFlags.Http10)
+            ? "connection: keep-alive\r\n"u8 : default);
+        w.End();
+        _heads.AdjustCase(c, w.Length);
+        if (!c->Has(StreamFlags.HeadRequest))
+        {
+            w.Raw(page.Body);
+        }
+
+        CountOwn(c, new ReadOnlySpan<byte>(_headOut, w.Length));
+        _wire.ReleaseOut(&c->Client);
+        return Send(c, _headOut, w.Length);
+    }
+
+    /// <summary>
+    /// An error for what was never a request. It counts no bytes, in the original it ends below the stream; nor does
+    /// the connection go on.
+    /// </summary>
+    public Outcome SendUnread(Stream* c, int status)
+    {
+        c->Status = (short)status;
+        c->Flags |= StreamFlags.Answered;
+        CountStatus(c, status, own: true);
+        byte[] reply = ErrorReplies.Unread(_config.Proxies[c->Backend >= 0 ? c->Backend : c->Frontend], status);
+        CountIn(c, (nint)(-c->BytesIn));
+        _accounts.End(c);
+        _wire.ReleaseOut(&c->Client);
+        c->State = StreamState.Closing;
+        fixed (byte* p = reply)
+        {
+            return _wire.Send(&c->Client, p, reply.Length) ? Next.HangUp : Next.ClientGone;
+        }
+    }
+
+    /// <summary>
+    /// option abortonclose: the log tells of an answer that nobody waits for any more, as in the original.
+    /// </summary>
+    public void NoteUnsent(Stream* c, int status)
+    {
+        var page = ErrorReplies.Get(_config.Proxies[c->Backend], _config.Proxies[c->Frontend], status);
+        var w = new HeadWriter(_headOut);
+        w.Raw(page.Head);
+        w.End();
+        w.Raw(page.Body);
+        CountOwn(c, new ReadOnlySpan<byte>(_headOut, w.Length), ClosingField);
+        c->Status = (short)status;
+    }
+
+    /// <summary>A server with <c>redir</c> has the stream, whose request is held: it is sent elsewhere.</summary>
+    public Outcome Redirect(Stream* c)
+    {
+        var all = new ReadOnlySpan<byte>(c->Hold, c->HoldLength);
+        var path = all[(all.IndexOf((byte)' ') + 1)..];
+        path = path[..path.IndexOf((byte)' ')];
+        int scheme = path[0] == '/' ? -1 : path.IndexOf("://"u8);
+        if (scheme >= 0)
+        {
+            int slash = path[(scheme + 3)..].IndexOf((byte)'/');
+            path = slash < 0 ? "/"u8 : path[(scheme + 3 + slash)..];
+        }
+
+        var w = new HeadWriter(_headOut);
+        w.Raw("HTTP/1.1 302 Found\r\ncache-control: no-cache\r\ncontent-length: 0\r\nlocation: "u8);
+        w.Raw(Encoding.Latin1.GetBytes(_config.Servers[c->Server].Redirect!));
+        w.Raw(path);
+        w.Raw("\r\nconnection: close\r\n"u8);
+        w.End();
+        _heads.AdjustCase(c, w.Length);
+        c->Status = 302;
+        c->Flags |= StreamFlags.Answered;
+        c->Client.Flags |= LinkFlags.CloseAfter;
+        c->EndCause = (byte)'L';
+        c->EndPhase = (byte)'C';
+        CountStatus(c, c->Status);
+        CountOwn(c, new ReadOnlySpan<byte>(_headOut, w.Length));
+        _wire.ReleaseHold(c);
+        return Send(c, _headOut, w.Length);
+    }
+
+    /// <summary>A failure of a ruled stream that is answered: its pages and its after-response rules apply.</summary>
+    public Outcome SendRuledError(Stream* c, StreamRules st, int status)
+    {
+        var run = _streams.FillScope(c, st);
+        _head.Trusted = true;
+        if (c->HoldLength > 0 && c->Has(StreamFlags.Http)
+            && _head.ParseRequest(c->Hold, c->HoldLength) == ParseResult.Complete)
+        {
+            // The request was not sent yet: its page may speak of it.
+            run.Scope.Request.LoadRequest(_head, c->Hold);
+        }
+
+        _head.Trusted = false;
+        run.Begin(run.Scope.Response, st);
+        run.ReplyStatus = status;
+        return _stage.ErrorPage(c, status).Write(run)
+            ? SendRuled(c, st, (char)c->EndCause, (char)c->EndPhase) : Next.Close;
+    }
+
+    /// <summary>The answer stands in the scope's response: after-response rules, then it is sent.</summary>
+    /// <param name="c">The stream.</param>
+    /// <param name="st">Its rules.</param>
+    /// <param name="cause">For the log, as <paramref name="phase"/>.</param>
+    /// <param name="phase">See there.</param>
+    /// <param name="silent">It is not logged.</param>
+    public Outcome SendRuled(Stream* c, StreamRules st, char cause, char phase, bool silent = false)
+    {
+        var run = _streams.Run!;
+        var m = run.Scope.Response;
+        st.Phase = RulePhase.None;
+        if (m.Status == 0)
+        {
+            // An empty page (errorfile 503 /dev/null): the connection ends without an answer.
+            c->NoteEnd(cause, phase);
+            return Next.Close;
+        }
+
+        // What was asked for is logged and counted, whatever the page says (an errorfile, a redirect by errorloc).
+        int status = run.ReplyStatus > 0 ? run.ReplyStatus : m.Status;
+        if (!_stage.RunAfterResponse(c, run, st))
+        {
+            run.Scope.Temporary.Reset();
+            _ = _stage.ErrorPage(c, 500).Write(run);
+            cause = 'P';
+            status = 500;
+        }
+
+        c->NoteEnd(cause, phase);
+        c->FrontendCounters[(int)Counter.Intercepted] += cause == 'L' && phase == 'R' ? 1 : 0;
+        byte[]? encoded = _filters.EncodeCached(c, run, st);
+        int bodyLength = c->Has(StreamFlags.HeadRequest) ? 0 : m.BodyLength;
+        bool framed = m.Find("content-length"u8) >= 0 || m.Find("transfer-encoding"u8) >= 0
+            || m.Status is 204 or 304 or < 200;
+        bool close = m.Closes || m.SaysClose || c->Client.Has(LinkFlags.CloseAfter) || c->Client.Mode != InMode.Done
+            || !framed || _shard.Draining;
+        c->Client.Set(LinkFlags.CloseAfter, close);
+        if (RuledHead.Size(m) + RuledHead.Reserve > _work.ScratchSize)
+        {
+            return Outcome.Fail(0, cause, phase);
+        }
+
+        var w = new HeadWriter(_headOut);
+        RuledHead.WriteResponse(ref w, m);
+        if (close && m.Minor == 1)
+        {
+            w.Raw("connection: close\r\n"u8);
+        }
+        else if (!close && c->Has(StreamFlags.Http10))
+        {
+            w.Raw("connection: keep-alive\r\n"u8);
+        }
+
+        w.End();
+        _heads.AdjustCase(c, w.Length);
+        bool apart = w.Length + bodyLength > _work.ScratchSize;
+        if (bodyLength > 0 && !apart)
+        {
+            w.Raw(m.Body, bodyLength);
+        }
+
+        c->Status = (short)status;
+        c->Flags |= StreamFlags.Answered;
+        CountStatus(c, status, own: true);
+        bool redirects = cause == 'L' && phase == 'R' && m.Find("location"u8) >= 0
+            && c->RequestBody.Kind != BodyKind.None;
+        CountOwn(
+            c, new ReadOnlySpan<byte>(_headOut, w.Length), (apart ? bodyLength : 0) + (redirects ? ClosingField : 0));
+        if (silent)
+        {
+            st.EndStream(c->BytesIn, c->BytesOut, _shard.Now);
+            c->Flags &= ~StreamFlags.InTransaction;
+        }
+
+        var next = Send(c, _headOut, w.Length, apart ? m.Body : null, apart ? bodyLength : 0);
+        GC.KeepAlive(encoded);
+        return next;
+    }
+
+    /// <summary>Sends a complete answer of ours; the transaction is over, the connection perhaps not.</summary>
+    private Outcome Send(Stream* c, byte* data, int length, byte* body = null, int bodyLength = 0)
+    {
+        if (c->State == StreamState.Queued)
+        {
+            _queue.Leave(c);
+        }
+
+        _accounts.End(c);
+        c->State = StreamState.Local;
+        return _wire.Send(&c->Client, data, length) && _wire.Send(&c->Client, body, bodyLength)
+            ? Next.Answered : Next.ClientGone;
+    }
+}

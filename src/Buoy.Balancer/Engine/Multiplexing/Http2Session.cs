@@ -1,0 +1,97 @@
+using Buoy.Http.Http2;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// A connection that speaks HTTP/2, and what its streams share. It lives until the last of them is over, also where its
+/// socket has nothing more to give.
+/// </summary>
+/// <param name="carrier">The connection's link.</param>
+/// <param name="connection">Its protocol.</param>
+/// <param name="streams">Who serves it.</param>
+internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connection, IHttp2Streams streams)
+{
+    /// <summary>
+    /// Bytes that may wait for a peer: more than a turn's worth would only lie here. A frame is written whole, so there
+    /// may be one more.
+    /// </summary>
+    private const int SendBuffer = 65536;
+
+    private int _turn;
+    private List<Http2Channel>? _unsettled;
+
+    public Link* Carrier { get; } = carrier;
+
+    public Http2Connection Connection { get; } = connection;
+
+    /// <summary>The connection's TLS; null = it is a clear one.</summary>
+    public Buoy.Tls.TlsConnection? Tls { get; init; }
+
+    /// <summary>Streams whose links are not closed.</summary>
+    public int Live { get; set; }
+
+    /// <summary>The peer sends nothing more.</summary>
+    public bool HasEnded { get; set; }
+
+    /// <summary>It is for one stream only (<c>http-reuse never</c>).</summary>
+    public bool IsSingle { get; init; }
+
+    /// <summary>There is something to send at the end of the turn.</summary>
+    public bool IsTouched { get; set; }
+
+    /// <summary>No stream is left, and none can come.</summary>
+    public bool IsOver => Live == 0 && (HasEnded || Connection.IsOver || Connection.HasLeft);
+
+    /// <summary>Bytes of bodies that may be written now.</summary>
+    public int Room => Math.Max(0, SendBuffer - Carrier->OutLength - Connection.Output.Length);
+
+    public byte[] Scratch => streams.Tools.Scratch;
+
+    /// <summary>Who is first when there is room: another one each time.</summary>
+    public int NextTurn() => _turn = (_turn + 1) & int.MaxValue;
+
+    /// <summary>Something was written that is to be sent.</summary>
+    public void Touch()
+    {
+        if (!IsTouched)
+        {
+            IsTouched = true;
+            streams.Touch(this);
+        }
+    }
+
+    /// <summary>A request waits for the server's settings: only they say whether it can be sent.</summary>
+    public void AwaitSettings(Http2Channel channel) => (_unsettled ??= []).Add(channel);
+
+    /// <summary>Those that wait for them.</summary>
+    public List<Http2Channel> TakeUnsettled()
+    {
+        var waiting = _unsettled ?? [];
+        _unsettled = null;
+        return waiting;
+    }
+
+    /// <summary>A stream has something to read.</summary>
+    public void Wake(Http2Channel channel) => streams.Wake(channel, LinkFlags.ReadReady);
+
+    /// <summary>A stream's link is closed.</summary>
+    public void Leave(Http2Channel channel)
+    {
+        Live--;
+        Touch();
+        streams.Leave(this, channel);
+    }
+}
+
+/// <summary>What sessions ask of those who serve them.</summary>
+internal interface IHttp2Streams
+{
+    Http2Tools Tools { get; }
+
+    void Touch(Http2Session session);
+
+    void Leave(Http2Session session, Http2Channel channel);
+
+    /// <summary>A stream's link can do what the flags say, and has its turn.</summary>
+    void Wake(Http2Channel channel, LinkFlags flags);
+}

@@ -1,0 +1,573 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.State;
+using Buoy.Http.Http2;
+using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// Connections that speak HTTP/2, those of clients and those to servers. Such a connection is to its streams what the
+/// poller is to other links: it tells them what they may read and write. The streams themselves run in their own turn,
+/// like all others, and what they say leaves together at the end of it.
+/// </summary>
+internal sealed unsafe class Http2Streams<TPoller>(
+    ShardContext shard, Workspace work, ClientDestinations destinations, RuleStreams rules, Deadlines deadlines,
+    Wire<TPoller> wire, TimerWheel wheel, RunQueue runQueue) : IHttp2Streams
+    where TPoller : struct, IPoller
+{
+    /// <summary>Who has so many bytes to take is not asked for more.</summary>
+    private const int MostUnsent = 262144;
+
+    private readonly ShardContext _shard = shard;
+    private readonly Workspace _work = work;
+    private readonly byte* _scratch = work.Scratch;
+    private readonly ClientDestinations _destinations = destinations;
+    private readonly RuleStreams _rules = rules;
+    private readonly Deadlines _deadlines = deadlines;
+    private readonly Wire<TPoller> _wire = wire;
+    private readonly TimerWheel _wheel = wheel;
+    private readonly RunQueue _runQueue = runQueue;
+    private readonly Stack<Http2Session> _touched = new();
+    private readonly Stack<Http2Channel> _free = new();
+
+    /// <summary>By the index of their connection: a client's, a server's.</summary>
+    private readonly Http2Session?[][] _sessions = [[], []];
+
+    /// <summary>Open connections to servers.</summary>
+    private readonly List<Http2Session> _servers = [];
+    private Http2Tools? _tools;
+
+    /// <summary>Made for the first connection: others have no use for its memory.</summary>
+    public Http2Tools Tools => _tools ??= new Http2Tools(LimitsOf(_shard.Config.Global, _work.HeadLimit));
+
+    private static Http2Limits LimitsOf(GlobalConfig global, int head)
+    {
+        var usual = new Http2Limits();
+        return usual with
+        {
+            WebSockets = !global.Tuning.HidesWebSockets,
+            Head = head, Block = Math.Max(usual.Block, 2 * head),
+            Streams = global.Tuning.Http2Streams is > 0 and var streams ? streams : usual.Streams,
+            StreamWindow = global.Tuning.Http2Window is > 0 and var window ? window : usual.StreamWindow,
+        };
+    }
+
+    /// <summary>A connection begins to speak HTTP/2; so many bytes of it are in the scratch buffer.</summary>
+    public void Begin(Stream* c, int have)
+    {
+        _ = Begin(&c->Client, client: false);
+
+        // What was read counts for the streams that it is of.
+        CountIn(c, -(nint)c->BytesIn);
+        c->Flags &= ~(StreamFlags.InTransaction | StreamFlags.NotFirst);
+        c->State = StreamState.Carrier;
+        c->Client.Mode = InMode.Raw;
+        c->IdleFrom = _shard.Now;
+        c->FrontendCounters[(int)Counter.Http2Connections]++;
+        c->FrontendCounters[(int)Counter.Http2ConnectionsOpen]++;
+        if (have > 0)
+        {
+            _wire.SaveIn(&c->Client, _scratch, have);
+            c->Client.Flags |= LinkFlags.InFresh;
+        }
+
+        if (_shard.Draining)
+        {
+            BeginLeaving(c);
+        }
+
+        _deadlines.Arm(c);
+    }
+
+    private Http2Session Begin(Link* carrier, bool client, bool single = false)
+    {
+        ref var sessions = ref _sessions[client ? 1 : 0];
+        if (sessions.Length <= carrier->Index)
+        {
+            Array.Resize(ref sessions, Math.Max(carrier->Index + 1, 2 * sessions.Length));
+        }
+
+        ulong seed = ((ulong)_shard.Now << 32) ^ ((ulong)carrier->Generation * 0x9E3779B97F4A7C15);
+        var session = sessions[carrier->Index] = new Http2Session(
+            carrier, new Http2Connection(Tools, NewChannel, seed, _shard.Now, client), this)
+        {
+            IsSingle = single, Tls = _shard.Channels.TlsOf(carrier),
+        };
+        carrier->Flags |= LinkFlags.Carrier;
+        session.Touch();
+        return session;
+    }
+
+    // Servers.
+
+    /// <summary>A connection to a server stands, for a stream that becomes the first of its many.</summary>
+    /// <param name="s">The connection.</param>
+    /// <param name="c">The stream.</param>
+    /// <param name="single">It is for this one only.</param>
+    public Link* Adopt(Link* s, Stream* c, bool single)
+    {
+        s->Peer = null;
+        s->Mode = InMode.Raw;
+        var session = Begin(s, client: true, single);
+        _servers.Add(session);
+        var first = Open(session, c);
+        first->Peer = &c->Client;
+        c->ServerLink = first;
+        return first;
+    }
+
+    /// <summary>Is a connection to any server open?</summary>
+    public bool HasServers => _servers.Count > 0;
+
+    /// <summary>A stream of an open connection to the server that was chosen; null = there is none with room.</summary>
+    public Link* Take(Stream* c, ServerNames names, ServerSockets sockets)
+    {
+        foreach (var session in _servers)
+        {
+            if (session.Carrier->Server == c->Server && !session.IsSingle && names.Serves(session.Carrier, c)
+                && !session.HasEnded && session.Connection.HasRoom && !sockets.IsRetired(session.Carrier))
+            {
+                return Open(session, c);
+            }
+        }
+
+        return null;
+    }
+
+    private Link* Open(Http2Session session, Stream* c)
+    {
+        var s = _wire.TakeServer(session.Carrier->Fd, session.Carrier->Server, kept: true);
+        s->Flags = LinkFlags.Stream | LinkFlags.Connected | LinkFlags.WriteReady | LinkFlags.Hurries;
+        s->Mode = InMode.Head;
+        var channel = NewChannel();
+        _wire.Carry(s, channel);
+        channel.Begin(s, session);
+
+        // A client's own word for it, where it has one.
+        channel.IsSecure = c->Client.Has(LinkFlags.Stream) ? _wire.ChannelOf<Http2Channel>(&c->Client).IsSecure
+            : session.Tls is not null || _shard.Channels.TlsOf(&c->Client) is not null;
+        session.Live++;
+        return s;
+    }
+
+    /// <summary>A connection to a server had no stream for a while, or its server takes no more.</summary>
+    public void ExpireServer(Link* s)
+    {
+        var session = Of(s);
+        long due = s->LastActivity + _shard.Config.Servers[s->Server].PoolPurgeDelay;
+        if (session.Live > 0)
+        {
+            return;
+        }
+
+        if (due > _shard.Now)
+        {
+            _wheel.FileNoLaterThan(s, due);
+            return;
+        }
+
+        session.Connection.Close(ErrorCode.NoError);
+        _runQueue.Add(s);
+        session.Touch();
+    }
+
+    // Both.
+
+    private Http2Channel NewChannel() => _free.TryPop(out var free) ? free : new Http2Channel();
+
+    private Http2Session Of(Link* c) => _sessions[c->Kind == LinkKind.Client ? 0 : 1][c->Index]!;
+
+    /// <summary>Takes what a connection sent, and hands it to its streams.</summary>
+    public void Read(Link* c)
+    {
+        var session = Of(c);
+        WakeWaiting(session);
+        for (int reads = 0; !session.HasEnded && !session.Connection.IsOver; reads++)
+        {
+            if (c->OutLength > MostUnsent)
+            {
+                return;
+            }
+
+            if (reads == Wire<TPoller>.FairReads)
+            {
+                _runQueue.Add(c);
+                return;
+            }
+
+            int have = c->InLength;
+            if (have > 0)
+            {
+                Buffer.MemoryCopy(c->In, _scratch, _work.ScratchSize, have);
+            }
+
+            if (!c->Has(LinkFlags.InFresh))
+            {
+                if (!c->Has(LinkFlags.ReadReady))
+                {
+                    return;
+                }
+
+                nint r = _wire.Read(c, _scratch + have, _work.ScratchSize - have);
+                if (r <= 0)
+                {
+                    if (r != -EAGAIN)
+                    {
+                        End(session, reset: r < 0);
+                    }
+
+                    return;
+                }
+
+                have += (int)r;
+            }
+
+            c->Flags &= ~LinkFlags.InFresh;
+            Take(session, have);
+        }
+    }
+
+    /// <summary>Bytes of a connection are in the scratch buffer.</summary>
+    private void Take(Http2Session session, int have)
+    {
+        var c = session.Carrier;
+        var connection = session.Connection;
+        var input = new ReadOnlySpan<byte>(_scratch, have);
+        while (true)
+        {
+            var met = connection.Next(ref input, _shard.Now);
+            var channel = (Http2Channel?)met.Stream;
+            switch (met.Kind)
+            {
+                case Http2EventKind.None:
+                    Count(c, ref connection.Counts);
+                    session.Touch();
+                    if (input.IsEmpty)
+                    {
+                        _wire.ReleaseIn(c);
+                    }
+                    else
+                    {
+                        _wire.SaveIn(c, _scratch + have - input.Length, input.Length);
+                    }
+
+                    return;
+                case Http2EventKind.Failed:
+                    Count(c, ref connection.Counts);
+                    _wire.ReleaseIn(c);
+                    End(session, reset: true);
+                    return;
+                case Http2EventKind.Request:
+                    Open(session, channel!, met.Bytes);
+                    break;
+                case Http2EventKind.Answer when channel!.Link != null:
+                    channel.TakeHead(met.Bytes);
+                    Wake(channel, LinkFlags.ReadReady);
+                    break;
+                case Http2EventKind.Leaving:
+                    ResetFrom(session, connection.LastServed);
+                    break;
+                case Http2EventKind.Refused:
+                    // It is counted and logged as a request that was none.
+                    Open(session, NewChannel(), default);
+                    break;
+                case Http2EventKind.Data when channel!.Link != null:
+                    channel.Take(met.Bytes, met.Ended);
+
+                    // The end of a tunnel is read, as that of a socket; a body's is known.
+                    Wake(
+                        channel, met.Ended && channel.IsConnect ? LinkFlags.ReadReady | LinkFlags.ReadHangUp
+                            : LinkFlags.ReadReady);
+                    break;
+                case Http2EventKind.Trailers when channel!.Link != null:
+                    channel.Take(default, ended: true, met.Bytes);
+                    Wake(channel, LinkFlags.ReadReady);
+                    break;
+                case Http2EventKind.BadAnswer when channel!.Link != null:
+                    channel.TakeJunk();
+                    Wake(channel, LinkFlags.ReadReady);
+                    break;
+                case Http2EventKind.Reset when channel!.Link != null:
+                    Reset(channel);
+                    break;
+                case Http2EventKind.Room when channel is null:
+                    WakeWaiting(session);
+                    foreach (var unsettled in session.TakeUnsettled())
+                    {
+                        if (unsettled.Link != null && unsettled.Session == session)
+                        {
+                            Wake(unsettled, LinkFlags.WriteReady);
+                        }
+                    }
+
+                    break;
+                case Http2EventKind.Room when channel.Waits:
+                    Wake(channel, LinkFlags.WriteReady);
+                    break;
+            }
+        }
+    }
+
+    private void Open(Http2Session session, Http2Channel channel, ReadOnlySpan<byte> head)
+    {
+        var carrier = (Stream*)session.Carrier;
+        var c = (Stream*)_shard.Clients.Take(LinkKind.Client);
+        c->Client.Fd = carrier->Client.Fd;
+        c->Address = carrier->Address;
+        c->Entrance = carrier->Entrance;
+
+        // Whoever speaks HTTP/2 tries again by itself, as on a connection that was kept.
+        c->Flags = StreamFlags.Http | StreamFlags.NotFirst;
+        c->Client.LastActivity = c->Begin = c->StateSince = _shard.Now;
+        c->IdleFrom = carrier->IdleFrom > 0 ? carrier->IdleFrom : _shard.Now;
+        c->Client.Flags = LinkFlags.Stream | LinkFlags.WriteReady;
+        c->Client.Mode = InMode.Head;
+        c->State = StreamState.Request;
+        _destinations.Reset(c, _destinations.Kept(carrier));
+        _rules.Begin(c, carrier);
+        _wire.Carry(&c->Client, channel);
+        channel.Begin(&c->Client, session);
+        channel.TakeHead(head);
+        session.Live++;
+        carrier->IdleFrom = 0;
+        carrier->Flags |= StreamFlags.NotFirst;
+        c->FrontendCounters[(int)Counter.Http2Streams]++;
+        c->FrontendCounters[(int)Counter.Http2StreamsOpen]++;
+        Wake(channel, LinkFlags.ReadReady);
+    }
+
+    /// <inheritdoc/>
+    public void Wake(Http2Channel channel, LinkFlags flags)
+    {
+        channel.Link->Flags |= flags;
+        _runQueue.Add(channel.Link);
+    }
+
+    private void Reset(Http2Channel channel)
+    {
+        channel.Reset();
+        Wake(channel, LinkFlags.ReadReady | LinkFlags.ReadHangUp | LinkFlags.Error);
+    }
+
+    /// <summary>
+    /// A server leaves: requests above the last that it looks at are lost, and may be sent elsewhere.
+    /// </summary>
+    private void ResetFrom(Http2Session session, int last)
+    {
+        foreach (var stream in session.Connection.Streams)
+        {
+            if (session.Connection.IsClient && stream.Id > last && ((Http2Channel)stream).Link != null)
+            {
+                Reset((Http2Channel)stream);
+            }
+        }
+    }
+
+    /// <summary>There may be room for those that had none. Each is the first of them in its turn.</summary>
+    private void WakeWaiting(Http2Session session)
+    {
+        var streams = session.Connection.Streams;
+        if (streams.Count == 0 || session.Room == 0)
+        {
+            return;
+        }
+
+        int first = session.NextTurn();
+        for (int i = 0; i < streams.Count; i++)
+        {
+            var channel = (Http2Channel)streams[(first + i) % streams.Count];
+            if (channel.Waits && channel.Link != null && session.Connection.RoomFor(channel) > 0)
+            {
+                Wake(channel, LinkFlags.WriteReady);
+            }
+        }
+    }
+
+    /// <summary>Only of clients' connections the statistics tell.</summary>
+    private static void Count(Link* c, ref Http2Counts counts)
+    {
+        if (c->Kind != LinkKind.Client)
+        {
+            return;
+        }
+
+        long* frontend = ((Stream*)c)->FrontendCounters;
+        frontend[(int)Counter.Http2Headers] += counts.Headers;
+        frontend[(int)Counter.Http2Data] += counts.Data;
+        frontend[(int)Counter.Http2Settings] += counts.Settings;
+        frontend[(int)Counter.Http2Resets] += counts.Resets;
+        frontend[(int)Counter.Http2GoAways] += counts.GoAways;
+        frontend[(int)Counter.Http2ConnectionErrors] += counts.ConnectionErrors;
+        frontend[(int)Counter.Http2StreamErrors] += counts.StreamErrors;
+        counts = default;
+    }
+
+    // What streams say.
+
+    /// <inheritdoc/>
+    public void Touch(Http2Session session) => _touched.Push(session);
+
+    /// <summary>Something was said since <see cref="SendAll"/>.</summary>
+    public bool HasMore => _touched.Count > 0;
+
+    /// <summary>
+    /// The end of the turn. Gives the next connection that turns out to be gone; to be called until there is none.
+    /// </summary>
+    public Link* SendAll()
+    {
+        while (_touched.TryPop(out var session))
+        {
+            session.IsTouched = false;
+            var c = session.Carrier;
+            var output = session.Connection.Output;
+            if (output.Length == 0 || Of(c) != session)
+            {
+                output.Clear();
+                continue;
+            }
+
+            bool sent = !c->Has(LinkFlags.OutEnd);
+            fixed (byte* p = output.Bytes)
+            {
+                sent = sent && _wire.Send(c, p, output.Length);
+            }
+
+            output.Clear();
+            if (!sent)
+            {
+                return c;
+            }
+
+            WakeWaiting(session);
+        }
+
+        return null;
+    }
+
+    // Ends.
+
+    /// <inheritdoc/>
+    public void Leave(Http2Session session, Http2Channel channel)
+    {
+        _free.Push(channel);
+        var carrier = session.Carrier;
+        bool client = carrier->Kind == LinkKind.Client;
+        if (client)
+        {
+            ((Stream*)carrier)->FrontendCounters[(int)Counter.Http2StreamsOpen]--;
+        }
+
+        if (session.Live > 0)
+        {
+            return;
+        }
+
+        if (session.IsSingle)
+        {
+            session.Connection.Close(ErrorCode.NoError);
+        }
+
+        if (session.IsOver)
+        {
+            _runQueue.Add(carrier);
+        }
+        else if (client)
+        {
+            ((Stream*)carrier)->IdleFrom = _shard.Now;
+            _deadlines.Arm((Stream*)carrier);
+        }
+        else
+        {
+            carrier->LastActivity = _shard.Now;
+            _wheel.FileNoLaterThan(carrier, _shard.Now + _shard.Config.Servers[carrier->Server].PoolPurgeDelay);
+        }
+    }
+
+    /// <summary>Nothing more comes of a connection.</summary>
+    /// <param name="session">Its session.</param>
+    /// <param name="reset">Nor does it take anything: its streams are over.</param>
+    private void End(Http2Session session, bool reset)
+    {
+        session.HasEnded = true;
+        session.Touch();
+        foreach (var unsettled in session.TakeUnsettled())
+        {
+            if (unsettled.Link != null && unsettled.Session == session)
+            {
+                Reset(unsettled);
+            }
+        }
+
+        foreach (var stream in session.Connection.Streams)
+        {
+            var channel = (Http2Channel)stream;
+            if (channel.Link == null)
+            {
+                continue;
+            }
+
+            if (reset)
+            {
+                Reset(channel);
+            }
+            else
+            {
+                Wake(channel, LinkFlags.ReadReady | LinkFlags.ReadHangUp);
+            }
+        }
+    }
+
+    /// <summary>A connection cannot be written to any more.</summary>
+    public void Fail(Link* c)
+    {
+        var session = Of(c);
+        session.Connection.Close(ErrorCode.NoError);
+        End(session, reset: true);
+    }
+
+    /// <summary>
+    /// A rule ends the client's connection because of one of its requests: it is told that it asks too much.
+    /// </summary>
+    public void Expel(Stream* c)
+    {
+        var session = _wire.ChannelOf<Http2Channel>(&c->Client).Session;
+        session.Connection.Close(ErrorCode.EnhanceYourCalm);
+        End(session, reset: true);
+    }
+
+    /// <summary>A client was idle for too long.</summary>
+    public void Expire(Stream* c)
+    {
+        Of(&c->Client).Connection.Close(ErrorCode.NoError);
+        Of(&c->Client).Touch();
+    }
+
+    /// <summary>Soft stop: the client is asked to open no more streams. It is served until it has read that.</summary>
+    public void BeginLeaving(Stream* c)
+    {
+        Of(&c->Client).Connection.BeginLeaving();
+        Of(&c->Client).Touch();
+        c->Client.Flags |= LinkFlags.CloseAfter;
+        _deadlines.Arm(c);
+    }
+
+    /// <summary>No stream is left, and none can come.</summary>
+    public bool IsOver(Link* c) => Of(c).IsOver;
+
+    /// <summary>A connection that is over is about to be closed.</summary>
+    public void Forget(Link* c)
+    {
+        if (c->Kind == LinkKind.Client)
+        {
+            ((Stream*)c)->FrontendCounters[(int)Counter.Http2ConnectionsOpen]--;
+        }
+        else
+        {
+            _ = _servers.Remove(Of(c));
+        }
+
+        c->Flags &= ~LinkFlags.Carrier;
+        _sessions[c->Kind == LinkKind.Client ? 0 : 1][c->Index] = null;
+    }
+}

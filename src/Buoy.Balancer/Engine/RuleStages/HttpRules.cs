@@ -1,0 +1,529 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Expressions.Conditions;
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Rules;
+using Buoy.Balancer.State;
+using Buoy.Balancer.StickTables;
+using Buoy.Http;
+using static Buoy.Balancer.Engine.StreamCounters;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// Step 4: rules stand between a request's head and its backend, and between a response's head and the client, for
+/// frontends that have some. What they say of a stream is told as an outcome. Whoever must wait for more bytes, for a
+/// name or in a tarpit is held: what rules made of the head so far is kept, and <see cref="StreamRules"/> knows the
+/// rule to go on with.
+/// </summary>
+internal sealed unsafe class HttpRules<TPoller>(
+    ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickMemory sticks,
+    PersistenceCookies cookies,
+    Deadlines deadlines, LocalPages pages, AnswerFilters filters, RuleStage stage, NameQuestions names,
+    Wire<TPoller> wire, RunQueue runQueue)
+    where TPoller : struct, IPoller
+{
+    /// <summary>Tarpit without a time-out of its own nor of connections, ms.</summary>
+    private const int TarpitDefault = 0;
+
+    private readonly ShardContext _shard = shard;
+    private readonly BalancerConfig _config = shard.Config;
+    private readonly Workspace _work = work;
+    private readonly HttpHead _head = work.Head;
+    private readonly byte* _scratch = work.Scratch;
+    private readonly byte* _headOut = work.HeadOut;
+    private readonly RuleStreams _streams = streams;
+    private readonly SessionAccounting _accounts = accounts;
+    private readonly StickMemory _sticks = sticks;
+    private readonly PersistenceCookies _cookies = cookies;
+    private readonly Deadlines _deadlines = deadlines;
+    private readonly LocalPages _pages = pages;
+    private readonly AnswerFilters _filters = filters;
+    private readonly RuleStage _stage = stage;
+    private readonly NameQuestions _names = names;
+    private readonly Wire<TPoller> _wire = wire;
+    private readonly RunQueue _runQueue = runQueue;
+
+    // Requests.
+
+    /// <summary>
+    /// A complete request head stands in the scratch buffer, parsed: the first time, or again after a wait.
+    /// </summary>
+    public Outcome RunRequest(Stream* c, int have, StreamRules st)
+    {
+        bool again = st.Phase != RulePhase.None;
+        int headLength = _head.Length;
+        c->RequestBody = _head.RequestBody;
+        int body = _work.ReadBody(ref c->RequestBody, headLength, have, out byte* content, out int contentLength);
+        if (body < 0)
+        {
+            return new Outcome(Next.BadRequest, status: 400);
+        }
+
+        var run = _streams.FillScope(c, st);
+        var m = run.Scope.Request;
+        m.LoadRequest(_head, _scratch);
+        if (!RuleStage.LoadBody(run.Scope, m, content, contentLength, c->RequestBody.Done, _head.Chunked))
+        {
+            return new Outcome(Next.BadRequest, status: 400);
+        }
+
+        if (!again)
+        {
+            if (st.Upgraded is null)
+            {
+                st.NextRequest();
+            }
+
+            _stage.BeginCaptures(c, st, m);
+            st.Line.Keep(m, c->Client.Has(LinkFlags.Stream) ? 2 : 1);
+            st.Rule = 0;
+            st.Statistics = false;
+            st.WaitSince = 0;
+            st.Phase = st.Upgraded is null ? RulePhase.FrontendContent : RulePhase.Frontend;
+            if (_stage.Monitor(c, run, st, m))
+            {
+                st.CountRequest(_shard.Now);
+                return Answer(c, have, headLength + body, 'L', 'R', silent: true);
+            }
+        }
+
+        run.TimedOut = again && st.WaitUntil <= _shard.Now;
+        run.NothingMore = have >= _work.HeadLimit;
+        run.LastChance = run.TimedOut || run.NothingMore;
+        int backend = _stage.RunPhases(c, run, st, out var result);
+        if (result == RuleResult.Continue && _pages.Asked(c, m.MethodBytes, m.UriBytes, backend) is >= 0 and var page
+            && _config.Proxies[page].Rules is { } rules)
+        {
+            st.Statistics = true;
+            result = run.Run(rules.StatsRequest);
+            result = result == RuleResult.Stop ? RuleResult.Continue : result;
+            c->Client.Flags |= result == RuleResult.Continue ? LinkFlags.None : LinkFlags.CloseAfter;
+            st.StatsAdmin = Array.Exists(rules.StatsAdmin, condition => condition.Evaluate(run.Scope) == Verdict.True);
+        }
+
+        if ((run.GoOn || run.Hints.Count > 0) && !SendInterim(c, run))
+        {
+            return Next.ClientGone;
+        }
+
+        _stage.ApplySettings(c, run);
+        if (st.Phase >= RulePhase.BackendContent && c->Backend >= 0 && c->Backend != c->Frontend
+            && !c->Has(StreamFlags.InBackend)
+            && result is RuleResult.Reply or RuleResult.Tarpit or RuleResult.Reject or RuleResult.SilentDrop
+                or RuleResult.Error)
+        {
+            // The backend's rules ended it: it counts there.
+            _accounts.EnterBackend(c, c->Backend);
+            c->BackendCounters[(int)Counter.DeniedRequests] += run.ReplyCause == 'P' || result >= RuleResult.Reject
+                ? 1 : 0;
+        }
+
+        switch (result)
+        {
+            case RuleResult.Continue:
+                return Forward(c, run, m, have, backend);
+            case RuleResult.Wait:
+                return WaitForMore(c, run, st, m, have, headLength);
+            case RuleResult.Service:
+                st.Phase = RulePhase.None;
+                return new Outcome(Next.Service, have, c->Frontend);
+            case RuleResult.Reject or RuleResult.SilentDrop:
+                c->FrontendCounters[(int)Counter.DeniedRequests]++;
+                if (st.Phase == RulePhase.FrontendContent)
+                {
+                    _accounts.KeepRequestLine(c, "<BADREQ>"u8); // no HTTP was looked at
+                }
+
+                return Outcome.Drop('P', 'R', result == RuleResult.SilentDrop);
+            case RuleResult.Reply or RuleResult.Tarpit:
+                if (run.ReplyCause == 'P')
+                {
+                    c->FrontendCounters[(int)Counter.DeniedRequests]++;
+                }
+
+                if (run.ReplyCause == 'P' || run.ReplyHeader is not null)
+                {
+                    // Denied, or asked to authenticate.
+                    st.Count(StickEvents.Error, _shard.Now);
+                }
+
+                if (!run.BuildReply(status => _stage.ErrorPage(c, status)))
+                {
+                    return Outcome.Fail(500, 'P', 'R');
+                }
+
+                if (result == RuleResult.Tarpit)
+                {
+                    return BeginTarpit(c, run, st, have, headLength + body);
+                }
+
+                // Who did not send its body in time has not yet asked for anything, as the log has it.
+                c->RequestAt = run.ReplyCause == 'c' ? 0 : c->RequestAt;
+                return Answer(c, have, headLength + body, run.ReplyCause, 'R');
+            case RuleResult.Upgrade:
+                return Outcome.Drop('I', 'R');
+            case RuleResult.Error:
+            case RuleResult.Stop:
+            default:
+                c->FrontendCounters[(int)Counter.RequestErrors]++;
+                return Outcome.Fail(500, 'P', 'R');
+        }
+    }
+
+    /// <summary>Rules let it pass: it goes to the backend.</summary>
+    private Outcome Forward(Stream* c, RuleRun run, HttpMessage m, int have, int backend)
+    {
+        var st = run.Stream;
+        st.Phase = RulePhase.None;
+        c->Backend = -1;
+        if (_config.Proxies[c->Frontend].Rules?.Cookie is { } cookie)
+        {
+            st.RequestCookie = _stage.CapturedCookie(cookie, m, "cookie"u8);
+        }
+
+        _filters.ChooseCompression(c, st, m, backend);
+        if (st.Cached is not null)
+        {
+            return AnswerFromCache(c, st, have, backend);
+        }
+
+        if ((backend >= 0 && _config.Proxies[backend].Forwarded?.Run(run) == RuleResult.Error)
+            || !_stage.KeepFraming(run, m) || !_stage.RewriteHead(m, response: false, ref have))
+        {
+            c->FrontendCounters[(int)Counter.RequestErrors]++;
+            return Outcome.Fail(500, 'P', 'R');
+        }
+
+        var method = new ReadOnlySpan<byte>(_scratch + _head.Method, _head.MethodLength);
+        c->Set(StreamFlags.AskedHead, method.SequenceEqual("HEAD"u8));
+        c->Set(StreamFlags.AskedConnect, method.SequenceEqual("CONNECT"u8));
+        c->Set(
+            StreamFlags.UpgradeRequest, c->Has(StreamFlags.UpgradeRequest) && _head.HasUpgrade && _head.UpgradeToken);
+        c->RequestBody = _head.RequestBody;
+        var target = new ReadOnlySpan<byte>(_scratch + _head.Target, _head.TargetLength);
+        if (_pages.Asked(c, method, target, backend) is >= 0 and var page)
+        {
+            return new Outcome(Next.Serve, have, page);
+        }
+
+        c->State = StreamState.Request;
+        return new Outcome(Next.Forward, have, backend);
+    }
+
+    /// <summary>
+    /// The reply stands in the scope's response. <paramref name="used"/> bytes of the scratch buffer are this
+    /// request's.
+    /// </summary>
+    private Outcome Answer(Stream* c, int have, int used, char cause, char phase, bool silent = false)
+    {
+        TakeBodySoFar(c, have, used);
+        return Outcome.Reply(cause, phase, silent);
+    }
+
+    private void TakeBodySoFar(Stream* c, int have, int used)
+    {
+        if (used < have)
+        {
+            _wire.KeepBeyond(&c->Client, _scratch + used, have - used);
+        }
+
+        c->Client.Mode = c->RequestBody.Done ? InMode.Done : InMode.Body;
+    }
+
+    /// <summary>
+    /// Interim answers that rules ask for, before anything else is said. False when the client's connection failed.
+    /// </summary>
+    private bool SendInterim(Stream* c, RuleRun run)
+    {
+        var w = new HeadWriter(_headOut);
+        w.Raw(run.GoOn ? "HTTP/1.1 100 Continue\r\n\r\n"u8 : default);
+        run.GoOn = false;
+        foreach (byte[] line in run.Hints)
+        {
+            if (w.Length + line.Length > Workspace.HeadRoom)
+            {
+                break;
+            }
+
+            w.Raw("HTTP/1.1 103 Early Hints\r\n"u8);
+            w.Raw(line);
+            w.End();
+        }
+
+        run.Hints.Clear();
+        CountOut(c, w.Length);
+        return _wire.Send(&c->Client, _headOut, w.Length);
+    }
+
+    /// <summary>
+    /// A rule needs more of the request, or a name: the head as rules left it and what is there of the body are kept,
+    /// and read again with what comes.
+    /// </summary>
+    private Outcome WaitForMore(Stream* c, RuleRun run, StreamRules st, HttpMessage m, int have, int headLength)
+    {
+        if (st.WaitSince == 0)
+        {
+            st.WaitSince = _shard.Now;
+            st.WaitUntil = _shard.Now + run.WaitTime;
+        }
+
+        int size = RuledHead.Size(m) + RuledHead.Reserve;
+        if (!_stage.KeepFraming(run, m) || size + have - headLength > _work.ScratchSize)
+        {
+            return Outcome.Fail(500, 'P', 'R');
+        }
+
+        var w = new HeadWriter(_headOut);
+        RuledHead.WriteAsReceived(ref w, m);
+        w.Raw(_scratch + headLength, have - headLength);
+        _wire.SaveIn(&c->Client, _headOut, w.Length);
+        c->State = StreamState.Held;
+        c->Client.Mode = InMode.Head;
+        _deadlines.Arm(c);
+        if (c->Client.Has(LinkFlags.ReadReady))
+        {
+            _runQueue.Add(&c->Client);
+        }
+
+        _names.Ask(c, st);
+        return Next.Wait;
+    }
+
+    private Outcome BeginTarpit(Stream* c, RuleRun run, StreamRules st, int have, int used)
+    {
+        TakeBodySoFar(c, have, used);
+        var m = run.Scope.Response;
+        var w = new HeadWriter(_headOut);
+        if (RuledHead.Size(m) + RuledHead.Reserve + m.BodyLength > _work.ScratchSize)
+        {
+            return Outcome.Fail(500, 'P', 'R');
+        }
+
+        RuledHead.WriteResponse(ref w, m);
+        w.Raw(m.Closes ? "connection: close\r\n"u8 : default);
+        w.End();
+        w.Raw(m.Body, m.BodyLength);
+        st.Tarpit = new ReadOnlySpan<byte>(_headOut, w.Length).ToArray();
+        var timeouts = _config.Proxies[c->Frontend].Timeouts;
+        st.WaitSince = _shard.Now;
+        st.WaitUntil = _shard.Now + (timeouts.Tarpit ?? timeouts.Connect ?? TarpitDefault);
+        c->State = StreamState.Held;
+        c->StateSince = _shard.Now;
+        _deadlines.Arm(c);
+        return Next.Wait;
+    }
+
+    /// <summary>The time in the tarpit is over: the answer that was kept.</summary>
+    public Outcome EndTarpit(Stream* c, StreamRules st)
+    {
+        var page = Reply.FromFile(st.Tarpit!);
+        st.Tarpit = null;
+        st.Phase = RulePhase.None;
+        return page is not null && RuleStage.WriteTarpit(_streams.FillScope(c, st), page, st)
+            ? Outcome.Reply('P', 'T') : Outcome.Drop('P', 'T');
+    }
+
+    /// <summary>
+    /// A kept answer stands for the server's: rules of responses run on it as on one of a server (manual 6).
+    /// </summary>
+    private Outcome AnswerFromCache(Stream* c, StreamRules st, int have, int backend)
+    {
+        c->RequestBody = _head.RequestBody;
+        int used = _head.Length + Math.Max(0, _work.ReadBody(ref c->RequestBody, _head.Length, have, out _, out _));
+        _accounts.EnterBackend(c, backend, withBytes: false);
+        c->QueueAt = c->ConnectAt = c->RequestAt;
+        c->ResponseAt = _shard.Now;
+        var run = _streams.FillScope(c, st);
+        if (!AnswerFilters.LoadCached(run, st))
+        {
+            return Outcome.Fail(500, 'P', 'R');
+        }
+
+        run.Scope.IsResponse = true;
+        run.Begin(run.Scope.Response, st);
+        var result = RuleResult.Continue;
+        if (backend != c->Frontend && _config.Proxies[backend].Rules is { } own)
+        {
+            run.Scope.CurrentProxy = backend;
+            result = run.Run(own.Response);
+        }
+
+        if (result is RuleResult.Continue or RuleResult.Stop && _config.Proxies[c->Frontend].Rules is { } frontend)
+        {
+            run.Scope.CurrentProxy = c->Frontend;
+            result = run.Run(frontend.Response);
+        }
+
+        return result is RuleResult.Reply && run.BuildReply(status => _stage.ErrorPage(c, status))
+            ? Answer(c, have, used, run.ReplyCause, 'H')
+            : result is RuleResult.Continue or RuleResult.Stop ? Answer(c, have, used, 'L', 'R')
+            : Outcome.Fail(502, 'P', 'H');
+    }
+
+    // Responses.
+
+    /// <summary>
+    /// Rules on a response whose head was just parsed. True: the head in the scratch buffer is what goes to the client.
+    /// </summary>
+    public bool RunResponse(Stream* c, StreamRules st, ref int have, out Outcome next)
+    {
+        next = Next.Wait;
+        bool again = st.HeldResponse >= 0;
+        if (!again)
+        {
+            st.Request.Clear();
+        }
+
+        var run = _streams.FillScope(c, st);
+        var m = run.Scope.Response;
+        run.Scope.IsResponse = true;
+        m.LoadResponse(_head, _scratch);
+        st.AnswerMinor = _head.Minor;
+        st.ServerStatus = again ? st.ServerStatus : _head.Status;
+        var body = c->ResponseBody;
+        if (_work.ReadBody(ref body, _head.Length, have, out byte* data, out int length) >= 0)
+        {
+            _ = RuleStage.LoadBody(run.Scope, m, data, length, body.Done, _head.Chunked);
+        }
+
+        var frontend = _config.Proxies[c->Frontend].Rules;
+        if (frontend is { ResponseCaptures.Length: > 0 } && !again)
+        {
+            RuleStage.CaptureHeaders(frontend.ResponseCaptures, m, st.Captures.Response);
+        }
+
+        run.Begin(m, st);
+        if (!again)
+        {
+            _sticks.NoteResponse(c, run, st);
+            _sticks.Store(c);
+        }
+
+        run.TimedOut = again && _shard.Now >= st.HeldUntil;
+        run.NothingMore = st.HeldToTheEnd || have >= _work.HeadLimit;
+        run.LastChance = run.TimedOut || run.NothingMore;
+        var result = RuleResult.Continue;
+        if (c->Backend != c->Frontend && _config.Proxies[c->Backend].Rules is { } backend
+            && (!again || st.HeldResponse == c->Backend))
+        {
+            run.Scope.CurrentProxy = c->Backend;
+            result = again
+                ? run.Run(backend.Response, st.HeldRule) : RuleStage.RunResponseLists(run, backend, content: true);
+            again = false;
+        }
+
+        if (result is RuleResult.Continue or RuleResult.Stop && frontend is not null)
+        {
+            run.Scope.CurrentProxy = c->Frontend;
+            result = again ? run.Run(frontend.Response, st.HeldRule)
+                : RuleStage.RunResponseLists(run, frontend, content: c->Backend == c->Frontend);
+        }
+
+        if (result == RuleResult.Wait)
+        {
+            next = HoldResponse(c, run, st, m, have);
+            return false;
+        }
+
+        st.HeldResponse = -1;
+        if ((st.ClientTimeout ?? st.ServerTimeout ?? st.TunnelTimeout) is not null)
+        {
+            _deadlines.Arm(c);
+        }
+
+        _stage.ApplySettings(c, run);
+        c->ServerLink->Flags |= run.ClosesServer ? LinkFlags.CloseAfter : LinkFlags.None;
+        if (result is not (RuleResult.Continue or RuleResult.Stop))
+        {
+            next = Refuse(c, run, result);
+            return false;
+        }
+
+        if (frontend?.Cookie is { } cookie)
+        {
+            st.ResponseCookie = _stage.CapturedCookie(cookie, m, "set-cookie"u8);
+        }
+
+        bool good = _stage.RunAfterResponse(c, run, st);
+        c->Client.Flags |= m.SaysClose ? LinkFlags.CloseAfter : LinkFlags.None;
+        if (good)
+        {
+            _ = _stage.KeepFraming(run, m, response: true);
+            _filters.Start(c, run, st);
+        }
+
+        if (!good || !_stage.RewriteHead(m, response: true, ref have))
+        {
+            c->ResponseAt = 0;
+            next = Outcome.Fail(good ? 502 : 500, 'P', 'H');
+            return false;
+        }
+
+        if (_cookies.IsCacheableCookie(c))
+        {
+            // The page is that of the answer's own status, as in the original.
+            c->BackendCounters[(int)Counter.DeniedResponses]++;
+            next = Outcome.Fail(_head.Status, 'P', 'H');
+            return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>The client does not get this response.</summary>
+    private Outcome Refuse(Stream* c, RuleRun run, RuleResult result)
+    {
+        switch (result)
+        {
+            case RuleResult.Reject or RuleResult.SilentDrop:
+                c->BackendCounters[(int)Counter.DeniedResponses]++;
+                return Outcome.Drop('P', 'H', result == RuleResult.SilentDrop);
+            case RuleResult.Reply when run.BuildReply(status => _stage.ErrorPage(c, status)):
+                if (run.ReplyCause == 'P')
+                {
+                    c->FrontendCounters[(int)Counter.DeniedResponses]++;
+                    c->BackendCounters[(int)Counter.DeniedResponses]++;
+                    c->ServerCounters[(int)Counter.DeniedResponses]++;
+                }
+
+                c->ServerCounters[(int)CounterOf(_head.Status)]++;
+                c->ResponseAt = 0;
+                return Outcome.Reply(run.ReplyCause, run.ReplyCause == 's' ? 'R' : 'H');
+            default:
+                return Outcome.Fail(result == RuleResult.Error ? 500 : 502, 'P', 'H');
+        }
+    }
+
+    /// <summary>
+    /// A rule waits for more of the answer's body: what is here of it is kept, with the head as rules left it.
+    /// </summary>
+    private Outcome HoldResponse(Stream* c, RuleRun run, StreamRules st, HttpMessage m, int have)
+    {
+        int behind = have - _head.Length;
+        if (RuledHead.Size(m) + RuledHead.Reserve + behind > _work.ScratchSize)
+        {
+            return Outcome.Fail(502, 'P', 'H');
+        }
+
+        if (st.HeldUntil == 0)
+        {
+            st.HeldUntil = _shard.Now + run.WaitTime;
+        }
+
+        (st.HeldResponse, st.HeldRule) = (run.Scope.CurrentProxy, run.Index);
+        var w = new HeadWriter(_headOut);
+        RuledHead.WriteResponse(ref w, m, hopByHop: true);
+        w.End();
+        w.Raw(_scratch + _head.Length, behind);
+        var s = c->ServerLink;
+        _wire.SaveIn(s, _headOut, w.Length);
+        s->Mode = InMode.Head;
+        _deadlines.Arm(c);
+        if (s->Has(LinkFlags.ReadReady))
+        {
+            _runQueue.Add(s);
+        }
+
+        return Next.Wait;
+    }
+}

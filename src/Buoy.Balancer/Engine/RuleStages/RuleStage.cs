@@ -1,0 +1,468 @@
+using System.Text;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Expressions.Conditions;
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Rules;
+using Buoy.Balancer.Rules.Actions;
+using Buoy.Http;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// Rules on the way of a request (connection, session, content, the frontend's, the choice of a backend, the backend's)
+/// and of its answer: runs the lists and writes what they made of a head. What a result means for the stream is not
+/// decided here.
+/// </summary>
+internal sealed unsafe class RuleStage
+{
+    private readonly ShardContext _shard;
+    private readonly BalancerConfig _config;
+    private readonly Workspace _work;
+    private readonly HttpHead _head;
+    private readonly byte* _scratch;
+    private readonly byte* _headOut;
+    private readonly ClientDestinations _destinations;
+    private readonly StickMemory _sticks;
+    private readonly ServerChooser _chooser;
+    private readonly LocalPages _pages;
+    private static readonly WaitForBodyAction AllOfTheBody = new(time: 0, atLeast: 0);
+    private readonly Dictionary<string, int> _backendNames = [];
+
+    public RuleStage(
+        ShardContext shard, Workspace work, ClientDestinations destinations, StickMemory sticks, ServerChooser chooser,
+        LocalPages pages)
+    {
+        _shard = shard;
+        _config = shard.Config;
+        _work = work;
+        _head = work.Head;
+        _scratch = work.Scratch;
+        _headOut = work.HeadOut;
+        _destinations = destinations;
+        _sticks = sticks;
+        _chooser = chooser;
+        _pages = pages;
+        foreach (var p in _config.Proxies.Where(p => p.HasBackend))
+        {
+            _backendNames.TryAdd(p.Name, p.Index);
+        }
+    }
+
+    public void ApplySettings(Stream* c, RuleRun run)
+    {
+        if (run.AddressChanged)
+        {
+            c->Address = run.Scope.Source;
+            if (StreamScope.Family(run.Scope.Destination) != 0)
+            {
+                _destinations.Keep(c, run.Scope.Destination);
+            }
+        }
+
+        if (run.Tos >= 0)
+        {
+            int tos = (int)run.Tos;
+            _ = setsockopt(c->Client.Fd, IPPROTO_IP, IP_TOS, &tos, sizeof(int));
+            _ = setsockopt(c->Client.Fd, IPPROTO_IPV6, IPV6_TCLASS, &tos, sizeof(int));
+        }
+
+        if (run.Mark >= 0)
+        {
+            uint mark = (uint)run.Mark;
+            _ = setsockopt(c->Client.Fd, SOL_SOCKET, SO_MARK, &mark, sizeof(uint));
+        }
+    }
+
+    public static bool LoadBody(
+        StreamScope scope, HttpMessage m, byte* body, int length, bool complete, bool chunked)
+    {
+        if (!chunked)
+        {
+            m.SetBody(body, length, complete);
+            return true;
+        }
+
+        byte* plain = scope.Temporary.Take(Math.Max(1, length));
+        if (plain == null)
+        {
+            return false;
+        }
+
+        m.SetBody(plain, ChunkReader.Decode(body, length, plain), complete);
+        return true;
+    }
+
+    public void BeginCaptures(Stream* c, StreamRules st, HttpMessage m)
+    {
+        var rules = _config.Proxies[c->Frontend].Rules;
+        if (rules is null || rules.RequestCaptures.Length + rules.ResponseCaptures.Length == 0)
+        {
+            st.Captures.Reset(0, 0);
+            return;
+        }
+
+        st.Captures.Reset(rules.RequestCaptures.Length, rules.ResponseCaptures.Length);
+        CaptureHeaders(rules.RequestCaptures, m, st.Captures.Request);
+    }
+
+    public static void CaptureHeaders(CaptureSlot[] slots, HttpMessage m, byte[]?[] into)
+    {
+        for (int i = 0; i < slots.Length; i++)
+        {
+            if (slots[i].Header is not { } name)
+            {
+                continue;
+            }
+
+            for (int l = 0; l < m.Count; l++)
+            {
+                if (System.Text.Ascii.Equals(m.Lines[l].NameBytes, name))
+                {
+                    var value = m.Lines[l].ValueBytes;
+                    into[i] = value[..Math.Min(value.Length, slots[i].Length)].ToArray();
+                }
+            }
+        }
+    }
+
+    /// <summary>capture cookie: the pair whose beginning is as asked for, cut; null = there is none.</summary>
+    public string? CapturedCookie(CaptureSlot slot, HttpMessage m, ReadOnlySpan<byte> field)
+    {
+        for (int l = m.Find(field); l >= 0; l = m.Find(field, l + 1))
+        {
+            var rest = m.Lines[l].ValueBytes;
+            while (!rest.IsEmpty)
+            {
+                int end = rest.IndexOf((byte)';');
+                var pair = HttpHead.Trim(end < 0 ? rest : rest[..end]);
+                rest = end < 0 || field.Length > "cookie".Length ? default : rest[(end + 1)..];
+                if (pair.Length >= slot.Header!.Length
+                    && System.Text.Ascii.Equals(pair[..slot.Header.Length], slot.Header))
+                {
+                    return System.Text.Encoding.Latin1.GetString(pair[..Math.Min(
+                        pair.Length, Math.Min(slot.Length, _config.Global.Tuning.CookieLength))]);
+                }
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>What follows the host in a full address; all of a target that is none.</summary>
+    private static ReadOnlySpan<byte> PathOf(ReadOnlySpan<byte> target)
+    {
+        int host = target is [] or [(byte)'/', ..] ? -1 : target.IndexOf("://"u8);
+        int path = host < 0 ? -1 : target[(host + 3)..].IndexOf((byte)'/');
+        return path < 0 ? target : target[(host + 3 + path)..];
+    }
+
+    /// <summary>monitor-uri: answered before everything else, and not logged.</summary>
+    public bool Monitor(Stream* c, RuleRun run, StreamRules st, HttpMessage m)
+    {
+        var rules = _config.Proxies[c->Frontend].Rules;
+        if (rules?.MonitorUri is not { } uri
+            || !(m.UriBytes.SequenceEqual(uri) || PathOf(m.UriBytes).SequenceEqual(uri)))
+        {
+            return false;
+        }
+
+        run.Begin(m, st);
+        bool fails = false;
+        foreach (var condition in rules.MonitorFail)
+        {
+            fails |= condition.Evaluate(run.Scope) == Verdict.True;
+        }
+
+        return ErrorPage(c, fails ? 503 : 200).Write(run);
+    }
+
+    /// <summary>Runs the lists in order; returns the backend where they all let the request pass.</summary>
+    public int RunPhases(Stream* c, RuleRun run, StreamRules st, out RuleResult result)
+    {
+        var m = run.Scope.Request;
+        var frontend = _config.Proxies[c->Frontend];
+        // What waited in the backend's rules goes on there.
+        int backend = st.Phase >= RulePhase.BackendContent ? c->Backend : -1;
+        run.Begin(m, st);
+        run.Scope.CurrentProxy = backend >= 0 ? backend : frontend.Index;
+        while (true)
+        {
+            var rules = st.Phase < RulePhase.BackendContent ? frontend.Rules
+                : backend >= 0 ? _config.Proxies[backend].Rules : null;
+            bool content = st.Phase is RulePhase.FrontendContent or RulePhase.BackendContent;
+            var list = rules is null ? [] : st.Phase switch
+            {
+                RulePhase.FrontendContent or RulePhase.BackendContent => rules.Content,
+                RulePhase.Frontend or RulePhase.Backend => rules.Request,
+                RulePhase.FrontendRedirect or RulePhase.BackendRedirect => rules.Redirect,
+                _ => [],
+            };
+            if (list.Length > 0 && st.Phase is RulePhase.FrontendRedirect or RulePhase.BackendRedirect
+                && _pages.Asked(c, m.MethodBytes, m.UriBytes, backend) >= 0)
+            {
+                // The statistics page comes before "redirect" lines, unlike "http-request redirect".
+                list = [];
+            }
+
+            if (st.Phase == RulePhase.Backend && st.Rule == 0 && (_config.Proxies[backend].BufferRequest
+                || (_chooser.LooksAtBody(backend) && c->Has(StreamFlags.PostRequest))))
+            {
+                // The frontend did not know that this backend wants the body first (option http-buffer-request,
+                // check_post).
+                result = AllOfTheBody.Run(run);
+                if (result != RuleResult.Continue)
+                {
+                    var timeouts = _config.Proxies[backend].Timeouts;
+                    run.WaitTime = timeouts.HttpRequest ?? timeouts.Client ?? int.MaxValue;
+                    return -1;
+                }
+            }
+
+            run.Scope.Final = !content || rules is null || rules.InspectDelay == 0 || run.LastChance;
+            result = list.Length == 0 ? RuleResult.Continue : run.Run(list, st.Rule);
+            if (content && result == RuleResult.Upgrade)
+            {
+                // It is HTTP already.
+                result = RuleResult.Stop;
+            }
+
+            if (result == RuleResult.Wait)
+            {
+                run.WaitTime = content && st.Question is null ? rules!.InspectDelay : run.WaitTime;
+                st.Rule = run.Index;
+                return -1;
+            }
+
+            if (result is not (RuleResult.Continue or RuleResult.Stop))
+            {
+                return -1;
+            }
+
+            if (st.Phase is RulePhase.Frontend or RulePhase.Backend
+                && !RestrictNames(
+                    m, _config.Proxies[st.Phase == RulePhase.Frontend ? frontend.Index : backend].HeaderNames))
+            {
+                (run.Reply, run.ReplyStatus, run.ReplyCause) = (null, 403, 'P');
+                result = RuleResult.Reply;
+                return -1;
+            }
+
+            result = RuleResult.Continue;
+            run.LastChance = run.TimedOut = false;
+            st.WaitSince = 0;
+            st.Rule = 0;
+            st.Phase++;
+            if (st.Phase == RulePhase.Frontend)
+            {
+                st.CountRequest(_shard.Now);
+            }
+
+            if (st.Phase == RulePhase.BackendContent)
+            {
+                run.Scope.Final = true;
+                backend = st.Cached is not null ? frontend.Index
+                    : st.Upgraded is >= 0 and int chosen ? chosen : ChooseBackend(c, run);
+                st.Upgraded = null;
+                run.Scope.Backend = c->Backend = backend;
+                if (backend >= 0 && _config.Proxies[backend].Mode == ProxyMode.Tcp)
+                {
+                    // A stream that became HTTP cannot go to a TCP server.
+                    result = RuleResult.Upgrade;
+                    return -1;
+                }
+
+                if (backend < 0 || backend == frontend.Index)
+                {
+                    st.Phase = RulePhase.Done;
+                }
+                else
+                {
+                    run.Scope.CurrentProxy = backend;
+                }
+            }
+
+            if (st.Phase == RulePhase.Done)
+            {
+                _chooser.JudgePersistence(run, st, backend);
+                _chooser.UseServer(run, st, backend);
+                _sticks.NoteRequest(run, st, backend);
+                _chooser.NoteHashKey(run, st, backend);
+                return backend;
+            }
+        }
+    }
+
+    /// <summary>use_backend, else the default; -1 = none.</summary>
+    public int ChooseBackend(Stream* c, RuleRun run)
+    {
+        var frontend = _config.Proxies[c->Frontend];
+        foreach (var rule in frontend.Rules?.Backends ?? [])
+        {
+            if (rule.Condition is { } condition && condition.Evaluate(run.Scope) != Verdict.True)
+            {
+                continue;
+            }
+
+            if (rule.Format is null)
+            {
+                return rule.Backend;
+            }
+
+            // A name that no backend has: the default, and no further rule (manual 4.2, "use_backend").
+            string name = System.Text.Encoding.Latin1.GetString(run.FormatOnce(rule.Format));
+            if (_backendNames.TryGetValue(name, out int found)
+                && (_config.Proxies[found].Mode == frontend.Mode || _config.Proxies[found].Mode == ProxyMode.Http))
+            {
+                return found;
+            }
+
+            break;
+        }
+
+        return frontend.DefaultBackend ?? (frontend.HasBackend ? frontend.Index : -1);
+    }
+
+    /// <summary>
+    /// Where a request's body ends is not for rules to say: a length or a coding that they took away or changed stands
+    /// again, or the body would be read as the next request. An answer may lose its length: then the connection ends
+    /// it.
+    /// </summary>
+    public bool KeepFraming(RuleRun run, HttpMessage m, bool response = false)
+    {
+        Span<byte> digits = stackalloc byte[20];
+        _ = System.Buffers.Text.Utf8Formatter.TryFormat(_head.ContentLength, digits, out int n);
+        var value = _head.Chunked ? "chunked"u8 : _head.ContentLength > 0 ? digits[..n] : default;
+        bool found = false;
+        for (int i = m.Count - 1; i >= 0; i--)
+        {
+            ref readonly var line = ref m.Lines[i];
+            if (line.Known is not (KnownField.ContentLength or KnownField.TransferEncoding))
+            {
+                continue;
+            }
+
+            bool right = !found && (line.Known == KnownField.TransferEncoding) == _head.Chunked
+                && (value.IsEmpty
+                    ? line.ValueBytes is [(byte)'0'] : System.Text.Ascii.EqualsIgnoreCase(line.ValueBytes, value));
+            found |= right;
+            if (!right)
+            {
+                m.RemoveAt(i);
+            }
+        }
+
+        if (found || value.IsEmpty || response)
+        {
+            return true;
+        }
+
+        var name = _head.Chunked ? "transfer-encoding"u8 : "content-length"u8;
+        byte* text = run.Keep(name);
+        byte* copy = run.Keep(value);
+        return text != null && copy != null && m.Add(
+            text, name.Length, copy, value.Length,
+            _head.Chunked ? KnownField.TransferEncoding : KnownField.ContentLength);
+    }
+
+    /// <summary>
+    /// The page of a status: of the backend where it is chosen, of the frontend, or the built-in one.
+    /// </summary>
+    public Reply ErrorPage(Stream* c, int status) =>
+        (c->Backend >= 0 ? PageOf(_config.Proxies[c->Backend], status) : null)
+            ?? PageOf(_config.Proxies[c->Frontend], status) ?? StatusTexts.Page(status);
+
+    /// <summary>A section's own page; one without rules has only files.</summary>
+    private static Reply? PageOf(ProxyConfig proxy, int status) =>
+        proxy.Rules is { } rules && rules.Errors.TryGetValue(status, out var page) ? page
+            : proxy.ErrorFiles.TryGetValue(status, out byte[]? file) ? Reply.OfErrorFile(file) : null;
+
+    /// <summary>Runs http-after-response rules of both sides on the response; false where one fails.</summary>
+    public bool RunAfterResponse(Stream* c, RuleRun run, StreamRules st)
+    {
+        run.Scope.IsResponse = true;
+        run.Begin(run.Scope.Response, st);
+        if (c->Backend >= 0 && c->Backend != c->Frontend && _config.Proxies[c->Backend].Rules is { } backend
+            && run.Run(backend.AfterResponse) == RuleResult.Error)
+        {
+            return false;
+        }
+
+        return _config.Proxies[c->Frontend].Rules is not { } rules || run.Run(rules.AfterResponse) != RuleResult.Error;
+    }
+
+    /// <summary>
+    /// Puts the head as rules left it before the bytes behind it in the scratch buffer, and parses it: what follows
+    /// works as if it had come so. False where it does not fit or is no head any more.
+    /// </summary>
+    public bool RewriteHead(HttpMessage m, bool response, ref int have)
+    {
+        int behind = have - _head.Length;
+        if (RuledHead.Size(m) + RuledHead.Reserve > Math.Min(_work.HeadLimit, _work.ScratchRoom - behind))
+        {
+            return false;
+        }
+
+        var w = new HeadWriter(_headOut);
+        if (response)
+        {
+            RuledHead.WriteResponse(ref w, m, hopByHop: true);
+            w.End();
+        }
+        else
+        {
+            RuledHead.WriteAsReceived(ref w, m);
+        }
+
+        Buffer.MemoryCopy(_scratch + _head.Length, _scratch + w.Length, _work.ScratchRoom - w.Length, behind);
+        Buffer.MemoryCopy(_headOut, _scratch, _work.ScratchSize, w.Length);
+        have = w.Length + behind;
+        _head.Trusted = true;
+        bool good = (response
+            ? _head.ParseResponse(_scratch, have) : _head.ParseRequest(_scratch, have)) == ParseResult.Complete
+            && _head.Length == w.Length;
+        _head.Trusted = false;
+        return good;
+    }
+
+    /// <summary>The lists of one side; tcp-response content rules are the backend's only.</summary>
+    public static RuleResult RunResponseLists(RuleRun run, ProxyRules rules, bool content)
+    {
+        var result = content ? run.Run(rules.ResponseContent) : RuleResult.Continue;
+        run.ClosesServer |= result == RuleResult.Close;
+        return result is RuleResult.Continue or RuleResult.Stop or RuleResult.Close ? run.Run(rules.Response) : result;
+    }
+
+    public static bool WriteTarpit(RuleRun run, Reply page, StreamRules st)
+    {
+        run.Begin(run.Scope.Response, st);
+        return page.Write(run);
+    }
+
+    /// <summary>
+    /// option http-restrict-req-hdr-names, when a section's rules have passed the request. False where it is refused.
+    /// </summary>
+    private static bool RestrictNames(HttpMessage m, HeaderNamePolicy policy)
+    {
+        for (int i = policy == HeaderNamePolicy.Preserve
+            ? 0 : m.Count - 1; i >= 0 && policy != HeaderNamePolicy.Preserve; i--)
+        {
+            if (m.Lines[i].NameBytes.IndexOfAnyExcept(NameSigns) < 0)
+            {
+                continue;
+            }
+
+            if (policy == HeaderNamePolicy.Reject)
+            {
+                return false;
+            }
+
+            m.RemoveAt(i);
+        }
+
+        return true;
+    }
+
+    private static readonly System.Buffers.SearchValues<byte> NameSigns =
+        System.Buffers.SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-"u8);
+}

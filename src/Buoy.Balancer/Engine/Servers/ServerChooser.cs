@@ -1,0 +1,348 @@
+using System.Text;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Balance;
+using Buoy.Balancer.Expressions.Conditions;
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Rules;
+using Buoy.Balancer.State;
+using Buoy.Http;
+using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// Which server a stream goes to: persistence's, the last one's, or the algorithm's, and the key by which that chooses.
+/// </summary>
+internal sealed unsafe class ServerChooser
+{
+    private readonly Plane _plane;
+    private readonly BalancerConfig _config;
+    private readonly Counters _counters;
+    private readonly ServerTable _servers;
+    private readonly int _id;
+    private readonly HttpHead _head;
+    private readonly byte* _scratch;
+    private readonly RuleStreams _streams;
+
+    /// <summary>By proxy; null = it has no servers.</summary>
+    private readonly ServerPicker?[] _pickers;
+
+    /// <summary>By proxy.</summary>
+    private readonly KeyKind[] _keyKinds;
+
+    /// <summary>
+    /// The only server that may take the stream has a full queue (maxqueue without option redispatch).
+    /// </summary>
+    public const int Refused = int.MinValue;
+
+    public ServerChooser(ShardContext shard, Workspace work, RuleStreams streams)
+    {
+        _plane = shard.Plane;
+        _config = shard.Config;
+        _counters = shard.Counters;
+        _servers = shard.Servers;
+        _id = shard.Id;
+        _head = work.Head;
+        _scratch = work.Scratch;
+        _streams = streams;
+        _keyKinds = [.. _config.Proxies.Select(KeyKindOf)];
+        uint seed = (uint)((shard.Id * 7919) + 1);
+        _pickers = [.. _config.Proxies.Select(p => p.HasBackend ? ServerPicker.Create(p, seed) : null)];
+    }
+
+    /// <summary>What a backend's choice looks at.</summary>
+    private enum KeyKind : byte
+    {
+        None,
+        Address,
+        RdpCookie,
+
+        /// <summary>What an expression finds in it, before rules let it pass (balance hash).</summary>
+        Expression,
+        Request,
+
+        /// <summary>The request, perhaps with its body (url_param check_post).</summary>
+        RequestAndBody,
+    }
+
+    private static KeyKind KeyKindOf(ProxyConfig proxy) =>
+        !proxy.HasBackend ? KeyKind.None : proxy.Balance.Algorithm switch
+    {
+        "source" => KeyKind.Address,
+        "rdp-cookie" => KeyKind.RdpCookie,
+        "hash" => KeyKind.Expression,
+        "uri" or "url_param" or "hdr" when proxy.Mode == ProxyMode.Http =>
+            proxy.Balance.CheckPost ? KeyKind.RequestAndBody : KeyKind.Request,
+        _ => KeyKind.None,
+    };
+
+    /// <summary>The choice's key of a stream whose backend is known.</summary>
+    private PickKey Key(Stream* c)
+    {
+        if (_keyKinds[c->Backend] == KeyKind.Address)
+        {
+            return new PickKey(true, Hashes.OfAddress(_config.Proxies[c->Backend].HashType, Sockets.Bytes(&c->Address)),
+                c->Avoid);
+        }
+
+        return _keyKinds[c->Backend] == KeyKind.Expression && _streams.Of(c) is { } st
+            ? new PickKey(
+                st.KeyHash.HasValue, st.KeyHash ?? 0, c->Avoid) : new PickKey(c->HasKey, c->KeyHash, c->Avoid);
+    }
+
+    /// <summary>The backend is known and the request at hand: the key of <c>balance hash</c>.</summary>
+    public void NoteHashKey(RuleRun run, StreamRules st, int backend)
+    {
+        st.KeyHash = null;
+        if (backend < 0 || _keyKinds[backend] != KeyKind.Expression)
+        {
+            return;
+        }
+
+        run.Scope.Final = true;
+        run.Scope.CurrentProxy = backend;
+        if (_config.Proxies[backend].Rules!.HashKey!.Evaluate(run.Scope, out var sample)
+            && SampleCasts.Apply(run.Scope, ref sample, SampleType.Bin))
+        {
+            st.KeyHash = Hashes.Of(_config.Proxies[backend].HashType, sample.Bytes);
+        }
+    }
+
+    /// <summary>The key of a TCP stream that begins with <paramref name="data"/> (balance rdp-cookie).</summary>
+    public void TakeCookieKey(Stream* c, ReadOnlySpan<byte> data)
+    {
+        var backend = _config.Proxies[c->Backend];
+        if (_keyKinds[c->Backend] == KeyKind.RdpCookie)
+        {
+            c->HasKey = HashKeys.RdpCookie(data, backend.Balance.Argument!, out var cookie);
+            c->KeyHash = c->HasKey ? Hashes.Of(backend.HashType, cookie) : 0;
+        }
+    }
+
+    /// <summary>
+    /// The server for a stream: persistence's, the last one's, or the algorithm's. What it says is as
+    /// <see cref="ServerPicker.Pick"/>.
+    /// </summary>
+    public int Choose(Stream* c)
+    {
+        var picker = _pickers[c->Backend]!;
+        if (c->Persist >= 0 && c->Avoid < 0 && Ask(c, c->Persist) is var server && server != ServerPicker.None)
+        {
+            return server;
+        }
+
+        if (c->LastServer > 0 && c->Avoid < 0 && PrefersLast(c))
+        {
+            return c->LastServer - 1;
+        }
+
+        if (c->Persist >= 0 && c->Avoid < 0)
+        {
+            if (_config.Proxies[c->Backend].Redispatch == 0)
+            {
+                return Refused;
+            }
+
+            if (c->State != StreamState.Queued)
+            {
+                CountRedispatch(c, _counters.Block(_id, _counters.Server(c->Persist)));
+            }
+        }
+
+        server = picker.Pick(_plane, Key(c));
+        if (server >= ServerPicker.None)
+        {
+            return server;
+        }
+
+        int full = ServerPicker.WaitFor(server);
+        bool leaves = IsWaitedForTooMuch(full, c) || _config.Proxies[c->Backend].LeavesFullServer;
+        return leaves ? picker.Pick(_plane, new PickKey(false, 0, full)) : server;
+    }
+
+    /// <summary>
+    /// Another server for a stream that nothing ties to the one it has, as the algorithm chooses under that load.
+    /// Negative: none.
+    /// </summary>
+    public int Another(Stream* c, IServerLoad load) =>
+        _pickers[c->Backend]!.Pick(load, new PickKey(false, 0, c->Server));
+
+    /// <summary>Room at a server that persistence wants: itself, a wait, or none where too many wait already.</summary>
+    private int Ask(Stream* c, int server)
+    {
+        int max = _plane.Limit(server);
+        return max <= 0 || _plane.Connections(server) < max ? server
+            : IsWaitedForTooMuch(server, c) ? ServerPicker.None : ServerPicker.WaitFor(server);
+    }
+
+    /// <summary>maxqueue; who waits already is not turned away.</summary>
+    private bool IsWaitedForTooMuch(int server, Stream* c) =>
+        c->State != StreamState.Queued && _config.Servers[server].MaxQueue is > 0 and var most
+        && Volatile.Read(ref _plane.ServerQueue(server)) >= most;
+
+    /// <summary>
+    /// option prefer-last-server: the server of the request before. As in the original only with http-reuse never: else
+    /// the connection goes back to the pool and no session holds it. A client that logs in with NTLM or Negotiate holds
+    /// its connection in any case, and needs no option.
+    /// </summary>
+    private bool PrefersLast(Stream* c)
+    {
+        int server = c->LastServer - 1;
+        return (_config.Proxies[c->Backend] is { PreferLastServer: true, HttpReuse: HttpReuse.Never }
+                || c->Has(StreamFlags.Authenticates)) && !c->HasKey
+            && _config.Servers[server].Proxy == c->Backend
+            && Volatile.Read(ref _servers[server].Eligible) == 1
+            && (_plane.Limit(server) is 0 || _plane.Connections(server) < _plane.Limit(server));
+    }
+
+    /// <summary>Takes the key from the request head in the scratch buffer, before it is rewritten.</summary>
+    public void TakeKey(Stream* c, int backend, int have)
+    {
+        uint hash = 0;
+        c->HasKey = _keyKinds[backend] >= KeyKind.Request
+            && HashKeys.FromRequest(_config.Proxies[backend], _head, _scratch, have, out hash);
+        c->KeyHash = hash;
+    }
+
+    /// <summary>Must the body be here, as far as the buffer holds it, before this request can go on?</summary>
+    public bool WantsBody(Stream* c)
+    {
+        if (!_head.Chunked && _head.ContentLength <= 0)
+        {
+            return false;
+        }
+
+        int backend = _config.Proxies[c->Frontend].DefaultBackend ?? c->Frontend;
+        return _config.Proxies[c->Frontend].BufferRequest || _config.Proxies[backend].BufferRequest
+            || (_keyKinds[backend] == KeyKind.RequestAndBody
+                && HashKeys.WantsBody(_config.Proxies[backend], _head, _scratch));
+    }
+
+    /// <summary>
+    /// persist rdp-cookie: the server whose address the cookie names (ADDRESS.PORT.0000, in decimal).
+    /// </summary>
+    public void PersistByRdp(Stream* c, string name, ReadOnlySpan<byte> data)
+    {
+        if (!Balance.HashKeys.RdpCookie(data, name, out var value))
+        {
+            return;
+        }
+
+        string[] parts = Encoding.Latin1.GetString(value).Split('.');
+        if (parts.Length < 2 || !uint.TryParse(parts[0], out uint address)
+            || !ushort.TryParse(parts[1], out ushort port))
+        {
+            return;
+        }
+
+        foreach (var s in _config.Proxies[c->Backend].Servers)
+        {
+            ref var slot = ref _servers[s.Index];
+            fixed (byte* a = slot.Address)
+            {
+                bool found = slot.Family == Linux.DataSyscalls.AF_INET && *(uint*)a == address
+                    && slot.Port == System.Buffers.Binary.BinaryPrimitives.ReverseEndianness(port);
+                if (found && (Volatile.Read(ref slot.Eligible) != 0 || _config.Proxies[c->Backend].Persist))
+                {
+                    c->Persist = s.Index;
+                    return;
+                }
+            }
+        }
+    }
+
+    /// <summary>The first condition of a backend that is met says how persistence is taken.</summary>
+    public void JudgePersistence(RuleRun run, StreamRules st, int backend)
+    {
+        foreach (var rule in backend < 0 ? [] : _config.Proxies[backend].Rules?.Persists ?? [])
+        {
+            if (rule.Condition.Evaluate(run.Scope) == Verdict.True)
+            {
+                st.ForcePersist = rule.Force;
+                st.IgnorePersist = !rule.Force;
+                return;
+            }
+        }
+    }
+
+    /// <summary>Is a server to be chosen anew for this retry?</summary>
+    public bool Redispatches(Stream* c, ProxyConfig proxy)
+    {
+        if (proxy.Redispatch == 0)
+        {
+            return false;
+        }
+
+        if (proxy.Balance.TakesTurns && c->Persist != c->Server)
+        {
+            return _pickers[c->Backend]!.HasOther(c->Server);
+        }
+
+        int every = proxy.Redispatch > 0 ? proxy.Redispatch : _streams.RetriesOf(c) + 1 + proxy.Redispatch;
+        return every <= 1 || c->Retries % every == 0;
+    }
+
+    public void UseServer(RuleRun run, StreamRules st, int backend)
+    {
+        st.Server = -1;
+        if (backend < 0 || _config.Proxies[backend].Rules is not { } rules)
+        {
+            return;
+        }
+
+        foreach (var rule in rules.Servers)
+        {
+            if (rule.Condition is { } condition && condition.Evaluate(run.Scope) != Verdict.True)
+            {
+                continue;
+            }
+
+            int server = rule.Server;
+            if (rule.Format is not null)
+            {
+                string name = System.Text.Encoding.Latin1.GetString(run.FormatOnce(rule.Format));
+                server = _config.Proxies[backend].Servers.FirstOrDefault(s => s.Name == name)?.Index ?? -1;
+                if (server < 0)
+                {
+                    return;
+                }
+            }
+
+            if (_servers[server].Eligible != 0 || _config.Proxies[backend].Persist || st.ForcePersist)
+            {
+                st.Server = server;
+                return;
+            }
+        }
+    }
+
+    /// <summary>Does the choice look at the bodies of requests?</summary>
+    public bool LooksAtBody(int backend) => _keyKinds[backend] == KeyKind.RequestAndBody;
+
+    /// <summary>Can the algorithm choose any server of a backend?</summary>
+    public bool HasAny(int backend) => _pickers[backend]!.Any;
+
+    /// <summary>Servers came, went, or changed their state.</summary>
+    public void Renew()
+    {
+        for (int i = 0; i < _pickers.Length; i++)
+        {
+            if (_pickers[i] is not { } picker)
+            {
+                continue;
+            }
+
+            if (_id == 0)
+            {
+                // All shards share the turns: one of them sees to it that no server is passed over.
+                ref uint turn = ref _plane.Turn(i);
+                turn = picker.Renew(_config.Proxies[i], _servers, turn);
+            }
+            else
+            {
+                picker.Rebuild(_config.Proxies[i], _servers);
+            }
+        }
+    }
+}

@@ -1,0 +1,288 @@
+using Buoy.Http;
+using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>Where a direction stands after its bytes were moved.</summary>
+internal enum Moved : byte
+{
+    /// <summary>The source has no more for now, or its message is complete.</summary>
+    All,
+
+    /// <summary>The receiver takes nothing, so the source is not read.</summary>
+    Blocked,
+
+    /// <summary>The source ended, and everything of it was sent.</summary>
+    Ended,
+
+    /// <summary>The body's framing is broken.</summary>
+    BadBody,
+
+    /// <summary>The receiver's connection failed.</summary>
+    Gone,
+}
+
+/// <summary>
+/// Two joined links, and what moves their bytes: a copy, or a splice through a pipe; for TCP, tunnels and HTTP bodies
+/// alike. A direction never reads while its receiver has bytes unsent, so memory is bounded by one read per direction.
+/// </summary>
+internal sealed unsafe class Relay<TPoller>(
+    ShardContext shard, Workspace work, RuleStreams streams, Wire<TPoller> wire, RunQueue runQueue)
+    where TPoller : struct, IPoller
+{
+    /// <summary>
+    /// Full reads after which a direction is spliced, if none of its turns between them had less than one: a sender
+    /// whose window is a buffer and a half never fills three in a row.
+    /// </summary>
+    public const int SpliceAfter = 3;
+
+    /// <summary>A body with more than this to come is spliced at once.</summary>
+    public const int SpliceFrom = 65536;
+
+    /// <summary>Below this a splice costs more than a copy.</summary>
+    private const int SpliceMinimum = 8192;
+
+    private readonly ShardContext _shard = shard;
+    private readonly Workspace _work = work;
+    private readonly byte* _scratch = work.Scratch;
+    private readonly byte* _headOut = work.HeadOut;
+    private readonly int _scratchSize = work.ScratchSize;
+    private readonly RuleStreams _streams = streams;
+    private readonly Wire<TPoller> _wire = wire;
+    private readonly RunQueue _runQueue = runQueue;
+
+    /// <inheritdoc cref="Hedges{TPoller}.IsFree"/>
+    private readonly bool[] _free =
+        [.. shard.Config.Proxies.Select(p => shard.Plane.State.Reach is not null && Hedges<TPoller>.IsFree(p))];
+
+    /// <summary>The count towards <see cref="SpliceAfter"/> after a copy's read.</summary>
+    /// <param name="first">It was the first read of its turn.</param>
+    public static int FullReadsAfter(int count, bool full, bool first) => full ? count + 1 : first ? 0 : count;
+
+    /// <summary>Moves what a link has to its peer until one of them has no more to give or to take.</summary>
+    /// <param name="src">The link that is read.</param>
+    /// <param name="c">The stream.</param>
+    public Moved Move(Link* src, Stream* c)
+    {
+        var dst = src->Peer;
+        for (int reads = 0; ;)
+        {
+            if (dst->OutLength > 0 || src->PipeBytes > 0)
+            {
+                var sent = dst->OutLength > 0 ? _wire.Flush(dst) : Delivery.Sent;
+                if (sent == Delivery.Sent && src->PipeBytes > 0)
+                {
+                    sent = _wire.EmptyPipe(src, dst);
+                }
+
+                if (sent != Delivery.Sent)
+                {
+                    return sent == Delivery.Gone ? Moved.Gone : Moved.Blocked;
+                }
+
+                // Nobody listened to the source meanwhile: its silence counts from here.
+                src->LastActivity = _shard.Now;
+            }
+
+            if (src->Mode == InMode.Body && c->BodyOf(src).Done)
+            {
+                src->Mode = InMode.Done;
+            }
+
+            if (src->Mode is not (InMode.Raw or InMode.Body))
+            {
+                return Moved.All;
+            }
+
+            if (src->Has(LinkFlags.InEnd))
+            {
+                if (dst->Parcel == 0)
+                {
+                    return Moved.Ended;
+                }
+
+                if (!_wire.Deliver(dst, last: src->Mode == InMode.Raw))
+                {
+                    return Moved.Gone;
+                }
+
+                continue;
+            }
+
+            if (!src->Has(LinkFlags.ReadReady))
+            {
+                return Moved.All;
+            }
+
+            if (++reads > Wire<TPoller>.FairReads)
+            {
+                _runQueue.Add(src);
+                return Moved.All;
+            }
+
+            if (ShouldSplice(src, c))
+            {
+                Splice(src, c);
+                continue;
+            }
+
+            var moved = Copy(src, dst, c, first: reads == 1);
+            if (moved != Moved.All)
+            {
+                return moved;
+            }
+        }
+    }
+
+    private bool ShouldSplice(Link* src, Stream* c)
+    {
+        if (src->Has(LinkFlags.Filtered | LinkFlags.Unwanted))
+        {
+            return false;
+        }
+
+        bool wanted = src->Mode == InMode.Raw || c->BodyOf(src).Kind == BodyKind.Close
+            ? src->FullReads >= SpliceAfter
+            : c->BodyOf(src).Kind == BodyKind.Length && c->BodyOf(src).Left > SpliceFrom;
+
+        // What a pipe holds cannot be handed over with the sockets.
+        return wanted && !(c->Has(StreamFlags.MayLeave) && c->Unprotected != Buoy.Splice.Unprotected.Successor
+            && _shard.Now >= SpliceSources.DueOf(c)) && _wire.TakePipe(src);
+    }
+
+    /// <summary>Socket to pipe; the loop sees what came of it.</summary>
+    private void Splice(Link* src, Stream* c)
+    {
+        nint want = PipePool.PipeSize;
+        if (src->Mode == InMode.Body && c->BodyOf(src).Kind == BodyKind.Length)
+        {
+            want = (nint)Math.Min(want, c->BodyOf(src).Left);
+        }
+
+        nint r = _wire.FillPipe(src, want);
+        if (r <= 0)
+        {
+            Wire<TPoller>.NoteEnd(src, r);
+            return;
+        }
+
+        if (src->Mode == InMode.Body)
+        {
+            c->BodyOf(src).Skip(r);
+        }
+
+        if (r < SpliceMinimum)
+        {
+            src->FullReads = 0;
+        }
+
+        CountReceived(src, c, r);
+        CountSpliced(src, c, r);
+    }
+
+    /// <summary>Socket to scratch to the other socket.</summary>
+    private Moved Copy(Link* src, Link* dst, Stream* c, bool first)
+    {
+        nint want = _scratchSize;
+        if (src->Mode == InMode.Body && c->BodyOf(src).Kind == BodyKind.Length)
+        {
+            want = (nint)Math.Min(want, c->BodyOf(src).Left);
+        }
+
+        want = _wire.Bounded(dst, want);
+        nint r = _wire.Read(src, _scratch, want);
+        if (r <= 0)
+        {
+            Wire<TPoller>.NoteEnd(src, r);
+            return Moved.All;
+        }
+
+        src->FullReads = FullReadsAfter(src->FullReads, full: r == want, first);
+        CountReceived(src, c, r);
+        int n = (int)r;
+        if (src->Mode == InMode.Raw && (c->Hold != null || c->BytesIn == r) && !c->Has(StreamFlags.Http))
+        {
+            KeepHello(src, c, n);
+        }
+
+        if (src->Mode == InMode.Body)
+        {
+            int have = n;
+            n = _work.TakeBody(ref c->BodyOf(src), 0, ref have);
+            if (n < 0)
+            {
+                return Moved.BadBody;
+            }
+
+            if (n < have)
+            {
+                _wire.KeepBeyond(src, _scratch + n, have - n);
+            }
+        }
+
+        if (!src->Has(LinkFlags.Filtered | LinkFlags.Unwanted))
+        {
+            return _wire.Send(dst, _scratch, n) ? Moved.All : Moved.Gone;
+        }
+
+        if (src->Has(LinkFlags.Unwanted))
+        {
+            CountOut(c, -r);
+            _ = c->BodyOf(src).TakeFraming();
+            return Moved.All;
+        }
+
+        return SendFiltered(c, src, 0, n) ? Moved.All : Moved.Gone;
+    }
+
+    /// <summary>
+    /// A client's first bytes are kept until its server speaks, where they are a TLS hello and nothing more: another
+    /// server may be told the same if this one ends without a word (<see cref="Hedges{TPoller}.Repeats"/>).
+    /// </summary>
+    private void KeepHello(Link* src, Stream* c, int length)
+    {
+        if (c->Hold != null)
+        {
+            _wire.ReleaseHold(c);
+        }
+        else if (src == &c->Client && _free[c->Backend] && Hedges<TPoller>.IsHello(_scratch, length))
+        {
+            _wire.Hold(c, _scratch, length);
+        }
+    }
+
+    /// <summary>
+    /// Sends bytes of a body that stand in the scratch buffer at <paramref name="at"/> through the filters, behind a
+    /// head where it is the first of the answer. False when the client's connection failed.
+    /// </summary>
+    public bool SendFiltered(Stream* c, Link* s, int at, int length, byte* head = null, int headLength = 0)
+    {
+        var st = _streams.Of(c)!;
+        bool last = c->ResponseBody.Done;
+        var filter = st.Filter!;
+        var output = filter.Take(new ReadOnlySpan<byte>(_scratch + at, length), last);
+        if (last)
+        {
+            CountFilter(c, st.Compression, filter);
+        }
+
+        fixed (byte* p = output)
+        {
+            if (headLength == 0)
+            {
+                return _wire.Send(&c->Client, p, output.Length);
+            }
+
+            if (headLength + output.Length > _scratchSize)
+            {
+                return _wire.Send(&c->Client, head, headLength) && _wire.Send(&c->Client, p, output.Length);
+            }
+
+            // The head as it was written lies in the scratch buffer, so that this one is free.
+            Buffer.MemoryCopy(head, _headOut, _scratchSize, headLength);
+            Buffer.MemoryCopy(p, _headOut + headLength, _scratchSize, output.Length);
+            return _wire.Send(&c->Client, _headOut, headLength + output.Length);
+        }
+    }
+}

@@ -1,0 +1,644 @@
+using System.Net;
+using System.Text;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Logging;
+using Buoy.Balancer.Rules;
+using Buoy.Balancer.State;
+using Buoy.Http;
+using Buoy.Linux;
+using Buoy.Tls;
+using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// The end of a session or request: counters, times, the log. What only some log formats ask for (addresses of the
+/// server's connection, numbers and ids of requests) is not allocated where no format of the configuration needs it.
+/// </summary>
+internal sealed unsafe class SessionAccounting
+{
+    private readonly ShardContext _shard;
+    private readonly Plane _plane;
+    private readonly BalancerConfig _config;
+    private readonly Counters _counters;
+    private readonly int _id;
+    private readonly LinkSlab _clients;
+    private readonly HttpHead _head;
+    private readonly byte* _scratch;
+    private readonly ClientDestinations _destinations;
+    private readonly RuleStreams _streams;
+
+    /// <summary>Request lines for the log, by connection index; only of frontends that log.</summary>
+    private string?[] _requestLines = [];
+
+    /// <summary>By frontend; null where no format asks for anything.</summary>
+    private readonly LogNeeds[]? _logNeeds;
+    private string?[] _uniqueIds = [];
+    private (IPEndPoint? Source, IPEndPoint? Server)[] _serverEnds = [];
+    private readonly bool _numbered;
+    private readonly bool _hasSteps;
+
+    /// <summary>By section: the profiles of its targets.</summary>
+    private readonly LogProfile[][] _profiles;
+
+    /// <summary>What the samples of a log format look at, made for the first line that has some.</summary>
+    private StreamScope? _logScope;
+    private Stream* _logged;
+
+    /// <summary>Bytes of an id at most, as the original's.</summary>
+    private const int LongestUniqueId = 256;
+
+    public SessionAccounting(ShardContext shard, Workspace work, ClientDestinations destinations, RuleStreams streams)
+    {
+        _shard = shard;
+        _plane = shard.Plane;
+        _config = shard.Config;
+        _counters = shard.Counters;
+        _id = shard.Id;
+        _clients = shard.Clients;
+        _head = work.Head;
+        _scratch = work.Scratch;
+        _destinations = destinations;
+        _streams = streams;
+        _profiles = [.. _config.Proxies.Select(p => p.Logs.Select(static l => l.Profile).OfType<string>().Distinct()
+            .Select(name => _config.LogProfiles[name]).ToArray())];
+        var needs = new LogNeeds[_config.Proxies.Count];
+        foreach (var p in _config.Proxies.Where(p => p.HasFrontend))
+        {
+            needs[p.Index] = SessionLine.Of(p).Needs
+                | (SessionLine.Of(p).AsksServer ? LogNeeds.ServerAddresses : LogNeeds.None)
+                | (p.Formats?.Structured?.Needs ?? LogNeeds.None)
+                | (p.Formats?.UniqueId is { } id ? id.Needs | LogNeeds.UniqueId : LogNeeds.None);
+            needs[p.Index] |= p is { Mode: ProxyMode.Tcp, LogFormat: LogFormatKind.Custom, LogSteps: null }
+                && _profiles[p.Index].Length == 0
+                && !SessionLine.Of(p).TellsTheEnd && p.Formats?.Structured is not { TellsTheEnd: true }
+                ? LogNeeds.AtConnect : LogNeeds.None;
+            foreach (var format in _profiles[p.Index].SelectMany(static profile => profile.Formats))
+            {
+                needs[p.Index] |= format.Needs | (format.AsksServer ? LogNeeds.ServerAddresses : LogNeeds.None);
+            }
+
+            _hasSteps |= p.LogSteps is not null;
+            _numbered |= (needs[p.Index] & LogNeeds.RequestNumber) != 0;
+        }
+
+        _logNeeds = needs.Any(n => n != LogNeeds.None) ? needs : null;
+        if (_streams.Run is { Scope: var scope })
+        {
+            scope.Session = DescribeNow;
+            scope.Progress = () => SoFar(_streams.Described) with { Status = StatusIn(scope) };
+            scope.Multiplexed = () => Multiplexed(_streams.Described);
+            _streams.Run.Log = step => LogNow(_streams.Described, step, StatusIn(scope));
+            scope.MakeUniqueId = () => UniqueId(_streams.Described, scope);
+        }
+    }
+
+    public void KeepRequestLine(Stream* c, byte* data, int length)
+    {
+        if (!_plane.Logs.Wants(c->Frontend))
+        {
+            return;
+        }
+
+        if (_requestLines.Length <= c->Client.Index)
+        {
+            Array.Resize(ref _requestLines, Math.Max(c->Client.Index + 1, _clients.Capacity));
+        }
+
+        _requestLines[c->Client.Index] = Encoding.Latin1.GetString(
+            data, Math.Min(length, _config.Global.Tuning.UriLength));
+    }
+
+    /// <summary>
+    /// A frontend without a log format tells of a connection when it begins, not what became of it (manual 8.2.1).
+    /// </summary>
+    public void Introduce(Stream* c)
+    {
+        if (_config.Proxies[c->Frontend] is { LogFormat: LogFormatKind.None, LogSteps: null }
+            && !c->Has(StreamFlags.Logged) && _plane.Logs.Wants(c->Frontend))
+        {
+            if (c->Has(StreamFlags.Http))
+            {
+                NameRequest(c);
+            }
+
+            Log(c, -1, -1, -1, -1, early: true, LogStep.Accept);
+            c->Flags |= StreamFlags.Logged;
+        }
+    }
+
+    /// <param name="c">The stream.</param>
+    /// <param name="backend">Its backend from here on.</param>
+    /// <param name="withBytes">What it sent so far counts there.</param>
+    public void EnterBackend(Stream* c, int backend, bool withBytes = true)
+    {
+        c->Backend = backend;
+        c->BackendCounters = _counters.Block(_id, _counters.Backend(backend));
+        c->Flags |= StreamFlags.InBackend;
+        Enter(c->BackendCounters);
+        c->BackendCounters[(int)Counter.BytesIn] += withBytes ? c->BytesIn : 0;
+    }
+
+    /// <summary>Counts and logs what ends here. Once per TCP session, once per HTTP request.</summary>
+    public void End(Stream* c)
+    {
+        if (!c->Has(StreamFlags.InTransaction))
+        {
+            return;
+        }
+
+        c->Flags &= ~StreamFlags.InTransaction;
+        if (c->Has(StreamFlags.Http))
+        {
+            CountIn(c, -c->RequestBody.TakeFraming());
+        }
+
+        int queue = Since(c->RequestAt, c->QueueAt);
+        int connect = Since(c->QueueAt, c->ConnectAt);
+        int response = Since(c->ConnectAt, c->ResponseAt);
+        int total = (int)(_shard.Now - c->Begin);
+        if (c->Has(StreamFlags.InBackend))
+        {
+            CountTimes(c->BackendCounters, queue, connect, response, total);
+            if (c->Server >= 0)
+            {
+                CountTimes(c->ServerCounters, queue, connect, response, total);
+            }
+        }
+
+        if (!c->Has(StreamFlags.Logged) && _plane.Logs.Wants(c->Frontend)
+            && (_config.Proxies[c->Frontend].LogSteps is { } steps ? IsNoRequest(c) || steps.Contains(LogStep.Close)
+                : _config.Proxies[c->Frontend].LogFormat != LogFormatKind.None))
+        {
+            Log(c, queue, connect, response, total, early: false, IsNoRequest(c) ? LogStep.Error : LogStep.Close);
+        }
+
+        c->Flags &= ~StreamFlags.Logged;
+
+        if (c->Has(StreamFlags.InBackend))
+        {
+            c->BackendCounters[(int)Counter.SessionsCurrent]--;
+            c->Flags &= ~StreamFlags.InBackend;
+        }
+
+        if (_hasSteps && c->Client.Index < _requestLines.Length)
+        {
+            _requestLines[c->Client.Index] = null;
+        }
+
+        _streams.Of(c)?.EndStream(c->BytesIn, c->BytesOut, _shard.Now);
+    }
+
+    /// <summary>
+    /// option logasap: the line is written once the server is connected (TCP) or its response head is here (HTTP), with
+    /// "+" before what still grows. Without the option only a line of a TCP session that has nothing of the kind.
+    /// </summary>
+    public void LogEarly(Stream* c)
+    {
+        if (!(_config.Proxies[c->Frontend].LogAsap || (Needs(c) & LogNeeds.AtConnect) != 0)
+            || c->Has(StreamFlags.Logged) || !_plane.Logs.Wants(c->Frontend))
+        {
+            return;
+        }
+
+        int response = c->ResponseAt > 0 ? (int)(c->ResponseAt - c->ConnectAt) : -1;
+        Log(
+            c, (int)(c->QueueAt - c->RequestAt), (int)(c->ConnectAt - c->QueueAt), response,
+            (int)(_shard.Now - c->Begin),
+            early: true, c->Has(StreamFlags.Http) ? LogStep.Response : LogStep.Connect);
+        c->Flags |= StreamFlags.Logged;
+    }
+
+    /// <summary>The stream has come to a step: a line where <c>log-steps</c> names it.</summary>
+    public void Reach(Stream* c, LogStep step)
+    {
+        if (_hasSteps && _config.Proxies[c->Frontend].LogSteps.Contains(step))
+        {
+            if (step is LogStep.Accept or LogStep.Request && _streams.Of(c) is { Upgraded: null } st)
+            {
+                // Rules have not begun: what they keep is still the last request's.
+                st.NextRequest();
+            }
+
+            LogNow(c, step, step == LogStep.Accept ? 0 : null);
+        }
+    }
+
+    private void LogNow(Stream* c, LogStep step, int? status)
+    {
+        if (_plane.Logs.Wants(c->Frontend) && _streams.Of(c) is not { LogLevel: StreamRules.Silent })
+        {
+            // An id is not made here: rules may still set what it is made of.
+            var log = SoFar(c, Needs(c) & ~LogNeeds.PrintedId);
+
+            // What is no stream yet the original tells as one that was refused.
+            log = step is LogStep.ConnectionRule or LogStep.SessionRule
+                ? log with { Termination = "PR" + log.Termination[2..] } : log;
+            Send(c, log with { Step = step, Status = status ?? log.Status, UniqueId = KnownUniqueId(c) }, named: false);
+        }
+    }
+
+    private static int StatusIn(StreamScope scope) => scope.IsResponse ? scope.Response.Status : -1;
+
+    private static bool IsNoRequest(Stream* c) => c->Has(StreamFlags.Http) && c->RequestAt == 0;
+
+    private SessionLog SoFar(Stream* c, LogNeeds needs = LogNeeds.None) => Describe(
+        c, needs, Since(c->RequestAt, c->QueueAt), Since(c->QueueAt, c->ConnectAt), Since(c->ConnectAt, c->ResponseAt),
+        (int)(_shard.Now - c->Begin));
+
+    private (int Id, int Open, int Most) Multiplexed(Stream* c) =>
+        c->Client.Has(LinkFlags.Channeled) && _shard.Channels[&c->Client] is Http2Channel { Session: { } session } own
+            ? (own.Id, session.Live, session.Connection.MostStreams) : (0, 1, 1);
+
+    /// <summary>Adds the values of samples, which the logging thread cannot fetch.</summary>
+    private void Send(Stream* c, in SessionLog log, bool named = true)
+    {
+        var proxy = _config.Proxies[c->Frontend];
+        bool samples = (Needs(c) & LogNeeds.Samples) != 0 && log.Text is null;
+        _plane.Logs.Session(log with
+        {
+            Level = log.Text is null ? _streams.Of(c)?.LogLevel ?? -1
+                : proxy.LogSeparateErrors ? SessionLine.ErrorLevel : SessionLine.Level,
+            Samples = samples ? SessionLine.Of(proxy).Samples(LogScope(c, named)) : null,
+            StructuredSamples = samples ? proxy.Formats?.Structured?.Samples(LogScope(c, named)) : null,
+            Profiled = _profiles[c->Frontend] is [_, ..] all ? Profiled(all, log.Step, LogScope(c, named)) : null,
+        });
+    }
+
+    private static ProfileLine[] Profiled(LogProfile[] profiles, LogStep step, StreamScope scope) =>
+    [
+        .. profiles.Select(p => p.At(step)).OfType<ProfileLine>()
+            .Select(line => line with { Samples = (line.Format?.Samples(scope), line.Structured?.Samples(scope)) }),
+    ];
+
+    private static string CookieLetters(Stream* c) => c->RequestCookie == 0
+        ? "--" : $"{(char)c->RequestCookie}{(char)c->ResponseCookie}";
+
+    private void Log(Stream* c, int queue, int connect, int response, int total, bool early, LogStep step)
+    {
+        var st = _streams.Of(c);
+        if (st is { LogLevel: StreamRules.Silent })
+        {
+            return;
+        }
+
+        bool http = c->Has(StreamFlags.Http);
+        var proxy = _config.Proxies[c->Frontend];
+        bool opening = proxy.LogFormat == LogFormatKind.None;
+        char cause = c->EndCause == 0 ? '-' : (char)c->EndCause;
+        if ((proxy.DontLogNormal && !opening
+                && SessionLine.IsNormal(cause, c->Retries, c->Has(StreamFlags.Redispatched), c->Status))
+            || (proxy.DontLogNull && !early && c->BytesIn == 0 && c->BytesOut == 0
+                && c->EndCause is 0 or (byte)'C' or (byte)'c'))
+        {
+            return;
+        }
+
+        var log = Describe(c, Needs(c), queue, connect, response, total) with { Step = step };
+        if (http && c->RequestAt == 0 && c->Status > 0 && proxy.Formats?.Error is { } format)
+        {
+            // It never was a request: a connection's error.
+            Send(c, log with { Text = Written(format, log with { Samples = format.Samples(LogScope(c)) }) });
+        }
+        else
+        {
+            Send(c, log with
+            {
+                Early = early && !opening,
+
+                // The stream still counts itself.
+                BackendConnections = log.BackendConnections + (early && c->Has(StreamFlags.InBackend) ? 1 : 0),
+            });
+        }
+
+        if (http && !early && c->Client.Index < _requestLines.Length)
+        {
+            _requestLines[c->Client.Index] = null;
+        }
+    }
+
+    /// <summary>What the log can say of a stream, but for its samples.</summary>
+    private SessionLog Describe(Stream* c, LogNeeds needs, int queue, int connect, int response, int total)
+    {
+        var st = _streams.Of(c);
+        bool http = c->Has(StreamFlags.Http);
+        bool never = http && c->RequestAt == 0; // what was never a request has nothing of one
+        bool untaken = c->Backend < 0 && c->EndPhase == (byte)'C'; // no backend: it never was a stream's request
+        bool tarpit = http && c->EndPhase == (byte)'T'; // its time counts as waiting, and the request's is not told
+        string end = c->EndCause == 0 ? "--" : $"{(char)c->EndCause}{(char)c->EndPhase}";
+        var counters = _counters;
+        var ends = (needs & LogNeeds.ServerAddresses) != 0 && c->ConnectAt > 0 && c->Client.Index < _serverEnds.Length
+            ? _serverEnds[c->Client.Index] : default;
+        return new SessionLog
+        {
+            Frontend = c->Frontend,
+            Bind = c->Bind,
+            Backend = c->Backend,
+            Server = st is { Cached: not null }
+                ? SessionLog.Cache : c->State == StreamState.Local || st is { Statistics: true } ? SessionLog.Stats
+                : c->Server >= 0 && _config.Servers[c->Server].Unseen ? -1 : c->Server,
+            Client = Sockets.Read(&c->Address),
+            Local = _destinations.Of(c),
+            RequestCookie = st?.RequestCookie,
+            ResponseCookie = st?.ResponseCookie,
+            RequestCaptures = st is null || never ? null : Captured(st.Captures.Request),
+            ResponseCaptures = st is null || never ? null : Captured(st.Captures.Response),
+            Accepted = DateTimeOffset.UtcNow.AddMilliseconds(c->Begin - _shard.Now),
+            HandshakeMs = c->HandshakeMs,
+            IdleMs = http ? (int)(c->Begin - c->IdleFrom) : 0,
+            ServerSource = ends.Source,
+            ServerAddress = ends.Server,
+            UniqueId = (needs & LogNeeds.PrintedId) == 0 || never ? null : UniqueId(c),
+            RequestNumber = c->Number,
+            BindId = _config.Binds[c->Bind].Id,
+            RequestMs = http && c->RequestAt > 0 && !tarpit && !untaken ? (int)(c->RequestAt - c->Begin) : -1,
+            QueueMs = tarpit ? total : queue,
+            ConnectMs = connect,
+            ResponseMs = response,
+            TotalMs = total,
+
+            // In the original it ends below the stream.
+            BytesFromClient = never ? 0 : c->BytesIn,
+            BytesToClient = c->BytesOut,
+            Termination = http ? end + CookieLetters(c) : end,
+            ActiveConnections = _plane.ActiveConnections,
+            FrontendConnections = (int)counters.Sum(counters.Frontend(c->Frontend), Counter.SessionsCurrent),
+            BackendConnections = c->Backend < 0
+                ? 0 : Math.Max(0, (int)counters.Sum(counters.Backend(c->Backend), Counter.SessionsCurrent) - 1),
+            ServerConnections = c->Server < 0
+                ? 0 : (int)counters.Sum(counters.Server(c->Server), Counter.SessionsCurrent),
+            Retries = c->Retries,
+            Redispatched = c->Has(StreamFlags.Redispatched),
+            BackendQueue = c->WaitsFor < 0 ? c->QueuePosition : 0,
+            ServerQueue = c->WaitsFor >= 0 ? c->QueuePosition : 0,
+            Status = c->Status == 0 && !c->Has(StreamFlags.Refused) ? -1 : c->Status,
+            Request = http && c->Client.Index < _requestLines.Length ? _requestLines[c->Client.Index] : null,
+            Tls = _shard.Channels.TlsOf(&c->Client) is { } tls ? TlsLog.Of(tls) : null,
+        };
+    }
+
+    /// <summary>As far as it is now.</summary>
+    private SessionLog DescribeNow(LogNeeds needs)
+    {
+        var c = _streams.Described;
+        var scope = _streams.Run!.Scope;
+        var s = (needs & LogNeeds.ServerAddresses) != 0 ? c->ServerLink : null;
+        string? line = scope.Http && _streams.Of(c) is { Line.Text: { } text } ? text : null;
+        var (client, destination) = (scope.Source, scope.Destination);
+        return Describe(c, needs, Since(c->RequestAt, c->QueueAt), Since(c->QueueAt, c->ConnectAt),
+            Since(c->ConnectAt, c->ResponseAt), (int)(_shard.Now - c->Begin)) with
+        {
+            // Rules of the same list may have set them.
+            Client = Sockets.Read(&client), Local = Sockets.Read(&destination) ?? _destinations.Of(c),
+            Status = scope.IsResponse ? scope.Response.Status : -1, Request = line, Backend = scope.Backend,
+            UniqueId = (needs & LogNeeds.PrintedId) != 0 ? scope.UniqueId : null,
+            BytesFromClient = scope.IsResponse ? c->BytesIn : 0,
+            BackendConnections = scope.Backend < 0
+                ? 0 : (int)_counters.Sum(_counters.Backend(scope.Backend), Counter.SessionsCurrent)
+                + (c->Has(StreamFlags.InBackend) ? 0 : 1),
+            ServerSource = s != null ? Sockets.Local(s->Fd) : null, ServerAddress = s != null
+                ? Sockets.Remote(s->Fd) : null,
+        };
+    }
+
+    private static int Since(long from, long to) => to > 0 ? (int)Math.Max(0, to - from) : -1;
+
+    public void KeepRequestLine(Stream* c, ReadOnlySpan<byte> text)
+    {
+        fixed (byte* p = text)
+        {
+            KeepRequestLine(c, p, text.Length);
+        }
+    }
+
+    private LogNeeds Needs(Stream* c) => _logNeeds is null ? LogNeeds.None : _logNeeds[c->Frontend];
+
+    /// <summary>A session (TCP) or request (HTTP) begins.</summary>
+    public void NumberRequest(Stream* c)
+    {
+        if (_numbered)
+        {
+            c->Number = _plane.NextRequestNumber();
+        }
+
+        if (_uniqueIds.Length > c->Client.Index)
+        {
+            _uniqueIds[c->Client.Index] = null;
+        }
+    }
+
+    /// <summary>The connection to the server stands: notes its addresses where a format wants them.</summary>
+    public void NoteServerEnds(Stream* c, Link* s)
+    {
+        if ((Needs(c) & LogNeeds.ServerAddresses) != 0)
+        {
+            KeepServerEnds(c, Sockets.Local(s->Fd), Sockets.Remote(s->Fd));
+        }
+    }
+
+    /// <summary>Another balancer has connected it, and has written the line that is due at that step.</summary>
+    public void Adopt(Stream* c, IPEndPoint source, IPEndPoint server)
+    {
+        NumberRequest(c);
+        KeepServerEnds(c, source, server);
+        c->Set(StreamFlags.Logged, _config.Proxies[c->Frontend].LogAsap || (Needs(c) & LogNeeds.AtConnect) != 0);
+    }
+
+    private void KeepServerEnds(Stream* c, IPEndPoint? source, IPEndPoint? server)
+    {
+        if (_serverEnds.Length <= c->Client.Index)
+        {
+            Array.Resize(ref _serverEnds, Math.Max(c->Client.Index + 1, _clients.Capacity));
+        }
+
+        _serverEnds[c->Client.Index] = (source, server);
+    }
+
+    /// <summary>
+    /// The id by <c>unique-id-format</c>, made when it is first asked for, from what <paramref name="scope"/> knows of
+    /// the request by then; null where there is no format.
+    /// </summary>
+    public string? UniqueId(Stream* c, StreamScope? scope = null)
+    {
+        if ((Needs(c) & LogNeeds.UniqueId) == 0)
+        {
+            return null;
+        }
+
+        if (_uniqueIds.Length <= c->Client.Index)
+        {
+            Array.Resize(ref _uniqueIds, Math.Max(c->Client.Index + 1, _clients.Capacity));
+        }
+
+        if (_uniqueIds[c->Client.Index] is { } known)
+        {
+            return known;
+        }
+
+        _uniqueIds[c->Client.Index] = ""; // what an id that is part of itself finds
+        return _uniqueIds[c->Client.Index] = MakeUniqueId(c, scope);
+    }
+
+    private string? KnownUniqueId(Stream* c) =>
+        c->Client.Index < _uniqueIds.Length ? _uniqueIds[c->Client.Index] : null;
+
+    private string MakeUniqueId(Stream* c, StreamScope? scope)
+    {
+        Span<byte> buffer = stackalloc byte[LongestUniqueId];
+        var text = new LogText(buffer);
+        var log = new SessionLog
+        {
+            Frontend = c->Frontend, Bind = c->Bind, Backend = c->Backend, Server = c->Server,
+            Client = Sockets.Read(&c->Address), Local = _destinations.Of(c), Termination = c->Has(StreamFlags.Http)
+                ? "----" : "--",
+            Accepted = DateTimeOffset.UtcNow.AddMilliseconds(c->Begin - _shard.Now), RequestNumber = c->Number,
+            IdleMs = (int)(c->Begin - c->IdleFrom), BindId = _config.Binds[c->Bind].Id,
+            Request = c->Has(StreamFlags.Http) && c->Client.Index < _requestLines.Length
+                ? _requestLines[c->Client.Index] : null,
+            ActiveConnections = _plane.ActiveConnections,
+            FrontendConnections = (int)_counters.Sum(_counters.Frontend(c->Frontend), Counter.SessionsCurrent),
+            Samples = (Needs(c) & LogNeeds.Samples) != 0
+                ? _config.Proxies[c->Frontend].Formats!.UniqueId!.Samples(scope ?? LogScope(c, named: false)) : null,
+        };
+        var context = new LogContext(_config, HostName.Full, Environment.ProcessId);
+        _config.Proxies[c->Frontend].Formats!.UniqueId!.Write(ref text, context, log, 0, LogFlags.Argument);
+        return Encoding.Latin1.GetString(text.Written);
+    }
+
+    /// <summary>What samples may look at of a stream that no rules are run for.</summary>
+    public StreamScope ScopeOf(Stream* c) => LogScope(c, named: false);
+
+    private StreamScope LogScope(Stream* c, bool named = true)
+    {
+        var scope = _logScope ??= new StreamScope
+        {
+            Config = _config, State = _plane.State, Shard = _id, Progress = () => SoFar(_logged),
+            Multiplexed = () => Multiplexed(_logged),
+        };
+        _logged = c;
+        scope.Temporary.Reset();
+        scope.Now = _shard.Now;
+        (scope.Frontend, scope.Backend, scope.Bind, scope.Server) = (c->Frontend, c->Backend, c->Bind, c->Server);
+        scope.CurrentProxy = c->Frontend;
+        var st = _streams.Of(c);
+        scope.Source = c->Address;
+        scope.ConnectionSource = st is null ? c->Address : st.ConnectionSource;
+        scope.Destination = _destinations.Kept(c);
+        scope.ConnectionDestination = st is null ? default : st.ConnectionDestination;
+        scope.ClientFd = c->Client.Fd;
+        scope.ClientTls = _shard.Channels.TlsOf(&c->Client);
+        scope.ServerTls = _shard.Channels.TlsOf(c->ServerLink);
+        scope.ServerSource = scope.ServerDestination = default;
+        if (c->ConnectAt > 0 && c->Client.Index < _serverEnds.Length
+            && _serverEnds[c->Client.Index] is ({ } near, { } far))
+        {
+            // The connection itself may be gone, or serve another.
+            fixed (SocketAddressBytes* source = &scope.ServerSource, destination = &scope.ServerDestination)
+            {
+                _ = Sockets.Write(near.Address, near.Port, source);
+                _ = Sockets.Write(far.Address, far.Port, destination);
+            }
+        }
+
+        scope.ClientMajor = c->Client.Has(LinkFlags.Stream) ? 2 : 1;
+        scope.Http = c->Has(StreamFlags.Http);
+        scope.FirstRequest = !c->Has(StreamFlags.NotFirst);
+        scope.RequestNumber = c->Number;
+        scope.SessionVariables = st?.Session;
+        scope.TransactionVariables = st?.Transaction;
+        scope.RequestVariables = st?.Request;
+        scope.ResponseVariables = st?.Response;
+        scope.ProcessVariables = _plane.ProcessVariables;
+        scope.Captures = st?.Captures;
+        scope.SessionCounters = st?.SessionCounters;
+        scope.StreamCounters = st?.Counters;
+        scope.Stream = st;
+        scope.UniqueId = named ? UniqueId(c) : null;
+        return scope;
+    }
+
+    /// <summary>Makes the id of the request in the scratch buffer, where samples of it are part of the id.</summary>
+    private void NameRequest(Stream* c)
+    {
+        if ((Needs(c) & LogNeeds.UniqueId) != 0 && (Needs(c) & LogNeeds.Samples) != 0 && KnownUniqueId(c) is null)
+        {
+            var scope = LogScope(c, named: false);
+            scope.Request.LoadRequest(_head, _scratch);
+            _ = UniqueId(c, scope);
+            scope.Request.Present = false;
+        }
+    }
+
+    /// <summary>A request on its way to a server has its id by now; <c>unique-id-header</c> tells the server.</summary>
+    public void WriteUniqueId(ref Http.HeadWriter w, Stream* c, ProxyConfig frontend)
+    {
+        NameRequest(c);
+        if (frontend.UniqueIdHeader is { } name && UniqueId(c) is { } id)
+        {
+            w.Raw(Encoding.Latin1.GetBytes($"{name.ToLowerInvariant()}: {id}\r\n"));
+        }
+    }
+
+    private void LogError(Stream* c, LogFormat? format, string usual, ConnectionError error)
+    {
+        var scope = LogScope(c);
+        scope.ClientError = error;
+        var log = new SessionLog
+        {
+            Frontend = c->Frontend, Bind = c->Bind, Backend = -1, Server = -1, Client = Sockets.Read(&c->Address),
+            Local = Sockets.Local(
+                c->Client.Fd), Accepted = DateTimeOffset.UtcNow.AddMilliseconds(c->Begin - _shard.Now),
+            Termination = c->Has(StreamFlags.Http)
+                ? "----" : "--", RequestMs = -1, QueueMs = -1, ConnectMs = -1, ResponseMs = -1,
+            Status = -1, BindId = _config.Binds[c->Bind].Id, ActiveConnections = _plane.ActiveConnections,
+            FrontendConnections = (int)_counters.Sum(_counters.Frontend(c->Frontend), Counter.SessionsCurrent),
+            Samples = format?.Samples(scope), Step = LogStep.Error,
+        };
+        Send(c, log with { Text = format is null ? usual : Written(format, log) });
+        scope.ClientError = ConnectionError.None;
+    }
+
+    private string Written(LogFormat format, SessionLog log)
+    {
+        byte[] buffer = new byte[SessionLine.Longest];
+        var text = new LogText(buffer);
+        format.Write(ref text, new LogContext(_config, HostName.Full, Environment.ProcessId), log, 0);
+        return System.Text.Encoding.Latin1.GetString(text.Written);
+    }
+
+    private static string?[]? Captured(byte[]?[] slots) =>
+        slots.Length == 0 ? null : [.. slots.Select(s => s is null ? null : System.Text.Encoding.Latin1.GetString(s))];
+
+    /// <summary>
+    /// A connection's PROXY header never came, or its TLS handshake failed: one line in the format of the manual,
+    /// 8.2.5.
+    /// </summary>
+    public void LogHandshake(Stream* c, ConnectionError error)
+    {
+        var proxy = _config.Proxies[c->Frontend];
+        if (error is ConnectionError.ProxyAbort or ConnectionError.TlsAbort && proxy.DontLogNull)
+        {
+            // A probe that sent nothing is a null connection.
+            return;
+        }
+
+        int level = proxy.LogSeparateErrors ? SessionLine.ErrorLevel : SessionLine.Level;
+        var bind = _config.Binds[c->Bind];
+        var client = Sockets.Read(&c->Address);
+        string from = client is null ? $"unix:{bind.Id}" : client.ToString();
+        string at = LocalTime.Now.AddMilliseconds(c->Begin - _shard.Now)
+            .ToString("dd/MMM/yyyy:HH:mm:ss.fff", System.Globalization.CultureInfo.InvariantCulture);
+        string name = bind.Name ?? bind.Id.ToString(System.Globalization.CultureInfo.InvariantCulture);
+        string reason = _shard.Channels.TlsOf(&c->Client)?.ErrorText is { } said ? $" ({said})" : "";
+        string text = $"{from} [{at}] {proxy.Name}/{name}: {ConnectionErrors.Text(error)}{reason}";
+        if (proxy.Formats?.Error is null && _profiles[c->Frontend].Length == 0)
+        {
+            _plane.Logs.Message(c->Frontend, level, text);
+        }
+        else
+        {
+            LogError(c, proxy.Formats?.Error, text, error);
+        }
+    }
+}

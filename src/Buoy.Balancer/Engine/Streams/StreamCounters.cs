@@ -1,0 +1,269 @@
+using Buoy.Balancer.Filters;
+using Buoy.Balancer.State;
+using Buoy.Http;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// What a stream counts at its frontend, its bind, its backend and its server. Of HTTP the texts count, not the
+/// punctuation between them on the wire: that is how the original, which keeps messages in parts, counts them.
+/// </summary>
+internal static unsafe class StreamCounters
+{
+    public static void Enter(long* counters)
+    {
+        long now = ++counters[(int)Counter.SessionsCurrent];
+        if (now > counters[(int)Counter.SessionsMax])
+        {
+            counters[(int)Counter.SessionsMax] = now;
+        }
+
+        counters[(int)Counter.SessionsTotal]++;
+    }
+
+    /// <summary>
+    /// A stream goes to its server. Whether that has a session more shows when the connection stands, or failed.
+    /// </summary>
+    public static void Arrive(Stream* c)
+    {
+        var s = c->ServerCounters;
+        s[(int)Counter.SessionsMax] = Math.Max(s[(int)Counter.SessionsMax], ++s[(int)Counter.SessionsCurrent]);
+        c->Flags |= StreamFlags.Uncounted;
+    }
+
+    /// <summary>It is one of its server's sessions now.</summary>
+    public static void Settle(Stream* c, long now)
+    {
+        if (c->Has(StreamFlags.Uncounted))
+        {
+            c->Flags &= ~StreamFlags.Uncounted;
+            c->ServerCounters[(int)Counter.SessionsTotal]++;
+            c->ServerCounters[(int)Counter.BytesIn] += c->BytesIn;
+            c->ServerCounters[(int)Counter.LastSession] = now / 1000;
+        }
+    }
+
+    /// <summary>It goes on to another server, and was never here, unless an attempt had failed before.</summary>
+    public static void Depart(Stream* c)
+    {
+        c->ServerCounters[(int)Counter.SessionsCurrent]--;
+        c->ServerCounters[(int)Counter.BytesIn] -= c->Has(StreamFlags.Uncounted) ? 0 : c->BytesIn;
+    }
+
+    /// <summary>
+    /// "connection" and "close", where the original counts them: in what it makes before it looks at the connection.
+    /// </summary>
+    public const int ClosingField = 15;
+
+    /// <summary>A request's head is complete; its bytes on the wire have been counted.</summary>
+    public static void CountRequestHead(Stream* c, HttpHead head) => CountIn(c, head.CountedSize - head.Length);
+
+    /// <inheritdoc cref="CountRequestHead"/>
+    public static void CountResponseHead(Stream* c, HttpHead head) => CountOut(c, head.CountedSize - head.Length);
+
+    /// <summary>An answer of ours, with its head or a part of its body.</summary>
+    public static void CountOwn(Stream* c, ReadOnlySpan<byte> answer, int beside = 0)
+    {
+        int size = answer.Length + beside;
+        int end = answer.IndexOf("\r\n\r\n"u8);
+        if (end < 0)
+        {
+            CountOut(c, size);
+            return;
+        }
+
+        // Of the start line two spaces and its end are no text, of a field its colon, a space and its end.
+        const int Separators = 4;
+        size += HttpHead.StartLineSize + 1 - Separators - 2;
+        var fields = answer[..end];
+        while (fields.IndexOf((byte)'\n') is >= 0 and var line)
+        {
+            fields = fields[(line + 1)..];
+            int length = fields.IndexOf((byte)'\n') is >= 0 and var next ? next + 1 : fields.Length + 2;
+            bool connection = fields.Length > 11 && System.Text.Ascii.EqualsIgnoreCase(fields[..11], "connection:"u8);
+            size -= connection ? length : Separators;
+        }
+
+        CountOut(c, size);
+    }
+
+    public static void CountReceived(Link* src, Stream* c, nint bytes)
+    {
+        if (src == &c->Client)
+        {
+            CountIn(c, bytes);
+        }
+        else
+        {
+            CountOut(c, bytes);
+        }
+    }
+
+    /// <summary>Bytes that went through a pipe.</summary>
+    public static void CountSpliced(Link* src, Stream* c, nint bytes)
+    {
+        c->FrontendCounters[(int)Counter.BytesSpliced] += bytes;
+        c->BackendCounters[(int)Counter.BytesSpliced] += bytes;
+        if (src == &c->Client)
+        {
+            c->FrontendCounters[(int)Counter.BytesSplicedUp] += bytes;
+            c->BackendCounters[(int)Counter.BytesSplicedUp] += bytes;
+        }
+    }
+
+    public static void CountIn(Stream* c, nint bytes)
+    {
+        c->BytesIn += bytes;
+        c->FrontendCounters[(int)Counter.BytesIn] += bytes;
+        c->BindCounters[(int)Counter.BytesIn] += bytes;
+        if (c->Has(StreamFlags.InBackend))
+        {
+            c->BackendCounters[(int)Counter.BytesIn] += bytes;
+        }
+
+        if (c->Server >= 0)
+        {
+            c->ServerCounters[(int)Counter.BytesIn] += bytes;
+        }
+    }
+
+    public static void CountOut(Stream* c, nint bytes)
+    {
+        c->BytesOut += bytes;
+        c->FrontendCounters[(int)Counter.BytesOut] += bytes;
+        c->BindCounters[(int)Counter.BytesOut] += bytes;
+        if (c->Has(StreamFlags.InBackend))
+        {
+            c->BackendCounters[(int)Counter.BytesOut] += bytes;
+        }
+
+        if (c->Server >= 0)
+        {
+            c->ServerCounters[(int)Counter.BytesOut] += bytes;
+        }
+    }
+
+    public static Counter CounterOf(int status) => status switch
+    {
+        < 200 => Counter.Http1xx,
+        < 300 => Counter.Http2xx,
+        < 400 => Counter.Http3xx,
+        < 500 => Counter.Http4xx,
+        < 600 => Counter.Http5xx,
+        _ => Counter.HttpOther,
+    };
+
+    /// <param name="c">The stream.</param>
+    /// <param name="status">Of its answer.</param>
+    /// <param name="own">The answer is the balancer's, not the server's.</param>
+    public static void CountStatus(Stream* c, int status, bool own = false)
+    {
+        var counter = CounterOf(status);
+        c->FrontendCounters[(int)counter]++;
+        if (c->Has(StreamFlags.InBackend))
+        {
+            c->BackendCounters[(int)counter]++;
+            if (c->Server >= 0 && !own)
+            {
+                c->ServerCounters[(int)counter]++;
+            }
+        }
+    }
+
+    public static void CountTimes(long* b, int queue, int connect, int response, int total)
+    {
+        b[(int)Counter.TimedSessions]++;
+        AddTime(b, Counter.QueueTimeSum, Counter.QueueTimeMax, queue);
+        AddTime(b, Counter.ConnectTimeSum, Counter.ConnectTimeMax, connect);
+        AddTime(b, Counter.ResponseTimeSum, Counter.ResponseTimeMax, response);
+        AddTime(b, Counter.TotalTimeSum, Counter.TotalTimeMax, total);
+    }
+
+    private static void AddTime(long* b, Counter sum, Counter max, int time)
+    {
+        if (time > 0)
+        {
+            b[(int)sum] += time;
+            b[(int)max] = Math.Max(b[(int)max], time);
+        }
+    }
+
+    /// <summary>The side whose connection failed first is the cause of a stream's end.</summary>
+    public static void Blame(Link* side, Stream* c)
+    {
+        if (c->EndCause != 0)
+        {
+            return;
+        }
+
+        c->EndCause = (byte)(side == &c->Client ? 'C' : 'S');
+        c->EndPhase = (byte)'D';
+        if (side == &c->Client)
+        {
+            CountClientAbort(c);
+        }
+        else
+        {
+            CountServerAbort(c);
+        }
+    }
+
+    public static void CountClientAbort(Stream* c)
+    {
+        c->FrontendCounters[(int)Counter.ClientAborts]++;
+        if (c->Has(StreamFlags.InBackend))
+        {
+            c->BackendCounters[(int)Counter.ClientAborts]++;
+        }
+
+        if (c->Server >= 0)
+        {
+            c->ServerCounters[(int)Counter.ClientAborts]++;
+        }
+    }
+
+    public static void CountServerAbort(Stream* c)
+    {
+        c->BackendCounters[(int)Counter.ServerAborts]++;
+        c->ServerCounters[(int)Counter.ServerAborts]++;
+    }
+
+    /// <summary>Another attempt at the same server, which counts as another session of it.</summary>
+    public static void CountRetry(Stream* c)
+    {
+        c->ServerCounters[(int)Counter.Retries]++;
+        c->BackendCounters[(int)Counter.Retries]++;
+        c->ServerCounters[(int)Counter.SessionsTotal]++;
+    }
+
+    /// <param name="c">The stream.</param>
+    /// <param name="before">Of the server that did not take it.</param>
+    public static void CountRedispatch(Stream* c, long* before)
+    {
+        before[(int)Counter.Redispatches]++;
+        c->BackendCounters[(int)Counter.Redispatches]++;
+        c->Flags |= StreamFlags.Redispatched;
+    }
+
+    public static void CountFilter(Stream* c, CompressionAlgorithm algorithm, ResponseFilter filter)
+    {
+        if (filter.Compresses)
+        {
+            CountCompression(c->FrontendCounters, algorithm, filter.Taken, filter.Given);
+            CountCompression(c->BackendCounters, algorithm, filter.Taken, filter.Given);
+        }
+    }
+
+    public static void CountCompression(long* counters, CompressionAlgorithm algorithm, long before, long behind)
+    {
+        counters[(int)Counter.CompressedResponses]++;
+        if (algorithm == CompressionAlgorithm.Identity)
+        {
+            counters[(int)Counter.CompressionBypassed] += before;
+            return;
+        }
+
+        counters[(int)Counter.CompressedIn] += before;
+        counters[(int)Counter.CompressedOut] += behind;
+    }
+}

@@ -1,0 +1,399 @@
+namespace Buoy.Http;
+
+/// <summary>How a message's body ends (RFC 9112, 6.3).</summary>
+public enum BodyKind : byte
+{
+    None,
+    Length,
+    Chunked,
+
+    /// <summary>Until the connection ends: responses only.</summary>
+    Close,
+}
+
+/// <summary>Finds the end of a body in bytes that are passed on as they are.</summary>
+[System.Runtime.InteropServices.StructLayout(System.Runtime.InteropServices.LayoutKind.Auto)]
+public struct BodyTracker
+{
+    private enum Chunk : byte
+    {
+        SizeStart,
+        Size,
+        SizeBlank,
+        Extension,
+        SizeLineFeed,
+        Data,
+        DataReturn,
+        DataLineFeed,
+        TrailerStart,
+        TrailerName,
+        TrailerBlank,
+        Trailer,
+        TrailerLineFeed,
+        EndLineFeed,
+        Done,
+    }
+
+    /// <summary>Longest extension or trailer part in bytes: more is an attack.</summary>
+    private const int MaxOverhead = 16384;
+
+    /// <summary>What <see cref="Advance"/> says of chunks that <see cref="Rewrite"/> must write anew.</summary>
+    public const int Unusual = -2;
+
+    /// <summary>Bytes that <see cref="Rewrite"/> makes of so many at most, with what it held back before.</summary>
+    public static int RoomFor(int length) => (2 * length) + 32;
+
+    private static ReadOnlySpan<byte> LengthName => "content-length"u8;
+
+    private Chunk _chunk;
+
+    /// <summary>A trailer line was begun, and its end is not written yet: the next may continue it.</summary>
+    private bool _lineOpen;
+
+    /// <summary>The trailer line is left out.</summary>
+    private bool _dropped;
+
+    /// <summary>
+    /// Bytes of a trailer's name that are held back, as it may become Content-Length; -1 = it is another.
+    /// </summary>
+    private sbyte _matched;
+    private int _overhead;
+    private int _framing;
+
+    public BodyKind Kind { get; private set; }
+
+    /// <summary>Length: bytes to come. Chunked: bytes of the current chunk to come.</summary>
+    public long Left { get; private set; }
+
+    /// <summary>The body is complete.</summary>
+    public readonly bool Done => Kind switch
+    {
+        BodyKind.None => true,
+        BodyKind.Length => Left == 0,
+        BodyKind.Chunked => _chunk == Chunk.Done,
+        _ => false,
+    };
+
+    public static BodyTracker None => default;
+
+    public static BodyTracker OfLength(long length) => new() { Kind = BodyKind.Length, Left = length };
+
+    public static BodyTracker Chunks => new() { Kind = BodyKind.Chunked };
+
+    public static BodyTracker UntilClose => new() { Kind = BodyKind.Close };
+
+    /// <summary>Takes note of bytes that were passed without being seen (splice); only for Length and Close.</summary>
+    public void Skip(long bytes)
+    {
+        if (Kind == BodyKind.Length)
+        {
+            Left -= bytes;
+        }
+    }
+
+    /// <summary>
+    /// How many bytes so far were neither data nor text of trailers, but for one that stands for the end.
+    /// </summary>
+    public int TakeFraming()
+    {
+        int n = _framing;
+        _framing = 0;
+        return n;
+    }
+
+    /// <summary>
+    /// How many of these bytes belong to the body; -1 = broken chunk framing; <see cref="Unusual"/> = nothing was
+    /// taken, they are chunks that are not written as others would write them.
+    /// </summary>
+    public unsafe int Advance(byte* data, int length)
+    {
+        switch (Kind)
+        {
+            case BodyKind.Close:
+                return length;
+            case BodyKind.Length:
+                int n = (int)Math.Min(length, Left);
+                Left -= n;
+                return n;
+            case BodyKind.Chunked:
+                return AdvanceChunks(data, length);
+            default:
+                return 0;
+        }
+    }
+
+    private unsafe int AdvanceChunks(byte* data, int length)
+    {
+        var (chunk, left, framing) = (_chunk, Left, _framing);
+        int i = 0;
+        while (i < length && _chunk != Chunk.Done)
+        {
+            if (_chunk == Chunk.Data)
+            {
+                int n = (int)Math.Min(length - i, Left);
+                Left -= n;
+                i += n;
+                if (Left == 0)
+                {
+                    _chunk = Chunk.DataReturn;
+                }
+
+                continue;
+            }
+
+            if (!PlainStep(data[i++]))
+            {
+                (_chunk, Left, _framing) = (chunk, left, framing);
+                return Unusual;
+            }
+
+            _framing++;
+        }
+
+        return i;
+    }
+
+    /// <summary>
+    /// Sizes without extensions or leading zeros, no trailers, CR LF behind each line. False for all else.
+    /// </summary>
+    private bool PlainStep(byte b)
+    {
+        switch (_chunk)
+        {
+            case Chunk.SizeStart:
+                Left = 0;
+                return Digit(b);
+            case Chunk.Size when b == '\r':
+                _chunk = Chunk.SizeLineFeed;
+                return true;
+            case Chunk.Size:
+                return Left > 0 && Digit(b);
+            case Chunk.SizeLineFeed:
+                _chunk = Left == 0 ? Chunk.TrailerStart : Chunk.Data;
+                return b == '\n';
+            case Chunk.DataReturn:
+                _chunk = Chunk.DataLineFeed;
+                return b == '\r';
+            case Chunk.DataLineFeed:
+                _chunk = Chunk.SizeStart;
+                return b == '\n';
+            case Chunk.TrailerStart when !_lineOpen:
+                _chunk = Chunk.EndLineFeed;
+                _framing--; // the end counts as one
+                return b == '\r';
+            case Chunk.EndLineFeed when !_lineOpen:
+                _chunk = Chunk.Done;
+                return b == '\n';
+            default:
+                return false;
+        }
+    }
+
+    /// <summary>
+    /// Reads on in chunks and writes them as everybody reads them, so that nobody behind us can see another end of the
+    /// body: without extensions and leading zeros, each line ended by CR LF, each trailer one line with a name and a
+    /// value, and none that says how long the body was. The number of bytes read, -1 = broken framing.
+    /// </summary>
+    public unsafe int Rewrite(byte* data, int length, byte* into, out int written)
+    {
+        int i = 0;
+        byte* to = into;
+        while (i < length && _chunk != Chunk.Done)
+        {
+            if (_chunk == Chunk.Data)
+            {
+                int n = (int)Math.Min(length - i, Left);
+                Buffer.MemoryCopy(data + i, to, n, n);
+                Left -= n;
+                i += n;
+                to += n;
+                _chunk = Left == 0 ? Chunk.DataReturn : Chunk.Data;
+                continue;
+            }
+
+            if (!(_chunk >= Chunk.TrailerStart ? TrailerStep(data[i], ref to) : SizeStep(data[i], ref to, into)))
+            {
+                written = 0;
+                return -1;
+            }
+
+            i++;
+            _framing++;
+        }
+
+        written = (int)(to - into);
+        return i;
+    }
+
+    private unsafe bool SizeStep(byte b, ref byte* to, byte* into)
+    {
+        switch (_chunk)
+        {
+            case Chunk.SizeStart:
+                Left = 0;
+                *to++ = b;
+                return Digit(b);
+            case Chunk.Size or Chunk.SizeBlank or Chunk.Extension when b is (byte)'\r' or (byte)'\n':
+                *to++ = (byte)'\r';
+                _chunk = Chunk.SizeLineFeed;
+                return b == '\r' || SizeStep(b, ref to, into);
+            case Chunk.Size or Chunk.SizeBlank when b is (byte)';' or (byte)' ' or (byte)'\t':
+                _chunk = b == ';' ? Chunk.Extension : Chunk.SizeBlank;
+                return ++_overhead <= MaxOverhead;
+            case Chunk.Size:
+                // A zero before other digits says nothing.
+                to -= Left == 0 && to > into && to[-1] == '0' ? 1 : 0;
+                *to++ = b;
+                return ++_overhead <= MaxOverhead && Digit(b);
+            case Chunk.Extension:
+                return b != 0 && ++_overhead <= MaxOverhead;
+            case Chunk.SizeLineFeed:
+                *to++ = b;
+                _chunk = Left == 0 ? Chunk.TrailerStart : Chunk.Data;
+                return b == '\n';
+            case Chunk.DataReturn:
+                *to++ = (byte)'\r';
+                _chunk = Chunk.DataLineFeed;
+                return b == '\r' || (b == '\n' && SizeStep(b, ref to, into));
+            case Chunk.DataLineFeed:
+                *to++ = b;
+                _chunk = Chunk.SizeStart;
+                return b == '\n';
+            default:
+                return false; // a blank in the midst of a size
+        }
+    }
+
+    private unsafe bool TrailerStep(byte b, ref byte* to)
+    {
+        if (b == 0 || ++_overhead > MaxOverhead)
+        {
+            return false;
+        }
+
+        switch (_chunk)
+        {
+            case Chunk.TrailerStart when b is (byte)' ' or (byte)'\t':
+                // A folded line is one (RFC 9112, 5.2).
+                if (!_dropped)
+                {
+                    Write("  "u8, ref to);
+                    *to++ = b;
+                }
+
+                _chunk = Chunk.Trailer;
+                return _lineOpen;
+            case Chunk.TrailerStart:
+                if (_lineOpen && !_dropped)
+                {
+                    Write("\r\n"u8, ref to);
+                }
+
+                _framing--; // the text begins, or the end counts as one
+                _lineOpen = _dropped = false;
+                if (b is (byte)'\r' or (byte)'\n')
+                {
+                    *to++ = (byte)'\r';
+                    _chunk = Chunk.EndLineFeed;
+                    return b == '\r' || TrailerStep(b, ref to);
+                }
+
+                _matched = 0;
+                _chunk = Chunk.TrailerName;
+                return b != ':' && NameStep(b, ref to);
+            case Chunk.TrailerName:
+                _framing--;
+                return NameStep(b, ref to);
+            case Chunk.TrailerBlank when b is (byte)' ' or (byte)'\t':
+                _framing--;
+                return true;
+            case Chunk.TrailerBlank or Chunk.Trailer when b is (byte)'\r' or (byte)'\n':
+                _framing += 2; // the colon and its space
+                _lineOpen = true;
+                _chunk = b == '\r' ? Chunk.TrailerLineFeed : Chunk.TrailerStart;
+                return true;
+            case Chunk.TrailerBlank or Chunk.Trailer:
+                _framing--;
+                _chunk = Chunk.Trailer;
+                if (!_dropped)
+                {
+                    *to++ = b;
+                }
+
+                return true;
+            case Chunk.TrailerLineFeed:
+                _chunk = Chunk.TrailerStart;
+                return b == '\n';
+            case Chunk.EndLineFeed:
+                *to++ = b;
+                _chunk = Chunk.Done;
+                return b == '\n';
+            default:
+                return false;
+        }
+    }
+
+    /// <summary>A byte of a trailer's name, or the colon behind it.</summary>
+    private unsafe bool NameStep(byte b, ref byte* to)
+    {
+        if (b == ':' && _matched == LengthName.Length)
+        {
+            _dropped = true;
+            _chunk = Chunk.TrailerBlank;
+            return true;
+        }
+
+        if (b is <= (byte)' ' or >= 0x7f)
+        {
+            // Neither a line without a colon nor a blank before it.
+            return false;
+        }
+
+        byte lower = b is >= (byte)'A' and <= (byte)'Z' ? (byte)(b | 0x20) : b;
+        if (_matched >= 0 && _matched < LengthName.Length && LengthName[_matched] == lower)
+        {
+            _matched++;
+            return true;
+        }
+
+        if (_matched > 0)
+        {
+            Write(LengthName[.._matched], ref to);
+        }
+
+        _matched = -1;
+        *to++ = lower;
+        if (b == ':')
+        {
+            *to++ = (byte)' ';
+            _chunk = Chunk.TrailerBlank;
+        }
+
+        return true;
+    }
+
+    private static unsafe void Write(ReadOnlySpan<byte> text, ref byte* to)
+    {
+        text.CopyTo(new Span<byte>(to, text.Length));
+        to += text.Length;
+    }
+
+    private bool Digit(byte b)
+    {
+        int v = b switch
+        {
+            >= (byte)'0' and <= (byte)'9' => b - '0',
+            >= (byte)'a' and <= (byte)'f' => b - 'a' + 10,
+            >= (byte)'A' and <= (byte)'F' => b - 'A' + 10,
+            _ => -1,
+        };
+        if (v < 0 || Left > (long.MaxValue >> 8))
+        {
+            return false;
+        }
+
+        Left = (Left << 4) | (uint)v;
+        _chunk = Chunk.Size;
+        return true;
+    }
+}

@@ -1,0 +1,51 @@
+namespace Buoy.Http;
+
+/// <summary>
+/// What an <c>errorfile</c> may hold: nothing, or one complete response whose length is told as it is.
+/// </summary>
+public static unsafe class ErrorFile
+{
+    /// <summary>The original's offset of an error in a head that does not end.</summary>
+    private const int Unfinished = -2;
+
+    /// <summary>Bytes of a file at most: a buffer of the original.</summary>
+    private const int Longest = 16384;
+
+    /// <summary>What is wrong with the file, in the original's words; null = nothing.</summary>
+    public static string? Problem(byte[] content)
+    {
+        if (content.Length == 0)
+        {
+            return null;
+        }
+
+        if (content.Length > Longest)
+        {
+            return "unable to add payload into the HTX message";
+        }
+
+        var head = new HttpHead();
+        byte[] copy = [.. content];
+        ParseResult result;
+        fixed (byte* p = copy)
+        {
+            result = head.ParseResponse(p, copy.Length);
+        }
+
+        if (result != ParseResult.Complete)
+        {
+            int at = result == ParseResult.Incomplete ? Unfinished : head.ErrorAt;
+            return Invariant($"unable to parse headers (error offset: {at})");
+        }
+
+        int body = content.Length - head.Length;
+        return head.Status < 200 ? Invariant($"invalid http status code for an error message ({head.Status})")
+            : body > 0 && head.Status is 204 or 304 ? "message payload not expected"
+            : head.Chunked ? "chunk-encoded payload not supported"
+            : head.ContentLength >= 0 && head.ContentLength != body
+                ? "payload size does not match the announced content-length "
+                    + Invariant($"({body} != {head.ContentLength})") : null;
+    }
+
+    private static string Invariant(FormattableString text) => FormattableString.Invariant(text);
+}

@@ -1,0 +1,181 @@
+namespace Buoy.Http.Http2;
+
+/// <summary>What <see cref="HpackDecoder.Next"/> found.</summary>
+public enum HpackResult : byte
+{
+    Field,
+
+    /// <summary>The block is over.</summary>
+    End,
+
+    /// <summary>No decoder can go on behind it: the connection is lost (RFC 9113, 4.3).</summary>
+    Broken,
+}
+
+/// <summary>
+/// Reads field blocks of one peer (RFC 7541). Strings that are not in the block as they are, are made in the scratch
+/// memory that the caller lends, so that a connection holds nothing but its table.
+/// </summary>
+public sealed class HpackDecoder
+{
+    /// <summary>Numbers in a block are smaller than this.</summary>
+    private const int LargestNumber = int.MaxValue >> 1;
+
+    private readonly HpackTable _table = new();
+
+    /// <summary>A field of the block was read: the table may not change its size any more (4.2).</summary>
+    private bool _begun;
+
+    public HpackTable Table => _table;
+
+    /// <summary>A new block begins.</summary>
+    public void Begin() => _begun = false;
+
+    /// <summary>
+    /// The next field; its texts are good until the next call. <paramref name="scratch"/> must have room for all
+    /// strings of the block: one and five eighths of its length, and a table.
+    /// </summary>
+    public HpackResult Next(
+        scoped ref ReadOnlySpan<byte> block, Span<byte> scratch, out ReadOnlySpan<byte> name,
+        out ReadOnlySpan<byte> value)
+    {
+        name = value = default;
+        while (!block.IsEmpty)
+        {
+            byte first = block[0];
+            if ((first & 0x80) != 0)
+            {
+                _begun = true;
+                return Number(ref block, 7, out int field) && _table.Get(field, out name, out value)
+                    ? HpackResult.Field : HpackResult.Broken;
+            }
+
+            if ((first & 0xe0) != 0x20)
+            {
+                _begun = true;
+                return Literal(ref block, (first & 0x40) != 0, scratch, out name, out value)
+                    ? HpackResult.Field : HpackResult.Broken;
+            }
+
+            // A new size of the table: at the beginning only, and never above what we allow.
+            if (_begun || !Number(ref block, 5, out int size) || size > HpackTable.Most)
+            {
+                return HpackResult.Broken;
+            }
+
+            _table.SetMaxSize(size);
+        }
+
+        return HpackResult.End;
+    }
+
+    private bool Literal(
+        scoped ref ReadOnlySpan<byte> block, bool added, Span<byte> scratch, out ReadOnlySpan<byte> name,
+        out ReadOnlySpan<byte> value)
+    {
+        name = value = default;
+        if (!Number(ref block, added ? 6 : 4, out int number))
+        {
+            return false;
+        }
+
+        if (number == 0)
+        {
+            if (!Text(ref block, ref scratch, out name))
+            {
+                return false;
+            }
+        }
+        else if (!_table.Get(number, out name, out _))
+        {
+            return false;
+        }
+        else if (added && number > HpackTable.StaticCount)
+        {
+            // Its own entry may have to go for the new one.
+            name.CopyTo(scratch);
+            name = scratch[..name.Length];
+            scratch = scratch[name.Length..];
+        }
+
+        if (!Text(ref block, ref scratch, out value))
+        {
+            return false;
+        }
+
+        if (added)
+        {
+            _table.Add(name, value);
+        }
+
+        return true;
+    }
+
+    /// <summary>RFC 7541, 5.1.</summary>
+    private static bool Number(scoped ref ReadOnlySpan<byte> block, int bits, out int number)
+    {
+        int most = (1 << bits) - 1;
+        number = block[0] & most;
+        int at = 1;
+        if (number == most)
+        {
+            byte b;
+            int shift = 0;
+            do
+            {
+                if (at == block.Length || shift > 28)
+                {
+                    return false;
+                }
+
+                b = block[at++];
+                long sum = number + ((long)(b & 0x7f) << shift);
+                if (sum > LargestNumber)
+                {
+                    return false;
+                }
+
+                number = (int)sum;
+                shift += 7;
+            }
+            while ((b & 0x80) != 0);
+        }
+
+        block = block[at..];
+        return true;
+    }
+
+    /// <summary>RFC 7541, 5.2.</summary>
+    private static bool Text(
+        scoped ref ReadOnlySpan<byte> block, scoped ref Span<byte> scratch, out ReadOnlySpan<byte> text)
+    {
+        text = default;
+        if (block.IsEmpty)
+        {
+            return false;
+        }
+
+        bool packed = (block[0] & 0x80) != 0;
+        if (!Number(ref block, 7, out int length) || length > block.Length)
+        {
+            return false;
+        }
+
+        text = block[..length];
+        block = block[length..];
+        if (!packed)
+        {
+            return true;
+        }
+
+        int unpacked = Huffman.Decode(text, scratch);
+        if (unpacked < 0)
+        {
+            return false;
+        }
+
+        text = scratch[..unpacked];
+        scratch = scratch[unpacked..];
+        return true;
+    }
+}

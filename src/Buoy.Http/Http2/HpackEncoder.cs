@@ -1,0 +1,76 @@
+namespace Buoy.Http.Http2;
+
+/// <summary>
+/// Writes field blocks (RFC 7541) without a table of its own: names that everybody knows by their number, all else as
+/// it is. A few bytes more than others send, and nothing to keep per connection.
+/// </summary>
+public static class HpackEncoder
+{
+    private const int Status = 8;
+
+    /// <summary>Bytes that a field takes at most beside its text.</summary>
+    public const int Overhead = 13;
+
+    /// <summary>The peer's decoder is to forget its table (RFC 7541, 4.2): the whole of what tells that.</summary>
+    public const byte NoTable = 0x20;
+
+    /// <summary>:status; gives the bytes written.</summary>
+    public static int WriteStatus(Span<byte> into, ReadOnlySpan<byte> digits)
+    {
+        int known = digits switch
+        {
+            [(byte)'2', (byte)'0', (byte)'0'] => 8,
+            [(byte)'2', (byte)'0', (byte)'4'] => 9,
+            [(byte)'2', (byte)'0', (byte)'6'] => 10,
+            [(byte)'3', (byte)'0', (byte)'4'] => 11,
+            [(byte)'4', (byte)'0', (byte)'0'] => 12,
+            [(byte)'4', (byte)'0', (byte)'4'] => 13,
+            [(byte)'5', (byte)'0', (byte)'0'] => 14,
+            _ => 0,
+        };
+        if (known > 0)
+        {
+            into[0] = (byte)(0x80 | known);
+            return 1;
+        }
+
+        into[0] = Status;
+        return 1 + WriteText(into[1..], digits);
+    }
+
+    /// <summary>A field; its name must be lower-case. Gives the bytes written.</summary>
+    public static int Write(Span<byte> into, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    {
+        int number = HpackTable.Find(name);
+        int at = WriteNumber(into, 4, number);
+        at += number == 0 ? WriteText(into[at..], name) : 0;
+        return at + WriteText(into[at..], value);
+    }
+
+    private static int WriteText(Span<byte> into, ReadOnlySpan<byte> text)
+    {
+        int at = WriteNumber(into, 7, text.Length);
+        text.CopyTo(into[at..]);
+        return at + text.Length;
+    }
+
+    private static int WriteNumber(Span<byte> into, int bits, int number)
+    {
+        int most = (1 << bits) - 1;
+        if (number < most)
+        {
+            into[0] = (byte)number;
+            return 1;
+        }
+
+        into[0] = (byte)most;
+        int at = 1;
+        for (number -= most; number >= 0x80; number >>= 7)
+        {
+            into[at++] = (byte)(number | 0x80);
+        }
+
+        into[at++] = (byte)number;
+        return at;
+    }
+}

@@ -1,0 +1,189 @@
+namespace Buoy.Http.Http2;
+
+/// <summary>
+/// Fields by number: those that every connection knows (RFC 7541, appendix A), and those that one peer added (2.3.2).
+/// The text of the latter lies in one block in the order in which they came, and grows with use.
+/// </summary>
+public sealed class HpackTable
+{
+    /// <summary>What a field counts beside its text (RFC 7541, 4.1).</summary>
+    public const int Overhead = 32;
+
+    /// <summary>Largest table: what peers are told, and the protocol's own first value.</summary>
+    public const int Most = 4096;
+    private const int LeastBytes = 256;
+    private const int LeastEntries = 8;
+
+    private static readonly (byte[] Name, byte[] Value)[] Static = [.. (
+        ":authority|;:method|GET;:method|POST;:path|/;:path|/index.html;:scheme|http;:scheme|https;:status|200;"
+        + ":status|204;:status|206;:status|304;:status|400;:status|404;:status|500;accept-charset|;"
+        + "accept-encoding|gzip, deflate;accept-language|;accept-ranges|;accept|;access-control-allow-origin|;age|;"
+        + "allow|;authorization|;cache-control|;content-disposition|;content-encoding|;content-language|;"
+        + "content-length|;content-location|;content-range|;content-type|;cookie|;date|;etag|;expect|;expires|;from|;"
+        + "host|;if-match|;if-modified-since|;if-none-match|;if-range|;if-unmodified-since|;last-modified|;link|;"
+        + "location|;max-forwards|;proxy-authenticate|;proxy-authorization|;range|;referer|;refresh|;retry-after|;"
+        + "server|;set-cookie|;strict-transport-security|;transfer-encoding|;user-agent|;vary|;via|;www-authenticate|")
+        .Split(';').Select(f => (Ascii(f[..f.IndexOf('|')]), Ascii(f[(f.IndexOf('|') + 1)..])))];
+
+    /// <summary>Numbers of static fields by a hash of their name: the first of each name, open addressing.</summary>
+    private static readonly byte[] Names = Hashed();
+
+    private byte[] _bytes = [];
+
+    /// <summary>Where text begins in <see cref="_bytes"/>, and where the next comes.</summary>
+    private int _start;
+    private int _end;
+
+    /// <summary>Lengths of name and value, as a ring.</summary>
+    private (ushort Name, ushort Value)[] _entries = [];
+    private int _oldest;
+    private int _count;
+
+    public static int StaticCount => Static.Length;
+
+    /// <summary>Size as RFC 7541 counts it.</summary>
+    public int Size => _end - _start + (_count * Overhead);
+
+    public int MaxSize { get; private set; } = Most;
+
+    /// <summary>The number of the first static field of a name, 0 = there is none.</summary>
+    public static int Find(ReadOnlySpan<byte> name)
+    {
+        for (int at = Hash(name); Names[at] != 0; at = (at + 1) & 127)
+        {
+            if (Static[Names[at] - 1].Name.AsSpan().SequenceEqual(name))
+            {
+                return Names[at];
+            }
+        }
+
+        return 0;
+    }
+
+    /// <summary>
+    /// A field by its number, from 1. What it gives is good until a field is added. False: there is none.
+    /// </summary>
+    public bool Get(int number, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
+    {
+        name = value = default;
+        if (number <= Static.Length)
+        {
+            if (number < 1)
+            {
+                return false;
+            }
+
+            name = Static[number - 1].Name;
+            value = Static[number - 1].Value;
+            return true;
+        }
+
+        int behind = number - Static.Length - 1;
+        if (behind >= _count)
+        {
+            return false;
+        }
+
+        // The newest come last: numbers in use are mostly small.
+        int end = _end;
+        int mask = _entries.Length - 1;
+        int at = _oldest + _count - 1;
+        for (; behind > 0; behind--, at--)
+        {
+            end -= _entries[at & mask].Name + _entries[at & mask].Value;
+        }
+
+        var (n, v) = _entries[at & mask];
+        name = _bytes.AsSpan(end - n - v, n);
+        value = _bytes.AsSpan(end - v, v);
+        return true;
+    }
+
+    /// <summary>
+    /// Adds a field; what does not fit any more goes. Neither text may lie in the table itself. A field larger than the
+    /// table empties it (RFC 7541, 4.4).
+    /// </summary>
+    public void Add(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    {
+        int size = name.Length + value.Length;
+        Shrink(MaxSize - size - Overhead);
+        if (size + Overhead > MaxSize)
+        {
+            return;
+        }
+
+        MakeRoom(size);
+        name.CopyTo(_bytes.AsSpan(_end));
+        value.CopyTo(_bytes.AsSpan(_end + name.Length));
+        _end += size;
+        _entries[(_oldest + _count++) & (_entries.Length - 1)] = ((ushort)name.Length, (ushort)value.Length);
+    }
+
+    public void SetMaxSize(int size)
+    {
+        MaxSize = size;
+        Shrink(size);
+    }
+
+    private void Shrink(int size)
+    {
+        while (_count > 0 && Size > size)
+        {
+            var (name, value) = _entries[_oldest];
+            _start += name + value;
+            _oldest = (_oldest + 1) & (_entries.Length - 1);
+            _count--;
+        }
+    }
+
+    private void MakeRoom(int size)
+    {
+        if (_count == _entries.Length)
+        {
+            var larger = new (ushort, ushort)[Math.Max(LeastEntries, 2 * _count)];
+            for (int i = 0; i < _count; i++)
+            {
+                larger[i] = _entries[(_oldest + i) & (_count - 1)];
+            }
+
+            (_entries, _oldest) = (larger, 0);
+        }
+
+        int used = _end - _start;
+        if (_end + size <= _bytes.Length)
+        {
+            return;
+        }
+
+        byte[] from = _bytes;
+        if (used + size > _bytes.Length)
+        {
+            _bytes = new byte[Math.Min(Most, Math.Max(LeastBytes, 2 * (used + size)))];
+        }
+
+        from.AsSpan(_start, used).CopyTo(_bytes);
+        (_start, _end) = (0, used);
+    }
+
+    private static byte[] Ascii(string text) => System.Text.Encoding.ASCII.GetBytes(text);
+
+    private static int Hash(ReadOnlySpan<byte> name) =>
+        name.IsEmpty ? 0 : ((name.Length * 5) + name[0] + (name[^1] * 3) + (name[name.Length / 2] * 7)) & 127;
+
+    private static byte[] Hashed()
+    {
+        byte[] names = new byte[128];
+        for (int i = 0; i < Static.Length; i++)
+        {
+            int at = Hash(Static[i].Name);
+            while (names[at] != 0 && !Static[names[at] - 1].Name.AsSpan().SequenceEqual(Static[i].Name))
+            {
+                at = (at + 1) & 127;
+            }
+
+            names[at] = names[at] == 0 ? (byte)(i + 1) : names[at];
+        }
+
+        return names;
+    }
+}

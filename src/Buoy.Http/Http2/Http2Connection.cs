@@ -1,0 +1,859 @@
+using System.Buffers.Binary;
+
+namespace Buoy.Http.Http2;
+
+/// <summary>
+/// One side of an HTTP/2 connection (RFC 9113) without its socket: bytes of the peer and the time go in
+/// (<see cref="Next"/>), what they mean for streams and the frames to send (<see cref="Output"/>) come out. An error of
+/// a stream resets it, one of the connection ends it; <see cref="Fail"/> and <see cref="Refuse"/> are the only places
+/// for either.
+/// </summary>
+public sealed class Http2Connection
+{
+    /// <summary>What a client begins with (RFC 9113, 3.4).</summary>
+    public static ReadOnlySpan<byte> Preface => "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8;
+
+    /// <summary>Largest frame that either side may send: nobody asks for more.</summary>
+    public const int LargestFrame = 16384;
+
+    /// <summary>Goes with the first GOAWAY: its answer shows that the peer has read that.</summary>
+    private static ReadOnlySpan<byte> FarewellPing => "farewell"u8;
+
+    private readonly Http2Tools _tools;
+    private readonly Http2Limits _limits;
+    private readonly Func<Http2Stream> _newStream;
+    private readonly ulong _seed;
+
+    /// <summary>We opened the connection, and open its streams.</summary>
+    private readonly bool _client;
+    private readonly HpackDecoder _decoder = new();
+    private readonly FieldBlock _block = new();
+    private readonly StreamTable _streams = new();
+    private readonly ReceiveWindows _windows;
+    private IdleFrames _idle;
+    private PeerSettings _peer = new();
+
+    /// <summary>Bytes of the preface that are awaited.</summary>
+    private int _preface = Preface.Length;
+    private bool _settled;
+
+    /// <summary>When the frame that is being read came, ms.</summary>
+    private long _now;
+
+    /// <summary>From which number on the peer may open no more.</summary>
+    private int _end = int.MaxValue;
+
+    /// <param name="tools">Of the shard.</param>
+    /// <param name="newStream">Makes the streams that the peer opens.</param>
+    /// <param name="seed">What is to look random is made of it.</param>
+    /// <param name="now">ms.</param>
+    /// <param name="client">We are the client.</param>
+    public Http2Connection(Http2Tools tools, Func<Http2Stream> newStream, ulong seed, long now, bool client = false)
+    {
+        _client = client;
+        (_tools, _limits, _newStream, _seed) = (tools, tools.Limits, newStream, seed);
+        _idle = new IdleFrames(_limits, now);
+        if (client)
+        {
+            _preface = 0;
+            Output.Append(Preface);
+            Output.WriteSettings((Setting.EnablePush, 0), (Setting.InitialWindowSize, _limits.StreamWindow));
+            _windows = new ReceiveWindows(_limits, Output);
+            return;
+        }
+
+        Output.WriteSettings(
+            (Setting.MaxConcurrentStreams, _limits.Streams), (Setting.InitialWindowSize, _limits.StreamWindow),
+            (Setting.EnableConnectProtocol, _limits.WebSockets ? 1 : 0));
+        _windows = new ReceiveWindows(_limits, Output);
+    }
+
+    /// <summary>Frames to send.</summary>
+    public FrameBuffer Output { get; } = new();
+
+    /// <summary>Those that are not closed.</summary>
+    public List<Http2Stream> Streams => _streams.Open;
+
+    /// <summary>Nothing is read any more: the peer was told, and the connection is to be closed.</summary>
+    public bool IsOver { get; private set; }
+
+    /// <summary>Streams that were ever opened.</summary>
+    public int Opened { get; private set; }
+
+    /// <summary>DATA that the connection's window still takes.</summary>
+    public long SendWindow { get; private set; } = ReceiveWindows.First;
+
+    public Http2Counts Counts;
+
+    /// <summary>The connection ends once its streams did.</summary>
+    public bool IsLeaving { get; private set; }
+
+    /// <summary>The peer opens no more streams: it said so, or has read that it may not.</summary>
+    public bool HasLeft => _peerLeaves || _end != int.MaxValue;
+
+    private bool _peerLeaves;
+
+    /// <summary>The last of our streams that the peer answers, once it leaves.</summary>
+    public int LastServed { get; private set; } = int.MaxValue;
+
+    /// <summary>The peer's settings are known.</summary>
+    public bool IsSettled => _settled;
+
+    /// <summary>A server takes WebSockets (RFC 8441, 3).</summary>
+    public bool TakesWebSockets => _peer.TakesWebSockets;
+
+    /// <summary>Streams that the peer may have open.</summary>
+    public int MostStreams => _limits.Streams;
+
+    /// <summary>May we open another stream?</summary>
+    public bool HasRoom => !IsOver && !HasLeft && Streams.Count < Math.Min(_peer.Streams, _limits.Streams)
+        && _streams.Highest < int.MaxValue - 2;
+
+    /// <summary>
+    /// Takes whole frames off the input until one means something to a stream. What is left then is to be given again,
+    /// with what comes behind it.
+    /// </summary>
+    public Http2Event Next(ref ReadOnlySpan<byte> input, long now)
+    {
+        _now = now;
+        if (_preface > 0 && !TakePreface(ref input))
+        {
+            return Fail(ErrorCode.ProtocolError);
+        }
+
+        while (!IsOver && _preface == 0 && input.Length >= FrameHeader.Size)
+        {
+            var frame = FrameHeader.Read(input);
+            if (frame.Length > LargestFrame)
+            {
+                return Fail(ErrorCode.FrameSizeError);
+            }
+
+            if (input.Length < FrameHeader.Size + frame.Length)
+            {
+                break;
+            }
+
+            var payload = input.Slice(FrameHeader.Size, frame.Length);
+            input = input[(FrameHeader.Size + frame.Length)..];
+            var met = Take(frame, payload);
+            if (met.Kind != Http2EventKind.None)
+            {
+                return met;
+            }
+        }
+
+        return default;
+    }
+
+    private bool TakePreface(ref ReadOnlySpan<byte> input)
+    {
+        int length = Math.Min(_preface, input.Length);
+        bool right = input[..length].SequenceEqual(Preface.Slice(Preface.Length - _preface, length));
+        _preface -= length;
+        input = input[length..];
+        return right;
+    }
+
+    private Http2Event Take(FrameHeader frame, ReadOnlySpan<byte> payload)
+    {
+        // A field block comes in one piece, and SETTINGS come first (RFC 9113, 4.3 and 3.4).
+        if ((_block.Stream != 0 && (frame.Type != FrameType.Continuation || frame.Stream != _block.Stream))
+            || (!_settled && (frame.Type != FrameType.Settings || frame.Has(FrameFlags.Ack))))
+        {
+            return Fail(ErrorCode.ProtocolError);
+        }
+
+        switch (frame.Type)
+        {
+            case FrameType.Data:
+                Counts.Data++;
+                return TakeData(frame, payload);
+            case FrameType.Headers:
+                Counts.Headers++;
+                return TakeHeaders(frame, payload);
+            case FrameType.Priority:
+                return TakePriority(frame, payload);
+            case FrameType.RstStream:
+                Counts.Resets++;
+                return TakeReset(frame, payload);
+            case FrameType.Settings:
+                Counts.Settings++;
+                return TakeSettings(frame, payload);
+            case FrameType.PushPromise:
+                return Fail(ErrorCode.ProtocolError); // only servers push, and not to us (8.4)
+            case FrameType.Ping:
+                return TakePing(frame, payload);
+            case FrameType.GoAway:
+                Counts.GoAways++;
+                return TakeGoAway(frame, payload);
+            case FrameType.WindowUpdate:
+                return TakeWindowUpdate(frame, payload);
+            case FrameType.Continuation:
+                return TakeContinuation(frame, payload);
+            default:
+                return Spare(); // unknown ones are no error (5.5)
+        }
+    }
+
+    /// <summary>A frame that brings nothing.</summary>
+    private Http2Event Spare() => _idle.Take(_limits, _now) ? default : Fail(ErrorCode.EnhanceYourCalm);
+
+    /// <summary>It brings nothing unless it means this.</summary>
+    private Http2Event Unless(Http2Event met) => met.Kind == Http2EventKind.None ? Spare() : met;
+
+    /// <summary>The peer broke a rule that concerns all streams (RFC 9113, 5.4.1).</summary>
+    private Http2Event Fail(ErrorCode code)
+    {
+        Counts.ConnectionErrors++;
+        Close(code);
+        return new Http2Event(Http2EventKind.Failed);
+    }
+
+    /// <summary>It broke one that concerns a stream (RFC 9113, 5.4.2), which may be closed already.</summary>
+    private Http2Event Refuse(int id, Http2Stream? stream, ErrorCode code)
+    {
+        Counts.StreamErrors++;
+        Output.Write(FrameType.RstStream, id, (int)code);
+        if (stream is not null)
+        {
+            Remove(stream, byPeer: false);
+        }
+
+        return !_idle.Take(_limits, _now) ? Fail(ErrorCode.EnhanceYourCalm)
+            : stream is null ? default : new Http2Event(Http2EventKind.Reset, stream);
+    }
+
+    // Streams.
+
+    /// <summary>
+    /// A frame on a stream that is not open; <paramref name="mayBeLate"/>: such frames come when it was closed.
+    /// </summary>
+    private Http2Event OnClosed(FrameHeader frame, bool mayBeLate)
+    {
+        switch (_streams.PastOf(frame.Stream))
+        {
+            case StreamPast.Idle:
+                return Fail(ErrorCode.ProtocolError);
+            case StreamPast.ResetByUs:
+            case var _ when mayBeLate:
+                return default;
+            case StreamPast.ResetByPeer:
+                return Refuse(frame.Stream, null, ErrorCode.StreamClosed);
+            case StreamPast.Skipped:
+                return Fail(ErrorCode.ProtocolError); // 5.1.1
+            default:
+                return Fail(ErrorCode.StreamClosed);
+        }
+    }
+
+    private void Remove(Http2Stream stream, bool? byPeer)
+    {
+        if (!stream.IsClosed)
+        {
+            _streams.Close(stream, byPeer);
+            _windows.Close(stream);
+        }
+    }
+
+    private void RemoveEnded(Http2Stream stream)
+    {
+        if (stream is { LocalEnded: true, RemoteEnded: true })
+        {
+            Remove(stream, byPeer: null);
+        }
+    }
+
+    // Field blocks.
+
+    private Http2Event TakeHeaders(FrameHeader frame, ReadOnlySpan<byte> payload)
+    {
+        if ((frame.Stream & 1) == 0)
+        {
+            return Fail(ErrorCode.ProtocolError); // 0, or a server's number (5.1.1)
+        }
+
+        if (!frame.TakePadding(ref payload, out var error))
+        {
+            return Fail(error);
+        }
+
+        bool dependsOnItself = false;
+        if (frame.Has(FrameFlags.Priority))
+        {
+            if (payload.Length < 5)
+            {
+                return Fail(ErrorCode.FrameSizeError);
+            }
+
+            dependsOnItself = DependsOnItself(frame, payload);
+            payload = payload[5..];
+        }
+
+        if (!frame.Has(FrameFlags.EndHeaders))
+        {
+            _block.Begin(frame, dependsOnItself, payload, _limits);
+            return default;
+        }
+
+        return TakeBlock(frame, payload, dependsOnItself);
+    }
+
+    private Http2Event TakeContinuation(FrameHeader frame, ReadOnlySpan<byte> payload)
+    {
+        if (_block.Stream == 0)
+        {
+            return Fail(ErrorCode.ProtocolError);
+        }
+
+        if (!_block.Add(payload, _limits))
+        {
+            return Fail(ErrorCode.EnhanceYourCalm);
+        }
+
+        if (!frame.Has(FrameFlags.EndHeaders))
+        {
+            return default;
+        }
+
+        var met = TakeBlock(_block.First, _block.Bytes, _block.DependsOnItself);
+        _block.End();
+        return met;
+    }
+
+    /// <summary>A whole block. It is decoded whatever becomes of it, since the peer's table moved on (4.3).</summary>
+    private Http2Event TakeBlock(FrameHeader frame, ReadOnlySpan<byte> block, bool dependsOnItself)
+    {
+        int id = frame.Stream;
+        var stream = _streams.Find(id);
+        var answered = stream is null ? _streams.FindAnswered(id) : null;
+        var head = _tools.Head;
+        bool answer = _client && stream is not { HasAnswer: true };
+        head.Begin(
+            answer ? HeadKind.Answer : (stream ?? answered) is null ? HeadKind.Request : HeadKind.Trailers);
+        _decoder.Begin();
+        HpackResult result;
+        int room = _limits.Unpacked;
+        while ((result = _decoder.Next(ref block, _tools.Scratch, out var name, out var value)) == HpackResult.Field)
+        {
+            // One byte can stand for a whole table's worth, again and again.
+            room -= name.Length + value.Length;
+            if (room < 0)
+            {
+                return Fail(ErrorCode.EnhanceYourCalm);
+            }
+
+            head.Add(name, value);
+        }
+
+        if (result == HpackResult.Broken)
+        {
+            return Fail(ErrorCode.CompressionError);
+        }
+
+        if (stream is not null)
+        {
+            return answer ? TakeAnswer(frame, stream) : TakeTrailers(frame, stream);
+        }
+
+        if (answered is not null)
+        {
+            bool bad = !frame.Has(FrameFlags.EndStream) || head.IsMalformed || answered.Promised > 0;
+            return TakeRest(answered, 0, ended: true, bad ? ErrorCode.ProtocolError : ErrorCode.NoError);
+        }
+
+        if (_client || id <= _streams.Highest)
+        {
+            return Unless(OnClosed(frame, mayBeLate: false));
+        }
+
+        if (id >= _end)
+        {
+            return Spare(); // it was told that nobody looks at it (6.8)
+        }
+
+        _streams.Use(id);
+        return Open(frame, dependsOnItself);
+    }
+
+    private Http2Event Open(FrameHeader frame, bool dependsOnItself)
+    {
+        int id = frame.Stream;
+        bool ended = frame.Has(FrameFlags.EndStream);
+        if (Streams.Count >= _limits.Streams)
+        {
+            return RefuseNew(id, ErrorCode.RefusedStream); // 5.1.2
+        }
+
+        var head = _tools.Head;
+        var text = head.Finish(ended, _seed + (uint)id);
+        if (head.IsMalformed || dependsOnItself || (ended && head.Length > 0))
+        {
+            var met = RefuseNew(id, ErrorCode.ProtocolError); // 8.1.1
+            return met.Kind == Http2EventKind.Failed ? met : new Http2Event(Http2EventKind.Refused);
+        }
+
+        Opened++;
+        var stream = _newStream();
+        stream.Id = id;
+        stream.SendWindow = _peer.Window;
+        _windows.Open(stream);
+        stream.Promised = head.IsConnect ? -1 : head.Length;
+        stream.RemoteEnded = ended;
+        stream.IsHead = head.IsHead;
+        stream.IsSecure = head.IsSecure;
+        (stream.IsConnect, stream.IsWebSocket) = (head.IsConnect, head.IsWebSocket);
+        Streams.Add(stream);
+        return new Http2Event(Http2EventKind.Request, stream, text, ended);
+    }
+
+    private Http2Event RefuseNew(int id, ErrorCode code)
+    {
+        _streams.NoteReset(id, byPeer: false);
+        return Refuse(id, null, code);
+    }
+
+    /// <summary>RFC 9113, 8.1 and 8.3.2.</summary>
+    private Http2Event TakeAnswer(FrameHeader frame, Http2Stream stream)
+    {
+        bool ended = frame.Has(FrameFlags.EndStream);
+        var head = _tools.Head;
+        bool interim = head.Status < 200;
+        bool tunnel = stream.IsConnect && head.Status is >= 200 and < 300;
+        bool bodiless = stream.IsHead || head.Status is 204 or 304 || tunnel;
+        var text = head.FinishAnswer(ended, bodiless, tunnel ? stream.WebSocketAccept : null);
+        if (head.IsMalformed || (interim && ended)
+            || (ended && head.Length > 0 && !stream.IsHead && head.Status is not (204 or 304)))
+        {
+            return RefuseAnswer(stream);
+        }
+
+        stream.HasAnswer = !interim;
+        stream.IsConnect &= interim || tunnel;
+        stream.Promised = interim || tunnel || ended ? -1 : bodiless ? 0 : head.Length;
+        stream.RemoteEnded = ended;
+        RemoveEnded(stream);
+        return new Http2Event(Http2EventKind.Answer, stream, text, ended);
+    }
+
+    private Http2Event RefuseAnswer(Http2Stream stream)
+    {
+        var met = Refuse(stream.Id, stream, ErrorCode.ProtocolError);
+        return met.Kind == Http2EventKind.Failed ? met : new Http2Event(Http2EventKind.BadAnswer, stream);
+    }
+
+    /// <summary>RFC 9113, 8.1: a second block ends the stream, and holds no pseudo-fields.</summary>
+    private Http2Event TakeTrailers(FrameHeader frame, Http2Stream stream)
+    {
+        if (stream.RemoteEnded)
+        {
+            return Refuse(stream.Id, stream, ErrorCode.StreamClosed);
+        }
+
+        if (!frame.Has(FrameFlags.EndStream) || _tools.Head.IsMalformed || stream.Promised > 0)
+        {
+            return Refuse(stream.Id, stream, ErrorCode.ProtocolError);
+        }
+
+        if (_tools.Head.IsTooLong)
+        {
+            return Refuse(stream.Id, stream, ErrorCode.EnhanceYourCalm);
+        }
+
+        stream.RemoteEnded = true;
+        RemoveEnded(stream);
+        return new Http2Event(Http2EventKind.Trailers, stream, _tools.Head.Trailers, ended: true);
+    }
+
+    // Bodies.
+
+    /// <summary>Nobody waits for it: the stream has its answer. What is wrong with it is told all the same.</summary>
+    private Http2Event TakeRest(Http2Stream answered, int length, bool ended, ErrorCode error = ErrorCode.NoError)
+    {
+        if (answered.Promised >= 0)
+        {
+            answered.Promised -= length;
+            error = answered.Promised < 0 || (ended && answered.Promised > 0) ? ErrorCode.ProtocolError : error;
+        }
+
+        error = answered.RemoteEnded ? ErrorCode.StreamClosed : error;
+        answered.RemoteEnded = ended;
+        if (error == ErrorCode.NoError)
+        {
+            return default;
+        }
+
+        _streams.ForgetAnswered(answered.Id);
+        return Refuse(answered.Id, null, error);
+    }
+
+    private Http2Event TakeData(FrameHeader frame, ReadOnlySpan<byte> payload)
+    {
+        if (frame.Stream == 0)
+        {
+            return Fail(ErrorCode.ProtocolError);
+        }
+
+        if (!frame.TakePadding(ref payload, out var error))
+        {
+            return Fail(error);
+        }
+
+        if (!_windows.Arrive(frame.Length))
+        {
+            return Fail(ErrorCode.FlowControlError);
+        }
+
+        var stream = _streams.Find(frame.Stream);
+        if (stream is null || stream.RemoteEnded || frame.Length > stream.ReceiveWindow)
+        {
+            _windows.Take(frame.Length);
+            var met = stream is null && _streams.FindAnswered(frame.Stream) is { } answered
+                ? TakeRest(answered, payload.Length, frame.Has(FrameFlags.EndStream))
+                : stream is null ? OnClosed(frame, mayBeLate: false)
+                : Refuse(
+                    stream.Id, stream, stream.RemoteEnded ? ErrorCode.StreamClosed : ErrorCode.FlowControlError);
+            return payload.IsEmpty ? Unless(met) : met;
+        }
+
+        bool ended = frame.Has(FrameFlags.EndStream);
+        stream.ReceiveWindow -= frame.Length;
+        stream.Untaken += frame.Length;
+        if (_client && !stream.HasAnswer)
+        {
+            return RefuseAnswer(stream); // 8.1: a head comes first
+        }
+
+        if (stream.Promised >= 0)
+        {
+            stream.Promised -= payload.Length;
+            if (stream.Promised < 0 || (ended && stream.Promised > 0))
+            {
+                return Refuse(stream.Id, stream, ErrorCode.ProtocolError); // 8.1.1
+            }
+        }
+
+        stream.RemoteEnded = ended;
+        RemoveEnded(stream);
+        _windows.Take(stream, frame.Length - payload.Length); // padding has been taken by then
+        return payload.IsEmpty && !ended && !_idle.Take(_limits, _now) ? Fail(ErrorCode.EnhanceYourCalm)
+            : new Http2Event(Http2EventKind.Data, stream, payload, ended);
+    }
+
+    /// <summary>Bytes of a stream's body are on their way to its server.</summary>
+    public void Take(Http2Stream stream, int bytes)
+    {
+        if (!IsOver)
+        {
+            _windows.Take(stream, bytes);
+        }
+    }
+
+    // Other frames.
+
+    private Http2Event TakeGoAway(FrameHeader frame, ReadOnlySpan<byte> payload)
+    {
+        if (frame.Stream != 0 || payload.Length < 8)
+        {
+            return Fail(frame.Stream != 0 ? ErrorCode.ProtocolError : ErrorCode.FrameSizeError);
+        }
+
+        _peerLeaves = true;
+        LastServed = BinaryPrimitives.ReadInt32BigEndian(payload) & int.MaxValue;
+        return _idle.Take(_limits, _now) ? new Http2Event(Http2EventKind.Leaving) : Fail(ErrorCode.EnhanceYourCalm);
+    }
+
+    private Http2Event TakePriority(FrameHeader frame, ReadOnlySpan<byte> payload)
+    {
+        if (frame.Stream == 0)
+        {
+            return Fail(ErrorCode.ProtocolError);
+        }
+
+        // Priorities are read and forgotten (5.3.2); RFC 7540 had a rule about them.
+        var error = payload.Length != 5 ? ErrorCode.FrameSizeError
+            : DependsOnItself(frame, payload) ? ErrorCode.ProtocolError
+            : ErrorCode.NoError;
+        if (error == ErrorCode.NoError)
+        {
+            return Spare();
+        }
+
+        // An idle stream cannot be reset.
+        return frame.Stream > _streams.Highest ? Fail(error) : Refuse(frame.Stream, _streams.Find(frame.Stream), error);
+    }
+
+    private static bool DependsOnItself(FrameHeader frame, ReadOnlySpan<byte> priority) =>
+        (BinaryPrimitives.ReadInt32BigEndian(priority) & int.MaxValue) == frame.Stream;
+
+    private Http2Event TakeReset(FrameHeader frame, ReadOnlySpan<byte> payload)
+    {
+        if (frame.Stream == 0)
+        {
+            return Fail(ErrorCode.ProtocolError);
+        }
+
+        if (payload.Length != 4)
+        {
+            return Fail(ErrorCode.FrameSizeError);
+        }
+
+        var stream = _streams.Find(frame.Stream);
+        var met = stream is null ? OnClosed(frame, mayBeLate: true) : new Http2Event(Http2EventKind.Reset, stream);
+        if (stream is not null)
+        {
+            Remove(stream, byPeer: true);
+        }
+        else
+        {
+            _streams.NotePeersReset(frame.Stream);
+        }
+
+        return met.Kind == Http2EventKind.Failed || _idle.Take(_limits, _now) ? met : Fail(ErrorCode.EnhanceYourCalm);
+    }
+
+    private Http2Event TakePing(FrameHeader frame, ReadOnlySpan<byte> payload)
+    {
+        if (frame.Stream != 0)
+        {
+            return Fail(ErrorCode.ProtocolError);
+        }
+
+        if (payload.Length != 8)
+        {
+            return Fail(ErrorCode.FrameSizeError);
+        }
+
+        if (!frame.Has(FrameFlags.Ack))
+        {
+            Output.Write(FrameType.Ping, FrameFlags.Ack, 0, payload);
+        }
+        else if (IsLeaving && _end == int.MaxValue && payload.SequenceEqual(FarewellPing))
+        {
+            _end = _streams.Highest + 1;
+            Output.WriteGoAway(_streams.Highest, ErrorCode.NoError);
+        }
+
+        return Spare();
+    }
+
+    private Http2Event TakeWindowUpdate(FrameHeader frame, ReadOnlySpan<byte> payload)
+    {
+        if (payload.Length != 4)
+        {
+            return Fail(ErrorCode.FrameSizeError);
+        }
+
+        int more = BinaryPrimitives.ReadInt32BigEndian(payload) & int.MaxValue;
+        if (frame.Stream == 0)
+        {
+            SendWindow += more;
+            return more == 0 ? Fail(ErrorCode.ProtocolError)
+                : SendWindow > int.MaxValue ? Fail(ErrorCode.FlowControlError)
+                : !_idle.Take(_limits, _now) ? Fail(ErrorCode.EnhanceYourCalm)
+                : new Http2Event(Http2EventKind.Room);
+        }
+
+        var stream = _streams.Find(frame.Stream);
+        if (stream is null)
+        {
+            var met = OnClosed(frame, mayBeLate: true);
+            var answered = _streams.FindAnswered(frame.Stream);
+            _ = answered is null ? 0 : answered.SendWindow += more;
+            return met.Kind != Http2EventKind.None ? met
+                : more == 0 ? Refuse(frame.Stream, null, ErrorCode.ProtocolError)
+                : answered?.SendWindow > int.MaxValue ? Refuse(frame.Stream, null, ErrorCode.FlowControlError)
+                : Spare();
+        }
+
+        stream.SendWindow += more;
+        return more == 0 ? Refuse(stream.Id, stream, ErrorCode.ProtocolError)
+            : stream.SendWindow > int.MaxValue ? Refuse(stream.Id, stream, ErrorCode.FlowControlError)
+            : !_idle.Take(_limits, _now) ? Fail(ErrorCode.EnhanceYourCalm)
+            : new Http2Event(Http2EventKind.Room, stream);
+    }
+
+    private Http2Event TakeSettings(FrameHeader frame, ReadOnlySpan<byte> payload)
+    {
+        if (frame.Stream != 0)
+        {
+            return Fail(ErrorCode.ProtocolError);
+        }
+
+        if (payload.Length % 6 != 0 || (frame.Has(FrameFlags.Ack) && payload.Length > 0))
+        {
+            return Fail(ErrorCode.FrameSizeError);
+        }
+
+        if (frame.Has(FrameFlags.Ack))
+        {
+            _windows.Settle(Streams);
+            return Spare();
+        }
+
+        int before = _peer.Window;
+        bool first = !_settled;
+        if (_peer.Take(payload, isServer: _client) is not ErrorCode.NoError and var error)
+        {
+            return Fail(error);
+        }
+
+        _settled = true;
+        Output.Write(FrameType.Settings, FrameFlags.Ack, 0, default);
+        if (!_idle.Take(_limits, _now))
+        {
+            return Fail(ErrorCode.EnhanceYourCalm);
+        }
+
+        foreach (var stream in Streams.Concat(_streams.Answered))
+        {
+            // It may become negative (6.9.2).
+            stream.SendWindow += _peer.Window - before;
+            if (stream.SendWindow > int.MaxValue)
+            {
+                return Fail(ErrorCode.FlowControlError);
+            }
+        }
+
+        return _peer.Window > before || (first && _client) ? new Http2Event(Http2EventKind.Room) : default;
+    }
+
+    // What streams say.
+
+    /// <summary>Opens a stream to the server; <see cref="HasRoom"/> says whether that is possible.</summary>
+    public void Open(Http2Stream stream)
+    {
+        stream.Id = _streams.Highest == 0 ? 1 : _streams.Highest + 2;
+        _streams.Use(stream.Id);
+        stream.SendWindow = _peer.Window;
+        _windows.Open(stream);
+        Streams.Add(stream);
+        Opened++;
+    }
+
+    public bool IsClient => _client;
+
+    /// <summary>Bytes of a body that may go out now on a stream.</summary>
+    public int RoomFor(Http2Stream stream) => (int)Math.Max(0, Math.Min(stream.SendWindow, SendWindow));
+
+    /// <summary>What stands before the fields of a block; gives the bytes written, one at most.</summary>
+    public int BeginBlock(Span<byte> into)
+    {
+        if (!_peer.AwaitsTableSize)
+        {
+            return 0;
+        }
+
+        _peer.AwaitsTableSize = false;
+        into[0] = HpackEncoder.NoTable;
+        return 1;
+    }
+
+    /// <summary>HEADERS with a field block, in as many frames as it takes.</summary>
+    public void SendBlock(Http2Stream stream, ReadOnlySpan<byte> block, bool ended)
+    {
+        var type = FrameType.Headers;
+        var flags = ended ? FrameFlags.EndStream : FrameFlags.None;
+        do
+        {
+            var part = block[..Math.Min(block.Length, LargestFrame)];
+            block = block[part.Length..];
+            Output.Write(type, block.IsEmpty ? flags | FrameFlags.EndHeaders : flags, stream.Id, part);
+            (type, flags) = (FrameType.Continuation, FrameFlags.None);
+        }
+        while (!block.IsEmpty);
+        if (ended)
+        {
+            EndSending(stream);
+        }
+    }
+
+    /// <summary>DATA; as much as <see cref="RoomFor"/> says at most.</summary>
+    public void SendData(Http2Stream stream, ReadOnlySpan<byte> data, bool ended)
+    {
+        stream.SendWindow -= data.Length;
+        SendWindow -= data.Length;
+        _ = Output.Room(data.Length + ((1 + (data.Length / LargestFrame)) * FrameHeader.Size));
+        do
+        {
+            var part = data[..Math.Min(data.Length, LargestFrame)];
+            data = data[part.Length..];
+            Output.Write(
+                FrameType.Data, ended && data.IsEmpty ? FrameFlags.EndStream : FrameFlags.None, stream.Id, part);
+            _idle.Earn(_limits);
+        }
+        while (!data.IsEmpty);
+        if (ended)
+        {
+            EndSending(stream);
+        }
+    }
+
+    private void EndSending(Http2Stream stream)
+    {
+        _idle.Earn(_limits);
+        stream.LocalEnded = true;
+        RemoveEnded(stream);
+    }
+
+    /// <summary>
+    /// Nobody serves a stream any more. Where it is not closed it is reset: after a whole answer with NO_ERROR, which
+    /// says that the rest of the request is of no use (RFC 9113, 8.1).
+    /// </summary>
+    public void Leave(Http2Stream stream, ErrorCode code)
+    {
+        if (!IsOver)
+        {
+            _windows.Take(stream.Untaken);
+        }
+
+        stream.Untaken = 0;
+        if (stream.Id == 0 || stream.IsClosed)
+        {
+            return;
+        }
+
+        if (!IsOver)
+        {
+            // A client whose window has room for the rest ends the stream by itself. Some (curl 7.88) would take a
+            // reset for a failure, and drop the answer.
+            if (_client || !stream.LocalEnded || !_windows.HasRoomForRest(stream))
+            {
+                Output.Write(FrameType.RstStream, stream.Id, (int)(stream.LocalEnded ? ErrorCode.NoError : code));
+            }
+
+            if (!_client && stream.LocalEnded)
+            {
+                _streams.NoteAnswered(stream);
+            }
+        }
+
+        Remove(stream, byPeer: false);
+    }
+
+    // The end.
+
+    /// <summary>
+    /// The connection is to end without hurting a request: the peer is told to open no more streams. What it opens
+    /// before it has read that is served, and then it is told which was the last (RFC 9113, 6.8).
+    /// </summary>
+    public void BeginLeaving()
+    {
+        if (!IsLeaving && !IsOver)
+        {
+            IsLeaving = true;
+            Output.WriteGoAway(int.MaxValue, ErrorCode.NoError);
+            Output.Write(FrameType.Ping, FrameFlags.None, 0, FarewellPing);
+        }
+    }
+
+    /// <summary>Nothing more is read; the peer is told why, and up to which stream it was.</summary>
+    public void Close(ErrorCode code)
+    {
+        if (!IsOver)
+        {
+            IsOver = true;
+            Output.WriteGoAway(_streams.Highest, code);
+        }
+    }
+}

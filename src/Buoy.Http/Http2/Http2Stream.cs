@@ -1,0 +1,67 @@
+namespace Buoy.Http.Http2;
+
+/// <summary>
+/// One stream of an HTTP/2 connection (RFC 9113, 5) while it is not closed; whoever serves it derives from it.
+/// </summary>
+public class Http2Stream
+{
+    public int Id { get; set; }
+
+    /// <summary>Bytes of a body that its peer takes now. Negative where the peer made its windows smaller.</summary>
+    public long SendWindow { get; set; }
+
+    /// <summary>Bytes of a body that the peer may still send.</summary>
+    public int ReceiveWindow { get; set; }
+
+    /// <summary>Largest <see cref="ReceiveWindow"/>; grows for who keeps it full.</summary>
+    public int Window { get; set; }
+
+    /// <summary>Bytes that were taken and are not yet told to the peer.</summary>
+    public int Taken { get; set; }
+
+    /// <summary>Bytes that came and were not taken.</summary>
+    public int Untaken { get; set; }
+
+    /// <summary>Bytes that Content-Length still promises, -1 = it says nothing.</summary>
+    public long Promised { get; set; } = -1;
+
+    /// <summary>The peer sent its last frame: half-closed (remote).</summary>
+    public bool RemoteEnded { get; set; }
+
+    /// <summary>We sent ours: half-closed (local).</summary>
+    public bool LocalEnded { get; set; }
+
+    /// <summary>The request was HEAD: its answer has no body.</summary>
+    public bool IsHead { get; set; }
+
+    /// <summary>The request was CONNECT: what follows an answer of 2xx are bytes.</summary>
+    public bool IsConnect { get; set; }
+
+    /// <summary>It asked for a WebSocket: HTTP/1.1 has an upgrade for it, HTTP/2 a CONNECT (RFC 8441).</summary>
+    public bool IsWebSocket { get; set; }
+
+    /// <summary>Of a WebSocket at a server: what HTTP/1.1 answers to its client's key.</summary>
+    public string? WebSocketAccept { get; set; }
+
+    /// <summary>The request's scheme is https.</summary>
+    public bool IsSecure { get; set; }
+
+    /// <summary>We opened it, and its answer's head came.</summary>
+    public bool HasAnswer { get; set; }
+
+    /// <summary>Neither side has more to say.</summary>
+    public bool IsClosed { get; set; }
+
+    /// <summary>It wanted to send and there was no room.</summary>
+    public bool Waits { get; set; }
+
+    /// <summary>Ready for another.</summary>
+    protected void Forget()
+    {
+        Id = 0;
+        SendWindow = ReceiveWindow = Window = Taken = Untaken = 0;
+        Promised = -1;
+        WebSocketAccept = null;
+        RemoteEnded = LocalEnded = IsHead = IsConnect = IsWebSocket = IsClosed = Waits = HasAnswer = IsSecure = false;
+    }
+}

@@ -1,0 +1,338 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+
+namespace Buoy.Http.Http2;
+
+/// <summary>
+/// Turns what one side says on a stream, as HTTP/1.1 writes it, into frames: an answer, or a request to a server. Heads
+/// come whole; bodies in any pieces, of which it takes what the peer's windows have room for.
+/// </summary>
+public struct MessageWriter
+{
+    private enum Part : byte
+    {
+        Head,
+
+        /// <summary>As many bytes as Content-Length said.</summary>
+        Length,
+        ChunkSize,
+        ChunkData,
+
+        /// <summary>The line end behind a chunk.</summary>
+        ChunkEnd,
+        Trailers,
+
+        /// <summary>Bytes until the server ends.</summary>
+        Rest,
+        Done,
+    }
+
+    private Part _part;
+    private long _left;
+
+    /// <summary>Trailers as far as they came, or a chunk's size.</summary>
+    private ByteQueue? _line;
+
+    /// <summary>More than interim answers was written.</summary>
+    public readonly bool IsBegun => _part != Part.Head;
+
+    /// <summary>The whole answer was written.</summary>
+    public readonly bool IsDone => _part == Part.Done;
+
+    /// <summary>
+    /// Takes bytes; gives how many, less than there are where there is no room for more; -1 where they are no answer.
+    /// </summary>
+    /// <param name="connection">Where frames go.</param>
+    /// <param name="stream">Whose answer it is.</param>
+    /// <param name="data">Of the answer.</param>
+    /// <param name="most">Bytes of a body that may be written, besides what windows allow.</param>
+    /// <param name="scratch">For field blocks: twice the longest head.</param>
+    public int Take(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> data, int most, byte[] scratch)
+    {
+        int all = data.Length;
+        while (!data.IsEmpty)
+        {
+            int taken;
+            switch (_part)
+            {
+                case Part.Head:
+                    taken = TakeHead(connection, stream, data, scratch);
+                    if (taken == 0)
+                    {
+                        return all - data.Length;
+                    }
+
+                    break;
+                case Part.Length or Part.ChunkData or Part.Rest:
+                    int room = Math.Min(most, connection.RoomFor(stream));
+                    taken = (int)Math.Min(Math.Min(data.Length, room), _part == Part.Rest ? int.MaxValue : _left);
+                    if (taken == 0)
+                    {
+                        return all - data.Length;
+                    }
+
+                    most -= taken;
+                    TakeBody(connection, stream, data[..taken]);
+                    break;
+                case Part.Done:
+                    return all; // whoever wrote it says more than it had announced
+                default:
+                    taken = TakeLine(connection, stream, data, scratch);
+                    break;
+            }
+
+            if (taken < 0)
+            {
+                return -1;
+            }
+
+            data = data[taken..];
+        }
+
+        return all;
+    }
+
+    private void TakeBody(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> data)
+    {
+        _left -= data.Length;
+        bool last = _part == Part.Length && _left == 0;
+        connection.SendData(stream, data, last);
+        _part = last ? Part.Done : _part == Part.ChunkData && _left == 0 ? Part.ChunkEnd : _part;
+    }
+
+    /// <summary>
+    /// Nothing more comes: that ends a body whose end nothing else tells. False: the answer is cut short.
+    /// </summary>
+    public bool End(Http2Connection connection, Http2Stream stream)
+    {
+        if (_part == Part.Rest)
+        {
+            connection.SendData(stream, default, ended: true);
+            _part = Part.Done;
+        }
+
+        return _part == Part.Done;
+    }
+
+    private int TakeHead(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> data, byte[] scratch)
+    {
+        int end = data.IndexOf("\n\r\n"u8) + 3;
+        int bare = data.IndexOf("\n\n"u8) + 2;
+        end = end < 3 || (bare >= 2 && bare < end) ? bare : end;
+        int line = data.IndexOf((byte)'\n');
+        if (end < 3 || line < 12)
+        {
+            return -1;
+        }
+
+        if (connection.IsClient)
+        {
+            var fields = data[(line + 1)..end];
+            stream.IsWebSocket = HttpHead.Contains(FieldOf(fields, "upgrade:"u8), "websocket"u8)
+                && HttpHead.Contains(FieldOf(fields, "connection:"u8), "upgrade"u8);
+            if (stream.IsWebSocket && !connection.TakesWebSockets)
+            {
+                // Whether it does is in the server's first words.
+                return connection.IsSettled ? -1 : 0;
+            }
+
+            TakeRequest(connection, stream, data[..end], line, scratch);
+            return end;
+        }
+
+        var status = data.Slice(9, 3);
+        bool webSocket = stream.IsWebSocket && status.SequenceEqual("101"u8);
+        bool tunnel = webSocket || (stream.IsConnect && !stream.IsWebSocket && status[0] == '2');
+        int at = connection.BeginBlock(scratch);
+        at += HpackEncoder.WriteStatus(scratch.AsSpan(at), webSocket ? "200"u8 : status);
+        (_part, _left) = (Part.Rest, 0);
+        at += WriteFields(data[(line + 1)..end], scratch.AsSpan(at), webSocket ? "sec-websocket-accept"u8 : default);
+        if (status[0] == '1' && !webSocket)
+        {
+            connection.SendBlock(stream, scratch.AsSpan(0, at), ended: false);
+            _part = Part.Head;
+            return end;
+        }
+
+        bool empty = !tunnel && (stream.IsHead || status.SequenceEqual("204"u8) || status.SequenceEqual("304"u8)
+            || (_part == Part.Length && _left == 0));
+        _part = empty ? Part.Done : tunnel ? Part.Rest : _part;
+        connection.SendBlock(stream, scratch.AsSpan(0, at), empty);
+        return end;
+    }
+
+    /// <summary>RFC 9113, 8.3.1: a request's line and its Host become pseudo-fields.</summary>
+    private void TakeRequest(
+        Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> head, int line, byte[] scratch)
+    {
+        // Numbers are used in the order in which requests go out (5.1.1).
+        connection.Open(stream);
+        int space = head.IndexOf((byte)' ');
+        var method = head[..space];
+        var target = head[(space + 1)..line];
+        target = target[..target.IndexOf((byte)' ')];
+        stream.IsHead = method.SequenceEqual("HEAD"u8);
+        stream.IsConnect = stream.IsWebSocket || method.SequenceEqual("CONNECT"u8);
+        int at = connection.BeginBlock(scratch);
+        at += HpackEncoder.Write(scratch.AsSpan(at), ":method"u8, stream.IsWebSocket ? "CONNECT"u8 : method);
+        var host = FieldOf(head[(line + 1)..], "host:"u8);
+        if (stream.IsConnect && !stream.IsWebSocket)
+        {
+            host = target;
+        }
+        else
+        {
+            int scheme = target[0] == '/' ? -1 : target.IndexOf("://"u8);
+            if (scheme >= 0)
+            {
+                target = target[(scheme + 3)..];
+                target = target.IndexOf((byte)'/') is >= 0 and var slash ? target[slash..] : "/"u8;
+            }
+
+            at += HpackEncoder.Write(scratch.AsSpan(at), ":scheme"u8, stream.IsSecure ? "https"u8 : "http"u8);
+            at += HpackEncoder.Write(scratch.AsSpan(at), ":path"u8, target);
+        }
+
+        if (stream.IsWebSocket)
+        {
+            at += HpackEncoder.Write(scratch.AsSpan(at), ":protocol"u8, "websocket"u8);
+            stream.WebSocketAccept = AcceptOf(FieldOf(head[(line + 1)..], "sec-websocket-key:"u8));
+        }
+
+        if (!host.IsEmpty)
+        {
+            at += HpackEncoder.Write(scratch.AsSpan(at), ":authority"u8, host);
+        }
+
+        (_part, _left) = (Part.Rest, 0);
+        at += WriteFields(head[(line + 1)..], scratch.AsSpan(at), "host"u8);
+        bool empty = !stream.IsConnect && (_part == Part.Rest || (_part == Part.Length && _left == 0));
+        _part = empty ? Part.Done : stream.IsConnect ? Part.Rest : _part;
+        connection.SendBlock(stream, scratch.AsSpan(0, at), empty);
+    }
+
+    /// <summary>RFC 6455, 4.2.2: shows a client that its server knows what it asks for.</summary>
+    private static string AcceptOf(ReadOnlySpan<byte> key) => Convert.ToBase64String(
+        SHA1.HashData([.. key, .. "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"u8]));
+
+    /// <summary>The value of the first field with a name, which is given with its colon; empty = none.</summary>
+    private static ReadOnlySpan<byte> FieldOf(ReadOnlySpan<byte> lines, ReadOnlySpan<byte> name)
+    {
+        while (lines.IndexOf((byte)'\n') is > 0 and var end)
+        {
+            var line = lines[..end];
+            lines = lines[(end + 1)..];
+            if (line.Length > name.Length && System.Text.Ascii.EqualsIgnoreCase(line[..name.Length], name))
+            {
+                return line[name.Length..].Trim(" \t\r"u8);
+            }
+        }
+
+        return default;
+    }
+
+    /// <summary>
+    /// Fields of a head or of trailers, but for those that are about an HTTP/1.1 connection (RFC 9113, 8.2.2). What
+    /// they say of the body is noted.
+    /// </summary>
+    private int WriteFields(ReadOnlySpan<byte> lines, Span<byte> into, ReadOnlySpan<byte> without)
+    {
+        int written = 0;
+        Span<byte> lower = stackalloc byte[256];
+        while (lines.IndexOf((byte)'\n') is > 0 and var end)
+        {
+            var line = lines[..end].TrimEnd((byte)'\r');
+            lines = lines[(end + 1)..];
+            int colon = line.IndexOf((byte)':');
+            if (colon is <= 0 or > 256)
+            {
+                continue;
+            }
+
+            var name = lower[..colon];
+            _ = System.Text.Ascii.ToLower(line[..colon], name, out _);
+            var value = line[(colon + 1)..].Trim(" \t"u8);
+            if (!IsOfConnection(name, value) && !name.SequenceEqual(without))
+            {
+                written += HpackEncoder.Write(into[written..], name, value);
+            }
+        }
+
+        return written;
+    }
+
+    private bool IsOfConnection(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    {
+        switch (name.Length)
+        {
+            case 14 when _part == Part.Rest && name.SequenceEqual("content-length"u8):
+                _part = Utf8Parser.TryParse(value, out _left, out _) ? Part.Length : Part.Rest;
+                return false;
+            case 17 when name.SequenceEqual("transfer-encoding"u8):
+                _part = Part.ChunkSize;
+                return true;
+            default:
+                return name.SequenceEqual("connection"u8) || name.SequenceEqual("keep-alive"u8)
+                    || name.SequenceEqual("proxy-connection"u8) || name.SequenceEqual("upgrade"u8);
+        }
+    }
+
+    /// <summary>
+    /// What stands between chunks, and behind the last one. It is of our own making: CR LF, no extensions.
+    /// </summary>
+    private int TakeLine(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> data, byte[] scratch)
+    {
+        int end = data.IndexOf((byte)'\n') + 1;
+        _line ??= new ByteQueue();
+        _line.Append(end == 0 ? data : data[..end]);
+        if (end == 0)
+        {
+            return data.Length;
+        }
+
+        var lines = _line.Bytes;
+        if (_part == Part.Trailers)
+        {
+            if (lines.SequenceEqual("\r\n"u8) || lines.EndsWith("\n\r\n"u8))
+            {
+                EndChunks(connection, stream, lines[..^2], scratch);
+            }
+
+            return end;
+        }
+
+        if (_part == Part.ChunkEnd)
+        {
+            _part = Part.ChunkSize;
+        }
+        else
+        {
+            if (!Utf8Parser.TryParse(lines, out _left, out int digits, 'x') || digits == 0)
+            {
+                return -1;
+            }
+
+            _part = _left == 0 ? Part.Trailers : Part.ChunkData;
+        }
+
+        _line.Clear();
+        return end;
+    }
+
+    private void EndChunks(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> trailers, byte[] scratch)
+    {
+        _part = Part.Done;
+        if (trailers.IsEmpty)
+        {
+            connection.SendData(stream, default, ended: true);
+        }
+        else
+        {
+            int at = connection.BeginBlock(scratch);
+            at += WriteFields(trailers, scratch.AsSpan(at), default);
+            connection.SendBlock(stream, scratch.AsSpan(0, at), ended: true);
+        }
+
+        _line!.Clear();
+    }
+}

@@ -1,0 +1,51 @@
+using System.Buffers.Binary;
+
+namespace Buoy.Http.Http2;
+
+/// <summary>What the other side of a connection has said in SETTINGS (RFC 9113, 6.5.2).</summary>
+public struct PeerSettings()
+{
+    /// <summary>Window that it gives a new stream.</summary>
+    public int Window { get; private set; } = ReceiveWindows.First;
+
+    /// <summary>Streams that may be open there.</summary>
+    public int Streams { get; private set; } = int.MaxValue;
+
+    /// <summary>RFC 8441, 3.</summary>
+    public bool TakesWebSockets { get; private set; }
+
+    /// <summary>Its decoder is to be told that we use no table, before the next field.</summary>
+    public bool AwaitsTableSize { get; set; }
+
+    /// <summary>The payload of a frame, six bytes for each setting.</summary>
+    public ErrorCode Take(ReadOnlySpan<byte> payload, bool isServer)
+    {
+        for (; !payload.IsEmpty; payload = payload[6..])
+        {
+            uint value = BinaryPrimitives.ReadUInt32BigEndian(payload[2..]);
+            switch ((Setting)BinaryPrimitives.ReadUInt16BigEndian(payload))
+            {
+                case Setting.HeaderTableSize:
+                    AwaitsTableSize |= value < HpackTable.Most;
+                    break;
+                case Setting.MaxConcurrentStreams:
+                    Streams = (int)Math.Min(value, int.MaxValue);
+                    break;
+                case Setting.EnablePush when value > (isServer ? 0u : 1u):
+                case Setting.EnableConnectProtocol when value > 1:
+                case Setting.MaxFrameSize when value is < Http2Connection.LargestFrame or > 0xffffff:
+                    return ErrorCode.ProtocolError;
+                case Setting.InitialWindowSize when value > int.MaxValue:
+                    return ErrorCode.FlowControlError;
+                case Setting.EnableConnectProtocol:
+                    TakesWebSockets = value == 1;
+                    break;
+                case Setting.InitialWindowSize:
+                    Window = (int)value;
+                    break;
+            }
+        }
+
+        return ErrorCode.NoError;
+    }
+}

@@ -1,0 +1,102 @@
+namespace Buoy.Http.Http2;
+
+/// <summary>
+/// What the peer may send of bodies (RFC 9113, 5.2 and 6.9): a window for each stream, and one for all of them that is
+/// large enough to hold every stream's first. So a server that takes nothing stops its own upload only. A stream whose
+/// server takes all that comes gets a larger window, out of a part that they share.
+/// </summary>
+public sealed class ReceiveWindows
+{
+    /// <summary>Of a connection, and of its streams, before anybody said anything.</summary>
+    public const int First = 65535;
+
+    private readonly Http2Limits _limits;
+    private readonly FrameBuffer _output;
+    private readonly int _whole;
+    private int _left;
+
+    /// <summary>Taken, and not yet told.</summary>
+    private int _taken;
+
+    /// <summary>Of <see cref="Http2Limits.SharedWindow"/>: what no stream has.</summary>
+    private int _spare;
+
+    /// <summary>What the peer may send on a new stream: until it has read our settings, the protocol's own.</summary>
+    private int _firstOfStream = First;
+
+    public ReceiveWindows(Http2Limits limits, FrameBuffer output)
+    {
+        (_limits, _output) = (limits, output);
+        _left = _whole = Math.Max(First, (limits.Streams * limits.StreamWindow) + limits.SharedWindow);
+        _spare = limits.SharedWindow;
+        if (_whole > First)
+        {
+            output.Write(FrameType.WindowUpdate, 0, _whole - First);
+        }
+    }
+
+    public void Open(Http2Stream stream) =>
+        (stream.ReceiveWindow, stream.Window) = (_firstOfStream, _limits.StreamWindow);
+
+    /// <summary>The peer has read our settings.</summary>
+    public void Settle(List<Http2Stream> streams)
+    {
+        foreach (var stream in streams)
+        {
+            stream.ReceiveWindow += _limits.StreamWindow - _firstOfStream;
+        }
+
+        _firstOfStream = _limits.StreamWindow;
+    }
+
+    /// <summary>Can the peer send all that it promised, also once it has read our settings?</summary>
+    public bool HasRoomForRest(Http2Stream stream) =>
+        stream.Promised >= 0 && stream.Promised <= stream.ReceiveWindow + _limits.StreamWindow - _firstOfStream;
+
+    /// <summary>DATA came. False where the connection's window had no room for it.</summary>
+    public bool Arrive(int bytes)
+    {
+        _left -= bytes;
+        return _left >= 0;
+    }
+
+    /// <summary>Bytes of a stream's body are on their way to its server: the peer may send as many more.</summary>
+    public void Take(Http2Stream stream, int bytes)
+    {
+        stream.Untaken -= bytes;
+        Take(bytes);
+        if (stream.RemoteEnded || stream.IsClosed)
+        {
+            return;
+        }
+
+        stream.Taken += bytes;
+        if (stream.Taken < stream.Window / 2)
+        {
+            return;
+        }
+
+        int more = stream.Untaken > 0 ? 0
+            : Math.Min(stream.Window, Math.Min(_spare, _limits.LargestWindow - stream.Window));
+        _spare -= more;
+        stream.Window += more;
+        stream.Taken += more;
+        stream.ReceiveWindow += stream.Taken;
+        _output.Write(FrameType.WindowUpdate, stream.Id, stream.Taken);
+        stream.Taken = 0;
+    }
+
+    /// <summary>Likewise bytes that are of no stream any more.</summary>
+    public void Take(int bytes)
+    {
+        _taken += bytes;
+        if (_taken >= _whole / 4)
+        {
+            _left += _taken;
+            _output.Write(FrameType.WindowUpdate, 0, _taken);
+            _taken = 0;
+        }
+    }
+
+    public void Close(Http2Stream stream) => _spare += stream.Window - _limits.StreamWindow;
+}

@@ -1,0 +1,69 @@
+namespace Buoy.Http.Http2;
+
+/// <summary>
+/// A connection to a server on which one request after the other is asked, as health checks do: they speak HTTP/1.1,
+/// the server HTTP/2.
+/// </summary>
+/// <param name="tools">Of the thread.</param>
+/// <param name="secure">The connection is encrypted.</param>
+public sealed class SingleExchange(Http2Tools tools, bool secure)
+{
+    private readonly Http2Connection _connection = new(tools, static () => new Http2Stream(), 0, 0, client: true);
+    private readonly MessageReader _came = new();
+    private byte[] _unread = [];
+
+    /// <summary>Nothing more comes of the answer: it is whole, or was refused.</summary>
+    public bool IsOver { get; private set; }
+
+    /// <summary>A whole request becomes frames.</summary>
+    public byte[] Send(ReadOnlySpan<byte> request)
+    {
+        var writer = default(MessageWriter);
+        _ = writer.Take(_connection, new Http2Stream { IsSecure = secure }, request, int.MaxValue, tools.Scratch);
+        IsOver = false;
+        return TakeOutput();
+    }
+
+    /// <summary>Frames came: what they say of the answer.</summary>
+    /// <param name="frames">Any part of them.</param>
+    /// <param name="reply">What the server is to be told.</param>
+    public byte[] Receive(ReadOnlySpan<byte> frames, out byte[] reply)
+    {
+        byte[] all = [.. _unread, .. frames];
+        ReadOnlySpan<byte> input = all;
+        while (_connection.Next(ref input, 0) is { Kind: not Http2EventKind.None } met)
+        {
+            IsOver |= met.Ended
+                || met.Kind is Http2EventKind.Reset or Http2EventKind.BadAnswer or Http2EventKind.Failed;
+            if (met.Kind == Http2EventKind.Failed)
+            {
+                break;
+            }
+
+            if (met.Kind == Http2EventKind.Answer)
+            {
+                _came.TakeHead(met.Bytes, plain: met.Stream!.Promised >= 0 || met.Ended);
+            }
+            else if (met.Kind is Http2EventKind.Data or Http2EventKind.Trailers)
+            {
+                bool body = met.Kind == Http2EventKind.Data;
+                _came.Take(body ? met.Bytes : default, met.Ended, body ? default : met.Bytes);
+                _connection.Take(met.Stream!, body ? met.Bytes.Length : 0);
+            }
+        }
+
+        _unread = input.ToArray();
+        _came.Gather();
+        byte[] text = _came.Bytes.ToArray();
+        _came.Clear();
+        reply = TakeOutput();
+        return text;
+    }
+
+    private byte[] TakeOutput()
+    {
+        byte[] output = _connection.Output.Bytes.ToArray();
+        _connection.Output.Clear();
+        return output;
+    }
+}

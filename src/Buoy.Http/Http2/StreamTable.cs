@@ -1,0 +1,155 @@
+namespace Buoy.Http.Http2;
+
+/// <summary>How a stream came to its end, as far as frames that still come on it matter (RFC 9113, 5.1).</summary>
+public enum StreamPast : byte
+{
+    /// <summary>It is still to come.</summary>
+    Idle,
+
+    /// <summary>Both sides ended it: nothing may follow.</summary>
+    Ended,
+
+    /// <summary>It was never used, and never will be: a higher one was.</summary>
+    Skipped,
+
+    /// <summary>We reset it; the peer may not know that yet.</summary>
+    ResetByUs,
+
+    /// <summary>The peer reset it.</summary>
+    ResetByPeer,
+}
+
+/// <summary>
+/// The streams that a client opened: those that are not closed, and what is to be known of the others. Of resets the
+/// last are kept, more than a client may have open, so that what it still sends on one that we reset is told apart.
+/// </summary>
+public sealed class StreamTable
+{
+    private const int ResetsKept = 128, AnsweredKept = 16;
+
+    /// <summary>Numbers, with the highest bit set where the peer did it.</summary>
+    private uint[] _resets = [];
+    private int _nextReset;
+    private List<Http2Stream>? _answered;
+    private int _skippedFrom;
+    private int _skippedTo;
+
+    public List<Http2Stream> Open { get; } = [];
+
+    /// <summary>The last number that was used.</summary>
+    public int Highest { get; private set; }
+
+    public Http2Stream? Find(int id) => Find(Open, id);
+
+    private static Http2Stream? Find(List<Http2Stream> streams, int id)
+    {
+        for (int i = streams.Count - 1; i >= 0; i--)
+        {
+            if (streams[i].Id == id)
+            {
+                return streams[i];
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>A number above all others is used: those below can be used no more.</summary>
+    public void Use(int id)
+    {
+        if (id > Highest + 2)
+        {
+            (_skippedFrom, _skippedTo) = (Highest + 1, id);
+        }
+
+        Highest = id;
+    }
+
+    /// <param name="stream">It is closed.</param>
+    /// <param name="resetByPeer">Who reset it; null = nobody, both sides had ended.</param>
+    public void Close(Http2Stream stream, bool? resetByPeer)
+    {
+        stream.IsClosed = true;
+        _ = Open.Remove(stream);
+        if (resetByPeer is bool peer)
+        {
+            NoteReset(stream.Id, peer);
+        }
+    }
+
+    public void NoteReset(int id, bool byPeer)
+    {
+        if (_nextReset == _resets.Length && _nextReset < ResetsKept)
+        {
+            Array.Resize(ref _resets, Math.Max(8, 2 * _nextReset));
+        }
+
+        _resets[_nextReset % _resets.Length] = (uint)id | (byPeer ? 1u << 31 : 0);
+        _nextReset = _nextReset + 1 == 2 * ResetsKept ? ResetsKept : _nextReset + 1;
+    }
+
+    /// <summary>
+    /// A stream's answer was whole before its request was: the rest of that is of no use, but must keep the rules.
+    /// </summary>
+    public void NoteAnswered(Http2Stream stream)
+    {
+        _answered ??= [];
+        if (_answered.Count == AnsweredKept)
+        {
+            _answered.RemoveAt(0);
+        }
+
+        _answered.Add(new Http2Stream { Id = stream.Id, Promised = stream.Promised, SendWindow = stream.SendWindow });
+    }
+
+    /// <summary>The last of them.</summary>
+    public IReadOnlyList<Http2Stream> Answered => _answered ?? [];
+
+    /// <summary>Such a stream; null = it is none of the last.</summary>
+    public Http2Stream? FindAnswered(int id) => _answered is null ? null : Find(_answered, id);
+
+    /// <summary>It broke a rule, or was reset.</summary>
+    public void ForgetAnswered(int id)
+    {
+        if (FindAnswered(id) is { } answered)
+        {
+            _ = _answered!.Remove(answered);
+        }
+    }
+
+    /// <summary>The peer resets a stream as well that we had reset: nothing more can be on its way.</summary>
+    public void NotePeersReset(int id)
+    {
+        int at = Array.IndexOf(_resets, (uint)id);
+        if (at >= 0)
+        {
+            _resets[at] |= 1u << 31;
+        }
+
+        ForgetAnswered(id);
+    }
+
+    /// <summary>Of a stream that is not open.</summary>
+    public StreamPast PastOf(int id)
+    {
+        if (id > Highest || (id & 1) == 0)
+        {
+            return StreamPast.Idle;
+        }
+
+        if (id >= _skippedFrom && id < _skippedTo)
+        {
+            return StreamPast.Skipped;
+        }
+
+        foreach (uint reset in _resets)
+        {
+            if ((reset & int.MaxValue) == (uint)id)
+            {
+                return reset == (uint)id ? StreamPast.ResetByUs : StreamPast.ResetByPeer;
+            }
+        }
+
+        return StreamPast.Ended;
+    }
+}

@@ -1,0 +1,392 @@
+namespace Buoy.Http;
+
+/// <content>
+/// The field lines: their shape, and what those say that tell where the message ends and who keeps the connection.
+/// </content>
+public sealed unsafe partial class HttpHead
+{
+    private ParseResult ParseFields(byte* data, int length, int at)
+    {
+        Count = 0;
+        ContentLength = -1;
+        _otherCoding = false;
+        ErrorStatus = 400;
+        Chunked = Close = KeepAlive = UpgradeToken = HasUpgrade = OtherTokens = IsWebSocket = IsEmpty = false;
+        AuthenticatesConnection = false;
+        while (true)
+        {
+            int lf = new ReadOnlySpan<byte>(data + at, length - at).IndexOf((byte)'\n');
+            if (lf < 0)
+            {
+                return ParseResult.Incomplete;
+            }
+
+            int end = at + lf;
+            int next = end + 1;
+            bool empty = lf == 0 || (lf == 1 && data[at] == '\r');
+            while (!empty && (next == length || IsBlank(data[next])))
+            {
+                // A folded line: its line end is white space (RFC 9112, 5.2).
+                lf = next == length ? -1 : new ReadOnlySpan<byte>(data + next, length - next).IndexOf((byte)'\n');
+                if (lf < 0)
+                {
+                    return ParseResult.Incomplete;
+                }
+
+                data[end] = (byte)' ';
+                data[end - 1] = data[end - 1] == '\r' ? (byte)' ' : data[end - 1];
+                end = next + lf;
+                next = end + 1;
+            }
+
+            if (end > at && data[end - 1] == '\r')
+            {
+                end--;
+            }
+
+            if (end == at)
+            {
+                Length = next;
+                return !_otherCoding ? ParseResult.Complete
+                    : Chunked ? Bad("transfer coding other than chunked", status: 422) : Bad(
+                        "the last transfer coding is not chunked");
+            }
+
+            int i = at;
+            byte lower;
+            while (i < end && (lower = TokenTable[data[i]]) != 0)
+            {
+                data[i++] = lower;
+            }
+
+            while (Relaxed && i > at && i < end && data[i] != ':')
+            {
+                i++;
+            }
+
+            if (i == at || i >= end || data[i] != ':')
+            {
+                return Bad("malformed field name", i);
+            }
+
+            if (Count == Fields.Length)
+            {
+                return Bad("too many fields");
+            }
+
+            if (i - at > MaxName)
+            {
+                return Bad("field name too long", at);
+            }
+
+            ref var f = ref Fields[Count++];
+            f.Name = at;
+            f.NameLength = i - at;
+            i++;
+            int stop = end;
+            if (Trusted && i < end)
+            {
+                // What a rule wrote stays as it is.
+                i++;
+            }
+            else
+            {
+                while (i < end && data[i] is (byte)' ' or (byte)'\t')
+                {
+                    i++;
+                }
+
+                while (stop > i && data[stop - 1] is (byte)' ' or (byte)'\t')
+                {
+                    stop--;
+                }
+            }
+
+            f.Value = i;
+            f.ValueLength = stop - i;
+            f.Known = KnownField.Other;
+            if (new ReadOnlySpan<byte>(data + i, stop - i).IndexOfAny((byte)0, (byte)'\r') >= 0)
+            {
+                return Bad("forbidden character in a field value", i);
+            }
+
+            if (!Understand(data, ref f))
+            {
+                ErrorAt = f.Value;
+                return ParseResult.Bad;
+            }
+
+            at = next;
+        }
+    }
+
+    private bool Understand(byte* data, ref HeaderField f)
+    {
+        var name = Name(data, f);
+        var value = Value(data, f);
+        switch (f.NameLength)
+        {
+            case 2 when name.SequenceEqual("te"u8):
+                KeepTrailers(data, ref f);
+                return true;
+            case 4 when name.SequenceEqual("host"u8):
+                for (int i = 0; i < Count - 1 && !Trusted; i++)
+                {
+                    if (Fields[i].Known != KnownField.Host)
+                    {
+                        continue;
+                    }
+
+                    if (!Value(data, Fields[i]).SequenceEqual(value))
+                    {
+                        Error = "several Host fields";
+                        return false;
+                    }
+
+                    f.Known = KnownField.Dropped;
+                    return true;
+                }
+
+                f.Known = KnownField.Host;
+                return true;
+            case 7 when name.SequenceEqual("upgrade"u8):
+                f.Known = KnownField.Upgrade;
+                HasUpgrade = true;
+                return true;
+            case 10 when name.SequenceEqual("connection"u8):
+                f.Known = KnownField.Connection;
+                foreach (var range in value.Split((byte)','))
+                {
+                    Token(Trim(value[range]));
+                }
+
+                return true;
+            case 14 when name.SequenceEqual("content-length"u8):
+                return Length10(value, ref f);
+            case 17 when name.SequenceEqual("transfer-encoding"u8):
+                return Coding(value, ref f);
+            case 13 when name.SequenceEqual("authorization"u8):
+            case 16 when name.SequenceEqual("www-authenticate"u8):
+            case 18 when name.SequenceEqual("proxy-authenticate"u8):
+            case 19 when name.SequenceEqual("proxy-authorization"u8):
+                AuthenticatesConnection |= NamesConnectionScheme(value);
+                return true;
+            default:
+                return true;
+        }
+    }
+
+    private static bool NamesConnectionScheme(ReadOnlySpan<byte> challenges)
+    {
+        foreach (var range in challenges.Split((byte)','))
+        {
+            var challenge = Trim(challenges[range]);
+            var scheme = challenge.IndexOfAny(" \t"u8) is >= 0 and var end ? challenge[..end] : challenge;
+            if (System.Text.Ascii.EqualsIgnoreCase(scheme, "NTLM"u8)
+                || System.Text.Ascii.EqualsIgnoreCase(scheme, "Negotiate"u8))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// Transfer-Encoding. Other codings are not known: where chunked comes last a request could be understood, and the
+    /// client is told so (422); else nobody knows where it ends.
+    /// </summary>
+    private bool Coding(ReadOnlySpan<byte> value, ref HeaderField f)
+    {
+        int comma = value.LastIndexOf((byte)',');
+        bool chunked = System.Text.Ascii.EqualsIgnoreCase(Trim(value[(comma + 1)..]), "chunked"u8);
+        if (Chunked || (comma >= 0 && Contains(value[..comma], "chunked"u8)) || (!chunked && _otherCoding))
+        {
+            Error = "chunked is not the last transfer coding";
+            return false;
+        }
+
+        _otherCoding |= comma >= 0 || !chunked;
+        f.Known = KnownField.TransferEncoding;
+        Chunked = chunked;
+        return true;
+    }
+
+    /// <summary>
+    /// Takes close and keep-alive out of a Connection field's value, where it stands: they are between neighbours. The
+    /// length of what is left.
+    /// </summary>
+    public static int TakeOwnTokens(byte* value, int length)
+    {
+        var list = new ReadOnlySpan<byte>(value, length);
+        if (!Contains(list, "close"u8) && !Contains(list, "keep-alive"u8))
+        {
+            return length;
+        }
+
+        int kept = 0;
+        foreach (var range in list.Split((byte)','))
+        {
+            var token = Trim(list[range]);
+            if (token.IsEmpty || System.Text.Ascii.EqualsIgnoreCase(token, "close"u8)
+                || System.Text.Ascii.EqualsIgnoreCase(token, "keep-alive"u8))
+            {
+                continue;
+            }
+
+            if (kept > 0)
+            {
+                value[kept++] = (byte)',';
+            }
+
+            token.CopyTo(new Span<byte>(value + kept, token.Length));
+            kept += token.Length;
+        }
+
+        return kept;
+    }
+
+    /// <summary>Is the token in the list, in upper or lower case?</summary>
+    public static bool Contains(ReadOnlySpan<byte> list, ReadOnlySpan<byte> token)
+    {
+        foreach (var range in list.Split((byte)','))
+        {
+            if (System.Text.Ascii.EqualsIgnoreCase(Trim(list[range]), token))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>A transfer coding other than chunked was named.</summary>
+    private bool _otherCoding;
+
+    /// <summary>
+    /// Of the codings a client takes only trailers are passed on: no other is spoken here (RFC 9110, 10.1.4).
+    /// </summary>
+    private static void KeepTrailers(byte* data, ref HeaderField f)
+    {
+        var value = Value(data, f);
+        foreach (var range in value.Split((byte)','))
+        {
+            var token = Trim(value[range]);
+            if (token.SequenceEqual("trailers"u8))
+            {
+                f.Value += range.Start.GetOffset(value.Length) + value[range].IndexOf(token);
+                f.ValueLength = token.Length;
+                return;
+            }
+        }
+
+        f.Known = KnownField.Dropped;
+    }
+
+    /// <summary>Content-Length, also as a list of equal numbers: one is passed on.</summary>
+    private bool Length10(ReadOnlySpan<byte> value, ref HeaderField f)
+    {
+        int first = -1;
+        while (true)
+        {
+            int comma = value.IndexOf((byte)',');
+            var part = comma < 0 ? value : Trim(value[..comma]);
+            if (!OneLength(part))
+            {
+                Error = "malformed or differing Content-Length";
+                return false;
+            }
+
+            first = first < 0 ? part.Length : first;
+            if (comma < 0)
+            {
+                break;
+            }
+
+            value = Trim(value[(comma + 1)..]);
+        }
+
+        f.ValueLength = first;
+        for (int i = 0; i < Count - 1; i++)
+        {
+            if (Fields[i].Known == KnownField.ContentLength)
+            {
+                f.Known = KnownField.Dropped;
+                return true;
+            }
+        }
+
+        f.Known = KnownField.ContentLength;
+        return true;
+    }
+
+    private bool OneLength(ReadOnlySpan<byte> value)
+    {
+        long length = 0;
+        bool good = value.Length is > 0 and <= 18;
+        foreach (byte b in value)
+        {
+            good &= b is >= (byte)'0' and <= (byte)'9';
+            length = unchecked((length * 10) + b - '0');
+        }
+
+        if (!good || (ContentLength >= 0 && ContentLength != length))
+        {
+            return false;
+        }
+
+        ContentLength = length;
+        return true;
+    }
+
+    private void Token(ReadOnlySpan<byte> token)
+    {
+        if (System.Text.Ascii.EqualsIgnoreCase(token, "close"u8))
+        {
+            Close = true;
+        }
+        else if (System.Text.Ascii.EqualsIgnoreCase(token, "keep-alive"u8))
+        {
+            KeepAlive = true;
+        }
+        else if (!token.IsEmpty)
+        {
+            OtherTokens = true;
+            UpgradeToken |= System.Text.Ascii.EqualsIgnoreCase(token, "upgrade"u8);
+        }
+    }
+
+    /// <summary>What must not be said where there is no body (RFC 9112, 6.2 and 6.3): answers 1xx and 204.</summary>
+    public void DropFraming()
+    {
+        for (int i = 0; i < Count; i++)
+        {
+            if (Fields[i].Known is KnownField.ContentLength or KnownField.TransferEncoding)
+            {
+                Fields[i].Known = KnownField.Dropped;
+            }
+        }
+    }
+
+    /// <summary>
+    /// A response that the client takes for one with a body, while none comes: it gets a length of 0.
+    /// </summary>
+    public void HasNoBody()
+    {
+        DropFraming();
+        IsEmpty = true;
+    }
+
+    private void DropLength()
+    {
+        for (int i = 0; i < Count; i++)
+        {
+            if (Fields[i].Known == KnownField.ContentLength)
+            {
+                Fields[i].Known = KnownField.Dropped;
+                ContentLength = -1;
+                Close = true;
+            }
+        }
+    }
+}

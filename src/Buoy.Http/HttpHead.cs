@@ -1,0 +1,509 @@
+namespace Buoy.Http;
+
+/// <summary>What a parse came to.</summary>
+public enum ParseResult
+{
+    Complete,
+    Incomplete,
+    Bad,
+}
+
+/// <summary>Header fields that the proxy itself must understand.</summary>
+public enum KnownField : byte
+{
+    Other,
+    Connection,
+    ContentLength,
+    TransferEncoding,
+    Host,
+    Upgrade,
+
+    /// <summary>A field that is not passed on: a repeated equal Content-Length or Host.</summary>
+    Dropped,
+}
+
+/// <summary>One field line: offsets into the head.</summary>
+public struct HeaderField
+{
+    public int Name;
+    public int NameLength;
+    public int Value;
+    public int ValueLength;
+    public KnownField Known;
+}
+
+/// <summary>
+/// An HTTP/1.x message head, parsed strictly (RFC 9112) in place: field names are lower-cased where they stand. What
+/// could be read in two ways (smuggling) is refused or made one: spaces before colons, differing or malformed lengths,
+/// codings other than chunked, several hosts, NUL and bare CR are refused; folded lines are joined, equal lengths and
+/// hosts become one, a length beside a transfer coding is taken out. A bare LF ends a line, as in HAProxy. One object
+/// per shard, used again for every message.
+/// </summary>
+public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
+{
+    /// <summary>
+    /// Fields of a head at most, as HAProxy has it: its tune.http.maxhdr (101) counts the first line, too.
+    /// </summary>
+    public const int MaxFields = 100;
+
+    private static ReadOnlySpan<byte> Version => " HTTP/1.1"u8;
+
+    /// <summary>Bytes of a field's name at most, as the original has it.</summary>
+    private const int MaxName = 255;
+
+    private static readonly byte[] TokenTable = BuildTokenTable();
+
+    public HeaderField[] Fields { get; } = new HeaderField[fields];
+
+    public int Count { get; private set; }
+
+    /// <summary>Bytes of the head with its empty line, and with empty lines before it.</summary>
+    public int Length { get; private set; }
+
+    /// <summary>Request: method and target. Response: the reason stands in Target.</summary>
+    public int Method { get; private set; }
+
+    public int MethodLength { get; private set; }
+
+    public int Target { get; private set; }
+
+    public int TargetLength { get; private set; }
+
+    /// <summary>Minor version: 0 or 1.</summary>
+    public int Minor { get; private set; }
+
+    public int Status { get; private set; }
+
+    /// <summary>-1 = none.</summary>
+    public long ContentLength { get; private set; }
+
+    public bool Chunked { get; private set; }
+
+    /// <summary>Where a request's body ends.</summary>
+    public BodyTracker RequestBody =>
+        Chunked ? BodyTracker.Chunks : ContentLength > 0 ? BodyTracker.OfLength(ContentLength) : BodyTracker.None;
+
+    /// <summary>Tokens of Connection.</summary>
+    public bool Close { get; private set; }
+
+    public bool KeepAlive { get; private set; }
+
+    public bool UpgradeToken { get; private set; }
+
+    public bool HasUpgrade { get; private set; }
+
+    /// <summary>A Connection field has tokens other than close and keep-alive.</summary>
+    public bool OtherTokens { get; private set; }
+
+    /// <summary>It offers or uses NTLM or Negotiate, which authenticate a connection and not a request.</summary>
+    public bool AuthenticatesConnection { get; private set; }
+
+    /// <summary>A length of 0 is to be written with it.</summary>
+    public bool IsEmpty { get; private set; }
+
+    /// <summary>Why it is <see cref="ParseResult.Bad"/>.</summary>
+    public string Error { get; private set; } = "";
+
+    /// <summary>Where it is bad.</summary>
+    public int ErrorAt { get; private set; }
+
+    /// <summary>What a bad request is answered with: 400, 413 or 422.</summary>
+    public int ErrorStatus { get; private set; }
+
+    /// <summary>Bodies of GET, HEAD and DELETE in HTTP/1.0 are taken (h1-accept-payload-with-any-method).</summary>
+    public bool AnyPayload { get; init; }
+
+    /// <summary>It asks for a WebSocket (RFC 6455, 4.1), or answers that it becomes one.</summary>
+    public bool IsWebSocket { get; private set; }
+
+    /// <summary>
+    /// Names of fields may have any signs, targets any visible ones (option accept-invalid-http-request and -response).
+    /// </summary>
+    public bool Relaxed { get; set; }
+
+    /// <summary>The head is what rules made of one that was checked: they may say what a client may not.</summary>
+    public bool Trusted { get; set; }
+
+    /// <summary>What the original keeps for a start line beside its texts, bytes.</summary>
+    public const int StartLineSize = 20;
+
+    /// <summary>
+    /// Bytes the original needs to keep the head: what counts of it, and a block for each part. It takes
+    /// no head that leaves less than tune.maxrewrite of a buffer free.
+    /// </summary>
+    public int StoredSize => 48 + ((Count + 2) * 8) + CountedSize;
+
+    /// <summary>
+    /// Bytes that count for the head in logs, statistics and stick tables: its texts, and what stands beside them.
+    /// </summary>
+    public int CountedSize
+    {
+        get
+        {
+            const int ProtocolAndStatus = 11;
+            int size = StartLineSize + 1 + TargetLength
+                + (MethodLength > 0 ? MethodLength + Version.Length - 1 : ProtocolAndStatus);
+            for (int i = 0; i < Count; i++)
+            {
+                // What it says of its connection is taken out before the original counts.
+                bool counts = MethodLength > 0 || Fields[i].Known != KnownField.Connection || OtherTokens;
+                size += counts ? Fields[i].NameLength + Fields[i].ValueLength : 0;
+            }
+
+            return size;
+        }
+    }
+
+    /// <summary>Parses a request head at <paramref name="data"/>.</summary>
+    public ParseResult ParseRequest(byte* data, int length)
+    {
+        int at = SkipEmptyLines(data, length);
+        var result = Line(data, length, at, request: true, out int end, out int next);
+        if (result != ParseResult.Complete)
+        {
+            return result == ParseResult.Incomplete && !MayBecomeRequest(data, at, length)
+                ? Bad("malformed request line") : result;
+        }
+
+        int i = at;
+        while (i < end && TokenTable[data[i]] != 0)
+        {
+            i++;
+        }
+
+        Method = at;
+        MethodLength = i - at;
+        if (MethodLength == 0 || i >= end || !IsBlank(data[i]))
+        {
+            return Bad("malformed request line", i);
+        }
+
+        for (; i < end && IsBlank(data[i]); i++)
+        {
+        }
+
+        Target = i;
+        while (i < end && (data[i] is > 0x20 and < 0x7f and not (byte)'#'
+            || ((Relaxed || Trusted) && data[i] is > 0x20 and not 0x7f)))
+        {
+            i++;
+        }
+
+        if (Trusted && end - i > Version.Length)
+        {
+            // A rule may write spaces into it.
+            i = end - Version.Length;
+        }
+
+        TargetLength = i - Target;
+        int version = i;
+        for (; version < end && IsBlank(data[version]); version++)
+        {
+        }
+
+        if (TargetLength == 0 || version == i || end - version != 8 || IsPreface(data, version)
+            || !ReadVersion(data + version))
+        {
+            return Bad("malformed request line", i);
+        }
+
+        Compact(data, at, version);
+        result = ParseFields(data, length, next);
+        if (result != ParseResult.Complete)
+        {
+            return result;
+        }
+
+        if (Chunked && Minor == 0)
+        {
+            if (!Trusted && !AnyPayload && HasNoPayload(new(data + Method, MethodLength)))
+            {
+                return Bad("transfer coding in HTTP/1.0", status: 413);
+            }
+
+            // Who knows no chunks may see another end of it: nothing follows (RFC 9112, 6.1).
+            KeepAlive = false;
+        }
+
+        if (Chunked)
+        {
+            // The coding wins over a length beside it (RFC 9112, 6.1); the connection ends with this exchange.
+            DropLength();
+        }
+
+        if (Trusted)
+        {
+            return ParseResult.Complete;
+        }
+
+        if (Minor == 0 && ContentLength > 0 && !AnyPayload
+            && HasNoPayload(new ReadOnlySpan<byte>(data + Method, MethodLength)))
+        {
+            // Old clients and servers do not agree where such a request ends.
+            return Bad("body of a method that has none in HTTP/1.0", status: 413);
+        }
+
+        if (HasUpgrade && UpgradeToken && !CheckWebSocket(data, "sec-websocket-key"u8, WebSocketKeyLength))
+        {
+            return Bad("WebSocket without key");
+        }
+
+        return data[Target] == '/' && data[Method] != 'C' ? ParseResult.Complete : CheckAuthority(data);
+    }
+
+    /// <summary>16 bytes in base64.</summary>
+    private const int WebSocketKeyLength = 24;
+
+    private static bool HasNoPayload(ReadOnlySpan<byte> method) =>
+        method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8) || method.SequenceEqual("DELETE"u8);
+
+    /// <summary>The first line of HTTP/2, which is not spoken here.</summary>
+    private bool IsPreface(byte* data, int version) =>
+        data[version + 5] == '2' && TargetLength == 1 && data[Target] == '*'
+        && new ReadOnlySpan<byte>(data + Method, MethodLength).SequenceEqual("PRI"u8);
+
+    /// <summary>False where it is about a WebSocket, but lacks the field that then must be there.</summary>
+    private bool CheckWebSocket(byte* data, ReadOnlySpan<byte> name, int length)
+    {
+        bool has = false;
+        for (int i = 0; i < Count; i++)
+        {
+            var value = Value(data, Fields[i]);
+            if (Fields[i].Known == KnownField.Upgrade)
+            {
+                foreach (var range in value.Split((byte)','))
+                {
+                    IsWebSocket |= System.Text.Ascii.EqualsIgnoreCase(Trim(value[range]), "websocket"u8);
+                }
+            }
+            else if (Fields[i].NameLength == name.Length && Name(data, Fields[i]).SequenceEqual(name))
+            {
+                has = length == 0 || value.Length == length;
+            }
+        }
+
+        return has || !IsWebSocket;
+    }
+
+    /// <summary>Parses a response head at <paramref name="data"/>.</summary>
+    public ParseResult ParseResponse(byte* data, int length)
+    {
+        var result = Line(data, length, 0, request: false, out int end, out int next);
+        if (result != ParseResult.Complete)
+        {
+            return result == ParseResult.Incomplete && !MayBecomeResponse(data, length)
+                ? Bad("malformed status line") : result;
+        }
+
+        if (end < 12 || !ReadVersion(data) || data[8] != ' ' || (end > 12 && data[12] != ' '))
+        {
+            return Bad("malformed status line");
+        }
+
+        int status = 0;
+        for (int i = 9; i < 12; i++)
+        {
+            if (data[i] is < (byte)'0' or > (byte)'9')
+            {
+                return Bad("malformed status line");
+            }
+
+            status = (status * 10) + data[i] - '0';
+        }
+
+        if (status < 100)
+        {
+            return Bad("malformed status line");
+        }
+
+        Status = status;
+        Method = 0;
+        MethodLength = 0;
+        Target = Math.Min(13, end);
+        TargetLength = end - Target;
+        result = ParseFields(data, length, next);
+        if (result == ParseResult.Complete && Chunked)
+        {
+            DropLength();
+        }
+
+        return result == ParseResult.Complete && status == 101 && HasUpgrade
+            && !CheckWebSocket(data, "sec-websocket-accept"u8, 0)
+            ? Bad("WebSocket without the answer to its key") : result;
+    }
+
+    private static bool IsBlank(byte b) => b is (byte)' ' or (byte)'\t';
+
+    /// <summary>
+    /// The request line with one space between its parts, moved to its end: what comes free before it is filled with
+    /// line ends, which are skipped when the head is read once more.
+    /// </summary>
+    private void Compact(byte* data, int start, int version)
+    {
+        int target = version - 1 - TargetLength;
+        int method = target - 1 - MethodLength;
+        if (method == start)
+        {
+            data[target - 1] = data[version - 1] = (byte)' ';
+            return;
+        }
+
+        Buffer.MemoryCopy(data + Target, data + target, TargetLength, TargetLength);
+        Buffer.MemoryCopy(data + Method, data + method, MethodLength, MethodLength);
+        data[target - 1] = data[version - 1] = (byte)' ';
+        new Span<byte>(data + start, method - start).Fill((byte)'\n');
+        (Method, Target) = (method, target);
+    }
+
+    /// <summary>HTTP/d.d; what is newer than 1.1 is treated as 1.1, what is older as 1.0.</summary>
+    private bool ReadVersion(byte* p)
+    {
+        bool http = new ReadOnlySpan<byte>(p, 5).SequenceEqual("HTTP/"u8);
+        if ((!http
+            && (!Relaxed || p[4] != '/' || new ReadOnlySpan<byte>(p, 4).ContainsAnyExceptInRange((byte)'A', (byte)'Z')))
+            || p[6] != '.' || !char.IsAsciiDigit((char)p[5]) || !char.IsAsciiDigit((char)p[7]))
+        {
+            return false;
+        }
+
+        if (!http)
+        {
+            // RTSP and the like: where such a message ends only its connection says.
+            Minor = 0;
+            return true;
+        }
+
+        Minor = p[5] > '1' || (p[5] == '1' && p[7] >= '1') ? 1 : 0;
+        if (Minor == 1)
+        {
+            p[5] = p[7] = (byte)'1';
+        }
+
+        return true;
+    }
+
+    /// <summary>A field's value, trimmed.</summary>
+    public static ReadOnlySpan<byte> Value(byte* data, in HeaderField field) =>
+        new(data + field.Value, field.ValueLength);
+
+    /// <summary>A field's name, lower-case.</summary>
+    public static ReadOnlySpan<byte> Name(byte* data, in HeaderField field) => new(data + field.Name, field.NameLength);
+
+    private ParseResult Line(byte* data, int length, int at, bool request, out int end, out int next)
+    {
+        int lf = new ReadOnlySpan<byte>(data + at, length - at).IndexOf((byte)'\n');
+        end = at + lf;
+        next = end + 1;
+        if (lf < 0)
+        {
+            return ParseResult.Incomplete;
+        }
+
+        if (end > at && data[end - 1] == '\r')
+        {
+            end--;
+        }
+
+        return new ReadOnlySpan<byte>(data + at, end - at).IndexOfAny((byte)0, (byte)'\r') >= 0
+            ? Bad(request ? "malformed request line" : "malformed status line")
+            : ParseResult.Complete;
+    }
+
+    /// <summary>
+    /// A request line without its end yet: a wrong byte is told at once, nobody waits for the rest of it.
+    /// </summary>
+    private static bool MayBecomeRequest(byte* data, int at, int length)
+    {
+        int i = at;
+        while (i < length && TokenTable[data[i]] != 0)
+        {
+            i++;
+        }
+
+        if (i == length || (i == at && data[i] == '\r'))
+        {
+            return true;
+        }
+
+        if (i == at || !IsBlank(data[i]))
+        {
+            return false;
+        }
+
+        while (i < length && IsBlank(data[i]))
+        {
+            i++;
+        }
+
+        while (i < length && data[i] is > 0x20 and < 0x7f and not (byte)'#')
+        {
+            i++;
+        }
+
+        return i == length || IsBlank(data[i]) || data[i] == '\r';
+    }
+
+    /// <summary>A status line without its end yet.</summary>
+    private static bool MayBecomeResponse(byte* data, int length)
+    {
+        var shape = "HTTP/0.0 000"u8;
+        for (int i = 0; i < Math.Min(length, shape.Length); i++)
+        {
+            if (shape[i] == '0' ? data[i] is < (byte)'0' or > (byte)'9' : data[i] != shape[i])
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Bytes of empty lines at the beginning, which are skipped.</summary>
+    public static int SkipEmptyLines(byte* data, int length)
+    {
+        int at = 0;
+        while (at < length)
+        {
+            if (data[at] == '\n')
+            {
+                at++;
+            }
+            else if (data[at] == '\r' && at + 1 < length && data[at + 1] == '\n')
+            {
+                at += 2;
+            }
+            else
+            {
+                break;
+            }
+        }
+
+        return at;
+    }
+
+    public static ReadOnlySpan<byte> Trim(ReadOnlySpan<byte> value) => value.Trim(" \t"u8);
+
+    private ParseResult Bad(string error, int at = 0, int status = 400)
+    {
+        Error = error;
+        ErrorStatus = status;
+        ErrorAt = at;
+        return ParseResult.Bad;
+    }
+
+    private static byte[] BuildTokenTable()
+    {
+        var table = new byte[256];
+        foreach (char c in "!#$%&'*+-.^_`|~0123456789abcdefghijklmnopqrstuvwxyz")
+        {
+            table[c] = (byte)c;
+        }
+
+        for (char c = 'A'; c <= 'Z'; c++)
+        {
+            table[c] = (byte)(c + 32);
+        }
+
+        return table;
+    }
+}
