@@ -1,0 +1,304 @@
+using Buoy.Balancer.State;
+using Buoy.Http;
+using static Buoy.Balancer.Engine.StreamCounters;
+
+namespace Buoy.Balancer.Engine;
+
+/// <content>
+/// Step 8: two joined links, until their exchange is complete. A direction is over when its source ended and all was
+/// sent, or its receiver cannot be written to any more.
+/// </content>
+internal sealed unsafe partial class StreamFlow<TPoller>
+{
+    /// <summary>A new connection to the server stands.</summary>
+    private Outcome BeginRelay(Stream* c)
+    {
+        var s = c->ServerLink;
+        if (!c->Has(StreamFlags.Http) && _tcpRules.Inspects(c))
+        {
+            s->Mode = InMode.Inspect;
+            var next = _tcpRules.RunResponse(c, s);
+            if (next.Next is not (Next.Wait or Next.Relay))
+            {
+                return next;
+            }
+        }
+
+        _deadlines.Arm(c);
+        return Next.Relay;
+    }
+
+    /// <summary>Goes on with whatever either side has for the other.</summary>
+    private void PumpBoth(Stream* c, Link* s)
+    {
+        if (c->Client.Has(LinkFlags.ReadReady) && c->Client.Mode is InMode.Raw or InMode.Body)
+        {
+            Pump(&c->Client);
+        }
+
+        if (!s->Has(LinkFlags.Dead) && s->Peer == &c->Client && s->Has(LinkFlags.ReadReady))
+        {
+            OnServerReadable(s);
+        }
+    }
+
+    /// <summary>Moves what a link has to its peer, and sees to what came of it.</summary>
+    private void Pump(Link* src)
+    {
+        var dst = src->Peer;
+        var c = (Stream*)(src->Kind == LinkKind.Client ? src : dst);
+        switch (_relay.Move(src, c))
+        {
+            case Moved.Gone:
+                OnGone(dst);
+                return;
+            case Moved.Blocked:
+                if (src == &c->Client && src->Mode == InMode.Raw && src->Has(LinkFlags.Error))
+                {
+                    // A client that is gone is not waited for: its session ends, and the server's connection with it.
+                    Blame(&c->Client, c);
+                    EndStream(c);
+                }
+
+                return;
+            case Moved.BadBody:
+                Follow(c, RefuseBody(src, c));
+                return;
+            case Moved.Ended when src != &c->Client && _path.GoesOnElsewhere(c):
+            case Moved.Ended when OnInEnd(src, dst, c):
+                return;
+        }
+
+        if (src->PipeBytes == 0)
+        {
+            _wire.ReturnPipe(src);
+        }
+
+        if (c->Has(StreamFlags.Http))
+        {
+            TryFinish(c);
+        }
+    }
+
+    /// <summary>The source ended and everything of it was sent. True when the stream is gone.</summary>
+    private bool OnInEnd(Link* src, Link* dst, Stream* c)
+    {
+        if (src->Mode == InMode.Body)
+        {
+            if (c->BodyOf(src).Kind == BodyKind.Close && !src->Has(LinkFlags.Error))
+            {
+                _filters.End(src, c);
+                src->Mode = InMode.Done;
+                return false;
+            }
+
+            if (src == &c->Client)
+            {
+                Abort(c, 'D');
+            }
+            else
+            {
+                CountServerAbort(c);
+                Follow(c, Outcome.Fail(0, 'S', 'D'));
+            }
+
+            return true;
+        }
+
+        if (src->Has(LinkFlags.Error))
+        {
+            Blame(src, c);
+        }
+
+        if (src->Has(LinkFlags.OutEnd) || (dst->Has(LinkFlags.InEnd) && src->OutLength == 0 && dst->PipeBytes == 0))
+        {
+            EndStream(c);
+            return true;
+        }
+
+        if (!dst->Has(LinkFlags.OutEnd))
+        {
+            _wire.EndSending(dst);
+            dst->LastActivity = _shard.Now;
+            _deadlines.Arm(c);
+        }
+
+        return false;
+    }
+
+    private static Outcome RefuseBody(Link* src, Stream* c)
+    {
+        if (src == &c->Client)
+        {
+            c->FrontendCounters[(int)Counter.RequestErrors]++;
+            return Outcome.Fail(400, 'P', 'D');
+        }
+
+        c->BackendCounters[(int)Counter.ResponseErrors]++;
+        c->ServerCounters[(int)Counter.ResponseErrors]++;
+        return Outcome.Fail(0, 'P', 'D');
+    }
+
+    /// <summary>
+    /// A connection cannot be written to any more. What it sent before is still delivered: it is read to its end. The
+    /// stream ends at once where nothing can come of that.
+    /// </summary>
+    public void OnGone(Link* dst)
+    {
+        if (dst->Has(LinkFlags.Carrier))
+        {
+            CutCarrier(dst);
+            return;
+        }
+
+        var src = dst->Peer;
+        var c = (Stream*)(dst->Kind == LinkKind.Client ? dst : src);
+
+        if (dst->Has(LinkFlags.Unheard))
+        {
+            Follow(c, _path.AskAnother(c));
+            return;
+        }
+
+        if (src == null
+            || (dst->Kind == LinkKind.Client && (c->State != StreamState.Joined || src->Mode != InMode.Raw)))
+        {
+            // A client that waits for nothing but our bytes.
+            if (c->State == StreamState.Closing)
+            {
+                CloseClient(c);
+            }
+            else
+            {
+                Abort(c, 'D');
+            }
+
+            return;
+        }
+
+        if (src->Mode == InMode.Raw)
+        {
+            dst->Flags |= LinkFlags.Error;
+            Blame(dst, c);
+            if (dst->Mode == InMode.Drain || (dst == &c->Client && dst->Has(LinkFlags.InEnd)))
+            {
+                EndStream(c);
+                return;
+            }
+        }
+
+        _wire.ReturnPipe(src);
+        if (dst->Kind == LinkKind.Server)
+        {
+            dst->Flags |= LinkFlags.CloseAfter;
+        }
+
+        if (src->Mode == InMode.Body)
+        {
+            src->Flags |= LinkFlags.CloseAfter;
+        }
+
+        src->Mode = InMode.Drain;
+        dst->Flags |= LinkFlags.ReadReady | LinkFlags.ReadHangUp;
+        _runQueue.Add(dst);
+    }
+
+    /// <summary>A connection of many streams is gone: it is closed once each of them has seen that.</summary>
+    private void CutCarrier(Link* c)
+    {
+        _http2.Fail(c);
+        if (!_http2.IsOver(c))
+        {
+            return;
+        }
+
+        _http2.Forget(c);
+        if (c->Kind == LinkKind.Client)
+        {
+            CloseClient((Stream*)c);
+        }
+        else
+        {
+            _wire.Close(c);
+        }
+    }
+
+    // The end of an exchange.
+
+    /// <summary>Step 8: ends the exchange where request and response are complete and sent.</summary>
+    private void TryFinish(Stream* c)
+    {
+        var s = c->ServerLink;
+        if (c->State != StreamState.Joined || s == null || c->Has(StreamFlags.Tunnel) || s->Mode != InMode.Done
+            || c->Client.OutLength > 0 || s->PipeBytes > 0)
+        {
+            return;
+        }
+
+        bool requestDone = c->Client.Mode == InMode.Done && s->OutLength == 0 && c->Client.PipeBytes == 0;
+        if (!requestDone)
+        {
+            if (c->Client.Mode != InMode.Drain && !s->Has(LinkFlags.ReadHangUp))
+            {
+                return;
+            }
+
+            // The server has answered and listens no more: the rest of the request is of no use to anyone.
+            c->Client.Flags |= LinkFlags.CloseAfter;
+            s->Flags |= LinkFlags.CloseAfter;
+        }
+
+        CountOut(c, -c->ResponseBody.TakeFraming());
+        DetachServer(
+            c, keep: !s->Has(LinkFlags.CloseAfter | LinkFlags.ReadHangUp) && s->Parcel == 0 && _pool.MayKeep(c));
+        EndExchange(c);
+    }
+
+    /// <summary>An answer of ours is sent.</summary>
+    private void AnswerSent(Stream* c)
+    {
+        c->NoteEnd('L', 'R');
+        EndExchange(c);
+    }
+
+    private void EndExchange(Stream* c)
+    {
+        _accounts.End(c);
+        if (c->Client.Has(LinkFlags.CloseAfter | LinkFlags.Stream))
+        {
+            CloseGracefully(c);
+        }
+        else
+        {
+            NextRequest(c);
+        }
+    }
+
+    private void NextRequest(Stream* c)
+    {
+        c->Flags = (c->Flags | StreamFlags.NotFirst)
+            & ~(StreamFlags.Answered | StreamFlags.Redispatched | StreamFlags.Complete | StreamFlags.HeadRequest);
+        c->State = StreamState.Request;
+        c->Client.Mode = InMode.Head;
+        c->StateSince = c->IdleFrom = c->Begin = _shard.Now;
+        c->HandshakeMs = 0;
+        c->LastServer = c->Server + 1;
+        c->Backend = c->Server = c->Avoid = c->Persist = -1;
+        c->Retries = 0;
+        c->QueuePosition = 0;
+        c->Status = 0;
+        c->EndCause = 0;
+        c->RequestAt = c->QueueAt = c->ConnectAt = c->ResponseAt = 0;
+        c->BytesIn = c->BytesOut = 0;
+        if (_streams.Of(c) is { } st)
+        {
+            _streams.RestoreAddresses(c, st);
+        }
+
+        _deadlines.Arm(c);
+        if (c->Client.Has(LinkFlags.InFresh | LinkFlags.ReadReady))
+        {
+            _runQueue.Add(&c->Client);
+        }
+    }
+}
