@@ -9,6 +9,9 @@ public enum BodyKind : byte
 
     /// <summary>Until the connection ends: responses only.</summary>
     Close,
+
+    /// <summary>Plain bytes until its HTTP/2 stream ends (<see cref="BodyTracker.End"/>).</summary>
+    Frames,
 }
 
 /// <summary>Finds the end of a body in bytes that are passed on as they are.</summary>
@@ -70,7 +73,7 @@ public struct BodyTracker
     {
         BodyKind.None => true,
         BodyKind.Length => Left == 0,
-        BodyKind.Chunked => _chunk == Chunk.Done,
+        BodyKind.Chunked or BodyKind.Frames => _chunk == Chunk.Done,
         _ => false,
     };
 
@@ -81,6 +84,13 @@ public struct BodyTracker
     public static BodyTracker Chunks => new() { Kind = BodyKind.Chunked };
 
     public static BodyTracker UntilClose => new() { Kind = BodyKind.Close };
+
+    /// <summary>The body of an HTTP/2 message.</summary>
+    public static BodyTracker Of(Framing framing) => framing == Framing.Empty ? None
+        : new() { Kind = BodyKind.Frames, _chunk = framing == Framing.Ended ? Chunk.Done : Chunk.Data };
+
+    /// <summary>The stream that carries it has ended.</summary>
+    public void End() => _chunk = Chunk.Done;
 
     /// <summary>Takes note of bytes that were passed without being seen (splice); only for Length and Close.</summary>
     public void Skip(long bytes)
@@ -109,7 +119,7 @@ public struct BodyTracker
     {
         switch (Kind)
         {
-            case BodyKind.Close:
+            case BodyKind.Close or BodyKind.Frames:
                 return length;
             case BodyKind.Length:
                 int n = (int)Math.Min(length, Left);

@@ -21,6 +21,8 @@ public unsafe ref struct HeadWriter(byte* into)
         _at += bytes.Length;
     }
 
+    public void Text(string ascii) => _at += System.Text.Encoding.ASCII.GetBytes(ascii, new(_at, ascii.Length));
+
     /// <summary>
     /// All fields but those that the proxy decides on; of Connection the tokens other than close and keep-alive remain.
     /// </summary>
@@ -72,6 +74,27 @@ public unsafe ref struct HeadWriter(byte* into)
     }
 
     public void End() => Raw("\r\n"u8);
+
+    /// <summary>Part of a body as a chunk (RFC 9112, 7.1). None if it is empty: that would end the body.</summary>
+    public void Chunk(ReadOnlySpan<byte> data)
+    {
+        if (!data.IsEmpty)
+        {
+            _ = System.Buffers.Text.Utf8Formatter.TryFormat((uint)data.Length, new(_at, 8), out int digits, 'x');
+            _at += digits;
+            End();
+            Raw(data);
+            End();
+        }
+    }
+
+    /// <param name="trailers">Field lines, each with its line end.</param>
+    public void LastChunk(ReadOnlySpan<byte> trailers)
+    {
+        Raw("0\r\n"u8);
+        Raw(trailers);
+        End();
+    }
 
     /// <summary>A Connection field without the tokens that this side decides on.</summary>
     public void Connection(ReadOnlySpan<byte> value)

@@ -79,9 +79,19 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
 
     public bool Chunked { get; private set; }
 
+    public Framing Framing { get; private set; }
+
+    /// <summary>A body follows in HTTP/2 frames, and no field tells its length.</summary>
+    public bool IsUnsized => Framing >= Framing.Open && ContentLength < 0 && !Chunked;
+
     /// <summary>Where a request's body ends.</summary>
-    public BodyTracker RequestBody =>
-        Chunked ? BodyTracker.Chunks : ContentLength > 0 ? BodyTracker.OfLength(ContentLength) : BodyTracker.None;
+    public BodyTracker RequestBody => Framing != Framing.Fields ? BodyTracker.Of(Framing)
+        : Chunked ? BodyTracker.Chunks : ContentLength > 0 ? BodyTracker.OfLength(ContentLength) : BodyTracker.None;
+
+    /// <summary>Where the body of a response ends that may have one.</summary>
+    public BodyTracker ResponseBody => Framing != Framing.Fields ? BodyTracker.Of(Framing)
+        : Chunked ? BodyTracker.Chunks
+        : ContentLength >= 0 ? BodyTracker.OfLength(ContentLength) : BodyTracker.UntilClose;
 
     /// <summary>Tokens of Connection.</summary>
     public bool Close { get; private set; }
@@ -155,8 +165,9 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     }
 
     /// <summary>Parses a request head at <paramref name="data"/>.</summary>
-    public ParseResult ParseRequest(byte* data, int length)
+    public ParseResult ParseRequest(byte* data, int length, Framing framing = Framing.Fields)
     {
+        Framing = framing;
         int at = SkipEmptyLines(data, length);
         var result = Line(data, length, at, request: true, out int end, out int next);
         if (result != ParseResult.Complete)
@@ -184,7 +195,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
 
         Target = i;
         while (i < end && (data[i] is > 0x20 and < 0x7f and not (byte)'#'
-            || ((Relaxed || Trusted) && data[i] is > 0x20 and not 0x7f)))
+            || ((Relaxed || Trusted || framing != Framing.Fields) && data[i] is > 0x20 and not 0x7f)))
         {
             i++;
         }
@@ -286,8 +297,9 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     }
 
     /// <summary>Parses a response head at <paramref name="data"/>.</summary>
-    public ParseResult ParseResponse(byte* data, int length)
+    public ParseResult ParseResponse(byte* data, int length, Framing framing = Framing.Fields)
     {
+        Framing = framing;
         var result = Line(data, length, 0, request: false, out int end, out int next);
         if (result != ParseResult.Complete)
         {

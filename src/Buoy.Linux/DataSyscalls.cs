@@ -24,6 +24,7 @@ public static unsafe partial class DataSyscalls
     public const int EADDRNOTAVAIL = 99;
     public const int ECONNABORTED = 103;
     public const int EPROTO = 71;
+    public const int EMSGSIZE = 90;
     public const int ECONNRESET = 104;
     public const int ETIME = 62;
     public const int ETIMEDOUT = 110;

@@ -69,7 +69,8 @@ internal sealed unsafe class Shard<TPoller> : IShard
         _sessions = new SessionList(_shard, deadlines, destinations);
         _wire = new Wire<TPoller>(_shard, _work, _wheel, _runQueue);
         _http2 = new Http2Streams<TPoller>(
-            _shard, _work, destinations, streams, deadlines, _wire, _wheel, _runQueue);
+            _shard, _work, destinations, streams, deadlines, new Http2Pool(_shard, names, sockets), _wire, _wheel,
+            _runQueue);
         _pool = new ConnectionPool<TPoller>(_shard, destinations, sockets, names, _http2, _wire, _wheel);
         _acceptor = new Acceptor<TPoller>(_shard, destinations, sockets, _wire, _wheel, _runQueue);
         var relay = new Relay<TPoller>(_shard, _work, streams, _wire, _runQueue);

@@ -149,7 +149,7 @@ internal static unsafe class CompressionChoice
         int coding = m.Find("transfer-encoding"u8);
         chunked = coding >= 0;
         int length = m.Find("content-length"u8);
-        return chunked || (length >= 0 && !m.Lines[length].ValueBytes.SequenceEqual("0"u8));
+        return chunked || m.IsUnsized || (length >= 0 && !m.Lines[length].ValueBytes.SequenceEqual("0"u8));
     }
 
     private static bool IsShort(HttpMessage m, CompressionConfig config) => m.Find("content-length"u8) is >= 0 and var i

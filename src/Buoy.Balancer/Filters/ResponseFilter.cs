@@ -22,7 +22,8 @@ internal sealed class ResponseFilter(bool chunked, BodyEncoder? encoder, CacheWr
     /// Takes the next bytes of the body as they came; the bytes for the client are returned, good until the next call.
     /// </summary>
     /// <param name="last">The body ends with them.</param>
-    public ReadOnlySpan<byte> Take(ReadOnlySpan<byte> bytes, bool last)
+    /// <param name="trailers">Those of a body that is not chunked.</param>
+    public ReadOnlySpan<byte> Take(ReadOnlySpan<byte> bytes, bool last, ReadOnlySpan<byte> trailers = default)
     {
         encoder?.Begin();
         if (chunked)
@@ -33,6 +34,8 @@ internal sealed class ResponseFilter(bool chunked, BodyEncoder? encoder, CacheWr
                 rest = rest[read..];
                 Content(content);
             }
+
+            trailers = _chunks.Trailers;
         }
         else
         {
@@ -41,7 +44,7 @@ internal sealed class ResponseFilter(bool chunked, BodyEncoder? encoder, CacheWr
 
         if (last)
         {
-            store?.Complete(_chunks.Trailers);
+            store?.Complete(trailers);
             store = null;
         }
 
@@ -50,7 +53,7 @@ internal sealed class ResponseFilter(bool chunked, BodyEncoder? encoder, CacheWr
             return bytes;
         }
 
-        var output = encoder.End(last, _chunks.Trailers);
+        var output = encoder.End(last, trailers);
         Given += output.Length;
         return output;
     }

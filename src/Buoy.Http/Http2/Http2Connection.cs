@@ -99,14 +99,14 @@ public sealed class Http2Connection
     /// <summary>The peer's settings are known.</summary>
     public bool IsSettled => _settled;
 
-    /// <summary>A server takes WebSockets (RFC 8441, 3).</summary>
-    public bool TakesWebSockets => _peer.TakesWebSockets;
+    /// <summary>A server takes WebSockets and other upgrades (RFC 8441, 3).</summary>
+    public bool TakesUpgrades => _peer.TakesUpgrades;
 
     /// <summary>Streams that the peer may have open.</summary>
     public int MostStreams => _limits.Streams;
 
-    /// <summary>May we open another stream?</summary>
-    public bool HasRoom => !IsOver && !HasLeft && Streams.Count < Math.Min(_peer.Streams, _limits.Streams)
+    /// <summary>May we open another stream? Only the server's settings say whether it takes a second one.</summary>
+    public bool HasRoom => _settled && !IsOver && !HasLeft && Streams.Count < Math.Min(_peer.Streams, _limits.Streams)
         && _streams.Highest < int.MaxValue - 2;
 
     /// <summary>
@@ -326,11 +326,9 @@ public sealed class Http2Connection
     {
         int id = frame.Stream;
         var stream = _streams.Find(id);
-        var answered = stream is null ? _streams.FindAnswered(id) : null;
         var head = _tools.Head;
         bool answer = _client && stream is not { HasAnswer: true };
-        head.Begin(
-            answer ? HeadKind.Answer : (stream ?? answered) is null ? HeadKind.Request : HeadKind.Trailers);
+        head.Begin(answer ? HeadKind.Answer : stream is null ? HeadKind.Request : HeadKind.Trailers);
         _decoder.Begin();
         HpackResult result;
         int room = _limits.Unpacked;
@@ -354,12 +352,6 @@ public sealed class Http2Connection
         if (stream is not null)
         {
             return answer ? TakeAnswer(frame, stream) : TakeTrailers(frame, stream);
-        }
-
-        if (answered is not null)
-        {
-            bool bad = !frame.Has(FrameFlags.EndStream) || head.IsMalformed || answered.Promised > 0;
-            return TakeRest(answered, 0, ended: true, bad ? ErrorCode.ProtocolError : ErrorCode.NoError);
         }
 
         if (_client || id <= _streams.Highest)
@@ -386,7 +378,7 @@ public sealed class Http2Connection
         }
 
         var head = _tools.Head;
-        var text = head.Finish(ended, _seed + (uint)id);
+        var text = head.Finish(_seed + (uint)id);
         if (head.IsMalformed || dependsOnItself || (ended && head.Length > 0))
         {
             var met = RefuseNew(id, ErrorCode.ProtocolError); // 8.1.1
@@ -402,7 +394,8 @@ public sealed class Http2Connection
         stream.RemoteEnded = ended;
         stream.IsHead = head.IsHead;
         stream.IsSecure = head.IsSecure;
-        (stream.IsConnect, stream.IsWebSocket) = (head.IsConnect, head.IsWebSocket);
+        (stream.IsConnect, stream.IsUpgrade) = (head.IsConnect, head.IsUpgrade);
+        stream.WebSocketAccept = head.WebSocketAccept;
         Streams.Add(stream);
         return new Http2Event(Http2EventKind.Request, stream, text, ended);
     }
@@ -421,7 +414,7 @@ public sealed class Http2Connection
         bool interim = head.Status < 200;
         bool tunnel = stream.IsConnect && head.Status is >= 200 and < 300;
         bool bodiless = stream.IsHead || head.Status is 204 or 304 || tunnel;
-        var text = head.FinishAnswer(ended, bodiless, tunnel ? stream.WebSocketAccept : null);
+        var text = head.FinishAnswer(tunnel && stream.IsUpgrade ? stream : null);
         if (head.IsMalformed || (interim && ended)
             || (ended && head.Length > 0 && !stream.IsHead && head.Status is not (204 or 304)))
         {
@@ -467,26 +460,6 @@ public sealed class Http2Connection
 
     // Bodies.
 
-    /// <summary>Nobody waits for it: the stream has its answer. What is wrong with it is told all the same.</summary>
-    private Http2Event TakeRest(Http2Stream answered, int length, bool ended, ErrorCode error = ErrorCode.NoError)
-    {
-        if (answered.Promised >= 0)
-        {
-            answered.Promised -= length;
-            error = answered.Promised < 0 || (ended && answered.Promised > 0) ? ErrorCode.ProtocolError : error;
-        }
-
-        error = answered.RemoteEnded ? ErrorCode.StreamClosed : error;
-        answered.RemoteEnded = ended;
-        if (error == ErrorCode.NoError)
-        {
-            return default;
-        }
-
-        _streams.ForgetAnswered(answered.Id);
-        return Refuse(answered.Id, null, error);
-    }
-
     private Http2Event TakeData(FrameHeader frame, ReadOnlySpan<byte> payload)
     {
         if (frame.Stream == 0)
@@ -508,11 +481,8 @@ public sealed class Http2Connection
         if (stream is null || stream.RemoteEnded || frame.Length > stream.ReceiveWindow)
         {
             _windows.Take(frame.Length);
-            var met = stream is null && _streams.FindAnswered(frame.Stream) is { } answered
-                ? TakeRest(answered, payload.Length, frame.Has(FrameFlags.EndStream))
-                : stream is null ? OnClosed(frame, mayBeLate: false)
-                : Refuse(
-                    stream.Id, stream, stream.RemoteEnded ? ErrorCode.StreamClosed : ErrorCode.FlowControlError);
+            var met = stream is null ? OnClosed(frame, mayBeLate: false)
+                : Refuse(stream.Id, stream, stream.RemoteEnded ? ErrorCode.StreamClosed : ErrorCode.FlowControlError);
             return payload.IsEmpty ? Unless(met) : met;
         }
 
@@ -599,7 +569,8 @@ public sealed class Http2Connection
         }
 
         var stream = _streams.Find(frame.Stream);
-        var met = stream is null ? OnClosed(frame, mayBeLate: true) : new Http2Event(Http2EventKind.Reset, stream);
+        var code = (ErrorCode)BinaryPrimitives.ReadInt32BigEndian(payload);
+        var met = stream is null ? OnClosed(frame, mayBeLate: true) : new(Http2EventKind.Reset, stream, code: code);
         if (stream is not null)
         {
             Remove(stream, byPeer: true);
@@ -658,12 +629,8 @@ public sealed class Http2Connection
         if (stream is null)
         {
             var met = OnClosed(frame, mayBeLate: true);
-            var answered = _streams.FindAnswered(frame.Stream);
-            _ = answered is null ? 0 : answered.SendWindow += more;
             return met.Kind != Http2EventKind.None ? met
-                : more == 0 ? Refuse(frame.Stream, null, ErrorCode.ProtocolError)
-                : answered?.SendWindow > int.MaxValue ? Refuse(frame.Stream, null, ErrorCode.FlowControlError)
-                : Spare();
+                : more == 0 ? Refuse(frame.Stream, null, ErrorCode.ProtocolError) : Spare();
         }
 
         stream.SendWindow += more;
@@ -705,7 +672,7 @@ public sealed class Http2Connection
             return Fail(ErrorCode.EnhanceYourCalm);
         }
 
-        foreach (var stream in Streams.Concat(_streams.Answered))
+        foreach (var stream in Streams)
         {
             // It may become negative (6.9.2).
             stream.SendWindow += _peer.Window - before;
@@ -797,8 +764,8 @@ public sealed class Http2Connection
     }
 
     /// <summary>
-    /// Nobody serves a stream any more. Where it is not closed it is reset: after a whole answer with NO_ERROR, which
-    /// says that the rest of the request is of no use (RFC 9113, 8.1).
+    /// Nobody serves a stream any more. Where it is not closed it is reset: after our whole response with NO_ERROR,
+    /// which says that the rest of the request is of no use (RFC 9113, 8.1).
     /// </summary>
     public void Leave(Http2Stream stream, ErrorCode code)
     {
@@ -815,17 +782,8 @@ public sealed class Http2Connection
 
         if (!IsOver)
         {
-            // A client whose window has room for the rest ends the stream by itself. Some (curl 7.88) would take a
-            // reset for a failure, and drop the answer.
-            if (_client || !stream.LocalEnded || !_windows.HasRoomForRest(stream))
-            {
-                Output.Write(FrameType.RstStream, stream.Id, (int)(stream.LocalEnded ? ErrorCode.NoError : code));
-            }
-
-            if (!_client && stream.LocalEnded)
-            {
-                _streams.NoteAnswered(stream);
-            }
+            Output.Write(
+                FrameType.RstStream, stream.Id, (int)(stream.LocalEnded && !_client ? ErrorCode.NoError : code));
         }
 
         Remove(stream, byPeer: false);

@@ -5,7 +5,7 @@ public enum Http2EventKind : byte
     /// <summary>What is left of the input is no whole frame.</summary>
     None,
 
-    /// <summary>A stream began. The bytes are its request's head, as HTTP/1.1 writes it.</summary>
+    /// <summary>A stream began. The bytes are its request's headers as lines; none = they are too long.</summary>
     Request,
 
     /// <summary>An answer to a stream that we opened, or an interim one, likewise.</summary>
@@ -42,7 +42,8 @@ public enum Http2EventKind : byte
 /// What a frame means to whoever serves the connection. Its bytes are good until the next one is asked for.
 /// </summary>
 public readonly ref struct Http2Event(
-    Http2EventKind kind, Http2Stream? stream = null, ReadOnlySpan<byte> bytes = default, bool ended = false)
+    Http2EventKind kind, Http2Stream? stream = null, ReadOnlySpan<byte> bytes = default, bool ended = false,
+    ErrorCode code = ErrorCode.InternalError)
 {
     public readonly Http2EventKind Kind = kind;
     public readonly Http2Stream? Stream = stream;
@@ -50,4 +51,7 @@ public readonly ref struct Http2Event(
 
     /// <summary>Nothing more comes of the stream.</summary>
     public readonly bool Ended = ended;
+
+    /// <summary>The reason that the peer gave for a reset.</summary>
+    public readonly ErrorCode Code = code;
 }

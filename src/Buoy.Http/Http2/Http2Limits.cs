@@ -12,10 +12,10 @@ public sealed record Http2Limits
     /// <summary>
     /// Bytes that all uploads of a connection may get beyond that, together, when their servers are fast.
     /// </summary>
-    public int SharedWindow { get; init; } = 1 << 20;
+    public int SharedWindow { get; init; } = 2 << 20;
 
-    /// <summary>Largest window of one stream.</summary>
-    public int LargestWindow { get; init; } = 256 * 1024;
+    /// <summary>Largest window of one stream: about 25 MB/s over a round trip of 50 ms.</summary>
+    public int LargestWindow { get; init; } = 1536 * 1024;
 
     /// <summary>Is the peer told that it may ask for WebSockets (RFC 8441)?</summary>
     public bool WebSockets { get; init; } = true;

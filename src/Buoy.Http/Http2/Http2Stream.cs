@@ -37,11 +37,14 @@ public class Http2Stream
     /// <summary>The request was CONNECT: what follows an answer of 2xx are bytes.</summary>
     public bool IsConnect { get; set; }
 
-    /// <summary>It asked for a WebSocket: HTTP/1.1 has an upgrade for it, HTTP/2 a CONNECT (RFC 8441).</summary>
-    public bool IsWebSocket { get; set; }
+    /// <summary>It asked for another protocol: HTTP/1.1 has an upgrade for that, HTTP/2 a CONNECT (RFC 8441).</summary>
+    public bool IsUpgrade { get; set; }
 
-    /// <summary>Of a WebSocket at a server: what HTTP/1.1 answers to its client's key.</summary>
-    public string? WebSocketAccept { get; set; }
+    /// <summary>The protocol that we asked a server for.</summary>
+    public byte[]? Upgrade { get; set; }
+
+    /// <summary>Sec-WebSocket-Accept for the key of its request's HTTP/1.1 side; null = there is none.</summary>
+    public byte[]? WebSocketAccept { get; set; }
 
     /// <summary>The request's scheme is https.</summary>
     public bool IsSecure { get; set; }
@@ -61,7 +64,7 @@ public class Http2Stream
         Id = 0;
         SendWindow = ReceiveWindow = Window = Taken = Untaken = 0;
         Promised = -1;
-        WebSocketAccept = null;
-        RemoteEnded = LocalEnded = IsHead = IsConnect = IsWebSocket = IsClosed = Waits = HasAnswer = IsSecure = false;
+        Upgrade = WebSocketAccept = null;
+        RemoteEnded = LocalEnded = IsHead = IsConnect = IsUpgrade = IsClosed = Waits = HasAnswer = IsSecure = false;
     }
 }

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Buffers.Binary;
 using System.Buffers.Text;
 
 namespace Buoy.Http.Http2;
@@ -13,8 +12,9 @@ public enum HeadKind : byte
 }
 
 /// <summary>
-/// Makes a message's head as HTTP/1.1 has it out of the fields of a block, and sees to it that nothing comes out of
-/// them that a reader could take for something else (RFC 9113, 8.2 and 8.3). One for all connections of a shard.
+/// Checks the fields of a block (RFC 9113, 8.2 and 8.3) and stores them as lines, the form that <see cref="HttpHead"/>
+/// indexes. It adds no field about the body: that is the stream's <see cref="Framing"/>. One for all connections of a
+/// shard.
 /// </summary>
 public sealed class MessageHead(int limit)
 {
@@ -52,6 +52,7 @@ public sealed class MessageHead(int limit)
     private int _cookiesLength;
     private int _hostLength;
     private bool _hasHost;
+    private bool _hasKey;
     private Pseudo _seen;
     private Range _method;
     private Range _scheme;
@@ -61,7 +62,7 @@ public sealed class MessageHead(int limit)
     private bool _regular;
     private HeadKind _kind;
 
-    /// <summary>Fields came that did not fit: what is there of the head is longer than any may be.</summary>
+    /// <summary>Fields came that did not fit.</summary>
     public bool IsTooLong { get; private set; }
 
     /// <summary>A rule of the protocol is broken: the stream is refused.</summary>
@@ -80,17 +81,21 @@ public sealed class MessageHead(int limit)
     /// <summary>The scheme is https.</summary>
     public bool IsSecure => _pseudo.AsSpan(_scheme).SequenceEqual("https"u8);
 
-    /// <summary>RFC 8441: a WebSocket is asked for.</summary>
-    public bool IsWebSocket { get; private set; }
+    /// <summary>RFC 8441: another protocol is asked for, such as WebSocket.</summary>
+    public bool IsUpgrade { get; private set; }
+
+    /// <summary>What a server must respond to the WebSocket key that was made here; null = none was.</summary>
+    public byte[]? WebSocketAccept { get; private set; }
 
     /// <summary>A connection to a host is asked for (RFC 9113, 8.5).</summary>
-    private bool IsTunnel => IsConnect && !IsWebSocket;
+    private bool IsTunnel => IsConnect && !IsUpgrade;
 
     public void Begin(HeadKind kind)
     {
         _at = _limit;
         _pseudoLength = _cookiesLength = _hostLength = 0;
-        _hasHost = _regular = IsTooLong = IsMalformed = IsConnect = IsWebSocket = false;
+        _hasHost = _hasKey = _regular = IsTooLong = IsMalformed = IsConnect = IsUpgrade = false;
+        WebSocketAccept = null;
         _seen = Pseudo.None;
         _kind = kind;
         Length = -1;
@@ -104,9 +109,8 @@ public sealed class MessageHead(int limit)
             return;
         }
 
-        // RFC 9113, 8.2.1: what would end a line, or be taken off by whoever reads it.
-        if (value.ContainsAny((byte)0, (byte)'\r', (byte)'\n')
-            || (!value.IsEmpty && (value[0] is (byte)' ' or (byte)'\t' || value[^1] is (byte)' ' or (byte)'\t')))
+        // RFC 9113, 8.2.1: what would end a line.
+        if (value.ContainsAny((byte)0, (byte)'\r', (byte)'\n'))
         {
             IsMalformed = true;
         }
@@ -120,8 +124,9 @@ public sealed class MessageHead(int limit)
         }
         else
         {
+            // Blanks around a value may be refused, but sites send them and work behind HAProxy.
             _regular = true;
-            AddField(name, value);
+            AddField(name, HttpHead.Trim(value));
         }
     }
 
@@ -195,6 +200,9 @@ public sealed class MessageHead(int limit)
             case 17 when name.SequenceEqual("transfer-encoding"u8):
                 IsMalformed = true;
                 return;
+            case 17 when name.SequenceEqual("sec-websocket-key"u8):
+                _hasKey = true;
+                break;
             case 14 when name.SequenceEqual("content-length"u8):
                 if (_kind == HeadKind.Trailers)
                 {
@@ -255,12 +263,11 @@ public sealed class MessageHead(int limit)
     public ReadOnlySpan<byte> Trailers => _text.AsSpan(_limit, _at - _limit);
 
     /// <summary>
-    /// The block is over: the request as HTTP/1.1 writes it, its target with scheme and host; empty where it is
-    /// malformed. Where it is too long, more than any head may have.
+    /// The block is over: the request's lines, its target with scheme and host; empty where it is malformed or too
+    /// long.
     /// </summary>
-    /// <param name="ended">No body follows.</param>
     /// <param name="key">Makes the key of a WebSocket.</param>
-    public ReadOnlySpan<byte> Finish(bool ended, ulong key)
+    public ReadOnlySpan<byte> Finish(ulong key)
     {
         if (IsMalformed || !IsComplete())
         {
@@ -268,27 +275,14 @@ public sealed class MessageHead(int limit)
             return default;
         }
 
-        EndFields(ended, key);
+        EndFields(key);
         int start = IsTooLong ? -1 : Front();
-        if (start >= 0)
-        {
-            return _text.AsSpan(start, _at - start);
-        }
-
-        // As much of it as shows that it is too long: who reads it refuses it, as one in HTTP/1.1.
-        IsTooLong = true;
-        _text.AsSpan(0, 2 * _limit).Fill((byte)'a');
-        "GET /"u8.CopyTo(_text);
-        return _text.AsSpan(0, 2 * _limit);
+        return start < 0 ? default : _text.AsSpan(start, _at - start);
     }
 
-    /// <summary>
-    /// The block is over: the answer as HTTP/1.1 writes it; empty where it is malformed, or longer than any may be.
-    /// </summary>
-    /// <param name="ended">No body follows.</param>
-    /// <param name="bodiless">None may, whatever the fields say.</param>
-    /// <param name="accept">It opens a WebSocket: the answer to its client's key; null = it does not.</param>
-    public ReadOnlySpan<byte> FinishAnswer(bool ended, bool bodiless, string? accept)
+    /// <summary>The block is over: the response's lines; empty where it is malformed or too long.</summary>
+    /// <param name="upgraded">The stream, if the response switches it to the protocol that it asked for.</param>
+    public ReadOnlySpan<byte> FinishAnswer(Http2Stream? upgraded)
     {
         if (IsMalformed || IsTooLong || Status is 0 or 101)
         {
@@ -296,16 +290,15 @@ public sealed class MessageHead(int limit)
             return default;
         }
 
-        if (accept is not null)
+        if (upgraded is not null)
         {
             Status = 101;
             Line("connection"u8, "upgrade"u8);
-            Line("upgrade"u8, "websocket"u8);
-            Line("sec-websocket-accept"u8, System.Text.Encoding.ASCII.GetBytes(accept));
-        }
-        else if (Status >= 200 && !bodiless && Length < 0)
-        {
-            Put(ended ? "content-length: 0\r\n"u8 : "transfer-encoding: chunked\r\n"u8);
+            Line("upgrade"u8, upgraded.Upgrade);
+            if (upgraded.WebSocketAccept is { } accept)
+            {
+                Line("sec-websocket-accept"u8, accept);
+            }
         }
 
         Put("\r\n"u8);
@@ -336,8 +329,8 @@ public sealed class MessageHead(int limit)
 
         if ((_seen & Pseudo.Protocol) != 0)
         {
-            IsWebSocket = _pseudo.AsSpan(_protocol).SequenceEqual("websocket"u8);
-            if (!IsConnect || !IsWebSocket || (_seen & Pseudo.Authority) == 0)
+            IsUpgrade = true;
+            if (!IsConnect || !MayUpgradeTo(_pseudo.AsSpan(_protocol)) || (_seen & Pseudo.Authority) == 0)
             {
                 return false;
             }
@@ -359,21 +352,28 @@ public sealed class MessageHead(int limit)
     private static bool IsHostAndPort(ReadOnlySpan<byte> text) =>
         !text.ContainsAnyInRange((byte)0, (byte)' ') && !text.ContainsAny("/?#@\\\x7f"u8);
 
-    private void EndFields(bool ended, ulong key)
+    /// <summary>A name with an optional version. Not HTTP/2: requests in such a tunnel would pass no rule.</summary>
+    internal static bool MayUpgradeTo(ReadOnlySpan<byte> protocol)
     {
-        if (IsWebSocket)
+        int slash = protocol.IndexOf((byte)'/');
+        var name = slash < 0 ? protocol : protocol[..slash];
+        return !name.IsEmpty && !name.ContainsAnyExcept(MethodBytes)
+            && !protocol[(slash + 1)..].ContainsAnyExcept(MethodBytes)
+            && !System.Text.Ascii.EqualsIgnoreCase(name, "h2c"u8) && !System.Text.Ascii.EqualsIgnoreCase(name, "h2"u8);
+    }
+
+    private void EndFields(ulong seed)
+    {
+        if (IsUpgrade)
         {
-            Put("connection: upgrade\r\nupgrade: websocket\r\nsec-websocket-key: "u8);
-            Span<byte> nonce = stackalloc byte[16];
-            BinaryPrimitives.WriteUInt64LittleEndian(nonce, key);
-            BinaryPrimitives.WriteUInt64LittleEndian(nonce[8..], key * 0x9E3779B97F4A7C15);
-            _ = Base64.EncodeToUtf8(nonce, _text.AsSpan(_at), out _, out int written);
-            _at += written;
-            Put("\r\n"u8);
-        }
-        else if (!ended && !IsConnect && Length < 0)
-        {
-            Put("transfer-encoding: chunked\r\n"u8);
+            Line("connection"u8, "upgrade"u8);
+            Line("upgrade"u8, _pseudo.AsSpan(_protocol));
+            if (!_hasKey && System.Text.Ascii.EqualsIgnoreCase(_pseudo.AsSpan(_protocol), "websocket"u8))
+            {
+                byte[] key = WebSocketKey.From(seed);
+                Line("sec-websocket-key"u8, key);
+                WebSocketAccept = WebSocketKey.AcceptOf(key);
+            }
         }
 
         if (_cookiesLength > 0)
@@ -390,7 +390,7 @@ public sealed class MessageHead(int limit)
     private int Front()
     {
         var host = (_seen & Pseudo.Authority) != 0 ? _pseudo.AsSpan(_authority) : Host;
-        var method = IsWebSocket ? "GET"u8 : _pseudo.AsSpan(_method);
+        var method = IsUpgrade ? "GET"u8 : _pseudo.AsSpan(_method);
         var target = IsTunnel ? host : _pseudo.AsSpan(_path);
         var scheme = IsTunnel || host.IsEmpty || target[0] != '/' ? default : _pseudo.AsSpan(_scheme);
         int length = method.Length + 1 + target.Length + " HTTP/1.1\r\n"u8.Length

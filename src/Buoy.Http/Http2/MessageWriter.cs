@@ -1,11 +1,11 @@
 using System.Buffers.Text;
-using System.Security.Cryptography;
 
 namespace Buoy.Http.Http2;
 
 /// <summary>
-/// Turns what one side says on a stream, as HTTP/1.1 writes it, into frames: an answer, or a request to a server. Heads
-/// come whole; bodies in any pieces, of which it takes what the peer's windows have room for.
+/// Turns a message into frames: a response, or a request to a server. Headers come whole, as lines; bodies in any
+/// pieces, of which it takes what the peer's windows have room for. A body from HTTP/1.1 ends as its fields say; one
+/// from another stream is plain bytes, and its end and trailers are given apart (<see cref="EndAfter"/>).
 /// </summary>
 public struct MessageWriter
 {
@@ -22,7 +22,7 @@ public struct MessageWriter
         ChunkEnd,
         Trailers,
 
-        /// <summary>Bytes until the server ends.</summary>
+        /// <summary>Bytes until their end is given.</summary>
         Rest,
         Done,
     }
@@ -33,11 +33,21 @@ public struct MessageWriter
     /// <summary>Trailers as far as they came, or a chunk's size.</summary>
     private ByteQueue? _line;
 
+    /// <summary>Bytes still to be taken before the end; 0 = no end was given.</summary>
+    private int _untilEnd;
+
+    /// <summary>The body is plain bytes, whatever the fields say.</summary>
+    public bool IsPlain { get; set; }
+
     /// <summary>More than interim answers was written.</summary>
     public readonly bool IsBegun => _part != Part.Head;
 
-    /// <summary>The whole answer was written.</summary>
-    public readonly bool IsDone => _part == Part.Done;
+    /// <summary>Ready for another message.</summary>
+    public void Clear()
+    {
+        _line?.Clear();
+        this = new MessageWriter { _line = _line };
+    }
 
     /// <summary>
     /// Takes bytes; gives how many, less than there are where there is no room for more; -1 where they are no answer.
@@ -87,6 +97,10 @@ public struct MessageWriter
             }
 
             data = data[taken..];
+            if (_untilEnd > 0 && (_untilEnd -= taken) == 0)
+            {
+                End(connection, stream, scratch);
+            }
         }
 
         return all;
@@ -95,23 +109,38 @@ public struct MessageWriter
     private void TakeBody(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> data)
     {
         _left -= data.Length;
-        bool last = _part == Part.Length && _left == 0;
+        bool last = (_part == Part.Length && _left == 0) || EndsWith(data.Length);
         connection.SendData(stream, data, last);
         _part = last ? Part.Done : _part == Part.ChunkData && _left == 0 ? Part.ChunkEnd : _part;
     }
 
-    /// <summary>
-    /// Nothing more comes: that ends a body whose end nothing else tells. False: the answer is cut short.
-    /// </summary>
-    public bool End(Http2Connection connection, Http2Stream stream)
+    /// <summary>Does the frame with so many bytes end the stream? Not if trailers follow.</summary>
+    private readonly bool EndsWith(int bytes) => _untilEnd == bytes && _line is not { Length: > 0 };
+
+    /// <summary>A plain body ends after so many more bytes were taken, those of its headers included.</summary>
+    /// <param name="trailers">Field lines, each with its line end.</param>
+    public void EndAfter(
+        Http2Connection connection, Http2Stream stream, int bytes, ReadOnlySpan<byte> trailers, byte[] scratch)
+    {
+        if (!trailers.IsEmpty)
+        {
+            (_line ??= new ByteQueue()).Append(trailers);
+        }
+
+        _untilEnd = bytes;
+        if (bytes == 0)
+        {
+            End(connection, stream, scratch);
+        }
+    }
+
+    /// <summary>Nothing more comes: that ends a body whose end no field tells. Others stay unfinished.</summary>
+    public void End(Http2Connection connection, Http2Stream stream, byte[] scratch)
     {
         if (_part == Part.Rest)
         {
-            connection.SendData(stream, default, ended: true);
-            _part = Part.Done;
+            EndBody(connection, stream, _line is null ? default : _line.Bytes, scratch);
         }
-
-        return _part == Part.Done;
     }
 
     private int TakeHead(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> data, byte[] scratch)
@@ -127,27 +156,28 @@ public struct MessageWriter
 
         if (connection.IsClient)
         {
-            var fields = data[(line + 1)..end];
-            stream.IsWebSocket = HttpHead.Contains(FieldOf(fields, "upgrade:"u8), "websocket"u8)
-                && HttpHead.Contains(FieldOf(fields, "connection:"u8), "upgrade"u8);
-            if (stream.IsWebSocket && !connection.TakesWebSockets)
+            var protocol = stream.IsUpgrade ? UpgradeOf(data[(line + 1)..end]) : default;
+            if (!protocol.IsEmpty && !connection.TakesUpgrades
+                && (!connection.IsSettled || protocol.SequenceEqual("websocket"u8)))
             {
-                // Whether it does is in the server's first words.
+                // The server's settings say whether it takes any. Other upgrades are offers, and can be left out.
                 return connection.IsSettled ? -1 : 0;
             }
 
+            stream.IsUpgrade = !protocol.IsEmpty && connection.TakesUpgrades;
+            stream.Upgrade = stream.IsUpgrade ? protocol.ToArray() : null;
             TakeRequest(connection, stream, data[..end], line, scratch);
             return end;
         }
 
         var status = data.Slice(9, 3);
-        bool webSocket = stream.IsWebSocket && status.SequenceEqual("101"u8);
-        bool tunnel = webSocket || (stream.IsConnect && !stream.IsWebSocket && status[0] == '2');
+        bool switches = stream.IsUpgrade && status.SequenceEqual("101"u8);
+        bool tunnel = switches || (stream.IsConnect && !stream.IsUpgrade && status[0] == '2');
         int at = connection.BeginBlock(scratch);
-        at += HpackEncoder.WriteStatus(scratch.AsSpan(at), webSocket ? "200"u8 : status);
+        at += HpackEncoder.WriteStatus(scratch.AsSpan(at), switches ? "200"u8 : status);
         (_part, _left) = (Part.Rest, 0);
-        at += WriteFields(data[(line + 1)..end], scratch.AsSpan(at), webSocket ? "sec-websocket-accept"u8 : default);
-        if (status[0] == '1' && !webSocket)
+        at += WriteFields(data[(line + 1)..end], scratch.AsSpan(at), switches ? "sec-websocket-accept"u8 : default);
+        if (status[0] == '1' && !switches)
         {
             connection.SendBlock(stream, scratch.AsSpan(0, at), ended: false);
             _part = Part.Head;
@@ -155,7 +185,7 @@ public struct MessageWriter
         }
 
         bool empty = !tunnel && (stream.IsHead || status.SequenceEqual("204"u8) || status.SequenceEqual("304"u8)
-            || (_part == Part.Length && _left == 0));
+            || (_part == Part.Length && _left == 0) || EndsWith(end));
         _part = empty ? Part.Done : tunnel ? Part.Rest : _part;
         connection.SendBlock(stream, scratch.AsSpan(0, at), empty);
         return end;
@@ -172,11 +202,11 @@ public struct MessageWriter
         var target = head[(space + 1)..line];
         target = target[..target.IndexOf((byte)' ')];
         stream.IsHead = method.SequenceEqual("HEAD"u8);
-        stream.IsConnect = stream.IsWebSocket || method.SequenceEqual("CONNECT"u8);
+        stream.IsConnect = stream.IsUpgrade || method.SequenceEqual("CONNECT"u8);
         int at = connection.BeginBlock(scratch);
-        at += HpackEncoder.Write(scratch.AsSpan(at), ":method"u8, stream.IsWebSocket ? "CONNECT"u8 : method);
+        at += HpackEncoder.Write(scratch.AsSpan(at), ":method"u8, stream.IsUpgrade ? "CONNECT"u8 : method);
         var host = FieldOf(head[(line + 1)..], "host:"u8);
-        if (stream.IsConnect && !stream.IsWebSocket)
+        if (stream.IsConnect && !stream.IsUpgrade)
         {
             host = target;
         }
@@ -193,10 +223,11 @@ public struct MessageWriter
             at += HpackEncoder.Write(scratch.AsSpan(at), ":path"u8, target);
         }
 
-        if (stream.IsWebSocket)
+        if (stream.IsUpgrade)
         {
-            at += HpackEncoder.Write(scratch.AsSpan(at), ":protocol"u8, "websocket"u8);
-            stream.WebSocketAccept = AcceptOf(FieldOf(head[(line + 1)..], "sec-websocket-key:"u8));
+            at += HpackEncoder.Write(scratch.AsSpan(at), ":protocol"u8, stream.Upgrade);
+            stream.WebSocketAccept = FieldOf(head[(line + 1)..], "sec-websocket-key:"u8) is [_, ..] key
+                ? WebSocketKey.AcceptOf(key) : null;
         }
 
         if (!host.IsEmpty)
@@ -206,14 +237,24 @@ public struct MessageWriter
 
         (_part, _left) = (Part.Rest, 0);
         at += WriteFields(head[(line + 1)..], scratch.AsSpan(at), "host"u8);
-        bool empty = !stream.IsConnect && (_part == Part.Rest || (_part == Part.Length && _left == 0));
+        bool empty = !stream.IsConnect
+            && (IsPlain ? EndsWith(head.Length) : _part == Part.Rest || (_part == Part.Length && _left == 0));
         _part = empty ? Part.Done : stream.IsConnect ? Part.Rest : _part;
         connection.SendBlock(stream, scratch.AsSpan(0, at), empty);
     }
 
-    /// <summary>RFC 6455, 4.2.2: shows a client that its server knows what it asks for.</summary>
-    private static string AcceptOf(ReadOnlySpan<byte> key) => Convert.ToBase64String(
-        SHA1.HashData([.. key, .. "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"u8]));
+    /// <summary>Of the protocols that a request offers, the one to ask for in HTTP/2; empty = none.</summary>
+    private static ReadOnlySpan<byte> UpgradeOf(ReadOnlySpan<byte> lines)
+    {
+        var offered = FieldOf(lines, "upgrade:"u8);
+        if (HttpHead.Contains(offered, "websocket"u8))
+        {
+            return "websocket"u8;
+        }
+
+        var first = HttpHead.Trim(offered.IndexOf((byte)',') is >= 0 and var comma ? offered[..comma] : offered);
+        return MessageHead.MayUpgradeTo(first) ? first : default;
+    }
 
     /// <summary>The value of the first field with a name, which is given with its colon; empty = none.</summary>
     private static ReadOnlySpan<byte> FieldOf(ReadOnlySpan<byte> lines, ReadOnlySpan<byte> name)
@@ -265,11 +306,11 @@ public struct MessageWriter
     {
         switch (name.Length)
         {
-            case 14 when _part == Part.Rest && name.SequenceEqual("content-length"u8):
+            case 14 when _part == Part.Rest && !IsPlain && name.SequenceEqual("content-length"u8):
                 _part = Utf8Parser.TryParse(value, out _left, out _) ? Part.Length : Part.Rest;
                 return false;
             case 17 when name.SequenceEqual("transfer-encoding"u8):
-                _part = Part.ChunkSize;
+                _part = IsPlain || _part == Part.Done ? _part : Part.ChunkSize;
                 return true;
             default:
                 return name.SequenceEqual("connection"u8) || name.SequenceEqual("keep-alive"u8)
@@ -295,7 +336,7 @@ public struct MessageWriter
         {
             if (lines.SequenceEqual("\r\n"u8) || lines.EndsWith("\n\r\n"u8))
             {
-                EndChunks(connection, stream, lines[..^2], scratch);
+                EndBody(connection, stream, lines[..^2], scratch);
             }
 
             return end;
@@ -319,7 +360,7 @@ public struct MessageWriter
         return end;
     }
 
-    private void EndChunks(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> trailers, byte[] scratch)
+    private void EndBody(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> trailers, byte[] scratch)
     {
         _part = Part.Done;
         if (trailers.IsEmpty)
@@ -333,6 +374,6 @@ public struct MessageWriter
             connection.SendBlock(stream, scratch.AsSpan(0, at), ended: true);
         }
 
-        _line!.Clear();
+        _line?.Clear();
     }
 }

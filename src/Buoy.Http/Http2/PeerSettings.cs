@@ -12,7 +12,7 @@ public struct PeerSettings()
     public int Streams { get; private set; } = int.MaxValue;
 
     /// <summary>RFC 8441, 3.</summary>
-    public bool TakesWebSockets { get; private set; }
+    public bool TakesUpgrades { get; private set; }
 
     /// <summary>Its decoder is to be told that we use no table, before the next field.</summary>
     public bool AwaitsTableSize { get; set; }
@@ -38,7 +38,7 @@ public struct PeerSettings()
                 case Setting.InitialWindowSize when value > int.MaxValue:
                     return ErrorCode.FlowControlError;
                 case Setting.EnableConnectProtocol:
-                    TakesWebSockets = value == 1;
+                    TakesUpgrades = value == 1;
                     break;
                 case Setting.InitialWindowSize:
                     Window = (int)value;

@@ -14,6 +14,7 @@ public sealed class ReceiveWindows
     private readonly FrameBuffer _output;
     private readonly int _whole;
     private int _left;
+    private bool _announced;
 
     /// <summary>Taken, and not yet told.</summary>
     private int _taken;
@@ -29,10 +30,6 @@ public sealed class ReceiveWindows
         (_limits, _output) = (limits, output);
         _left = _whole = Math.Max(First, (limits.Streams * limits.StreamWindow) + limits.SharedWindow);
         _spare = limits.SharedWindow;
-        if (_whole > First)
-        {
-            output.Write(FrameType.WindowUpdate, 0, _whole - First);
-        }
     }
 
     public void Open(Http2Stream stream) =>
@@ -49,13 +46,16 @@ public sealed class ReceiveWindows
         _firstOfStream = _limits.StreamWindow;
     }
 
-    /// <summary>Can the peer send all that it promised, also once it has read our settings?</summary>
-    public bool HasRoomForRest(Http2Stream stream) =>
-        stream.Promised >= 0 && stream.Promised <= stream.ReceiveWindow + _limits.StreamWindow - _firstOfStream;
-
     /// <summary>DATA came. False where the connection's window had no room for it.</summary>
     public bool Arrive(int bytes)
     {
+        if (!_announced && _whole > First)
+        {
+            // Not sooner: most connections carry no upload, and some tools expect only SETTINGS at the start.
+            _announced = true;
+            _output.Write(FrameType.WindowUpdate, 0, _whole - First);
+        }
+
         _left -= bytes;
         return _left >= 0;
     }

@@ -1,15 +1,15 @@
 namespace Buoy.Http.Http2;
 
 /// <summary>
-/// A connection to a server on which one request after the other is asked, as health checks do: they speak HTTP/1.1,
-/// the server HTTP/2.
+/// A connection to a server on which one request after the other is asked, as health checks do: they write and read
+/// HTTP/1.1, the server speaks HTTP/2. A body without a length ends with <see cref="IsOver"/>.
 /// </summary>
 /// <param name="tools">Of the thread.</param>
 /// <param name="secure">The connection is encrypted.</param>
 public sealed class SingleExchange(Http2Tools tools, bool secure)
 {
     private readonly Http2Connection _connection = new(tools, static () => new Http2Stream(), 0, 0, client: true);
-    private readonly MessageReader _came = new();
+    private readonly ByteQueue _came = new();
     private byte[] _unread = [];
 
     /// <summary>Nothing more comes of the answer: it is whole, or was refused.</summary>
@@ -40,20 +40,14 @@ public sealed class SingleExchange(Http2Tools tools, bool secure)
                 break;
             }
 
-            if (met.Kind == Http2EventKind.Answer)
+            if (met.Kind is Http2EventKind.Answer or Http2EventKind.Data)
             {
-                _came.TakeHead(met.Bytes, plain: met.Stream!.Promised >= 0 || met.Ended);
-            }
-            else if (met.Kind is Http2EventKind.Data or Http2EventKind.Trailers)
-            {
-                bool body = met.Kind == Http2EventKind.Data;
-                _came.Take(body ? met.Bytes : default, met.Ended, body ? default : met.Bytes);
-                _connection.Take(met.Stream!, body ? met.Bytes.Length : 0);
+                _came.Append(met.Bytes);
+                _connection.Take(met.Stream!, met.Kind == Http2EventKind.Data ? met.Bytes.Length : 0);
             }
         }
 
         _unread = input.ToArray();
-        _came.Gather();
         byte[] text = _came.Bytes.ToArray();
         _came.Clear();
         reply = TakeOutput();

@@ -25,12 +25,11 @@ public enum StreamPast : byte
 /// </summary>
 public sealed class StreamTable
 {
-    private const int ResetsKept = 128, AnsweredKept = 16;
+    private const int ResetsKept = 128;
 
     /// <summary>Numbers, with the highest bit set where the peer did it.</summary>
     private uint[] _resets = [];
     private int _nextReset;
-    private List<Http2Stream>? _answered;
     private int _skippedFrom;
     private int _skippedTo;
 
@@ -39,15 +38,13 @@ public sealed class StreamTable
     /// <summary>The last number that was used.</summary>
     public int Highest { get; private set; }
 
-    public Http2Stream? Find(int id) => Find(Open, id);
-
-    private static Http2Stream? Find(List<Http2Stream> streams, int id)
+    public Http2Stream? Find(int id)
     {
-        for (int i = streams.Count - 1; i >= 0; i--)
+        for (int i = Open.Count - 1; i >= 0; i--)
         {
-            if (streams[i].Id == id)
+            if (Open[i].Id == id)
             {
-                return streams[i];
+                return Open[i];
             }
         }
 
@@ -88,35 +85,6 @@ public sealed class StreamTable
         _nextReset = _nextReset + 1 == 2 * ResetsKept ? ResetsKept : _nextReset + 1;
     }
 
-    /// <summary>
-    /// A stream's answer was whole before its request was: the rest of that is of no use, but must keep the rules.
-    /// </summary>
-    public void NoteAnswered(Http2Stream stream)
-    {
-        _answered ??= [];
-        if (_answered.Count == AnsweredKept)
-        {
-            _answered.RemoveAt(0);
-        }
-
-        _answered.Add(new Http2Stream { Id = stream.Id, Promised = stream.Promised, SendWindow = stream.SendWindow });
-    }
-
-    /// <summary>The last of them.</summary>
-    public IReadOnlyList<Http2Stream> Answered => _answered ?? [];
-
-    /// <summary>Such a stream; null = it is none of the last.</summary>
-    public Http2Stream? FindAnswered(int id) => _answered is null ? null : Find(_answered, id);
-
-    /// <summary>It broke a rule, or was reset.</summary>
-    public void ForgetAnswered(int id)
-    {
-        if (FindAnswered(id) is { } answered)
-        {
-            _ = _answered!.Remove(answered);
-        }
-    }
-
     /// <summary>The peer resets a stream as well that we had reset: nothing more can be on its way.</summary>
     public void NotePeersReset(int id)
     {
@@ -125,8 +93,6 @@ public sealed class StreamTable
         {
             _resets[at] |= 1u << 31;
         }
-
-        ForgetAnswered(id);
     }
 
     /// <summary>Of a stream that is not open.</summary>

@@ -178,7 +178,8 @@ internal sealed unsafe class FrameTarget : IFuzzTarget
     {
         fixed (byte* p = head)
         {
-            var result = request ? _head.ParseRequest(p, head.Length) : _head.ParseResponse(p, head.Length);
+            var result = request
+                ? _head.ParseRequest(p, head.Length, Framing.Open) : _head.ParseResponse(p, head.Length, Framing.Open);
             if (result != ParseResult.Complete)
             {
                 return null;
@@ -186,8 +187,9 @@ internal sealed unsafe class FrameTarget : IFuzzTarget
         }
 
         Assert.True(_head.Length == head.Length, "something follows the head");
-        return message.IsConnect || message.IsWebSocket ? null
+        Assert.False(_head.Chunked, "a field frames the body");
+        return message.IsConnect || message.IsUpgrade ? null
             : !request && (message.IsHead || _head.Status is < 200 or 204 or 304) ? 0
-            : _head.Chunked ? null : Math.Max(0, _head.ContentLength);
+            : _head.IsUnsized ? null : _head.ContentLength;
     }
 }

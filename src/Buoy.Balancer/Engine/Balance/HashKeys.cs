@@ -183,7 +183,8 @@ internal static unsafe class HashKeys
         var body = new ReadOnlySpan<byte>(data + head.Length, have - head.Length);
         if (!head.Chunked)
         {
-            return head.ContentLength < body.Length ? body[..(int)Math.Max(0, head.ContentLength)] : body;
+            return head.IsUnsized || head.ContentLength >= body.Length
+                ? body : body[..(int)Math.Max(0, head.ContentLength)];
         }
 
         int line = body.IndexOf((byte)'\n');

@@ -1,3 +1,4 @@
+using Buoy.Http;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Engine;
@@ -10,6 +11,12 @@ internal sealed unsafe class ChannelTable
 
     /// <summary>The link's channel. It has one.</summary>
     public IChannel this[Link* link] => TableOf(link)[link->Index]!;
+
+    /// <summary>The channel of a link that is an HTTP/2 stream.</summary>
+    public Http2Channel StreamOf(Link* link) => (Http2Channel)this[link];
+
+    /// <summary>What tells the end of the body that a link sends.</summary>
+    public Framing FramingOf(Link* link) => link->Has(LinkFlags.Stream) ? StreamOf(link).Framing : Framing.Fields;
 
     /// <summary>What is known of a link's TLS; null = its bytes are clear, or there is no link.</summary>
     public TlsConnection? TlsOf(Link* link) =>

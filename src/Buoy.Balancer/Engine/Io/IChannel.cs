@@ -4,8 +4,7 @@ namespace Buoy.Balancer.Engine;
 
 /// <summary>
 /// What carries a link's bytes where that is not its socket alone: a TLS session, or one stream of an HTTP/2
-/// connection, which gives and takes messages of HTTP/1.1. Nothing above <see cref="Wire{TPoller}"/> knows that there
-/// is one. Calls come from the shard's thread only.
+/// connection. Calls come from the shard's thread only.
 /// </summary>
 internal unsafe interface IChannel
 {

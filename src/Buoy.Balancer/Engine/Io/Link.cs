@@ -93,6 +93,9 @@ internal enum LinkFlags : uint
     /// <summary>It speaks HTTP/2: it carries the streams of others and has none itself.</summary>
     Carrier = 0x400000,
 
+    /// <summary>A stream whose body has no length. An HTTP/1.1 receiver gets it in chunks.</summary>
+    Unsized = 0x1000000,
+
     // The others are a server's.
 
     /// <summary>The connection is established.</summary>
@@ -108,7 +111,8 @@ internal enum LinkFlags : uint
     Filtered = 0x2000,
 
     /// <summary>
-    /// The client gets no body with this answer. What the server sends of one is read and thrown away.
+    /// The client gets no body with this answer. What the server sends of one is read and thrown away. On a client's
+    /// link: likewise the rest of a request that has its response.
     /// </summary>
     Unwanted = 0x4000,
 

@@ -82,13 +82,9 @@ internal sealed unsafe partial class Wire<TPoller>
     /// more than it can, so that its turn to take is seen.
     /// </summary>
     public nint Bounded(Link* to, nint want) =>
-        to->Has(LinkFlags.Stream) ? Math.Min(want, ChannelOf<Http2Channel>(to).Room + SpillLimit) : want;
+        to->Has(LinkFlags.Stream) ? Math.Min(want, _channels.StreamOf(to).Room + SpillLimit) : want;
 
     private const int SpillLimit = 4096;
-
-    /// <summary>What carries a link's bytes, where the caller knows what that is.</summary>
-    public TChannel ChannelOf<TChannel>(Link* link)
-        where TChannel : class, IChannel => (TChannel)_channels[link];
 
     /// <inheritdoc cref="IPoller.Receive"/>
     public nint Receive(Link* c, byte* into, nint want) =>

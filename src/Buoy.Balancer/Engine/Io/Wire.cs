@@ -162,6 +162,9 @@ internal sealed unsafe partial class Wire<TPoller>(
         }
     }
 
+    /// <summary>Adds to what a stream holds.</summary>
+    public void HoldMore(Stream* c, byte* data, int length) => c->Hold = _buffers.Append(c->Hold, data, length);
+
     public void ReleaseOut(Link* c)
     {
         if (c->Out != null)

@@ -7,7 +7,7 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine;
 
-/// <summary>HTTP/1.1 on the wire: reads, checks and writes heads, and says where bodies end.</summary>
+/// <summary>Reads, checks and passes on the headers of messages in either version, and says where bodies end.</summary>
 internal sealed unsafe class Http1<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, PersistenceCookies cookies,
     ServerChooser chooser,
@@ -19,6 +19,7 @@ internal sealed unsafe class Http1<TPoller>(
 
     private readonly ShardContext _shard = shard;
     private readonly Plane _plane = shard.Plane;
+    private readonly ChannelTable _channels = shard.Channels;
     private readonly BalancerConfig _config = shard.Config;
     private readonly Workspace _work = work;
     private readonly HttpHead _head = work.Head;
@@ -62,17 +63,14 @@ internal sealed unsafe class Http1<TPoller>(
                 }
 
                 nint r = _wire.Read(&c->Client, _scratch + have, Math.Max(_work.HeadLimit, have + 1) - have);
-                if (r == -EPROTO)
-                {
-                    // A stream of HTTP/2 that was refused: there is nobody to answer.
-                    BeginRequest(c);
-                    c->Flags |= StreamFlags.Refused;
-                    return new Outcome(Next.BadRequest);
-                }
-
                 if (r <= 0)
                 {
-                    return r == -EAGAIN ? Next.Wait : new Outcome(Next.ClientLeft, have, silent: r < 0);
+                    if (r != Http2Channel.EndOfBody)
+                    {
+                        return r == -EAGAIN ? Next.Wait : NoRequest(c, have, r);
+                    }
+
+                    r = 0;
                 }
 
                 if (have == 0)
@@ -91,7 +89,7 @@ internal sealed unsafe class Http1<TPoller>(
 
             c->Client.Flags &= ~LinkFlags.InFresh;
             _head.Relaxed = _config.Proxies[c->Frontend].AcceptsInvalidRequests;
-            switch (_head.ParseRequest(_scratch, have))
+            switch (_head.ParseRequest(_scratch, have, _channels.FramingOf(&c->Client)))
             {
                 case ParseResult.Complete when _work.IsTooLong():
                     return new Outcome(Next.BadRequest, status: 400);
@@ -135,6 +133,20 @@ internal sealed unsafe class Http1<TPoller>(
         }
     }
 
+    /// <summary>A read ended without a request: the client left, or its HTTP/2 headers were no good.</summary>
+    private Outcome NoRequest(Stream* c, int have, nint result)
+    {
+        if (result is not (-EPROTO or -EMSGSIZE))
+        {
+            return new Outcome(Next.ClientLeft, have, silent: result < 0);
+        }
+
+        // A malformed one was reset, so there is nobody to respond to.
+        BeginRequest(c);
+        c->Flags |= result == -EPROTO ? StreamFlags.Refused : StreamFlags.None;
+        return new Outcome(Next.BadRequest, status: result == -EPROTO ? 0 : 400);
+    }
+
     /// <summary>
     /// A connection that begins with the first bytes of HTTP/2, or all of them: its client knows that we speak it.
     /// </summary>
@@ -163,7 +175,7 @@ internal sealed unsafe class Http1<TPoller>(
             end += new ReadOnlySpan<byte>(_scratch + end, have - end).IndexOf((byte)'\n') + 1;
             Buffer.MemoryCopy(_scratch + end, _scratch + f.Name, _work.ScratchSize, have - end);
             have -= end - f.Name;
-            _ = _head.ParseRequest(_scratch, have);
+            _ = _head.ParseRequest(_scratch, have, _head.Framing);
             fixed (byte* p = "HTTP/1.1 100 Continue\r\n\r\n"u8)
             {
                 return _wire.Send(&c->Client, p, 25);
@@ -240,6 +252,11 @@ internal sealed unsafe class Http1<TPoller>(
         int named = backend < 0 ? c->Frontend : backend;
         _chooser.TakeKey(c, named, have);
         _cookies.TakeCookie(c, named);
+        if (_head.Framing >= Framing.Open)
+        {
+            c->Client.Set(LinkFlags.Unsized, _head.IsUnsized);
+            CountTrailers(&c->Client, c, c->RequestBody.Done ? _channels.StreamOf(&c->Client).Trailers : default);
+        }
 
         // Rewritten first: what is behind the body is saved from where it stands.
         int written = _heads.WriteRequest(c, _config.Proxies[c->Frontend], _config.Proxies[named]);
@@ -292,7 +309,8 @@ internal sealed unsafe class Http1<TPoller>(
                 {
                     if (_streams.Of(c) is not { HeldResponse: >= 0 } held)
                     {
-                        return new Outcome(Next.ServerLeft, have);
+                        bool malformed = r == -EPROTO && s->Has(LinkFlags.Stream);
+                        return new Outcome(malformed ? Next.Junk : Next.ServerLeft, have);
                     }
 
                     held.HeldToTheEnd = true;
@@ -316,7 +334,7 @@ internal sealed unsafe class Http1<TPoller>(
             }
 
             _head.Relaxed = _config.Proxies[c->Backend].AcceptsInvalidResponses;
-            switch (_head.ParseResponse(_scratch, have))
+            switch (_head.ParseResponse(_scratch, have, _channels.FramingOf(s)))
             {
                 case ParseResult.Complete when _head.Status < 200 && _head.Status != 101:
                     if (!ForwardInterim(c, s, have))
@@ -326,7 +344,7 @@ internal sealed unsafe class Http1<TPoller>(
 
                     break;
                 case ParseResult.Complete when (_head.Status != 101 || c->Has(StreamFlags.UpgradeRequest))
-                    && !_work.IsTooLong() && !IsWordForTunnel(c):
+                    && !_work.IsTooLong() && !IsFalseUpgrade(c):
                     _wire.ReleaseIn(s);
                     return new Outcome(Next.Response, have);
                 case ParseResult.Incomplete when have < _work.HeadLimit:
@@ -344,10 +362,31 @@ internal sealed unsafe class Http1<TPoller>(
     }
 
     /// <summary>
-    /// A client of HTTP/2 that asked for a WebSocket takes any 2xx for one (RFC 8441, 5), which in HTTP/1.1 is a page.
+    /// An HTTP/2 client takes any 2xx for the upgrade that it asked for (RFC 8441, 5), while in HTTP/1.1 that is a
+    /// page. Nor can it check the response to a WebSocket key that was made here (RFC 6455, 4.1).
     /// </summary>
-    private bool IsWordForTunnel(Stream* c) => _head.Status is >= 200 and < 300
-        && c->Client.Has(LinkFlags.Stream) && c->Has(StreamFlags.UpgradeRequest);
+    private bool IsFalseUpgrade(Stream* c)
+    {
+        if (!c->Has(StreamFlags.UpgradeRequest) || !c->Client.Has(LinkFlags.Stream))
+        {
+            return false;
+        }
+
+        if (_head.Status != 101 || _channels.StreamOf(&c->Client).WebSocketAccept is not { } expected)
+        {
+            return _head.Status is >= 200 and < 300;
+        }
+
+        for (int i = 0; i < _head.Count; i++)
+        {
+            if (HttpHead.Name(_scratch, _head.Fields[i]).SequenceEqual("sec-websocket-accept"u8))
+            {
+                return !HttpHead.Value(_scratch, _head.Fields[i]).SequenceEqual(expected);
+            }
+        }
+
+        return true;
+    }
 
     /// <summary>1xx: passed on; the response proper follows. False when the client's connection failed.</summary>
     private bool ForwardInterim(Stream* c, Link* s, int have)
@@ -356,8 +395,7 @@ internal sealed unsafe class Http1<TPoller>(
         CountResponseHead(c, _head);
         _head.DropFraming();
         var w = new HeadWriter(_headOut);
-        w.Raw(_scratch, _head.Target + _head.TargetLength);
-        w.Raw("\r\n"u8);
+        _heads.WriteStatusLine(ref w, c);
         w.Fields(_head, _scratch);
         w.End();
         _heads.AdjustCase(c, w.Length);
@@ -393,9 +431,7 @@ internal sealed unsafe class Http1<TPoller>(
     public void TakeResponse(Stream* c, Link* s, bool held)
     {
         c->Flags |= _head.AuthenticatesConnection ? StreamFlags.Authenticates : StreamFlags.None;
-        c->ResponseBody = IsTunnel(c) || IsBodiless(c) ? BodyTracker.None
-            : _head.Chunked ? BodyTracker.Chunks
-            : _head.ContentLength >= 0 ? BodyTracker.OfLength(_head.ContentLength) : BodyTracker.UntilClose;
+        c->ResponseBody = IsTunnel(c) || IsBodiless(c) ? BodyTracker.None : _head.ResponseBody;
         if (_head.Close || (_head.Minor == 0 && !_head.KeepAlive && !held))
         {
             s->Flags |= LinkFlags.CloseAfter;
@@ -451,6 +487,10 @@ internal sealed unsafe class Http1<TPoller>(
         {
             c->Client.Flags |= LinkFlags.CloseAfter;
         }
+        else if (s->Has(LinkFlags.Stream) && !c->Client.Has(LinkFlags.Stream) && !tunnel)
+        {
+            FrameForHttp1(c, s);
+        }
 
         if (c->ResponseBody.Kind == BodyKind.Close
             || _config.Proxies[c->Frontend].HttpConnection != HttpConnectionMode.KeepAlive
@@ -482,9 +522,8 @@ internal sealed unsafe class Http1<TPoller>(
         }
 
         s->Mode = c->ResponseBody.Done ? InMode.Done : InMode.Body;
-        bool sent = s->Has(LinkFlags.Filtered)
-            ? _relay.SendFiltered(
-                c, s, headLength, body, start, written) : _wire.Send(&c->Client, start, written + body);
+        bool sent = s->Has(LinkFlags.Filtered | LinkFlags.Stream)
+            ? _relay.SendPart(c, s, start, written, body) : _wire.Send(&c->Client, start, written + body);
         if (!sent)
         {
             return Next.ClientGone;
@@ -497,6 +536,29 @@ internal sealed unsafe class Http1<TPoller>(
         }
 
         return Next.Answering;
+    }
+
+    /// <summary>An HTTP/1 client must be told where a body ends that only its stream delimits.</summary>
+    private void FrameForHttp1(Stream* c, Link* s)
+    {
+        if (_head.ContentLength >= 0 || _head.Chunked || c->Has(StreamFlags.HeadRequest)
+            || _head.Status is < 200 or 204 or 304)
+        {
+            return;
+        }
+
+        if (c->ResponseBody.Kind == BodyKind.None)
+        {
+            _head.HasNoBody();
+        }
+        else if (c->Has(StreamFlags.Http10))
+        {
+            c->Client.Flags |= LinkFlags.CloseAfter;
+        }
+        else
+        {
+            s->Flags |= LinkFlags.Unsized;
+        }
     }
 
     /// <summary>From here on bytes are bytes.</summary>

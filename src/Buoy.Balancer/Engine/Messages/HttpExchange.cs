@@ -198,9 +198,16 @@ internal sealed unsafe class HttpExchange<TPoller>(
     /// <summary>The server's connection ended before a complete response head.</summary>
     public Outcome ServerLeft(Stream* c, int have)
     {
-        if (_path.Replay(c, RetryOn.EmptyResponse, out var next))
+        if (_path.ResendRefused(c, out var next) || _path.Replay(c, RetryOn.EmptyResponse, out next))
         {
             return next;
+        }
+
+        if (c->Client.Has(LinkFlags.Stream) && _path.IsRefused(c))
+        {
+            // The client gets the refusal, and may try again itself. A 502 would say that it may have been processed.
+            CountResponseError(c);
+            return Outcome.Fail(0, 'S', 'H');
         }
 
         if (have == 0 && c->Has(StreamFlags.NotFirst) && c->Client.Mode == InMode.Done && c->Retries == 0

@@ -62,6 +62,7 @@ internal sealed unsafe class HttpHeads(
         }
 
         _accounts.WriteUniqueId(ref w, c, frontend);
+        WriteCoding(ref w, &c->Client);
         w.End();
         if (_headerCase is not null && backend.AdjustsServerCase)
         {
@@ -118,6 +119,20 @@ internal sealed unsafe class HttpHeads(
         w.Raw(System.Text.Encoding.ASCII.GetBytes($"{name}: {address}\r\n"));
     }
 
+    /// <summary>HTTP/2 has no reason phrase, and some HTTP/1.1 clients (h2load) fail without one.</summary>
+    public void WriteStatusLine(ref HeadWriter w, Stream* c)
+    {
+        w.Raw(_scratch, _head.Target + _head.TargetLength);
+        if (_head.TargetLength == 0)
+        {
+            w.Raw(_scratch[_head.Target - 1] != ' ' ? " "u8 : default);
+            w.Text(_head.Framing == Framing.Fields || c->Client.Has(LinkFlags.Stream) ? ""
+                : Rules.StatusTexts.Reason(_head.Status));
+        }
+
+        w.End();
+    }
+
     public int WriteResponse(Stream* c, bool tunnel)
     {
         if (_head.Status is 204 or < 200)
@@ -126,8 +141,7 @@ internal sealed unsafe class HttpHeads(
         }
 
         var w = new HeadWriter(_headOut);
-        w.Raw(_scratch, _head.Target + _head.TargetLength);
-        w.Raw(_head.TargetLength == 0 && _scratch[_head.Target - 1] != ' ' ? " \r\n"u8 : "\r\n"u8);
+        WriteStatusLine(ref w, c);
         if (!_cookies.Has(c->Backend))
         {
             w.Fields(_head, _scratch);
@@ -157,9 +171,22 @@ internal sealed unsafe class HttpHeads(
         }
 
         w.Raw(_head.IsEmpty ? "content-length: 0\r\n"u8 : default);
+        WriteCoding(ref w, c->ServerLink);
         w.End();
         AdjustCase(c, w.Length);
         return w.Length;
+    }
+
+    /// <summary>
+    /// Announces the chunks of <see cref="FramedBodies"/>. A request's server is not known yet: one that speaks HTTP/2
+    /// gets no such field.
+    /// </summary>
+    private static void WriteCoding(ref HeadWriter w, Link* sender)
+    {
+        if (sender->Has(LinkFlags.Unsized))
+        {
+            w.Raw("transfer-encoding: chunked\r\n"u8);
+        }
     }
 
     /// <summary>h1-case-adjust; null = no names.</summary>

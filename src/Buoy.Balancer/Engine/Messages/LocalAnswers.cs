@@ -60,7 +60,7 @@ internal sealed unsafe class LocalAnswers<TPoller>(
 
         c->FrontendCounters[(int)Counter.Intercepted] += proxy == c->Frontend ? 1 : 0;
         c->State = StreamState.Local;
-        if (_head.Chunked || _head.ContentLength > _work.HeadLimit)
+        if (_head.Chunked || _head.IsUnsized || _head.ContentLength > _work.HeadLimit)
         {
             return Outcome.Fail(413, 'P', 'R');
         }

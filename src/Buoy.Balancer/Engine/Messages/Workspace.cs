@@ -97,6 +97,11 @@ internal sealed unsafe class Workspace : IDisposable
 
     public bool BodyIsHere(int have)
     {
+        if (Head.Framing != Framing.Fields)
+        {
+            return Head.Framing != Framing.Open;
+        }
+
         if (!Head.Chunked)
         {
             return have - Head.Length >= Head.ContentLength;

@@ -1,24 +1,33 @@
+using Buoy.Http;
 using Buoy.Http.Http2;
 using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Engine;
 
 /// <summary>
-/// One stream of an HTTP/2 connection as the channel of a link: what its peer sends comes out as HTTP/1.1, and what is
-/// sent to it in HTTP/1.1 becomes frames of the connection.
+/// One stream of an HTTP/2 connection as the channel of a link. Headers and the plain body are read and sent as its
+/// bytes. What HTTP/1.1 has no bytes for is kept beside them: the end, the trailers, and the reason for a reset.
 /// </summary>
 internal sealed unsafe class Http2Channel : Http2Stream, IChannel
 {
-    private readonly MessageReader _came = new();
+    /// <summary>
+    /// What <see cref="Receive"/> returns, once, for the end of a body whose last bytes were read earlier. It is no
+    /// errno.
+    /// </summary>
+    public const int EndOfBody = -4096;
+
+    private readonly ByteQueue _received = new();
+    private readonly ByteQueue _trailers = new();
     private MessageWriter _writer;
 
-    /// <summary>
-    /// The peer ended the stream before its time, or had to: nothing more comes, and nobody listens.
-    /// </summary>
-    private bool _reset;
+    /// <summary>The peer's message is whole, though perhaps not read yet.</summary>
+    private bool _ended;
 
-    /// <summary>It was no request.</summary>
-    private bool _refused;
+    /// <summary>The errno for reads once nothing is left; 0 = none.</summary>
+    private int _error;
+
+    /// <summary>The reason for its reset, and for that of the stream on the other side.</summary>
+    private ErrorCode? _reason, _otherReason;
 
     /// <summary>The connection that it is of.</summary>
     public Http2Session Session { get; private set; } = null!;
@@ -41,51 +50,91 @@ internal sealed unsafe class Http2Channel : Http2Stream, IChannel
     /// <summary>Bytes of a message that can go now.</summary>
     public int Room => Math.Min(Session.Room, Session.Connection.RoomFor(this));
 
+    /// <summary>Of the peer's message, as far as it was read.</summary>
+    public Framing Framing { get; private set; }
+
+    /// <summary>Field lines, each with its line end.</summary>
+    public ReadOnlySpan<byte> Trailers => _trailers.Bytes;
+
+    /// <summary>The server has not processed the request, so it may be sent again (RFC 9113, 8.7).</summary>
+    public bool IsRefused => _reason == ErrorCode.RefusedStream && !HasAnswer;
+
+    /// <summary>The client has its whole response and still uploads, and no server has asked it to stop.</summary>
+    public bool IsUploading =>
+        LocalEnded && !_ended && !IsConnect && _error == 0 && _otherReason is null && !Session.HasEnded;
+
     public void Begin(Link* link, Http2Session session)
     {
         Link = link;
         Session = session;
     }
 
-    /// <summary>A message's head; empty: it is none.</summary>
-    public void TakeHead(ReadOnlySpan<byte> head)
+    /// <summary>Headers, a part of the body, or trailers came. Gives what the link can do now.</summary>
+    public LinkFlags Take(in Http2Event met)
     {
-        _refused = head.IsEmpty;
-        _came.TakeHead(head, plain: IsConnect || Promised >= 0 || (IsHead && HasAnswer));
+        _error = met.Kind == Http2EventKind.Request && met.Bytes.IsEmpty ? EMSGSIZE : _error;
+        if (_error != 0)
+        {
+            // A body without its headers must never be read in their place.
+            return LinkFlags.ReadReady;
+        }
+
+        (met.Kind == Http2EventKind.Trailers ? _trailers : _received).Append(met.Bytes);
+        _ended = met.Ended;
+        if (met.Kind is Http2EventKind.Request or Http2EventKind.Answer)
+        {
+            Framing = met.Ended || IsConnect ? Framing.Empty : Framing.Open;
+        }
+
+        // The end of a tunnel is read, as that of a socket.
+        return met.Ended && IsConnect ? LinkFlags.ReadReady | LinkFlags.ReadHangUp : LinkFlags.ReadReady;
     }
 
-    /// <summary>A part of the body came, or its end.</summary>
-    public void Take(ReadOnlySpan<byte> data, bool ended, ReadOnlySpan<byte> trailers = default) =>
-        _came.Take(data, ended, trailers);
-
-    /// <summary>The server's answer is none, which is told as something that is none in any version.</summary>
-    public void TakeJunk()
+    /// <summary>What the peer sent is no message.</summary>
+    public LinkFlags TakeMalformed()
     {
-        _reset = true;
-        _came.Append("no answer\n"u8);
+        _error = EPROTO;
+        return LinkFlags.ReadReady | LinkFlags.ReadHangUp;
     }
 
-    public void Reset()
+    /// <summary>
+    /// Nothing more comes, and nobody listens. What a server sent before is still read: a whole response stays whole
+    /// (RFC 9113, 8.1). A client wants nothing more done with its request.
+    /// </summary>
+    /// <param name="code">The peer's reason; null = the connection was lost.</param>
+    public LinkFlags Reset(ErrorCode? code)
     {
-        _reset = true;
-        _came.Drop();
+        if (_error is 0 or EMSGSIZE)
+        {
+            (_error, _reason) = (ECONNRESET, code);
+        }
+
+        if (!Session.Connection.IsClient)
+        {
+            _received.Clear();
+            _ended = false;
+        }
+
+        return LinkFlags.ReadReady | LinkFlags.ReadHangUp | (_ended ? LinkFlags.None : LinkFlags.Error);
     }
+
+    /// <summary>Should this stream be reset, it is for the reason that the other side gave.</summary>
+    public void TakeReasonOf(Http2Channel other) => _otherReason = other._reason;
 
     public nint Receive(byte* into, nint length)
     {
-        _came.Gather();
-        if (_came.Length == 0)
+        int given = (int)Math.Min(length, _received.Length);
+        _received.Bytes[..given].CopyTo(new Span<byte>(into, given));
+        _received.Skip(given);
+        bool last = _ended && Framing == Framing.Open && _received.Length == 0;
+        Framing = last ? Framing.Ended : Framing;
+        if (given == 0)
         {
-            return _refused ? -EPROTO : _reset ? -ECONNRESET
-                : Session.HasEnded || (RemoteEnded && IsConnect) ? 0 : -EAGAIN;
+            return last ? EndOfBody : _ended && IsConnect ? 0 : _error != 0 ? -_error : Session.HasEnded ? 0 : -EAGAIN;
         }
 
-        int given = (int)Math.Min(length, _came.Length);
-        _came.Bytes[..given].CopyTo(new Span<byte>(into, given));
-        _came.Skip(given);
-
-        // What stands between chunks was never the peer's.
-        int taken = Untaken - Math.Min(Untaken, _came.Length);
+        // Headers count in no window.
+        int taken = Untaken - Math.Min(Untaken, _received.Length);
         if (taken > 0)
         {
             Session.Connection.Take(this, taken);
@@ -95,9 +144,24 @@ internal sealed unsafe class Http2Channel : Http2Stream, IChannel
         return given;
     }
 
+    private bool MaySend => _error is 0 or EMSGSIZE && !Session.Connection.IsOver;
+
+    /// <summary>The next headers are followed by a plain body, which <see cref="EndAfter"/> ends.</summary>
+    public void BeginPlainBody() => _writer.IsPlain = true;
+
+    /// <summary>The message ends after so many more bytes were sent.</summary>
+    public void EndAfter(int bytes, ReadOnlySpan<byte> trailers)
+    {
+        if (MaySend)
+        {
+            _writer.EndAfter(Session.Connection, this, bytes, trailers, Session.Scratch);
+            Session.Touch();
+        }
+    }
+
     public nint Send(byte* data, nint length, bool more)
     {
-        if (_reset || _refused || Session.Connection.IsOver)
+        if (!MaySend)
         {
             return -EPIPE;
         }
@@ -109,9 +173,8 @@ internal sealed unsafe class Http2Channel : Http2Stream, IChannel
         {
             if (taken < 0)
             {
-                // A WebSocket that the server cannot have: this is no answer in any version, and is told as such.
-                _came.Append("no WebSockets here\n"u8);
-                Session.Wake(this);
+                // A WebSocket that the server cannot take. Another connection would not help: it is a bad response.
+                Session.Wake(this, TakeMalformed());
                 return length;
             }
 
@@ -124,25 +187,25 @@ internal sealed unsafe class Http2Channel : Http2Stream, IChannel
 
     public void End()
     {
-        if (!_reset && !_refused && _writer.End(Session.Connection, this))
+        if (MaySend)
         {
+            _writer.End(Session.Connection, this, Session.Scratch);
             Session.Touch();
         }
     }
 
     public void Close()
     {
-        if (!_refused)
-        {
-            // A client without an answer may try again; a server has only to stop.
-            Session.Connection.Leave(
-                this, Session.Connection.IsClient ? ErrorCode.Cancel
-                    : _writer.IsBegun ? ErrorCode.InternalError : ErrorCode.RefusedStream);
-        }
-
-        _came.Drop();
-        _writer = default;
-        _reset = _refused = false;
+        // A client without a response may try again. For a message that was cut short, neither NO_ERROR nor
+        // REFUSED_STREAM is true.
+        Session.Connection.Leave(
+            this, !Session.Connection.IsClient && !_writer.IsBegun ? ErrorCode.RefusedStream
+                : _otherReason is { } code and not (ErrorCode.NoError or ErrorCode.RefusedStream) ? code
+                : ErrorCode.Cancel);
+        _received.Clear();
+        _trailers.Clear();
+        _writer.Clear();
+        (_ended, _error, _reason, _otherReason, Framing) = (false, 0, null, null, default);
         Link = null;
         Forget();
         Session.Leave(this);

@@ -33,8 +33,11 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     /// <summary>The peer sends nothing more.</summary>
     public bool HasEnded { get; set; }
 
-    /// <summary>It is for one stream only (<c>http-reuse never</c>).</summary>
+    /// <summary>It is for one stream only: it may carry a login, or was made with its client's address.</summary>
     public bool IsSingle { get; init; }
+
+    /// <summary>A server's: the index of the client connection that it was last reserved for.</summary>
+    public int Client { get; set; }
 
     /// <summary>There is something to send at the end of the turn.</summary>
     public bool IsTouched { get; set; }
@@ -71,8 +74,8 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
         return waiting;
     }
 
-    /// <summary>A stream has something to read.</summary>
-    public void Wake(Http2Channel channel) => streams.Wake(channel, LinkFlags.ReadReady);
+    /// <inheritdoc cref="IHttp2Streams.Wake"/>
+    public void Wake(Http2Channel channel, LinkFlags flags) => streams.Wake(channel, flags);
 
     /// <summary>A stream's link is closed.</summary>
     public void Leave(Http2Channel channel)

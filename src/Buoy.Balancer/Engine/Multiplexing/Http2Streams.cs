@@ -1,5 +1,6 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.State;
+using Buoy.Http;
 using Buoy.Http.Http2;
 using static Buoy.Balancer.Engine.StreamCounters;
 using static Buoy.Linux.DataSyscalls;
@@ -13,7 +14,7 @@ namespace Buoy.Balancer.Engine;
 /// </summary>
 internal sealed unsafe class Http2Streams<TPoller>(
     ShardContext shard, Workspace work, ClientDestinations destinations, RuleStreams rules, Deadlines deadlines,
-    Wire<TPoller> wire, TimerWheel wheel, RunQueue runQueue) : IHttp2Streams
+    Http2Pool pool, Wire<TPoller> wire, TimerWheel wheel, RunQueue runQueue) : IHttp2Streams
     where TPoller : struct, IPoller
 {
     /// <summary>Who has so many bytes to take is not asked for more.</summary>
@@ -33,9 +34,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
     /// <summary>By the index of their connection: a client's, a server's.</summary>
     private readonly Http2Session?[][] _sessions = [[], []];
-
-    /// <summary>Open connections to servers.</summary>
-    private readonly List<Http2Session> _servers = [];
+    private readonly Http2Pool _pool = pool;
     private Http2Tools? _tools;
 
     /// <summary>Made for the first connection: others have no use for its memory.</summary>
@@ -110,30 +109,22 @@ internal sealed unsafe class Http2Streams<TPoller>(
         s->Peer = null;
         s->Mode = InMode.Raw;
         var session = Begin(s, client: true, single);
-        _servers.Add(session);
+        if (!single)
+        {
+            _pool.Add(session, c);
+        }
+
         var first = Open(session, c);
         first->Peer = &c->Client;
         c->ServerLink = first;
         return first;
     }
 
-    /// <summary>Is a connection to any server open?</summary>
-    public bool HasServers => _servers.Count > 0;
+    /// <summary>Has this shard spoken HTTP/2 to any server?</summary>
+    public bool HasServers => !_pool.IsUnused;
 
     /// <summary>A stream of an open connection to the server that was chosen; null = there is none with room.</summary>
-    public Link* Take(Stream* c, ServerNames names, ServerSockets sockets)
-    {
-        foreach (var session in _servers)
-        {
-            if (session.Carrier->Server == c->Server && !session.IsSingle && names.Serves(session.Carrier, c)
-                && !session.HasEnded && session.Connection.HasRoom && !sockets.IsRetired(session.Carrier))
-            {
-                return Open(session, c);
-            }
-        }
-
-        return null;
-    }
+    public Link* Take(Stream* c) => _pool.Take(c) is { } session ? Open(session, c) : null;
 
     private Link* Open(Http2Session session, Stream* c)
     {
@@ -145,8 +136,9 @@ internal sealed unsafe class Http2Streams<TPoller>(
         channel.Begin(s, session);
 
         // A client's own word for it, where it has one.
-        channel.IsSecure = c->Client.Has(LinkFlags.Stream) ? _wire.ChannelOf<Http2Channel>(&c->Client).IsSecure
+        channel.IsSecure = c->Client.Has(LinkFlags.Stream) ? _shard.Channels.StreamOf(&c->Client).IsSecure
             : session.Tls is not null || _shard.Channels.TlsOf(&c->Client) is not null;
+        channel.IsUpgrade = c->Has(StreamFlags.UpgradeRequest) && c->RequestBody.Kind == BodyKind.None;
         session.Live++;
         return s;
     }
@@ -167,9 +159,34 @@ internal sealed unsafe class Http2Streams<TPoller>(
             return;
         }
 
+        CloseIdle(session);
+    }
+
+    /// <summary>The client left, and with it go the connections that nobody else may use.</summary>
+    public void CloseOwned(Stream* c)
+    {
+        for (int server = 0; !_pool.IsUnused && server < _shard.Servers.Count; server++)
+        {
+            if (_pool.TakeReserved(server, c) is { } session)
+            {
+                CloseIdle(session);
+            }
+        }
+    }
+
+    private void CloseIdle(Http2Session session)
+    {
         session.Connection.Close(ErrorCode.NoError);
-        _runQueue.Add(s);
+        _runQueue.Add(session.Carrier);
         session.Touch();
+    }
+
+    /// <summary>Client and server part: a reset of either stream is passed on with its reason.</summary>
+    public void PassReset(Link* client, Link* s)
+    {
+        var (ours, theirs) = (_shard.Channels.StreamOf(client), _shard.Channels.StreamOf(s));
+        ours.TakeReasonOf(theirs);
+        theirs.TakeReasonOf(ours);
     }
 
     // Both.
@@ -259,37 +276,26 @@ internal sealed unsafe class Http2Streams<TPoller>(
                     End(session, reset: true);
                     return;
                 case Http2EventKind.Request:
-                    Open(session, channel!, met.Bytes);
+                    Open(session, channel!);
+                    Wake(channel!, channel!.Take(met));
                     break;
-                case Http2EventKind.Answer when channel!.Link != null:
-                    channel.TakeHead(met.Bytes);
-                    Wake(channel, LinkFlags.ReadReady);
+                case Http2EventKind.Answer or Http2EventKind.Data or Http2EventKind.Trailers when channel!.Link != null:
+                    Wake(channel, channel.Take(met));
                     break;
                 case Http2EventKind.Leaving:
-                    ResetFrom(session, connection.LastServed);
+                    RefuseFrom(session, connection.LastServed);
                     break;
                 case Http2EventKind.Refused:
                     // It is counted and logged as a request that was none.
-                    Open(session, NewChannel(), default);
-                    break;
-                case Http2EventKind.Data when channel!.Link != null:
-                    channel.Take(met.Bytes, met.Ended);
-
-                    // The end of a tunnel is read, as that of a socket; a body's is known.
-                    Wake(
-                        channel, met.Ended && channel.IsConnect ? LinkFlags.ReadReady | LinkFlags.ReadHangUp
-                            : LinkFlags.ReadReady);
-                    break;
-                case Http2EventKind.Trailers when channel!.Link != null:
-                    channel.Take(default, ended: true, met.Bytes);
-                    Wake(channel, LinkFlags.ReadReady);
+                    channel = NewChannel();
+                    Open(session, channel);
+                    Wake(channel, channel.TakeMalformed());
                     break;
                 case Http2EventKind.BadAnswer when channel!.Link != null:
-                    channel.TakeJunk();
-                    Wake(channel, LinkFlags.ReadReady);
+                    Wake(channel, channel.TakeMalformed());
                     break;
                 case Http2EventKind.Reset when channel!.Link != null:
-                    Reset(channel);
+                    Wake(channel, channel.Reset(met.Code));
                     break;
                 case Http2EventKind.Room when channel is null:
                     WakeWaiting(session);
@@ -309,7 +315,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         }
     }
 
-    private void Open(Http2Session session, Http2Channel channel, ReadOnlySpan<byte> head)
+    private void Open(Http2Session session, Http2Channel channel)
     {
         var carrier = (Stream*)session.Carrier;
         var c = (Stream*)_shard.Clients.Take(LinkKind.Client);
@@ -328,13 +334,11 @@ internal sealed unsafe class Http2Streams<TPoller>(
         _rules.Begin(c, carrier);
         _wire.Carry(&c->Client, channel);
         channel.Begin(&c->Client, session);
-        channel.TakeHead(head);
         session.Live++;
         carrier->IdleFrom = 0;
         carrier->Flags |= StreamFlags.NotFirst;
         c->FrontendCounters[(int)Counter.Http2Streams]++;
         c->FrontendCounters[(int)Counter.Http2StreamsOpen]++;
-        Wake(channel, LinkFlags.ReadReady);
     }
 
     /// <inheritdoc/>
@@ -344,22 +348,28 @@ internal sealed unsafe class Http2Streams<TPoller>(
         _runQueue.Add(channel.Link);
     }
 
-    private void Reset(Http2Channel channel)
+    /// <summary>A server leaves: it does not process requests above the last that it names (RFC 9113, 6.8).</summary>
+    private void RefuseFrom(Http2Session session, int last)
     {
-        channel.Reset();
-        Wake(channel, LinkFlags.ReadReady | LinkFlags.ReadHangUp | LinkFlags.Error);
-    }
-
-    /// <summary>
-    /// A server leaves: requests above the last that it looks at are lost, and may be sent elsewhere.
-    /// </summary>
-    private void ResetFrom(Http2Session session, int last)
-    {
+        RefuseUnsent(session);
         foreach (var stream in session.Connection.Streams)
         {
-            if (session.Connection.IsClient && stream.Id > last && ((Http2Channel)stream).Link != null)
+            if (session.Connection.IsClient && stream.Id > last && stream is Http2Channel { HasAnswer: false } channel
+                && channel.Link != null)
             {
-                Reset((Http2Channel)stream);
+                Wake(channel, channel.Reset(ErrorCode.RefusedStream));
+            }
+        }
+    }
+
+    /// <summary>Requests that wait for a server's settings will never go out on this connection.</summary>
+    private void RefuseUnsent(Http2Session session)
+    {
+        foreach (var unsent in session.TakeUnsettled())
+        {
+            if (unsent.Link != null && unsent.Session == session)
+            {
+                Wake(unsent, unsent.Reset(ErrorCode.RefusedStream));
             }
         }
     }
@@ -463,7 +473,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
             return;
         }
 
-        if (session.IsSingle)
+        if (!client && !session.IsOver && !_pool.Keep(session))
         {
             session.Connection.Close(ErrorCode.NoError);
         }
@@ -491,14 +501,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     {
         session.HasEnded = true;
         session.Touch();
-        foreach (var unsettled in session.TakeUnsettled())
-        {
-            if (unsettled.Link != null && unsettled.Session == session)
-            {
-                Reset(unsettled);
-            }
-        }
-
+        RefuseUnsent(session);
         foreach (var stream in session.Connection.Streams)
         {
             var channel = (Http2Channel)stream;
@@ -509,7 +512,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
             if (reset)
             {
-                Reset(channel);
+                Wake(channel, channel.Reset(null));
             }
             else
             {
@@ -531,7 +534,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     /// </summary>
     public void Expel(Stream* c)
     {
-        var session = _wire.ChannelOf<Http2Channel>(&c->Client).Session;
+        var session = _shard.Channels.StreamOf(&c->Client).Session;
         session.Connection.Close(ErrorCode.EnhanceYourCalm);
         End(session, reset: true);
     }
@@ -564,7 +567,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         }
         else
         {
-            _ = _servers.Remove(Of(c));
+            _pool.Remove(Of(c));
         }
 
         c->Flags &= ~LinkFlags.Carrier;

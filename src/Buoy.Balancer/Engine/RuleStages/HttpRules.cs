@@ -500,6 +500,7 @@ internal sealed unsafe class HttpRules<TPoller>(
     private Outcome HoldResponse(Stream* c, RuleRun run, StreamRules st, HttpMessage m, int have)
     {
         int behind = have - _head.Length;
+        _ = _stage.KeepFraming(run, m, response: true);
         if (RuledHead.Size(m) + RuledHead.Reserve + behind > _work.ScratchSize)
         {
             return Outcome.Fail(502, 'P', 'H');

@@ -343,8 +343,8 @@ internal sealed unsafe class RuleStage
             }
 
             bool right = !found && (line.Known == KnownField.TransferEncoding) == _head.Chunked
-                && (value.IsEmpty
-                    ? line.ValueBytes is [(byte)'0'] : System.Text.Ascii.EqualsIgnoreCase(line.ValueBytes, value));
+                && (value.IsEmpty ? line.ValueBytes is [(byte)'0'] && !_head.IsUnsized
+                    : System.Text.Ascii.EqualsIgnoreCase(line.ValueBytes, value));
             found |= right;
             if (!right)
             {
@@ -418,9 +418,8 @@ internal sealed unsafe class RuleStage
         Buffer.MemoryCopy(_headOut, _scratch, _work.ScratchSize, w.Length);
         have = w.Length + behind;
         _head.Trusted = true;
-        bool good = (response
-            ? _head.ParseResponse(_scratch, have) : _head.ParseRequest(_scratch, have)) == ParseResult.Complete
-            && _head.Length == w.Length;
+        bool good = (response ? _head.ParseResponse(_scratch, have, _head.Framing)
+            : _head.ParseRequest(_scratch, have, _head.Framing)) == ParseResult.Complete && _head.Length == w.Length;
         _head.Trusted = false;
         return good;
     }

@@ -141,6 +141,7 @@ internal sealed unsafe class RuleStreams
         s.ServerTls = _shard.Channels.TlsOf(c->ServerLink);
         s.ServerSource = s.ServerDestination = default;
         s.ClientMajor = c->Client.Has(LinkFlags.Stream) ? 2 : 1;
+        s.ServerMajor = c->Server >= 0 && c->Has(StreamFlags.Http2Server) ? 2 : 1;
         s.Http = c->Has(StreamFlags.Http);
         s.FirstRequest = !c->Has(StreamFlags.NotFirst);
         s.Request.Present = false;

@@ -114,8 +114,8 @@ internal sealed unsafe class ConnectionPool<TPoller>(
             <= Math.Max(_peak[c->Server], _peakBefore[c->Server]);
     }
 
-    /// <summary>May others use the connection that a stream makes, at the same time?</summary>
-    public bool Shares(Stream* c) => !IsPrivate(c) && !_sockets.IsClientsOwn(c->Server);
+    /// <summary>May an HTTP/2 connection carry other streams beside this one?</summary>
+    public bool Shares(Stream* c) => !c->Has(StreamFlags.Authenticates) && !_sockets.IsClientsOwn(c->Server);
 
     /// <summary>A connection is not shared, but its client may use it again.</summary>
     private bool IsPrivate(Stream* c) =>
@@ -162,8 +162,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         bool webSocket = c->Has(StreamFlags.WebSocketRequest);
         if (_http2.HasServers && Shares(c) && !(webSocket && _config.Servers[c->Server].WebSocketsInHttp1))
         {
-            // Whoever comes gets a stream of a connection that is open.
-            var stream = _http2.Take(c, _names, _sockets);
+            var stream = _http2.Take(c);
             if (stream != null)
             {
                 return stream;
@@ -302,6 +301,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     /// <summary>The client left, and with it go the connections that nobody else may use.</summary>
     public void CloseOwned(Stream* c)
     {
+        _http2.CloseOwned(c);
         foreach (nint first in _idle)
         {
             for (var s = (Link*)first; s != null;)

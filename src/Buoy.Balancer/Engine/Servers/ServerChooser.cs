@@ -208,7 +208,7 @@ internal sealed unsafe class ServerChooser
     /// <summary>Must the body be here, as far as the buffer holds it, before this request can go on?</summary>
     public bool WantsBody(Stream* c)
     {
-        if (!_head.Chunked && _head.ContentLength <= 0)
+        if (!_head.Chunked && !_head.IsUnsized && _head.ContentLength <= 0)
         {
             return false;
         }

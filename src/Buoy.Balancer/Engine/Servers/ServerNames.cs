@@ -13,7 +13,9 @@ internal sealed unsafe class ServerNames(ShardContext shard, Workspace work, Ses
 {
     private readonly BalancerConfig _config = shard.Config;
     private readonly SessionAccounting _accounts = accounts;
-    private readonly HttpHead _head = new(work.Head.Fields.Length);
+
+    /// <summary>What it reads has passed the checks of its frontend, which may be the more lenient ones.</summary>
+    private readonly HttpHead _head = new(work.Head.Fields.Length) { Relaxed = true };
 
     /// <summary>By stream, and by connection to a server.</summary>
     private string?[] _wanted = [];

@@ -1,6 +1,7 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine.Balance;
 using Buoy.Balancer.State;
+using Buoy.Http;
 using Buoy.Tls;
 using static Buoy.Balancer.Engine.StreamCounters;
 
@@ -39,6 +40,7 @@ internal sealed unsafe class ServerPath<TPoller>(
     private readonly ConnectionPool<TPoller> _pool = pool;
     private readonly Hedges<TPoller> _hedges = hedges;
     private readonly Http2Streams<TPoller> _http2 = http2;
+    private readonly FramedBodies _framed = new(shard.Channels, work);
 
     // Step 5: a server.
 
@@ -234,7 +236,9 @@ internal sealed unsafe class ServerPath<TPoller>(
     /// </summary>
     private bool Reuse(Stream* c, Link* s, byte* payload, int length)
     {
-        if (!_wire.SendFirst(s, payload, length, whole: c->Client.Mode == InMode.Done))
+        int framedLength = length;
+        byte* framed = AsSent(c, s, payload, ref framedLength);
+        if (!_wire.SendFirst(s, framed, framedLength, whole: c->Client.Mode == InMode.Done && framed == payload))
         {
             _wire.Close(s);
             return false;
@@ -250,8 +254,8 @@ internal sealed unsafe class ServerPath<TPoller>(
         s->FullReads = 0;
         c->State = StreamState.Joined;
         c->StateSince = c->ConnectAt = s->LastActivity = _shard.Now;
-        NoteConnected(c, s, reused: true);
-        if (!MayReplay(c))
+        NoteConnected(c, s, reused: true, s->Has(LinkFlags.Stream));
+        if (!MayReplay(c) && !s->Has(LinkFlags.Stream))
         {
             _wire.ReleaseHold(c);
         }
@@ -263,6 +267,11 @@ internal sealed unsafe class ServerPath<TPoller>(
         _deadlines.Arm(c);
         return true;
     }
+
+    /// <summary>What a stream has for its server so far, as this connection takes it.</summary>
+    private byte* AsSent(Stream* c, Link* s, byte* payload, ref int length) =>
+        c->Client.Has(LinkFlags.Stream) && c->RequestBody.Kind == BodyKind.Frames
+            ? _framed.FrameRequest(c, s, payload, ref length) : payload;
 
     public Outcome Connect(Stream* c)
     {
@@ -451,23 +460,25 @@ internal sealed unsafe class ServerPath<TPoller>(
             _accounts.LogEarly(c);
         }
 
-        NoteConnected(c, s, reused: false);
+        bool http2 = c->Has(StreamFlags.Http)
+            && (_config.Servers[c->Server].SpeaksHttp2(c->Has(StreamFlags.WebSocketRequest))
+                || _wire.ProtocolOf(s) == "h2");
+        NoteConnected(c, s, reused: false, http2);
         if (!s->Has(LinkFlags.Channeled) && !SendProxyHeader(c, s))
         {
             return Next.ServerGone;
         }
 
-        if (c->Has(StreamFlags.Http)
-            && (_config.Servers[c->Server].SpeaksHttp2(c->Has(StreamFlags.WebSocketRequest))
-                || _wire.ProtocolOf(s) == "h2"))
+        if (http2)
         {
             s = _http2.Adopt(s, c, single: !_pool.Shares(c));
         }
 
         if (c->HoldLength > 0)
         {
-            bool sent = _wire.Send(s, c->Hold, c->HoldLength);
-            if (!MayReplay(c) && !_hedges.Keeps(c))
+            int length = c->HoldLength;
+            bool sent = _wire.Send(s, AsSent(c, s, c->Hold, ref length), length);
+            if (!MayReplay(c) && !_hedges.Keeps(c) && !http2)
             {
                 _wire.ReleaseHold(c);
             }
@@ -487,8 +498,9 @@ internal sealed unsafe class ServerPath<TPoller>(
     }
 
     /// <summary>For rules and the log: the connection stands.</summary>
-    private void NoteConnected(Stream* c, Link* s, bool reused)
+    private void NoteConnected(Stream* c, Link* s, bool reused, bool http2)
     {
+        c->Set(StreamFlags.Http2Server, http2);
         _accounts.NoteServerEnds(c, s);
         if (_streams.Of(c) is { } st)
         {
@@ -587,8 +599,28 @@ internal sealed unsafe class ServerPath<TPoller>(
     public bool Replay(Stream* c, RetryOn failure, out Outcome next)
     {
         next = default;
+        return MayReplay(c) && Retry(c, failure, out next);
+    }
+
+    /// <summary>Has the stream's server said that it did not process the request?</summary>
+    public bool IsRefused(Stream* c) =>
+        c->ServerLink->Has(LinkFlags.Stream) && _shard.Channels.StreamOf(c->ServerLink).IsRefused;
+
+    /// <summary>
+    /// As <see cref="Replay"/>, for a request that an HTTP/2 server did not process. That is as harmless as a failed
+    /// connect, whatever the method, so every request to such a server is held until its response begins.
+    /// </summary>
+    public bool ResendRefused(Stream* c, out Outcome next)
+    {
+        next = default;
+        return IsRefused(c) && c->Client.Mode != InMode.Drain && Retry(c, RetryOn.ConnectFailure, out next);
+    }
+
+    private bool Retry(Stream* c, RetryOn failure, out Outcome next)
+    {
+        next = default;
         var proxy = _config.Proxies[c->Backend];
-        if ((proxy.RetryOn & failure) == 0 || c->HoldLength == 0 || !MayReplay(c) || c->Has(StreamFlags.Answered)
+        if ((proxy.RetryOn & failure) == 0 || c->HoldLength == 0 || c->Has(StreamFlags.Answered)
             || c->Retries >= _streams.RetriesOf(c) || c->Client.Has(LinkFlags.InEnd))
         {
             return false;

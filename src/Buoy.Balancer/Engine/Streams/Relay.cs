@@ -40,6 +40,12 @@ internal sealed unsafe class Relay<TPoller>(
     /// <summary>A body with more than this to come is spliced at once.</summary>
     public const int SpliceFrom = 65536;
 
+    /// <summary>
+    /// Bytes of a request that are held at most, in case its HTTP/2 server refuses it: the headers and a stream's usual
+    /// first window, which is all that such a server lets us send.
+    /// </summary>
+    private const int MostHeld = 96 * 1024;
+
     /// <summary>Below this a splice costs more than a copy.</summary>
     private const int SpliceMinimum = 8192;
 
@@ -51,6 +57,8 @@ internal sealed unsafe class Relay<TPoller>(
     private readonly RuleStreams _streams = streams;
     private readonly Wire<TPoller> _wire = wire;
     private readonly RunQueue _runQueue = runQueue;
+    private readonly ChannelTable _channels = shard.Channels;
+    private readonly FramedBodies _framed = new(shard.Channels, work);
 
     /// <inheritdoc cref="Hedges{TPoller}.IsFree"/>
     private readonly bool[] _free =
@@ -192,12 +200,13 @@ internal sealed unsafe class Relay<TPoller>(
 
         want = _wire.Bounded(dst, want);
         nint r = _wire.Read(src, _scratch, want);
-        if (r <= 0)
+        if (r <= 0 && r != Http2Channel.EndOfBody)
         {
             Wire<TPoller>.NoteEnd(src, r);
             return Moved.All;
         }
 
+        r = Math.Max(r, 0);
         src->FullReads = FullReadsAfter(src->FullReads, full: r == want, first);
         CountReceived(src, c, r);
         int n = (int)r;
@@ -206,24 +215,26 @@ internal sealed unsafe class Relay<TPoller>(
             KeepHello(src, c, n);
         }
 
-        if (src->Mode == InMode.Body)
-        {
-            int have = n;
-            n = _work.TakeBody(ref c->BodyOf(src), 0, ref have);
-            if (n < 0)
-            {
-                return Moved.BadBody;
-            }
-
-            if (n < have)
-            {
-                _wire.KeepBeyond(src, _scratch + n, have - n);
-            }
-        }
-
-        if (!src->Has(LinkFlags.Filtered | LinkFlags.Unwanted))
+        if (src->Mode != InMode.Body)
         {
             return _wire.Send(dst, _scratch, n) ? Moved.All : Moved.Gone;
+        }
+
+        if (_channels.FramingOf(src) == Framing.Ended)
+        {
+            c->BodyOf(src).End();
+        }
+
+        int have = n;
+        n = _work.TakeBody(ref c->BodyOf(src), 0, ref have);
+        if (n < 0)
+        {
+            return Moved.BadBody;
+        }
+
+        if (n < have)
+        {
+            _wire.KeepBeyond(src, _scratch + n, have - n);
         }
 
         if (src->Has(LinkFlags.Unwanted))
@@ -233,7 +244,53 @@ internal sealed unsafe class Relay<TPoller>(
             return Moved.All;
         }
 
-        return SendFiltered(c, src, 0, n) ? Moved.All : Moved.Gone;
+        if (src == &c->Client && c->Hold != null)
+        {
+            HoldMore(c, n);
+        }
+
+        return SendPart(c, src, _scratch, 0, n) ? Moved.All : Moved.Gone;
+    }
+
+    /// <summary>Reads the rest of a request that has its response. Null once the next request may be read.</summary>
+    public Outcome? DiscardRequest(Stream* c)
+    {
+        for (int reads = 0; !c->RequestBody.Done; reads++)
+        {
+            if (reads == Wire<TPoller>.FairReads)
+            {
+                _runQueue.Add(&c->Client);
+                return Next.Wait;
+            }
+
+            int have = (int)_wire.Read(&c->Client, _scratch, _scratchSize);
+            int used = have > 0 ? _work.TakeBody(ref c->RequestBody, 0, ref have) : -1;
+            if (used < 0)
+            {
+                return have == -EAGAIN ? Next.Wait : Next.Close;
+            }
+
+            if (used < have)
+            {
+                _wire.KeepBeyond(&c->Client, _scratch + used, have - used);
+            }
+        }
+
+        c->Client.Flags &= ~LinkFlags.Unwanted;
+        return null;
+    }
+
+    /// <summary>A request that may be sent again is held whole, or not at all.</summary>
+    private void HoldMore(Stream* c, int length)
+    {
+        if (c->HoldLength + length > MostHeld)
+        {
+            _wire.ReleaseHold(c);
+        }
+        else
+        {
+            _wire.HoldMore(c, _scratch, length);
+        }
     }
 
     /// <summary>
@@ -253,36 +310,57 @@ internal sealed unsafe class Relay<TPoller>(
     }
 
     /// <summary>
-    /// Sends bytes of a body that stand in the scratch buffer at <paramref name="at"/> through the filters, behind a
-    /// head where it is the first of the answer. False when the client's connection failed.
+    /// Sends a part of a link's message to its peer: through its filters, and framed as the peer needs it. False when
+    /// the peer's connection failed.
     /// </summary>
-    public bool SendFiltered(Stream* c, Link* s, int at, int length, byte* head = null, int headLength = 0)
+    /// <param name="c">The stream.</param>
+    /// <param name="src">Whose message it is.</param>
+    /// <param name="data">In the scratch buffer: the headers, if this is the first part, and bytes of the body.</param>
+    /// <param name="headLength">Of the headers.</param>
+    /// <param name="bodyLength">Of the bytes behind them.</param>
+    public bool SendPart(Stream* c, Link* src, byte* data, int headLength, int bodyLength)
     {
-        var st = _streams.Of(c)!;
-        bool last = c->ResponseBody.Done;
-        var filter = st.Filter!;
-        var output = filter.Take(new ReadOnlySpan<byte>(_scratch + at, length), last);
-        if (last)
+        bool last = c->BodyOf(src).Done, framed = src->Has(LinkFlags.Stream);
+        ReadOnlySpan<byte> trailers = default;
+        if (framed && last)
         {
-            CountFilter(c, st.Compression, filter);
+            trailers = _channels.StreamOf(src).Trailers;
+            CountTrailers(src, c, trailers);
         }
 
-        fixed (byte* p = output)
+        if (src->Has(LinkFlags.Filtered))
         {
-            if (headLength == 0)
+            var st = _streams.Of(c)!;
+            var output = st.Filter!.Take(new ReadOnlySpan<byte>(data + headLength, bodyLength), last, trailers);
+            if (last)
             {
-                return _wire.Send(&c->Client, p, output.Length);
+                CountFilter(c, st.Compression, st.Filter);
             }
 
-            if (headLength + output.Length > _scratchSize)
+            if (st.Filter.Compresses)
             {
-                return _wire.Send(&c->Client, head, headLength) && _wire.Send(&c->Client, p, output.Length);
+                return SendCompressed(c, data, headLength, output);
+            }
+        }
+
+        int length = headLength + bodyLength;
+        data = framed ? _framed.Frame(src, src->Peer, data, headLength, ref length, last) : data;
+        return _wire.Send(src->Peer, data, length);
+    }
+
+    private bool SendCompressed(Stream* c, byte* head, int headLength, ReadOnlySpan<byte> chunks)
+    {
+        fixed (byte* p = chunks)
+        {
+            if (headLength == 0 || headLength + chunks.Length > _scratchSize)
+            {
+                return _wire.Send(&c->Client, head, headLength) && _wire.Send(&c->Client, p, chunks.Length);
             }
 
             // The head as it was written lies in the scratch buffer, so that this one is free.
             Buffer.MemoryCopy(head, _headOut, _scratchSize, headLength);
-            Buffer.MemoryCopy(p, _headOut + headLength, _scratchSize, output.Length);
-            return _wire.Send(&c->Client, _headOut, headLength + output.Length);
+            Buffer.MemoryCopy(p, _headOut + headLength, _scratchSize, chunks.Length);
+            return _wire.Send(&c->Client, _headOut, headLength + chunks.Length);
         }
     }
 }

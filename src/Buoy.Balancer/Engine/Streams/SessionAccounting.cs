@@ -542,6 +542,7 @@ internal sealed unsafe class SessionAccounting
         }
 
         scope.ClientMajor = c->Client.Has(LinkFlags.Stream) ? 2 : 1;
+        scope.ServerMajor = c->Server >= 0 && c->Has(StreamFlags.Http2Server) ? 2 : 1;
         scope.Http = c->Has(StreamFlags.Http);
         scope.FirstRequest = !c->Has(StreamFlags.NotFirst);
         scope.RequestNumber = c->Number;

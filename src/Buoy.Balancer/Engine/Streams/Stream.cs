@@ -127,6 +127,9 @@ internal enum StreamFlags : uint
 
     /// <summary>The bits of <see cref="Stream.Unprotected"/>.</summary>
     Reason = 0x1F000000,
+
+    /// <summary>The last connection to a server that it had speaks HTTP/2.</summary>
+    Http2Server = 0x20000000,
 }
 
 /// <summary>What the connections of one listener have in common: in memory once, and as long as their shard.</summary>

@@ -61,6 +61,10 @@ internal static unsafe class StreamCounters
     /// <inheritdoc cref="CountRequestHead"/>
     public static void CountResponseHead(Stream* c, HttpHead head) => CountOut(c, head.CountedSize - head.Length);
 
+    /// <summary>Of HTTP/2 trailers names and values count, and one byte for their end.</summary>
+    public static void CountTrailers(Link* src, Stream* c, ReadOnlySpan<byte> lines) =>
+        CountReceived(src, c, lines.IsEmpty ? 0 : lines.Length - (": \r\n"u8.Length * lines.Count((byte)'\n')) + 1);
+
     /// <summary>An answer of ours, with its head or a part of its body.</summary>
     public static void CountOwn(Stream* c, ReadOnlySpan<byte> answer, int beside = 0)
     {

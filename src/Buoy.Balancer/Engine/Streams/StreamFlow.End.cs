@@ -36,6 +36,10 @@ internal sealed unsafe partial class StreamFlow<TPoller>
                 {
                     Sockets.ResetAtClose(s->Fd);
                 }
+                else if (s->Has(LinkFlags.Stream) && c->Client.Has(LinkFlags.Stream))
+                {
+                    _http2.PassReset(&c->Client, s);
+                }
 
                 _wire.Close(s);
             }
@@ -233,12 +237,15 @@ internal sealed unsafe partial class StreamFlow<TPoller>
 
         if (c->Client.Has(LinkFlags.Stream))
         {
+            // The rest of an upload is read and discarded: some clients drop the response if it is reset (curl 7.88).
             _wire.EndSending(&c->Client);
-            CloseClient(c);
-            return;
+            if (!_shard.Channels.StreamOf(&c->Client).IsUploading)
+            {
+                CloseClient(c);
+                return;
+            }
         }
-
-        if (c->Has(StreamFlags.Complete) && !c->Client.Has(LinkFlags.ReadReady))
+        else if (c->Has(StreamFlags.Complete) && !c->Client.Has(LinkFlags.ReadReady))
         {
             CloseClient(c);
             return;

@@ -112,6 +112,12 @@ internal sealed unsafe partial class StreamFlow<TPoller>
 
         if (src->Has(LinkFlags.OutEnd) || (dst->Has(LinkFlags.InEnd) && src->OutLength == 0 && dst->PipeBytes == 0))
         {
+            if (dst->Has(LinkFlags.Stream) && !src->Has(LinkFlags.Error))
+            {
+                // Closing a socket ends it in good order. Closing a stream resets it.
+                _wire.EndSending(dst);
+            }
+
             EndStream(c);
             return true;
         }
@@ -147,6 +153,13 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     {
         if (dst->Has(LinkFlags.Carrier))
         {
+            if (dst->Kind == LinkKind.Server)
+            {
+                // Its last responses, and which requests it did not process.
+                dst->Flags |= LinkFlags.ReadReady;
+                _http2.Read(dst);
+            }
+
             CutCarrier(dst);
             return;
         }
@@ -157,6 +170,12 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         if (dst->Has(LinkFlags.Unheard))
         {
             Follow(c, _path.AskAnother(c));
+            return;
+        }
+
+        if (dst == c->ServerLink && _path.ResendRefused(c, out var next))
+        {
+            Follow(c, next);
             return;
         }
 
@@ -193,7 +212,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             dst->Flags |= LinkFlags.CloseAfter;
         }
 
-        if (src->Mode == InMode.Body)
+        if (src->Mode == InMode.Body && !dst->Has(LinkFlags.Stream))
         {
             src->Flags |= LinkFlags.CloseAfter;
         }
@@ -244,7 +263,8 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             }
 
             // The server has answered and listens no more: the rest of the request is of no use to anyone.
-            c->Client.Flags |= LinkFlags.CloseAfter;
+            // HTTP/2 servers do that for any body that they do not need, so it must not cost the client's connection.
+            c->Client.Flags |= s->Has(LinkFlags.Stream) ? LinkFlags.Unwanted : LinkFlags.CloseAfter;
             s->Flags |= LinkFlags.CloseAfter;
         }
 

@@ -205,6 +205,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
 
         switch (c->State)
         {
+            case StreamState.Request when c->Client.Has(LinkFlags.Unwanted):
+                Follow(c, _relay.DiscardRequest(c) ?? _http.ReadRequest(c));
+                break;
             case StreamState.Request: // Step 2: its bytes.
                 Follow(c, _http.ReadRequest(c));
                 break;
@@ -246,21 +249,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
     /// <summary>A connection that carries many streams has bytes for them, or room; or it is over.</summary>
     private void OnCarrier(Stream* c)
     {
-        _http2.Read(&c->Client);
-        if (_http2.IsOver(&c->Client))
+        if (ReadCarrier(&c->Client))
         {
-            // What it is to read before its end was said in this turn.
-            Link* gone;
-            while ((gone = _http2.SendAll()) != null)
-            {
-                OnGone(gone);
-            }
-
-            if (!c->Client.Has(LinkFlags.Dead))
-            {
-                _http2.Forget(&c->Client);
-                CloseGracefully(c);
-            }
+            CloseGracefully(c);
         }
     }
 
@@ -273,12 +264,35 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
             return;
         }
 
-        _http2.Read(s);
-        if (_http2.IsOver(s))
+        if (ReadCarrier(s))
         {
-            _http2.Forget(s);
             _wire.Close(s);
         }
+    }
+
+    /// <summary>True where the connection is over, and is left to the caller to close.</summary>
+    private bool ReadCarrier(Link* carrier)
+    {
+        _http2.Read(carrier);
+        if (!_http2.IsOver(carrier))
+        {
+            return false;
+        }
+
+        // What it is to read before its end was written in this turn.
+        Link* gone;
+        while ((gone = _http2.SendAll()) != null)
+        {
+            OnGone(gone);
+        }
+
+        if (carrier->Has(LinkFlags.Dead))
+        {
+            return false;
+        }
+
+        _http2.Forget(carrier);
+        return true;
     }
 
     private void OnJoinedClient(Stream* c, uint events)
@@ -298,7 +312,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
             return;
         }
 
-        if (c->Client.Mode is InMode.Raw or InMode.Body && !c->Client.Has(LinkFlags.InEnd))
+        // A stream that was reset has no more of its body, and is not read while the server takes nothing.
+        bool cancelled = c->Client.Mode == InMode.Body && c->Client.Has(LinkFlags.Stream) && (events & EPOLLERR) != 0;
+        if (c->Client.Mode is InMode.Raw or InMode.Body && !c->Client.Has(LinkFlags.InEnd) && !cancelled)
         {
             Pump(&c->Client);
             return;

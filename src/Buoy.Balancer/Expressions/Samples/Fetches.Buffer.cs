@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Buoy.Http;
+using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
@@ -194,7 +195,10 @@ internal static unsafe class BufferFetches
             return false;
         }
 
-        var result = scope.WaitingRequest.Load(scope);
+        // HTTP/2 begins with a line that is no request.
+        var waiting = new ReadOnlySpan<byte>(scope.RequestBytes, scope.RequestLength);
+        var result = waiting.StartsWith(Http2Connection.Preface) ? ParseResult.Complete
+            : Http2Connection.Preface.StartsWith(waiting) ? ParseResult.Incomplete : scope.WaitingRequest.Load(scope);
         if (result == ParseResult.Incomplete && !scope.Final)
         {
             sample.Flags |= SampleFlags.MayChange;

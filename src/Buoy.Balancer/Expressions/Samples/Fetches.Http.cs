@@ -121,7 +121,7 @@ internal static unsafe class HttpFetches
         Ready(scope, scope.Response, ref sample) && Version(scope, scope.Response, ref sample);
 
     private static bool Version(SampleScope scope, HttpMessage m, ref Sample sample) =>
-        sample.SetCopy(scope, m.Minor == 0 ? "1.0"u8 : "1.1"u8);
+        sample.SetCopy(scope, m.Framing != Framing.Fields ? "2.0"u8 : m.Minor == 0 ? "1.0"u8 : "1.1"u8);
 
     private static bool Status(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {

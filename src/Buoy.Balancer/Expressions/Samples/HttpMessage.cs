@@ -64,8 +64,14 @@ internal sealed unsafe class HttpMessage
     /// <summary>Announced length of the body, -1 = not known.</summary>
     public long BodySize { get; set; } = -1;
 
+    /// <summary>Anything but <see cref="Framing.Fields"/> says that it came in HTTP/2.</summary>
+    public Framing Framing { get; private set; }
+
+    /// <summary>A body follows in HTTP/2 frames, and no field tells its length.</summary>
+    public bool IsUnsized => Framing >= Framing.Open && Find("content-length"u8) < 0;
+
     /// <summary>A body was announced that is not empty, or of unknown length.</summary>
-    public bool HasBody => BodySize > 0 || Find("transfer-encoding"u8) >= 0;
+    public bool HasBody => BodySize > 0 || IsUnsized || Find("transfer-encoding"u8) >= 0;
 
     /// <summary>Nothing more of the body is to come.</summary>
     public bool BodyComplete { get; set; }
@@ -114,6 +120,7 @@ internal sealed unsafe class HttpMessage
         Body = null;
         BodyLength = 0;
         BodySize = -1;
+        Framing = Framing.Fields;
         BodyComplete = BodyAwaited = false;
     }
 
@@ -283,6 +290,7 @@ internal sealed unsafe class HttpMessage
         }
 
         BodySize = head.ContentLength;
+        Framing = head.Framing;
         Present = true;
     }
 }

@@ -68,6 +68,9 @@ internal unsafe class SampleScope : IDisposable
     /// <summary>1, or 2 where the client speaks HTTP/2; heads are in the words of HTTP/1.1 all the same.</summary>
     public int ClientMajor { get; set; } = 1;
 
+    /// <summary>Likewise the server's.</summary>
+    public int ServerMajor { get; set; } = 1;
+
     /// <summary>TLS of the client's connection; null = it is a clear one, or there is none.</summary>
     public Buoy.Tls.TlsConnection? ClientTls { get; set; }
 

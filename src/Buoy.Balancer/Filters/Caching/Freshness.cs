@@ -41,6 +41,12 @@ internal static class Freshness
             }
         }
 
+        if (m.Framing != Framing.Fields && m.Find("content-length"u8) < 0)
+        {
+            // Only its stream told where the body ends.
+            fields.Add((Copy("transfer-encoding"u8), Copy("chunked"u8), KnownField.TransferEncoding));
+        }
+
         return new CacheHead
         {
             Status = m.Status, Reason = Copy(m.ReasonBytes), Fields = fields, Age = age, Stored = now,

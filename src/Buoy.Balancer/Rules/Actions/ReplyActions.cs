@@ -158,7 +158,7 @@ internal sealed unsafe class RedirectAction(
 
         // A client that sends a body may still be at it: the connection is not used again, as in the original.
         var request = run.Scope.Request;
-        m.Closes = !run.Scope.IsResponse && (request.BodySize > 0 || request.Find("transfer-encoding"u8) >= 0);
+        m.Closes = !run.Scope.IsResponse && request.HasBody;
         m.Add(LengthName.Data, LengthName.Length, Zero.Data, Zero.Length, Buoy.Http.KnownField.ContentLength);
         m.Add(LocationName.Data, LocationName.Length, location, length);
         if (code is 302 or 303 or 307)

@@ -15,7 +15,7 @@ internal static unsafe class SideFetches
         new("fc_http_major", "", SampleType.Sint, SampleSource.ClientAddress,
             (SampleScope c, SampleArguments _, ref Sample s) => Major(c.ClientMajor, ref s)),
         new("bc_http_major", "", SampleType.Sint, SampleSource.ServerAddress,
-            (SampleScope _, SampleArguments _, ref Sample s) => Major(1, ref s)),
+            (SampleScope c, SampleArguments _, ref Sample s) => Major(c.ServerMajor, ref s)),
         new("bc_src", "", SampleType.Sint, SampleSource.ServerAddress,
             (SampleScope c, SampleArguments _, ref Sample s) =>
                 SocketSamples.Address(c.NeedServer().ServerSource, ref s)),

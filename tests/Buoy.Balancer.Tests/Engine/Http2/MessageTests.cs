@@ -4,7 +4,7 @@ using CsCheck;
 
 namespace Buoy.Balancer.Tests.Engine.Http2;
 
-/// <summary>Requests become HTTP/1.1, answers become frames, and damage does no harm.</summary>
+/// <summary>Requests become lines, answers become frames, and damage does no harm.</summary>
 public sealed class MessageTests
 {
     /// <summary>One for each connection: samples run side by side.</summary>
@@ -43,27 +43,6 @@ public sealed class MessageTests
         Assert.Equal(ends ? ["GOAWAY ENHANCE_YOUR_CALM"] : [], FrameText.Read(ref output));
     }
 
-    [Fact]
-    public void Body_InAnyPieces_WaitsInLittleMoreThanItsSize_AndComesWhole() =>
-        Gen.Frequency((20, Gen.Int[0, 3]), (1, Gen.Int[0, 200])).Array[1, 300].SampleFixed(sizes =>
-        {
-            var reader = new MessageReader();
-            reader.TakeHead("\r\n"u8, plain: false);
-            byte[] body = [.. Enumerable.Range(0, sizes.Sum()).Select(static i => (byte)('g' + (i % 19)))];
-            int at = 0;
-            foreach (int size in sizes)
-            {
-                reader.Take(body.AsSpan(at, size), ended: false, default);
-                at += size;
-            }
-
-            reader.Take(default, ended: true, default);
-            Assert.InRange(reader.Length, body.Length, 20 + (body.Length * 5 / 4));
-            string[][] chunks = [.. Encoding.Latin1.GetString(reader.Bytes).Split("\r\n")[1..^1].Chunk(2)];
-            Assert.All(chunks, static chunk => Assert.Equal($"{chunk[1].Length:x}", chunk[0]));
-            Assert.Equal(Encoding.Latin1.GetString(body), string.Concat(chunks.Select(static chunk => chunk[1])));
-        });
-
     [Theory]
     [InlineData("END_STREAM get x-a=b", "GET http://a.test/ HTTP/1.1|host: a.test|x-a: b||")]
     [InlineData("END_STREAM get -:authority host=b.test", "GET http://b.test/ HTTP/1.1|host: b.test||")]
@@ -71,7 +50,7 @@ public sealed class MessageTests
     [InlineData("END_STREAM get -:authority", "GET / HTTP/1.1||")]
     [InlineData(
         "END_STREAM get cookie=a cookie=b x-a=b", "GET http://a.test/ HTTP/1.1|host: a.test|x-a: b|cookie: a; b||")]
-    [InlineData("post", "POST http://a.test/ HTTP/1.1|host: a.test|transfer-encoding: chunked||")]
+    [InlineData("post", "POST http://a.test/ HTTP/1.1|host: a.test||")]
     [InlineData("post content-length=5", "POST http://a.test/ HTTP/1.1|host: a.test|content-length: 5||")]
     [InlineData("END_STREAM :method=OPTIONS :scheme=https :path=*", "OPTIONS * HTTP/1.1||")]
     [InlineData(":method=CONNECT :authority=a.test:443", "CONNECT a.test:443 HTTP/1.1|host: a.test:443||")]
@@ -79,7 +58,7 @@ public sealed class MessageTests
         "get -:method :method=CONNECT :protocol=websocket sec-websocket-version=13",
         "GET http://a.test/ HTTP/1.1|host: a.test|sec-websocket-version: 13|connection: upgrade|upgrade: websocket"
         + "|sec-websocket-key: AgAAAAAAAAAq+JT+cvNuPA==||")]
-    public void Request_OfAStream_IsOneInHttp1(string fields, string expected)
+    public void Request_OfAStream_IsStoredAsLines(string fields, string expected)
     {
         var text = new FrameText();
         var connection = Connect(text);
@@ -90,7 +69,7 @@ public sealed class MessageTests
     }
 
     [Fact]
-    public void Request_ThatIsTooLong_IsLongerThanAnyMayBe()
+    public void Request_ThatIsTooLong_HasNoLines()
     {
         var text = new FrameText();
         var connection = Connect(text);
@@ -99,8 +78,7 @@ public sealed class MessageTests
             [.. text.Write($"HEADERS 1 OPEN get {field}"), .. text.Write($"CONTINUATION 1 {field}")];
         var met = connection.Next(ref input, 0);
         Assert.Equal(Http2EventKind.Request, met.Kind);
-        Assert.True(met.Bytes.Length > 16384);
-        Assert.True(met.Bytes.IndexOf("\r\n"u8) < 0);
+        Assert.True(met.Bytes.IsEmpty);
     }
 
     /// <summary>What an answer in HTTP/1.1 becomes, in whatever pieces it is written.</summary>
@@ -140,7 +118,8 @@ public sealed class MessageTests
                 at += length;
             }
 
-            Assert.True(writer.End(connection, stream));
+            writer.End(connection, stream, scratch);
+            Assert.True(stream.LocalEnded);
             Assert.Equal(expected, Tell(connection.Output.Bytes));
         });
     }
@@ -192,7 +171,7 @@ public sealed class MessageTests
         Assert.Equal(Http2EventKind.Room, connection.Next(ref input, 0).Kind);
         Assert.Equal(1, stream.SendWindow);
         Assert.Equal(1, writer.Take(connection, stream, answer[taken..], 1000, new byte[100]));
-        Assert.False(writer.IsDone);
+        Assert.False(stream.LocalEnded);
     }
 
     /// <summary>
@@ -206,7 +185,7 @@ public sealed class MessageTests
         var text = new FrameText();
         var connection = Connect(text, "SETTINGS ACK", "HEADERS 1 post");
         var stream = connection.Streams[0];
-        for (int i = 0; i < 40; i++)
+        for (int i = 0; i < (fast ? 200 : 40); i++)
         {
             ReadOnlySpan<byte> input = text.Write($"DATA 1 zeros={Math.Min(16384, stream.ReceiveWindow)}");
             var met = connection.Next(ref input, 0);
@@ -214,7 +193,7 @@ public sealed class MessageTests
             connection.Take(stream, fast ? met.Bytes.Length : met.Bytes.Length / 2);
         }
 
-        Assert.Equal(fast ? 256 * 1024 : 16384, stream.Window);
+        Assert.Equal(fast ? 1536 * 1024 : 16384, stream.Window);
         Assert.InRange(stream.Untaken + stream.ReceiveWindow, 0, stream.Window);
     }
 

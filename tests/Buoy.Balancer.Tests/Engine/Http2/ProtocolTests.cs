@@ -40,23 +40,34 @@ public sealed class ProtocolTests
 {
     public static TheoryData<string> Cases => [.. ProtocolCase.All().Select(c => c.Name)];
 
-    [Theory]
-    [InlineData("content-length=16384", false)]
-    [InlineData("content-length=16385", true)]
-    [InlineData("a=b", true)]
-    public void EarlyAnswer_ResetsOnlyAnUploadThatCannotEndByItself(string field, bool reset)
+    [Fact]
+    public void Upload_ThatIsLeftAfterItsResponse_IsResetWithoutAnError()
     {
         var connection = new Http2Connection(new Http2Tools(new Http2Limits()), static () => new Http2Stream(), 1, 0);
         var text = new FrameText();
         ReadOnlySpan<byte> input =
-            (byte[])[.. Http2Connection.Preface, .. text.Write("SETTINGS"), .. text.Write($"HEADERS 1 post {field}")];
+            (byte[])[.. Http2Connection.Preface, .. text.Write("SETTINGS"), .. text.Write("HEADERS 1 post")];
         var stream = connection.Next(ref input, 0).Stream!;
         connection.SendBlock(stream, [0x88], ended: true);
         connection.Leave(stream, ErrorCode.Cancel);
         input = text.Write("DATA 1 zeros=16384");
         _ = connection.Next(ref input, 0);
         var output = connection.Output.Bytes;
-        Assert.Equal(reset ? ["RST_STREAM 1 NO_ERROR"] : [], FrameText.Read(ref output));
+        Assert.Equal(["RST_STREAM 1 NO_ERROR"], FrameText.Read(ref output));
+    }
+
+    [Fact]
+    public void Window_OfTheConnection_IsAnnouncedWithTheFirstUpload()
+    {
+        var connection = new Http2Connection(new Http2Tools(new Http2Limits()), static () => new Http2Stream(), 1, 0);
+        Assert.Equal(FrameHeader.Size + FrameHeader.Read(connection.Output.Bytes).Length, connection.Output.Length);
+        var text = new FrameText();
+        string[] frames = ["SETTINGS", "HEADERS 1 post", "DATA 1 zeros=1"];
+        ReadOnlySpan<byte> input = (byte[])[.. Http2Connection.Preface, .. frames.SelectMany(text.Write)];
+        _ = connection.Next(ref input, 0);
+        connection.Output.Clear();
+        _ = connection.Next(ref input, 0);
+        Assert.Equal(new FrameHeader(4, FrameType.WindowUpdate, 0, 0), FrameHeader.Read(connection.Output.Bytes));
     }
 
     [Theory]

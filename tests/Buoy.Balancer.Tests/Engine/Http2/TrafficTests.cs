@@ -131,6 +131,29 @@ public sealed class TrafficTests
         Assert.Contains(length.Length > 0 ? "t: " : "t: x-t: done", head);
     }
 
+    /// <summary>Without its last chunk the server would read the next request as a part of the body.</summary>
+    [Fact]
+    public void Bodies_WithoutALength_AreChunkedOnAReusedConnection()
+    {
+        using var server = new Backend(s =>
+        {
+            while (true)
+            {
+                _ = Harness.ReadUntil(s, "transfer-encoding: chunked\r\n\r\n");
+                string body = Harness.ReadUntil(s, "\r\n\r\n");
+                s.Send(Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\ncontent-length: {body.Length}\r\n\r\n{body}"));
+            }
+        });
+        using var h = new Harness([server.Port], ProxyMode.Http, server: s => s with { PoolPurgeDelay = 120_000 });
+        using var client = Connect(h);
+        Assert.Equal("0\r\n\r\n", client.Send("HEADERS 1 post", "DATA 1 END_STREAM").Answer(1).Text);
+        client.Send("HEADERS 3 post", "DATA 3 END_STREAM \"abc\"");
+        Assert.Equal("3\r\nabc\r\n0\r\n\r\n", client.Answer(3).Text);
+        client.Send("HEADERS 5 post", "DATA 5 \"abc\"", "PING 12345678").NextSaid();
+        Assert.Equal("3\r\nabc\r\n0\r\nx: y\r\n\r\n", client.Send("HEADERS 5 END_STREAM x=y").Answer(5).Text);
+        Assert.Equal(1, server.Connections);
+    }
+
     [Fact]
     public void Trailers_OfAnAnswer_AreASecondHead()
     {
@@ -160,7 +183,7 @@ public sealed class TrafficTests
         using var client = Connect(h);
         var answer = client.Send("HEADERS 1 END_STREAM get").Answer(1);
         Assert.Equal(whole, answer.Ended);
-        Assert.Equal(whole ? null : ErrorCode.InternalError, answer.Reset);
+        Assert.Equal(whole ? null : ErrorCode.Cancel, answer.Reset);
         Assert.Equal("PING 12345678 ACK", client.Send("PING 12345678").NextSaid());
     }
 
@@ -175,7 +198,8 @@ public sealed class TrafficTests
             string head = Harness.ReadUntil(s, "\r\n\r\n");
             Assert.Contains("upgrade: websocket\r\nsec-websocket-key: ", head);
             s.Send("HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: upgrade\r\n"u8);
-            s.Send("Sec-WebSocket-Accept: x\r\nSec-WebSocket-Protocol: chat\r\n\r\nhello"u8);
+            s.Send(Encoding.ASCII.GetBytes($"Sec-WebSocket-Accept: {TunnelTests.AcceptOf(head)}\r\n"));
+            s.Send("Sec-WebSocket-Protocol: chat\r\n\r\nhello"u8);
             s.Send(Encoding.ASCII.GetBytes(Harness.ReadToEnd(s).ToUpperInvariant()));
             s.Shutdown(SocketShutdown.Send);
         });
@@ -320,6 +344,21 @@ public sealed class TrafficTests
         var logs = new[] { h.Logs.Next(), h.Logs.Next() };
         Assert.Contains(logs, l => l is { Request: "<BADREQ>", Termination: "PR--" });
         Assert.Equal(1, h.Frontend(Counter.RequestErrors));
+    }
+
+    /// <summary>Its body looks like a request, and must not be read as one.</summary>
+    [Fact]
+    public void Request_WithHeadersThatAreTooLong_Gets400()
+    {
+        using var server = Server();
+        using var h = new Harness([server.Port], ProxyMode.Http);
+        using var client = Connect(h);
+        string field = $"x-a={new string('a', 9000)}";
+        client.Send(
+            $"HEADERS 1 OPEN post {field}", $"CONTINUATION 1 {field}",
+            "DATA 1 END_STREAM \"GET%20/%20HTTP/1.1%0D%0A%0D%0A\"");
+        Assert.StartsWith(":status: 400", client.Answer(1).Heads.Single());
+        Assert.Equal(0, server.Connections);
     }
 
     public static TheoryData<string> Cases => [.. ProtocolCase.All()

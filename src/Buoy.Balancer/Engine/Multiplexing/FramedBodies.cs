@@ -1,0 +1,54 @@
+using Buoy.Http;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// Bodies that came in HTTP/2 frames pass the engine as plain bytes. They get their framing when the receiver is known:
+/// another stream is given their end and trailers, and HTTP/1.1 gets chunks where no field tells the length.
+/// </summary>
+internal sealed unsafe class FramedBodies(ChannelTable channels, Workspace work)
+{
+    /// <summary>Gives what is to be sent, at once, for a part of such a message.</summary>
+    /// <param name="src">The stream that it came on.</param>
+    /// <param name="dst">The receiver.</param>
+    /// <param name="data">Headers, if this is the first part, and bytes of the body.</param>
+    /// <param name="headLength">Of the headers.</param>
+    /// <param name="length">Of both; then of the result.</param>
+    /// <param name="last">The message ends with it.</param>
+    public byte* Frame(Link* src, Link* dst, byte* data, int headLength, ref int length, bool last)
+    {
+        if (dst->Has(LinkFlags.Stream))
+        {
+            var to = channels.StreamOf(dst);
+            to.BeginPlainBody();
+            if (last)
+            {
+                to.EndAfter(dst->OutLength + length, channels.StreamOf(src).Trailers);
+            }
+
+            return data;
+        }
+
+        if (!src->Has(LinkFlags.Unsized))
+        {
+            // HTTP/1.1 has no place for trailers here.
+            return data;
+        }
+
+        var w = new HeadWriter(work.HeadOut);
+        w.Raw(data, headLength);
+        w.Chunk(new ReadOnlySpan<byte>(data + headLength, length - headLength));
+        if (last)
+        {
+            w.LastChunk(channels.StreamOf(src).Trailers);
+        }
+
+        length = w.Length;
+        return work.HeadOut;
+    }
+
+    /// <summary>Likewise for what a stream has of its request so far, from its start.</summary>
+    public byte* FrameRequest(Stream* c, Link* s, byte* request, ref int length) => Frame(
+        &c->Client, s, request, new ReadOnlySpan<byte>(request, length).IndexOf("\r\n\r\n"u8) + 4, ref length,
+        c->RequestBody.Done);
+}

@@ -1,0 +1,137 @@
+using Buoy.Balancer.Configuration;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// A shard's HTTP/2 connections to servers, and whose requests each may carry (manual, "http-reuse"). Under
+/// <c>safe</c> one is reserved for a client connection while it has streams, so that a slow client stalls nobody else;
+/// under <c>never</c> for as long as that client stays. An idle one takes a client's first request too: a server that
+/// closes it says which requests it has not processed.
+/// </summary>
+internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, ServerSockets sockets)
+{
+    private readonly BalancerConfig _config = shard.Config;
+
+    /// <summary>By server: those that any client may have, the last used last.</summary>
+    private readonly List<Http2Session>?[] _shared = new List<Http2Session>?[shard.Servers.Count];
+
+    /// <summary>By server and client connection: the newest of those reserved for it.</summary>
+    private readonly Dictionary<long, Http2Session> _reserved = [];
+
+    /// <summary>No connection was ever added: most shards need not look.</summary>
+    public bool IsUnused { get; private set; } = true;
+
+    private static long Key(int server, int client) => ((long)client << 32) | (uint)server;
+
+    private HttpReuse ReuseOf(int server) => _config.Proxies[_config.Servers[server].Proxy].HttpReuse;
+
+    /// <summary>A connection was made for a stream, and may carry others.</summary>
+    public void Add(Http2Session session, Stream* c)
+    {
+        IsUnused = false;
+        if (ReuseOf(c->Server) is HttpReuse.Never or HttpReuse.Safe)
+        {
+            Reserve(session, c);
+        }
+        else
+        {
+            (_shared[c->Server] ??= []).Add(session);
+        }
+    }
+
+    /// <summary>A connection with room for a stream whose server is known; null = there is none.</summary>
+    public Http2Session? Take(Stream* c)
+    {
+        if (_reserved.TryGetValue(Key(c->Server, ConnectionOf(c)->Client.Index), out var own) && Fits(own, c))
+        {
+            return own;
+        }
+
+        var shared = _shared[c->Server];
+        for (int i = (shared?.Count ?? 0) - 1; i >= 0; i--)
+        {
+            var session = shared![i];
+            if (Fits(session, c))
+            {
+                if (ReuseOf(c->Server) == HttpReuse.Safe)
+                {
+                    shared.RemoveAt(i);
+                    Reserve(session, c);
+                }
+
+                return session;
+            }
+        }
+
+        return null;
+    }
+
+    private bool Fits(Http2Session session, Stream* c) => !session.HasEnded && session.Connection.HasRoom
+        && !IsUsedUp(session) && names.Serves(session.Carrier, c);
+
+    private bool IsUsedUp(Http2Session session) => sockets.IsRetired(session.Carrier)
+        || (_config.Servers[session.Carrier->Server].MaxReuse is >= 0 and var most && session.Connection.Opened > most);
+
+    private Stream* ConnectionOf(Stream* c) =>
+        c->Client.Has(LinkFlags.Stream) ? (Stream*)shard.Channels.StreamOf(&c->Client).Session.Carrier : c;
+
+    private void Reserve(Http2Session session, Stream* c)
+    {
+        var client = ConnectionOf(c);
+        client->Flags |= ReuseOf(c->Server) == HttpReuse.Never ? StreamFlags.OwnsServers : StreamFlags.None;
+        session.Client = client->Client.Index;
+        _reserved[Key(c->Server, session.Client)] = session;
+    }
+
+    private bool IsNewestOfItsClient(Http2Session session) =>
+        _reserved.GetValueOrDefault(Key(session.Carrier->Server, session.Client)) == session;
+
+    private void EndReservation(Http2Session session)
+    {
+        if (IsNewestOfItsClient(session))
+        {
+            _ = _reserved.Remove(Key(session.Carrier->Server, session.Client));
+        }
+    }
+
+    /// <summary>A connection's last stream is over. False where it is not worth keeping.</summary>
+    public bool Keep(Http2Session session)
+    {
+        int server = session.Carrier->Server;
+        if (session.IsSingle || IsUsedUp(session) || IsFull(server, session))
+        {
+            return false;
+        }
+
+        if (ReuseOf(server) == HttpReuse.Safe)
+        {
+            EndReservation(session);
+            (_shared[server] ??= []).Add(session);
+        }
+
+        return ReuseOf(server) != HttpReuse.Never || IsNewestOfItsClient(session);
+    }
+
+    /// <summary>pool-max-conn, of which each shard has its share.</summary>
+    private bool IsFull(int server, Http2Session except)
+    {
+        int most = _config.Servers[server].PoolMaxConn, shards = shard.Plane.State.Shards, idle = 0;
+        for (int i = 0; most > 0 && i < _shared[server]?.Count; i++)
+        {
+            idle += _shared[server]![i] is { Live: 0 } other && other != except ? 1 : 0;
+        }
+
+        return most >= 0 && idle >= (most + shards - 1) / shards;
+    }
+
+    /// <summary>Takes out the connection to a server that a leaving client had reserved; null = it had none.</summary>
+    public Http2Session? TakeReserved(int server, Stream* client) =>
+        _reserved.Remove(Key(server, client->Client.Index), out var session) ? session : null;
+
+    /// <summary>A connection is closed.</summary>
+    public void Remove(Http2Session session)
+    {
+        EndReservation(session);
+        _ = _shared[session.Carrier->Server]?.Remove(session);
+    }
+}

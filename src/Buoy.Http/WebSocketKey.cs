@@ -1,0 +1,17 @@
+using System.Security.Cryptography;
+
+namespace Buoy.Http;
+
+/// <summary>HTTP/1.1 opens a WebSocket with a key and its proof. HTTP/2 has neither, so a proxy stands in.</summary>
+public static class WebSocketKey
+{
+    /// <summary>Sec-WebSocket-Key: 16 bytes in base64.</summary>
+    public static byte[] From(ulong seed) =>
+        Base64([.. BitConverter.GetBytes(seed), .. BitConverter.GetBytes(seed * 0x9E3779B97F4A7C15)]);
+
+    /// <summary>Sec-WebSocket-Accept (RFC 6455, 4.2.2).</summary>
+    public static byte[] AcceptOf(ReadOnlySpan<byte> key) =>
+        Base64(SHA1.HashData([.. key, .. "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"u8]));
+
+    private static byte[] Base64(byte[] bytes) => System.Text.Encoding.ASCII.GetBytes(Convert.ToBase64String(bytes));
+}
