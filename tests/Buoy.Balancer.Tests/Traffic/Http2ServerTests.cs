@@ -1,0 +1,55 @@
+using System.Diagnostics;
+using Buoy.Balancer.Tests.Vtc;
+
+namespace Buoy.Balancer.Tests.Traffic;
+
+/// <summary>
+/// The scenarios of tests/http2: gRPC, nginx, WebSockets and a scripted HTTP/2 server give the same results behind Buoy
+/// and behind HAProxy 3.2.
+/// </summary>
+public sealed class Http2ServerTests
+{
+    /// <summary>Debian's, which has Debian's modules.</summary>
+    private const string Python = "/usr/bin/python3";
+
+    private static readonly (string Package, string Module)[] Modules =
+        [("grpcio", "grpc"), ("h2", "h2"), ("websockets", "websockets")];
+
+    private static readonly CaseFiles Files = new("http2", ".txt");
+
+    public static TheoryData<string> Scenarios => [.. Files.Names];
+
+    [Theory, MemberData(nameof(Scenarios))]
+    [Long(Tier.Compare)]
+    public void Ours(string scenario) => Play(scenario, VtcRuns.Ours(), "balancer");
+
+    [Theory, MemberData(nameof(Scenarios))]
+    [Long(Tier.Reference)]
+    public void HAProxy(string scenario) => Play(scenario, NewestOriginal.Require());
+
+    private static void Play(string scenario, params string[] balancer)
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "a network of its own needs root");
+        foreach (string needed in (string[])["unshare", "ip", "curl", "nginx"])
+        {
+            _ = SharedData.RequireProgram(needed);
+        }
+
+        foreach (var (package, module) in Modules)
+        {
+            Assert.SkipUnless(
+                Directory.Exists($"/usr/lib/python3/dist-packages/{module}"), $"python3-{package} is not installed");
+        }
+
+        string script = Path.Combine(SharedData.Repository, "tests", "http2", "scenarios.py");
+        using var p = System.Diagnostics.Process.Start(new ProcessStartInfo(
+            "unshare", ["-npf", "--kill-child", "--mount-proc", Python, "-B", script, scenario, .. balancer])
+        {
+            RedirectStandardOutput = true, RedirectStandardError = true,
+        })!;
+        var errors = p.StandardError.ReadToEndAsync();
+        string said = p.StandardOutput.ReadToEnd(), expected = File.ReadAllText(Files[scenario]);
+        p.WaitForExit();
+        Assert.True(said == expected, $"expected:\n{expected}\nsaid:\n{said}\n{errors.Result}");
+    }
+}
