@@ -45,6 +45,7 @@ internal static class BalancerBench
         OverTls("h2x1", new(100, 1, 20_000)),
         OverTls("h2-10k", new(10_000, 10, 10_000)),
         OverTls("h2-1m", new(1_000_000, 4, 500), "GB"),
+        OverTls("h2-h2", new(BenchSide.Http2Size, 10, 20_000) { Http2Server = true }),
     ];
 
     public static int Run(string[] args)

@@ -9,7 +9,10 @@ internal sealed class BenchSide : IDisposable
     public const int TcpPort = 8001;
     public const int HttpPort = 8002;
     public const int TlsPort = 8003;
-    private const int ServerPort = 9000;
+
+    /// <summary>Like <see cref="TlsPort"/>, but to an HTTP/2 server, whose bodies have so many bytes.</summary>
+    public const int Http2Port = 8004, Http2Size = 100;
+    private const int ServerPort = 9000, Http2ServerPort = 9001;
     private readonly List<Process> _processes = [];
     private readonly string _folder = Directory.CreateTempSubdirectory("buoy-bench-").FullName;
     private readonly Setting _setting;
@@ -36,9 +39,8 @@ internal sealed class BenchSide : IDisposable
             if (setting.Certificate is { } pem)
             {
                 File.WriteAllText(config + ".pem", pem);
-                File.AppendAllText(config, "frontend s\n  mode http\n  default_backend hs\n"
-                    + $"  bind 127.0.0.1:{TlsPort} ssl crt {config}.pem alpn h2,http/1.1 curves X25519 "
-                    + "ciphersuites TLS_AES_128_GCM_SHA256\n");
+                File.AppendAllText(config, TlsConfig(config + ".pem"));
+                StartHttp2Server();
             }
 
             string[] words = command.Replace("{cfg}", config, StringComparison.Ordinal).Split(' ',
@@ -46,7 +48,11 @@ internal sealed class BenchSide : IDisposable
             _proxy = Start([.. _enter, "taskset", "-c", setting.ProxyCpus, .. words], null, name);
             _proxy.BeginOutputReadLine();
             _proxy.BeginErrorReadLine();
-            AwaitService(name);
+            AwaitService(
+                name, _proxy, [Environment.ProcessPath!, "lab", "benchload", "http", "100", $"{HttpPort}", "1", "0.05"],
+                static output => output.Split('\n')
+                    .FirstOrDefault(l => l.StartsWith("load ", StringComparison.Ordinal))?.Split(' ') is { } f
+                    && f[1] != "0" && f[5] == "0");
         }
         catch
         {
@@ -190,6 +196,45 @@ internal sealed class BenchSide : IDisposable
 
         """;
 
+    private static string TlsConfig(string certificate)
+    {
+        string tls = $"ssl crt {certificate} alpn h2,http/1.1 curves X25519 ciphersuites TLS_AES_128_GCM_SHA256";
+        return $"""
+            frontend s
+              mode http
+              bind 127.0.0.1:{TlsPort} {tls}
+              default_backend hs
+            listen h2
+              mode http
+              bind 127.0.0.1:{Http2Port} {tls}
+              server s 127.0.0.1:{Http2ServerPort} proto h2
+
+            """;
+    }
+
+    /// <summary>A balancer that responds by itself: fast enough, and it needs no other package.</summary>
+    private void StartHttp2Server()
+    {
+        string config = Path.Combine(_folder, "server.cfg");
+        File.WriteAllText(config, $"""
+            global
+              nbthread 1
+            frontend server
+              mode http
+              timeout client 60s
+              bind 127.0.0.1:{Http2ServerPort} proto h2
+              http-request return status 200 content-type text/plain string {new string('x', Http2Size)}
+
+            """);
+        var server = Start(
+            [.. _enter, "taskset", "-c", _setting.LoadCpus, Environment.ProcessPath!, "balancer", "-db", "-f", config],
+            null, $"{_name}: the HTTP/2 server");
+        server.BeginOutputReadLine();
+        server.BeginErrorReadLine();
+        AwaitService($"{_name}: the HTTP/2 server", server, ["h2load", "-n1", $"http://127.0.0.1:{Http2ServerPort}/"],
+            static output => output.Contains("1 succeeded", StringComparison.Ordinal));
+    }
+
     /// <summary>Starts it and, where a word is given, reads that as its first line.</summary>
     private Process Start(string[] command, string? word, string what)
     {
@@ -203,23 +248,20 @@ internal sealed class BenchSide : IDisposable
         return p;
     }
 
-    private void AwaitService(string name)
+    private void AwaitService(string name, Process process, string[] client, Func<string, bool> isServed)
     {
         for (var clock = Stopwatch.StartNew(); ;)
         {
-            var r = LabProcess.Run(
-                [.. _enter, Environment.ProcessPath!, "lab", "benchload", "http", "100", $"{HttpPort}", "1", "0.05"]);
-            if (r.Status == 0 && r.Output.Split('\n')
-                .FirstOrDefault(l => l.StartsWith("load ", StringComparison.Ordinal))?.Split(' ') is { } f
-                && f[1] != "0" && f[5] == "0")
+            var r = LabProcess.Run([.. _enter, .. client]);
+            if (r.Status == 0 && isServed(r.Output))
             {
                 return;
             }
 
-            if (_proxy.HasExited || clock.Elapsed > TimeSpan.FromSeconds(10))
+            if (process.HasExited || clock.Elapsed > TimeSpan.FromSeconds(10))
             {
                 throw new LabException($"{name} does not serve"
-                    + (_proxy.HasExited ? $" (it ended with status {_proxy.ExitCode})" : ""));
+                    + (process.HasExited ? $" (it ended with status {process.ExitCode})" : ""));
             }
         }
     }

@@ -11,6 +11,9 @@ namespace Buoy.Lab.Bench;
 /// <param name="Fresh">Each request has a connection and a whole handshake of its own.</param>
 internal sealed record TlsLoad(int Size, int Streams, int PerSecond, bool Fresh = false)
 {
+    /// <summary>The server speaks HTTP/2, without TLS; else HTTP/1.1.</summary>
+    public bool Http2Server { get; init; }
+
     /// <summary>With its key, in PEM.</summary>
     public static string Certificate()
     {
@@ -32,6 +35,6 @@ internal sealed record TlsLoad(int Size, int Streams, int PerSecond, bool Fresh 
         "h2load", $"-n{requests}", $"--log-file={log}", "--groups=X25519", "-N10s",
         Streams > 0 ? $"-m{Streams}" : "--h1",
         .. Fresh ? new[] { $"-c{requests}", "-r4", "--rate-period=10ms" } : [$"-c{connections}"],
-        $"https://127.0.0.1:{BenchSide.TlsPort}/{Size}",
+        $"https://127.0.0.1:{(Http2Server ? BenchSide.Http2Port : BenchSide.TlsPort)}/{Size}",
     ];
 }
