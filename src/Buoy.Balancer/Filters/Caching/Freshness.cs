@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Buoy.Balancer.Engine.Http;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
+using Buoy.Http;
 
 namespace Buoy.Balancer.Filters.Caching;
 
@@ -39,6 +39,12 @@ internal static class Freshness
             {
                 fields.Add((Copy(line.NameBytes), Copy(line.ValueBytes), line.Known));
             }
+        }
+
+        if (m.Framing != Framing.Fields && m.Find("content-length"u8) < 0)
+        {
+            // Only its stream told where the body ends.
+            fields.Add((Copy("transfer-encoding"u8), Copy("chunked"u8), KnownField.TransferEncoding));
         }
 
         return new CacheHead

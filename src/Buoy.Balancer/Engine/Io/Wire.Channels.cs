@@ -1,0 +1,131 @@
+using Buoy.Balancer.Configuration;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <content>
+/// Where bytes come from and go to: a plain socket, by a direct call, or a link's channel. What is kept of a link
+/// (<see cref="Link.Out"/>, the outbox) has not yet been through its channel.
+/// </content>
+internal sealed unsafe partial class Wire<TPoller>
+{
+    /// <summary>Steps of handshakes in one turn.</summary>
+    private const int MostOpened = 8;
+    private readonly ChannelTable _channels = shard.Channels;
+    private int _opened;
+
+    private sealed class SocketBelow(Wire<TPoller> wire, int fd) : ISocketBelow
+    {
+        public nint Receive(byte* into, nint length) => wire._poller.Receive(fd, into, length);
+
+        public nint Send(byte* data, nint length, bool more) => wire._poller.Send(fd, data, length, more);
+
+        public void End() => _ = shutdown(fd, SHUT_WR);
+    }
+
+    /// <summary>
+    /// A client's connection begins: its bind may have a channel for it, which takes the first bytes and is to be
+    /// opened (<see cref="Open(Link*)"/>).
+    /// </summary>
+    public bool Accept(Link* c, BindConfig bind, ReadOnlySpan<byte> first) =>
+        _shard.Plane.Channels is { } channels && Attach(c, channels.Accept(bind, new SocketBelow(this, c->Fd), first));
+
+    /// <summary>Likewise a connection to a server.</summary>
+    public bool Connect(Link* s, ServerConfig server, string? name) => _shard.Plane.Channels is { } channels
+        && Attach(s, channels.Connect(server, new SocketBelow(this, s->Fd), name));
+
+    /// <summary>Sends a few bytes past a channel that is not yet open. False where they do not go.</summary>
+    public bool SendBelow(Link* s, byte* data, int length) => _poller.Send(s->Fd, data, length) == length;
+
+    /// <summary>A link without a socket of its own gets what carries its bytes.</summary>
+    public void Carry(Link* c, IChannel channel) => _ = Attach(c, channel);
+
+    private bool Attach(Link* link, IChannel? channel)
+    {
+        if (channel is null)
+        {
+            return false;
+        }
+
+        _channels.Add(link, channel);
+        return true;
+    }
+
+    /// <summary>
+    /// Goes on with opening a link's channel; as <see cref="IChannel.Open"/>. A handshake takes a good part of a
+    /// millisecond: who comes late in a turn waits for the next.
+    /// </summary>
+    public nint Open(Link* link)
+    {
+        if (_opened++ >= MostOpened)
+        {
+            link->Flags |= LinkFlags.ReadReady;
+            _runQueue.Add(link);
+            return -EAGAIN;
+        }
+
+        nint result = _channels[link].Open();
+
+        // Of an end that was announced with the last bytes the socket does not tell again.
+        return result == -EAGAIN && link->Has(LinkFlags.ReadHangUp) ? _channels[link].Open() : result;
+    }
+
+    /// <inheritdoc cref="IChannel.Protocol"/>
+    public string? ProtocolOf(Link* link) => link->Has(LinkFlags.Channeled) ? _channels[link].Protocol : null;
+
+    /// <summary>A short read of a socket says that it is empty; a channel may know of more.</summary>
+    private bool IsEmpty(Link* c) =>
+        !c->Has(LinkFlags.ReadHangUp) && !(c->Has(LinkFlags.Channeled) && _channels[c].HasMore);
+
+    /// <summary>
+    /// How much is worth reading for a link: what a stream of HTTP/2 cannot pass on now would only lie here. A little
+    /// more than it can, so that its turn to take is seen.
+    /// </summary>
+    public nint Bounded(Link* to, nint want) =>
+        to->Has(LinkFlags.Stream) ? Math.Min(want, _channels.StreamOf(to).Room + SpillLimit) : want;
+
+    private const int SpillLimit = 4096;
+
+    /// <inheritdoc cref="IPoller.Receive"/>
+    public nint Receive(Link* c, byte* into, nint want) =>
+        c->Has(LinkFlags.Channeled) ? _channels[c].Receive(into, want) : _poller.Receive(c->Fd, into, want);
+
+    /// <inheritdoc cref="IPoller.Send"/>
+    private nint Put(Link* to, byte* data, nint length, bool more = false) =>
+        to->Has(LinkFlags.Channeled)
+        ? _channels[to].Send(data, length, more) : _poller.Send(to->Fd, data, length, more);
+
+    /// <summary>Says that no more will come.</summary>
+    public void EndSending(Link* dst)
+    {
+        if (dst->Has(LinkFlags.Channeled))
+        {
+            _channels[dst].End();
+        }
+        else
+        {
+            _ = shutdown(dst->Fd, SHUT_WR);
+        }
+
+        dst->Flags |= LinkFlags.OutEnd;
+    }
+
+    /// <summary>May the kernel move bytes from one to the other?</summary>
+    private bool MaySplice(Link* src, Link* dst) =>
+        ((src->Flags | dst->Flags) & LinkFlags.Channeled) == 0
+        || ((!src->Has(LinkFlags.Channeled) || _channels[src].MaySplice)
+            && (!dst->Has(LinkFlags.Channeled) || _channels[dst].MaySplice));
+
+    private void CloseDescriptor(Link* link)
+    {
+        if (link->Has(LinkFlags.Channeled))
+        {
+            _channels.Close(link);
+        }
+
+        if (link->Fd >= 0 && !link->Has(LinkFlags.Stream))
+        {
+            _poller.CloseDescriptor(link->Fd);
+        }
+    }
+}

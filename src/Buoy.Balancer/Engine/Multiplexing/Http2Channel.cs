@@ -1,0 +1,213 @@
+using Buoy.Http;
+using Buoy.Http.Http2;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// One stream of an HTTP/2 connection as the channel of a link. Headers and the plain body are read and sent as its
+/// bytes. What HTTP/1.1 has no bytes for is kept beside them: the end, the trailers, and the reason for a reset.
+/// </summary>
+internal sealed unsafe class Http2Channel : Http2Stream, IChannel
+{
+    /// <summary>
+    /// What <see cref="Receive"/> returns, once, for the end of a body whose last bytes were read earlier. It is no
+    /// errno.
+    /// </summary>
+    public const int EndOfBody = -4096;
+
+    private readonly ByteQueue _received = new();
+    private readonly ByteQueue _trailers = new();
+    private MessageWriter _writer;
+
+    /// <summary>The peer's message is whole, though perhaps not read yet.</summary>
+    private bool _ended;
+
+    /// <summary>The errno for reads once nothing is left; 0 = none.</summary>
+    private int _error;
+
+    /// <summary>The reason for its reset, and for that of the stream on the other side.</summary>
+    private ErrorCode? _reason, _otherReason;
+
+    /// <summary>The connection that it is of.</summary>
+    public Http2Session Session { get; private set; } = null!;
+
+    /// <summary>Null once it is closed.</summary>
+    public Link* Link { get; private set; }
+
+    public bool MaySplice => false;
+
+    public string? Protocol => "h2";
+
+    public Buoy.Tls.TlsConnection? Tls => Session.Tls;
+
+    public ConnectionError Failure => ConnectionError.None;
+
+    public bool HasMore => false;
+
+    public nint Open() => 0;
+
+    /// <summary>Bytes of a message that can go now.</summary>
+    public int Room => Math.Min(Session.Room, Session.Connection.RoomFor(this));
+
+    /// <summary>Of the peer's message, as far as it was read.</summary>
+    public Framing Framing { get; private set; }
+
+    /// <summary>Field lines, each with its line end.</summary>
+    public ReadOnlySpan<byte> Trailers => _trailers.Bytes;
+
+    /// <summary>The server has not processed the request, so it may be sent again (RFC 9113, 8.7).</summary>
+    public bool IsRefused => _reason == ErrorCode.RefusedStream && !HasAnswer;
+
+    /// <summary>The client has its whole response and still uploads, and no server has asked it to stop.</summary>
+    public bool IsUploading =>
+        LocalEnded && !_ended && !IsConnect && _error == 0 && _otherReason is null && !Session.HasEnded;
+
+    public void Begin(Link* link, Http2Session session)
+    {
+        Link = link;
+        Session = session;
+    }
+
+    /// <summary>Headers, a part of the body, or trailers came. Gives what the link can do now.</summary>
+    public LinkFlags Take(in Http2Event met)
+    {
+        _error = met.Kind == Http2EventKind.Request && met.Bytes.IsEmpty ? EMSGSIZE : _error;
+        if (_error != 0)
+        {
+            // A body without its headers must never be read in their place.
+            return LinkFlags.ReadReady;
+        }
+
+        (met.Kind == Http2EventKind.Trailers ? _trailers : _received).Append(met.Bytes);
+        _ended = met.Ended;
+        if (met.Kind is Http2EventKind.Request or Http2EventKind.Answer)
+        {
+            Framing = met.Ended || IsConnect ? Framing.Empty : Framing.Open;
+        }
+
+        // The end of a tunnel is read, as that of a socket.
+        return met.Ended && IsConnect ? LinkFlags.ReadReady | LinkFlags.ReadHangUp : LinkFlags.ReadReady;
+    }
+
+    /// <summary>What the peer sent is no message.</summary>
+    public LinkFlags TakeMalformed()
+    {
+        _error = EPROTO;
+        return LinkFlags.ReadReady | LinkFlags.ReadHangUp;
+    }
+
+    /// <summary>
+    /// Nothing more comes, and nobody listens. What a server sent before is still read: a whole response stays whole
+    /// (RFC 9113, 8.1). A client wants nothing more done with its request.
+    /// </summary>
+    /// <param name="code">The peer's reason; null = the connection was lost.</param>
+    public LinkFlags Reset(ErrorCode? code)
+    {
+        if (_error is 0 or EMSGSIZE)
+        {
+            (_error, _reason) = (ECONNRESET, code);
+        }
+
+        if (!Session.Connection.IsClient)
+        {
+            _received.Clear();
+            _ended = false;
+        }
+
+        return LinkFlags.ReadReady | LinkFlags.ReadHangUp | (_ended ? LinkFlags.None : LinkFlags.Error);
+    }
+
+    /// <summary>Should this stream be reset, it is for the reason that the other side gave.</summary>
+    public void TakeReasonOf(Http2Channel other) => _otherReason = other._reason;
+
+    public nint Receive(byte* into, nint length)
+    {
+        int given = (int)Math.Min(length, _received.Length);
+        _received.Bytes[..given].CopyTo(new Span<byte>(into, given));
+        _received.Skip(given);
+        bool last = _ended && Framing == Framing.Open && _received.Length == 0;
+        Framing = last ? Framing.Ended : Framing;
+        if (given == 0)
+        {
+            return last ? EndOfBody : _ended && IsConnect ? 0 : _error != 0 ? -_error : Session.HasEnded ? 0 : -EAGAIN;
+        }
+
+        // Headers count in no window.
+        int taken = Untaken - Math.Min(Untaken, _received.Length);
+        if (taken > 0)
+        {
+            Session.Connection.Take(this, taken);
+            Session.Touch();
+        }
+
+        return given;
+    }
+
+    private bool MaySend => _error is 0 or EMSGSIZE && !Session.Connection.IsOver;
+
+    /// <summary>The next headers are followed by a plain body, which <see cref="EndAfter"/> ends.</summary>
+    public void BeginPlainBody() => _writer.IsPlain = true;
+
+    /// <summary>The message ends after so many more bytes were sent.</summary>
+    public void EndAfter(int bytes, ReadOnlySpan<byte> trailers)
+    {
+        if (MaySend)
+        {
+            _writer.EndAfter(Session.Connection, this, bytes, trailers, Session.Scratch);
+            Session.Touch();
+        }
+    }
+
+    public nint Send(byte* data, nint length, bool more)
+    {
+        if (!MaySend)
+        {
+            return -EPIPE;
+        }
+
+        int taken = _writer.Take(
+            Session.Connection, this, new ReadOnlySpan<byte>(data, (int)length), Session.Room, Session.Scratch);
+        Session.Touch();
+        if (Session.Connection.IsClient && Id == 0)
+        {
+            if (taken < 0)
+            {
+                // A WebSocket that the server cannot take. Another connection would not help: it is a bad response.
+                Session.Wake(this, TakeMalformed());
+                return length;
+            }
+
+            Session.AwaitSettings(this);
+        }
+
+        Waits = taken < length;
+        return taken < 0 ? -EPIPE : taken == 0 && length > 0 ? -EAGAIN : taken;
+    }
+
+    public void End()
+    {
+        if (MaySend)
+        {
+            _writer.End(Session.Connection, this, Session.Scratch);
+            Session.Touch();
+        }
+    }
+
+    public void Close()
+    {
+        // A client without a response may try again. For a message that was cut short, neither NO_ERROR nor
+        // REFUSED_STREAM is true.
+        Session.Connection.Leave(
+            this, !Session.Connection.IsClient && !_writer.IsBegun ? ErrorCode.RefusedStream
+                : _otherReason is { } code and not (ErrorCode.NoError or ErrorCode.RefusedStream) ? code
+                : ErrorCode.Cancel);
+        _received.Clear();
+        _trailers.Clear();
+        _writer.Clear();
+        (_ended, _error, _reason, _otherReason, Framing) = (false, 0, null, null, default);
+        Link = null;
+        Forget();
+        Session.Leave(this);
+    }
+}

@@ -1,0 +1,466 @@
+using Buoy.Balancer.Engine.Balance;
+using Buoy.Balancer.State;
+using static Buoy.Balancer.Engine.StreamCounters;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <content>
+/// Every way in which a stream ends: it leaves its server, whose place goes to the queue, and its client is closed.
+/// </content>
+internal sealed unsafe partial class StreamFlow<TPoller>
+{
+    /// <summary>
+    /// Backend whose queue is being served. A connection that is refused at once gives its place back while the loop
+    /// runs; the loop sees that itself, and the stack stays flat however long the queue is.
+    /// </summary>
+    private int _serving = -1;
+
+    // The server's side.
+
+    /// <summary>Parts client and server; the server's connection goes to the pool or is closed.</summary>
+    private void DetachServer(Stream* c, bool keep)
+    {
+        var s = c->ServerLink;
+        c->ServerLink = null;
+        if (s != null)
+        {
+            s->Peer = null;
+            if (keep)
+            {
+                _pool.Put(s, c);
+            }
+            else
+            {
+                if (c->Client.Mode is InMode.Raw or InMode.Drain && IsCutShort(c, s))
+                {
+                    Sockets.ResetAtClose(s->Fd);
+                }
+                else if (s->Has(LinkFlags.Stream) && c->Client.Has(LinkFlags.Stream))
+                {
+                    _http2.PassReset(&c->Client, s);
+                }
+
+                _wire.Close(s);
+            }
+        }
+
+        LeaveServer(c);
+    }
+
+    /// <summary>A server does not get all that its client had for it.</summary>
+    private static bool IsCutShort(Stream* c, Link* s) => s->Has(LinkFlags.Connected)
+        && !s->Has(LinkFlags.Stream) && !s->Has(LinkFlags.OutEnd)
+        && (c->Client.Has(LinkFlags.Error) || s->OutLength > 0 || c->Client.PipeBytes > 0);
+
+    /// <summary>The stream no longer counts at its server; who waits for room is served.</summary>
+    private void LeaveServer(Stream* c)
+    {
+        if (!c->Has(StreamFlags.HoldsServer))
+        {
+            return;
+        }
+
+        c->Flags &= ~StreamFlags.HoldsServer;
+        _path.Leave(c);
+        c->ServerCounters[(int)Counter.SessionsCurrent]--;
+        _plane.RemoveConnection(c->Server);
+        if (Volatile.Read(ref _plane.Waiting[c->Backend]) > 0)
+        {
+            ServeQueue(c->Backend);
+        }
+    }
+
+    /// <summary>Gives places that are free to those who wait, in their order over all shards.</summary>
+    /// <param name="backend">Whose queue.</param>
+    /// <param name="passed">Shards, a bit each, that had nobody to serve when they were asked for this.</param>
+    public void ServeQueue(int backend, ulong passed = 0)
+    {
+        if (_serving == backend)
+        {
+            return;
+        }
+
+        int outer = _serving;
+        _serving = backend;
+        while (_plane.Queues.Next(backend, passed) is >= 0 and var next)
+        {
+            if (next != _id)
+            {
+                _plane.Mailboxes[next].Post(new Command(CommandKind.Serve, backend, Set: passed));
+                break;
+            }
+
+            int served = ServeOne(backend);
+            if (served == ServerPicker.None)
+            {
+                break;
+            }
+
+            passed |= served < 0 ? 1UL << _id : 0;
+        }
+
+        _serving = outer;
+    }
+
+    /// <summary>
+    /// Serves the first of this shard that can be; its server, None = all are full, another negative number = who waits
+    /// here waits for servers that are.
+    /// </summary>
+    private int ServeOne(int backend)
+    {
+        // Who waits for one full server does not hold up those behind that wait for others.
+        for (var c = _queue.First(backend); c != null; c = ServerQueue.Behind(c))
+        {
+            int server = _chooser.Choose(c);
+            if (server >= 0 && _plane.TakePlace(server))
+            {
+                _queue.Leave(c, served: true);
+                Follow(c, _path.Assign(c, server, null, 0, taken: true));
+                return server;
+            }
+
+            if (server == ServerPicker.None)
+            {
+                return server;
+            }
+        }
+
+        return int.MinValue;
+    }
+
+    public void ServeAllQueues()
+    {
+        for (int i = 0; i < _config.Proxies.Count; i++)
+        {
+            ServeQueue(i);
+        }
+    }
+
+    // Ends.
+
+    /// <summary>
+    /// The stream failed: HTTP clients that have no response yet get the status (0 = nothing), then the
+    /// connection ends. Cause and phase are the manual's (8.5).
+    /// </summary>
+    private Outcome Fail(Stream* c, in Outcome why)
+    {
+        c->NoteEnd((char)why.Cause, (char)why.Phase);
+        if (c->State == StreamState.Queued)
+        {
+            _queue.Leave(c);
+        }
+
+        DetachServer(c, keep: false);
+        if (!c->Has(StreamFlags.Http) || c->Has(StreamFlags.Answered | StreamFlags.Tunnel) || why.Status == 0)
+        {
+            _accounts.End(c);
+            if (!c->Has(StreamFlags.Http))
+            {
+                _wire.TakeUnread(&c->Client);
+            }
+
+            CloseClient(c);
+            return Next.Wait;
+        }
+
+        if (_streams.Of(c) is { } ruled && c->RequestAt > 0)
+        {
+            return _replies.SendRuledError(c, ruled, why.Status);
+        }
+
+        return c->EndPhase == 'R' && why.Status is 400 or 408 or 413 or 422
+            ? _replies.SendUnread(c, why.Status) : _replies.SendError(c, why.Status);
+    }
+
+    /// <summary>A rule ends the stream without an answer.</summary>
+    private void Drop(Stream* c, in Outcome why)
+    {
+        c->EndCause = why.Cause;
+        c->EndPhase = why.Phase;
+        if (c->Has(StreamFlags.Http))
+        {
+            c->RequestAt = c->QueueAt = c->ConnectAt = 0;
+            c->FrontendCounters[(int)Counter.HttpOther]++;
+        }
+
+        DetachServer(c, keep: false);
+        _accounts.End(c);
+        if (why.Silent)
+        {
+            Sockets.DropSilently(c->Client.Fd);
+        }
+
+        if (c->Client.Has(LinkFlags.Stream))
+        {
+            _http2.Expel(c);
+        }
+        else if (!why.Silent)
+        {
+            _wire.TakeUnread(&c->Client);
+        }
+
+        CloseClient(c);
+    }
+
+    /// <summary>The client gave up.</summary>
+    private void Abort(Stream* c, char phase) => Follow(c, new Outcome(Next.Abort, phase: phase));
+
+    /// <summary>
+    /// Closes once what is pending is sent; where the client may still be sending, reads on until it ends.
+    /// </summary>
+    private void CloseGracefully(Stream* c)
+    {
+        if (c->Client.Mode == InMode.Done && c->Client.InLength == 0)
+        {
+            c->Flags |= StreamFlags.Complete;
+        }
+
+        c->State = StreamState.Closing;
+        c->Client.Mode = InMode.Drain;
+        c->StateSince = _shard.Now;
+        _wire.ReleaseIn(&c->Client);
+        OnClosing(c);
+    }
+
+    private void OnClosing(Stream* c)
+    {
+        switch (c->Client.OutLength > 0 ? _wire.Flush(&c->Client) : Delivery.Sent)
+        {
+            case Delivery.Gone:
+                OnGone(&c->Client);
+                return;
+            case Delivery.Later:
+                _deadlines.Arm(c);
+                return;
+        }
+
+        if (c->Client.Has(LinkFlags.Stream))
+        {
+            // The rest of an upload is read and discarded: some clients drop the response if it is reset (curl 7.88).
+            _wire.EndSending(&c->Client);
+            if (!_shard.Channels.StreamOf(&c->Client).IsUploading)
+            {
+                CloseClient(c);
+                return;
+            }
+        }
+        else if (c->Has(StreamFlags.Complete) && !c->Client.Has(LinkFlags.ReadReady))
+        {
+            CloseClient(c);
+            return;
+        }
+
+        if (c->Client.Parcel != 0)
+        {
+            if (_wire.Deliver(&c->Client, last: true))
+            {
+                OnClosing(c);
+            }
+            else
+            {
+                OnGone(&c->Client);
+            }
+
+            return;
+        }
+
+        if (!c->Client.Has(LinkFlags.OutEnd))
+        {
+            _wire.EndSending(&c->Client);
+        }
+
+        for (int i = 0; i < Wire<TPoller>.FairReads && c->Client.Has(LinkFlags.ReadReady); i++)
+        {
+            nint r = _wire.Receive(&c->Client, _scratch, _scratchSize);
+            if (r > 0)
+            {
+                continue;
+            }
+
+            if (r == -EAGAIN)
+            {
+                c->Client.Flags &= ~LinkFlags.ReadReady;
+                break;
+            }
+
+            CloseClient(c);
+            return;
+        }
+
+        if (c->Client.Has(LinkFlags.ReadReady))
+        {
+            _runQueue.Add(&c->Client);
+        }
+
+        _deadlines.Arm(c);
+    }
+
+    /// <summary>A TCP stream or tunnel is over.</summary>
+    private void EndStream(Stream* c)
+    {
+        DetachServer(c, keep: false);
+        _accounts.End(c);
+        if (!c->Client.Has(LinkFlags.InEnd | LinkFlags.Error))
+        {
+            _wire.TakeUnread(&c->Client);
+        }
+
+        CloseClient(c);
+    }
+
+    private void CloseClient(Stream* c)
+    {
+        _local.Forget(c);
+        _streams.End(c);
+        if (c->Has(StreamFlags.OwnsServers))
+        {
+            _pool.CloseOwned(c);
+        }
+
+        _wire.Close(&c->Client);
+        if (!c->Client.Has(LinkFlags.Stream))
+        {
+            _acceptor.Leave(c);
+        }
+    }
+
+    /// <summary>
+    /// Ends a stream in the midst of whatever it does; who waits for a response gets an error instead.
+    /// </summary>
+    public void Kill(Stream* c, char cause)
+    {
+        if (c->State == StreamState.Spliced)
+        {
+            // It ends here when it has ended there, with all that it carried.
+            c->NoteEnd(cause, '-');
+            _spliced.Close(c);
+            return;
+        }
+
+        if (c->State != StreamState.Joined)
+        {
+            Follow(c, Outcome.Fail(503, cause, 'C'));
+        }
+        else if (!c->Has(StreamFlags.Http))
+        {
+            Follow(c, Outcome.Fail(0, cause, '-'));
+        }
+        else if (c->Has(StreamFlags.Answered))
+        {
+            CountServerAbort(c);
+            Follow(c, Outcome.Fail(0, cause, 'D'));
+        }
+        else
+        {
+            c->BackendCounters[(int)Counter.ResponseErrors]++;
+            c->ServerCounters[(int)Counter.ResponseErrors]++;
+            Follow(c, Outcome.Fail(502, cause, 'H'));
+        }
+    }
+
+    /// <summary>What became of a stream that the kernel passed on.</summary>
+    public void OnSpliced(Buoy.Splice.SpliceMessage message)
+    {
+        var c = _spliced.Told(message, out var next);
+        if (c == null)
+        {
+            return;
+        }
+
+        if (message.End.Cause is Buoy.Splice.SpliceCause.ClientIdle or Buoy.Splice.SpliceCause.ServerIdle)
+        {
+            Follow(c, _exchange.TimedOut(c, message.End.Cause == Buoy.Splice.SpliceCause.ServerIdle));
+        }
+        else if (next is { } goesOn)
+        {
+            Follow(c, goesOn);
+        }
+        else
+        {
+            EndStream(c);
+        }
+    }
+
+    /// <summary>The daemon is gone. Its streams go on in the kernel, and whoever adopts them logs them.</summary>
+    public void EndSpliced()
+    {
+        _spliced.Forget();
+        for (int i = 0; i < _clients.Capacity; i++)
+        {
+            var c = (Stream*)_clients[i];
+            if (c->Client.Kind == LinkKind.Client && !c->Client.Has(LinkFlags.Dead) && c->State == StreamState.Spliced)
+            {
+                c->Flags |= StreamFlags.Logged;
+                EndStream(c);
+            }
+        }
+    }
+
+    /// <summary>All streams of a server.</summary>
+    public void KillAll(int server, char cause)
+    {
+        _pool.CloseOf(server);
+        for (int i = 0; i < _clients.Capacity; i++)
+        {
+            var c = (Stream*)_clients[i];
+            if (c->Client.Kind == LinkKind.Client && !c->Client.Has(LinkFlags.Dead) && c->Server == server
+                && c->Has(StreamFlags.HoldsServer))
+            {
+                Kill(c, cause);
+            }
+        }
+    }
+
+    /// <summary>Soft stop: idle kept connections end now, the others after their response.</summary>
+    public void EndKeptClients()
+    {
+        _shard.Draining = true;
+        for (int i = 0; i < _clients.Capacity; i++)
+        {
+            var c = (Stream*)_clients[i];
+            if (c->Client.Kind == LinkKind.Client && !c->Client.Has(LinkFlags.Dead)
+                && c->State == StreamState.Carrier)
+            {
+                _http2.BeginLeaving(c);
+            }
+            else if (c->Client.Kind == LinkKind.Client && !c->Client.Has(LinkFlags.Dead | LinkFlags.ReadReady)
+                && c->State == StreamState.Request && c->Has(StreamFlags.NotFirst) && c->Client.InLength == 0
+                && !_config.Proxies[c->Frontend].IdleCloseOnResponse && !_config.Global.KeepsIdleClients)
+            {
+                CloseClient(c);
+            }
+        }
+    }
+
+    /// <summary>A fault of ours came up while a connection was served: it is closed, the others go on.</summary>
+    public void Abandon(Link* link)
+    {
+        if (link->Has(LinkFlags.Carrier))
+        {
+            CutCarrier(link);
+            return;
+        }
+
+        var c = (Stream*)(link->Kind == LinkKind.Client ? link : link->Peer);
+        if (c == null)
+        {
+            _wire.Close(link);
+            return;
+        }
+
+        if (c->Client.Has(LinkFlags.Dead))
+        {
+            return;
+        }
+
+        DetachServer(c, keep: false);
+        _accounts.End(c);
+        if (c->Has(StreamFlags.InBackend))
+        {
+            c->BackendCounters[(int)Counter.SessionsCurrent]--;
+        }
+
+        CloseClient(c);
+    }
+}
