@@ -462,6 +462,12 @@ internal sealed unsafe class Http2Streams<TPoller>(
     {
         _free.Push(channel);
         var carrier = session.Carrier;
+        if (carrier->Kind == LinkKind.Free)
+        {
+            // The shard ends, and has closed the connection before its streams.
+            return;
+        }
+
         bool client = carrier->Kind == LinkKind.Client;
         if (client)
         {

@@ -41,6 +41,25 @@ public sealed class TrafficTests
         Assert.Equal(1, h.Frontend(Counter.SessionsCurrent));
     }
 
+    [Fact]
+    public void Stop_WhileAStreamWaitsForItsResponse_ClosesTheConnection()
+    {
+        using var asked = new ManualResetEventSlim();
+        using var server = new Backend(s =>
+        {
+            _ = Harness.ReadUntil(s, "\r\n\r\n");
+            asked.Set();
+            _ = s.Receive(new byte[1]);
+        });
+        var h = new Harness([server.Port], ProxyMode.Http, listener: b => b with { Protocol = "h2" });
+        using var client = Connect(h);
+        client.Send("HEADERS 1 END_STREAM get");
+        asked.Wait(TestContext.Current.CancellationToken);
+        h.Dispose();
+        client.ReadToEnd();
+        Assert.DoesNotContain(client.Said, static s => s.StartsWith("HEADERS", StringComparison.Ordinal));
+    }
+
     /// <summary>The first bytes may come in any pieces.</summary>
     [Fact]
     public void Preface_InAnyPieces_BeginsHttp2()
