@@ -196,6 +196,15 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             return host;
         }
 
+        DrainInherited? drain = null;
+        if (KeptDrain.All(options.StateDirectory).FirstOrDefault(k => k.Resource == id && k.Address.Equals(p.Address))
+            is { } kept)
+        {
+            drain = new DrainInherited(EventLoop.Now + kept.LeftMs, kept.IdleFrom);
+            DrainKeeper.Relieve(options.StateDirectory, id);
+            _leftRules.Remove(id);
+        }
+
         host.Configure(new LinuxAddressKernel(loop, new AddressKernelOptions
         {
             Resource = id,
@@ -209,16 +218,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             Announce = (present, may, packet) => _known.GetValueOrDefault(id, p) is var now
                 ? Announcement(id, now, present, now.ArpCount, may, packet) : null,
             IsMember = mac => _node.Members.ContainsKey(mac),
-        }), this, settings);
-        if (KeptDrain.All(options.StateDirectory).FirstOrDefault(k => k.Resource == id && k.Address.Equals(p.Address))
-            is { } kept)
-        {
-            var drain = new DrainInherited(EventLoop.Now + kept.LeftMs, kept.IdleFrom);
-            DrainKeeper.Relieve(options.StateDirectory, id);
-            _leftRules.Remove(id);
-            host.Turn(drain);
-        }
-
+        }), this, settings, drain);
         return host;
     }
 

@@ -121,9 +121,9 @@ public sealed class PlannedMoveTests
         c.WaitFor(() => Drain().Contains($" {Streams} connections", StringComparison.Ordinal), () => Drain());
 
         Assert.Equal("no address has old connections elsewhere\n", Drain("--now", "virtual-ip-resource"));
-        Assert.DoesNotContain(
-            c.World.Network.Vip.ToString(), c.World.InNode(active, ["ip", "route", "show", "table", "local"]).Output,
-            StringComparison.Ordinal);
+        c.WaitFor(() => !c.World.InNode(active, ["ip", "route", "show", "table", "local"]).Output
+            .Contains(c.World.Network.Vip.ToString(), StringComparison.Ordinal),
+            "the route goes after the connections' last packets");
         client.AwaitOpenedAnew(c, Streams + Idle);
         Assert.Equal(Streams + Idle, client.Total.Ended);
 

@@ -76,13 +76,22 @@ public sealed partial class AddressHost
     private AddressPlan Plan => _node.PlanOf(Resource);
 
     /// <summary>From now on the address is this kernel's. What an earlier one served ends.</summary>
-    public void Configure(IAddressKernel kernel, IAddressAgent agent, AddressSettings settings)
+    /// <param name="left">
+    /// A previous daemon's drain. The first status must have it, or the active node would stop forwarding.
+    /// </param>
+    public void Configure(
+        IAddressKernel kernel, IAddressAgent agent, AddressSettings settings, DrainInherited? left = null)
     {
         Remove();
         string address = kernel.Address.ToString();
         _parts = new Parts(kernel, agent, new AddressGuard(settings.Guard, address, kernel.Mac),
             new AddressMachine(_node.Node, address, _peers)) { Settings = settings };
         kernel.Attach(this);
+        if (left is not null)
+        {
+            _events.Enqueue(left);
+        }
+
         TellContext();
     }
 
@@ -103,7 +112,7 @@ public sealed partial class AddressHost
         _isStopping = false;
     }
 
-    /// <summary>Hands over a command of the operator's, or a drain that a previous daemon left.</summary>
+    /// <summary>Hands over a command of the operator's.</summary>
     public void Turn(AddressEvent e)
     {
         _events.Enqueue(e);
