@@ -472,14 +472,13 @@ public sealed partial class HealthChecker : IDisposable
         if (reply.Length > 0)
         {
             Say(c, reply);
-            if (Flush(c) is { } broken && text.Length == 0)
+            if (Flush(c) is { } after)
             {
-                Act(c, broken);
-                return;
+                Act(c, after);
             }
         }
 
-        if (text.Length > 0 && ReferenceEquals(c.Run, run))
+        if (text.Length > 0 && ReferenceEquals(c.Run, run) && ReferenceEquals(c.Http2, http2))
         {
             Act(c, run.OnData(text));
         }
@@ -539,7 +538,12 @@ public sealed partial class HealthChecker : IDisposable
     private CheckEffect? Flush(Check c)
     {
         int n = ControlSocket.Send(c.Fd, c.Out.AsSpan(c.Sent));
-        if (n < 0 && n != -ControlSocket.EAgain)
+        if (n < 0 && n != -ControlSocket.EAgain && c is { Http2: not null, TellSent: false })
+        {
+            // Only an acknowledgement is lost. The server may have responded before it closed: reading will tell.
+            n = c.Out.Length - c.Sent;
+        }
+        else if (n < 0 && n != -ControlSocket.EAgain)
         {
             c.Ended = true;
             c.Sent = c.Out.Length;
