@@ -19,6 +19,12 @@ public sealed class AddressPeer(uint node, PeerContact contact)
     /// <summary>When its drain ends at the latest.</summary>
     public long DrainsUntil { get; private set; } = long.MaxValue;
 
+    /// <summary>
+    /// An earlier release that drained takes the address back. Clients send its old connections here until they have
+    /// learned that.
+    /// </summary>
+    public long ForwardUntil { get; set; } = long.MinValue;
+
     public bool IsInView { get; set; }
 
     /// <summary>Its status is translated from the messages of an earlier release.</summary>

@@ -56,7 +56,7 @@ public sealed record ForwardPlan(LinkAddress? Next, int Hops, bool IsActive, IRe
 
     internal static bool IsInCircle(AddressMachine machine, AddressPeer peer, long now) =>
         Drains(peer, now) ? peer.Misses < MostMisses
-        : (machine.Role == AddressRole.Requesting && peer == machine.Giver)
+        : (machine.Role == AddressRole.Requesting && peer == machine.Giver) || now < peer.ForwardUntil
             || (machine.Drains && !peer.IsLegacy && peer.IsHeard(now)
                 && peer.Status.Role != AddressRole.Passive);
 

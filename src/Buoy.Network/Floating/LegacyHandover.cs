@@ -45,6 +45,7 @@ internal sealed class LegacyHandover(uint node, Func<IReadOnlyList<FlowKey>> flo
                 List(new HandoverWord(HandoverWordKind.Flows));
                 break;
             case HandoverWordKind.Mute:
+                peer.ForwardUntil = was.Drains ? now + AddressTimes.TicketMs + AddressTimes.LearnMs : peer.ForwardUntil;
                 Set(w.To != node ? was with { IsStarted = true }
                     : idle with { IsStarted = true, Role = AddressRole.Requesting, Request = ++_theirRequests });
                 break;

@@ -75,6 +75,22 @@ public sealed class LegacyHandoverTests
         Assert.IsType<TakeAsked>(_guard[^1]);
     }
 
+    [Fact]
+    public void BackToTheEarlierRelease_ThatStillDrains_ItsConnectionsAreForwardedUntilClientsHaveLearned()
+    {
+        Handle(new StartAsked());
+        Handle(new TakeEnded(null));
+        Hear(new(Drains) { Station = new(2), LeftMs = 60_000 });
+        Handle(new StopAsked(Moves: true));
+        foreach (var kind in (HandoverWordKind[])[Ask, Mute, Done])
+        {
+            Hear(new(kind) { Station = new(2), To = Own });
+            Assert.Equal(new LinkAddress(2), ForwardPlan.Of(_machine, Own, [_peer], _now + AddressTimes.LearnMs)!.Next);
+        }
+
+        Assert.Null(ForwardPlan.Of(_machine, Own, [_peer], _now + 10_000)!.Next);
+    }
+
     private void Hear(HandoverWord word)
     {
         _legacy.Hear(_peer, word, _now);
