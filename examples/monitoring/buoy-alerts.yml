@@ -52,7 +52,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "Most connections of {{ $labels.address }} would end with their node"
-          description: "crm status gives the reasons. See Connections that outlive their node in operate.md."
+          description: "crm status gives the reasons. See What is not protected in protection.md."
       - alert: BuoyFailsAgainAndAgain
         expr: increase(buoy_failovers_total[1h]) > 3
         labels: {severity: warning}

@@ -15,7 +15,11 @@ public sealed partial class ManualTests
     private const string NodeSetup = "../Buoy.Shell.Tests/NodeSetupTests.cs";
 
     private static readonly string[] Pages =
-        ["install", "migrate", "operate", "console", "troubleshoot", "security", "reference"];
+    [
+        "tutorial", "concepts", "comparison", "install", "migrate", "operate", "status", "maintenance", "failover",
+        "protection", "witness", "fencing", "tls", "monitoring", "console", "troubleshoot", "security", "ring",
+        "settings", "reference",
+    ];
 
     /// <summary>Commands that a test of the lab runs instead: its file, and words of it that show this.</summary>
     private static readonly Dictionary<string, (string File, string Words)> InTheLab = new()
@@ -23,6 +27,8 @@ public sealed partial class ManualTests
         ["./buoy package"] = ("PackageTests.cs", "package.sh"),
         ["./buoy package --arch amd64"] = ("PackageTests.cs", "\"amd64\""),
         ["./buoy package --arch arm64"] = ("PackageTests.cs", "\"arm64\""),
+        ["buoy balancer"] = ("../boot/emulated.sh", "balancer -db -f"),
+        ["buoy cluster --engine corosync"] = ("CorosyncEngineTests.cs", "cluster --engine corosync </dev/null"),
         ["crm cluster init -n NAME"] = ("MemberTests.cs", "cluster init -y -n"),
         ["crm cluster join -c HOST --code CODE"] = ("MemberTests.cs", "cluster join -y -c"),
         ["crm cluster remove NODE"] = ("MemberTests.cs", "cluster remove"),
@@ -35,8 +41,8 @@ public sealed partial class ManualTests
         ["buoy corosync-qdevice-tool -s"] = ("QnetdTests.cs", "\"corosync-qdevice-tool\", \"-s\""),
         ["crm cluster witness lease secret.json 192.168.4.21 192.168.4.22 192.168.4.23"] =
             ("LeaseTests.cs", "\"witness\", \"lease\""),
-        ["buoy migrate /etc/kubernetes/manifests/kube-vip.yaml --node cp1=192.168.4.21 --node cp2=192.168.4.22 "
-            + "--node cp3=192.168.4.23"] = ("KubeVipTests.cs", "\"migrate\""),
+        ["buoy migrate kube-vip.yaml --node cp1=192.168.4.21 --node cp2=192.168.4.22 --node cp3=192.168.4.23"] =
+            ("KubeVipTests.cs", "\"migrate\""),
     };
 
     /// <summary>Commands that no test runs, and why.</summary>
@@ -67,6 +73,19 @@ public sealed partial class ManualTests
             t => Assert.Contains(t.Words, File.ReadAllText(Path.Combine(tests, "Buoy.Lab", t.File))));
         TestContext.Current.TestOutputHelper?.WriteLine(
             $"{commands.Count - Untested.Count} of {commands.Count} are in the text of a test; none was run here");
+    }
+
+    /// <summary>The reference is a generated list, and indented code cannot always be wrapped.</summary>
+    [Fact]
+    public void Pages_OfTheManual_AreShortAndNarrow()
+    {
+        foreach (string page in Pages.Where(p => p != "reference"))
+        {
+            string[] lines = File.ReadAllLines(Path.Combine(SharedData.Repository, "docs", page + ".md"));
+            Assert.True(lines.Length < 150, $"{page}.md has {lines.Length} lines: split it by task");
+            int wide = Array.FindIndex(lines, l => l.Length > 120 && !l.StartsWith("    ", StringComparison.Ordinal));
+            Assert.True(wide < 0, $"{page}.md:{wide + 1} has more than 120 columns");
+        }
     }
 
     /// <summary>Code that begins with a program's name; other code is what programs print or read.</summary>

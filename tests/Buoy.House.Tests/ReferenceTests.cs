@@ -38,10 +38,11 @@ public sealed class ReferenceTests
     }
 
     [Theory]
-    [InlineData("Environment", @"""(BUOY_[A-Z_]+)(?<!_FDS?)""", "`{0}`")]
-    [InlineData("Metrics", @"""(buoy_[a-z_]+)"",\s+[""M]", "`{0}`")]
-    [InlineData("Log messages", @"\[LoggerMessage\((?:EventId = )?(\d+)", "\n| {0} |")]
-    public void Names_InTheSources_AreListed(string chapter, string pattern, string entry) => Lists(chapter,
+    [InlineData("settings", "Environment", @"""(BUOY_[A-Z_]+)(?<!_FDS?)""", "`{0}`")]
+    [InlineData("reference", "Metrics", @"""(buoy_[a-z_]+)"",\s+[""M]", "`{0}`")]
+    [InlineData("reference", "Log messages", @"\[LoggerMessage\((?:EventId = )?(\d+)", "\n| {0} |")]
+    public void Names_InTheSources_AreListed(string page, string chapter, string pattern, string entry) => Lists(
+        page, chapter,
         Directory.EnumerateFiles(Path.Combine(SharedData.Repository, "src"), "*.cs", SearchOption.AllDirectories)
             .Where(f => !Regex.IsMatch(f, "/src/(.*/obj|Buoy/Lab)/"))
             .SelectMany(f => Regex.Matches(File.ReadAllText(f), pattern))
@@ -49,11 +50,13 @@ public sealed class ReferenceTests
 
     [Fact]
     public void ExitCodes_OfTheDaemonsAnswers_AreListed() =>
-        Lists("Exit codes", typeof(ControlStatus).GetFields().Select(f => $"\n| {f.GetRawConstantValue()} |"));
+        Lists("reference", "Exit codes",
+            typeof(ControlStatus).GetFields().Select(f => $"\n| {f.GetRawConstantValue()} |"));
 
-    private static void Lists(string chapter, IEnumerable<string> entries)
+    private static void Lists(string page, string chapter, IEnumerable<string> entries)
     {
-        string text = File.ReadAllText(Page).Split($"\n## {chapter}\n")[1].Split("\n## ")[0];
+        string text = File.ReadAllText(Path.Combine(SharedData.Repository, "docs", page + ".md"))
+            .Split($"\n## {chapter}\n")[1].Split("\n## ")[0];
         var all = entries.ToHashSet();
         Assert.NotEmpty(all);
         Assert.Equal([], all.Where(e => !text.Contains(e, StringComparison.Ordinal)));

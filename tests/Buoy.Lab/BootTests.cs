@@ -13,6 +13,7 @@ public sealed class BootTests
 
     /// <summary>The ways to a cluster that the manual describes, what it tells of running one, and mistakes.</summary>
     [Theory]
+    [InlineData("tutorial")]
     [InlineData("operate")]
     [InlineData("balancer")]
     [InlineData("upgrade")]

@@ -1,4 +1,4 @@
-# The first mistakes of docs/install.md: each message says what to do.
+# The first mistakes of docs/troubleshoot.md: each message says what to do.
 power hapx-node01
 until_true 120 "hapx-node01 has booted" booted hapx-node01; install_package hapx-node01
 says hapx-node01 "to start it: systemctl start buoy" "crm status"

@@ -1,4 +1,4 @@
-# docs/operate.md on the example's cluster, while a client asks.
+# docs/maintenance.md and docs/status.md on the example's cluster, while a client asks.
 . "$(dirname "${BASH_SOURCE[0]}")/files.sh"
 until_true 60 "the address answers" answers
 idle hapx-node01

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Boots Debian in two systemd containers, installs the package there as the manual says, and serves a floating address through
 # reboots and a power-off. Prints each command that a person would type, with its node.
-#   tests/boot/run.sh PACKAGE.deb WAY      WAY is a file here: files, init and cloud lead to a cluster, operate, manual, third and upgrade
-#                                          go on from there, balancer, mistakes, originals, archive and pod need one machine
+#   tests/boot/run.sh PACKAGE.deb WAY      WAY is a file here: files, init and cloud lead to a cluster, tutorial, operate, manual, third and
+#                                          upgrade go on from there, balancer, mistakes, originals, archive and pod need one machine
 # BUOY_BOOT_SUITE names another Debian than bookworm; BUOY_BOOT_FROM an older package that upgrade begins with.
 # Status 77: this machine cannot boot containers; the last line says why.
 set -euo pipefail

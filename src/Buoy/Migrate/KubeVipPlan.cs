@@ -74,7 +74,7 @@ internal sealed class KubeVipPlan : IMigrationPlan
     {
         "vip_leaseduration" or "vip_renewdeadline" or "vip_retryperiod" =>
             "the token of corosync.conf says when a node is lost",
-        "prometheus_server" => "the balancer has metrics under other names (docs/operate.md)",
+        "prometheus_server" => "the balancer has metrics under other names (docs/monitoring.md)",
         "lb_fwdmethod" => "API servers see the balancer as their client and answer through it",
         "vip_ddns" => "the address is fixed; nothing asks a DHCP server",
         "envFrom" => "these settings are not in the file: write them under env",
