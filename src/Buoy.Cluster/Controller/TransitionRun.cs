@@ -97,6 +97,13 @@ internal sealed class TransitionRun
             return to;
         }
 
+        // After a split brain the address is started where this balancer has served all along, which restarts it.
+        if (Actions("start").Any(a => a.Resource == stop.Resource && a.Node == stop.Node) && Actions("stop")
+            .Any(a => a.Resource!.Type == "IPaddr2" && a.Node != stop.Node && TargetOf(a) == stop.Node))
+        {
+            return stop.Node;
+        }
+
         // A clone's instance runs on the address's next node already.
         bool isCloned = stop.Attributes.ContainsKey("CRM_meta_clone");
         return Actions("stop").Where(a => a.Resource!.Type == "IPaddr2" && a.Node == stop.Node).Select(TargetOf)
