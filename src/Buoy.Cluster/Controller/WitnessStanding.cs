@@ -77,7 +77,9 @@ internal sealed class WitnessStanding
         bool inOrder = nodes.Except(members).All(id => States.Any(n =>
             (string?)n.Attribute("id") == $"{id}" && (string?)n.Attribute("expected") == "down"));
         _viewing = true;
-        Feed(new WitnessView(members, nodes.Length, Without, inOrder), now);
+        bool answered = _guard?.Hosts.SelectMany(static h => h.Peers)
+            .Any(p => !members.Contains(p.Node) && p.Status.Role == AddressRole.Active) == true;
+        Feed(new WitnessView(members, nodes.Length, Without, inOrder) { StillAnswered = answered }, now);
         _viewing = false;
         return view with { Quorate = Client.IsQuorate };
     }

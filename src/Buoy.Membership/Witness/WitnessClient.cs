@@ -187,7 +187,7 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         _view = view;
         if (IsAlone)
         {
-            TakeFrom = view.LeftInOrder ? Never
+            TakeFrom = view is { LeftInOrder: true, StillAnswered: false } ? Never
                 : Math.Max(_signs.Peer.Heard, startedAt) + Math.Max(TokenMs, _otherTokenMs);
             return;
         }

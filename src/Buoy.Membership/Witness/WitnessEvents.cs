@@ -13,7 +13,11 @@ public sealed record WitnessSet(bool Exists, bool IsStrict) : WitnessEvent;
 /// <param name="Nodes">How many nodes the cluster has, present or not.</param>
 /// <param name="Quorate">What holds without a witness.</param>
 /// <param name="LeftInOrder">Who is missing gave up what it had.</param>
-public sealed record WitnessView(IReadOnlyList<uint> Members, int Nodes, bool Quorate, bool LeftInOrder) : WitnessEvent;
+public sealed record WitnessView(IReadOnlyList<uint> Members, int Nodes, bool Quorate, bool LeftInOrder) : WitnessEvent
+{
+    /// <summary>A missing node still answered for an address: it was waiting for its successor.</summary>
+    public bool StillAnswered { get; init; }
+}
 
 /// <summary>What holds without a witness has changed.</summary>
 public sealed record QuorumWithout(bool Quorate) : WitnessEvent;
