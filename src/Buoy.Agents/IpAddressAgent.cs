@@ -78,8 +78,9 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
     private readonly List<Waiting> _waiting = [];
 
-    /// <summary>Since when interfaces that addresses are on have no carrier, ms.</summary>
-    private readonly Dictionary<int, long> _carrierLost = [];
+    /// <summary>Since when interfaces that addresses are on have no carrier, ms, and whether no other node was there.
+    /// </summary>
+    private readonly Dictionary<int, (long Since, bool WasAlone)> _carrierLost = [];
 
     /// <summary>Called when the kernel reported a change of an interface or an address.</summary>
     public Action NetworkChanged { get; set; } = static () => { };
@@ -426,7 +427,10 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             : new Outcome(Ocf.Ok);
     }
 
-    /// <summary>Whether an interface has its carrier, or lost it just now.</summary>
+    /// <summary>
+    /// Whether an interface has its carrier, or lost it just now. The last node waits for it: a stop would only end the
+    /// connections.
+    /// </summary>
     private bool IsUsable(LinkInfo link)
     {
         if (link is { IsUp: true, HasCarrier: true })
@@ -435,13 +439,14 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             return true;
         }
 
-        if (!_carrierLost.TryGetValue(link.Index, out long since))
+        bool isAlone = _node?.Nodes.Count == 1;
+        if (!_carrierLost.TryGetValue(link.Index, out var lost))
         {
-            _carrierLost[link.Index] = since = EventLoop.Now;
+            _carrierLost[link.Index] = lost = (EventLoop.Now, isAlone);
             _ = loop.Schedule(options.FlapMs, () => Changed(static _ => true));
         }
 
-        return EventLoop.Now - since < options.FlapMs;
+        return EventLoop.Now - lost.Since < options.FlapMs || (lost.WasAlone && isAlone && link.IsUp);
     }
 
     /// <summary>A failure that is over when the address has an interface here, with a carrier.</summary>

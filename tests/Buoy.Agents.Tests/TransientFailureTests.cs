@@ -58,6 +58,29 @@ public sealed class TransientFailureTests
     });
 
     [Fact]
+    public void Monitor_CarrierLostOnTheLastNode_FailsOnlyWhenAnotherNodeIsThere() => NetNamespace.Run(() =>
+    {
+        using var bench = new Bench(flapMs: 0);
+        var node = new Buoy.Network.Floating.AddressNode();
+        using var agent = new IpAddressAgent(bench.Loop, bench.Options with { Addresses = node }, (_, _) => { });
+        node.SetNodes([1], []);
+        Assert.Equal(0, Run("start"));
+        NetNamespace.Ip("link set v1 down");
+        Assert.Equal(0, Run("monitor"));
+        node.SetNodes([1, 2], []);
+        Assert.Equal(1, Run("monitor"));
+
+        int Run(string task)
+        {
+            int? rc = null;
+            agent.Start(Bench.Request(AgentCatalog.IpAddress, task, attributes: [("ip", "10.9.0.20"), ("guard", "off")]),
+                o => rc = o.Rc);
+            bench.Loop.Until(() => rc is not null);
+            return rc!.Value;
+        }
+    });
+
+    [Fact]
     public void Note_OfAReasonThatNobodyKnows_WaitsATenthOfALongOutage()
     {
         long now = 0;
