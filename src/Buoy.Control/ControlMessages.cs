@@ -238,10 +238,15 @@ public sealed record FailoverRecord
     public required DateTimeOffset At { get; init; }
     public required string Cause { get; init; }
     public required IReadOnlyList<FailoverStep> Steps { get; init; }
+
+    /// <summary>The longest time in which no node answered for a floating IP; null: there was none.</summary>
+    [JsonIgnore]
+    public long? OutageMs => Steps.Max(static s => s.OutageMs);
 }
 
 /// <summary>A step of a failover: what was done and how long after the first sign.</summary>
-public sealed record FailoverStep(string What, double Milliseconds);
+/// <param name="OutageMs">No node had answered for a floating IP for so long, until this step.</param>
+public sealed record FailoverStep(string What, double Milliseconds, long? OutageMs = null);
 
 /// <summary>Source-generated JSON of the control protocol.</summary>
 [JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]

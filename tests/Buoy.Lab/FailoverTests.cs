@@ -24,6 +24,7 @@ public sealed class FailoverTests
         string history = History();
         TestContext.Current.TestOutputHelper?.WriteLine(history);
         Assert.Contains($"first answer on {other}", history, StringComparison.Ordinal);
+        Assert.Matches(@"was lost\n  clients were without service for \d{3,4} ms", history);
 
         string History() => c.World.Buoy(other, null, "history").Output;
     }

@@ -20,6 +20,9 @@ public sealed partial class ClusterController
     private const int LateStepMs = 10_000;
     private readonly List<(long RequestId, long DueMs)> _waiters = [];
     private readonly List<FailoverRecord> _records = [];
+
+    /// <summary>An early takeover comes before the ring has decided, so its outage waits for the record.</summary>
+    private readonly SortedDictionary<string, OutageSeen> _outages = new(StringComparer.Ordinal);
     private long _views;
     private long _failovers;
     private double _failoverMs;
@@ -318,11 +321,13 @@ public sealed partial class ClusterController
         Add(_open, what);
     }
 
-    private void Add(OpenedRecord record, string what)
+    private void Add(OpenedRecord record, string what, long agoMs = 0, long? outageMs = null)
     {
         if (record.Steps.Count < MaxSteps)
         {
-            record.Steps.Add(new FailoverStep(what, Math.Round(Math.Max(0, _now.ExactMs - record.FirstSignMs), 1)));
+            double at = Math.Round(Math.Max(0, _now.ExactMs - agoMs - record.FirstSignMs), 1);
+            record.Steps.Insert(
+                record.Steps.FindLastIndex(s => s.Milliseconds <= at) + 1, new FailoverStep(what, at, outageMs));
         }
     }
 
@@ -337,12 +342,12 @@ public sealed partial class ClusterController
     public bool IsRecording(long nowMs) => _open is not null || nowMs < _closed?.Until;
 
     /// <summary>A step that a member saw; it may say so again.</summary>
-    private void NoteStep(string what)
+    private void NoteStep(StepMessage step)
     {
         var record = _open ?? (_now.Ms < _closed?.Until ? _closed.Value.Record : null);
-        if (record?.Steps.Exists(s => s.What == what) == false)
+        if (record?.Steps.Exists(s => s.What == step.What) == false)
         {
-            Add(record, what);
+            Add(record, step.What, step.AgoMs ?? 0, step.OutageMs);
         }
     }
 
@@ -359,6 +364,14 @@ public sealed partial class ClusterController
             {
                 _records.RemoveAt(0);
             }
+
+            foreach (var outage in _outages.Values.Where(each => each.EndedMs > o.FirstSignMs - LateStepMs))
+            {
+                Send(new StepMessage(
+                    $"{outage.Resource} answered", _now.Ms - outage.EndedMs, outage.EndedMs - outage.BeganMs));
+            }
+
+            _outages.Clear();
         }
 
         _open = null;

@@ -222,6 +222,9 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
                 break;
             case StepSeen:
                 break;
+            case OutageSeen o:
+                _outages[o.Resource] = o;
+                break;
             default:
                 throw new ArgumentException($"unknown event {e.GetType().Name}", nameof(e));
         }
@@ -393,7 +396,7 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
                 OnWritten(sender, w.Version);
                 break;
             case StepMessage s:
-                NoteStep($"{s.What} on {NameOf(sender)}");
+                NoteStep(s with { What = $"{s.What} on {NameOf(sender)}" });
                 break;
             case AttributeMessage a:
                 _attributes.OnChange(a);

@@ -142,7 +142,9 @@ public sealed record ApplyMessage(
 public sealed record WrittenMessage(CibVersion Version) : ClusterMessage;
 
 /// <summary>The sender saw a step of the failover under way, for everybody's record of it.</summary>
-public sealed record StepMessage(string What) : ClusterMessage;
+/// <param name="AgoMs">It happened so long before it was sent.</param>
+/// <param name="OutageMs">It ended an outage of this length.</param>
+public sealed record StepMessage(string What, long? AgoMs = null, long? OutageMs = null) : ClusterMessage;
 
 /// <summary>Forget failures and history of a resource (null = all) on a node (null = all).</summary>
 public sealed record CleanupMessage(uint Origin, long RequestId, string? Resource, string? Node) : ClusterMessage;

@@ -201,6 +201,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         }, text => Log.Control(_log, text));
         if (options.Addresses is { } guard)
         {
+            guard.NoteOutage = (resource, began, ended) => Feed(new OutageSeen(resource, began, ended));
             guard.NoteStep = what =>
             {
                 Feed(new StepSeen(what));

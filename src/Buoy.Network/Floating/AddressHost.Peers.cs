@@ -218,6 +218,21 @@ public sealed partial class AddressHost
         _node.OnTurn(changed);
     }
 
+    private void ReportOutage()
+    {
+        if (Status.IsStopped)
+        {
+            _outage.Forget();
+        }
+        else if (_outage.Look(_peers, Status.Answers, _node.Beats, _node.Suspicious, Now) is { } began)
+        {
+            ReportOutage(began, Now);
+        }
+    }
+
+    private void ReportOutage(long began, long ended) =>
+        _node.Clock.After(0, () => _node.NoteOutage(Resource, began, ended));
+
     /// <summary>A node that was out of contact, or has answered too, may have drawn the neighbours to itself.</summary>
     private void AnnounceAfterSplit(Parts p)
     {

@@ -19,6 +19,7 @@ public sealed partial class AddressHost
     private readonly Queue<AddressEvent> _events = new();
     private readonly Queue<GuardEvent> _guardEvents = new();
     private readonly NeighbourCheck _neighbours = new();
+    private readonly OutageWatch _outage = new();
     private Parts? _parts;
     private Action<string?>? _started;
     private ForwardPlan? _plan;
@@ -390,6 +391,7 @@ public sealed partial class AddressHost
         }
 
         Publish(p);
+        ReportOutage();
         AnnounceAfterSplit(p);
         ResetLostClients(p);
     }

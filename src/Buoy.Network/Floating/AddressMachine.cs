@@ -77,6 +77,7 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
     {
         Role = Role, Answers = answers && Role == AddressRole.Active, IsStarted = IsStarted, IsStopped = _isStopped,
         Drains = Drains, Epoch = _epoch, Mac = mac, Request = _request, Released = _released,
+        HearsActive = peers.Count > 1 && _watch.HearsOwner(_now),
     };
 
     /// <summary>Handles one event. The effects are to be carried out in order, and then it is to look again.</summary>
@@ -298,7 +299,7 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
 
     private void TakeEarly(in Survey seen)
     {
-        if (_watch.IsDue(_facts, _now) && _now >= _retryAt && IsTicketOver(seen)
+        if (_watch.IsDue(_facts, _now) && _now >= _retryAt && IsTicketOver(seen) && seen.AgreeOnLossOf(_watch.Owner!, _now)
             && (seen.Server is null || seen.Server == _watch.Owner))
         {
             BeginTake(Purpose.Early, _watch.Owner, seen);

@@ -98,6 +98,9 @@ public sealed partial class AddressNode
     /// <summary>A step of a failover that only this node can see. False: none is being recorded.</summary>
     public Func<string, bool> NoteStep { get; set; } = static _ => false;
 
+    /// <summary>This node answers for a resource's address, for which nobody did from one time to the other.</summary>
+    public Action<string, long, long> NoteOutage { get; set; } = static (_, _, _) => { };
+
     // ── What the agents tell ─────────────────────────────────────────────────────────────────────────────────────
 
     /// <summary>What is wrong with the balancer behind the addresses; null: nothing.</summary>

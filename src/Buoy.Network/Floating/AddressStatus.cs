@@ -41,6 +41,9 @@ public readonly record struct AddressStatus
     /// <summary>It serves connections from before another node took over.</summary>
     public bool Drains { get; init; }
 
+    /// <summary>It is in contact with the active node. Told only where there is a third node.</summary>
+    public bool HearsActive { get; init; }
+
     /// <summary>Grows with each takeover. Of two active nodes the later one stays.</summary>
     public ulong Epoch { get; init; }
 
@@ -63,6 +66,7 @@ public readonly record struct AddressStatus
         IsStarted = (b[1] & 2) != 0,
         IsStopped = (b[1] & 4) != 0,
         Drains = (b[1] & 8) != 0,
+        HearsActive = (b[1] & 16) != 0,
         Mac = LinkAddress.From(b.Slice(2, LinkAddress.Bytes)),
         Epoch = BinaryPrimitives.ReadUInt64BigEndian(b[8..]),
         Request = BinaryPrimitives.ReadUInt32BigEndian(b[16..]),
@@ -73,7 +77,8 @@ public readonly record struct AddressStatus
     {
         BinaryPrimitives.WriteUInt64BigEndian(b, Mac.Value);
         b[0] = (byte)Role;
-        b[1] = (byte)((Answers ? 1 : 0) | (IsStarted ? 2 : 0) | (IsStopped ? 4 : 0) | (Drains ? 8 : 0));
+        b[1] = (byte)((Answers ? 1 : 0) | (IsStarted ? 2 : 0) | (IsStopped ? 4 : 0) | (Drains ? 8 : 0)
+            | (HearsActive ? 16 : 0));
         BinaryPrimitives.WriteUInt64BigEndian(b[8..], Epoch);
         BinaryPrimitives.WriteUInt32BigEndian(b[16..], Request);
         BinaryPrimitives.WriteUInt32BigEndian(b[20..], Released.Node);

@@ -58,6 +58,17 @@ internal readonly struct Survey
     /// <summary>The epoch at which the cluster stopped it for good; null: it has not.</summary>
     public ulong? StoppedEpoch { get; }
 
+    /// <summary>
+    /// Where there are further members, one is in contact with this node and none with the active one. Otherwise only
+    /// a link may have failed, and the active node would keep its majority.
+    /// </summary>
+    public bool AgreeOnLossOf(AddressPeer active, long now)
+    {
+        var others = _peers.Where(p => p != active && p.IsInView).ToList();
+        return others.Count == 0 || (others.Exists(p => p.Beats(now) && p.IsInTouch(now))
+            && !others.Exists(p => p.Beats(now) && p.Status.HearsActive));
+    }
+
     /// <summary>The node that has released the address for a request.</summary>
     public AddressPeer? ReleasedFor(uint node, uint request) =>
         _peers.FirstOrDefault(p => p.Status.Released == (node, request));

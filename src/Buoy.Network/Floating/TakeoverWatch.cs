@@ -41,6 +41,8 @@ public sealed class TakeoverWatch
 
     internal long SilentMs(long now) => now - (Owner?.Contact.ContactAt ?? now);
 
+    internal bool HearsOwner(long now) => Owner is { Contact.HadContact: true } && SilentMs(now) < SuspectMs;
+
     internal bool IsDue(in AddressFacts facts, long now) => Suspects && facts.MayRenew
         && facts.Neighbours == NeighbourVerdict.Respond && SilentMs(now) >= WaitMs(facts, now)
         && (!facts.HasWitness || (IsShort(facts) && now - Owner!.Contact.ConsentedAt >= WitnessTakeMs));

@@ -26,8 +26,11 @@ public sealed record GuardParameters
     /// <summary>How long the one that yields stays silent: longer than a window of the other.</summary>
     public int BackOffMs { get; init; } = 200;
 
-    /// <summary>After the end of a window its verdict holds this long.</summary>
-    public int ActivateWithinMs { get; init; } = 10;
+    /// <summary>
+    /// After the end of a window its verdict holds this long. A rival that begins meanwhile still has a probe to send.
+    /// A busy machine is often 30 ms late, and a void verdict costs a whole window.
+    /// </summary>
+    public int ActivateWithinMs { get; init; } = 40;
 
     /// <summary>
     /// How long after a holder's own word that it gave the address up nothing needs to be asked: less than the window

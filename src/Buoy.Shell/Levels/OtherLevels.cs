@@ -297,6 +297,11 @@ internal static class HistoryCommand
         foreach (FailoverRecord r in a is ["latest", ..] ? records.TakeLast(1) : records)
         {
             crm.Output.Write($"{r.At.ToLocalTime():yyyy-MM-dd HH:mm:ss.fff}  {r.Cause}\n");
+            if (r.OutageMs is { } outage)
+            {
+                crm.Output.Write($"  clients were without service for {outage} ms: no node answered\n");
+            }
+
             foreach (FailoverStep s in r.Steps)
             {
                 crm.Output.Write(string.Create(System.Globalization.CultureInfo.InvariantCulture,

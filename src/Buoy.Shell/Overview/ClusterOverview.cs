@@ -64,7 +64,8 @@ public sealed class ClusterOverview
     public string Outcome(FailoverRecord record) => string.Join(' ', record.Steps
         .Select(static s => s.What.Split(" start done on "))
         .Where(w => w.Length == 2 && Resources.Any(r => r.Id == w[0] && IsAddress(r)))
-        .GroupBy(static w => w[0]).Select(g => $"{AddressOf(g.Key)} went to {g.Last()[1]}."));
+        .GroupBy(static w => w[0]).Select(g => $"{AddressOf(g.Key)} went to {g.Last()[1]}.")
+        .Concat(record.OutageMs is { } outage ? [$"Clients were without service for {Milliseconds(outage)}."] : []));
 
     internal static bool IsAddress(ResourceView r) => r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal);
 

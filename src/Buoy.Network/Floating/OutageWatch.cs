@@ -1,0 +1,42 @@
+namespace Buoy.Network.Floating;
+
+/// <summary>Measures for how long no node answered for a floating IP, as the node that takes over sees it. Pure.
+/// </summary>
+internal sealed class OutageWatch
+{
+    /// <summary>A shorter gap is a planned move's: the status that ends it is still on its way.</summary>
+    private const int ShortestMs = AddressTimes.SuspectMs;
+
+    private AddressPeer? _server;
+    private long? _servedAt;
+    private bool _answered, _wasRingSilent;
+
+    /// <summary>Returns when the outage began that this node has ended just now, or null.</summary>
+    /// <param name="answers">This node does.</param>
+    /// <param name="beats">Heartbeats are exchanged. Without them an overdue token is the first sign.</param>
+    public long? Look(IReadOnlyList<AddressPeer> peers, bool answers, bool beats, bool isRingSilent, long now)
+    {
+        if (_answered || _server is not null)
+        {
+            long seen = _answered ? now : beats && _server!.Contact.HadContact ? _server.Contact.ContactAt
+                : _server!.IsInView && !_wasRingSilent ? now : 0;
+            _servedAt = Math.Max(_servedAt ?? seen, seen);
+        }
+
+        _server = null;
+        for (int i = 0; i < peers.Count; i++)
+        {
+            _server = peers[i].Status.Answers && !(_server?.Status.Epoch > peers[i].Status.Epoch) ? peers[i] : _server;
+
+            // An address that the operator has stopped is not missed.
+            _servedAt = peers[i].Status.IsStopped ? null : _servedAt;
+        }
+
+        bool ends = answers && !_answered && now - _servedAt >= ShortestMs && _servedAt > 0;
+        (_answered, _wasRingSilent) = (answers, isRingSilent);
+        return ends ? _servedAt : null;
+    }
+
+    /// <summary>The cluster has stopped the address here and starts it nowhere.</summary>
+    public void Forget() => (_servedAt, _answered) = (null, false);
+}
