@@ -50,7 +50,7 @@ internal static class Budget
                     ? "its heartbeat process vouches for it so long" : "token, or the address's lease of 1 s") + ")");
         }
 
-        yield return ("the balancer dies", unit is null ? "its restart, some 0.1 s: its death is seen at once"
+        yield return ("the balancer dies", unit is null ? "its restart, up to 0.3 s: its death is seen at once"
             : MonitorMs(unit) is { } every ? $"{Seconds(every + start)}: its next monitor, and its restart"
             : "until systemd restarts it: the resource has no monitor");
         yield return ("the balancer hangs", unit is null
