@@ -6,7 +6,7 @@ namespace Buoy.Simulation.Cluster;
 internal sealed class AddressSegment(ClusterWorld world)
 {
     private const int BeginMs = 60, SpeakMs = 400, LongestLearnMs = 300, FirstTtl = 64;
-    private readonly HashSet<int> _open = [];
+    private readonly Dictionary<int, (Machine Home, long Began)> _open = [];
     private readonly Random _chance = new(world.Chance.Next());
 
     /// <summary>Where the clients' router sends packets for the address, and when it heard so.</summary>
@@ -61,8 +61,11 @@ internal sealed class AddressSegment(ClusterWorld world)
     /// <summary>A machine's connections are over.</summary>
     public void End(SimulatedKernel kernel, string why)
     {
-        Faults.AddRange(kernel.Sockets.Where(_open.Remove)
-            .Select(c => $"connection {c} on {kernel.Machine.Name} ends at {world.Now}: {why}"));
+        foreach (int c in kernel.Sockets)
+        {
+            End(c, kernel.Machine, $"connection {c} on {kernel.Machine.Name} ends at {world.Now}: {why}");
+        }
+
         kernel.Sockets.Clear();
     }
 
@@ -79,6 +82,15 @@ internal sealed class AddressSegment(ClusterWorld world)
         let both = (From: Math.Max(x.From, y.From), To: Math.Min(world.Now, Math.Min(x.To, y.To)))
         where both.From < both.To
         select (a, b, both.From, both.To);
+
+    private void End(int connection, Machine by, string fault)
+    {
+        if (_open.Remove(connection, out var was))
+        {
+            Faults.Add(fault);
+            world.Watch.OnConnectionEnded(was.Home, was.Began, by, fault);
+        }
+    }
 
     private void Talk(int connection, int times) => world.After(SpeakMs, () =>
     {
@@ -99,7 +111,7 @@ internal sealed class AddressSegment(ClusterWorld world)
     /// <summary>What <see cref="ForwardRules"/> and the kernel's TCP do with a packet.</summary>
     private void Deliver(SimulatedKernel? at, int connection, bool isSyn, int ttl)
     {
-        if (!isSyn && !_open.Contains(connection))
+        if (!isSyn && !_open.ContainsKey(connection))
         {
             return;
         }
@@ -113,18 +125,23 @@ internal sealed class AddressSegment(ClusterWorld world)
         }
         else if (at is not { Receives: true })
         {
-            Lost++;
-            world.Tell("", $"a packet of connection {connection} is lost at {at?.Machine.Name}");
+            if (Lost++ == 0)
+            {
+                world.Tell("", $"the first packet is lost at {at?.Machine.Name}, of connection {connection}");
+            }
         }
         else if (isSyn && at.Machine.Listens)
         {
-            _ = _open.Add(connection) && at.Sockets.Add(connection);
+            _open.Add(connection, (at.Machine, world.Now));
+            at.Sockets.Add(connection);
+        }
+        else if (isSyn)
+        {
+            Faults.Add($"connection {connection} is refused by {at.Machine.Name} at {world.Now}");
         }
         else if (!at.Sockets.Contains(connection))
         {
-            _open.Remove(connection);
-            Faults.Add(
-                $"connection {connection} is {(isSyn ? "refused" : "reset")} by {at.Machine.Name} at {world.Now}");
+            End(connection, at.Machine, $"connection {connection} is reset by {at.Machine.Name} at {world.Now}");
         }
     }
 }

@@ -146,12 +146,8 @@ internal sealed class ClusterStory
         _world.StartAll();
         _world.Run(BeginMs);
         var segment = _world.Segment;
-        if (_isPlanned)
-        {
-            segment.BeginClients();
-            _world.Run(1000);
-        }
-
+        segment.BeginClients();
+        _world.Run(1000);
         for (int step = Steps; step > 0 && _world.Watch.Violations.Count == 0; step--)
         {
             Operate();

@@ -17,6 +17,8 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
     [Theory]
     [InlineData(467)] // A move is turned back while the address is handed over.
     [InlineData(551)] // A start that failed twice is tried again soon.
+    [InlineData(1832)] // A node that was leaving, and still answered, keeps its right to the end.
+    [InlineData(2094)] // No early takeover without contact to a third node.
     [InlineData(3334)] // Two changes without quorum do not displace one with quorum.
     [InlineData(5119)] // A holder that gets no view for seconds is silent without one.
     [InlineData(6111)] // A sleep counts at one meeting only.

@@ -17,17 +17,18 @@ namespace Buoy.Simulation.Cluster;
 /// C9: a change of the configuration that was promised is there whoever failed since, where a majority decides.
 /// C10: no client notices a planned move.
 /// C11: where a witness decides always, two machines never speak for one address together, whoever hears whom.
+/// C12: no connection ends without need: only for a fault of its machine, of the one that had to forward its packets,
+/// or of the segment between its machine and one that answers; or for a standby without a successor.
 /// </remarks>
 internal sealed class ClusterWatch(ClusterWorld world)
 {
     /// <summary>
-    /// How long both must have reached each other before the second spoke: the guard's window, and what a question to a
-    /// frozen holder takes.
+    /// How long both must have reached each other before the second spoke: the guard's window.
     /// </summary>
-    private const int HearingMs = 400;
+    private const int HearingMs = 160;
 
     /// <summary>Two that could not hear each other have settled it so long after they can.</summary>
-    private const int SettledMs = 2000;
+    private const int SettledMs = 1200;
 
     /// <summary>The longest time without an owner while a node is well.</summary>
     public const int OutageMs = 10_000;
@@ -41,6 +42,9 @@ internal sealed class ClusterWatch(ClusterWorld world)
     /// <summary>A right that is given anew so late cannot reach the kernel before its lease ends.</summary>
     private const int RenewalMs = 2;
 
+    /// <summary>A right that ends so soon is worked out in every step.</summary>
+    private const int AskAgainMs = 400;
+
     private const string Address = ClusterSetup.Address1;
 
     // Looked at after each step of time: nothing here allocates or hashes.
@@ -48,8 +52,6 @@ internal sealed class ClusterWatch(ClusterWorld world)
     private readonly bool[] _speaks = new bool[world.Machines.Count + 1];
     private readonly long?[] _lostQuorum = new long?[world.Machines.Count + 1];
 
-    /// <summary>A move had the address stopped there; it answers on until the successor is ready.</summary>
-    private readonly bool[] _isOrderedAway = new bool[world.Machines.Count + 1];
     private (Machine? Machine, long Since) _sole;
     private long? _silentSince, _rightUntil;
     private long _rightEndedAt;
@@ -93,11 +95,6 @@ internal sealed class ClusterWatch(ClusterWorld world)
     public void OnOperation(SimulatedDaemon daemon, AgentRequest request)
     {
         var machine = daemon.Machine;
-        if (request is { ResourceId: Address, Task: "start" or "stop" })
-        {
-            _isOrderedAway[machine.Id] = request.Task == "stop" && world.Operator.IsMovedFrom(machine, WellMs);
-        }
-
         if (machine.Agents.Exists(a => a.Request.ResourceId == request.ResourceId))
         {
             Violations.Add(
@@ -109,6 +106,25 @@ internal sealed class ClusterWatch(ClusterWorld world)
         {
             Violations.Add($"C7: {request.ResourceId} starts on {machine.Name} without quorum at {world.Now}");
         }
+    }
+
+    /// <summary>C12.</summary>
+    /// <param name="by">The machine that closed or reset it.</param>
+    public void OnConnectionEnded(Machine home, long began, Machine by, string how)
+    {
+        long since = began - WellMs;
+        if (IsSound(home) && IsSound(by) && !IsOrderedDown() && !_machines.Any(m => (m == by || m.Speaks(Address))
+            && world.SegmentCuts(home.Id, m.Id).Any(cut => cut.To > since)))
+        {
+            Violations.Add($"C12: {how}; it began on {home.Name} at {began}");
+        }
+
+        // The operator has put it in standby, and no node can take its place.
+        bool IsOrderedDown() => world.Operator.IsPutAside(home) && !_machines.Any(m => m != home
+            && world.Now - m.WellSince > WellMs && !m.HasFailure && !world.Operator.IsPutAside(m)
+            && home.Daemon!.Context.Nodes.Contains(m.Id));
+
+        bool IsSound(Machine m) => m.SoundSince < since && !m.HasFailure && m.Daemon is { IsStopping: false };
     }
 
     /// <summary>What can be said at the end of a story.</summary>
@@ -193,7 +209,7 @@ internal sealed class ClusterWatch(ClusterWorld world)
             && world.Now - owner.WellSince > WellMs && !IsRecovery(owner, since) && !world.Operator.IsPutAside(owner)
             && owner.Daemon is { IsStopping: false } daemon
             && daemon.Context.LeaseUntil() > world.Now && world.Now - _rightEndedAt > RenewalMs
-            && !IsDisplaced(owner) && !_isOrderedAway[owner.Id] && !world.Operator.IsMovedFrom(owner, WellMs))
+            && !IsDisplaced(owner) && !world.Operator.IsMovedFrom(owner, WellMs))
         {
             Violations.Add($"C6: {Address} leaves {owner.Name} at {world.Now}, which has been well");
         }
@@ -204,7 +220,7 @@ internal sealed class ClusterWatch(ClusterWorld world)
         }
 
         // A majority's right is costly to work out, and is asked for again only when its end is near.
-        if (world.Witness is not null || sole != owner || !(_rightUntil - world.Now is > HearingMs and < OutageMs))
+        if (world.Witness is not null || sole != owner || !(_rightUntil - world.Now is > AskAgainMs and < OutageMs))
         {
             _rightUntil = sole?.Daemon?.Context.LeaseUntil();
         }

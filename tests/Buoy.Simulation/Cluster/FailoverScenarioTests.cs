@@ -26,6 +26,27 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(All))]
+    public void History_HasTheOutageOfACrash_AndNoneOfAPlannedMove(string setup) => Play(setup, s =>
+    {
+        var first = s.Active;
+        s.World.Operator.SetAside(first, first, aside: true);
+        s.World.Run(2000);
+        s.World.Operator.SetAside(first, first, aside: false);
+        s.World.Run(5000);
+        s.Active.Crash();
+        long outage = s.Outage(15_000);
+        foreach (var machine in s.World.Machines.Where(static m => m.IsOn))
+        {
+            var records = s.World.Operator.History(machine);
+            var step = Assert.Single(records.SelectMany(static r => r.Steps), static step => step.OutageMs > 0);
+            Assert.Contains(step, records[^1].Steps);
+            Assert.Equal($"vip answered on {s.Active.Name}", step.What);
+            Assert.InRange(step.OutageMs!.Value, outage, outage + (2 * AddressTimes.HeartbeatMs));
+        }
+    });
+
+    [Theory]
+    [MemberData(nameof(All))]
     public void Crash_WhileTheOtherNodeDrains_IsAsShort_AndItsConnectionsGoOn(string setup) => Play(setup, s =>
     {
         var first = s.Active;
@@ -121,6 +142,17 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
                 Assert.Single(m.Daemon!.Context.Outlooks()).Outlook))));
 
     private static int Limit(string setup) => Setups[setup].HasWitness ? 1000 : 400;
+
+    [Fact]
+    public void ThreeNodes_OnlyTheLinkToTheStandbyFails_ItTakesNothing() => Play("three", s =>
+    {
+        var (active, standby) = (s.Active, s.World.Machines.Single(m => m != s.Active && m.HasStandby));
+        s.World.CutRing(active.Id, standby.Id);
+        s.World.CutRing(standby.Id, active.Id);
+        s.World.CutSegment(active.Id, standby.Id);
+        s.World.Run(2500);
+        Assert.Empty(standby.Kernel.Spoken);
+    });
 
     private void Play(string setup, Action<Scenario> faults) =>
         Assert.Empty(ClusterStory.Run(Setups[setup] with { TokenMs = 3000 }, world =>

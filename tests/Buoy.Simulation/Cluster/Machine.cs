@@ -47,22 +47,21 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
     /// Since when nothing has been wrong on this machine itself: its daemon runs and is awake, no program died, agents
     /// do what they say, and it has quorum where that matters; null: something is.
     /// </summary>
-    public long? WellSince => Daemon is not { } daemon || ring.PausedUntil > world.Now || AgentFault != AgentFault.None
-        || IsAside || !IsPlugged ? null
+    public long? SoundSince => Daemon is not { } daemon || ring.PausedUntil > world.Now || AgentFault != AgentFault.None
+        || !IsPlugged ? null
         : world.Setup is { WithoutQuorum: "ignore", HasWitness: false } ? _wellSince
         : daemon.QuorateSince is { } quorate ? Math.Max(quorate, _wellSince) : null;
 
-    private long _wellSince;
+    /// <summary>Since when it has been sound and not in standby.</summary>
+    public long? WellSince => !IsAside && SoundSince is { } sound ? Math.Max(sound, _asideAt) : null;
+
+    private long _wellSince, _asideAt;
 
     /// <summary>An operator has put it in standby.</summary>
     public bool IsAside
     {
         get;
-        set
-        {
-            field = value;
-            NoteTrouble();
-        }
+        set => (field, _asideAt) = (value, world.Now);
     }
 
     /// <summary>Something on this machine went wrong.</summary>
@@ -139,9 +138,9 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
     public void KillProgram(string resource)
     {
         world.Tell(Name, $"its {resource} DIES");
+        NoteTrouble();
         SetProgram(resource, runs: false, moves: false);
         NoteFailure();
-        NoteTrouble();
         Daemon?.After(1, () => Daemon?.Agents.Report(resource, 7, "its process has ended"));
     }
 

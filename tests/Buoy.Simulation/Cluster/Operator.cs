@@ -11,13 +11,12 @@ namespace Buoy.Simulation.Cluster;
 /// </summary>
 internal sealed class Operator(ClusterWorld world)
 {
-    /// <summary>A node that was cut off does not know it sooner.</summary>
-    private const int SureMs = 1000;
     private const string Preference = "cli-prefer-" + ClusterSetup.Address1;
 
     private readonly Dictionary<long, int> _asked = [];
     private readonly SortedSet<int> _promised = [];
     private long? _movedAt;
+    private string _lastOutput = "";
     private long _requests;
     private int _changes;
 
@@ -86,11 +85,20 @@ internal sealed class Operator(ClusterWorld world)
         machine.Daemon.After(0, () => machine.Daemon?.Feed(new ShutdownAsked()));
     }
 
+    /// <summary>What <c>buoy history</c> gets from a node.</summary>
+    public List<FailoverRecord> History(Machine at)
+    {
+        at.Daemon!.Feed(new ControlAsked(
+            ++_requests, new ControlRequest(ControlCommand.History, new Dictionary<string, string>(), null)));
+        return JsonSerializer.Deserialize(_lastOutput, ControlJson.Default.ListFailoverRecord)!;
+    }
+
     /// <summary>A daemon answers. What a node without quorum says binds nobody else.</summary>
     public void OnAnswer(SimulatedDaemon daemon, long request, ControlResponse response)
     {
+        _lastOutput = response.Output;
         if (_asked.Remove(request, out int change) && response.Status == ControlStatus.Ok
-            && world.Now - daemon.QuorateSince > SureMs)
+            && daemon.QuorateSince is not null)
         {
             _promised.Add(change);
         }

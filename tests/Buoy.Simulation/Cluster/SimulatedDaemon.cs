@@ -47,6 +47,7 @@ internal sealed class SimulatedDaemon : IRingUser, IAddressClock
             SendOrdered = message => _ring.SendOfUser(message),
             SendHeartbeat = SendHeartbeat,
             Ask = Ask,
+            NoteOutage = (resource, began, ended) => Feed(new OutageSeen(resource, began, ended)),
         };
         Controller = new ClusterController(new ControllerOptions
         {
