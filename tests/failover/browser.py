@@ -1,15 +1,18 @@
-"""The first user's own test: the statistics page is open, the active node is powered off, and F5 is pressed."""
+"""The first user's own test: the statistics page is open, the active node goes down, and F5 is pressed."""
 import json
 import os
 import select
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 from configurations import FLOATING_IP
 from faults import Faults
 from machines import LabError, now
 
 PAGE = f"http://admin:admin@{FLOATING_IP}:32700/"
-# Time for one lost SYN, which TCP sends again after a second.
-ALLOWED = 1.2
+EVENTS, DELAYS = ("poweroff", "reboot", "powercut"), (0, 0.5, 2, 10)
+# TCP sends a lost SYN again after a second.
+ALLOWED, ALLOWED_WITH_LOST_SYN = 0.7, 1.2
 PATIENCE = 20
 
 
@@ -72,21 +75,27 @@ def is_statistics(page):
     return page is not None and "kube-mast01" in page[1]
 
 
-def press_f5_after_poweroff(cluster):
-    """What the user saw, and the promises that this breaks."""
-    chromium, node = Chromium(cluster.lab), cluster.active
-    try:
-        # The second load shows that F5 works while nothing has happened.
-        for page in chromium.load("Page.navigate", url=PAGE), chromium.load("Page.reload"):
-            if not is_statistics(page):
-                raise LabError(f"the statistics page does not load before the power-off: {page}")
-        Faults(cluster).poweroff(node, None)
+def press_f5(cluster, chromium, event, delay):
+    """The page that F5 brings `delay` seconds after the event has begun on the active node."""
+    node = cluster.active
+    # The second load shows that F5 works while nothing has happened.
+    for page in chromium.load("Page.navigate", url=PAGE), chromium.load("Page.reload"):
+        if not is_statistics(page):
+            raise LabError(f"the statistics page does not load before the {event}: {page}")
+    with ThreadPoolExecutor(1) as pool:
+        fault = pool.submit(getattr(Faults(cluster), event), node, None)
+        time.sleep(delay)
         page = chromium.load("Page.reload")
-    finally:
-        chromium.close()
-        node.power_on()
+    fault.result()
+    node.power_on()
+    return page
+
+
+def judge(page, event, delay):
+    """What the user saw, and whether that is as promised."""
     if page is None:
-        return f"no page {PATIENCE} s after F5", ["hanging"]
+        return f"no page {PATIENCE} s after F5", False
     if not is_statistics(page):
-        return f"an error page after {page[0]:.2f} s: {' '.join(page[1].split())[:200]}", ["failed"]
-    return f"the page is there after {page[0]:.2f} s", ["hanging"] * (page[0] > ALLOWED)
+        return f"an error page after {page[0]:.2f} s: {' '.join(page[1].split())[:200]}", False
+    may_lose_syn = event == "powercut" and delay == 0
+    return f"the page is there after {page[0]:.2f} s", page[0] <= (ALLOWED_WITH_LOST_SYN if may_lose_syn else ALLOWED)

@@ -29,7 +29,8 @@ class Faults:
     def signal(self, m, pattern, name):
         pids = [str(pid) for pid, line in m.processes().items() if re.search(pattern, line)]
         if pids:
-            self.do(m, f"kill -{name} {' '.join(pids)}")
+            # HAProxy's worker can be gone as soon as its master is.
+            self.do(m, f"for p in {' '.join(pids)}; do kill -{name} $p || [ ! -e /proc/$p ] || exit; done")
         else:
             self.refused.append(f"{m.name}: no process matches '{pattern}'")
 
@@ -65,8 +66,12 @@ class Faults:
             self.anywhere(f"crm resource clear {self.configuration.movable}")
 
     def poweroff(self, m, seconds):
-        m.run("systemctl poweroff")
-        if not until(100, lambda: not m.is_on()):
+        def is_off():
+            # A machine that is rebooting ignores the command.
+            m.run("systemctl poweroff")
+            return until(5, lambda: not m.is_on())
+
+        if not until(100, is_off):
             self.refused.append(f"{m.name} is still on 100 s after systemctl poweroff")
         self.power_on_after(m, seconds)
 

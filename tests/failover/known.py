@@ -7,7 +7,6 @@ from verdict import EVENTS, PROMISES
 
 FILE = HERE / "known-failures.txt"
 CELLS = [f"{configuration}/{event}" for configuration in CONFIGURATIONS for event in EVENTS]
-BROWSER = "browser/poweroff"
 # A listed cell counts as passing only after so many passes in a row, since timing can hide a fault in one run.
 PASSES = 3
 # One that is listed as failing only sometimes needs so many, which takes --rounds.
@@ -22,7 +21,7 @@ def parse(text):
             continue
         name, how_often, *promises = *words, *[None] * (3 - len(words))
         for is_wrong, expected in [
-                (name not in (*CELLS, BROWSER) or name in entries, "a cell that is not listed yet"),
+                (name not in CELLS or name in entries, "a cell that is not listed yet"),
                 (how_often not in ("always", "sometimes"), "'always' or 'sometimes' after the cell"),
                 (not set(promises) <= set(PROMISES), f"one or more of {', '.join(PROMISES)}")]:
             if is_wrong:

@@ -8,9 +8,8 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-import known
+import browser
 import scenarios
-from browser import press_f5_after_poweroff
 from cluster import Cluster
 from configurations import CONFIGURATIONS
 from faults import Faults
@@ -159,29 +158,38 @@ class Nemesis:
             cluster.active.run("crm resource cleanup")
         return None if is_void else not findings
 
-    def counted_round(self, name, scenario):
-        for _ in range(1 + VOID_RUNS):
-            if (result := self.round(name, scenario)) is not None:
-                return result
-        return False
+
+def counted(run):
+    """The result of the first run that is not void."""
+    for _ in range(1 + VOID_RUNS):
+        if (result := run()) is not None:
+            return result
+    return False
 
 
-def browser_step(images, entry):
-    """With the example's files as they are, so without BUOY_SPLICE."""
-    verdict, passes = None, 0
-    while not verdict:
-        cluster = Cluster(images, CONFIGURATIONS["example"])
-        cluster.start()
+def browser_steps(images):
+    """With the example's files as they are. One result for each event and delay."""
+    def step(event, delay):
         cluster.start_client()
         cluster.require_rest()
         cluster.client.ask("end 0")
-        saw, broken = press_f5_after_poweroff(cluster)
-        passes += not broken
-        verdict = known.judge(entry, broken, passes)
-        print(f"{known.BROWSER}: {saw}: {verdict[0] if verdict else 'listed but passed, runs again'}", flush=True)
-        cluster.save_logs(RESULTS / "browser")
+        page, stalls = watched(lambda: browser.press_f5(cluster, chromium, event, delay))
+        saw, is_kept = browser.judge(page, event, delay)
+        is_void = not is_kept and browser.is_statistics(page) and any(b - a >= STALL for a, b in stalls)
+        print(f"F5 {delay} s after {event}: {saw}: "
+              + ("ok" if is_kept else "void, the machine stalled" if is_void else "FAILED"), flush=True)
+        if not is_kept:
+            cluster.save_logs(RESULTS / f"browser-{event}-{delay}")
+        return None if is_void else is_kept
+
+    cluster = Cluster(images, CONFIGURATIONS["example"])
+    cluster.start()
+    chromium = browser.Chromium(cluster.lab)
+    try:
+        return [counted(lambda: step(event, delay)) for event in browser.EVENTS for delay in browser.DELAYS]
+    finally:
+        chromium.close()
         cluster.close()
-    return verdict[1]
 
 
 def main():
@@ -194,22 +202,23 @@ def main():
                         help="one of %(choices)s (default: %(default)s)")
     parser.add_argument("--splice", choices=("on", "off"), default="on", help="off: with BUOY_SPLICE=off")
     parser.add_argument("--seed", type=int, default=1, help="of the first round (default: 1)")
-    parser.add_argument("--rounds", type=int, default=10, help="0 leaves only the browser step (default: 10)")
+    parser.add_argument("--rounds", type=int, default=10, help="0 leaves only F5 (default: 10)")
     parser.add_argument("--scenario", help="these steps in each round, such as 'standby A 5; wait 1; powercut B 2'")
-    parser.add_argument("--no-browser", action="store_true", help="leave out the power-off with F5 in Chromium")
+    parser.add_argument("--no-browser", action="store_true", help="leave out F5 in Chromium")
     parser.add_argument("--packages", metavar="DIR", help="test the packages in DIR instead of this checkout's")
     options = parser.parse_args()
-    configuration, listed = CONFIGURATIONS[options.configuration], known.load()
+    configuration = CONFIGURATIONS[options.configuration]
     if options.scenario:
         scenarios.parse(options.scenario, configuration.nodes)
     isolate(gcc="gcc", **({} if options.no_browser else {"chromium": "chromium"}))
     shutil.rmtree(RESULTS, ignore_errors=True)
     began, images = now(), Images(options.packages)
-    results = [] if options.no_browser else [browser_step(images, listed.get(known.BROWSER))]
+    results = [] if options.no_browser else browser_steps(images)
     nemesis = Nemesis(images, configuration, options.splice)
     for seed in range(options.seed, options.seed + options.rounds):
         name = f"round-{seed}" if options.scenario else f"seed-{seed}"
-        results.append(nemesis.counted_round(name, options.scenario or scenarios.draw(seed, configuration.nodes)))
+        scenario = options.scenario or scenarios.draw(seed, configuration.nodes)
+        results.append(counted(lambda: nemesis.round(name, scenario)))
     print(f"{(now() - began) / 60:.1f} min. Logs of what broke: {RESULTS.relative_to(REPOSITORY)}")
     print(f"{results.count(True)} passed, {results.count(False)} failed, 0 skipped")
     return 0 if all(results) else 1

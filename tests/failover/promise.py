@@ -91,7 +91,11 @@ class Cell:
     def evaluate(self, stalls):
         self.seen["stalls"] += stalls
         self.figures = measure(self.seen, self.seen["began"], self.configuration.protects)
-        self.broken = broken(self.figures, self.event, self.predicted, bool(self.configuration.arbiter))
+        terms = self.event, self.predicted, bool(self.configuration.arbiter)
+        self.broken = broken(self.figures, *terms)
+        # A stall can only harm. So a run counts if it keeps every promise with no allowance for the stall.
+        strict = measure(self.seen | {"stalls": []}, self.seen["began"], self.configuration.protects)
+        self.is_void = self.figures.stall >= STALL and not strict.wrong_bytes and bool(broken(strict, *terms))
 
     def close(self, keep_logs):
         if self.cluster:
@@ -111,15 +115,15 @@ class Cell:
 
 
 class Matrix:
-    def __init__(self, images, listed, keep_logs):
-        self.images, self.listed, self.keep_logs = images, listed, keep_logs
+    def __init__(self, images, listed, keep_logs, jobs):
+        self.images, self.listed, self.keep_logs, self.jobs = images, listed, keep_logs, jobs
         self.rows, self.red, self.runs, self.void_runs = [], [], {}, 0
 
     def run(self, names):
         queue = [dict(name=name, voids=0, passes=0) for name in names]
-        with ThreadPoolExecutor(BATCH) as pool:
-            while batch := queue[:BATCH]:
-                del queue[:BATCH]
+        with ThreadPoolExecutor(self.jobs) as pool:
+            while batch := queue[:self.jobs]:
+                del queue[:self.jobs]
                 cells = [Cell(each["name"], self.images) for each in batch]
                 for step in "boot", "prepare":
                     list(pool.map(lambda cell: cell.attempt(step), cells))
@@ -135,7 +139,7 @@ class Matrix:
         """"green", "red", or None if the cell must run again."""
         if cell.error:
             verdict = f"ERROR: {cell.error}", False
-        elif cell.figures.stall >= STALL and not cell.figures.wrong_bytes:
+        elif cell.is_void:
             tries["voids"] += 1
             self.void_runs += 1
             print(cell.row(f"void, the machine stalled for {cell.figures.stall:.2f} s"), flush=True)
@@ -164,12 +168,13 @@ def main():
     parser.add_argument("--filter", action="append", metavar="CELL",
                         help="a part of CONFIGURATION/EVENT, with * for anything; may be repeated")
     parser.add_argument("--rounds", type=int, default=1, help="how often each cell runs")
+    parser.add_argument("--jobs", type=int, default=BATCH, help=f"how many cells run at a time (default: {BATCH})")
     parser.add_argument("--list", action="store_true", help="print the cells and run none")
     parser.add_argument("--logs", action="store_true", help="keep the logs of all cells, not only of those that fail")
     parser.add_argument("--packages", metavar="DIR", help="test the packages in DIR instead of this checkout's")
     options = parser.parse_args()
-    if options.rounds < 1:
-        parser.error("--rounds: expected 1 or more")
+    if min(options.rounds, options.jobs) < 1:
+        parser.error("--rounds, --jobs: expected 1 or more")
     for pattern in options.filter or []:
         if not fnmatch.filter(CELLS, f"*{pattern}*"):
             parser.error(f"no cell's name contains '{pattern}'; --list prints them")
@@ -181,7 +186,7 @@ def main():
     isolate()
     shutil.rmtree(RESULTS, ignore_errors=True)
     RESULTS.mkdir(parents=True)
-    began, matrix = now(), Matrix(Images(options.packages), listed, options.logs)
+    began, matrix = now(), Matrix(Images(options.packages), listed, options.logs, options.jobs)
     print(header := ROW.format("cell", "outage", "predicted", "failed", "ended", "hanging", "two owners", "verdict"))
     matrix.run(names * options.rounds)
     (RESULTS / "table.txt").write_text("\n".join([header, *(row for _, row in sorted(matrix.rows)), ""]))

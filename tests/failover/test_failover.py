@@ -87,7 +87,7 @@ class Predictions(unittest.TestCase):
 
 class KnownFailures(unittest.TestCase):
     def test_the_list_is_well_formed(self):
-        self.assertLessEqual(set(known.load()), {*known.CELLS, known.BROWSER})
+        self.assertLessEqual(set(known.load()), set(known.CELLS))
 
     def test_a_bad_line_is_named(self):
         for line in ("nothing/move always outage", "example/move", "example/move always", "clone/move always ended",
