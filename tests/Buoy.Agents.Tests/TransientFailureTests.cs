@@ -73,7 +73,8 @@ public sealed class TransientFailureTests
         int Run(string task)
         {
             int? rc = null;
-            agent.Start(Bench.Request(AgentCatalog.IpAddress, task, attributes: [("ip", "10.9.0.20"), ("guard", "off")]),
+            agent.Start(
+                Bench.Request(AgentCatalog.IpAddress, task, attributes: [("ip", "10.9.0.20"), ("guard", "off")]),
                 o => rc = o.Rc);
             bench.Loop.Until(() => rc is not null);
             return rc!.Value;

@@ -299,8 +299,8 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
 
     private void TakeEarly(in Survey seen)
     {
-        if (_watch.IsDue(_facts, _now) && _now >= _retryAt && IsTicketOver(seen) && seen.AgreeOnLossOf(_watch.Owner!, _now)
-            && (seen.Server is null || seen.Server == _watch.Owner))
+        if (_watch.IsDue(_facts, _now) && _now >= _retryAt && IsTicketOver(seen)
+            && (seen.Server is null || seen.Server == _watch.Owner) && seen.AgreeOnLossOf(_watch.Owner!, _now))
         {
             BeginTake(Purpose.Early, _watch.Owner, seen);
             Tell(new TakeAsked(_epoch, Released: false));
