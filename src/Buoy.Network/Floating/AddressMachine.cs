@@ -299,13 +299,17 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
 
     private void TakeEarly(in Survey seen)
     {
-        if (_watch.IsDue(_facts, _now) && _now >= _retryAt && IsTicketOver(seen)
+        if (_watch.Suspects && _watch.IsDue(_facts, _now - Deference()) && _now >= _retryAt && IsTicketOver(seen)
             && (seen.Server is null || seen.Server == _watch.Owner) && seen.AgreeOnLossOf(_watch.Owner!, _now))
         {
             BeginTake(Purpose.Early, _watch.Owner, seen);
             Tell(new TakeAsked(_epoch, Released: false));
         }
     }
+
+    /// <summary>A draining node lets the standby go first, and draining nodes with lower ids: ms to wait.</summary>
+    private int Deference() => _facts.MayTakeEarly || IsStarted ? 0 : 2 * HeartbeatMs
+        * peers.Count(p => p != _watch.Owner && p.IsInView && (!p.Status.Drains || p.Node < node));
 
     /// <summary>The node that this one released the address for cannot take it without probing any more.</summary>
     private bool IsTicketOver(in Survey seen) =>
