@@ -11,7 +11,10 @@ internal sealed class PeerClosing(Side peerThen, Side otherThen, CloseKind kind,
     /// <summary>How long a peer is waited for in all, ms.</summary>
     public const int PatienceMs = 3000;
 
-    private const int AgainMs = 200, InFlightMs = 1000, Resets = 3;
+    /// <summary>Bytes that a peer has not acknowledged after so long are lost.</summary>
+    public const int InFlightMs = 1000;
+
+    private const int AgainMs = 200, Resets = 3;
     private bool _reset = kind == CloseKind.Reset, _answeredFin;
     private uint? _finAt;
     private int _resets;

@@ -12,8 +12,11 @@ internal sealed unsafe class Splicer : IDisposable
 {
     private const int BufferBytes = 1 << 16, MostEvents = 256, LookAroundMs = 250, BusyMs = 5, EPOLL_CTL_MOD = 3;
 
-    /// <summary>How long a daemon that stops waits for hand-overs, for FINs and for late packets.</summary>
-    private const int FarewellMs = 1000;
+    /// <summary>
+    /// How long a daemon that stops waits for hand-overs, for FINs and for late packets. A peer that misses bytes gets
+    /// its RST only after <see cref="PeerClosing.InFlightMs"/>.
+    /// </summary>
+    private const int FarewellMs = PeerClosing.InFlightMs + 500;
     private const ulong Others = 1ul << 62;
     private const ulong Woken = ulong.MaxValue, KernelSpoke = ulong.MaxValue - 1;
     private readonly SpliceKernel _kernel;
