@@ -390,6 +390,8 @@ public sealed partial class ClusterController
         {
             foreach (var stop in yields)
             {
+                // The stop cancels a monitor, so its first result would be awaited in vain.
+                VoidRecurring(stop.Node, stop.Action.Resource!.Id, null);
                 _inFlight[stop.TransitionKey] = stop;
                 Log(LogTopic.Membership, $"{stop.Action.Resource!.Id} runs elsewhere since {stop.Node} stood still: "
                     + $"{stop.Node} stops its own");

@@ -29,6 +29,8 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
     [InlineData(10852)] // A take that waited for its right ends where another node has gone on.
     [InlineData(12171)] // Two owners in one view settle it while an agent hangs.
     [InlineData(17989)] // Of two changes with one number, that of the later ring stays.
+    [InlineData(1000543)] // A stop after a pause does not leave the DC waiting for a cancelled monitor.
+    [InlineData(1001876)] // A node that was paused and still serves does not yield to a start that will be refused.
     public void Story_ThatIsRare_KeepsEveryInvariant(int seed) =>
         Assert.Null(ClusterStory.Run(seed, ClusterCommand.Setup(seed)).Failure);
 
