@@ -21,9 +21,10 @@ class Faults:
         if status:
             self.refused.append(f"{m.name}: {command}: status {status}: {output.strip()[-200:]}")
 
-    def anywhere(self, command):
+    def anywhere(self, command, first=None):
         """As an operator would: on whichever node responds."""
-        if not until(40, lambda: any(m.run(command, 20)[0] == 0 for m in self.cluster.machines), 0.5):
+        machines = sorted(self.cluster.machines, key=lambda m: m is not first)
+        if not until(40, lambda: any(m.run(command, 20)[0] == 0 for m in machines), 0.5):
             self.refused.append(f"no node took: {command}")
 
     def signal(self, m, pattern, name):
@@ -125,7 +126,8 @@ class Faults:
                    f"colocation with-extra inf: extra {BALANCER}\\n' | crm configure")
         time.sleep(seconds)
         self.anywhere("crm configure show >shown && "
-                      "{ ! grep -q extra shown || { crm -w resource stop extra && crm configure delete extra; }; }")
+                      "{ ! grep -q extra shown || { crm -w resource stop extra && crm configure delete extra; }; }",
+                      first=m)
 
     def refresh(self, m, _):
         self.do(m, "crm resource refresh")

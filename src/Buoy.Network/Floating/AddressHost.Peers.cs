@@ -87,7 +87,8 @@ public sealed partial class AddressHost
             Try("neighbours", p.Kernel.AskNeighbours);
         }
 
-        if (_plan is not null && now >= _probeAt)
+        // Probes that this node's own link loses say nothing about the other node.
+        if (_plan is not null && now >= _probeAt && p.Kernel.IsUsable)
         {
             _probeAt = now + ForwardPlan.ProbeMs;
             Try("forwarding", () => Probe(p));
