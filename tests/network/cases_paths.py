@@ -139,8 +139,7 @@ CASES = [
     Case("nat/backlog-server", partial(backlog, PLAIN, NAT, False)),
     *(Case(f"path-mtu/{name}", partial(large_transfer, *path)) for name, path in NARROW_PATHS.items()),
     *(Case(f"path-mtu/ipv6-{name}", partial(large_transfer, *NARROW_PATHS[name]), ipv6=True)
-      for name in ("client-download", "server-upload", "icmp-filtered-download")),
-    # ICMP errors do not reach a node that drains.
+      for name in ("client-download", "server-upload", "icmp-filtered-download", "icmp-filtered-upload")),
     Case("path-mtu/after-move", partial(large_transfer, NARROW, PLAIN, True, moves=True), True),
     *(Case(f"fragments/{name}", partial(large_transfer, *path)) for name, path in FRAGMENTS.items()),
     Case("fragments/after-move", partial(large_transfer, *FRAGMENTS["client"], moves=True)),

@@ -89,6 +89,23 @@ INLINE int strip_options(struct __sk_buff *skb, const int v6, u32 without)
     return NOT_OURS;
 }
 
+// No router fragments IPv6, so a client that ICMP does not reach must send what every link takes. A listener cannot
+// set that for one address. Linux puts the MSS first.
+INLINE int clamp_mss(struct __sk_buff *skb, struct tcp *t)
+{
+    enum { MSS_OPTION = 0x0204 << 16, SMALLEST_IPV6_MSS = 1220 };
+    u32 *o = (void *)(t + 1);
+    if ((void *)(o + 1) > END(skb) || t->offset >> 4 < 6)
+        return NOT_OURS;
+    u32 option = swap32(*o);
+    if ((option & 0xffff0000) != MSS_OPTION || (option & 0xffff) <= SMALLEST_IPV6_MSS)
+        return NOT_OURS;
+    u64 sum = 0;
+    PUT(sum, *o, swap32(MSS_OPTION | SMALLEST_IPV6_MSS));
+    replace_sum(skb, L4(1) + 16, 0, fold32(sum), 0);
+    return NOT_OURS;
+}
+
 INLINE int from_socket(struct __sk_buff *skb, const int v6)
 {
     void *data = DATA(skb), *end = END(skb);
@@ -115,6 +132,8 @@ INLINE int from_socket(struct __sk_buff *skb, const int v6)
     if ((t->flags & (SYN | ACK)) == SYN)
         return hops > ASKING_TTL && hops <= ASKING_TTL + 3 && map_lookup(&floating, &key.to)
             ? strip_options(skb, v6, hops - ASKING_TTL) : NOT_OURS;
+    if (v6 && (t->flags & (SYN | ACK)) == (SYN | ACK) && map_lookup(&floating, &key.to))
+        return clamp_mss(skb, t);
     key.from_port = t->to;
     key.to_port = t->from;
     struct place p;
