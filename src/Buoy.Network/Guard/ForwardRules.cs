@@ -12,7 +12,7 @@ namespace Buoy.Network.Guard;
 ///   chain learn   { hook ingress; a SYN: add it to @here }
 ///   chain forward { hook ingress; TCP to the address, and ICMP errors about it:
 ///     another node's probe: back to its sender       an own probe that is back: count, drop
-///     a SYN, or in @here: accept
+///     a SYN, or in @here: accept                     a later fragment: accept, and a copy to the next node
 ///     TTL 1: accept, it has been round the circle    TTL 2 to 8: one less, to the next node
 ///     any other: TTL = the number of nodes, to the next node }
 /// }
@@ -76,7 +76,9 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
     }
 
     /// <summary>Last step: the rule takes the place of those in other tables.</summary>
-    public NftBatch Complete(uint sequence, LinkInfo link, ForwardPlan plan, IEnumerable<string> replaced)
+    /// <param name="copiesFragments">False for a kernel without nft_dup_netdev.</param>
+    public NftBatch Complete(
+        uint sequence, LinkInfo link, ForwardPlan plan, IEnumerable<string> replaced, bool copiesFragments)
     {
         var b = Lift(sequence, replaced);
         b.AddIngressChain(_table, Forward, link.Name, 0);
@@ -126,6 +128,11 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
         }
 
         AcceptOwn(b, Accept);
+        if (IsV4)
+        {
+            AcceptLaterFragments(b, Accept, link, copiesFragments ? next : null, plan.Hops);
+        }
+
         Accept(() => Match(b, NftBase.Network, TtlAt, [1]));
         for (byte ttl = 2; ttl <= MostHops; ttl++)
         {
@@ -206,15 +213,48 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
             b.Load(NftBase.Transport, inner, 2, Ports + 1);
             b.Lookup(Here, 0);
         });
-        if (IsV4)
+    }
+
+    /// <summary>
+    /// Later fragments have no ports, so every node in the circle gets a copy. Only the one that gets the first
+    /// fragment can put the packet together.
+    /// </summary>
+    private void AcceptLaterFragments(NftBatch b, Action<Action> accept, LinkInfo link, LinkAddress? next, int hops)
+    {
+        for (byte ttl = 1; next is not null && ttl <= MostHops; ttl++)
         {
-            // Later fragments have no ports.
             accept(() =>
             {
-                b.Load(NftBase.Network, 6, 2, 0);
-                b.Mask(0, [0x1F, 0xFF]);
-                b.Compare(0, [0, 0], equal: false);
+                IsLaterFragment();
+                Match(b, NftBase.Network, TtlAt, [ttl]);
+
+                // With 2 it has reached the last node.
+                Copy(ttl > 2 ? next : null, ttl - 1);
             });
+        }
+
+        accept(() =>
+        {
+            IsLaterFragment();
+            Copy(next, Math.Min(hops, MostHops));
+        });
+
+        void IsLaterFragment()
+        {
+            b.Load(NftBase.Network, 6, 2, 0);
+            b.Mask(0, [0x1F, 0xFF]);
+            b.Compare(0, [0, 0], equal: false);
+        }
+
+        // The kernel has decided already that the frame is for this host, so its header may change.
+        void Copy(LinkAddress? to, int ttl)
+        {
+            if (to is { } mac)
+            {
+                b.Write(NftBase.Link, 0, mac.ToBytes(), 0);
+                Stamp(b, link, ttl);
+                b.Duplicate(link.Index, 0);
+            }
         }
     }
 
@@ -261,8 +301,13 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
 
     private void Send(NftBatch b, LinkInfo link, int ttl)
     {
+        Stamp(b, link, ttl);
+        b.Forward(link.Index, 0);
+    }
+
+    private void Stamp(NftBatch b, LinkInfo link, int ttl)
+    {
         b.Write(NftBase.Network, TtlAt, [(byte)ttl], 0, checksumAt: IsV4 ? 10u : null);
         b.Write(NftBase.Link, LinkAddress.Bytes, link.Mac, 0);
-        b.Forward(link.Index, 0);
     }
 }

@@ -185,12 +185,17 @@ internal sealed partial class NftBatch
     /// <summary>
     /// Expressions: the packet leaves at an interface, link header and all; nobody else here sees it.
     /// </summary>
-    public void Forward(int link, uint register)
+    public void Forward(int link, uint register) => ToLink("fwd", 1, link, register);
+
+    /// <summary>Expressions: a copy of the packet leaves at an interface.</summary>
+    public void Duplicate(int link, uint register) => ToLink("dup", 2, link, register);
+
+    private void ToLink(string expression, ushort attribute, int link, uint register)
     {
         byte[] index = new byte[4];
         BinaryPrimitives.WriteInt32LittleEndian(index, link);
         Put(register, index);
-        Expression("fwd", () => Number(1, FirstRegister + register));
+        Expression(expression, () => Number(attribute, FirstRegister + register));
     }
 
     /// <summary>Expression: counts the packets that come this far.</summary>

@@ -51,7 +51,11 @@ public sealed class KernelForwarding(NftSession session, SocketTable sockets, st
             Must(session.Run(s => rules.Add(s, part)));
         }
 
-        Must(session.Run(s => rules.Complete(s, link, plan, before)));
+        if (session.Run(s => rules.Complete(s, link, plan, before, copiesFragments: true)) != 0)
+        {
+            Must(session.Run(s => rules.Complete(s, link, plan, before, copiesFragments: false)));
+        }
+
         _laid = (rules, plan, own);
     }
 
