@@ -31,6 +31,12 @@ internal unsafe struct UringPoller : IPoller
     /// <summary>Buffers one connection may hold before its receive is taken back.</summary>
     private const int HeldLimit = 4;
 
+    /// <summary>
+    /// So many buffers at once end a receive. The kernel interrupts a long one, and may then miss a reset that follows
+    /// the last byte. A direct read finds it.
+    /// </summary>
+    private const int Burst = 16;
+
     /// <summary>Listeners that are told of in one turn.</summary>
     private const int MostListeners = 32;
 
@@ -328,7 +334,14 @@ internal unsafe struct UringPoller : IPoller
         // Bytes first, their end at the next call.
         e->Error = (short)errno;
         e->Armed |= Armed.End;
-        return taken > 0 ? taken : -errno;
+        if (taken == 0)
+        {
+            return -errno;
+        }
+
+        // After a short read the caller waits for an event, and this call has taken the socket's error away.
+        ArmPoll(fd, e);
+        return taken;
     }
 
     public nint Send(int fd, byte* buffer, nint length, bool more = false)
@@ -693,6 +706,11 @@ internal unsafe struct UringPoller : IPoller
         if (cqe.Result > 0)
         {
             Hold(e, (int)(cqe.Flags >> 16), cqe.Result);
+            if (e->Held >= Burst && (e->Armed & Armed.Receive) != 0)
+            {
+                CancelReceive(fd, e);
+            }
+
             return EPOLLIN;
         }
 

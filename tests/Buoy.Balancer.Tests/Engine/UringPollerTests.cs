@@ -1,0 +1,75 @@
+using System.Net;
+using System.Net.Sockets;
+using Buoy.Balancer.Engine;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Tests.Engine;
+
+public sealed unsafe class UringPollerTests
+{
+    private const int PatienceMs = 30_000;
+
+    /// <summary>The engine reads again after a short read only if an event follows.</summary>
+    /// <param name="isHeld">The reset comes when bytes are held and the receive is taken back; else with them.</param>
+    [Theory]
+    [InlineData(60_000, true)]
+    [InlineData(300_000, false)]
+    [InlineData(560_000, false)]
+    public void Reset_BehindBytes_IsReportedAsAnEvent(int sent, bool isHeld)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Server.ReceiveBufferSize = 4 << 20;
+        listener.Start();
+        using var peer = new Socket(SocketType.Stream, ProtocolType.Tcp) { LingerState = new LingerOption(true, 0) };
+        peer.Connect(listener.LocalEndpoint);
+        using var own = listener.AcceptSocket();
+        own.Blocking = false;
+        var poller = new UringPoller();
+        try
+        {
+            poller.Open();
+        }
+        catch (LinuxException)
+        {
+            Assert.Skip("the kernel has no io_uring");
+        }
+
+        try
+        {
+            poller.Begin();
+            var events = stackalloc Readiness[256];
+            poller.Watch((int)own.Handle, 8, connecting: false);
+            Assert.Equal(0, poller.Wait(events, 256, 0));
+            peer.Blocking = false;
+            Assert.NotEqual(0, peer.Send(new byte[sent]));
+
+            // The first wait fills buffers. The second takes the receive back, because nobody has read them.
+            for (int i = 0; isHeld && i < 2; i++)
+            {
+                AwaitEvent(ref poller, events);
+            }
+
+            peer.Dispose();
+            fixed (byte* bytes = new byte[2 * sent])
+            {
+                while (poller.Receive((int)own.Handle, bytes, 2 * sent) is > 0 or -DataSyscalls.EAGAIN)
+                {
+                    AwaitEvent(ref poller, events);
+                }
+            }
+        }
+        finally
+        {
+            poller.Close();
+        }
+    }
+
+    /// <summary>A wait also ends for a completion that means nothing.</summary>
+    private static void AwaitEvent(ref UringPoller poller, Readiness* events)
+    {
+        for (long end = EventLoop.Now + PatienceMs; poller.Wait(events, 256, 100) == 0;)
+        {
+            Assert.True(EventLoop.Now < end, "no event reports the reset");
+        }
+    }
+}
