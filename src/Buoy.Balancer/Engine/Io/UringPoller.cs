@@ -32,8 +32,8 @@ internal unsafe struct UringPoller : IPoller
     private const int HeldLimit = 4;
 
     /// <summary>
-    /// So many buffers at once end a receive. The kernel interrupts a long one, and may then miss a reset that follows
-    /// the last byte. A direct read finds it.
+    /// So many buffers at once end the receives. The kernel interrupts a long one, and may then miss a reset that follows
+    /// the last byte. A poll reports it.
     /// </summary>
     private const int Burst = 16;
 
@@ -320,7 +320,8 @@ internal unsafe struct UringPoller : IPoller
         {
             if ((e->Armed & (Armed.Poll | Armed.Settling)) == 0)
             {
-                ArmReceive(fd, e, pollFirst: true);
+                // A receive that polls first misses a reset which is there already, behind bytes.
+                ArmReceive(fd, e, pollFirst: false);
             }
             else if ((e->Armed & Armed.Poll) == 0)
             {
@@ -708,6 +709,7 @@ internal unsafe struct UringPoller : IPoller
             Hold(e, (int)(cqe.Flags >> 16), cqe.Result);
             if (e->Held >= Burst && (e->Armed & Armed.Receive) != 0)
             {
+                e->Armed |= Armed.Settling;
                 CancelReceive(fd, e);
             }
 
