@@ -29,7 +29,8 @@ public sealed class SpliceTests
         using var world = new World();
         first.Take();
         var clients = world.Talk(40);
-        Until(() => first.Records.Count == clients.Count);
+        Until(() => first.Records.Count + first.Refusals.Count == clients.Count);
+        Assert.Empty(first.Refusals);
         second.Keep(first.Records.Values);
         first.Die();
         second.Take();

@@ -42,8 +42,8 @@ internal sealed class SplicedNode : ISpliceJournal, ISpliceNetwork, IDisposable
     public static int LinkOf(string name) =>
         int.Parse(NetNamespace.Ip($"-o link show {name}").Split(':')[0], CultureInfo.InvariantCulture);
 
-    /// <summary>What the other nodes would be told, by the client's port.</summary>
-    public ConcurrentDictionary<int, SpliceRecord> Records { get; } = new();
+    /// <summary>What the other nodes would be told, by the client. An IPv4 and an IPv6 one can share a port.</summary>
+    public ConcurrentDictionary<Endpoint, SpliceRecord> Records { get; } = new();
 
     /// <summary>What the balancer was told, by its tag.</summary>
     public ConcurrentDictionary<ulong, SpliceEnd> Ends { get; } = new();
@@ -146,9 +146,9 @@ internal sealed class SplicedNode : ISpliceJournal, ISpliceNetwork, IDisposable
         done.Task.Wait();
     }
 
-    public void Begun(in SpliceRecord record) => Records[record.Client.Port] = record;
+    public void Begun(in SpliceRecord record) => Records[record.Client] = record;
 
-    public void Ended(in SpliceRecord record) => Records.TryRemove(record.Client.Port, out _);
+    public void Ended(in SpliceRecord record) => Records.TryRemove(record.Client, out _);
 
     public int LinkTo(IPAddress peer) => _link;
 
