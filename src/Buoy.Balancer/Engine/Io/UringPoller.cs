@@ -32,8 +32,8 @@ internal unsafe struct UringPoller : IPoller
     private const int HeldLimit = 4;
 
     /// <summary>
-    /// So many buffers at once end the receives. The kernel interrupts a long one, and may then miss a reset that follows
-    /// the last byte. A poll reports it.
+    /// So many buffers at once end the receives. The kernel interrupts a long one, and may then miss a reset that
+    /// follows the last byte. A poll reports it.
     /// </summary>
     private const int Burst = 16;
 
