@@ -8,16 +8,20 @@ namespace Buoy.Linux;
 public sealed unsafe partial class RawTcpSocket : IDisposable
 {
     private const int SockRaw = 3, SockCloexec = 0x80000, SockNonblock = 0x800, Tcp = 6, HeaderBytes = 20;
+    private const int WithIPHeader = 255, LongestIPHeader = 40, Ttl = 64;
     private const byte AckFlag = 0x10;
     private const ushort FamilyIPv4 = 2, FamilyIPv6 = 10;
     private readonly byte[] _from;
+    private readonly bool _inbound;
     private int _fd;
 
     /// <summary>Opens it as <paramref name="from"/>. Throws <see cref="LinuxException"/>.</summary>
-    public RawTcpSocket(IPAddress from)
+    /// <param name="inbound">The segments go to this node's own sockets, as if from their clients.</param>
+    public RawTcpSocket(IPAddress from, bool inbound = false)
     {
-        _from = from.GetAddressBytes();
-        _fd = socket(_from.Length == 4 ? FamilyIPv4 : FamilyIPv6, SockRaw | SockCloexec | SockNonblock, Tcp);
+        (_from, _inbound) = (from.GetAddressBytes(), inbound);
+        _fd = socket(_from.Length == 4 ? FamilyIPv4 : FamilyIPv6, SockRaw | SockCloexec | SockNonblock,
+            inbound ? WithIPHeader : Tcp);
         if (_fd < 0)
         {
             throw new LinuxException("socket(SOCK_RAW)", Marshal.GetLastPInvokeError());
@@ -28,7 +32,7 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
         _ = setsockopt(_fd, 1, 8, &one, sizeof(int));
         byte* address = stackalloc byte[28];
         int length = Address(address, _from);
-        if (bind(_fd, address, length) < 0)
+        if (!inbound && bind(_fd, address, length) < 0)
         {
             int errno = Marshal.GetLastPInvokeError();
             Dispose();
@@ -42,18 +46,26 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
     /// </summary>
     public int Provoke(ushort port, IPAddress client, ushort clientPort)
     {
-        byte[] to = client.GetAddressBytes();
-        byte* b = stackalloc byte[HeaderBytes];
-        var segment = new Span<byte>(b, HeaderBytes);
-        segment.Clear();
+        byte[] from = _from, to = client.GetAddressBytes();
+        byte* b = stackalloc byte[LongestIPHeader + HeaderBytes];
+        var packet = new Span<byte>(b, LongestIPHeader + HeaderBytes);
+        packet.Clear();
+        int before = 0;
+        if (_inbound)
+        {
+            (from, to, port, clientPort) = (to, from, clientPort, port);
+            before = WriteIPHeader(packet, from, to);
+        }
+
+        var segment = packet.Slice(before, HeaderBytes);
         BinaryPrimitives.WriteUInt16BigEndian(segment, port);
         BinaryPrimitives.WriteUInt16BigEndian(segment[2..], clientPort);
         segment[12] = HeaderBytes / 4 << 4;
         segment[13] = AckFlag;
-        BinaryPrimitives.WriteUInt16BigEndian(segment[16..], Checksum(segment, _from, to));
+        BinaryPrimitives.WriteUInt16BigEndian(segment[16..], Checksum(segment, from, to));
         byte* address = stackalloc byte[28];
         int length = Address(address, to);
-        return sendto(_fd, b, HeaderBytes, 0, address, length) < 0 ? Marshal.GetLastPInvokeError() : 0;
+        return sendto(_fd, b, before + HeaderBytes, 0, address, length) < 0 ? Marshal.GetLastPInvokeError() : 0;
     }
 
     /// <inheritdoc/>
@@ -64,6 +76,15 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
             _ = close(_fd);
             _fd = -1;
         }
+    }
+
+    /// <summary>Its length. The kernel fills in the length and checksum of IPv4.</summary>
+    private static int WriteIPHeader(Span<byte> packet, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
+    {
+        ReadOnlySpan<byte> header = from.Length == 4 ? [0x45, 0, 0, 0, 0, 0, 0, 0, Ttl, Tcp, 0, 0, .. from, .. to]
+            : [0x60, 0, 0, 0, 0, HeaderBytes, Tcp, Ttl, .. from, .. to];
+        header.CopyTo(packet);
+        return header.Length;
     }
 
     /// <summary>RFC 9293 section 3.1, over the pseudo-header and the segment.</summary>

@@ -96,6 +96,10 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     /// <summary>Another node's connections: they go on here when their address is here.</summary>
     public void Keep(IReadOnlyList<SpliceRecord> records) => _splicer.Post(() => Put(records));
 
+    /// <summary>What a passive node keeps. It may have missed their end, or this node may have lost them.</summary>
+    public void Compare(IReadOnlyList<SpliceRecord> kept) =>
+        _splicer.Post(() => Put([.. kept.Where(r => Connections.Lacks(r))]));
+
     /// <summary>They are over.</summary>
     public void Drop(IReadOnlyList<SpliceRecord> records) => _splicer.Post(() =>
     {
@@ -147,9 +151,10 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         return listed.Task.Result;
     }
 
-    /// <summary>All that pass here, for a node that joins; on the splicer's thread.</summary>
-    public void Tell(Action<IReadOnlyList<SpliceRecord>> joined) =>
-        _splicer.Post(() => joined([.. Connections.Ours.Select(Connections.RecordOf)]));
+    /// <summary>Those that pass here and those that are kept, for a new view; on the splicer's thread.</summary>
+    public void Tell(Action<IEnumerable<SpliceRecord>, IEnumerable<SpliceRecord>> joined) => _splicer.Post(() => joined(
+        Connections.Ours.Select(Connections.RecordOf),
+        Connections.All.Where(static c => c is { IsOpen: true, IsOurs: false }).Select(Connections.RecordOf)));
 
     /// <summary>
     /// The connections by floating IP; told on the splicer's thread. The balancers' reasons are one call old.

@@ -115,6 +115,11 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
             {
                 table.Follow(known.Place, record, elsewhere: !known.IsOurs);
             }
+            else if (known.IsOurs)
+            {
+                // The record was overtaken by its end, and the other members would keep it.
+                owner.Ended(record);
+            }
 
             return true;
         }
@@ -132,6 +137,25 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         }
 
         return place >= 0;
+    }
+
+    /// <summary>
+    /// A record that a passive node keeps. True: it is missing here, and should be put. The active node knows all that
+    /// lives, and reports the end of the rest. The record may be old, so it replaces nothing.
+    /// </summary>
+    public bool Lacks(in SpliceRecord record)
+    {
+        if (!_held.Contains(record.Front.Address))
+        {
+            return kernel.Find(record.FromClient) is null && kernel.Find(record.FromServer) is null;
+        }
+
+        if (Find(record) is not { IsOpen: true })
+        {
+            owner.Ended(record);
+        }
+
+        return false;
     }
 
     /// <summary>It is over at another node. False: it passes here and lives, which that node cannot see.</summary>
@@ -322,9 +346,9 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     {
         ref var k = ref kernel[c.Place];
 
-        // Both peers deny it: it ended just before its node did.
+        // Both peers deny it: it ended just before its node did. One may have answered from TIME-WAIT at first.
         bool gone = (k.Client.Flags & k.Server.Flags & SideFlags.StrayReset) != 0
-            && ((k.Client.Flags | k.Server.Flags) & SideFlags.Placed) == 0 && now - c.Since >= GoneMs;
+            && (k.Client.Flags & k.Server.Flags & SideFlags.Placed) == 0 && now - c.Since >= GoneMs;
         var cause = gone ? SpliceCause.Ended
             : c.ClientAlive.IsDead ? SpliceCause.ResetByClient
             : c.ServerAlive.IsDead ? SpliceCause.ResetByServer

@@ -56,6 +56,15 @@ public sealed class KernelForwardingTests
         Assert.Equal(SocketError.ConnectionReset,
             Assert.Throws<SocketException>(() => idle.Receive(new byte[1])).SocketErrorCode);
         Assert.Equal("b", Ask(young));
+
+        // It is back, and learns which clients are gone.
+        b.ForwardTo(a, isActive: true);
+        a.Host.Do(() =>
+        {
+            using var socket = new RawTcpSocket(address, inbound: true);
+            Assert.All(lost, f => Assert.Equal(0, socket.Provoke(f.Port, f.Address(bits == 24), f.ClientPort)));
+        });
+        Assert.True(SpinWait.SpinUntil(() => a.Host.Do(() => a.Sockets.Open(address)).Count == 0, 30_000));
     });
 
     [Theory]

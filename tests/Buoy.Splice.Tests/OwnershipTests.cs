@@ -57,6 +57,48 @@ public sealed class OwnershipTests
     });
 
     [Fact]
+    public void KeptRecords_AtTheActiveNode_AreEndedUnlessTheyLiveThere() => Segment.Run(() =>
+    {
+        using var node = new SplicedNode(11);
+        node.Keep([Record(1)]);
+        node.Take();
+        node.Begun(Record(1));
+        node.Begun(Record(2));
+        node.Compare([Record(1), Record(2)]);
+        node.Settle();
+        Assert.Equal(Record(1), Assert.Single(node.Records.Values));
+        Assert.Equal((0, 1, 0), node.Count);
+    });
+
+    [Fact]
+    public void KeptRecords_AtANodeThatHasRebooted_AreTaken_AndReplaceNoNewerOne() => Segment.Run(() =>
+    {
+        using var node = new SplicedNode(11);
+        node.Keep([Record(1)]);
+        node.Compare([Record(1) with { Source = Record(3).Source }, Record(2)]);
+        node.Settle();
+        Assert.Equal((0, 0, 2), node.Count);
+        node.Drop([Record(1)]);
+        node.Settle();
+        Assert.Equal((0, 0, 1), node.Count);
+    });
+
+    [Fact]
+    public void Takeover_OfAConnectionThatBothPeersDeny_EndsIt_AlsoIfOneAnsweredAtFirst() => Segment.Run(() =>
+    {
+        using var host = new SegmentHost(11);
+        using var kernel = host.Do(() => SpliceKernel.Open([]));
+        using var injector = new Injector(kernel);
+        var connections = new SplicedConnections(kernel, new SpliceTable(kernel), injector, new Nobody());
+        Assert.True(connections.Put(Record(1), default, now: 0));
+        int place = Assert.Single(connections.Take(Record(1).Front.Address, now: 0)).Place;
+        kernel[place].Client.Flags |= SideFlags.Placed | SideFlags.StrayReset;
+        kernel[place].Server.Flags |= SideFlags.StrayReset;
+        connections.LookAround(3000);
+        Assert.True(connections.IsBusy);
+    });
+
+    [Fact]
     public void PlannedMove_TakesAlsoWhatIsHandedOverMeanwhile_AndAllBytesAreCounted() => Segment.Run(() =>
     {
         using var node = new SplicedNode(11);

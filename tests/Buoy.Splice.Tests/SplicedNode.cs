@@ -104,6 +104,9 @@ internal sealed class SplicedNode : ISpliceJournal, ISpliceNetwork, IDisposable
     /// <summary>It goes on with another one's connections when their packets come here.</summary>
     public void Keep(IEnumerable<SpliceRecord> records) => _service.Keep([.. records]);
 
+    /// <summary>A passive node says that it keeps them.</summary>
+    public void Compare(IEnumerable<SpliceRecord> records) => _service.Compare([.. records]);
+
     /// <summary>Another node says that they are over.</summary>
     public void Drop(IEnumerable<SpliceRecord> records) => _service.Drop([.. records]);
 
@@ -142,7 +145,7 @@ internal sealed class SplicedNode : ISpliceJournal, ISpliceNetwork, IDisposable
     public void Settle()
     {
         var done = new TaskCompletionSource();
-        _service.Tell(_ => done.SetResult());
+        _service.Tell((_, _) => done.SetResult());
         done.Task.Wait();
     }
 

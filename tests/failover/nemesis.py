@@ -85,7 +85,8 @@ class Nemesis:
         promised = [c for c in over if scenarios.is_promised(c["opened"], self.protects(c["protocol"]), steps)]
         return {
             "connections ended": describe(promised),
-            "clients left hanging": describe(c for c in over if c["why"] == "hangs" and c not in promised),
+            "clients left hanging": not scenarios.all_forget(steps, len(self.cluster.machines))
+            and describe(c for c in over if c["why"] == "hangs" and c not in promised),
             "wrong bytes": figures.wrong_bytes,
             "two owners": figures.two_owners > TWO_OWNERS and f"for {figures.two_owners:.2f} s",
             "requests failed": scenarios.is_planned(steps) and figures.failed,

@@ -10,7 +10,7 @@ UNPLANNED = dict(reboot=3, poweroff=2, powercut=8, kill_daemon=4, kill_balancer=
                  freeze=2, unplug=4, drop_all=4, drop_in=2, drop_out=2, drop_some=1)
 BOOTS = {"reboot", "poweroff", "powercut"}
 NETWORK = {"unplug", "drop_all", "drop_in", "drop_out", "drop_some"}
-ABSENT = {"standby", "restart", "stop", "reinstall", "bad_edit", "kill_daemon", *BOOTS}
+ABSENT = {"standby", "restart", "stop", "reinstall", "bad_edit", "kill_daemon", "pause_daemon", "freeze", *BOOTS}
 # How long after its fault a node may still be unable to serve.
 BOOT_TIME, START_TIME = 8, 1
 
@@ -53,6 +53,13 @@ def too_few_nodes(steps):
     absent = [step for step in steps if step.fault in ABSENT]
     return any(len({other.node for other in absent if other.began <= step.began <= other.ended
                     + (BOOT_TIME if other.fault in BOOTS else START_TIME)}) > 1 for step in absent)
+
+
+def all_forget(steps, nodes):
+    """Whether all machines were off at some moment. Nobody knows then which clients there were."""
+    off = [step for step in steps if step.fault in BOOTS]
+    return any(len({other.node for other in off if other.began <= step.began <= other.ended + BOOT_TIME}) == nodes
+               for step in off)
 
 
 def is_planned(steps):

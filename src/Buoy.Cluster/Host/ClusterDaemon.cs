@@ -462,6 +462,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         }
 
         _leaving = true;
+        long limit = EventLoop.Now + patienceMs;
         if (_options.Addresses is { IsOffering: true } addresses)
         {
             addresses.Changed += () => _ = addresses.IsOffering ? null : _loop.Schedule(0, Leave);
@@ -474,7 +475,11 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
 
         void Leave()
         {
-            if (!_events.Ended)
+            if (_witness.LeavesFrom - EventLoop.Now is > 0 and var wait && EventLoop.Now < limit)
+            {
+                _ = _loop.Schedule(Math.Min(wait, limit - EventLoop.Now), Leave);
+            }
+            else if (!_events.Ended)
             {
                 _status = status;
                 _events.End();

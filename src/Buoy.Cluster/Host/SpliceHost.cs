@@ -18,7 +18,7 @@ internal sealed class SpliceHost : IDisposable
     /// <summary>First byte of its messages; see <see cref="ReloadHost"/> for the others'.</summary>
     internal const byte Mark = 5;
 
-    /// <summary>Second byte; 1 and 2 are those of <see cref="SpliceReplication"/>.</summary>
+    /// <summary>Second byte; 1, 2 and 5 are those of <see cref="SpliceReplication"/>.</summary>
     private const byte Figures = 3, Note = 4;
 
     private const int LookMs = 250, SettledMs = 10_000;

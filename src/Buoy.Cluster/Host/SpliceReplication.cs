@@ -7,7 +7,9 @@ namespace Buoy.Cluster.Host;
 internal sealed class SpliceReplication(
     EventLoop loop, Func<SpliceService?> service, Func<bool> allKnow, Action<byte[]> send) : ISpliceJournal, IDisposable
 {
-    private const byte Begin = 1, End = 2;
+    /// <summary>Release 6d3d760d ignores <see cref="Kept"/>.</summary>
+    private const byte Begin = 1, End = 2, Kept = 5;
+
     private const int MessageBytes = 1200, AtOnce = 16, PaceMs = 2, LaterMs = 250;
     private readonly Queue<byte[]> _waiting = new();
     private readonly Lock _pending = new();
@@ -28,6 +30,9 @@ internal sealed class SpliceReplication(
             case End:
                 service.Drop(records);
                 break;
+            case Kept:
+                service.Compare(records);
+                break;
         }
     }
 
@@ -47,11 +52,16 @@ internal sealed class SpliceReplication(
     /// <inheritdoc/>
     public void Ended(in SpliceRecord record) => Note(End, record);
 
-    private void TellAll() => service()?.Tell(records =>
+    private void TellAll() => service()?.Tell((here, kept) =>
     {
-        foreach (var record in records)
+        foreach (var record in here)
         {
             Note(Begin, record);
+        }
+
+        foreach (var record in kept)
+        {
+            Note(Kept, record);
         }
     });
 
@@ -112,7 +122,7 @@ internal sealed class SpliceReplication(
         {
             foreach (var batch in kind.Chunk(MessageBytes / RecordBatch.MostBytes))
             {
-                _waiting.Enqueue([SpliceHost.Mark, kind.Key, .. RecordBatch.Write(batch, whole: kind.Key == Begin)]);
+                _waiting.Enqueue([SpliceHost.Mark, kind.Key, .. RecordBatch.Write(batch, whole: kind.Key != End)]);
             }
         }
 

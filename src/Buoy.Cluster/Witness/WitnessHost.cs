@@ -57,6 +57,9 @@ internal sealed class WitnessHost : IDisposable
     /// <summary>The verdict that holds; null: the ring's own does.</summary>
     public bool? IsQuorate => _name is null ? null : _standing.Client.IsQuorate;
 
+    /// <summary>See <see cref="WitnessClient.LeavesFrom"/>.</summary>
+    public long LeavesFrom => _standing.Client.LeavesFrom;
+
     /// <summary>A new view: the same with the verdict that holds.</summary>
     public ClusterView OnView(ClusterView view)
     {

@@ -101,6 +101,12 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
         return Math.Max(_grantedAt + LeaseMs, IsAlone ? _graceUntil : Math.Min(peer.Answered + LeaseMs, shortUntil));
     }
 
+    /// <summary>
+    /// N8: this node does not leave in order before then. The witness would refuse the other node, whose lease would
+    /// end. A Lease of Kubernetes is read once a second, so the other node learns of the last write that much later.
+    /// </summary>
+    public long LeavesFrom => Applies && !IsAlone ? _grantedAt + TokenMs + PingMs : Never;
+
     /// <summary>When a <see cref="WitnessTick"/> is wanted.</summary>
     public long NextAt
     {

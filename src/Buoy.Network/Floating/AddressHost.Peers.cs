@@ -16,7 +16,7 @@ public sealed partial class AddressHost
     private AddressDetails _details = AddressDetails.None;
     private AddressStatus? _published;
     private bool _hasNews, _wasLeaving;
-    private long _countAt, _ledgerAt, _probeAt, _serviceSince, _toldUntil;
+    private long _countAt, _checkAt, _ledgerAt, _probeAt, _serviceSince, _toldUntil;
     private int _portsOpen, _silentPeers;
 
     /// <summary>As the other nodes were told last.</summary>
@@ -61,6 +61,7 @@ public sealed partial class AddressHost
         _published = null;
         _ledger.Restart();
         _legacy.Restart();
+        PassOnLostClients();
         Turn();
     }
 
@@ -92,6 +93,17 @@ public sealed partial class AddressHost
         {
             _probeAt = now + ForwardPlan.ProbeMs;
             Try("forwarding", () => Probe(p));
+        }
+
+        // Another node may have reset clients of this one. Their sockets would keep the drain until its limit.
+        if (!m.Drains || !m.Watch.IsInTouch)
+        {
+            _checkAt = now + AddressTimes.LearnMs;
+        }
+        else if (now >= _checkAt)
+        {
+            _checkAt = long.MaxValue;
+            Try("connections", () => InBatches(p, [.. p.Kernel.Established()], p.Kernel.ProbeClients, () => m.Drains));
         }
 
         if (IsLeaving && now >= _countAt)
@@ -271,25 +283,52 @@ public sealed partial class AddressHost
                 continue;
             }
 
-            p.Agent.Log(Resource, "handover", false,
-                $"{peer.Clients.Count} clients of the previous node are told that their connections are over");
+            // A list that was passed on may name this node's own clients.
+            Try("connections", () => peer.Clients.ExceptWith(p.Kernel.Established()));
             FlowKey[] lost = [.. peer.Clients];
             peer.Clients.Clear();
+            if (lost.Length == 0)
+            {
+                continue;
+            }
+
+            p.Agent.Log(Resource, "handover", false,
+                $"{lost.Length} clients of the previous node are told that their connections are over");
 
             // The first time after the first announcement, the second for those who have missed that.
-            _node.Clock.After(AddressTimes.HeartbeatMs, () => Reset(lost, 0));
-            _node.Clock.After(AddressTimes.LearnMs / 2, () => Reset(lost, 0));
+            foreach (int ms in (int[])[AddressTimes.HeartbeatMs, AddressTimes.LearnMs / 2])
+            {
+                _node.Clock.After(ms, () => InBatches(p, lost, p.Kernel.ResetClients, () => Answers));
+            }
+        }
+    }
+
+    /// <summary>
+    /// The node that serves next may not know the clients of a lost one: it is that node after a reboot, or it was away.
+    /// So a passive node sends them as its own.
+    /// </summary>
+    private void PassOnLostClients()
+    {
+        if (_parts is null || Status is not { Role: not AddressRole.Active, Drains: false } || !_node.SendsClients)
+        {
+            return;
         }
 
-        void Reset(FlowKey[] lost, int from)
+        foreach (var flows in _peers.Where(static p => p.Status is { Answers: false, Drains: false })
+            .SelectMany(static p => p.Clients).Chunk(ClientLedger.AtOnce))
         {
-            // Some milliseconds of work in each turn of the loop.
-            const int atOnce = 1000;
-            if (_parts == p && Answers && from < lost.Length)
-            {
-                Try("clients of the previous node", () => p.Kernel.ResetClients(lost.Skip(from).Take(atOnce)));
-                _node.Clock.After(1, () => Reset(lost, from + atOnce));
-            }
+            Say(new HandoverWord(HandoverWordKind.Clients) { Flows = flows });
+        }
+    }
+
+    /// <summary>Some milliseconds of work in each turn of the loop.</summary>
+    private void InBatches(Parts p, FlowKey[] flows, Action<IEnumerable<FlowKey>> send, Func<bool> may, int from = 0)
+    {
+        const int atOnce = 1000;
+        if (_parts == p && from < flows.Length && may())
+        {
+            Try("clients", () => send(flows.Skip(from).Take(atOnce)));
+            _node.Clock.After(1, () => InBatches(p, flows, send, may, from + atOnce));
         }
     }
 

@@ -99,7 +99,9 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
             case DrainInherited left:
                 (Until, IdleFrom) = (left.Until, left.IdleFrom);
                 BeginDrain();
-                break;
+
+                // The host must first take the rules over, or an end at once would leave them behind.
+                return _effects.ToArray();
             case ConnectionsCounted counted:
                 // Once is not enough: the last one may have been spliced, and its record be on its way.
                 _emptyCounts = counted.Connections == 0 && now - _releasedAt >= LearnMs ? _emptyCounts + 1 : 0;

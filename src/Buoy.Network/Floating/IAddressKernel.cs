@@ -80,6 +80,10 @@ public interface IAddressKernel : IDisposable
 
     /// <summary>Makes each client send a packet, to which this node's kernel responds with a reset.</summary>
     void ResetClients(IEnumerable<FlowKey> flows);
+
+    /// <summary>Makes each socket send a packet, to which a client that has forgotten it responds with a reset.
+    /// </summary>
+    void ProbeClients(IEnumerable<FlowKey> flows);
 }
 
 /// <summary>The daemon's loop, or the simulator's.</summary>

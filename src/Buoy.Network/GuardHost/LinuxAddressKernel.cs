@@ -224,6 +224,16 @@ public sealed class LinuxAddressKernel : IAddressKernel
         }
     }
 
+    public void ProbeClients(IEnumerable<FlowKey> flows)
+    {
+        using var socket = new RawTcpSocket(Address, inbound: true);
+        bool v4 = _wire.Protocol == PacketSocket.ProtocolArp;
+        foreach (var flow in flows)
+        {
+            _ = socket.Provoke(flow.Port, flow.Address(v4), flow.ClientPort);
+        }
+    }
+
     /// <summary>Leaves address, route and rules as they are.</summary>
     public void Dispose()
     {

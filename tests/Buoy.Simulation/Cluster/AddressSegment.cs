@@ -69,6 +69,9 @@ internal sealed class AddressSegment(ClusterWorld world)
         kernel.Sockets.Clear();
     }
 
+    /// <summary>Whether its client still has a connection.</summary>
+    public bool IsOpen(int connection) => _open.ContainsKey(connection);
+
     /// <summary>A client is made to send a packet.</summary>
     public void Provoke(int connection) => Deliver(_entry.Kernel, connection, isSyn: false, FirstTtl);
 

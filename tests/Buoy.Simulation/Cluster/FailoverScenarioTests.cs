@@ -116,6 +116,21 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
         }
     }
 
+    /// <summary>The witness has granted it the right a moment before.</summary>
+    [Theory]
+    [InlineData("witness")]
+    [InlineData("lease")]
+    public void ActiveNode_StopsInOrderJustAfterAShortFault_TheOtherKeepsItsQuorum(string setup) => Play(setup, s =>
+    {
+        var (active, passive) = (s.Active, s.World.Machines.First(m => m != s.Active));
+        passive.Sleep(500);
+        s.World.Run(1000);
+        s.World.Operator.Stop(active);
+        Assert.InRange(s.Outage(10_000), 0, 10);
+        Assert.Null(active.Daemon);
+        Assert.DoesNotContain(s.World.Story, static line => line.Text == "has lost quorum");
+    });
+
     /// <summary>The active node was only paused: the address goes back as in a planned move.</summary>
     [Theory]
     [MemberData(nameof(All))]

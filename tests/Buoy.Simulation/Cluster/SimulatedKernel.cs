@@ -193,6 +193,9 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel
         }
     }
 
+    public void ProbeClients(IEnumerable<FlowKey> flows) =>
+        Sockets.ExceptWith(flows.Select(static f => (int)f.Client).Where(c => !World.Segment.IsOpen(c)));
+
     private void SetLease(long leaseMs, long openMs)
     {
         leaseMs = leaseMs > 0 && World.Setup.Mutation.HasFlag(ClusterMutation.EndlessLease) ? int.MaxValue : leaseMs;
