@@ -40,6 +40,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
 
         _node.Clock = new LoopClock(loop);
         _node.Changed += TellArrivals;
+        _node.MembersChanged += () => NetworkChanged();
         EndLeftRoutes();
         foreach (var link in Stack.Links().Where(static l => l.Mac.Length == LinkAddress.Bytes))
         {

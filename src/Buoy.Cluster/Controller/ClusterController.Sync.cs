@@ -1,9 +1,6 @@
 using System.Globalization;
-using System.Text;
-using System.Xml;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Cib.Joining;
 using Buoy.Cluster.Controller.Attributes;
 using Buoy.Cluster.Controller.Fencing;
 using Buoy.Scheduler;
@@ -14,17 +11,13 @@ namespace Buoy.Cluster.Controller;
 public sealed partial class ClusterController
 {
     private const string StartupDeadline = "startup";
-    private const int CibPartChars = 200_000;
-    private const int MaxCibParts = 1000;
 
     /// <summary>The exchange of one view, from its installation until all hold the same CIB.</summary>
-    private sealed class Exchange
+    private sealed class Exchange(ControllerDesk desk)
     {
         public SortedDictionary<uint, StateMessage> States { get; } = [];
         public bool Sent { get; set; }
-        public StringBuilder Text { get; } = new();
-        public int NextPart { get; set; }
-        public XElement? Received { get; set; }
+        public CibTransfer Cib { get; } = new(desk);
     }
 
     private Exchange? _sync;
@@ -49,11 +42,8 @@ public sealed partial class ClusterController
     /// <summary>Transition keys of starts that failed here lately: nobody yields to them.</summary>
     private readonly List<string> _failedStarts = [];
 
-    /// <summary>What the DC said when the view was agreed on: members use its words where theirs could
-    /// differ.</summary>
-    private StateMessage? _dcState;
-    private bool _resyncing;
-    private StringBuilder? _resyncText;
+    /// <summary>This node has asked for the DC's CIB.</summary>
+    private CibTransfer? _resync;
     private List<(uint Sender, ClusterMessage Message)> _queue = [];
 
     private void OnView(ViewInstalled e)
@@ -61,7 +51,7 @@ public sealed partial class ClusterController
         // What waited for an exchange that never ended is applied to what this node has; the next exchange levels the
         // rest.
         DrainQueue();
-        _resyncing = false;
+        _resync = null;
         var view = e.View;
         foreach (uint gone in _names.Keys.Where(id => view.Members.All(m => m.NodeId != id)).ToList())
         {
@@ -80,7 +70,7 @@ public sealed partial class ClusterController
         _fencing.Watchdogs.ExpectedVotes = e.ExpectedVotes;
         _applied = 0;
         _idle = false;
-        _sync = new Exchange();
+        _sync = new Exchange(_desk);
         _sleptMs = Math.Max(_sleptMs, e.SleptMs);
         var own = StatusWriter.FindNode(_cib.Status, NodeKey(_options.NodeId));
         Send(new StateMessage
@@ -173,51 +163,19 @@ public sealed partial class ClusterController
 
     private void OnCib(uint sender, CibMessage c)
     {
-        if (c.For is { } asked)
+        if (c.For is null)
         {
-            if (asked == _options.NodeId && _resyncing && sender == _dc)
+            if (ForThisView(c.RingSeq, c.RingRep) && _sync?.Cib.Add(c) == true)
             {
-                _resyncText ??= new StringBuilder();
-                _resyncText.Append(c.Text);
-                if (c.Part == c.Parts - 1 && ReadCib(_resyncText.ToString()) is { } whole)
-                {
-                    _cib.Replace(whole);
-                    _resyncing = false;
-                    _resyncText = null;
-                    Persist();
-                    DrainQueue();
-                }
+                TryCompleteSync();
             }
-
-            return;
         }
-
-        if (_sync is null || !ForThisView(c.RingSeq, c.RingRep) || c.Part != _sync.NextPart || c.Parts > MaxCibParts)
+        else if (c.For == _options.NodeId && sender == _dc && _resync?.Add(c) == true && _resync.Received is { } whole)
         {
-            return;
-        }
-
-        _sync.Text.Append(c.Text);
-        _sync.NextPart++;
-        if (_sync.NextPart == c.Parts)
-        {
-            _sync.Received = ReadCib(_sync.Text.ToString());
-            TryCompleteSync();
-        }
-    }
-
-    private XElement? ReadCib(string text)
-    {
-        try
-        {
-            var root = XElement.Parse(text);
-            return root.Name == "cib" ? root : throw new XmlException("the root is not <cib>");
-        }
-        catch (XmlException e)
-        {
-            Dropped++;
-            Log(LogTopic.MessageDropped, $"the whole CIB of another node cannot be read: {e.Message}");
-            return null;
+            _cib.Replace(whole);
+            _resync = null;
+            Persist();
+            DrainQueue();
         }
     }
 
@@ -234,19 +192,19 @@ public sealed partial class ClusterController
         if (differ && best.Key == _options.NodeId && !x.Sent)
         {
             x.Sent = true;
-            SendCib(_cib.Root, null);
+            CibTransfer.Send(_desk, _view, null);
         }
 
         bool changed = false;
         if (x.States[_options.NodeId].Digest != best.Value.Digest)
         {
-            if (x.Received is null)
+            if (x.Cib.Received is not { } received)
             {
                 return;
             }
 
-            changed = !XNode.DeepEquals(_cib.Configuration, x.Received.Element("configuration"));
-            _cib.Replace(x.Received, !best.Value.ChangedAlone,
+            changed = !XNode.DeepEquals(_cib.Configuration, received.Element("configuration"));
+            _cib.Replace(received, !best.Value.ChangedAlone,
                 (best.Value.QuorateEpoch ?? best.Value.Version.Epoch - 1, best.Value.QuorateRing));
             Log(LogTopic.Configuration, $"adopted CIB {_cib.Version} from {best.Value.Name}");
         }
@@ -258,18 +216,6 @@ public sealed partial class ClusterController
         changed |= protects != _cib.ProtectsByDefault;
         _cib.ProtectsByDefault = protects;
         CompleteSync(x, changed);
-    }
-
-    private void SendCib(XElement root, uint? to)
-    {
-        string text = root.ToString(SaveOptions.DisableFormatting);
-        int parts = Math.Max(1, (text.Length + CibPartChars - 1) / CibPartChars);
-        for (int i = 0; i < parts; i++)
-        {
-            int from = i * CibPartChars;
-            Send(new CibMessage(_view!.RingId.Seq, _view.RingId.Rep, to, i, parts,
-                text.Substring(from, Math.Min(CibPartChars, text.Length - from))));
-        }
     }
 
     private void CompleteSync(Exchange x, bool configurationChanged)
@@ -289,7 +235,6 @@ public sealed partial class ClusterController
         foreach (var (id, s) in x.States.Where(s => !fenced.Contains(s.Key)))
         {
             _names[id] = s.Name;
-            _formerNames[id] = s.FormerNames ?? [];
             _protocols[id] = s.Protocol;
             _actionLimits[s.Name] = s.ActionLimit;
             _writtenBy[id] = s.Written ?? new CibVersion(long.MaxValue, 0, 0);
@@ -334,8 +279,8 @@ public sealed partial class ClusterController
 
         _established |= x.States.Values.Any(s => s.Established);
         var dcState = x.States[dc];
-        _dcState = dcState;
-        Integrate(x, dcState);
+        _own.OnView(x.States, dc);
+        _nodeStates.Integrate(x.States, dc);
         configurationChanged |= Overrule(x, dcState.At);
         if (Knows(dc))
         {
@@ -432,61 +377,6 @@ public sealed partial class ClusterController
 
     private long StartupWindow() => Duration("dc-deadtime", _options.StartupWindowMs);
 
-    /// <summary>Node states, each node's own history, DC and quorum: the same on every member.</summary>
-    private void Integrate(Exchange x, StateMessage dcState)
-    {
-        bool changed = false;
-        var status = _cib.Status;
-        foreach (var (id, s) in x.States)
-        {
-            string key = NodeKey(id);
-            changed |= StatusWriter.Member(status, key, s.Name);
-            var node = StatusWriter.FindNode(status, key)!;
-            changed |= StatusWriter.Adopt(node, s.NodeState is null ? null : ReadCibPart(s.NodeState));
-            changed |= StatusWriter.Attribute(node, StatusWriter.FeatureSetAttribute, s.FeatureSet);
-        }
-
-        foreach (var node in status.Elements("node_state").ToList())
-        {
-            if (!uint.TryParse((string?)node.Attribute("id"), out uint id) || !x.States.ContainsKey(id))
-            {
-                changed |= StatusWriter.Gone(node) | _locks.ForgetUnlocked(node);
-            }
-        }
-
-        changed |= SetRoot("have-quorum", dcState.Quorate ? "1" : "0");
-        changed |= SetRoot("dc-uuid", NodeKey(_dc));
-        if (changed)
-        {
-            _cib.BumpUpdates();
-        }
-    }
-
-    private XElement? ReadCibPart(string text)
-    {
-        try
-        {
-            return XElement.Parse(text);
-        }
-        catch (XmlException e)
-        {
-            Dropped++;
-            Log(LogTopic.MessageDropped, $"the history of another node cannot be read: {e.Message}");
-            return null;
-        }
-    }
-
-    private bool SetRoot(string name, string value)
-    {
-        if ((string?)_cib.Root.Attribute(name) == value)
-        {
-            return false;
-        }
-
-        _cib.Root.SetAttributeValue(name, value);
-        return true;
-    }
-
     /// <summary>Nodes that the CIB or the DC's corosync.conf names are all here, and as many as votes are
     /// expected.</summary>
     private bool AllKnownHere(StateMessage dcState)
@@ -530,8 +420,6 @@ public sealed partial class ClusterController
         Changed();
     }
 
-    /// <summary>What Pacemaker's controller writes into the configuration by itself: nodes and
-    /// cib-bootstrap-options.</summary>
     private bool WriteBootstrapOptions(long at)
     {
         bool changed = EnsureBootstrapOptions();
@@ -543,105 +431,14 @@ public sealed partial class ClusterController
         return changed;
     }
 
-    private bool EnsureBootstrapOptions()
-    {
-        bool changed = false;
-        var nodes = _cib.Configuration.Element("nodes")!;
-        foreach (var (id, name) in _names)
-        {
-            var node = nodes.Elements("node").FirstOrDefault(n => (string?)n.Attribute("id") == NodeKey(id));
-            if (node is null)
-            {
-                nodes.Add(new XElement("node", new XAttribute("id", NodeKey(id)), new XAttribute("uname", name)));
-                changed = true;
-            }
-            else if ((string?)node.Attribute("uname") != name)
-            {
-                node.SetAttributeValue("uname", name);
-                changed = true;
-            }
-        }
+    private bool EnsureBootstrapOptions() => _own.Ensure(renames: AllKnow);
 
-        foreach (var (id, name) in AllKnow ? _names : [])
-        {
-            changed |= TakeOver(_cib.Configuration, _formerNames[id], name);
-        }
-
-        return SetOwnOptions(_dcState!.Fencing.Watchdog, _dcState.DcVersion, _dcState.ClusterName) | changed;
-    }
-
-    private bool SetOwnOptions(bool watchdog, string version, string cluster) =>
-        SetOption("have-watchdog", watchdog ? "true" : "false") | SetOption("dc-version", version)
-            | SetOption("cluster-infrastructure", "corosync")
-                | (cluster.Length > 0 && SetOption("cluster-name", cluster));
-
-    /// <summary>
-    /// While a member does not know former names, the node that has another name now changes the configuration as a
-    /// tool would.
-    /// </summary>
     private void TellFormerNames()
     {
-        if (AllKnow || !_established || _options.FormerNames.Count == 0)
+        if (!AllKnow && _established)
         {
-            return;
+            _own.SendRenaming();
         }
-
-        CibDocument before = CibDocument.Over(_cib.Root), after = before.Clone();
-        after.Edit(root => TakeOver(root.Element("configuration")!, _options.FormerNames, _options.NodeName));
-        if (CibChanges.Between(before, after).Operations is { Count: > 0 } operations)
-        {
-            Send(new ApplyMessage(_options.NodeId, Nobody, [.. operations], null, "crmd", "root", WallSeconds));
-        }
-    }
-
-    private bool TakeOver(XElement configuration, IReadOnlyList<string> formerNames, string name)
-    {
-        bool changed = false;
-        foreach (string former in formerNames.Where(f => f != name))
-        {
-            var inDoubt = new List<string>();
-            if (FormerNames.Replace(configuration, former, name, inDoubt))
-            {
-                Log(LogTopic.Membership, $"node {former} is called {name}: the configuration follows");
-                changed = true;
-            }
-
-            if (inDoubt.Count > 0)
-            {
-                Log(LogTopic.Membership,
-                    $"{string.Join(", ", inDoubt)}: names node {former}, which is called {name}; expected "
-                    + $"{name}, or pcmk_host_map={name}:{former} where the device knows the node as {former}");
-            }
-        }
-
-        return changed;
-    }
-
-    private bool SetOption(string name, string value)
-    {
-        const string Bootstrap = "cib-bootstrap-options";
-        var config = _cib.Configuration.Element("crm_config")!;
-        var set = config.Elements("cluster_property_set").FirstOrDefault(s => (string?)s.Attribute("id") == Bootstrap);
-        if (set is null)
-        {
-            config.AddFirst(set = new XElement("cluster_property_set", new XAttribute("id", Bootstrap)));
-        }
-
-        var pair = set.Elements("nvpair").FirstOrDefault(p => (string?)p.Attribute("name") == name);
-        if (pair is null)
-        {
-            set.Add(new XElement("nvpair", new XAttribute("id", $"{Bootstrap}-{name}"),
-                new XAttribute("name", name), new XAttribute("value", value)));
-            return true;
-        }
-
-        if ((string?)pair.Attribute("value") == value)
-        {
-            return false;
-        }
-
-        pair.SetAttributeValue("value", value);
-        return true;
     }
 
     private void OnQuorum(bool quorate)
@@ -668,7 +465,7 @@ public sealed partial class ClusterController
             return;
         }
 
-        if (SetRoot("have-quorum", q.Quorate ? "1" : "0"))
+        if (_nodeStates.SetQuorum(q.Quorate))
         {
             _cib.BumpUpdates();
             Log(LogTopic.Membership, q.Quorate ? "quorum acquired" : "quorum lost");
@@ -682,11 +479,11 @@ public sealed partial class ClusterController
     {
         if (sender == _options.NodeId)
         {
-            _resyncing = !IsDc;
+            _resync = IsDc ? null : new CibTransfer(_desk);
         }
         else if (IsDc)
         {
-            SendCib(_cib.Root, sender);
+            CibTransfer.Send(_desk, _view!, sender);
         }
     }
 

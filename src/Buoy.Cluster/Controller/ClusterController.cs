@@ -96,6 +96,8 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
     private readonly AttributeManager _attributes;
     private readonly ShutdownLocks _locks;
     private readonly HeldChanges _heldChanges;
+    private readonly OwnConfiguration _own;
+    private readonly NodeStates _nodeStates;
     private long? _wakeAt;
     private ControllerTime _now;
     private bool _turnRequested;
@@ -103,7 +105,6 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
     // The view and what is agreed in it.
     private ClusterView? _view;
     private readonly SortedDictionary<uint, string> _names;
-    private readonly SortedDictionary<uint, IReadOnlyList<string>> _formerNames = [];
     private readonly Dictionary<uint, int> _protocols = [];
     private bool _quorate, _hadQuorum;
     private uint _dc;
@@ -125,12 +126,14 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
         _attributes = new AttributeManager(_desk, _alerts, this);
         _locks = new ShutdownLocks(_cib);
         _heldChanges = new HeldChanges(_desk);
+        _own = new OwnConfiguration(_desk);
+        _nodeStates = new NodeStates(_desk, _locks);
         // A status of a former life says nothing.
         _cib.Status.RemoveNodes();
         if (_cib.Option("dc-version") is null)
         {
             // Tools are answered before the cluster is established: an operator's first change must not meet these.
-            SetOwnOptions(options.WatchdogMs > 0, options.DcVersion, options.ClusterName);
+            _own.SetOptions(options.WatchdogMs > 0, options.DcVersion, options.ClusterName);
         }
     }
 
@@ -166,7 +169,7 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
     public XElement Cib => _cib.Root;
 
     /// <summary>Messages that could not be read.</summary>
-    public long Dropped { get; private set; }
+    public long Dropped => _desk.Dropped;
 
     /// <summary>Times a replica was found to differ.</summary>
     public long Divergences { get; private set; }
@@ -324,8 +327,7 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
         var m = ClusterJson.Decode(payload, out string? reason);
         if (m is null)
         {
-            Dropped++;
-            Log(LogTopic.MessageDropped, $"message of node {sender}, {payload.Length} bytes, dropped: {reason}");
+            _desk.Drop($"message of node {sender}, {payload.Length} bytes, dropped: {reason}");
             return;
         }
 
@@ -338,7 +340,7 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
                 OnCib(sender, c);
                 break;
             default:
-                if (!Syncing && !_resyncing)
+                if (!Syncing && _resync is null)
                 {
                     Process(sender, m);
                 }
@@ -349,8 +351,7 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
                 else
                 {
                     // Beyond the bound the replica is no longer the others': the next view's exchange brings it back.
-                    Dropped++;
-                    Log(LogTopic.MessageDropped, $"message of node {sender} dropped: {MaxQueued} wait already");
+                    _desk.Drop($"message of node {sender} dropped: {MaxQueued} wait already");
                 }
 
                 break;

@@ -47,10 +47,10 @@ internal static class Yield
         foreach (var (id, s) in states.Where(static s => s.Value.Yields is { Count: > 0 }))
         {
             var awake = all.Where(a => GivesWay(s, a.Said)).ToList();
-            var stops = s.Yields!.Where(y => y.Action.Resource is { } r && !MayRunTwice(cib, r.Id) && awake.Any(a =>
-                !(areCurrent && StillServes(s, a.Said, r.Type)) && (StatusWriter.RanLast(a.State, r.Id)
+            var stops = s.Yields!.Where(y => y.Action.Resource is { } r && !MayRunTwice(cib, r.Id)
+                && !(areCurrent && FollowsEpochs(r.Type)) && awake.Any(a => StatusWriter.RanLast(a.State, r.Id)
                 || inFlight.Any(f => f.Node == a.Name && f.Action.Task == "start" && !failed.Contains(f.TransitionKey)
-                    && f.Action.Resource?.Id == r.Id)))).ToList();
+                    && f.Action.Resource?.Id == r.Id))).ToList();
             if (stops.Count > 0)
             {
                 due.Add((id, stops));
@@ -67,10 +67,8 @@ internal static class Yield
     private static bool GivesWay(StateMessage sleeper, StateMessage other) =>
         other.SleptMs > 0 && other.Speaks != sleeper.Speaks ? other.Speaks : other.SleptMs < sleeper.SleptMs;
 
-    /// <summary>The clients are with the sleeper, and the other node's start of the floating IP will be refused.
-    /// </summary>
-    private static bool StillServes(StateMessage sleeper, StateMessage other, string type) =>
-        sleeper.Speaks && !other.Speaks && type is "IPaddr2" or "haproxy";
+    /// <summary>The floating IP's epochs say where the clients are, as after any split brain.</summary>
+    private static bool FollowsEpochs(string type) => type is "IPaddr2" or "haproxy";
 
     /// <summary>Instances of a clone or a bundle.</summary>
     private static bool MayRunTwice(CibReplica cib, string resource) =>

@@ -357,7 +357,9 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
     private void OnStop(StopAsked stop)
     {
         bool wasStarted = IsStarted;
-        if (wasStarted && _hasServed && !stop.Moves)
+
+        // Without quorum it is only stopped here. The majority may start it on a node that drains.
+        if (wasStarted && _hasServed && !stop.Moves && _facts.MayRenew)
         {
             (_isStopped, _epoch) = (true, Math.Max(_epoch, new Survey(peers, _now).Epoch));
         }

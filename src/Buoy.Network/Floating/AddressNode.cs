@@ -41,6 +41,9 @@ public sealed partial class AddressNode
     /// <summary>An interface of this node has another MAC address: the members have to know it.</summary>
     public event Action? StationsChanged;
 
+    /// <summary><see cref="Members"/> has changed: a node that refused a start may be in the view now.</summary>
+    public event Action? MembersChanged;
+
     /// <summary>Id of this node.</summary>
     public uint Node { get; set; }
 
@@ -208,6 +211,7 @@ public sealed partial class AddressNode
     {
         (Members, Term) = (members, term);
         TellContext();
+        MembersChanged?.Invoke();
     }
 
     /// <summary>These nodes are in the view.</summary>

@@ -31,6 +31,9 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
     [InlineData(17989)] // Of two changes with one number, that of the later ring stays.
     [InlineData(1000543)] // A stop after a pause does not leave the DC waiting for a cancelled monitor.
     [InlineData(1001876)] // A node that was paused and still serves does not yield to a start that will be refused.
+    [InlineData(1001961)] // After a pause the epochs alone decide which node keeps the address.
+    [InlineData(1003216)] // A refused start is forgotten as soon as the active node is in the view.
+    [InlineData(1004734)] // A stop without quorum does not end another node's drain.
     public void Story_ThatIsRare_KeepsEveryInvariant(int seed) =>
         Assert.Null(ClusterStory.Run(seed, ClusterCommand.Setup(seed)).Failure);
 

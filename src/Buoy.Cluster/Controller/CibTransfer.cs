@@ -1,0 +1,58 @@
+using System.Text;
+using System.Xml;
+using System.Xml.Linq;
+using Buoy.Membership;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>A whole CIB on its way through the ring, in parts.</summary>
+internal sealed class CibTransfer(ControllerDesk desk)
+{
+    private const int PartChars = 200_000, MostParts = 1000;
+    private readonly StringBuilder _text = new();
+    private int _next;
+
+    /// <summary>Null: it is not complete, or cannot be read.</summary>
+    public XElement? Received { get; private set; }
+
+    /// <summary>Sends this node's CIB.</summary>
+    /// <param name="to">The member that has asked for it; null: all that need it.</param>
+    public static void Send(ControllerDesk desk, ClusterView view, uint? to)
+    {
+        string text = desk.Cib.Root.ToString(SaveOptions.DisableFormatting);
+        int parts = Math.Max(1, (text.Length + PartChars - 1) / PartChars);
+        for (int i = 0; i < parts; i++)
+        {
+            int from = i * PartChars;
+            desk.Send(new CibMessage(view.RingId.Seq, view.RingId.Rep, to, i, parts,
+                text.Substring(from, Math.Min(PartChars, text.Length - from))));
+        }
+    }
+
+    /// <summary>True: this was the last part.</summary>
+    public bool Add(CibMessage part)
+    {
+        if (part.Part != _next || part.Parts > MostParts)
+        {
+            return false;
+        }
+
+        _text.Append(part.Text);
+        if (++_next != part.Parts)
+        {
+            return false;
+        }
+
+        try
+        {
+            var root = XElement.Parse(_text.ToString());
+            Received = root.Name == "cib" ? root : throw new XmlException("the root is not <cib>");
+        }
+        catch (XmlException e)
+        {
+            desk.Drop($"the whole CIB of another node cannot be read: {e.Message}");
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,63 @@
+using System.Xml;
+using System.Xml.Linq;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>Writes what the members of a view have reported into the status. The same on every member.</summary>
+internal sealed class NodeStates(ControllerDesk desk, ShutdownLocks locks)
+{
+    /// <summary>Node states, each node's own history, the DC and its quorum.</summary>
+    public void Integrate(SortedDictionary<uint, StateMessage> states, uint dc)
+    {
+        bool changed = false;
+        var status = desk.Cib.Status;
+        foreach (var (id, s) in states)
+        {
+            string key = ControllerDesk.NodeKey(id);
+            changed |= StatusWriter.Member(status, key, s.Name);
+            var node = StatusWriter.FindNode(status, key)!;
+            changed |= StatusWriter.Adopt(node, s.NodeState is null ? null : Read(s.NodeState));
+            changed |= StatusWriter.Attribute(node, StatusWriter.FeatureSetAttribute, s.FeatureSet);
+        }
+
+        foreach (var node in status.Elements("node_state").ToList())
+        {
+            if (!uint.TryParse((string?)node.Attribute("id"), out uint id) || !states.ContainsKey(id))
+            {
+                changed |= StatusWriter.Gone(node) | locks.ForgetUnlocked(node);
+            }
+        }
+
+        if (changed | SetQuorum(states[dc].Quorate) | SetRoot("dc-uuid", ControllerDesk.NodeKey(dc)))
+        {
+            desk.Cib.BumpUpdates();
+        }
+    }
+
+    /// <summary>True: it has changed.</summary>
+    public bool SetQuorum(bool quorate) => SetRoot("have-quorum", quorate ? "1" : "0");
+
+    private XElement? Read(string text)
+    {
+        try
+        {
+            return XElement.Parse(text);
+        }
+        catch (XmlException e)
+        {
+            desk.Drop($"the history of another node cannot be read: {e.Message}");
+            return null;
+        }
+    }
+
+    private bool SetRoot(string name, string value)
+    {
+        if ((string?)desk.Cib.Root.Attribute(name) == value)
+        {
+            return false;
+        }
+
+        desk.Cib.Root.SetAttributeValue(name, value);
+        return true;
+    }
+}

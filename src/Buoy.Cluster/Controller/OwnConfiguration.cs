@@ -1,0 +1,128 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Cib.Joining;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>
+/// What the controller writes into the configuration by itself, as Pacemaker's does: the nodes and
+/// cib-bootstrap-options.
+/// </summary>
+internal sealed class OwnConfiguration(ControllerDesk desk)
+{
+    private const string Bootstrap = "cib-bootstrap-options";
+    private readonly SortedDictionary<uint, IReadOnlyList<string>> _formerNames = [];
+    private StateMessage? _dc;
+
+    /// <summary>The members of a view have agreed. All use the DC's values, where their own could differ.</summary>
+    public void OnView(IReadOnlyDictionary<uint, StateMessage> states, uint dc)
+    {
+        _dc = states[dc];
+        foreach (var (id, state) in states)
+        {
+            _formerNames[id] = state.FormerNames ?? [];
+        }
+    }
+
+    /// <summary>True: the configuration has changed.</summary>
+    /// <param name="renames">Every member follows the former names of nodes.</param>
+    public bool Ensure(bool renames)
+    {
+        bool changed = false;
+        var nodes = desk.Cib.Configuration.Element("nodes")!;
+        foreach (var (id, name) in desk.Names)
+        {
+            string key = ControllerDesk.NodeKey(id);
+            var node = nodes.Elements("node").FirstOrDefault(n => (string?)n.Attribute("id") == key);
+            if (node is null)
+            {
+                nodes.Add(new XElement("node", new XAttribute("id", key), new XAttribute("uname", name)));
+                changed = true;
+            }
+            else if ((string?)node.Attribute("uname") != name)
+            {
+                node.SetAttributeValue("uname", name);
+                changed = true;
+            }
+        }
+
+        foreach (var (id, name) in renames ? desk.Names : [])
+        {
+            changed |= Rename(desk.Cib.Configuration, _formerNames[id], name);
+        }
+
+        return SetOptions(_dc!.Fencing.Watchdog, _dc.DcVersion, _dc.ClusterName) | changed;
+    }
+
+    /// <summary>True: one has changed.</summary>
+    public bool SetOptions(bool watchdog, string version, string cluster) =>
+        SetOption("have-watchdog", watchdog ? "true" : "false") | SetOption("dc-version", version)
+        | SetOption("cluster-infrastructure", "corosync") | (cluster.Length > 0 && SetOption("cluster-name", cluster));
+
+    /// <summary>For members that do not follow former names: this node renames itself as a tool would.</summary>
+    public void SendRenaming()
+    {
+        var options = desk.Options;
+        if (options.FormerNames.Count == 0)
+        {
+            return;
+        }
+
+        CibDocument before = CibDocument.Over(desk.Cib.Root), after = before.Clone();
+        after.Edit(root => Rename(root.Element("configuration")!, options.FormerNames, options.NodeName));
+        if (CibChanges.Between(before, after).Operations is { Count: > 0 } operations)
+        {
+            desk.Send(new ApplyMessage(
+                options.NodeId, ClusterController.Nobody, [.. operations], null, "crmd", "root", desk.WallSeconds));
+        }
+    }
+
+    private bool Rename(XElement configuration, IReadOnlyList<string> formerNames, string name)
+    {
+        bool changed = false;
+        foreach (string former in formerNames.Where(f => f != name))
+        {
+            var inDoubt = new List<string>();
+            if (FormerNames.Replace(configuration, former, name, inDoubt))
+            {
+                desk.Log(LogTopic.Membership, $"node {former} is called {name}: the configuration follows");
+                changed = true;
+            }
+
+            if (inDoubt.Count > 0)
+            {
+                desk.Log(LogTopic.Membership,
+                    $"{string.Join(", ", inDoubt)}: names node {former}, which is called {name}; expected "
+                    + $"{name}, or pcmk_host_map={name}:{former} where the device knows the node as {former}");
+            }
+        }
+
+        return changed;
+    }
+
+    private bool SetOption(string name, string value)
+    {
+        var config = desk.Cib.Configuration.Element("crm_config")!;
+        var set = config.Elements("cluster_property_set").FirstOrDefault(s => (string?)s.Attribute("id") == Bootstrap);
+        if (set is null)
+        {
+            config.AddFirst(set = new XElement("cluster_property_set", new XAttribute("id", Bootstrap)));
+        }
+
+        var pair = set.Elements("nvpair").FirstOrDefault(p => (string?)p.Attribute("name") == name);
+        if (pair is null)
+        {
+            set.Add(new XElement("nvpair", new XAttribute("id", $"{Bootstrap}-{name}"),
+                new XAttribute("name", name), new XAttribute("value", value)));
+            return true;
+        }
+
+        if ((string?)pair.Attribute("value") == value)
+        {
+            return false;
+        }
+
+        pair.SetAttributeValue("value", value);
+        return true;
+    }
+}
