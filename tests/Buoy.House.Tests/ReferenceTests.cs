@@ -49,6 +49,12 @@ public sealed class ReferenceTests
             .Select(m => string.Format(null, entry, m.Groups[1])));
 
     [Fact]
+    public void Events_OfAFloatingIP_AreListed() => Lists("reference", "Log messages",
+        Enum.GetValues<Network.Floating.AddressNotice>().Select(Network.Floating.NoticeNames.Of)
+            .Concat(Enum.GetValues<Network.Guard.GuardNotice>().Select(Network.Floating.NoticeNames.Of))
+            .Select(name => $"`{name}`"));
+
+    [Fact]
     public void ExitCodes_OfTheDaemonsAnswers_AreListed() =>
         Lists("reference", "Exit codes",
             typeof(ControlStatus).GetFields().Select(f => $"\n| {f.GetRawConstantValue()} |"));

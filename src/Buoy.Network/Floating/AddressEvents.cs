@@ -112,4 +112,4 @@ public sealed record ReportFailure(string Reason) : AddressEffect;
 public sealed record EndService(bool Closes) : AddressEffect;
 
 /// <summary>A line for the log.</summary>
-public sealed record AddressNote(string Text) : AddressEffect;
+public sealed record AddressNote(AddressNotice Notice, string Text) : AddressEffect;

@@ -68,7 +68,7 @@ public sealed partial class AddressHost
                 break;
             case GuardReport report:
                 _node.Count(report.Notice);
-                p.Agent.Log(Resource, "guard", true, report.Text);
+                p.Agent.Log(Resource, "guard", true, report.Text + Fields(p, report.Notice));
                 break;
         }
     }

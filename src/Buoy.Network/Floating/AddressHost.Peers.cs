@@ -132,7 +132,7 @@ public sealed partial class AddressHost
             peer.Misses = p.Kernel.ProbeForwarding(peer.Status.Mac, sample) ? 0 : peer.Misses + 1;
             if (peer.Misses == ForwardPlan.MostMisses && p.Machine.Role == AddressRole.Active)
             {
-                p.Agent.Log(Resource, "handover", false, $"packets forwarded to {peer.Status.Mac} do not come back: "
+                Log(p, AddressNotice.ForwardingLost, $"packets forwarded to {peer.Status.Mac} do not come back: "
                     + "the node has finished or is gone, or the network drops them (port security, allowed address "
                     + "pairs). Its clients are reset");
             }
@@ -182,7 +182,7 @@ public sealed partial class AddressHost
         bool isLate = Now - _serviceSince >= AddressTimes.PatienceMs;
         if (isLate && missing.Count > 0)
         {
-            p.Agent.Log(Resource, "handover", false,
+            Log(p, AddressNotice.PortMissing,
                 $"taken, though nobody listens here at port {string.Join(", ", missing)} as on the active node");
         }
 
@@ -292,8 +292,7 @@ public sealed partial class AddressHost
                 continue;
             }
 
-            p.Agent.Log(Resource, "handover", false,
-                $"{lost.Length} clients of the previous node are told that their connections are over");
+            Log(p, AddressNotice.ClientsReset, $"{lost.Length} clients of the previous node are reset");
 
             // The first time after the first announcement, the second for those who have missed that.
             foreach (int ms in (int[])[AddressTimes.HeartbeatMs, AddressTimes.LearnMs / 2])
@@ -304,8 +303,8 @@ public sealed partial class AddressHost
     }
 
     /// <summary>
-    /// The node that serves next may not know the clients of a lost one: it is that node after a reboot, or it was away.
-    /// So a passive node sends them as its own.
+    /// The node that serves next may not know the clients of a lost one: it is that node after a reboot, or it was
+    /// away. So a passive node sends them as its own.
     /// </summary>
     private void PassOnLostClients()
     {

@@ -365,7 +365,7 @@ public sealed partial class AddressHost
                 RunGuard(p);
                 break;
             case AddressNote n:
-                p.Agent.Log(Resource, "handover", false, n.Text);
+                Log(p, n.Notice, n.Text);
                 break;
         }
     }
@@ -444,7 +444,15 @@ public sealed partial class AddressHost
         if (_lastError != (what, error))
         {
             _lastError = (what, error);
-            p?.Agent.Log(Resource, "guard", true, $"{what}: {error}");
+            p?.Agent.Log(Resource, "guard", true, $"{what}: {error}{Fields(p, AddressNotice.KernelError)}");
         }
     }
+
+    private void Log(Parts p, AddressNotice notice, string text) =>
+        p.Agent.Log(Resource, "handover", false, text + Fields(p, notice));
+
+    /// <summary>All these lines have one number, so scripts tell them apart by the event's name.</summary>
+    private string Fields<T>(Parts p, T notice)
+        where T : struct, Enum =>
+        $" [event={NoticeNames.Of(notice)} resource={Resource} address={p.Kernel.Address} epoch={p.Machine.Epoch}]";
 }

@@ -145,9 +145,10 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
 
         if (Drains && Role == AddressRole.Passive && (isStoppedElsewhere || _now >= Until || _emptyCounts >= 2))
         {
-            End(isStoppedElsewhere ? "it was stopped: its old connections end"
-                : _now >= Until ? "the drain has reached its limit: its old connections end"
-                : "its last old connection has ended");
+            Note(AddressNotice.DrainEnded, isStoppedElsewhere ? "it was stopped: draining connections are closed"
+                : _now >= Until ? "drain_limit is reached: draining connections are closed"
+                : "the last draining connection has ended");
+            End();
         }
     }
 
@@ -159,7 +160,7 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
         {
             if (IsProvisional)
             {
-                Note("the cluster has started here what was answered for already");
+                Note(AddressNotice.TakeoverConfirmed, $"the cluster has started {address} here, after the takeover");
             }
 
             (IsProvisional, _hasServed) = (false, true);
@@ -168,7 +169,7 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
 
         if (!_facts.GuardWants || seen.Server?.Status.Epoch > _epoch)
         {
-            Note($"{address} is silent here: another node has taken over");
+            Note(AddressNotice.Displaced, $"{address} is released: another node has taken over");
             Release(default);
             if (IsStarted && seen.Server is null && _facts.RunsElsewhere)
             {
@@ -179,7 +180,7 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
         {
             if (IsProvisional)
             {
-                Note($"{address} is given back to the node on which the cluster has it");
+                Note(AddressNotice.GivenBack, $"{address} is given back to the node on which the cluster has it");
             }
 
             // After a lapse of the lease somebody else may have it, so the taker must probe.
@@ -188,8 +189,9 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
         }
         else if (!IsStarted && (isStoppedElsewhere || _now >= Until))
         {
-            End($"{address} is given up: " + (isStoppedElsewhere ? "the cluster has stopped it"
+            Note(AddressNotice.GivenUp, $"{address} is given up: " + (isStoppedElsewhere ? "the cluster has stopped it"
                 : IsProvisional ? "the cluster did not start it here" : "no successor was ready in time"));
+            End();
         }
     }
 
@@ -270,7 +272,7 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
 
         if (_now - _firstRequestAt >= AnswerMs && !giver.Beats(_now))
         {
-            Note("the active node does not respond: the segment is probed");
+            Note(AddressNotice.NoResponse, "the active node does not respond: the segment is probed");
             BeginTake(Purpose.Start, giver, seen);
             Tell(new TakeAsked(_epoch, Released: false));
         }
@@ -339,16 +341,17 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
         }
 
         Role = AddressRole.Active;
+        Note(AddressNotice.Active, $"this node is active for {address}");
         if (_purpose == Purpose.Early && !IsStarted)
         {
-            Note($"{address} is answered here for now: the active node has been out of contact for "
-                + $"{_watch.SilentMs(_now)} ms");
+            Note(AddressNotice.EarlyTakeover, $"{address} is answered here for now: the active node has been out of "
+                + $"contact for {_watch.SilentMs(_now)} ms");
             IsProvisional = !Drains;
             Until = Math.Max(Drains ? Until : 0, _now + _facts.TokenMs + DecideMs);
         }
         else if (_purpose == Purpose.Return)
         {
-            Note("its successor is lost: taken back, for old connections and new ones");
+            Note(AddressNotice.TakenBack, $"{address} is taken back: the node that it moved to is lost");
         }
 
         (Drains, IsPrepared, _mayTakeBack, _isStopped) = (false, false, false, false);
@@ -381,7 +384,7 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
         }
         else
         {
-            End(null, closes: !wasStarted);
+            End(closes: !wasStarted);
         }
     }
 
@@ -405,7 +408,7 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
         }
         else
         {
-            End(null, closes: false);
+            End(closes: false);
         }
     }
 
@@ -417,13 +420,8 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
         Tell(new DrainAsked(Math.Max(1, Until - _now)));
     }
 
-    private void End(string? why, bool closes = true)
+    private void End(bool closes = true)
     {
-        if (why is not null)
-        {
-            Note(why);
-        }
-
         (Role, Drains, IsProvisional, IsPrepared, _mayTakeBack) = (AddressRole.Passive, false, false, false, false);
         _effects.Add(new EndService(closes));
     }
@@ -440,7 +438,7 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
         }
         else
         {
-            End(null, closes: false);
+            End(closes: false);
         }
     }
 
@@ -455,5 +453,5 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
 
     private void Tell(GuardEvent e) => _effects.Add(new TellGuard(e));
 
-    private void Note(string text) => _effects.Add(new AddressNote(text));
+    private void Note(AddressNotice notice, string text) => _effects.Add(new AddressNote(notice, text));
 }

@@ -120,7 +120,8 @@ public sealed partial class AddressNode
     /// </summary>
     public IEnumerable<KeyValuePair<string, long>> Counters =>
     [
-        .. Enum.GetValues<GuardNotice>().Select(n => KeyValuePair.Create(NameOf(n), _counts.GetValueOrDefault(n))),
+        .. Enum.GetValues<GuardNotice>()
+            .Select(n => KeyValuePair.Create("guard." + NoticeNames.Of(n), _counts.GetValueOrDefault(n))),
         new("guard.draining", _all.Sum(static h => h.IsLeaving ? h.Details.Connections : 0)),
         new("guard.known-clients", _all.SelectMany(static h => h.Peers).Sum(static p => p.Clients.Count)),
     ];
@@ -278,8 +279,4 @@ public sealed partial class AddressNode
     private IEnumerable<AddressMachine> Behind(string balancer) => _all
         .Where(h => (PlanOf(h.Resource).Balancer ?? balancer) == balancer).Select(static h => h.Machine)
         .OfType<AddressMachine>();
-
-    /// <summary>guard.late-activation and so on.</summary>
-    private static string NameOf(GuardNotice notice) => "guard." + string.Concat(notice.ToString()
-        .Select(static (c, i) => (char.IsUpper(c) && i > 0 ? "-" : "") + char.ToLowerInvariant(c)));
 }

@@ -22,6 +22,8 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
         s.Active.Crash();
         Assert.InRange(s.Outage(10_000), 1, Limit(setup));
         Assert.DoesNotContain(s.World.Story, static line => line.Text.Contains("guard:", StringComparison.Ordinal));
+        Assert.Single(s.World.Story, static line => line.Text.Contains(
+            " [event=early-takeover resource=vip address=192.0.2.20 epoch=", StringComparison.Ordinal));
     });
 
     [Theory]
