@@ -20,7 +20,8 @@ public sealed class AddressHostTests
         NetNamespace.FlushRules();
         t.Loop.Until(() => t.Problems.Count > 0);
         Assert.All(t.Problems, static p => Assert.EndsWith(
-            "they are in place again [event=rules-restored resource=vip address=10.9.0.20 epoch=1]", p, StringComparison.Ordinal));
+            "they are in place again [event=rules-restored resource=vip address=10.9.0.20 epoch=1]",
+            p, StringComparison.Ordinal));
         Assert.True(t.Host.Answers);
         Assert.Equal(["vip"], t.Session.Resources());
         using var asker = new AddressAsker(Vip);
