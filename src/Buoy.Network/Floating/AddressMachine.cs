@@ -26,7 +26,8 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
     private ulong _epoch;
     private uint _request;
     private (uint Node, uint Request) _released;
-    private long _requestedAt, _firstRequestAt, _releasedAt = PeerContact.Never, _retryAt = PeerContact.Never;
+    private long _requestedAt, _firstRequestAt, _activeAt;
+    private long _releasedAt = PeerContact.Never, _retryAt = PeerContact.Never;
     private Purpose _purpose;
     private bool _startWaits, _isStopped, _hasServed, _mayTakeBack, _isInPlace;
     private int _emptyCounts;
@@ -65,6 +66,9 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
 
     /// <summary>It was stopped here and still serves, until its successor is ready.</summary>
     public bool IsOffering => Role == AddressRole.Active && !IsStarted && !IsProvisional;
+
+    /// <summary>It has just come here, and the cluster may not have started its balancer yet.</summary>
+    public bool HasJustArrived => Role == AddressRole.Active && _now - _activeAt < DecideMs;
 
     /// <summary>The node that must release the address before this one can have it.</summary>
     public AddressPeer? Giver { get; private set; }
@@ -340,7 +344,7 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
             return;
         }
 
-        Role = AddressRole.Active;
+        (Role, _activeAt) = (AddressRole.Active, _now);
         Note(AddressNotice.Active, $"this node is active for {address}");
         if (_purpose == Purpose.Early && !IsStarted)
         {

@@ -157,8 +157,8 @@ public sealed partial class AddressNode
     public BalancerNeed NeedOf(string balancer) =>
         (Plans.Values.Any(p => p.Balancer == balancer && p is { NoEarly: null, NotNext: null })
             ? BalancerNeed.Standby : BalancerNeed.None)
-        | (Behind(balancer).Any(static m => m.Drains || m is { Role: not AddressRole.Passive, IsStarted: false })
-            ? BalancerNeed.Keep : BalancerNeed.None);
+        | (Behind(balancer).Any(static m => m.Drains || m.HasJustArrived
+            || m is { Role: not AddressRole.Passive, IsStarted: false }) ? BalancerNeed.Keep : BalancerNeed.None);
 
     /// <summary>A floating IP has connections with a balancer on this node, or gets new ones.</summary>
     public bool HasClients(string balancer) =>

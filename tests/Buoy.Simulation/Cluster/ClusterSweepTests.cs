@@ -34,6 +34,7 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
     [InlineData(1001961)] // After a pause the epochs alone decide which node keeps the address.
     [InlineData(1003216)] // A refused start is forgotten as soon as the active node is in the view.
     [InlineData(1004734)] // A stop without quorum does not end another node's drain.
+    [InlineData(1006214)] // A standby balancer stays while the cluster is late to start it.
     public void Story_ThatIsRare_KeepsEveryInvariant(int seed) =>
         Assert.Null(ClusterStory.Run(seed, ClusterCommand.Setup(seed)).Failure);
 

@@ -119,8 +119,9 @@ internal sealed class ClusterWatch(ClusterWorld world)
             Violations.Add($"C12: {how}; it began on {home.Name} at {began}");
         }
 
-        // The operator has put it in standby, and no node can take its place.
-        bool IsOrderedDown() => world.Operator.IsPutAside(home) && !_machines.Any(m => m != home
+        // The operator has put it in standby, and no node can take its place. A stop that has begun is finished.
+        bool IsOrderedDown() => (world.Operator.IsPutAside(home) || world.Now - home.AsideChangedAt < OrderedMs)
+            && !_machines.Any(m => m != home
             && world.Now - m.WellSince > WellMs && !m.HasFailure && !world.Operator.IsPutAside(m)
             && home.Daemon!.Context.Nodes.Contains(m.Id));
 

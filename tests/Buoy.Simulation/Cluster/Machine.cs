@@ -55,6 +55,9 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
     /// <summary>Since when it has been sound and not in standby.</summary>
     public long? WellSince => !IsAside && SoundSince is { } sound ? Math.Max(sound, _asideAt) : null;
 
+    /// <summary>When an operator last put it in standby or online.</summary>
+    public long AsideChangedAt => _asideAt;
+
     private long _wellSince, _asideAt;
 
     /// <summary>An operator has put it in standby.</summary>
