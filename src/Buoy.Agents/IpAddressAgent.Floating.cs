@@ -219,6 +219,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             Announce = (present, may, packet) => _known.GetValueOrDefault(id, p) is var now
                 ? Announcement(id, now, present, now.ArpCount, may, packet) : null,
             IsMember = mac => _node.Members.ContainsKey(mac),
+            OwnPorts = () => options.Splice?.Ports,
         }), this, settings, drain);
         return host;
     }

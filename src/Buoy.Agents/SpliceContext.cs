@@ -18,6 +18,9 @@ public sealed class SpliceContext
     /// </summary>
     public Func<int?> Connect { get; set; } = static () => null;
 
+    /// <summary>From these ports this node connects to servers as a floating IP; null: it never does.</summary>
+    public (int First, int Last)? Ports { get; set; }
+
     /// <summary>An address is here from now on.</summary>
     public Action<IPAddress> Taken { get; set; } = static _ => { };
 

@@ -130,6 +130,20 @@ FRAGMENTS = {
     "client": (replace(NARROW, fragments=True), PLAIN, False), "server": (PLAIN, replace(NARROW, fragments=True), True),
     "behind-the-node": (Traits(fragments=True), NARROW, False)}
 
+
+def connect_across_move(lab: Lab) -> None:
+    """The server's SYN-ACK is lost, and is repeated when the floating IP is on the other node."""
+    lab.start(server=Traits(routed=True))
+    lab.connect(1)
+    lab.allow_protection(1)
+    lab.server.far.rules("forward", "tcp flags & (syn | ack) == syn | ack drop")
+    number = lab.peers.expect()
+    client = lab.peers.dial(number, lab.client.host, lab.network.floating, FRONT)
+    lab.cluster.move()
+    lab.server.far.run("nft", "flush", "chain", "inet", "test", "filter_forward")
+    lab.expect_alive("after the move", [Connection(client, lab.peers.accepted(number, 8))])
+
+
 CASES = [
     *(Case(f"{name}-{event}", partial(survive, *path, action), event == "crash")
       for name, path in PATHS.items() for event, action in EVENTS.items()),
@@ -149,6 +163,7 @@ CASES = [
     Case("port-again/plain", partial(port_used_again, PLAIN, False)),
     Case("port-again/nat", partial(port_used_again, NAT, False)),
     Case("port-again/after-move", partial(port_used_again, PLAIN, True), True),
+    Case("connect/across-move", connect_across_move),
     Case("abort/plain", partial(aborted, PLAIN)),
     Case("abort/nat-firewall", partial(aborted, Traits(nat=True, firewall=True))),
 ]

@@ -26,6 +26,7 @@ internal sealed class SpliceHost : IDisposable
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
     private readonly SpliceReplication _replication;
+    private readonly SpliceContext _context;
     private readonly string _folder;
     private readonly NodeAddresses _nodes;
     private readonly Action<byte[]> _send;
@@ -54,7 +55,7 @@ internal sealed class SpliceHost : IDisposable
         Func<IEnumerable<IPAddress>> nodes, Action<byte[]> send, Action<string> log, string folder)
     {
         (_loop, _engine, _controller, _send, _log, _folder) = (loop, engine, controller, send, log, folder);
-        _plan = new ProtectionPlan([], context.Variable);
+        (_context, _plan) = (context, new ProtectionPlan([], context.Variable));
         _nodes = new NodeAddresses(engine, nodes);
         _isLeft = SpliceNetwork.IsLeft();
         _replication = new SpliceReplication(loop, () => _service, () => controller.AllKnow, send);
@@ -229,6 +230,7 @@ internal sealed class SpliceHost : IDisposable
 
         var ports = PortShare.Of(_engine.ConfiguredNodes.Select(static n => n.NodeId).Concat(_ledger.Members)
             .Concat(_controller.KnownNodeIds()), _engine.LocalNodeId);
+        _context.Ports = ports;
         var fronts = _plan.Fronts(_ledger, _held, _nodes.All().Except(_floating), ports);
         if (!ProtectionPlan.Same(fronts, _fronts))
         {

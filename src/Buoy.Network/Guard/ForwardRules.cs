@@ -9,7 +9,7 @@ namespace Buoy.Network.Guard;
 /// <code>
 /// table netdev buoy-vip-from-1 {
 ///   set here { client, ports; timeout }
-///   chain learn   { hook ingress; a SYN: add it to @here }
+///   chain learn   { hook ingress; a SYN, or a SYN-ACK to a source port of this node: add it to @here }
 ///   chain forward { hook ingress; TCP to the address, and ICMP errors about it:
 ///     another node's probe: back to its sender       an own probe that is back: count, drop
 ///     a SYN, or in @here: accept                     a later fragment: accept, and a copy to the next node
@@ -30,7 +30,7 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
     public static readonly byte[] ProbeNumbers = "BuoyPing"u8.ToArray();
 
     private const string Here = "here", Learn = "learn", Forward = "forward";
-    private const byte Family = NftBatch.FamilyNetdev, Tcp = 6, Fin = 1, Syn = 2, Rst = 4, MostHops = 8;
+    private const byte Family = NftBatch.FamilyNetdev, Tcp = 6, Fin = 1, Syn = 2, Rst = 4, Ack = 16, MostHops = 8;
     private const uint MetaProtocol = 1, MetaTransport = 16, FlagsAt = 13, MostFlows = 1 << 20, IcmpBytes = 8;
     private const long OpenMs = 25 * 3_600_000L, ClosedMs = 60_000;
     private readonly string _table = $"{LeaseRules.Prefix}{resource}{Mark}{generation}";
@@ -46,7 +46,10 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
     private uint TtlAt => IsV4 ? 8u : 7u;
 
     /// <summary>First step: connections that begin from now on are in the set.</summary>
-    public NftBatch Begin(uint sequence, string link, uint flags)
+    /// <param name="ownPorts">
+    /// From these this node connects to servers. Any other SYN-ACK may answer a SYN of another node in the circle.
+    /// </param>
+    public NftBatch Begin(uint sequence, string link, uint flags, (int First, int Last) ownPorts)
     {
         var b = new NftBatch(sequence);
         b.AddTable(Family, _table);
@@ -54,16 +57,21 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
         b.AddTable(Family, _table, flags);
         b.AddChangingSet(Family, _table, Here, (uint)_address.Length + 8, MostFlows, OpenMs);
         b.AddIngressChain(_table, Learn, link, -1);
-        b.AddRule(Family, _table, Learn, () =>
+        LearnFrom(Syn, (0, ushort.MaxValue));
+        LearnFrom(Syn | Ack, ownPorts);
+        return b;
+
+        void LearnFrom(byte handshake, (int First, int Last) ports) => b.AddRule(Family, _table, Learn, () =>
         {
             Ip(b, isOurs: true);
             Destination(b, isOurs: true);
             Transport(b, Tcp);
-            AnyFlag(b, Syn);
+            IsHandshake(b, handshake);
+            b.Load(NftBase.Transport, 2, 2, 0);
+            b.ComparePort(0, ports.First, ports.Last);
             LoadKey(b);
             b.Update(Here, 0, OpenMs);
         });
-        return b;
     }
 
     /// <summary>Second step: those that began before.</summary>
@@ -188,7 +196,7 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
         accept(() =>
         {
             Transport(b, Tcp);
-            AnyFlag(b, Syn);
+            IsHandshake(b, Syn);
         });
         accept(() =>
         {
@@ -290,6 +298,13 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
         b.Load(NftBase.Transport, FlagsAt, 1, 0);
         b.Mask(0, [flags]);
         b.Compare(0, [0], equal: false);
+    }
+
+    private static void IsHandshake(NftBatch b, byte flags)
+    {
+        b.Load(NftBase.Transport, FlagsAt, 1, 0);
+        b.Mask(0, [Syn | Ack]);
+        b.Compare(0, [flags]);
     }
 
     private void LoadKey(NftBatch b)

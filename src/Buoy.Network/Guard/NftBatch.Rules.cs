@@ -127,10 +127,20 @@ internal sealed partial class NftBatch
 
     /// <summary>Expression: the rule goes on only where the registers hold the value, or, where not
     /// <paramref name="equal"/>, another one.</summary>
-    public void Compare(uint register, byte[] value, bool equal = true) => Expression("cmp", () =>
+    public void Compare(uint register, byte[] value, bool equal = true) => Compare(register, equal ? 0u : 1u, value);
+
+    /// <summary>Expressions: the rule goes on only where a register has a port of this range.</summary>
+    public void ComparePort(uint register, int first, int last)
+    {
+        const uint atMost = 3, atLeast = 5;
+        Compare(register, atLeast, [(byte)(first >> 8), (byte)first]);
+        Compare(register, atMost, [(byte)(last >> 8), (byte)last]);
+    }
+
+    private void Compare(uint register, uint operation, byte[] value) => Expression("cmp", () =>
     {
         Number(1, FirstRegister + register);
-        Number(2, equal ? 0u : 1u);
+        Number(2, operation);
         Data(3, value);
     });
 

@@ -24,6 +24,9 @@ public sealed class KernelForwarding(NftSession session, SocketTable sockets, st
     /// <summary>No table of a previous daemon is left.</summary>
     private bool _isSwept;
 
+    /// <summary>The ports from which this node connects to servers as the floating IP; null: any.</summary>
+    public Func<(int First, int Last)?>? OwnPorts { get; init; }
+
     /// <summary>Makes the kernel's rule that of the plan, unless it is. Null: there is to be none.</summary>
     public void Apply(ForwardPlan? plan, LinkInfo link)
     {
@@ -45,7 +48,7 @@ public sealed class KernelForwarding(NftSession session, SocketTable sockets, st
 
         var rules = Enumerable.Range(1, before.Count + 1).Select(n => new ForwardRules(resource, address, n))
             .First(r => !before.Contains(r.Table.Table));
-        Must(session.Run(s => rules.Begin(s, link.Name, session.TableFlags)));
+        Must(session.Run(s => rules.Begin(s, link.Name, session.TableFlags, OwnPorts?.Invoke() ?? (0, ushort.MaxValue))));
         foreach (var part in plan.Next is null ? [] : sockets.Flows(address).All.Chunk(FlowsAtOnce))
         {
             Must(session.Run(s => rules.Add(s, part)));

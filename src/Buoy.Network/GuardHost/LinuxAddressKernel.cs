@@ -33,6 +33,9 @@ public sealed record AddressKernelOptions
     public required Func<LinkInfo, Func<bool>, byte[], Announcer?> Announce { get; init; }
 
     public required Func<LinkAddress, bool> IsMember { get; init; }
+
+    /// <inheritdoc cref="KernelForwarding.OwnPorts"/>
+    public Func<(int First, int Last)?>? OwnPorts { get; init; }
 }
 
 /// <summary>A floating IP in Linux: packet sockets, nf_tables, netlink and the socket table.</summary>
@@ -56,7 +59,8 @@ public sealed class LinuxAddressKernel : IAddressKernel
         (_loop, _options, Link) = (loop, options, options.Link);
         _wire = GuardWire.For(Address, Link);
         _forwarding = options.Session is { } session
-            ? new KernelForwarding(session, options.Sockets, options.Resource, Address) : null;
+            ? new KernelForwarding(session, options.Sockets, options.Resource, Address) { OwnPorts = options.OwnPorts }
+            : null;
         _neighbours = new NeighbourProbe(loop, options.Stack, options.IsMember, () => _host?.OnNeighbour());
         _idle = new IdleConnections(loop, options.Sockets);
     }
