@@ -42,6 +42,12 @@ public sealed partial class ClusterController
             return;
         }
 
+        if (_run is { Aborted: not null, Over: false })
+        {
+            // Notifications that waited for room, or for a new view's exchange.
+            Fire();
+        }
+
         if (_run is { Over: true } done)
         {
             _run = null;
@@ -174,9 +180,14 @@ public sealed partial class ClusterController
 
     private void Fire()
     {
+        if (Syncing)
+        {
+            return;
+        }
+
         foreach (var action in _run!.Advance())
         {
-            string key = $"{action.Id}:{_run.Number}:{action.TargetRc}:{_options.TransitionUuid}";
+            string key = KeyOf(action);
             if (action.Task == "stonith" && _fencing.IsHeld(
                 action.Node, action.Attributes.GetValueOrDefault("CRM_meta_stonith_action")))
             {
@@ -189,7 +200,9 @@ public sealed partial class ClusterController
             if (action.Node is { } node && !IsMember(node)
                 && action.Task is not "clear_failcount" and not "lrm_delete" and not "stonith")
             {
-                _run.Fail(action.Id, $"{action.Key}: {node} is not here");
+                _run.Drop(action.Id);
+                _run.Abort($"{action.Key}: {node} is not here");
+                RequestTurn();
                 Log(LogTopic.Problem, $"{action.Key} cannot be carried out: {node} is no member");
                 continue;
             }
@@ -208,6 +221,8 @@ public sealed partial class ClusterController
             RequestTurn();
         }
     }
+
+    private string KeyOf(GraphAction a) => $"{a.Id}:{_run!.Number}:{a.TargetRc}:{_options.TransitionUuid}";
 
     /// <summary>
     /// Tells the agents of a moving address where it goes: what they do until it is there is their matter.
@@ -264,6 +279,12 @@ public sealed partial class ClusterController
             && !_inFlight.ContainsKey(k)).ToList())
         {
             _deadlines.Remove(key);
+        }
+
+        _run = IsDc ? _run : null;
+        foreach (var lost in _run?.Waiting.Values.Where(a => !_inFlight.ContainsKey(KeyOf(a))).ToList() ?? [])
+        {
+            _run!.Retract(lost.Id);
         }
 
         if (IsDc)
@@ -585,7 +606,8 @@ public sealed partial class ClusterController
         _cib.BumpUpdates();
         string text = $"{r.Resource.Id} {r.Task} on {r.Node}: {r.Outcome()}"
             + $" ({r.ExecMs} ms{(r.ExitReason.Length > 0 ? ", " + r.ExitReason : "")})";
-        Log(failed && !probe ? LogTopic.OperationFailed : LogTopic.Operation, text);
+        Log((failed && !probe) || (r.Task == "notify" && r.Rc != 0) ? LogTopic.OperationFailed : LogTopic.Operation,
+            text);
         if (failed && !probe)
         {
             OpenRecord($"{r.Resource.Id} {r.Task} on {r.Node}: {r.Outcome()}", _now.ExactMs, tentative: true);

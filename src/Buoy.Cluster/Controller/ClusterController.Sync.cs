@@ -71,8 +71,8 @@ public sealed partial class ClusterController
         _views++;
         OpenRecord(view);
         AbortRun("a new view");
-        // What of it runs is known from the states; what was not yet delivered is void.
-        _run = null;
+        // What of it runs is known from the states; what was not yet delivered is void. Notifications go on.
+        _run = _run is { Notifies: true } ? _run : null;
         _view = view;
         _cib.Ring = view.RingId.Seq;
         _hadQuorum |= _quorate && _established;

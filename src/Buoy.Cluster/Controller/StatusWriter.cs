@@ -172,9 +172,12 @@ internal static class StatusWriter
         (string?)node.Element("transient_attributes")?.Elements("instance_attributes").Elements("nvpair")
             .FirstOrDefault(p => (string?)p.Attribute("name") == name)?.Attribute("value");
 
-    /// <summary>Whether a result counts as failed: it did not run to its end, or not to the expected result.</summary>
+    /// <summary>
+    /// Whether a result counts as failed: it did not run to its end, or not to the expected result. The result of a
+    /// notification is ignored, as Pacemaker does.
+    /// </summary>
     public static bool Failed(ResultMessage r) =>
-        r.Status is not OperationStatus.Pending and not OperationStatus.Cancelled
+        r.Task != "notify" && r.Status is not OperationStatus.Pending and not OperationStatus.Cancelled
         && (r.Status != OperationStatus.Done || Whole(r.Rc) != r.TargetRc);
 
     /// <summary>Degraded is running (OCF 1.1: 190), and promoted (191): worth a word, no recovery.</summary>

@@ -10,7 +10,8 @@ internal readonly record struct RunLimits(Func<string, int> OnNode, int Migratio
 /// <summary>
 /// A transition being carried out by the DC: which actions fired, are confirmed, failed, or wait for a result. An
 /// action is ready when the last of its inputs is confirmed, and fires in the order of the graph as far as the limits
-/// let it.
+/// let it. After an abort only "post" notifications still fire: no later transition would repeat them, and the
+/// agents of replicated databases learn their primary from them.
 /// </summary>
 internal sealed class TransitionRun
 {
@@ -62,7 +63,7 @@ internal sealed class TransitionRun
 
     public int Number { get; }
 
-    /// <summary>Why nothing new is fired any more; null while it goes on.</summary>
+    /// <summary>Why the rest of the plan is void; null while it goes on.</summary>
     public string? Aborted { get; private set; }
 
     public bool Failed { get; private set; }
@@ -74,7 +75,7 @@ internal sealed class TransitionRun
     public IReadOnlyDictionary<int, GraphAction> Waiting => _waiting;
 
     /// <summary>Nothing is under way and nothing more can be fired.</summary>
-    public bool Over => _waiting.Count == 0 && (Aborted is not null || _ready.Count == 0);
+    public bool Over => _waiting.Count == 0 && _ready.Count == 0;
 
     /// <summary>Actions that never fired although the run was not aborted: an input of theirs failed.</summary>
     public int Left => _transition.Synapses.Count - _fired;
@@ -124,7 +125,31 @@ internal sealed class TransitionRun
     private IEnumerable<GraphAction> Actions(string task) =>
         _transition.Synapses.Select(static s => s.Action).Where(a => a.Task == task && a.Resource is not null);
 
-    public void Abort(string why) => Aborted ??= why;
+    /// <summary>Whether the plan has notifications that outlive an abort.</summary>
+    public bool Notifies => _transition.Synapses.Any(static s => IsPostNotification(s.Action));
+
+    public void Abort(string why)
+    {
+        Aborted ??= why;
+        _ready.RemoveWhere(position => !MayFire(position));
+    }
+
+    /// <summary>The order for this action was lost in a change of membership. It is fired again if it may be.</summary>
+    public void Retract(int id)
+    {
+        int position = _transition.Synapses.ToList().FindIndex(s => s.Action.Id == id);
+        if (Take(id) && MayFire(position))
+        {
+            _fired--;
+            _ready.Add(position);
+        }
+    }
+
+    private bool MayFire(int position) => Aborted is null
+        || _transition.Synapses[position].Action is var a && (a.Kind == ActionKind.Pseudo || IsPostNotification(a));
+
+    private static bool IsPostNotification(GraphAction a) => a is { Kind: ActionKind.Resource, Task: "notify" }
+        && a.Attributes.GetValueOrDefault("CRM_meta_notify_type") == "post";
 
     /// <summary>Takes the actions that may be fired now, marks them fired, confirms the pseudo ones and what they
     /// release.</summary>
@@ -132,7 +157,7 @@ internal sealed class TransitionRun
     {
         var actions = new List<GraphAction>();
         int from = 0;
-        while (Aborted is null && Next(from) is { } position)
+        while (Next(from) is { } position)
         {
             var action = _transition.Synapses[position].Action;
             if (action.Kind == ActionKind.Pseudo || WouldMissItsResource(action))
@@ -175,9 +200,13 @@ internal sealed class TransitionRun
     /// <summary>No result of this action will come, or it will not count: it is neither confirmed nor failed.</summary>
     public void Drop(int id) => Take(id);
 
-    /// <summary>An action failed: what depends on it is never fired, and all else must be decided anew.</summary>
+    /// <summary>
+    /// An action failed, and all must be decided again. The "post" notifications of an agent's action follow all the
+    /// same, as with Pacemaker. Those of a failed fencing do not: they would say that the node is down.
+    /// </summary>
     public bool Fail(int id, string why)
     {
+        bool isAgent = _waiting.GetValueOrDefault(id)?.Kind == ActionKind.Resource;
         if (!Take(id))
         {
             return false;
@@ -185,6 +214,11 @@ internal sealed class TransitionRun
 
         Failed = true;
         Abort(why);
+        if (isAgent)
+        {
+            Release(id);
+        }
+
         return true;
     }
 
@@ -216,7 +250,7 @@ internal sealed class TransitionRun
         {
             foreach (int follower in _followers[id])
             {
-                if (--_missing[follower] == 0)
+                if (--_missing[follower] == 0 && MayFire(follower))
                 {
                     _ready.Add(follower);
                 }
