@@ -66,7 +66,7 @@ internal sealed class DatagramLink : IWitnessLink
     private void Resolve()
     {
         _resolvedAt = EventLoop.Now;
-        _ = Dns.GetHostAddressesAsync(_host).ContinueWith(found => _loop.Post(() =>
+        _ = Task.Run(() => HostAddresses.Resolve(_host)).ContinueWith(found => _loop.Post(() =>
         {
             if (_disposed)
             {

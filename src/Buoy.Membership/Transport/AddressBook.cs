@@ -56,7 +56,7 @@ internal sealed class AddressBook(EventLoop loop, Action<string> fault)
             {
                 try
                 {
-                    if (Choose(Dns.GetHostAddresses(name), version) is { } address)
+                    if (Choose(HostAddresses.Resolve(name), version) is { } address)
                     {
                         found.Add((name, address));
                     }

@@ -70,7 +70,7 @@ internal static class LeaseEnrolment
     {
         try
         {
-            var own = Dns.GetHostAddresses(server.DnsSafeHost);
+            var own = Linux.HostAddresses.Resolve(server.DnsSafeHost);
             if (floating.Any(f => IPAddress.TryParse(f, out var address) && own.Contains(address)))
             {
                 throw new FormatException($"{server.Host} is an address that this cluster moves, and is away when the "

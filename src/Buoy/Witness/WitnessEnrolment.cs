@@ -88,7 +88,7 @@ internal sealed class WitnessEnrolment(string folder)
             .. code.Seal(FromNode, salt, [.. key, .. text.Take(MostName)])];
         try
         {
-            var address = Dns.GetHostAddresses(host)[0];
+            var address = Linux.HostAddresses.Resolve(host)[0];
             using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
             socket.ReceiveTimeout = WaitMs;
             socket.Connect(address, port);
