@@ -29,6 +29,11 @@ internal sealed class WebServer : IDisposable
     /// <summary>Listens. Throws <see cref="SocketException"/> where it cannot.</summary>
     public WebServer(IPEndPoint at)
     {
+        if (at.Address.Equals(IPAddress.IPv6Any) && !Socket.OSSupportsIPv6)
+        {
+            at = new IPEndPoint(IPAddress.Any, at.Port);
+        }
+
         _listener = new Socket(at.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         if (at.Address.Equals(IPAddress.IPv6Any))
         {

@@ -22,8 +22,7 @@ internal sealed class QnetdListener : IDisposable
     {
         (_loop, _certificates) = (loop, certificates);
         _server = new QnetdServer(certificates is not null, requiresTls);
-        _listener = new TcpListener(IPAddress.IPv6Any, port);
-        _listener.Server.DualMode = true;
+        _listener = TcpListener.Create(port);
         _listener.Start();
         _ = Accept();
     }
