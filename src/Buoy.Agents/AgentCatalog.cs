@@ -22,12 +22,13 @@ public static class AgentCatalog
     public static string? BuiltInMetaData(AgentName agent) => BuiltInAgents.Find(agent.ToString())?.MetaData();
 
     /// <summary>
-    /// Providers of the ocf class: installed ones and <c>heartbeat</c>, whose built-in agents are always there.
+    /// Providers of the ocf class: installed ones and those of the built-in agents.
     /// </summary>
     public static IReadOnlyList<string> Providers(AgentExecutorOptions? options = null)
     {
         string root = Path.Combine((options ?? new AgentExecutorOptions()).OcfRoot, "resource.d");
-        return [.. Names(root, directories: true).Append("heartbeat").Distinct().Order(StringComparer.Ordinal)];
+        return [.. Names(root, directories: true).Union(BuiltInAgents.All.Select(static a => a.Provider))
+            .Order(StringComparer.Ordinal)];
     }
 
     /// <summary>Agents of a class, and for ocf of a provider, sorted.</summary>
@@ -38,7 +39,7 @@ public static class AgentCatalog
         IEnumerable<string> names = agentClass switch
         {
             "ocf" => Names(Path.Combine(o.OcfRoot, "resource.d", provider ?? "heartbeat"), false)
-                .Concat(provider is null or "heartbeat" ? [IpAddress.Type, Haproxy.Type] : []),
+                .Concat(BuiltInAgents.All.Where(a => a.Provider == (provider ?? "heartbeat")).Select(static a => a.Type)),
             "lsb" => Names(o.LsbRoot, false),
             "systemd" => Units(),
             "stonith" => o.FenceFolders.SelectMany(static f => Names(f, false))

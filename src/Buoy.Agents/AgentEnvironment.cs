@@ -35,11 +35,10 @@ internal static class AgentEnvironment
         return result;
     }
 
-    /// <summary>The environment of one operation of an OCF agent.</summary>
-    public static Dictionary<string, string> ForOcf(
-        AgentRequest request, AgentExecutorOptions options, Dictionary<string, string> inherited)
+    /// <summary>The inherited environment, in which this cluster's tools and the system's are found.</summary>
+    public static Dictionary<string, string> WithPath(AgentExecutorOptions options)
     {
-        var env = new Dictionary<string, string>(inherited);
+        var env = Inherited();
         env["PATH"] = env.TryGetValue("PATH", out string? path) && path.Length > 0 ? $"{path}:{SystemPath}"
             : SystemPath;
         if (options.ToolFolder is { } tools)
@@ -47,6 +46,13 @@ internal static class AgentEnvironment
             env["PATH"] = $"{tools}:{env["PATH"]}";
         }
 
+        return env;
+    }
+
+    /// <summary>The environment of one operation of an OCF agent.</summary>
+    public static Dictionary<string, string> ForOcf(AgentRequest request, AgentExecutorOptions options)
+    {
+        var env = WithPath(options);
         env["OCF_ROOT"] = options.OcfRoot;
         env["OCF_RA_VERSION_MAJOR"] = "1";
         env["OCF_RA_VERSION_MINOR"] = "1";

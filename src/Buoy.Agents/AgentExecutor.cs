@@ -24,6 +24,8 @@ public sealed class AgentExecutor : IAgentExecutor
     private readonly Dictionary<AgentName, List<Action<AgentDefinition>>> _wanted = [];
     private readonly IpAddressAgent _ipAddress;
     private readonly HaproxyAgent _haproxy;
+    private readonly CheckAgent _check;
+    private readonly NotifyAgent _notify;
     private readonly OcfAgent _ocf;
     private readonly LsbAgent _lsb;
     private readonly SystemdAgent _systemd;
@@ -74,6 +76,8 @@ public sealed class AgentExecutor : IAgentExecutor
         _haproxy.Readiness.Told = OnReadiness;
         _haproxy.ReloadAsked = resource => Reload(resource, static _ => { });
         _ipAddress.Begin();
+        _check = new CheckAgent(loop, _options);
+        _notify = new NotifyAgent(loop, _options, _check.HasFailed);
         _ocf = new OcfAgent(loop, _options);
         _lsb = new LsbAgent(loop, _options);
         _systemd = new SystemdAgent(loop, _options);
@@ -258,6 +262,8 @@ public sealed class AgentExecutor : IAgentExecutor
     {
         _ when name == AgentCatalog.IpAddress => _ipAddress,
         _ when name == AgentCatalog.Haproxy => _haproxy,
+        { Class: "ocf", Provider: "buoy", Type: "Check" } => _check,
+        { Class: "ocf", Provider: "buoy", Type: "Notify" } => _notify,
         { Class: "ocf" } => _ocf,
         { Class: "systemd" } => _systemd,
         { Class: "lsb" } => _lsb,

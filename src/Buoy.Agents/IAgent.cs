@@ -4,7 +4,7 @@ namespace Buoy.Agents;
 internal static class Ocf
 {
     public const int Ok = 0, Error = 1, BadArguments = 2, Unimplemented = 3, NoPermission = 4, NotInstalled = 5;
-    public const int NotConfigured = 6, NotRunning = 7;
+    public const int NotConfigured = 6, NotRunning = 7, Promoted = 8;
 
     /// <summary>The truth values that agents' shell functions know; null: it is none.</summary>
     public static bool? Boolean(string text) => text.ToLowerInvariant() switch

@@ -71,7 +71,7 @@ internal sealed class OcfAgent(EventLoop loop, AgentExecutorOptions options) : I
         string path = Path.Combine(
             options.OcfRoot, "resource.d", request.Agent.Provider ?? "heartbeat", request.Agent.Type);
         Directory.CreateDirectory(options.AgentStateDirectory);
-        var environment = AgentEnvironment.ForOcf(request, options, AgentEnvironment.Inherited());
+        var environment = AgentEnvironment.ForOcf(request, options);
         return ProgramRunner.Run(
             loop, options, request, path, [request.Task], environment,
             static r => new Outcome(r.End.Code, r.ExitReason, OperationStatus.Done, r.Output), end);

@@ -10,7 +10,7 @@ public sealed record AgentOperation(string Name, int Timeout, int? Interval = nu
 /// <summary>
 /// A built-in agent as users see it: the agent reads its parameters by this, the shell checks and completes by it.
 /// </summary>
-/// <param name="Type">Its name among the agents of ocf:heartbeat.</param>
+/// <param name="Type">Its name among the agents of its provider.</param>
 /// <param name="Short">A few words.</param>
 /// <param name="Long">What it does.</param>
 /// <param name="Parameters">All that it reads.</param>
@@ -19,8 +19,11 @@ public sealed record AgentDeclaration(
     string Type, string Short, string Long, IReadOnlyList<AgentParameter> Parameters,
         IReadOnlyList<AgentOperation> Operations)
 {
+    /// <summary>heartbeat for an agent that replaces one of that provider.</summary>
+    public string Provider { get; init; } = "heartbeat";
+
     /// <summary>CLASS:PROVIDER:TYPE.</summary>
-    public string Name => $"ocf:heartbeat:{Type}";
+    public string Name => $"ocf:{Provider}:{Type}";
 
     /// <summary>A parameter by its name; one that is not declared is a fault of the program.</summary>
     public AgentParameter this[string parameter] => Parameters.FirstOrDefault(p => p.Name == parameter)

@@ -122,8 +122,51 @@ public static class BuiltInAgents
         ],
         Operations);
 
+    /// <summary>A health check of the node, as keepalived's vrrp_script and vrrp_track_process.</summary>
+    public static AgentDeclaration Check { get; } = new(
+        "Check", "A health check by script or process",
+        "Checks this node at each monitor, and keeps the result in the node attribute that has the resource's name: "
+            + "1 or 0. Clone it, and give the attribute its weight in a location rule. A failed check is no failure "
+            + "of the resource. The attribute keeps its value when the resource stops.",
+        [
+            Text("script", null, "Command", "A command for /bin/sh. Exit status 0 is success."),
+            Text("process", null, "Process name", "In place of script: a process of this name must run."),
+            Number("rise", 1, "Successes in a row", "So many successes in a row set the attribute to 1."),
+            Number("fall", 1, "Failures in a row", "So many failures in a row set the attribute to 0."),
+            Flag("init_fail", false, "Begin as failed", "The attribute begins at 0. Else the first result decides."),
+            Time("timeout", "10s", "Time limit of the script", "A script that takes longer is killed, and has failed."),
+            Text("user", "root", "User", "The user who runs the script."),
+        ],
+        [new("start", 20), new("stop", 20), new("monitor", 20, 1), new("meta-data", 5), new("validate-all", 20)])
+    {
+        Provider = "buoy",
+    };
+
+    /// <summary>Commands for a node's change of role, as keepalived's notify scripts.</summary>
+    public static AgentDeclaration Notify { get; } = new(
+        "Notify", "Commands for a change of role",
+        "Runs a command with /bin/sh on the node whose role has changed. Make it a promotable clone, with its promoted "
+            + "role beside the floating IP. A command that fails is logged, and changes nothing. It is killed at the "
+            + "operation's timeout.",
+        [
+            Text("on_active", null, "Command of the active node", "Runs when this node is promoted."),
+            Text("on_passive", null, "Command of a passive node",
+                "Runs at the start, when this node is demoted, and when its fault is over."),
+            Text("on_fault", null, "Command of a faulty node", "Runs in place of on_passive while a check has failed."),
+            Text("on_stop", null, "Command at the stop", "Runs when the resource stops on this node."),
+            Text("checks", null, "Checks that mean a fault", "Resources of ocf:buoy:Check, separated by blanks."),
+            Text("user", "root", "User", "The user who runs the commands."),
+        ],
+        [
+            new("start", 20), new("stop", 20), new("promote", 20), new("demote", 20), new("monitor", 20, 1),
+            new("meta-data", 5), new("validate-all", 20),
+        ])
+    {
+        Provider = "buoy",
+    };
+
     /// <summary>All of them, by name.</summary>
-    public static IReadOnlyList<AgentDeclaration> All { get; } = [IpAddress, Haproxy];
+    public static IReadOnlyList<AgentDeclaration> All { get; } = [IpAddress, Haproxy, Check, Notify];
 
     /// <summary>The agent of a name (CLASS:PROVIDER:TYPE); null: it is not built in.</summary>
     public static AgentDeclaration? Find(string name) => All.FirstOrDefault(a => a.Name == name);

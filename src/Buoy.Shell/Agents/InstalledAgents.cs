@@ -6,7 +6,7 @@ using Buoy.Catalog;
 namespace Buoy.Shell.Agents;
 
 /// <summary>
-/// The agents of this machine: the two built-in ones (<see cref="BuiltInAgents"/>) and the scripts under OCF_ROOT
+/// The agents of this machine: the built-in ones (<see cref="BuiltInAgents"/>) and the scripts under OCF_ROOT
 /// (/usr/lib/ocf), which are asked with <c>meta-data</c>; answers are kept.
 /// </summary>
 public sealed class InstalledAgents : IAgentMetadata
@@ -23,7 +23,7 @@ public sealed class InstalledAgents : IAgentMetadata
 
     /// <inheritdoc/>
     public IReadOnlyList<string> Providers =>
-        [.. Folders().Append("heartbeat").Distinct().Order(StringComparer.Ordinal)];
+        [.. Folders().Union(BuiltInAgents.All.Select(static a => a.Provider)).Order(StringComparer.Ordinal)];
 
     /// <inheritdoc/>
     public string? MetaData(string name) => _known.GetOrAdd(
@@ -43,7 +43,7 @@ public sealed class InstalledAgents : IAgentMetadata
 
         IEnumerable<string> providers = provider is null ? Providers : [provider];
         return [.. providers.SelectMany(
-            p => Scripts(p).Concat(p == "heartbeat" ? BuiltInAgents.All.Select(static a => a.Type) : []))
+            p => Scripts(p).Concat(BuiltInAgents.All.Where(a => a.Provider == p).Select(static a => a.Type)))
             .Distinct().Order(StringComparer.Ordinal)];
     }
 
@@ -58,13 +58,13 @@ public sealed class InstalledAgents : IAgentMetadata
             return split;
         }
 
-        if (BuiltInAgents.All.Any(a => a.Type == type) || File.Exists(Script("heartbeat", type)))
+        if (BuiltInAgents.Find($"ocf:heartbeat:{type}") is not null || File.Exists(Script("heartbeat", type)))
         {
             return split;
         }
 
         string? other = Folders().Order(StringComparer.Ordinal).FirstOrDefault(p => File.Exists(Script(p, type)));
-        return ("ocf", other ?? "heartbeat", type);
+        return ("ocf", other ?? BuiltInAgents.All.FirstOrDefault(a => a.Type == type)?.Provider ?? "heartbeat", type);
     }
 
     private string Script(string provider, string type) => Path.Combine(_root, "resource.d", provider, type);

@@ -1,0 +1,147 @@
+using System.Text;
+using Buoy.Catalog;
+using Buoy.Linux;
+
+namespace Buoy.Agents;
+
+/// <summary>
+/// ocf:buoy:Check. A probe checks too: the attribute is then known before the scheduler places anything, and a floating
+/// IP that is found on this node need not stop for want of it.
+/// </summary>
+internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) : IAgent
+{
+    private const int LongestTimeoutMs = 3_600_000, MostInARow = 1000, NameBytes = 15;
+    private readonly Dictionary<string, State> _states = [];
+
+    /// <summary>Whether a check's attribute is 0 on this node.</summary>
+    public bool HasFailed(string resource) => _states.GetValueOrDefault(resource)?.IsGood == false;
+
+    public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
+    {
+        var reader = new ParameterReader(BuiltInAgents.Check, request.Attributes);
+        var p = new Parameters(reader.Given("script"), reader.Given("process"), reader.Number("rise", 1, MostInARow),
+            reader.Number("fall", 1, MostInARow), reader.Flag("init_fail"),
+            (int)reader.Time("timeout", LongestTimeoutMs, "a time up to 1h"), reader.Text("user")!);
+        if ((p.Script is null) == (p.Process is null))
+        {
+            reader.Missing("script", "either script or process");
+        }
+
+        _states.TryAdd(request.ResourceId, new State());
+        var state = _states[request.ResourceId];
+        Outcome? answer = request.Task switch
+        {
+            "stop" => new Outcome(Ocf.Ok),
+            "meta-data" => new Outcome(Ocf.Ok, Output: BuiltInAgents.Check.MetaData()),
+            "validate-all" => reader.Failure ?? new Outcome(Ocf.Ok),
+            "start" => reader.Failure,
+            "monitor" => reader.Failure is { } failure ? failure with { Rc = Ocf.NotRunning } : null,
+            _ => new Outcome(Ocf.Unimplemented, $"Check has no action {request.Task}"),
+        };
+        state.IsStarted = request.Task == "start" ? answer is null : state.IsStarted && request.Task != "stop";
+        if (answer is { } given)
+        {
+            end(given);
+            return null;
+        }
+
+        if (request.IntervalMs == 0)
+        {
+            // The attribute may have been deleted, and a clean-up is how an operator gets it back.
+            state.Published = null;
+        }
+
+        return Look(request, p, outcome =>
+        {
+            if (outcome.Status == OperationStatus.Cancelled)
+            {
+                end(outcome);
+                return;
+            }
+
+            state.Count(outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done }, p);
+            Publish(request, state, outcome.Reason, () => end(new Outcome(state.IsStarted ? Ocf.Ok : Ocf.NotRunning)));
+        });
+    }
+
+    private IRunningOperation? Look(AgentRequest request, Parameters p, Action<Outcome> end)
+    {
+        if (p.Script is not null)
+        {
+            // Its output would fill the log once a second.
+            return UserCommand.Run(loop, options, request with { TimeoutMs = p.TimeoutMs },
+                $"exec >/dev/null 2>&1; {p.Script}", p.User, end);
+        }
+
+        // Beside the loop: a machine may have many thousand processes.
+        _ = Task.Run(() => Runs(p.Process!)).ContinueWith(
+            found => loop.Post(() => end(found is { IsCompletedSuccessfully: true, Result: true } ? new Outcome(Ocf.Ok)
+                : new Outcome(Ocf.Error, $"no process {p.Process}"))), TaskScheduler.Default);
+        return null;
+    }
+
+    /// <summary>The kernel keeps 15 bytes of a name. A zombie does not count.</summary>
+    private static bool Runs(string name)
+    {
+        string wanted = Encoding.Latin1.GetString([.. Encoding.UTF8.GetBytes(name).Take(NameBytes)]);
+        return Directory.EnumerateDirectories("/proc").Where(static d => char.IsAsciiDigit(d[^1])).Any(directory =>
+        {
+            try
+            {
+                string stat = File.ReadAllText($"{directory}/stat", Encoding.Latin1);
+                int close = stat.LastIndexOf(')');
+                return close > 0 && stat[(stat.IndexOf('(') + 1)..close] == wanted && stat[close + 2] != 'Z';
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                return false;
+            }
+        });
+    }
+
+    /// <summary>Sets the attribute if it has changed. If that fails, the next monitor tries again.</summary>
+    private void Publish(AgentRequest request, State state, string reason, Action done)
+    {
+        bool isGood = state.IsGood == true;
+        if (state.Published == isGood)
+        {
+            done();
+            return;
+        }
+
+        options.Log(new AgentLogLine(request.ResourceId, request.Task, !isGood,
+            isGood ? "the check succeeds" : $"the check has failed: {reason}"));
+        _ = ProgramRunner.Run(loop, options, request, Path.Combine(options.ToolFolder ?? "/usr/sbin", "attrd_updater"),
+            ["--name", request.ResourceId, "--update", isGood ? "1" : "0"], AgentEnvironment.Inherited(),
+            static r => new Outcome(r.End.Code), outcome =>
+            {
+                state.Published = outcome.Rc == Ocf.Ok ? isGood : null;
+                done();
+            });
+    }
+
+    private sealed record Parameters(
+        string? Script, string? Process, int Rise, int Fall, bool BeginsFailed, int TimeoutMs, string User);
+
+    private sealed class State
+    {
+        /// <summary>Results in a row that contradict <see cref="IsGood"/>.</summary>
+        private int _contrary;
+
+        public bool IsStarted { get; set; }
+
+        public bool? IsGood { get; private set; }
+
+        public bool? Published { get; set; }
+
+        public void Count(bool succeeded, Parameters p)
+        {
+            IsGood ??= succeeded && !p.BeginsFailed;
+            _contrary = succeeded == IsGood ? 0 : _contrary + 1;
+            if (_contrary >= (succeeded ? p.Rise : p.Fall))
+            {
+                (IsGood, _contrary) = (succeeded, 0);
+            }
+        }
+    }
+}

@@ -1,0 +1,103 @@
+namespace Buoy.Agents.Tests;
+
+/// <summary>ocf:buoy:Check and ocf:buoy:Notify. tests/switch/keepalived.py runs them beside keepalived.</summary>
+public sealed class CheckAndNotifyTests : IDisposable
+{
+    private static readonly AgentName Check = new("ocf", "buoy", "Check"), Notify = new("ocf", "buoy", "Notify");
+    private static readonly (string, string) Me = ("user", Environment.UserName);
+    private readonly Bench _bench = new(hasTools: true);
+
+    public CheckAndNotifyTests()
+    {
+        File.WriteAllText(In("told"), "");
+        _bench.Script("attrd_updater", $"[ ! -e {In("deaf")} ] && printf '%s ' \"$2=$4\" >>{In("told")}");
+    }
+
+    private string Told => File.ReadAllText(In("told")).TrimEnd();
+
+    public void Dispose() => _bench.Dispose();
+
+    [Theory]
+    [InlineData("1", "1", false, "+-+", "101")]
+    [InlineData("2", "3", false, "+--+---+-++", "11111100001")]
+    [InlineData("2", "3", false, "-++", "001")]
+    [InlineData("2", "1", true, "++", "01")]
+    public void Check_ChangesItsAttributeAfterSoManyResultsInARow(
+        string rise, string fall, bool beginsFailed, string results, string attribute)
+    {
+        string seen = "";
+        foreach (char result in results)
+        {
+            Assert.Equal(0, Run(Check, seen == "" ? "start" : "monitor", ("script", $"test {result} = +"),
+                ("rise", rise), ("fall", fall), ("init_fail", $"{beginsFailed}")));
+            seen += Told[^1];
+        }
+
+        Assert.Equal(attribute, seen);
+    }
+
+    [Fact]
+    public void Check_SetsItsAttributeInAProbe_AndKeepsItAtAStop()
+    {
+        var script = ("script", "true");
+        Assert.Equal(7, Run(Check, "monitor", script));
+        Assert.Equal("Check=1", Told);
+        Assert.Equal([0, 0, 0, 7],
+            ((string[])["start", "monitor", "stop", "monitor"]).Select(task => Run(Check, task, script)));
+        Assert.DoesNotContain("=0", Told);
+    }
+
+    [Fact]
+    public void Check_WhoseAttributeCouldNotBeSet_TriesAgain()
+    {
+        File.WriteAllText(In("deaf"), "");
+        Run(Check, "start", ("script", "false"));
+        _bench.Executor.Execute(Bench.Request(Check, "monitor", intervalMs: 20, id: "Check",
+            attributes: [("script", "false"), Me]), _ => File.Delete(In("deaf")));
+        _bench.Loop.Until(() => Told == "Check=0");
+    }
+
+    [Theory]
+    [InlineData("script", "sleep 100", "timeout", "50ms")]
+    [InlineData("script", "true", "user", "nobody-has-this-name")]
+    [InlineData("process", "no-such-process", "fall", "1")]
+    public void Check_ThatCannotSucceed_Fails(string name, string value, string other, string otherValue)
+    {
+        Assert.Equal(0, _bench.Run(Bench.Request(Check, "start", attributes: [(name, value), (other, otherValue)])).Rc);
+        Assert.Equal("r=0", Told);
+    }
+
+    [Fact]
+    public void Check_FindsAProcessByALongName()
+    {
+        Run(Check, "start", ("process", "Buoy.Agents.Tests"));
+        Assert.Equal("Check=1", Told);
+    }
+
+    [Fact]
+    public void Check_WithoutOrWithBothKinds_IsNotConfigured()
+    {
+        Assert.Equal([6, 7, 0], ((string[])["start", "monitor", "stop"]).Select(task => Run(Check, task)));
+        Assert.Equal(6, Run(Check, "validate-all", ("script", "true"), ("process", "sh")));
+    }
+
+    [Fact]
+    public void Notify_RunsOneCommandForEachChangeOfRole_WhateverItReturns()
+    {
+        (string, string)[] commands = [("checks", "other Check"), .. ((string[])["active", "passive", "fault", "stop"])
+            .Select(role => ($"on_{role}", $"printf '{role} ' >>{In("told")}; false"))];
+        int[] Do(params string[] tasks) => [.. tasks.Select(task => Run(Notify, task, commands))];
+        Assert.Equal([7, 0, 0, 0, 0, 8, 0], Do("monitor", "stop", "start", "monitor", "promote", "monitor", "promote"));
+        Run(Check, "start", ("script", "false"));
+        Assert.Equal([0], Do("demote"));
+        Run(Check, "monitor", ("script", "true"));
+        _bench.Run(Bench.Request(Notify, "monitor", intervalMs: 60_000, id: "Notify", attributes: [.. commands, Me]));
+        Assert.Equal([0, 7], Do("stop", "monitor"));
+        Assert.Equal("passive active Check=0 fault Check=1 passive stop", Told);
+    }
+
+    private string In(string name) => Path.Combine(_bench.Folder, name);
+
+    private int Run(AgentName agent, string task, params (string, string)[] parameters) =>
+        _bench.Run(Bench.Request(agent, task, id: agent.Type, attributes: [.. parameters, Me])).Rc;
+}
