@@ -117,7 +117,10 @@ public sealed class FencingToolTests
                 : r.Command == AttributeCommand.Update ? new ControlResponse(0) : null;
         });
         Assert.Equal((0, "name=\"x\" host=\"a\" value=\"1\"\nname=\"x\" host=\"b\" value=\"2\"\n", ""),
-            d.Run("attrd_updater", "-n", "x", "-Q"));
+            d.Run("attrd_updater", "-n", "x", "-Q", "-A"));
+
+        // Pacemaker 2.1.5 alone prints all nodes here, and with it PostgreSQL's agent pgsqlms never promotes.
+        Assert.Matches("^name=\"x\" host=\"[^\n]*\n$", d.Run("attrd_updater", "-n", "x", "-Q").Output);
         Assert.Equal((0, "name=\"x\" host=\"c\" value=\"\"\n", ""), d.Run("attrd_updater", "-Q", "-n", "x", "-N", "c"));
         Assert.Equal((105, "", "attrd_updater: Could not query value of none: attribute does not exist\n"),
             d.Run("attrd_updater", "-n", "none", "-Q"));

@@ -165,7 +165,8 @@ internal sealed class LeafExplainer(Cluster cluster, Resource leaf, Func<string,
         if (!cluster.HasQuorum && cluster.Options.Quorum != QuorumPolicy.Ignore)
         {
             yield return "this part of the cluster has no quorum: too few nodes are here to be sure that the others do "
-                + "not run it as well";
+                + "not run it as well. If they are off: corosync-quorumtool -e "
+                + cluster.Nodes.Count(static n => n is { Kind: NodeKind.Cluster, Online: true });
         }
 
         if (BlockedStart is { Reason: { } reason })

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Buoy.Cib;
 using Buoy.Control;
@@ -78,9 +79,28 @@ public sealed class FileCibSource(string path) : ICibSource
             cib.BumpUpdates();
         }
 
-        string temporary = path + ".new";
-        File.WriteAllText(temporary, cib.ToXml());
-        File.Move(temporary, path, overwrite: true);
+        try
+        {
+            WriteInPlace(Encoding.UTF8.GetBytes(cib.ToXml()));
+        }
+        catch (Exception problem) when (problem is IOException or UnauthorizedAccessException)
+        {
+            throw new CibException(ControlStatus.Error, $"cannot write the CIB file {path}: {problem.Message}");
+        }
+    }
+
+    /// <summary>
+    /// pcs reads the result through a descriptor that it holds open, so the file must stay the same file. It grows
+    /// first: a full disk then leaves the old content whole.
+    /// </summary>
+    private void WriteInPlace(byte[] content)
+    {
+        using var file = new FileStream(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0);
+        long missing = content.Length - file.Seek(0, SeekOrigin.End);
+        file.Write(Encoding.ASCII.GetBytes(new string('\n', (int)Math.Max(0, missing))));
+        file.Position = 0;
+        file.Write(content);
+        file.SetLength(content.Length);
     }
 
     private static string Configuration(CibDocument cib) =>

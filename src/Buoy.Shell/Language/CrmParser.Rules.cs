@@ -27,9 +27,9 @@ public sealed partial class CrmParser
             rule.SetAttributeValue("id", _ids.Take(_words.Take()[4..]));
         }
 
-        if (_words.Current is { } role && role.StartsWith("$role=", StringComparison.Ordinal))
+        if (_words.Current is { } role && role.TrimStart('$').StartsWith("role=", StringComparison.Ordinal))
         {
-            rule.SetAttributeValue("role", _words.Take()[6..]);
+            rule.SetAttributeValue("role", _words.Take().Split('=', 2)[1]);
         }
 
         if (_words.Current is { } s && s.Length > 1 && s.EndsWith(':'))

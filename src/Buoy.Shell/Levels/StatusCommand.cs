@@ -106,6 +106,7 @@ internal static class StatusCommand
             DrainingSection.Print(crm.Output, crm.Source, crm.Connection);
             ProtectionSection.Print(crm.Output, crm.Source, crm.Connection);
             TakeoverSection.Print(crm.Output, crm.Source, crm.Connection);
+            QuorumSection.Print(crm.Output, crm.Source, crm.Connection, cib);
             WitnessSection.Print(crm.Output, crm.Source, crm.Connection, cib);
             ReadinessSection.Print(crm.Output, cib, view);
             crm.Output.Write("\n");

@@ -46,13 +46,13 @@ internal static class NewerStatusXml
                     break;
                 case "resource":
                     Insert(e, "orphaned", "removed", e.Attribute("orphaned")!.Value);
-                    Insert(e, "blocked", "maintenance", "false");
+                    Insert(e, "blocked", "maintenance", Maintenance(e));
                     break;
                 case "group":
-                    Insert(e, "number_resources", "maintenance", "false");
+                    Insert(e, "number_resources", "maintenance", Maintenance(e));
                     break;
                 case "clone" or "bundle":
-                    Insert(e, "unique", "maintenance", "false");
+                    Insert(e, "unique", "maintenance", Maintenance(e));
                     break;
                 case "resource_history":
                     Insert(e, "orphan", "removed", e.Attribute("orphan")!.Value);
@@ -72,6 +72,10 @@ internal static class NewerStatusXml
             }
         }
     }
+
+    /// <summary>The older schema has no place for it, and pcs refuses what the schema does not have.</summary>
+    private static string Maintenance(XElement e) =>
+        e.Annotation<ResourceView>() is { Maintenance: true } ? "true" : "false";
 
     private static void Insert(XElement e, string after, string name, string value)
     {

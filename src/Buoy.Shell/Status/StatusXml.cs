@@ -189,22 +189,23 @@ public static class StatusXml
         if (r.Kind != "primitive")
         {
             XElement e = r.Kind == "group"
-                ? E("group", ("id", r.Id), ("number_resources", N(r.Children.Count)), ("maintenance",
-                    Yes(r.Maintenance)),
+                ? E("group", ("id", r.Id), ("number_resources", N(r.Children.Count)),
                     ("managed", B(r.Managed)), ("disabled", B(r.Disabled)))
                 : E(r.Kind, ("id", r.Id), ("multi_state", B(r.Promotable)), ("unique", B(r.Unique)),
-                    ("maintenance", Yes(r.Maintenance)), ("managed", B(r.Managed)), ("disabled", B(r.Disabled)),
+                    ("managed", B(r.Managed)), ("disabled", B(r.Disabled)),
                     ("failed", B(r.Failed)), ("failure_ignored", B(r.FailureIgnored)), ("target_role", r.TargetRole));
             e.Add(r.Children.Select(Resource));
+            e.AddAnnotation(r);
             return e;
         }
 
         XElement p = E("resource", ("id", r.Id), ("resource_agent", r.Agent), ("role", r.Role),
             ("target_role", r.TargetRole), ("active", B(r.On.Count > 0)), ("orphaned", B(r.Removed)),
-            ("blocked", B(r.Blocked)), ("maintenance", Yes(r.Maintenance)), ("managed", B(r.Managed)),
+            ("blocked", B(r.Blocked)), ("managed", B(r.Managed)),
             ("failed", B(r.Failed)), ("failure_ignored", B(r.FailureIgnored)), ("nodes_running_on", N(r.On.Count)),
             ("pending", r.PendingTask is { } task ? StatusPrinter.PendingWord(task) : null));
         p.Add(r.On.Select(o => E("node", ("name", o.Node.Name), ("id", o.Node.Id), ("cached", B(o.Node.Online)))));
+        p.AddAnnotation(r);
         return p;
     }
 
@@ -260,8 +261,6 @@ public static class StatusXml
     private static string N(int n) => n.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>An attribute that is written only where it is true.</summary>
-    private static string? Yes(bool b) => b ? "true" : null;
-
     private static string B(bool b) => b ? "true" : "false";
 
     private static XElement E(string name, params (string Name, string? Value)[] attributes)

@@ -99,7 +99,7 @@ internal sealed class AttrdUpdater(ShellServices services)
         });
     }
 
-    /// <summary>Values of all nodes, or of the one that is named.</summary>
+    /// <summary>The value of this node, of the one that is named, or of all.</summary>
     private static int Query(
         ICibSource source, ControlConnection connection, OptionReader o, string name, TextWriter output,
             TextWriter error)
@@ -127,8 +127,9 @@ internal sealed class AttrdUpdater(ShellServices services)
             return ControlStatus.NoSuchObject;
         }
 
-        if (o.Value("node") is { } node && !o.Has("all"))
+        if (!o.Has("all"))
         {
+            string node = o.Value("node") ?? ToolFrame.ThisNode(source, connection);
             values = [values.Find(v => v.Host == node) ?? new AttributeValue(node, "")];
         }
         else if (values.Count == 0)

@@ -408,7 +408,8 @@ internal sealed class StonithAdmin(ShellServices services)
              with -t, --timeout=SECONDS (120)   -y, --delay=SECONDS   --tolerance=SECONDS   -T, --tag=TAG
         Queries:
           -L, --list-registered    devices of the cluster -l, --list=HOST      those that can fence a node
-          -H, --history=NODE|'*'   last fencing; all of them with -V; -q only its time; -c forgets them
+          -H, --history=NODE|'*'   last fencing; all of them with -V; -q only its time
+             with -c, --cleanup    forgets them           -b, --broadcast      asks all nodes, as it always does
           -h, --last=NODE          when it was fenced last
           -Q, --query=DEVICE       does the device answer -s, --list-targets=DEVICE
           -I, --list-installed     agents of this machine -M, --metadata -a AGENT

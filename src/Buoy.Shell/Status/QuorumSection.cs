@@ -1,0 +1,29 @@
+using System.Text.Json;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Shell.Cluster;
+
+namespace Buoy.Shell.Status;
+
+/// <summary>Why a partition without quorum starts nothing, and the command that ends the wait.</summary>
+internal static class QuorumSection
+{
+    /// <summary>Prints nothing where quorum is there or ignored, or where a witness decides.</summary>
+    public static void Print(TextWriter o, ICibSource source, ControlConnection connection, CibDocument cib)
+    {
+        if (!source.IsLive || (string?)cib.Root.Attribute("have-quorum") is "1" or "true"
+            || cib.Property("no-quorum-policy") == "ignore" || cib.Property("quorum-witness") is { Length: > 0 }
+            || connection.CallIfKnown(ControlCommand.Membership) is not { } json
+            || JsonSerializer.Deserialize(json, ControlJson.Default.MembershipReport) is not { Quorate: false } ring
+            || ring.TotalVotes >= ring.ExpectedVotes)
+        {
+            return;
+        }
+
+        string reason = ring.TotalVotes >= ring.Quorum && ring.Flags.Contains("WaitForAll")
+            ? "wait_for_all, which two_node turns on, waits until all nodes have met"
+            : $"this partition has {ring.TotalVotes} of the {ring.Quorum} votes that it needs";
+        o.Write($"\nQuorum:\n  * Nothing starts: {reason}\n"
+            + $"  * If the missing nodes are off: corosync-quorumtool -e {ring.TotalVotes}\n");
+    }
+}
