@@ -88,6 +88,13 @@ internal sealed class HistoryInterpreter
 
         if (entry.Status == OpStatus.Pending)
         {
+            if (entry.IntervalMs > 0 && _history.Entries.Any(
+                e => e is { Task: "stop", Status: OpStatus.Done, Rc: 0 } && e.LastRcChange > entry.LastRcChange))
+            {
+                // The stop cancelled this monitor.
+                return;
+            }
+
             // Nobody waits longer for a result than a failure would count.
             if (entry.IsProbe || !Expired(entry, entry.Rc))
             {
@@ -192,11 +199,7 @@ internal sealed class HistoryInterpreter
                 return OpStatus.Error;
         }
 
-        if (rc == entry.ExpectedRc)
-        {
-            return OpStatus.Done;
-        }
-
+        // Any other code is an error, also where the transition key expects it.
         switch (rc)
         {
             case 6:
