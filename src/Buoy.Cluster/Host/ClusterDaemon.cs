@@ -33,7 +33,7 @@ public sealed record ClusterDaemonOptions
     public long StartupWindowMs { get; init; } = 2000;
 
     /// <summary>What dc-version says.</summary>
-    public string DcVersion { get; init; } = "0.1.0-buoy";
+    public string DcVersion { get; init; } = $"{typeof(ClusterDaemon).Assembly.GetName().Version!.ToString(3)}-buoy";
 
     /// <summary>Takes SIGTERM, SIGINT and SIGHUP; off where several daemons share a process (tests).</summary>
     public bool HandleSignals { get; init; } = true;
