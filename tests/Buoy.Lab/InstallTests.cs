@@ -23,7 +23,7 @@ public sealed class InstallTests
             string[] units = [.. Directory.GetFiles($"{prefix}/lib/systemd/system").Order(StringComparer.Ordinal)];
             Assert.Equal(
                 ["buoy-balancer.service", "buoy-console.service", "buoy-metrics.service", "buoy-witness.service",
-                    "buoy.service"],
+                    "buoy.service", "corosync.service", "haproxy.service", "pacemaker.service"],
                 units.Select(Path.GetFileName));
             Assert.All(units, u => Assert.DoesNotContain(staging, File.ReadAllText(u)));
             Assert.All(units, u => Assert.Matches("ExecStart=@?/usr/bin/buoy ", File.ReadAllText(u)));
@@ -41,7 +41,7 @@ public sealed class InstallTests
     }
 
     [Theory]
-    [InlineData("ring", "Conflicts=corosync.service pacemaker.service", "bin/buoy cluster\n")]
+    [InlineData("ring", "# corosync.service is another name of this unit.", "bin/buoy cluster\n")]
     [InlineData("corosync", "Requires=corosync.service", "bin/buoy cluster --engine corosync\n")]
     public void Install_ForAnEngine_RelatesTheUnitToCorosync(string engine, string relation, string command)
     {
@@ -54,6 +54,7 @@ public sealed class InstallTests
             string unit = File.ReadAllText($"{staging}/usr/lib/systemd/system/buoy.service");
             Assert.Contains($"\n{relation}\n", unit);
             Assert.Contains(command, unit);
+            Assert.Equal(engine == "ring", File.Exists($"{staging}/usr/lib/systemd/system/corosync.service"));
             foreach (string line in (string[])["Wants=dbus.service", "After=resource-agents-deps.target",
                 "EnvironmentFile=-/etc/default/sbd"])
             {
@@ -64,6 +65,17 @@ public sealed class InstallTests
         {
             Directory.Delete(staging, recursive: true);
         }
+    }
+
+    [Fact]
+    public void Install_BesideAnotherProgramsUnit_ConflictsWithItAndLeavesItsName()
+    {
+        var items = Install.InstallList.All("/usr/local", Install.InstallPart.All, onCorosync: false,
+            ["corosync.service", "haproxy.service"]).ToLookup(i => Path.GetFileName(i.Path), i => i.Text);
+        Assert.Contains("\nConflicts=corosync.service\n", items["buoy.service"].Single());
+        Assert.Contains("\nConflicts=haproxy.service\n", items["buoy-balancer.service"].Single());
+        Assert.Empty(items["corosync.service"].Concat(items["haproxy.service"]));
+        Assert.Equal(["buoy.service"], items["pacemaker.service"]);
     }
 
     /// <summary>

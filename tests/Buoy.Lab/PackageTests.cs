@@ -24,9 +24,9 @@ public sealed class PackageTests
                 Assert.Contains($"./{file}", all);
             }
 
-            Assert.DoesNotContain("./usr/sbin/crm", balancer);
+            Assert.DoesNotMatch("crm|corosync|pacemaker", balancer);
             Assert.DoesNotContain("buoy.service", balancer);
-            Assert.DoesNotContain("./usr/sbin/haproxy", cluster);
+            Assert.DoesNotMatch(@"haproxy(\.service|\.1|\.8| ->)", cluster);
             Assert.DoesNotContain("buoy-balancer.service", cluster);
 
             if (File.Exists("/usr/bin/lintian"))
@@ -38,6 +38,17 @@ public sealed class PackageTests
         {
             Directory.Delete(folder, recursive: true);
         }
+    }
+
+    /// <summary>apt upgrades only to a higher version. The releases' programs wrote theirs into their state.</summary>
+    [Fact]
+    public void Version_IsHigherThanThatOfEveryRelease()
+    {
+        string[] states = Directory.GetFiles(
+            Path.Combine(SharedData.Repository, "tests", "released"), "cib.xml", SearchOption.AllDirectories);
+        Assert.NotEmpty(states);
+        Assert.All(states, file => Assert.True(Version.Parse(Composition.Commands.VersionText)
+            > Version.Parse(Cib.CibDocument.Parse(File.ReadAllText(file)).Property("dc-version")!.Split('-')[0])));
     }
 
     [Fact]

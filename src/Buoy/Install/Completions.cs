@@ -45,15 +45,18 @@ internal static class Completions
         """;
 
     /// <summary>The files; a shell looks for one under the command's own name.</summary>
-    public static IEnumerable<InstallItem> All(string prefix)
+    public static IEnumerable<InstallItem> All(string prefix, InstallPart part)
     {
         string bash = $"{prefix}/share/bash-completion/completions", fish = $"{prefix}/share/fish/vendor_completions.d",
             zsh = $"{prefix}/share/zsh/{(prefix == "/usr" ? "vendor-completions" : "site-functions")}";
+        bool hasCrm = part.HasFlag(InstallPart.Cluster);
+        string Own(string text) => hasCrm ? text : text.Replace("buoy crm\n", "buoy\n", StringComparison.Ordinal);
         return
         [
-            new($"{bash}/buoy", ItemKind.File, Bash), new($"{bash}/crm", ItemKind.Link, "buoy"),
-            new($"{fish}/buoy.fish", ItemKind.File, Fish), new($"{fish}/crm.fish", ItemKind.Link, "buoy.fish"),
-            new($"{zsh}/_buoy", ItemKind.File, Zsh),
+            new($"{bash}/buoy", ItemKind.File, Own(Bash)), new($"{fish}/buoy.fish", ItemKind.File, Own(Fish)),
+            new($"{zsh}/_buoy", ItemKind.File, Own(Zsh)),
+            .. hasCrm ? [new($"{bash}/crm", ItemKind.Link, "buoy"), new($"{fish}/crm.fish", ItemKind.Link, "buoy.fish")]
+                : (InstallItem[])[],
         ];
     }
 }

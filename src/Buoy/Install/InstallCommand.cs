@@ -10,6 +10,9 @@ namespace Buoy.Install;
 /// </summary>
 internal static class InstallCommand
 {
+    /// <summary>Ends the name of a file that --force has replaced. <c>buoy uninstall</c> puts it back.</summary>
+    public const string Replaced = ".before-buoy";
+
     /// <summary>Runs it; 0 = installed, 1 = something could not be.</summary>
     public static int Run(string[] args)
     {
@@ -35,7 +38,10 @@ internal static class InstallCommand
             DefaultValueFactory = static _ => "all", HelpName = "all|balancer|cluster",
         };
         part.AcceptOnlyFromAmong("all", "balancer", "cluster");
-        var force = new Option<bool>("--force") { Description = "overwrite existing files that buoy did not install" };
+        var force = new Option<bool>("--force")
+        {
+            Description = "replace other programs' tools and units; buoy uninstall puts them back",
+        };
         var root = new Command("install",
             "Installs the program under DIR/bin and a link in DIR/sbin for every program it can act as.")
         {
@@ -54,7 +60,8 @@ internal static class InstallCommand
     private static int Install(string prefix, string? staging, InstallPart part, bool onCorosync, bool force)
     {
         bool machine = staging is not null || ProcessControl.EffectiveUser == 0, good = true, unitsChanged = false;
-        var items = InstallList.All(prefix, part, onCorosync)
+        var rivals = staging is not null || (force && prefix == "/usr") ? [] : MachineSetup.ForeignUnits();
+        var items = InstallList.All(prefix, part, onCorosync, rivals)
             .Where(i => machine || i.Path.StartsWith(prefix + "/", StringComparison.Ordinal)).ToList();
         foreach (var item in items)
         {
@@ -133,7 +140,11 @@ internal static class InstallCommand
             return false;
         }
 
-        there.Delete();
+        if (there.Exists || there.LinkTarget is not null)
+        {
+            File.Move(link, link + Replaced, overwrite: true);
+        }
+
         File.CreateSymbolicLink(link, target);
         return true;
     }

@@ -16,15 +16,23 @@ internal static class InstallList
     /// <param name="prefix">Where the program will run from.</param>
     /// <param name="part">Programs that it stands in for.</param>
     /// <param name="onCorosync">For the unit: the daemon stands on the corosync that runs on the node.</param>
-    public static IReadOnlyList<InstallItem> All(string prefix, InstallPart part, bool onCorosync) =>
+    /// <param name="rivals">Units of the replaced programs that stay on the machine.</param>
+    public static IReadOnlyList<InstallItem> All(
+        string prefix, InstallPart part, bool onCorosync, IReadOnlyList<string> rivals) =>
     [
         new($"{prefix}/bin/buoy", ItemKind.Program),
         .. Names(part).Select(n => new InstallItem($"{prefix}/sbin/{n}", ItemKind.Link, LinkTarget)),
-        .. ServiceUnits.All(prefix, onCorosync).Where(u => (part & u.Part) != 0)
+        // pcs asks the daemons for their options at this path.
+        .. Names(part).Where(static n => n.StartsWith("pacemaker-", StringComparison.Ordinal))
+            .Select(n => new InstallItem($"{prefix}/lib/pacemaker/{n}", ItemKind.Link, "../" + LinkTarget)),
+        .. ServiceUnits.Aliases.Where(a => (part & a.Part) != 0 && !rivals.Contains(a.Name)
+                && !(onCorosync && a.Name == "corosync.service"))
+            .Select(a => new InstallItem($"{prefix}/lib/systemd/system/{a.Name}", ItemKind.Link, a.Unit)),
+        .. ServiceUnits.All(prefix, onCorosync, rivals).Where(u => (part & u.Part) != 0)
             .Select(u => new InstallItem($"{prefix}/lib/systemd/system/{u.Name}", ItemKind.File, u.Text)),
         new($"{prefix}/lib/sysusers.d/buoy.conf", ItemKind.File, MachineNeeds.SysusersText),
         new($"{prefix}/lib/tmpfiles.d/buoy.conf", ItemKind.File, MachineNeeds.TmpfilesText(part)),
-        .. Completions.All(prefix),
+        .. Completions.All(prefix, part),
         .. ManPages.All($"{prefix}/share/man", part),
         .. SeedFiles().Select(f =>
             new InstallItem($"{prefix}/share/doc/buoy/examples/{f.Name}", ItemKind.File, f.Text)),

@@ -26,6 +26,7 @@ internal static class MachineNeeds
     private static readonly Folder[] AllFolders =
     [
         new("/etc/corosync", "0755", "root", InstallPart.Cluster),
+        new("/etc/corosync/uidgid.d", "0755", "root", InstallPart.Cluster),
         new("/etc/haproxy", "0755", "root", InstallPart.All),
         new(Home, "0755", "root", InstallPart.Balancer),
         new("/var/lib/buoy", "0755", "root", InstallPart.Cluster),

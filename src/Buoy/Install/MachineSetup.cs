@@ -5,8 +5,13 @@ namespace Buoy.Install;
 /// <summary>What an installation does besides writing files: accounts, and systemd's knowledge of the units.</summary>
 internal static class MachineSetup
 {
-    /// <summary>Enabled units that would start beside ours, and what they hold.</summary>
-    private static readonly string[] Rivals = ["corosync", "pacemaker", "haproxy"];
+    /// <summary>Units of HAProxy, Corosync and Pacemaker that are installed. Our aliases are links.</summary>
+    public static IReadOnlyList<string> ForeignUnits() =>
+    [
+        .. ServiceUnits.Aliases.Select(static a => a.Name).Where(static name =>
+            ((string[])["/etc", "/usr/local/lib", "/usr/lib", "/lib"])
+            .Any(root => new FileInfo($"{root}/systemd/system/{name}") is { Exists: true, LinkTarget: null })),
+    ];
 
     /// <summary>Sets up what is missing and says what; false: something could not be done.</summary>
     /// <param name="unitsChanged">systemd must read its units anew.</param>
@@ -25,7 +30,8 @@ internal static class MachineSetup
 
         good &= !unitsChanged || ReloadUnits("install");
         string[] enabled =
-            [.. Rivals.Where(static r => File.Exists($"/etc/systemd/system/multi-user.target.wants/{r}.service"))];
+            [.. ForeignUnits().Where(static u => File.Exists($"/etc/systemd/system/multi-user.target.wants/{u}"))
+                .Select(Path.GetFileNameWithoutExtension).OfType<string>()];
         if (enabled.Length > 0)
         {
             Console.WriteLine($"before buoy.service is started: systemctl disable --now {string.Join(' ', enabled)}");

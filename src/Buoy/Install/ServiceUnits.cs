@@ -3,12 +3,25 @@ namespace Buoy.Install;
 /// <summary>Units for systemd (systemd.service(5)).</summary>
 internal static class ServiceUnits
 {
+    /// <summary>Arguments for one start of the balancer: the HAProxy whose place it takes.</summary>
+    public const string TakeoverFile = "/run/buoy-takeover";
+
+    /// <summary>Names of the replaced programs' units, which scripts and pcs go on using.</summary>
+    public static IReadOnlyList<(string Name, InstallPart Part, string Unit)> Aliases { get; } =
+    [
+        ("haproxy.service", InstallPart.Balancer, "buoy-balancer.service"),
+        ("pacemaker.service", InstallPart.Cluster, "buoy.service"),
+        ("corosync.service", InstallPart.Cluster, "buoy.service"),
+    ];
+
     /// <summary>File names and texts, for a program that is installed under a prefix.</summary>
     /// <param name="prefix">Where the program will run from: never a folder in which a package is only put
     /// together.</param>
     /// <param name="onCorosync">The daemon stands on the Corosync that runs on the node; else it is in its
     /// place.</param>
-    public static IReadOnlyList<(string Name, InstallPart Part, string Text)> All(string prefix, bool onCorosync) =>
+    /// <param name="rivals">Units of the replaced programs that stay on the machine, and so are no aliases.</param>
+    public static IReadOnlyList<(string Name, InstallPart Part, string Text)> All(
+        string prefix, bool onCorosync, IReadOnlyList<string> rivals) =>
     [
         ("buoy.service", InstallPart.Cluster, $"""
             [Unit]
@@ -21,9 +34,8 @@ internal static class ServiceUnits
             # What resources need and the cluster does not manage: started before it, stopped after it.
             Wants=resource-agents-deps.target
             After=resource-agents-deps.target
-            After=corosync.service
-            {(onCorosync ? "Requires=corosync.service\nConflicts=pacemaker.service"
-                : "# Two daemons for one ring are two clusters.\nConflicts=corosync.service pacemaker.service")}
+            {(onCorosync ? "After=corosync.service\nRequires=corosync.service" : Against(rivals, "corosync.service"))}
+            {Against(rivals, "pacemaker.service")}
             StartLimitBurst=5
             StartLimitIntervalSec=25s
 
@@ -124,16 +136,20 @@ internal static class ServiceUnits
             Description=Buoy load balancer, for a machine where no cluster starts it
             Wants=network-online.target
             After=network-online.target rsyslog.service
-            Conflicts=haproxy.service
+            {Against(rivals, "haproxy.service")}
 
             [Service]
             Type=notify
             Environment=CONFIG=/etc/haproxy/haproxy.cfg PIDFILE=/run/haproxy.pid
+            Environment="EXTRAOPTS=-S /run/haproxy-master.sock"
             EnvironmentFile=-/etc/default/haproxy
-            ExecStartPre={prefix}/bin/buoy balancer -c -q -f $CONFIG
+            EnvironmentFile=-/etc/sysconfig/haproxy
+            EnvironmentFile=-{TakeoverFile}
+            ExecStartPre={prefix}/bin/buoy balancer -c -f $CONFIG $EXTRAOPTS
             # Called haproxy, as ps, pgrep and checks of processes expect.
-            ExecStart=@{prefix}/bin/buoy haproxy -Ws -f $CONFIG -p $PIDFILE $EXTRAOPTS
-            ExecReload={prefix}/bin/buoy balancer -c -q -f $CONFIG
+            ExecStart=@{prefix}/bin/buoy haproxy -Ws -f $CONFIG -p $PIDFILE $EXTRAOPTS $TAKEOVER
+            ExecStartPost=/bin/rm -f {TakeoverFile}
+            ExecReload={prefix}/bin/buoy balancer -c -f $CONFIG $EXTRAOPTS
             ExecReload=/bin/kill -USR2 $MAINPID
             KillMode=mixed
             Restart=always
@@ -145,4 +161,7 @@ internal static class ServiceUnits
 
             """),
     ];
+
+    private static string Against(IReadOnlyList<string> rivals, string unit) =>
+        rivals.Contains(unit) ? $"Conflicts={unit}\nAfter={unit}" : $"# {unit} is another name of this unit.";
 }

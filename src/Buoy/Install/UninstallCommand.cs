@@ -42,7 +42,7 @@ internal static class UninstallCommand
             return Fail("this program belongs to the package buoy: remove it with apt remove buoy");
         }
 
-        string[] units = [.. ServiceUnits.All(prefix, onCorosync: false).Select(static u => u.Name)
+        string[] units = [.. ServiceUnits.All(prefix, onCorosync: false, []).Select(static u => u.Name)
             .Where(u => File.Exists($"{prefix}/lib/systemd/system/{u}"))];
         if (MachineSetup.HasSystemd && units.Length > 0
             && !MachineSetup.Do("uninstall", $"stopped {string.Join(", ", units)}",
@@ -66,13 +66,13 @@ internal static class UninstallCommand
         }
 
         int removed = 0;
-        foreach (var item in InstallList.All(prefix, InstallPart.All, onCorosync: false).Reverse())
+        foreach (var item in InstallList.All(prefix, InstallPart.All, onCorosync: false, []).Reverse())
         {
             removed += Remove(item) ? 1 : 0;
         }
 
         foreach (string folder in (string[])[$"{prefix}/share/buoy/errors", $"{prefix}/share/buoy",
-            $"{prefix}/share/doc/buoy/examples", $"{prefix}/share/doc/buoy"])
+            $"{prefix}/share/doc/buoy/examples", $"{prefix}/share/doc/buoy", $"{prefix}/lib/pacemaker"])
         {
             RemoveEmpty(folder);
         }
@@ -94,6 +94,10 @@ internal static class UninstallCommand
         if (ours)
         {
             file.Delete();
+            if (File.Exists(item.Path + InstallCommand.Replaced))
+            {
+                File.Move(item.Path + InstallCommand.Replaced, item.Path);
+            }
         }
 
         return ours;
