@@ -68,9 +68,11 @@ public sealed class SetupTests
     }
 
     [Theory]
-    [InlineData("plain\n\ttext: #'\"\n\nend\n", "content: |")]
+    [InlineData("plain\n  text: #'\"\n\nend\n", "content: |")]
+    [InlineData("plain\n\ttext \nend\n", "content: ")]
     [InlineData(" first line indented\n", "encoding: b64")]
     [InlineData("no line end", "encoding: b64")]
+    [InlineData("# it\u00e2\u0080\u0099s\n", "encoding: b64")]
     public void UserData_HoldsFilesByteForByte(string content, string form)
     {
         string text = UserData.Write("one.example", [new CloudFile("/a", "0644", Encoding.UTF8.GetBytes(content))],
@@ -78,11 +80,36 @@ public sealed class SetupTests
         Assert.Contains(form, text);
         Assert.Contains("- ['echo', 'it''s']\n", text);
         Assert.StartsWith("#cloud-config\nhostname: 'one'\nfqdn: 'one.example'\n", text);
+        string written = Yaml(text)["write_files"][0]["content"].ToString();
+        Assert.Equal(content, form == "encoding: b64" ? Encoding.UTF8.GetString(Convert.FromBase64String(written))
+            : written);
     }
 
-    [Fact]
-    public void UserData_OfTheUsersOwn_MayNotHaveOurKeys() =>
-        Assert.Contains("runcmd", UserData.Problem("#cloud-config\nruncmd: []\n"));
+    [Theory]
+    [InlineData("#cloud-config\n---\npackages: [vim]\n...\n")]
+    [InlineData("#cloud-config\n{\"packages\": [\"vim\"]}\n")]
+    [InlineData("#cloud-config\n  packages:\n  - vim")]
+    public void UserData_OfTheUsersOwnInAnyForm_IsMerged(string own)
+    {
+        var merged = Yaml(UserData.Write("one", [], [["true"]], own));
+        Assert.Equal(("vim", "true"), ($"{merged["packages"][0]}", $"{merged["runcmd"][0][0]}"));
+    }
+
+    [Theory]
+    [InlineData("runcmd: []", "line 2: 'runcmd' is written")]
+    [InlineData("\"runcmd\": []", "line 2: 'runcmd' is written")]
+    [InlineData("- a", "line 2: expected one document")]
+    [InlineData("a: 1\n---\nb: 2", "line 4: expected one document")]
+    [InlineData("a: [", "expected YAML")]
+    public void UserData_OfTheUsersOwn_MayNotHaveOurKeys(string own, string problem) =>
+        Assert.Contains(problem, UserData.Problem($"#cloud-config\n{own}\n"));
+
+    private static YamlDotNet.RepresentationModel.YamlNode Yaml(string text)
+    {
+        var stream = new YamlDotNet.RepresentationModel.YamlStream();
+        stream.Load(new StringReader(text));
+        return Assert.Single(stream.Documents).RootNode;
+    }
 
     private static UdpInterface At(string name, string address, string mask) =>
         new(name, 1, UdpAddress.Parse(address)!.Value, UdpAddress.Parse(mask)!.Value, 1500);

@@ -71,7 +71,7 @@ internal static class CloudInitCommand
 
         if (!File.Exists(In("authkey")))
         {
-            NodeFiles.Write(In("authkey"), NodeFiles.NewKey(), secret: true);
+            NodeFiles.Write(In("authkey"), NodeFiles.NewKey(), NodeFiles.Secret);
             Console.Error.WriteLine($"made {In("authkey")}: all nodes need the same, so keep it");
         }
 

@@ -71,11 +71,13 @@ internal static class InitCommand
                 : $"--node-address is '{own}', expected an IP address");
         }
 
+        // Quorum settings that somebody wrote keep their meaning.
+        bool servesAlone = !File.Exists(NodeFiles.Corosync);
         WriteMissing(NodeFiles.Corosync, () => Text(StarterFiles.CorosyncConf(cluster, HostName.Full, own)));
-        WriteMissing(NodeFiles.Key, NodeFiles.NewKey, secret: true);
+        WriteMissing(NodeFiles.Key, NodeFiles.NewKey, NodeFiles.Secret);
         WriteMissing(NodeFiles.Balancer, static () => Text(StarterFiles.HaproxyCfg));
         string? lines = crm is not null ? File.ReadAllText(crm)
-            : floating is not null ? StarterFiles.ClusterCrm(floating) : null;
+            : floating is not null ? StarterFiles.ClusterCrm(floating, servesAlone) : null;
         if (!ClusterStart.Service("init") || (lines is not null && !ClusterStart.Configure("init", lines)))
         {
             return 1;
@@ -89,12 +91,12 @@ internal static class InitCommand
         return alone ? 0 : InviteCommand.Run([]);
     }
 
-    private static void WriteMissing(string path, Func<byte[]> content, bool secret = false)
+    private static void WriteMissing(string path, Func<byte[]> content, UnixFileMode mode = NodeFiles.Public)
     {
         bool there = File.Exists(path);
         if (!there)
         {
-            NodeFiles.Write(path, content(), secret);
+            NodeFiles.Write(path, content(), mode);
         }
 
         Console.WriteLine(there ? $"{path} exists and is left as it is" : $"wrote {path}");

@@ -44,8 +44,7 @@ internal static class InviteCommand
         }
 
         var code = JoinCode.Create();
-        using var listener = new TcpListener(IPAddress.IPv6Any, JoinWire.Port);
-        listener.Server.DualMode = true;
+        using var listener = TcpListener.Create(JoinWire.Port);
         try
         {
             listener.Start();
@@ -64,10 +63,16 @@ internal static class InviteCommand
             while (true)
             {
                 using var client = listener.AcceptTcpClientAsync(end.Token).AsTask().GetAwaiter().GetResult();
-                if (Serve(client, code) is { } joined)
+                if (Serve(client, code, end.Token, out bool isSpent) is { } joined)
                 {
                     Console.WriteLine($"{joined} joined");
                     return 0;
+                }
+
+                if (isSpent)
+                {
+                    return Fail("that machine got the cluster's key but did not finish joining, and the code is used "
+                        + "up; buoy invite prints a new one");
                 }
             }
         }
@@ -87,8 +92,10 @@ internal static class InviteCommand
     }
 
     /// <summary>One conversation; the new node's name, or null where it was none, or failed.</summary>
-    private static string? Serve(TcpClient client, JoinCode code)
+    /// <param name="isSpent">The key was sent, so the code is good no more.</param>
+    private static string? Serve(TcpClient client, JoinCode code, CancellationToken expiry, out bool isSpent)
     {
+        isSpent = false;
         var from = ((IPEndPoint)client.Client.RemoteEndPoint!).Address;
         string address = (from.IsIPv4MappedToIPv6 ? from.MapToIPv4() : from).ToString();
         try
@@ -105,6 +112,7 @@ internal static class InviteCommand
                 return null;
             }
 
+            expiry.ThrowIfCancellationRequested();
             string before = File.ReadAllText(NodeFiles.Corosync);
             string after = StarterFiles.WithNode(before, request.Node, address);
             string? problem = request.Node == HostName.Full
@@ -113,7 +121,10 @@ internal static class InviteCommand
                 File.Exists(NodeFiles.Balancer) ? File.ReadAllBytes(NodeFiles.Balancer) : [])
             {
                 Environment = File.Exists(NodeFiles.Environment) ? File.ReadAllBytes(NodeFiles.Environment) : null,
+                Modes = ((string[])[NodeFiles.Corosync, NodeFiles.Balancer, NodeFiles.Environment])
+                    .Where(File.Exists).ToDictionary(static path => path, NodeFiles.ModeOf),
             };
+            isSpent = problem is null;
             JoinWire.Send(stream, code.Seal("answer", salt,
                 JsonSerializer.SerializeToUtf8Bytes(problem is null ? answer : new JoinAnswer(problem, [], [], []),
                     JoinJson.Default.JoinAnswer)));
@@ -147,7 +158,7 @@ internal static class InviteCommand
             return;
         }
 
-        NodeFiles.Write(NodeFiles.Corosync, Encoding.UTF8.GetBytes(after));
+        NodeFiles.Write(NodeFiles.Corosync, Encoding.UTF8.GetBytes(after), NodeFiles.ModeOf(NodeFiles.Corosync));
         int others = CorosyncConfig.Parse(after, NodeFiles.Corosync).Nodes.Count - 2;
         if (others > 0)
         {

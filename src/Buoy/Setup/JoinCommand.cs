@@ -103,9 +103,25 @@ internal static class JoinCommand
             return problem;
         }
 
-        NodeFiles.Write(NodeFiles.Key, answer.Authkey, secret: true);
-        NodeFiles.Write(NodeFiles.Corosync, answer.CorosyncConf);
-        Console.WriteLine($"wrote {NodeFiles.Corosync} and {NodeFiles.Key}");
+        try
+        {
+            Store(answer);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return $"cannot write the cluster's files: {e.Message}. The code is used up; buoy invite prints a new one";
+        }
+
+        JoinWire.Send(stream, code.Seal("ready", salt, []));
+        return code.Open("go", salt, JoinWire.Receive(stream)) is null ? "the cluster did not take this node" : null;
+    }
+
+    /// <summary>The key comes last: a machine that has it counts as a member, and would need --force.</summary>
+    private static void Store(JoinAnswer answer)
+    {
+        void Write(string path, byte[] content) => NodeFiles.Write(
+            path, content, answer.Modes?.GetValueOrDefault(path, NodeFiles.Public) ?? NodeFiles.Public);
+
         if (answer.HaproxyCfg.Length > 0)
         {
             if (File.Exists(NodeFiles.Balancer)
@@ -115,18 +131,19 @@ internal static class JoinCommand
                 Console.WriteLine($"kept the former one as {NodeFiles.Balancer}.before-join");
             }
 
-            NodeFiles.Write(NodeFiles.Balancer, answer.HaproxyCfg);
+            Write(NodeFiles.Balancer, answer.HaproxyCfg);
             Console.WriteLine($"wrote {NodeFiles.Balancer}");
         }
 
         if (answer.Environment is { } environment && !File.Exists(NodeFiles.Environment))
         {
-            NodeFiles.Write(NodeFiles.Environment, environment);
+            Write(NodeFiles.Environment, environment);
             Console.WriteLine($"wrote {NodeFiles.Environment}");
         }
 
-        JoinWire.Send(stream, code.Seal("ready", salt, []));
-        return code.Open("go", salt, JoinWire.Receive(stream)) is null ? "the cluster did not take this node" : null;
+        Write(NodeFiles.Corosync, answer.CorosyncConf);
+        NodeFiles.Write(NodeFiles.Key, answer.Authkey, NodeFiles.Secret);
+        Console.WriteLine($"wrote {NodeFiles.Corosync} and {NodeFiles.Key}");
     }
 
     private static int Fail(string message)

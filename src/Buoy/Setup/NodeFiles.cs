@@ -9,24 +9,32 @@ internal static class NodeFiles
     public const string Corosync = CorosyncConfig.DefaultPath, Key = "/etc/corosync/authkey",
         Balancer = "/etc/haproxy/haproxy.cfg", Environment = "/etc/default/buoy";
 
+    public const UnixFileMode Secret = UnixFileMode.UserRead,
+        Public = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+
     private const int KeyLength = 256;
 
     /// <summary>A fresh key, as corosync-keygen makes it.</summary>
     public static byte[] NewKey() => RandomNumberGenerator.GetBytes(KeyLength);
 
+    public static UnixFileMode ModeOf(string path)
+    {
+        using var file = File.OpenHandle(path);
+        return File.GetUnixFileMode(file);
+    }
+
     /// <summary>Writes a file whole: nobody ever reads a part of it, nor a key that others may read.</summary>
-    public static void Write(string path, byte[] content, bool secret = false)
+    public static void Write(string path, byte[] content, UnixFileMode mode = Public)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
         string fresh = path + ".new";
         File.Delete(fresh);
         using (var file = new FileStream(fresh, new FileStreamOptions
         {
-            Mode = FileMode.CreateNew, Access = FileAccess.Write,
-            UnixCreateMode = secret ? UnixFileMode.UserRead
-                : UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead,
+            Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = Secret,
         }))
         {
+            File.SetUnixFileMode(file.SafeFileHandle, mode);
             file.Write(content);
             file.Flush(flushToDisk: true);
         }

@@ -83,12 +83,13 @@ internal static class StarterFiles
 
     /// <summary>Resources for a floating address with the balancer beside it.</summary>
     /// <param name="address">IPv4 or IPv6, with <c>/LENGTH</c> where its network is not the interface's.</param>
-    public static string ClusterCrm(string address)
+    /// <param name="servesAlone">A node needs no quorum. The guard still finds another owner of the address.</param>
+    public static string ClusterCrm(string address, bool servesAlone)
     {
         string[] parts = address.Split('/');
         string length = parts.Length > 1 ? $" cidr_netmask={parts[1]}" : "";
         return $"""
-            property stonith-enabled=no
+            property stonith-enabled=no{(servesAlone ? " no-quorum-policy=ignore" : "")}
             primitive address ocf:heartbeat:IPaddr2 params ip={parts[0]}{length} op monitor interval=20s timeout=20s
             primitive haproxy ocf:heartbeat:haproxy op monitor interval=20s timeout=60s
             colocation address-with-haproxy inf: address haproxy

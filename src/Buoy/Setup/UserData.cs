@@ -1,5 +1,6 @@
 using System.Text;
-using System.Text.RegularExpressions;
+using YamlDotNet.Core;
+using YamlDotNet.RepresentationModel;
 
 namespace Buoy.Setup;
 
@@ -7,8 +8,10 @@ namespace Buoy.Setup;
 internal sealed record CloudFile(string Path, string Mode, byte[] Content);
 
 /// <summary>User-data for cloud-init (its "cloud-config" format, which is YAML).</summary>
-internal static partial class UserData
+internal static class UserData
 {
+    private const string Header = "#cloud-config";
+
     /// <summary>Keys that are written here, which a file of the user's own may not have as well.</summary>
     private static readonly string[] Taken = ["write_files", "runcmd", "hostname", "fqdn", "prefer_fqdn_over_hostname"];
 
@@ -17,58 +20,84 @@ internal static partial class UserData
     /// <param name="own">Further keys, from the user's own file; it begins with #cloud-config.</param>
     public static string Write(string node, IEnumerable<CloudFile> files, IEnumerable<string[]> commands, string? own)
     {
-        var text = new StringBuilder(own is null ? "#cloud-config\n" : own.TrimEnd() + "\n");
-        text.Append($"hostname: {Quoted(node.Split('.')[0])}\n");
+        var root = Read(own ?? Header);
+        root.Style = YamlDotNet.Core.Events.MappingStyle.Block;
+        root.Add("hostname", Quoted(node.Split('.')[0]));
         if (node.Contains('.'))
         {
-            text.Append($"fqdn: {Quoted(node)}\n");
+            root.Add("fqdn", Quoted(node));
         }
 
-        text.Append("write_files:\n");
-        foreach (var file in files)
-        {
-            text.Append($"- path: {file.Path}\n  permissions: '{file.Mode}'\n");
-            if (Literal(file.Content) is { } lines)
-            {
-                text.Append("  content: |\n").Append(lines);
-            }
-            else
-            {
-                text.Append($"  encoding: b64\n  content: {Convert.ToBase64String(file.Content)}\n");
-            }
-        }
-
-        text.Append("runcmd:\n");
-        foreach (string[] command in commands)
-        {
-            text.Append($"- [{string.Join(", ", command.Select(Quoted))}]\n");
-        }
-
-        return text.ToString();
+        root.Add("write_files", new YamlSequenceNode(files.Select(Entry)));
+        root.Add("runcmd", new YamlSequenceNode(commands.Select(static words =>
+            new YamlSequenceNode(words.Select(Quoted)) { Style = YamlDotNet.Core.Events.SequenceStyle.Flow })));
+        using var text = new StringWriter();
+        new YamlStream(new YamlDocument(root)).Save(text, assignAnchors: false);
+        return $"{Header}\n{text}";
     }
 
     /// <summary>Why a file of the user's own cannot be part of it; null: it can.</summary>
-    public static string? Problem(string own) => !own.StartsWith("#cloud-config", StringComparison.Ordinal)
-        ? "line 1: expected #cloud-config"
-        : TopKeys().Matches(own).Select(m => m.Groups[1].Value).FirstOrDefault(Taken.Contains) is { } key
-            ? $"'{key}' is written by buoy cloud-init: leave it out" : null;
-
-    /// <summary>A block that YAML reads back byte for byte; null where the text is none that it can hold.</summary>
-    private static string? Literal(byte[] content)
+    public static string? Problem(string own)
     {
-        string text = Encoding.UTF8.GetString(content);
-        if (text.Length == 0 || text[0] is ' ' or '\n' || !text.EndsWith('\n')
-            || text.EndsWith("\n\n", StringComparison.Ordinal) || text.Any(static c => c is < ' ' and not ('\n' or '\t')
-                or '\u007f' or '\ufffd' or '\u0085' or '\u2028' or '\u2029'))
+        try
         {
-            return null;
+            return Read(own).Children.Keys.OfType<YamlScalarNode>().FirstOrDefault(static k => Taken.Contains(k.Value))
+                is { } key ? $"line {key.Start.Line}: '{key.Value}' is written by buoy cloud-init: leave it out" : null;
         }
-
-        return string.Concat(text[..^1].Split('\n').Select(static l => l.Length == 0 ? "\n" : $"    {l}\n"));
+        catch (FormatException e)
+        {
+            return e.Message;
+        }
     }
 
-    private static string Quoted(string word) => $"'{word.Replace("'", "''", StringComparison.Ordinal)}'";
+    private static YamlMappingNode Read(string own)
+    {
+        if (!own.StartsWith(Header, StringComparison.Ordinal))
+        {
+            throw new FormatException($"line 1: expected {Header}");
+        }
 
-    [GeneratedRegex(@"^([A-Za-z_]+)\s*:", RegexOptions.Multiline)]
-    private static partial Regex TopKeys();
+        var stream = new YamlStream();
+        try
+        {
+            stream.Load(new StringReader(own));
+        }
+        catch (YamlException e)
+        {
+            throw new FormatException($"line {e.Start.Line}: expected YAML: {e.Message}");
+        }
+        catch (InvalidOperationException)
+        {
+            throw new FormatException("expected YAML: a bracket or a quote is not closed");
+        }
+
+        return stream.Documents switch
+        {
+            [] or [{ RootNode: YamlScalarNode { Value: "" } }] => [],
+            [{ RootNode: YamlMappingNode keys }] => keys,
+            var all => throw new FormatException(
+                $"line {all[^1].RootNode.Start.Line}: expected one document with keys and their values"),
+        };
+    }
+
+    /// <summary>Plain ASCII stays readable. Anything else is encoded, so that it arrives byte for byte.</summary>
+    private static YamlMappingNode Entry(CloudFile file)
+    {
+        var entry = new YamlMappingNode { { "path", file.Path }, { "permissions", Quoted(file.Mode) } };
+        if (file.Content is [> (byte)' ', .., not (byte)'\n', (byte)'\n']
+            && file.Content.All(static b => b is (>= 32 and < 127) or 9 or 10))
+        {
+            entry.Add("content",
+                new YamlScalarNode(Encoding.ASCII.GetString(file.Content)) { Style = ScalarStyle.Literal });
+        }
+        else
+        {
+            entry.Add("encoding", "b64");
+            entry.Add("content", Quoted(Convert.ToBase64String(file.Content)));
+        }
+
+        return entry;
+    }
+
+    private static YamlScalarNode Quoted(string word) => new(word) { Style = ScalarStyle.SingleQuoted };
 }
