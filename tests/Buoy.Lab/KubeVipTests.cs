@@ -35,7 +35,7 @@ public sealed class KubeVipTests
     [Fact]
     public void Pod_BecomesAnAddressBeforeItsApiServers()
     {
-        var plan = MigrateCommand.Plan(Pod, Nodes);
+        var plan = Plan(Pod, Nodes);
         Assert.Contains("IPaddr2 params ip=192.0.2.20 cidr_netmask=32 nic=eth0 op", plan.ClusterCrm);
         Assert.Contains("  bind 192.0.2.20:6443\n", plan.HaproxyCfg);
         Assert.EndsWith("  server cp3 192.0.2.13:6443 check check-ssl verify none\n", plan.HaproxyCfg);
@@ -50,14 +50,14 @@ public sealed class KubeVipTests
     [Fact]
     public void DaemonSet_AsJsonInAList_IsRead()
     {
-        var plan = MigrateCommand.Plan("""
+        var plan = Plan("""
             {"apiVersion": "v1", "items": [{"kind": "ServiceAccount"}, {"spec": {"template": {"spec": {"containers": [
               {"image": "kube-vip/kube-vip:v1", "args": ["manager", "--bgp"], "env": [
                 {"name": "cp_enable", "value": "true"}, {"name": "address", "value": "192.0.2.20,2001:db8::20"},
                 {"name": "vip_subnet", "value": "24,64"},
                 {"name": "lb_enable", "value": "true"}, {"name": "lb_port", "value": "443"}]}]}}}}]}
             """);
-        Assert.Contains("ip=2001:db8::20 cidr_netmask=64 op", plan.ClusterCrm);
+        Assert.Contains("ip=2001:db8::20 cidr_netmask=64 preferred_lft=0 op", plan.ClusterCrm);
         Assert.Contains("  bind 192.0.2.20:443\n  bind [2001:db8::20]:443\n", plan.HaproxyCfg);
         Assert.Equal([0, 2], plan.Left.Select(static l => l.Line));
         Assert.DoesNotContain("--bind-address", plan.Advice);
@@ -94,5 +94,7 @@ public sealed class KubeVipTests
     [InlineData("eth0}", "eth0", "expected YAML")]
     [InlineData("kind: Pod", "spec: twice", "expected YAML")]
     public void Manifest_ThatIsWrong_IsRefused(string right, string wrong, string message) => Assert.Contains(
-        message, Assert.Throws<FormatException>(() => MigrateCommand.Plan(Pod.Replace(right, wrong))).Message);
+        message, Assert.Throws<FormatException>(() => Plan(Pod.Replace(right, wrong))).Message);
+
+    private static IMigrationPlan Plan(string text, params string[] nodes) => MigrateCommand.Plan([("a", text)], nodes);
 }

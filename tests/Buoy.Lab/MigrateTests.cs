@@ -47,15 +47,17 @@ public sealed class MigrateTests
         }
         """;
 
-    private static readonly KeepalivedPlan Plan = new(KeepalivedFile.Parse(File));
+    private static readonly IMigrationPlan Plan = Of(File);
 
     [Fact]
     public void Addresses_BecomeResourcesBesideTheBalancer() => Assert.Equal("""
-        property stonith-enabled=no
-        primitive haproxy ocf:heartbeat:haproxy op monitor interval=20s timeout=60s
-        primitive VI_1 ocf:heartbeat:IPaddr2 params ip=192.0.2.20 cidr_netmask=24 nic=eth0 op monitor interval=20s timeout=20s
+        property stonith-enabled=no no-quorum-policy=ignore
+        primitive VI_1 ocf:heartbeat:IPaddr2 params ip=192.0.2.20 cidr_netmask=24 nic=eth0 meta resource-stickiness=1 op monitor interval=20s timeout=20s
         primitive VI_1-2 ocf:heartbeat:IPaddr2 params ip=192.0.2.21 cidr_netmask=32 nic=eth1 op monitor interval=20s timeout=20s
         group VI_1-addresses VI_1 VI_1-2
+        location VI_1-addresses-on-node1 VI_1-addresses 10100: node1
+        location VI_1-addresses-on-node2 VI_1-addresses 10000: node2
+        primitive haproxy ocf:heartbeat:haproxy op monitor interval=20s timeout=60s
         colocation VI_1-addresses-with-haproxy inf: VI_1-addresses haproxy
         order VI_1-addresses-then-haproxy inf: VI_1-addresses haproxy
 
@@ -68,6 +70,7 @@ public sealed class MigrateTests
           balance leastconn
           stick-table type ip size 200k expire 50s
           stick on src
+          timeout check 3s
           server s1 10.0.0.1:443 weight 3 check inter 6s
           server s2 10.0.0.2:443 check inter 6s port 8443
           server s3 10.0.0.9:80 backup
@@ -85,7 +88,7 @@ public sealed class MigrateTests
 
     [Fact]
     public void WhatIsLeft_IsNamedWithItsLine() => Assert.Equal(
-        [(8, "priority"), (13, "authentication"), (21, "track_script"), (22, "use_vmac"), (27, "lb_kind DR")],
+        [(8, "priority"), (22, "use_vmac"), (27, "lb_kind")],
         Plan.Left.Select(static l => (l.Line, l.Text.Split(':')[0])));
 
     [Theory]
@@ -93,4 +96,194 @@ public sealed class MigrateTests
     [InlineData("a\n}\n", "line 2: '}' without a '{'")]
     public void Brace_WithoutItsOther_IsNamed(string text, string message) =>
         Assert.Equal(message, Assert.Throws<FormatException>(() => KeepalivedFile.Parse(text)).Message);
+
+    [Theory]
+    [InlineData("", false, null)]
+    [InlineData("", true, "inf: web haproxy\n")]
+    [InlineData("/usr/bin/systemctl is-active --quiet haproxy", false, "inf: web haproxy\n")]
+    [InlineData("/etc/keepalived/check_haproxy.sh", true, null)]
+    public void Balancer_IsAResource_OnlyWhereTheClusterKnowsWhatNeedsIt(string script, bool hasCfg, string? tie)
+    {
+        string text = script == "" ? Instance() : Script($"script \"{script}\"") + Instance("track_script { c }");
+        string crm = MigrateCommand.Plan([("a", text)], [], hasCfg).ClusterCrm;
+        Assert.Equal(tie is not null, crm.Contains("ocf:heartbeat:haproxy", StringComparison.Ordinal));
+        Assert.Contains(tie ?? "", crm);
+    }
+
+    [Theory]
+    [InlineData("haproxy")]
+    [InlineData("51")]
+    [InlineData("meta")]
+    [InlineData("\"a b/\u00e4\"")]
+    public void Instance_OfAnyName_GivesAnAddressAndABalancer(string name) => Assert.Equal(["IPaddr2", "haproxy"],
+        OwnParsers.Read(MigrateCommand.Plan([("a", Instance(name: name))], [], true)).Root.Descendants("primitive")
+            .Select(static p => p.Attribute("type")!.Value));
+
+    [Theory]
+    [InlineData("/bin/test \"a b\" = $HOME # ; op")]
+    [InlineData(@"/bin/grep -q a\\b\ /file\")]
+    public void Script_ArrivesAsItWasWritten(string script)
+    {
+        var cib = OwnParsers.Read(Of(Script($"script '{script}'") + Instance("track_script { c }")));
+        Assert.Equal(script, cib.Root.Descendants("nvpair").Single(static p => p.Attribute("name")!.Value == "script")
+            .Attribute("value")!.Value);
+    }
+
+    [Theory]
+    [InlineData("", "c", "not_defined c or c eq 0")]
+    [InlineData("weight 2", "c", "not_defined c rule 200: c eq 1")]
+    [InlineData("weight 2", "c weight -20", "not_defined c rule -2000: c eq 0")]
+    [InlineData("weight 0 reverse", "c", "not_defined c or c eq 1")]
+    public void Weight_BecomesARule(string defined, string tracked, string rule)
+    {
+        var plan = Of(Script($"script /bin/true\ninterval 2\nfall 3\nuser daemon\n{defined}")
+            + Instance($"track_script {{\n{tracked}\n}}"));
+        Assert.Contains("script=\"/bin/true\" timeout=2s fall=3 user=daemon op monitor interval=2s\n", plan.ClusterCrm);
+        Assert.Contains($"rule -inf: {rule}\n", plan.ClusterCrm);
+        Assert.Empty(plan.Left);
+    }
+
+    [Fact]
+    public void NotifyScripts_BecomeCommandsOfTheirRoles() => Assert.Contains(
+        "on_active=\"/bin/up now; /bin/any INSTANCE web MASTER 100\" on_passive=\"/bin/any INSTANCE web BACKUP 100\"",
+        Of(Instance("notify /bin/any root\nnotify_master \"/bin/up now\" root")).ClusterCrm);
+
+    [Theory]
+    [InlineData("192.0.2.20/24 brd 192.0.2.255 label eth0:1 noprefixroute", "dont_track_primary",
+        "broadcast=192.0.2.255 iflabel=1 noprefixroute=true check_link_status=false")]
+    [InlineData("192.0.2.20", "garp_master_refresh 60",
+        "arp_count_refresh=1 meta resource-stickiness=100000 op monitor interval=60s")]
+    [InlineData("2001:db8::20", "", "preferred_lft=0 nodad=true")]
+    [InlineData("2001:db8::20 preferred_lft 30", "", "preferred_lft=30 nodad=true")]
+    public void Options_OfAnAddress_AreCarriedOver(string address, string more, string parameters)
+    {
+        var plan = Of(Instance(more, address));
+        Assert.Contains($"nic=eth0 {parameters} ", plan.ClusterCrm);
+        Assert.Empty(plan.Left);
+    }
+
+    [Fact]
+    public void Statements_WithoutACounterpart_AreNamedAtAnyDepth() => Assert.Equal(
+        ["notify_fifo", "quorum_max", "smtp_alert", "missing", "192.0.2.20", "static_rules"],
+        Of("global_defs {\nnotify_fifo /a\n}\nvrrp_track_process p {\nprocess a\nquorum_max 2\n}\n"
+            + Instance("smtp_alert\ntrack_process { p }\ntrack_script { missing }", "192.0.2.20 scope host")
+            + "static_rules {\nfrom a\n}\n").Left.Select(static l => l.Text.Split(':')[0]));
+
+    [Fact]
+    public void TwoNetworks_AreTwoLinks_AndTheSameFromEachMachine()
+    {
+        string text = Instance()
+            + Instance(name: "out").Replace("192.0.2.", "198.51.100.", StringComparison.Ordinal);
+        Assert.Equal(["192.0.2.11 198.51.100.11", "192.0.2.12 198.51.100.12"],
+            CorosyncConfig.Parse(Of(text).CorosyncConf, "c").Nodes.Select(static n => string.Join(' ', n.Addresses)));
+        Assert.Equal(Of(text).CorosyncConf, Of(Mirrored(text)).CorosyncConf);
+    }
+
+    [Fact]
+    public void MissingAddress_IsNamed_UntilNodeGivesIt()
+    {
+        string text = Instance().Replace("unicast_src_ip 192.0.2.11", "", StringComparison.Ordinal);
+        Assert.StartsWith("the address of this machine", Assert.Single(Of(text).Left).Text);
+        Assert.Empty(MigrateCommand.Plan([("a", text)], ["b=192.0.2.12", "a=192.0.2.11"]).Left);
+    }
+
+    [Fact]
+    public void SecondFile_GivesItsPriorities_AndItsDifferencesAreNamed()
+    {
+        string text = (Instance("priority 150") + Instance("priority 90", "192.0.2.21", "mail"))
+            .Replace("nopreempt", "", StringComparison.Ordinal);
+        var plan = Of(text, Mirrored(text).Replace("priority 150", "priority 70\nuse_vmac", StringComparison.Ordinal)
+            .Replace("priority 90", "priority 120", StringComparison.Ordinal));
+        Assert.All(["web 15000: node1", "web 7000: node2", "mail 9000: node1", "mail 12000: node2"],
+            line => Assert.Contains(line, plan.ClusterCrm));
+        Assert.StartsWith("1:7: use_vmac", Assert.Single(plan.Left).Text);
+    }
+
+    [Fact]
+    public void VirtualServer_KeepsItsServersAndTheirShares()
+    {
+        var plan = Of(Instance() + "virtual_server 192.0.2.20 53 {\nprotocol tcp\nreal_server 10.0.0.1 53 {\n"
+            + "weight 1000\n}\nreal_server 10.0.0.2 {\nweight 500\n}\n}\n");
+        Assert.Contains("server s1 10.0.0.1:53 weight 256\n  server s2 10.0.0.2:53 weight 128\n", plan.HaproxyCfg);
+        Assert.Contains("timeout client 15m", plan.HaproxyCfg);
+        Assert.Contains("not the client's address", Assert.Single(plan.Left).Text);
+    }
+
+    [Fact]
+    public void VirtualServer_WhoseServersAreTheNodes_IsLeftOutAndNamed()
+    {
+        var plan = Of(Instance() + "virtual_server 192.0.2.20 53 {\nreal_server 192.0.2.11 53 {\n}\n}\n");
+        Assert.Equal("", plan.HaproxyCfg);
+        Assert.Contains("both need port 53", Assert.Single(plan.Left).Text);
+    }
+
+    [Theory]
+    [InlineData("priority $P", "line 6: priority has '$P', expected a number from 1 to 255")]
+    [InlineData("virtual_ipaddress { 192.0.2 }", "line 6: '192.0.2' is no address")]
+    public void Value_ThatIsWrong_IsNamed(string line, string message) =>
+        Assert.Equal(message, Assert.Throws<FormatException>(() => Of(Instance(line))).Message);
+
+    [Fact]
+    public void Output_ThatOurParsersRefuse_IsAnError()
+    {
+        const string service = "virtual_server 192.0.2.20 53 {\nreal_server 10.0.0.1 53 {\n}\n}\n";
+        Assert.StartsWith("the haproxy.cfg made from it would be refused",
+            Assert.Throws<FormatException>(() => Of(Instance() + service + service)).Message);
+    }
+
+    [Fact]
+    public void Write_KeepsEveryFormerFile()
+    {
+        var directory = Directory.CreateTempSubdirectory("buoy-migrate-");
+        Array.ForEach(["mine", "one", "two", "two"], text => MigrateCommand.Write($"{directory}/a", text));
+        string[] texts = [.. directory.GetFiles().Select(static f => System.IO.File.ReadAllText(f.FullName)).Order()];
+        directory.Delete(recursive: true);
+        Assert.Equal(["mine", "one", "two"], texts);
+    }
+
+    [Fact]
+    public void Cib_OfPacemaker_HasItsObstaclesNamed() => Assert.Equal(
+        [
+            "bundle 'b': bundles are not supported yet", "primitive 'dlm': Buoy cannot run ocf:pacemaker:controld",
+            "primitive 'ip': lvs_support=true: LVS direct routing is not supported",
+            "primitive 'db': ocf:mine:db is not installed on this machine",
+            "primitive 'db': password is kept by cibsecret, which Buoy does not have",
+        ],
+        InstalledStack.CibProblems("""
+            <cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0"><configuration>
+              <crm_config/><nodes/><resources>
+                <bundle id="b"><docker image="i"/></bundle>
+                <primitive id="dlm" class="ocf" provider="pacemaker" type="controld"/>
+                <primitive id="lb" class="systemd" type="haproxy"/>
+                <primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="i">
+                  <nvpair id="i1" name="lvs_support" value="true"/>
+                  <nvpair id="i2" name="unique_clone_address" value="no"/></instance_attributes></primitive>
+                <primitive id="db" class="ocf" provider="mine" type="db"><instance_attributes id="d">
+                  <nvpair id="d1" name="password" value="lrm://"/></instance_attributes></primitive>
+              </resources><constraints/></configuration><status/></cib>
+            """));
+
+    private static IMigrationPlan Of(params string[] files)
+    {
+        var plan = MigrateCommand.Plan([.. files.Select(static (text, i) => ($"{i}", text))], []);
+        OwnParsers.Read(plan);
+        return plan;
+    }
+
+    private static string Script(string lines) => $"vrrp_script c {{\n{lines}\n}}\n";
+
+    private static string Instance(string more = "", string address = "192.0.2.20", string name = "web") => $$"""
+        vrrp_instance {{name}} {
+            nopreempt
+            interface eth0
+            unicast_src_ip 192.0.2.11
+            unicast_peer { 192.0.2.12 }
+            {{more}}
+            virtual_ipaddress { {{address}} }
+        }
+
+        """;
+
+    private static string Mirrored(string text) =>
+        System.Text.RegularExpressions.Regex.Replace(text, @"\.1[12]\b", m => m.Value == ".11" ? ".12" : ".11");
 }

@@ -1,3 +1,6 @@
+using System.Globalization;
+using System.Net;
+
 namespace Buoy.Migrate;
 
 /// <summary>A line of keepalived.conf(5): its words, and what stands in its braces.</summary>
@@ -12,8 +15,56 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
     /// <summary>The word behind the keyword; empty: none.</summary>
     public string Value => Words.Count > 1 ? Words[1] : "";
 
-    /// <summary>The first statement within that has a keyword.</summary>
-    public KeepalivedStatement? Find(string name) => Inner.Find(s => s.Name == name);
+    /// <summary>Its effect is in the cluster's files. A statement without this mark is named to the user.</summary>
+    public bool IsTaken { get; private set; }
+
+    /// <summary>Why it is not carried over; null: no reason was given.</summary>
+    public string? Refusal { get; private set; }
+
+    /// <summary>The first statement within that has one of the keywords.</summary>
+    public KeepalivedStatement? Find(params string[] names) => Inner.Find(s => names.Contains(s.Name));
+
+    /// <summary>Finds a statement, and marks it as carried over.</summary>
+    public KeepalivedStatement? Take(params string[] names) => Find(names)?.Mark();
+
+    /// <summary>All statements within that have one of the keywords, marked as carried over.</summary>
+    public List<KeepalivedStatement> TakeAll(params string[] names) =>
+        [.. Inner.Where(s => names.Contains(s.Name)).Select(static s => s.Mark())];
+
+    /// <summary>The entries of the lists with these keywords, marked as carried over.</summary>
+    public List<KeepalivedStatement> TakeEntries(params string[] names) =>
+        [.. TakeAll(names).SelectMany(static list => list.Inner).Select(static s => s.Mark())];
+
+    public KeepalivedStatement Mark()
+    {
+        IsTaken = true;
+        return this;
+    }
+
+    /// <summary>Marks it with all that is within.</summary>
+    public void MarkAll() => Mark().Inner.ForEach(static s => s.MarkAll());
+
+    public void Refuse(string why) => Refusal = Refusal is null || Refusal == why ? why : $"{Refusal}; {why}";
+
+    /// <summary>The word behind another one; null: there is none.</summary>
+    public string? After(string word) => Words.SkipWhile(w => w != word).Skip(1).FirstOrDefault();
+
+    /// <exception cref="FormatException">The text, by default the statement's value, is no such number.</exception>
+    public int Number(int low, int high, string? text = null) =>
+        int.TryParse(text ?? Value, CultureInfo.InvariantCulture, out int n) && n >= low && n <= high ? n
+            : throw Wrong(text ?? Value, $"a number from {low} to {high}");
+
+    /// <summary>Its value, which is in seconds and may have a fraction.</summary>
+    public int Milliseconds() =>
+        decimal.TryParse(Value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal seconds)
+        && seconds <= 86_400 ? (int)(seconds * 1000) : throw Wrong(Value, "seconds");
+
+    public IPAddress Address(string text) =>
+        IPAddress.TryParse(text, out var ip) && (text.Contains(':') || text.Count('.') == 3) ? ip
+            : throw new FormatException($"line {Line}: '{text}' is no address");
+
+    public FormatException Wrong(string found, string expected) =>
+        new($"line {Line}: {Name} has '{found}', expected {expected}");
 }
 
 /// <summary>Reads keepalived.conf into statements.</summary>

@@ -148,6 +148,8 @@ internal sealed class KubeVipPlan : IMigrationPlan
             {
                 string id = i == 0 ? "address" : $"address-{i + 1}";
                 return $"primitive {id} ocf:heartbeat:IPaddr2 params ip={address}{Length(address)}{nic} "
+                    // Else it would be the source of all that the node sends, and etcd would refuse its peer.
+                    + (address.AddressFamily == AddressFamily.InterNetwork ? "" : "preferred_lft=0 ")
                     + $"op monitor interval=20s timeout=20s\ncolocation {id}-with-haproxy inf: {id} haproxy\n"
                     + $"order {id}-then-haproxy inf: {id} haproxy\n";
             }));

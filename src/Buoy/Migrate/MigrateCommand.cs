@@ -1,63 +1,88 @@
 using System.CommandLine;
 using System.Net;
+using Buoy.Cib;
 
 namespace Buoy.Migrate;
 
-/// <summary><c>buoy migrate FILE</c>: the files of a cluster that does what keepalived or kube-vip does.</summary>
+/// <summary>
+/// <c>buoy migrate FILE…</c>: the files of a cluster that does what keepalived or kube-vip does. Without a file, or
+/// with a CIB: what of HAProxy, Corosync and Pacemaker would not work.
+/// </summary>
 internal static class MigrateCommand
 {
     /// <summary>0: all that the file says is in the files; 2: something is left, and was named.</summary>
     public static int Run(string[] args)
     {
-        var file = new Argument<string>("file") { Description = "keepalived.conf, or the manifest of kube-vip" };
+        var files = new Argument<string[]>("file")
+        {
+            Description = "each machine's keepalived.conf, the manifest of kube-vip, or a CIB "
+                + "(default: this machine's HAProxy, Corosync and Pacemaker)",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
         var into = new Option<string?>("--into")
         {
             Description = "folder for the three files (default: they are printed)", HelpName = "DIR",
         };
         var nodes = new Option<string[]>("--node")
         {
-            Description = "for kube-vip: a machine of the control plane, once for each", HelpName = "NAME=ADDRESS",
+            Description = "a machine of the cluster, once for each", HelpName = "NAME=ADDRESS",
+        };
+        var keep = new Option<bool>("--keep-haproxy")
+        {
+            Description = "without a file: HAProxy goes on serving until the package that replaces it takes over",
         };
         var root = new Command("migrate",
             "Prints corosync.conf, haproxy.cfg and cluster.crm of a cluster that does what a keepalived.conf or "
-                + "kube-vip's manifest says, and names what is not in them.") { file, into, nodes };
+                + "kube-vip's manifest says, and names what is not in them. Without a file, it names what of this "
+                + "machine's HAProxy, Corosync and Pacemaker would not work.") { files, into, nodes, keep };
         int status = 0;
-        root.SetAction(p => status = Migrate(p.GetValue(file)!, p.GetValue(into), p.GetValue(nodes) ?? []));
+        root.SetAction(p =>
+            status = Migrate(p.GetValue(files) ?? [], p.GetValue(into), p.GetValue(nodes) ?? [], p.GetValue(keep)));
         int usage = BuoyWord.Parse(root, args).Invoke();
         return usage != 0 ? usage : status;
     }
 
-    private static int Migrate(string file, string? into, string[] nodes)
+    private static int Migrate(string[] files, string? into, string[] nodes, bool keepsHaproxy)
     {
-        IMigrationPlan plan;
         try
         {
-            plan = Plan(File.ReadAllText(file), nodes);
-            foreach (var (name, text) in ((string, string)[])
-            [
-                ("corosync.conf", plan.CorosyncConf), ("haproxy.cfg", plan.HaproxyCfg),
-                ("cluster.crm", plan.ClusterCrm),
-            ])
+            List<(string Name, string Text)> texts = [.. files.Select(static f => (f, File.ReadAllText(f)))];
+            bool writes = texts is [var first, ..] && !first.Text.TrimStart().StartsWith('<');
+            if ((keepsHaproxy && files.Length > 0) || (!writes && (into is not null || nodes.Length > 0)))
             {
-                if (text.Length == 0)
-                {
-                    Console.Error.WriteLine($"{name}: keepalived balances nothing here; yours stays as it is");
-                }
-                else if (into is null)
-                {
-                    Console.WriteLine($"# ---- {name} ----\n{text}");
-                }
-                else
-                {
-                    Directory.CreateDirectory(into);
-                    File.WriteAllText(Path.Combine(into, name), text);
-                }
+                throw new FormatException("--into and --node need the file of keepalived or kube-vip, and "
+                    + "--keep-haproxy takes no file");
             }
+
+            return writes ? Deliver(files[0], Plan(texts, nodes, InstalledStack.HasListener()), into)
+                : files.Length == 0 ? InstalledStack.Check(keepsHaproxy)
+                : texts.Max(static t => InstalledStack.Report(t.Name, InstalledStack.CibProblems(t.Text)));
         }
-        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException or CibException)
         {
-            Console.Error.WriteLine($"buoy migrate: {file}: {e.Message}");
+            Console.Error.WriteLine($"buoy migrate: {(files.Length > 0 ? $"{files[0]}: " : "")}{e.Message}");
             return 1;
+        }
+    }
+
+    private static int Deliver(string file, IMigrationPlan plan, string? into)
+    {
+        OwnParsers.Read(plan);
+        foreach (var (name, text) in ((string, string)[])
+            [("corosync.conf", plan.CorosyncConf), ("haproxy.cfg", plan.HaproxyCfg), ("cluster.crm", plan.ClusterCrm)])
+        {
+            if (text.Length == 0)
+            {
+                Console.Error.WriteLine($"{name}: keepalived balances nothing here; yours stays as it is");
+            }
+            else if (into is null)
+            {
+                Console.WriteLine($"# ---- {name} ----\n{text}");
+            }
+            else
+            {
+                Write(Path.Combine(Directory.CreateDirectory(into).FullName, name), text);
+            }
         }
 
         foreach (var (line, text) in plan.Left)
@@ -69,19 +94,48 @@ internal static class MigrateCommand
         return plan.Left.Any() ? 2 : 0;
     }
 
-    /// <exception cref="FormatException">The file or a node is wrong.</exception>
-    internal static IMigrationPlan Plan(string text, params string[] nodes)
+    /// <summary>No file is lost: neither the one that is replaced nor one that an earlier run has kept.</summary>
+    internal static void Write(string path, string text)
     {
-        if (!KubeVipManifest.IsOne(text))
+        if (File.Exists(path) && File.ReadAllText(path) != text)
         {
-            return nodes.Length == 0 ? new KeepalivedPlan(KeepalivedFile.Parse(text))
-                : throw new FormatException("--node is for kube-vip's manifest, and this file has no apiVersion");
+            string kept = Enumerable.Range(1, int.MaxValue)
+                .Select(n => $"{path}.before-migrate{(n > 1 ? $"-{n}" : "")}").First(static p => !Path.Exists(p));
+            File.Copy(path, kept);
+            Console.Error.WriteLine($"kept the former one as {kept}");
         }
 
+        File.WriteAllText(path, text);
+    }
+
+    /// <exception cref="FormatException">A file or a node is wrong.</exception>
+    internal static IMigrationPlan Plan(
+        IReadOnlyList<(string Name, string Text)> files, string[] nodes, bool hasHaproxyCfg = false)
+    {
         var seen = new HashSet<string>();
-        return new KubeVipPlan(KubeVipManifest.Parse(text), [.. nodes.Select(node =>
+        List<(string, string)> given = [.. nodes.Select(node =>
             node.Split('=') is [var name, var address] && Uri.CheckHostName(name) == UriHostNameType.Dns
                 && IPAddress.TryParse(address, out var ip) && seen.Add(name) && seen.Add($"{ip}") ? (name, $"{ip}")
-                : throw new FormatException($"--node is '{node}', expected NAME=ADDRESS, each of them once"))]);
+                : throw new FormatException($"--node is '{node}', expected NAME=ADDRESS, each of them once"))];
+        if (!KubeVipManifest.IsOne(files[0].Text))
+        {
+            return new KeepalivedPlan([.. files.Select(static (f, i) => (f.Name, Parse(f, i)))], given, hasHaproxyCfg);
+        }
+
+        return files.Count == 1 ? new KubeVipPlan(KubeVipManifest.Parse(files[0].Text), given)
+            : throw new FormatException($"found {files.Count} files, expected one manifest of kube-vip");
+    }
+
+    /// <summary>Messages begin with the first file's name, so another file's must be added.</summary>
+    private static KeepalivedStatement Parse((string Name, string Text) file, int position)
+    {
+        try
+        {
+            return KeepalivedFile.Parse(file.Text);
+        }
+        catch (FormatException e) when (position > 0)
+        {
+            throw new FormatException($"{file.Name}: {e.Message}");
+        }
     }
 }

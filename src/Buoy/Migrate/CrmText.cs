@@ -1,0 +1,38 @@
+using System.Text;
+
+namespace Buoy.Migrate;
+
+/// <summary>Lines for <c>crm configure</c>, with valid and unique ids and with users' text kept as text.</summary>
+internal sealed class CrmText
+{
+    private readonly StringBuilder _text = new();
+
+    /// <summary>Begins with words of the crm language that cannot name a resource.</summary>
+    private readonly HashSet<string> _ids = ["meta", "params", "op", "rule", "description", "defined", "date"];
+
+    /// <summary>An id that nothing else has, as near to the name as possible.</summary>
+    public string Id(string name)
+    {
+        string stem = Plain(name);
+        stem = stem is [var first, ..] && (char.IsAsciiLetter(first) || first == '_') ? stem : $"vrrp-{stem}";
+        return Enumerable.Range(1, int.MaxValue).Select(n => n == 1 ? stem : $"{stem}-{n}").First(_ids.Add);
+    }
+
+    public void Add(string line) => _text.Append(line).Append('\n');
+
+    public override string ToString() => _text.ToString();
+
+    public static string Plain(string name) =>
+        string.Concat(name.Select(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' ? c : '-')).Trim('-');
+
+    /// <summary>A blank and NAME=VALUE; nothing where there is no value.</summary>
+    public static string Pair(string name, string? value) => string.IsNullOrEmpty(value) ? ""
+        : value.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or ':') ? $" {name}={value}"
+        : $" {name}=\"{value.Replace("\\", "\\\\", StringComparison.Ordinal)
+            .Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+
+    /// <summary>One word for /bin/sh.</summary>
+    public static string ShellWord(string word) =>
+        word.Length > 0 && word.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or '/') ? word
+            : $"'{word.Replace("'", "'\\''", StringComparison.Ordinal)}'";
+}

@@ -1,0 +1,168 @@
+using System.Text.RegularExpressions;
+using System.Xml.Linq;
+using Buoy.Agents;
+using Buoy.Balancer.Loading;
+using Buoy.Catalog;
+using Buoy.Cib;
+using Buoy.Install;
+using Buoy.Membership.Configuration;
+using Buoy.Scheduler;
+using Buoy.Setup;
+
+namespace Buoy.Migrate;
+
+/// <summary>This machine's HAProxy, Corosync and Pacemaker, before Buoy replaces them.</summary>
+internal static partial class InstalledStack
+{
+    private const string StoredCib = "/var/lib/pacemaker/cib/cib.xml";
+    private const string DropIn = "/run/systemd/system/haproxy.service.d/buoy-takeover.conf";
+
+    /// <summary>Agents that go with the replaced packages, or need Corosync's libraries.</summary>
+    private static readonly string[] LostAgents =
+    [
+        "ocf:pacemaker:controld", "ocf:pacemaker:o2cb", "ocf:heartbeat:lvmlockd", "stonith:fence_legacy", "lsb:haproxy",
+    ];
+
+    /// <summary>0: Buoy can run all that is here; 2: it cannot, and the reasons were printed.</summary>
+    /// <param name="keepsHaproxy">If all is well, HAProxy is made to outlive its package.</param>
+    public static int Check(bool keepsHaproxy)
+    {
+        var balancerFiles = BalancerFiles();
+        (string File, Func<IEnumerable<string>> Problems)[] parts =
+        [
+            (balancerFiles[0], () => BalancerProblems(balancerFiles)), (NodeFiles.Corosync, RingProblems),
+            (StoredCib, static () => CibProblems(File.ReadAllText(StoredCib))),
+        ];
+        var found = parts.Where(static p => Path.Exists(p.File)).Select(static p => Report(p.File, p.Problems()))
+            .ToList();
+        if (found.Count == 0)
+        {
+            throw new FormatException($"found none of {string.Join(", ", parts.Select(static p => p.File))}; "
+                + "for keepalived or kube-vip, name the file");
+        }
+
+        if (keepsHaproxy && found.Max() == 0)
+        {
+            KeepHaproxy(balancerFiles);
+        }
+
+        return found.Max();
+    }
+
+    /// <summary>Prints a file's problems, and returns the exit status.</summary>
+    public static int Report(string file, IEnumerable<string> problems)
+    {
+        List<string> all = [.. problems];
+        all.ForEach(p => Console.Error.WriteLine($"{file}: would not work: {p}"));
+        if (all.Count == 0)
+        {
+            Console.WriteLine($"{file}: Buoy can run it");
+        }
+
+        return all.Count == 0 ? 0 : 2;
+    }
+
+    public static IEnumerable<string> CibProblems(string xml)
+    {
+        var cib = CibDocument.Parse(xml);
+        return cib.Problems().Select(static p => $"{p}").Concat(UnsupportedFeatures.Find(cib.Root))
+            .Concat((cib.Section("resources")?.Descendants() ?? []).Where(static e => e.Attribute("class") is not null)
+                .SelectMany(static e => AgentProblems(e).Select(p => $"{e.Name} '{e.Attribute("id")?.Value}': {p}")));
+    }
+
+    /// <summary>Whether this machine has a haproxy.cfg that listens. Debian's own has no listener.</summary>
+    public static bool HasListener() =>
+        Lines(BalancerFiles()).Any(static l => l.TrimStart().StartsWith("bind", StringComparison.Ordinal));
+
+    private static IEnumerable<string> AgentProblems(XElement resource)
+    {
+        var agent = new AgentName((string)resource.Attribute("class")!, (string?)resource.Attribute("provider"),
+            (string?)resource.Attribute("type") ?? "");
+        if (LostAgents.Contains($"{agent}") || !AgentCatalog.Classes.Contains(agent.Class))
+        {
+            yield return $"Buoy cannot run {agent}";
+        }
+        else if (agent.Class == "ocf" && !AgentCatalog.IsInstalled(agent))
+        {
+            yield return $"{agent} is not installed on this machine";
+        }
+
+        foreach (var pair in resource.Elements("instance_attributes").Elements("nvpair"))
+        {
+            string? name = (string?)pair.Attribute("name"), value = (string?)pair.Attribute("value");
+            if (value == "lrm://")
+            {
+                yield return $"{name} is kept by cibsecret, which Buoy does not have";
+            }
+            else if (value?.ToLowerInvariant() is not (null or "" or "false" or "no" or "off" or "0")
+                && BuiltInAgents.Find($"{agent}")?.Parameters.FirstOrDefault(p => p.Name == name)?.Unavailable
+                    is { } why)
+            {
+                yield return $"{name}={value}: {why}";
+            }
+        }
+    }
+
+    private static IEnumerable<string> RingProblems()
+    {
+        try
+        {
+            CorosyncConfig.Load(NodeFiles.Corosync);
+            return [];
+        }
+        catch (CorosyncConfigException e)
+        {
+            return [e.Message];
+        }
+    }
+
+    private static IEnumerable<string> BalancerProblems(List<string> files) =>
+        ConfigurationLoader.Load([.. files]) is { Config: null } loaded
+            ? loaded.Diagnostics.Select(static d => d.Format(Environment.ProcessId)) : [];
+
+    /// <summary>CONFIG, and each -f of EXTRAOPTS, as haproxy.service reads them.</summary>
+    private static List<string> BalancerFiles()
+    {
+        string[] extra = (Setting("EXTRAOPTS") ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        return [Setting("CONFIG") ?? NodeFiles.Balancer, .. extra.Skip(1).Where((_, i) => extra[i] == "-f")];
+    }
+
+    private static string? Setting(string name) => Lines(["/etc/default/haproxy", "/etc/sysconfig/haproxy"])
+        .LastOrDefault(l => l.StartsWith($"{name}=", StringComparison.Ordinal))?[(name.Length + 1)..]
+        .Trim(' ', '"', '\'');
+
+    private static IEnumerable<string> Lines(IEnumerable<string> paths) => paths
+        .SelectMany(static p => Directory.Exists(p) ? Directory.GetFiles(p, "*.cfg") : [p]).Where(File.Exists)
+        .SelectMany(File.ReadLines);
+
+    /// <summary>
+    /// apt stops haproxy.service long before Buoy is unpacked. With KillMode=none its processes go on serving, until
+    /// the package's script starts the balancer with the arguments written here.
+    /// </summary>
+    private static void KeepHaproxy(List<string> files)
+    {
+        string pidFile = Setting("PIDFILE") ?? "/run/haproxy.pid";
+        if (!int.TryParse(Lines([pidFile]).FirstOrDefault(), out int pid) || !Directory.Exists($"/proc/{pid}"))
+        {
+            Console.WriteLine($"HAProxy does not run here ({pidFile}), so there is nothing to keep");
+            return;
+        }
+
+        string? socket = Lines(files).Select(static l => SocketWithListeners().Match(l))
+            .FirstOrDefault(static m => m.Success)?.Groups[1].Value;
+        Directory.CreateDirectory(Path.GetDirectoryName(DropIn)!);
+        File.WriteAllText(DropIn, "[Service]\nKillMode=none\n");
+        File.WriteAllText(ServiceUnits.TakeoverFile, $"TAKEOVER={(socket is null ? "" : $"-x {socket} ")}-sf {pid}\n");
+        if (!MachineSetup.ReloadUnits("migrate"))
+        {
+            throw new IOException("systemd did not take the setting that keeps HAProxy running");
+        }
+
+        Console.WriteLine("HAProxy will serve until the installed package takes its place"
+            + (socket is not null ? ", and its listening sockets" : ". No stats socket has 'expose-fd listeners', so a "
+                + "connection that arrives at that very moment can be reset"));
+    }
+
+    [GeneratedRegex(@"^\s*stats\s+socket\s+(?:unix@)?(/\S+)[^#]*\sexpose-fd\s+listeners")]
+    private static partial Regex SocketWithListeners();
+}

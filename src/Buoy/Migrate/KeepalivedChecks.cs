@@ -1,0 +1,105 @@
+using System.Text.RegularExpressions;
+using Buoy.Linux;
+
+namespace Buoy.Migrate;
+
+/// <summary>A check as one instance tracks it.</summary>
+/// <param name="Id">The resource, and its node attribute.</param>
+/// <param name="Weight">0: a failure is a fault.</param>
+internal sealed record TrackedCheck(string Id, int Weight, bool IsReversed);
+
+/// <summary>Makes clones of ocf:buoy:Check from tracked scripts, processes and interfaces.</summary>
+internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText crm)
+{
+    private readonly Dictionary<string, string> _ids = [];
+
+    /// <summary>A check only asked whether HAProxy runs. The cluster knows that, as it runs the balancer.</summary>
+    public bool TracksHaproxy { get; private set; }
+
+    public bool Any => _ids.Count > 0;
+
+    /// <summary>Who runs a script that names no user, as keepalived chooses.</summary>
+    public string DefaultUser => file.Find("global_defs")?.Take("script_user")?.Value
+        ?? (ProcessAccounts.FindUser("keepalived_script") is null ? "root" : "keepalived_script");
+
+    /// <summary>What an instance or a sync group tracks.</summary>
+    public List<TrackedCheck> Of(KeepalivedStatement tracker)
+    {
+        var found = new List<TrackedCheck>();
+        foreach (string kind in (string[])["track_script", "track_process", "track_interface"])
+        {
+            foreach (var entry in tracker.TakeEntries(kind))
+            {
+                var definition = file.Inner.Find(s => s.Value == entry.Name
+                    && s.Name == (kind == "track_script" ? "vrrp_script" : $"vrrp_{kind}"));
+                if (Resource(kind, entry, definition, tracker) is { } id)
+                {
+                    var weight = entry.After("weight") is null ? definition?.Take("weight") : entry;
+                    definition?.Take("weight");
+                    found.Add(new TrackedCheck(id, weight?.Number(-254, 254, weight.After("weight")) ?? 0,
+                        weight?.Words.Contains("reverse") == true));
+                }
+            }
+        }
+
+        return found;
+    }
+
+    private string? Resource(
+        string kind, KeepalivedStatement entry, KeepalivedStatement? definition, KeepalivedStatement tracker)
+    {
+        if (kind == "track_interface")
+        {
+            // The address agent watches its own interface.
+            return entry.Name == tracker.Find("interface")?.Value && entry.After("weight") is null ? null
+                : Declare($"link-{entry.Name}", kind, 1000, CrmText.Pair("script",
+                    $"grep -qx 1 /sys/class/net/{CrmText.ShellWord(entry.Name)}/carrier"));
+        }
+
+        if (definition?.Mark().Take(kind["track_".Length..]) is not { Value.Length: > 0 } what)
+        {
+            entry.Refuse($"this file does not define what {kind} names");
+            return null;
+        }
+
+        if (kind == "track_script" ? HaproxyRuns().IsMatch(what.Value) : what.Value == "haproxy")
+        {
+            TracksHaproxy = true;
+            definition.MarkAll();
+            return null;
+        }
+
+        if (kind == "track_process")
+        {
+            return Declare(entry.Name, kind, 1000, CrmText.Pair("process", what.Value));
+        }
+
+        int interval = Math.Max(10, definition.Take("interval")?.Milliseconds() ?? 1000);
+        int timeout = definition.Take("timeout")?.Milliseconds() is > 0 and var given ? given : interval;
+        return Declare(entry.Name, kind, interval, CrmText.Pair("script", what.Value) + $" timeout={Time(timeout)}"
+            + CrmText.Pair("rise", definition.Take("rise")?.Number(1, 1000).ToString())
+            + CrmText.Pair("fall", definition.Take("fall")?.Number(1, 1000).ToString())
+            + (definition.Take("init_fail") is null ? "" : " init_fail=true")
+            + UserPair(definition.Take("user")?.Value ?? DefaultUser));
+    }
+
+    public static string UserPair(string user) => user == "root" ? "" : CrmText.Pair("user", user);
+
+    public static string Time(int ms) => ms % 1000 == 0 ? $"{ms / 1000}s" : $"{ms}ms";
+
+    private string Declare(string name, string kind, int intervalMs, string parameters)
+    {
+        if (!_ids.TryGetValue($"{kind} {name}", out string? id))
+        {
+            id = _ids[$"{kind} {name}"] = crm.Id(name);
+            crm.Add($"primitive {id} ocf:buoy:Check params{parameters} op monitor interval={Time(intervalMs)}");
+            crm.Add($"clone {crm.Id($"{id}-clone")} {id}");
+        }
+
+        return id;
+    }
+
+    [GeneratedRegex(@"^\s*(\S*/)?(killall|pidof|pgrep|pkill|systemctl( --?\w+)* (is-active|status))( --?\w+)* "
+        + @"(/usr/sbin/)?haproxy(\.service)?( --?\w+)*\s*$")]
+    private static partial Regex HaproxyRuns();
+}

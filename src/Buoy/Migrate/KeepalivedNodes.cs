@@ -1,0 +1,90 @@
+using System.Net;
+using Buoy.Setup;
+
+namespace Buoy.Migrate;
+
+/// <summary>A machine of the cluster.</summary>
+/// <param name="Address">Null: no file names it.</param>
+/// <param name="File">Its keepalived.conf; null: it was not given.</param>
+internal sealed record KeepalivedNode(string Name, string? Address, KeepalivedStatement? File);
+
+/// <summary>Finds the machines in keepalived.conf's unicast addresses, and writes their corosync.conf.</summary>
+internal static class KeepalivedNodes
+{
+    private const int MostLinks = 8;
+
+    /// <summary>
+    /// Without <paramref name="given"/> they are sorted by address, so that each machine's file gives the same list. A
+    /// file that names no address of its own belongs to the next node that has no file.
+    /// </summary>
+    public static List<KeepalivedNode> Find(
+        IReadOnlyList<KeepalivedStatement> files, IReadOnlyList<(string Name, string Address)> given)
+    {
+        var networks = files.Select(static f => Networks(f).FirstOrDefault((null, []))).ToList();
+        List<KeepalivedNode> nodes = given.Count > 0
+            ? [.. given.Select(static n => new KeepalivedNode(n.Name, n.Address, null))]
+            : [.. networks.SelectMany(static n => n.Peers.Prepend(n.Own)).OfType<string>().Distinct()
+                .OrderBy(static a => Convert.ToHexString(IPAddress.Parse(a).GetAddressBytes()), StringComparer.Ordinal)
+                .Select(static (a, i) => new KeepalivedNode($"node{i + 1}", a, null))];
+        int Add()
+        {
+            nodes.Add(given.Count == 0 ? new KeepalivedNode($"node{nodes.Count + 1}", null, null)
+                : throw new FormatException("the files name more machines than --node does"));
+            return nodes.Count - 1;
+        }
+
+        foreach (var (file, (own, peers)) in files.Zip(networks))
+        {
+            int at = nodes.FindIndex(n => n.Address is not null && n.Address == own);
+            if (at >= 0 && nodes[at].File is not null)
+            {
+                throw new FormatException($"two files have unicast_src_ip {own}: expected one file for each machine");
+            }
+
+            at = at >= 0 ? at : nodes.FindIndex(n => n.File is null && !peers.Contains(n.Address));
+
+            // A list of peers may hold the machine itself.
+            at = at >= 0 || (given.Count == 0 && files.Count == 1) ? at : nodes.FindIndex(static n => n.File is null);
+            at = at >= 0 ? at : Add();
+            nodes[at] = nodes[at] with { File = file };
+        }
+
+        if (nodes.Count == 1 && given.Count == 0)
+        {
+            Add();
+        }
+
+        return nodes;
+    }
+
+    /// <summary>Two machines that share further networks get a link on each.</summary>
+    public static string CorosyncConf(IReadOnlyList<KeepalivedNode> nodes)
+    {
+        string Address(KeepalivedNode n) => n.Address ?? $"ADDRESS-OF-{n.Name.ToUpperInvariant()}";
+        string text = nodes.Skip(1).Aggregate(StarterFiles.CorosyncConf("cluster", nodes[0].Name, Address(nodes[0])),
+            (before, n) => StarterFiles.WithNode(before, n.Name, Address(n)));
+        var known = nodes.First(static n => n.File is not null);
+        var used = nodes.Select(static n => n.Address).ToHashSet();
+        var links = Networks(known.File!).Where(n => nodes.Count == 2 && n is { Own: not null, Peers: [var peer] }
+            && used.Add(n.Own) && used.Add(peer)).Take(MostLinks - 1).ToList();
+        foreach (var node in nodes)
+        {
+            string name = $"    name: {node.Name}\n";
+            text = text.Replace(name, string.Concat(links.Select((link, i) =>
+                $"    ring{i + 1}_addr: {(node == known ? link.Own : link.Peers[0])}\n")) + name,
+                StringComparison.Ordinal);
+        }
+
+        return text;
+    }
+
+    private static List<(string? Own, string[] Peers)> Networks(KeepalivedStatement file) =>
+    [
+        .. file.Inner.Where(static s => s.Name == "vrrp_instance").Select(static instance =>
+        {
+            string? own = instance.Take("unicast_src_ip", "mcast_src_ip") is { } s ? $"{s.Address(s.Value)}" : null;
+            return (Own: own, Peers: instance.TakeEntries("unicast_peer").Select(static p => $"{p.Address(p.Name)}")
+                .Where(p => p != own).Distinct().ToArray());
+        }).Where(static n => n.Own is not null || n.Peers.Length > 0),
+    ];
+}

@@ -1,0 +1,264 @@
+using System.Net.Sockets;
+
+namespace Buoy.Migrate;
+
+/// <summary>
+/// Makes cluster.crm from VRRP instances. A priority is a location score, a check's weight a rule on its attribute, and
+/// nopreempt a stickiness above them all.
+/// </summary>
+internal sealed class KeepalivedResources
+{
+    /// <summary>Scores for one step of priority. A stickiness of 1 then decides ties only.</summary>
+    private const int Step = 100, NoPreemption = 100_000;
+
+    private static readonly string[] AddressLists = ["virtual_ipaddress", "virtual_ipaddress_excluded"];
+
+    private readonly KeepalivedStatement _file;
+    private readonly IReadOnlyList<KeepalivedNode> _nodes;
+    private readonly CrmText _crm = new();
+    private readonly KeepalivedChecks _checks;
+
+    /// <param name="balances">The file has virtual servers that the balancer takes over.</param>
+    /// <param name="hasHaproxyCfg">This machine has a haproxy.cfg with a listener.</param>
+    public KeepalivedResources(
+        KeepalivedStatement file, IReadOnlyList<KeepalivedNode> nodes, bool balances, bool hasHaproxyCfg)
+    {
+        (_file, _nodes, _checks) = (file, nodes, new KeepalivedChecks(file, _crm));
+        string balancer = _crm.Id("haproxy");
+
+        // keepalived needs no quorum either.
+        _crm.Add("property stonith-enabled=no no-quorum-policy=ignore");
+        List<string> units = [.. Units().Select(u => Unit(u.Group, u.Instances)).OfType<string>()];
+        if (units.Count == 0)
+        {
+            throw new FormatException("found no floating IP, expected a vrrp_instance with a virtual_ipaddress");
+        }
+
+        // A script that we cannot read may ask systemd for HAProxy. Then HAProxy stays a service of each machine.
+        HasBalancer = balances || _checks.TracksHaproxy || (hasHaproxyCfg && !_checks.Any);
+        if (HasBalancer)
+        {
+            Balancer(balancer, units);
+        }
+    }
+
+    public string Text => _crm.ToString();
+
+    public bool HasBalancer { get; }
+
+    /// <summary>What identifies an instance in every machine's file.</summary>
+    public static string? FirstAddress(KeepalivedStatement instance) =>
+        instance.Find(AddressLists)?.Inner.FirstOrDefault()?.Name;
+
+    private void Balancer(string id, List<string> units)
+    {
+        _crm.Add($"primitive {id} ocf:heartbeat:haproxy op monitor interval=20s timeout=60s");
+
+        // Floating IPs on different nodes need it everywhere, and so may a check.
+        if (units.Count > 1 || _checks.Any)
+        {
+            string clone = _crm.Id($"{id}-clone");
+            _crm.Add($"clone {clone} {id}");
+            units.ForEach(u => _crm.Add($"colocation {_crm.Id($"{u}-with-haproxy")} inf: {u} {clone}"));
+            return;
+        }
+
+        _crm.Add($"colocation {_crm.Id($"{units[0]}-with-haproxy")} inf: {units[0]} {id}");
+        _crm.Add($"order {_crm.Id($"{units[0]}-then-haproxy")} inf: {units[0]} {id}");
+    }
+
+    /// <summary>What moves together: a sync group's instances, or one instance.</summary>
+    private IEnumerable<(KeepalivedStatement? Group, List<KeepalivedStatement> Instances)> Units()
+    {
+        var single = _file.TakeAll("vrrp_instance");
+        foreach (var group in _file.TakeAll("vrrp_sync_group"))
+        {
+            var names = group.TakeEntries("group").SelectMany(static e => e.Words).ToList();
+            var members = single.FindAll(i => names.Contains(i.Value));
+            single.RemoveAll(members.Contains);
+            yield return (group, members);
+        }
+
+        foreach (var instance in single)
+        {
+            yield return (null, [instance]);
+        }
+    }
+
+    /// <summary>The id of the floating IP or of their group; null: there is no address.</summary>
+    private string? Unit(KeepalivedStatement? group, List<KeepalivedStatement> instances)
+    {
+        var addresses = instances
+            .SelectMany(static i => i.TakeEntries(AddressLists).Select(a => (Instance: i, Entry: a))).ToList();
+        if (addresses.Count == 0)
+        {
+            (group ?? instances[0]).Refuse("it has no address");
+            return null;
+        }
+
+        var lead = addresses[0].Instance;
+        instances.ForEach(static i => i.TakeAll("state", "priority", "nopreempt", "preempt"));
+        List<KeepalivedStatement> trackers = group is null ? instances : [.. instances, group];
+        var checks = trackers.SelectMany(_checks.Of).Distinct().ToList();
+        if (instances.Count > 1 && group!.Take("sync_group_tracking_weight") is null)
+        {
+            // keepalived ignores them: the instances' priorities could part.
+            checks.RemoveAll(static c => c.Weight != 0);
+        }
+
+        var (priorities, preempts) = Priorities(lead, checks.Exists(static c => c.Weight != 0));
+        List<string> ids = [.. addresses.Select((a, i) => Address(a.Instance, a.Entry,
+            i > 0 ? "" : $" meta resource-stickiness={(preempts ? 1 : NoPreemption)}"))];
+        string id = ids.Count == 1 ? ids[0] : _crm.Id($"{(group ?? lead).Value}-addresses");
+        if (ids.Count > 1)
+        {
+            _crm.Add($"group {id} {string.Join(' ', ids)}");
+        }
+
+        foreach (var (node, priority) in _nodes.Zip(priorities))
+        {
+            _crm.Add($"location {_crm.Id($"{id}-on-{node.Name}")} {id} {priority * Step}: {node.Name}");
+        }
+
+        checks.ForEach(check => Rule(id, check));
+        trackers.ForEach(tracker => Hooks(id, tracker, checks));
+        return id;
+    }
+
+    /// <summary>Nothing starts on a node before its check has a result.</summary>
+    private void Rule(string unit, TrackedCheck check)
+    {
+        string head = $"location {_crm.Id($"{unit}-{check.Id}")} {unit} rule -inf: not_defined {check.Id}";
+        _crm.Add(check.Weight == 0 ? $"{head} or {check.Id} eq {(check.IsReversed ? 1 : 0)}"
+            : $"{head} rule {check.Weight * Step * (check.IsReversed ? -1 : 1)}: {check.Id} eq "
+                + (check.Weight > 0 ? 1 : 0));
+    }
+
+    /// <summary>Each node's priority, and whether the highest takes the floating IP back.</summary>
+    private (int[] Priorities, bool Preempts) Priorities(KeepalivedStatement instance, bool hasWeights)
+    {
+        static int Priority(KeepalivedStatement i) => i.Find("priority")?.Number(1, 255) ?? 100;
+        static bool IsMaster(KeepalivedStatement i) => i.Find("state")?.Value == "MASTER";
+        var twins = _nodes.Select(n => n.File == _file ? instance
+            : n.File?.Inner.Find(i => i.Name == instance.Name && FirstAddress(i) == FirstAddress(instance))).ToList();
+
+        // Without a machine's file: it is the backup where this one is the master, or has its highest of several.
+        var all = _file.Inner.FindAll(i => i.Name == instance.Name);
+        bool leads = IsMaster(instance) || (!all.Exists(IsMaster) && Priority(instance) > all.Min(Priority));
+        int guess = leads ? twins.OfType<KeepalivedStatement>().Min(Priority) - 1 : Priority(instance) + 1;
+        int[] priorities = [.. twins.Select(t => t is null ? guess : Priority(t))];
+        var highest = twins[Array.IndexOf(priorities, priorities.Max())] ?? instance;
+
+        // keepalived ignores nopreempt in an instance that begins as the master.
+        bool preempts = highest.Find("nopreempt") is null || IsMaster(highest);
+        if (!twins.Contains(null))
+        {
+            return (priorities, preempts);
+        }
+
+        if (preempts)
+        {
+            (instance.Find("priority") ?? instance).Refuse(
+                $"another machine's is unknown, and {guess} is assumed; give each machine's keepalived.conf");
+        }
+
+        return (preempts || hasWeights ? priorities : [], preempts);
+    }
+
+    private string Address(KeepalivedStatement instance, KeepalivedStatement entry, string meta)
+    {
+        string[] parts = entry.Name.Split('/', 2);
+        var ip = entry.Address(parts[0]);
+        int bits = ip.AddressFamily == AddressFamily.InterNetwork ? 32 : 128;
+
+        // Without a length keepalived adds the address alone; the agent would take the interface's own length.
+        int length = parts.Length > 1 ? entry.Number(1, bits, parts[1]) : bits;
+        string? nic = entry.After("dev") ?? instance.Find("interface")?.Value;
+        instance.Take("interface");
+        if (nic is not null && (nic.Length > 15 || nic.Any(static c => char.IsWhiteSpace(c) || c is '/' or '$')))
+        {
+            throw entry.Wrong(nic, "the name of an interface");
+        }
+
+        // Else an IPv6 address would be the source of all that the node sends.
+        string parameters = $"ip={ip} cidr_netmask={length}{CrmText.Pair("nic", nic)}{AddressOptions(entry, nic)}"
+            + CrmText.Pair("preferred_lft", entry.After("preferred_lft") ?? (length == 128 ? "0" : null))
+            + (bits == 128 ? " nodad=true" : "")
+            + (instance.Take("dont_track_primary") is null ? "" : " check_link_status=false");
+        KeepalivedStatement? Garp(string name)
+        {
+            var global = _file.Find("global_defs")?.Take($"vrrp_{name}");
+            return instance.Take(name) ?? global;
+        }
+
+        parameters += CrmText.Pair("arp_count", Garp("garp_master_repeat")?.Number(0, 100).ToString());
+        int refresh = Garp("garp_master_refresh")?.Number(0, 86_400) ?? 0;
+        int repeat = Garp("garp_master_refresh_repeat")?.Number(0, 100) ?? 1;
+        string id = _crm.Id(instance.Value);
+        _crm.Add($"primitive {id} ocf:heartbeat:IPaddr2 params {parameters}"
+            + (refresh > 0 ? $" arp_count_refresh={repeat}" : "")
+            + $"{meta} op monitor interval={(refresh > 0 ? refresh : 20)}s timeout=20s");
+        return id;
+    }
+
+    private static string AddressOptions(KeepalivedStatement entry, string? nic)
+    {
+        string text = "";
+        for (int i = 1; i < entry.Words.Count; i++)
+        {
+            string word = entry.Words[i];
+            bool hasValue = word is "dev" or "brd" or "broadcast" or "label" or "scope" or "peer" or "preferred_lft";
+            string value = hasValue ? entry.Words.ElementAtOrDefault(++i) ?? throw entry.Wrong(word, "its value") : "";
+            string? pair = word switch
+            {
+                "dev" or "preferred_lft" or "nodad" => "",
+                "scope" when value == "global" => "",
+                "noprefixroute" => " noprefixroute=true",
+                "brd" or "broadcast" => CrmText.Pair("broadcast", value),
+                "label" when value.StartsWith($"{nic}:", StringComparison.Ordinal) =>
+                    CrmText.Pair("iflabel", value[(nic!.Length + 1)..]),
+                _ => null,
+            };
+            if (pair is null)
+            {
+                entry.Refuse($"the address agent has no {$"{word} {value}".TrimEnd()}");
+            }
+
+            text += pair;
+        }
+
+        return text;
+    }
+
+    /// <summary>One resource for each user who runs some of the scripts.</summary>
+    private void Hooks(string unit, KeepalivedStatement tracker, List<TrackedCheck> checks)
+    {
+        (string Keyword, string State, string Parameter)[] roles =
+        [
+            ("notify_master", "MASTER", "on_active"), ("notify_backup", "BACKUP", "on_passive"),
+            ("notify_fault", "FAULT", "on_fault"), ("notify_stop", "STOP", "on_stop"),
+        ];
+        bool isGroup = tracker.Name == "vrrp_sync_group";
+        string arguments = $"{(isGroup ? "GROUP" : "INSTANCE")} {CrmText.ShellWord(tracker.Value)}";
+        string priority = isGroup ? "0" : tracker.Find("priority")?.Value ?? "100";
+        foreach (var scripts in tracker.TakeAll([.. roles.Select(static r => r.Keyword), "notify"])
+            .GroupBy(s => s.Words.ElementAtOrDefault(2) ?? _checks.DefaultUser))
+        {
+            string parameters = string.Concat(roles.Select(role => CrmText.Pair(role.Parameter, string.Join("; ",
+                scripts.Where(s => s.Name == role.Keyword).Select(static s => s.Value)
+                    .Concat(scripts.Where(static s => s.Name == "notify")
+                        .Select(s => $"{s.Value} {arguments} {role.State} {CrmText.ShellWord(priority)}"))))));
+            string faults = string.Join(' ', checks.Where(static c => c is { Weight: 0, IsReversed: false })
+                .Select(static c => c.Id));
+            string id = _crm.Id($"{tracker.Value}-notify"), clone = _crm.Id($"{id}-clone");
+            _crm.Add($"primitive {id} ocf:buoy:Notify params{parameters}{CrmText.Pair("checks", faults)}"
+                + KeepalivedChecks.UserPair(scripts.Key)
+                + (faults.Length > 0 ? " op monitor interval=1s role=Unpromoted" : ""));
+            _crm.Add($"clone {clone} {id} meta promotable=true");
+            _crm.Add($"location {_crm.Id($"{id}-anywhere")} {clone} rule $role=Promoted 10: defined #uname");
+            _crm.Add($"colocation {_crm.Id($"{id}-with-address")} inf: {clone}:Promoted {unit}");
+            _crm.Add($"order {_crm.Id($"{id}-after-address")} Mandatory: {unit}:start {clone}:promote "
+                + "symmetrical=false");
+        }
+    }
+}

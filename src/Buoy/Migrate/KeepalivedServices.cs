@@ -1,0 +1,131 @@
+using System.Net;
+using Buoy.Setup;
+
+namespace Buoy.Migrate;
+
+/// <summary>Makes haproxy.cfg from keepalived's virtual servers.</summary>
+internal static class KeepalivedServices
+{
+    private const int HighestWeight = 256;
+
+    /// <summary>Empty where none can be carried over.</summary>
+    public static string HaproxyCfg(KeepalivedStatement file, IReadOnlyList<KeepalivedNode> nodes)
+    {
+        string listeners = string.Concat(file.TakeAll("virtual_server").Select(s => Listener(s, nodes)));
+
+        // IPVS keeps an idle connection for 15 minutes.
+        return listeners.Length == 0 ? ""
+            : StarterFiles.HaproxyDefaults.Replace(" 1m\n", " 15m\n", StringComparison.Ordinal) + listeners;
+    }
+
+    private static string Listener(KeepalivedStatement s, IReadOnlyList<KeepalivedNode> nodes)
+    {
+        string Refuse(string why)
+        {
+            s.MarkAll();
+            s.Refuse(why);
+            return "";
+        }
+
+        if (s.Words.Count < 3 || s.Value is "fwmark" or "group" || s.Words[2] == "0")
+        {
+            return Refuse("expected an address and a port");
+        }
+
+        if (s.Take("protocol") is { } protocol && !protocol.Value.Equals("TCP", StringComparison.OrdinalIgnoreCase))
+        {
+            return Refuse($"the balancer forwards TCP, not {protocol.Value}");
+        }
+
+        var address = s.Address(s.Value);
+        int port = s.Number(1, 65535, s.Words[2]);
+        int PortOf(KeepalivedStatement r) => r.Words.Count > 2 ? r.Number(1, 65535, r.Words[2]) : port;
+        var real = s.TakeAll("real_server");
+        if (real.Find(r => PortOf(r) == port && nodes.Any(n => n.Address == $"{r.Address(r.Value)}")) is { } own)
+        {
+            return Refuse($"{own.Value} is a node, so the balancer and its server would both need port {port}. The "
+                + "active node's own server answers now. To balance, bind each server to its node's address");
+        }
+
+        var kind = s.Take("lb_kind", "lvs_method");
+        (kind ?? s).Refuse(kind?.Value is "DR" or "TUN"
+            ? $"servers now see the balancer as their client and answer through it; take {address} off their own "
+                + "interfaces"
+            : "servers now see the balancer as their client, not the client's address");
+        var algorithm = s.Take("lb_algo", "lvs_sched");
+        string text = $"listen {CrmText.Plain($"{address}")}-{port}\n  bind {Endpoint(address, port)}\n"
+            + $"  balance {Balance(algorithm)}\n";
+        if (s.Take("persistence_timeout") is { } persistence)
+        {
+            text += $"  stick-table type {(s.Value.Contains(':') ? "ipv6" : "ip")} size 200k expire "
+                + $"{(persistence.Value.Length > 0 ? persistence.Number(1, 2_000_000) : 360)}s\n  stick on src\n";
+        }
+
+        text += SharedCheck(real);
+        var every = s.Take("delay_loop");
+        int heaviest = real.Select(static r => Weight(r) ?? 1).Append(HighestWeight).Max();
+        foreach (var (r, i) in real.Concat(s.TakeAll("sorry_server")).Select(static (r, i) => (r, i + 1)))
+        {
+            // rr and lc know no weights, but 0 takes a server out.
+            int? weight = algorithm?.Value is "rr" or "lc" && Weight(r) != 0 ? null : Weight(r);
+            text += $"  server s{i} {Endpoint(r.Address(r.Value), PortOf(r))}"
+                + (weight is { } w ? $" weight {((w * HighestWeight) + heaviest - 1) / heaviest}" : "")
+                + Check(r, every) + (r.Name == "sorry_server" ? " backup\n" : "\n");
+        }
+
+        return text + "\n";
+    }
+
+    private static int? Weight(KeepalivedStatement server) => server.Take("weight")?.Number(0, 65535);
+
+    private static string Balance(KeepalivedStatement? algorithm)
+    {
+        if (algorithm?.Value is not (null or "rr" or "wrr" or "lc" or "wlc" or "sed" or "nq" or "sh" or "mh"))
+        {
+            algorithm.Refuse("the balancer has no such algorithm, and uses leastconn");
+        }
+
+        return algorithm?.Value switch
+        {
+            null or "rr" or "wrr" => "roundrobin",
+            "sh" or "mh" => "source",
+            _ => "leastconn",
+        };
+    }
+
+    /// <summary>A backend has one request and one time-out. Where a server's own differs, it stays unmarked.</summary>
+    private static string SharedCheck(List<KeepalivedStatement> servers)
+    {
+        var checks = servers.Select(static r => r.Take("TCP_CHECK", "HTTP_GET", "SSL_GET"))
+            .OfType<KeepalivedStatement>().ToList();
+        static KeepalivedStatement? Common(IEnumerable<KeepalivedStatement> blocks, string name) =>
+            blocks.Select(b => b.Find(name)).OfType<KeepalivedStatement>().GroupBy(static s => s.Value)
+                .FirstOrDefault()?.Select(static s => s.Mark()).ToList()[0];
+        string text = Common(checks, "connect_timeout") is { } timeout
+            ? $"  timeout check {KeepalivedChecks.Time(timeout.Milliseconds())}\n" : "";
+        var urls = checks.Select(static c => c.Take("url")).OfType<KeepalivedStatement>().ToList();
+        if (checks.TrueForAll(static c => c.Name == "TCP_CHECK"))
+        {
+            return text;
+        }
+
+        checks.FindAll(static c => c.Name == "TCP_CHECK")
+            .ForEach(static c => c.Refuse("this server gets the HTTP check of the others"));
+        string path = Common(urls, "path")?.Value ?? "/";
+        text += $"  option httpchk GET {CrmText.ShellWord(path)}\n";
+        return Common(urls, "status_code") is not { } code ? text
+            : text + $"  http-check expect status {CrmText.ShellWord(string.Join(',', code.Words.Skip(1)))}\n";
+    }
+
+    private static string Check(KeepalivedStatement server, KeepalivedStatement? every) =>
+        server.Find("TCP_CHECK", "HTTP_GET", "SSL_GET") is not { } check ? "" : " check"
+            + (every is null ? "" : $" inter {KeepalivedChecks.Time(every.Milliseconds())}")
+            + (check.Name == "SSL_GET" ? " check-ssl verify none" : "")
+            + (check.Take("connect_port") is { } port ? $" port {port.Number(1, 65535)}" : "")
+            + (check.Take("connect_ip") is { } ip ? $" addr {ip.Address(ip.Value)}" : "")
+            + (check.Take("retry", "nb_get_retry") is { } retry ? $" fall {retry.Number(0, 1000) + 1}" : "")
+            + (check.Take("delay_before_retry")?.Milliseconds() is > 0 and var delay
+                ? $" fastinter {KeepalivedChecks.Time(delay)}" : "");
+
+    private static string Endpoint(IPAddress address, int port) => $"{new IPEndPoint(address, port)}";
+}
