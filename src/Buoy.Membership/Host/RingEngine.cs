@@ -349,8 +349,9 @@ public sealed partial class RingEngine : IClusterEngine
             _transport.Resolve();
             Begin();
         }
-        else if (!_transport.Settled)
+        else if (!_transport.Settled || _isDeaf)
         {
+            // A link also opens between two checks, when its name is resolved.
             _transport.Check();
             _refusals = _transport.Refusal is null ? 0 : _refusals + 1;
             HearAgain();
