@@ -39,7 +39,8 @@ public static class AgentCatalog
         IEnumerable<string> names = agentClass switch
         {
             "ocf" => Names(Path.Combine(o.OcfRoot, "resource.d", provider ?? "heartbeat"), false)
-                .Concat(BuiltInAgents.All.Where(a => a.Provider == (provider ?? "heartbeat")).Select(static a => a.Type)),
+                .Concat(BuiltInAgents.All.Where(a => a.Provider == (provider ?? "heartbeat"))
+                    .Select(static a => a.Type)),
             "lsb" => Names(o.LsbRoot, false),
             "systemd" => Units(),
             "stonith" => o.FenceFolders.SelectMany(static f => Names(f, false))

@@ -307,7 +307,7 @@ public sealed class ScriptAgentTests
     {
         using var bench = new Bench();
         bench.Agent("Thing", "exit 0");
-        Assert.Equal(["heartbeat", "test"], AgentCatalog.Providers(bench.Options));
+        Assert.Equal(["buoy", "heartbeat", "test"], AgentCatalog.Providers(bench.Options));
         Assert.Equal(["Thing"], AgentCatalog.Agents("ocf", "test", bench.Options));
         Assert.Equal(["IPaddr2", "haproxy"], AgentCatalog.Agents("ocf", "heartbeat", bench.Options));
         Assert.True(AgentCatalog.IsInstalled(AgentCatalog.Haproxy, bench.Options));

@@ -27,6 +27,7 @@ public sealed partial class ManualTests
         ["./buoy package"] = ("PackageTests.cs", "package.sh"),
         ["./buoy package --arch amd64"] = ("PackageTests.cs", "\"amd64\""),
         ["./buoy package --arch arm64"] = ("PackageTests.cs", "\"arm64\""),
+        ["corosync-quorumtool -e 1"] = ("../switch/lone_node.py", "\"corosync-quorumtool\", \"-e\", \"1\""),
         ["buoy balancer"] = ("../boot/emulated.sh", "balancer -db -f"),
         ["buoy cluster --engine corosync"] = ("CorosyncEngineTests.cs", "cluster --engine corosync </dev/null"),
         ["crm cluster init -n NAME"] = ("MemberTests.cs", "cluster init -y -n"),

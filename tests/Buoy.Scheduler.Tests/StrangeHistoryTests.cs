@@ -53,4 +53,25 @@ public sealed class StrangeHistoryTests
 
         Assert.Contains(transition.Synapses, s => s.Action.Key == "fencing_start_0");
     }
+
+    [Fact]
+    public void Compute_StartWhoseErrorWasExpected_HasFailed()
+    {
+        XElement cib = Rules.SmallCluster.Read(["primitive a", "on n1 a start=1*"]);
+        XElement start = cib.Descendants("lrm_rsc_op").Single(o => (string?)o.Attribute("operation") == "start");
+        start.SetAttributeValue("transition-key", "1:1:1:11111111-1111-1111-1111-111111111111");
+        start.SetAttributeValue("op-status", 0);
+
+        Assert.Contains("a_stop_0", Scheduler.Compute(cib, SmallCib.Now).Synapses.Select(s => s.Action.Key));
+    }
+
+    [Fact]
+    public void Compute_PendingMonitorFromBeforeAStop_IsIgnored()
+    {
+        static string Plan(string history) => string.Join('\n', Scheduler.Compute(Rules.SmallCluster.Read(
+            ["primitive a op monitor/10s", "clone c a", "on n1 a stop @10" + history, "on n2 a running"]),
+            SmallCib.Now).Summary);
+
+        Assert.Equal(Plan(""), Plan(" monitor/10s?@50"));
+    }
 }

@@ -4,7 +4,7 @@ using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Tests;
 
-/// <summary>What pcs relies on in the tools. tests/boot/pacemaker.sh runs pcs itself.</summary>
+/// <summary>What pcs relies on in the tools.</summary>
 public sealed class PcsTests
 {
     private const string Cib = """

@@ -1,0 +1,22 @@
+using Buoy.Lab;
+
+namespace Buoy.LabTests;
+
+/// <summary>Buoy beside Pacemaker and keepalived: the scripts of <c>tests/switch</c>.</summary>
+[Long(Tier.Compare)]
+public sealed class SwitchTests
+{
+    [Theory]
+    [InlineData("pacemakerd", "agent_calls.py 20 12")]
+    [InlineData("keepalived", "from_keepalived.py")]
+    [InlineData("pacemakerd", "lone_node.py")]
+    public void Script_OnTwoNodes_Succeeds(string other, string command)
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "needs root");
+        _ = SharedData.RequireProgram(other);
+        string[] words = command.Split(' ');
+        var r = LabProcess.Run(["env", $"BUOY={LabCluster.Binary()}", "python3", "-B",
+            Path.Combine(SharedData.Repository, "tests", "switch", words[0]), .. words[1..]], null, 590_000);
+        Assert.True(r.Status == 0, r.Output + r.Errors);
+    }
+}

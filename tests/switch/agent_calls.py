@@ -1,0 +1,221 @@
+#!/usr/bin/env python3
+"""Runs a recording agent under Buoy and under Pacemaker, and compares the calls, their order and their environment.
+
+usage: agent_calls.py FIRST-SEED COUNT [CACHE-DIRECTORY]      $BUOY names the program.
+
+A seed gives a resource, and steps that change or break it. In most steps one call of the agent aborts the transition,
+fails or hangs. Pacemaker's results are kept in the cache directory.
+"""
+import collections
+import itertools
+import json
+import pathlib
+import random
+import subprocess
+import sys
+import time
+
+from pair import NODES, SHARED, Pair, isolate, pairs, until
+
+# Variables that differ on purpose, and why.
+IGNORED = {
+    "PATH": "Buoy's tools come first",
+    "HA_SBIN_DIR": "the same",
+    "PWD": "no agent may rely on it",
+    "OCF_RESKEY_crm_feature_set": "each program names its own",
+}
+
+
+class Scenario:
+    """The configuration of one seed, which its steps change."""
+
+    def __init__(self, seed):
+        self.random = draw = random.Random(seed)
+        self.name = f"r{seed}"
+        self.kind = draw.choice(["promotable"] * 5 + ["clone"] * 2 + ["primitive", "migrating", "group"])
+        self.notify = draw.random() < 0.85
+        self.follower = self.kind == "promotable" and draw.random() < 0.3
+        self.best, self.other = draw.sample(NODES, 2)
+        self.standby = None
+        self.stopped = False
+        self.parameters = {"soft": 0, "hard": 0}
+
+    def primitive(self, name, roles=(None,), meta=None):
+        operations = [f'<op id="{name}-m{i}" name="monitor" interval="{1000 + i * 100}ms" timeout="20s"'
+                      + (f' role="{role}"/>' if role else "/>") for i, role in enumerate(roles)]
+        operations += [f'<op id="{name}-{action}" name="{action}" interval="0" timeout="6s"/>'
+                       for action in ("start", "stop", "promote", "demote", "notify")]
+        return (f'<primitive id="{name}" class="ocf" provider="test" type="recorder">'
+                + pairs("instance_attributes", f"{name}-p", self.parameters)
+                + pairs("meta_attributes", f"{name}-meta", meta)
+                + f'<operations>{"".join(operations)}</operations></primitive>')
+
+    def configuration(self):
+        name, top = self.name, f"{self.name}-top"
+        meta = {"target-role": "Stopped"} if self.stopped else {}
+        constraints = ""
+        if self.kind in ("promotable", "clone"):
+            promotable = self.kind == "promotable"
+            meta |= {"promotable": str(promotable).lower(), "notify": str(self.notify).lower()}
+            resources = (f'<clone id="{top}">{pairs("meta_attributes", f"{top}-meta", meta)}'
+                         + self.primitive(name, ("Promoted", "Unpromoted") if promotable else (None,)) + "</clone>")
+        else:
+            if self.kind == "group":
+                resources = (f'<group id="{top}">{pairs("meta_attributes", f"{top}-meta", meta)}'
+                             f'{self.primitive(name)}{self.primitive(name + "b")}</group>')
+            else:
+                top = name
+                resources = self.primitive(name, meta=meta | {"allow-migrate": str(self.kind == "migrating").lower()})
+            constraints = f'<rsc_location id="home" rsc="{top}" node="{self.best}" score="100"/>'
+        if self.follower:
+            resources += self.primitive(name + "b")
+            constraints = (f'<rsc_colocation id="with" rsc="{name}b" with-rsc="{top}" with-rsc-role="Promoted" '
+                           f'score="INFINITY"/><rsc_order id="after" first="{top}" first-action="promote" '
+                           f'then="{name}b" then-action="start"/>')
+        attributes = {n: {f"master-{name}": 10 if n == self.best else 5, "standby": str(n == self.standby).lower()}
+                      for n in NODES}
+        return resources, constraints, attributes
+
+    def likely_calls(self, step):
+        """Nodes and calls that the step will probably bring."""
+        up, down = (["start", "promote"], ["demote", "stop"]) if self.kind == "promotable" else (["start"], ["stop"])
+        if step == "soft":
+            return [(self.best, "reload-agent")]
+        if step == "create" or self.stopped or (step == "standby" and self.standby):
+            return [(self.best, call) for call in up]
+        if step not in ("swap", "standby"):
+            return [(self.best, call) for call in down + up * (step != "toggle")]
+        if self.kind == "migrating":
+            return [(self.best, "migrate_to"), (self.other, "migrate_from"), (self.best, "stop")]
+        return [(self.best, down[0]), (self.other, up[-1])]
+
+    def steps(self):
+        """Yields what happens, and the trap: node, call and effect."""
+        draw = self.random
+        for step in ["create"] + draw.choices(["swap", "swap", "standby", "crash", "soft", "hard", "toggle"], k=3):
+            if self.stopped:
+                step = "toggle"
+            elif step == "swap" and self.kind == "clone":
+                step = "standby"
+            node, call = draw.choice(self.likely_calls(step))
+            if self.kind in ("promotable", "clone") and self.notify and step != "soft":
+                call = draw.choice(["", "", "pre-", "post-"]) + call
+            effect = draw.choice([None, "option", "option", "attribute", "1", "1", "5", "hang"])
+            if step == "swap":
+                self.best, self.other = self.other, self.best
+            elif step == "standby":
+                self.standby = None if self.standby else self.best
+            elif step in self.parameters:
+                self.parameters[step] += 1
+            elif step == "toggle":
+                self.stopped = not self.stopped
+            yield step, (node, call, effect) if effect else None
+
+
+def settle(pair):
+    """Waits until the DC is idle, and the agent was not called meanwhile."""
+    def quiet():
+        size = (SHARED / "calls").stat().st_size
+        time.sleep(0.7)
+        return size == (SHARED / "calls").stat().st_size and pair.is_idle()
+    until("the cluster is idle", quiet)
+
+
+def record(pair, seed):
+    scenario, calls, steps = Scenario(seed), SHARED / "calls", []
+    for step, trap in scenario.steps():
+        calls.write_text("")
+        if trap:
+            (SHARED / f"traps/{trap[0]}.{scenario.name}.{trap[1]}").write_text(trap[2] + "\n")
+        state = SHARED / f"state/{scenario.best}.{scenario.name}"
+        if step != "crash":
+            pair.configure(*scenario.configuration())
+        elif state.exists() and state.read_text():
+            state.write_text("")
+            time.sleep(2)
+        settle(pair)
+        for file in (SHARED / "traps").iterdir():
+            file.unlink()
+        steps.append([f"{scenario.kind}: {step}, trap {trap}", calls.read_text().splitlines()])
+    pair.configure()
+    settle(pair)
+    pair.tool("crm_resource", "--refresh")
+    settle(pair)
+    return steps
+
+
+def record_all(stack, seeds):
+    isolate()
+    pair = Pair(stack, [pathlib.Path(__file__).with_name("recorder")])
+    (SHARED / "traps").mkdir()
+    (SHARED / "state").mkdir()
+    try:
+        pair.start()
+        for seed in seeds:
+            print(json.dumps([seed, record(pair, seed)]), flush=True)
+    except (TimeoutError, RuntimeError):
+        print(pair.logs(), file=sys.stderr)
+        raise
+
+
+def parse(line):
+    node, resource, call, rest = line.split(" ", 3)
+    variables = dict(v.split("=", 1) for v in rest.split("\t") if "=" in v)
+    return node, resource, call, {k: v for k, v in variables.items() if k not in IGNORED}
+
+
+def waves(calls):
+    """Each resource's calls in their order. The same call on two nodes has no order, nor has a recurring monitor."""
+    ordered = sorted((c for c in calls if c[2] != "monitor"), key=lambda c: c[1])
+    return [f"{resource} {call} {'+'.join(sorted(c[0] for c in wave))}"
+            for (resource, call), wave in itertools.groupby(ordered, key=lambda c: c[1:3])]
+
+
+def differences(theirs, ours):
+    """Yields the cause and an example. After other calls the two clusters are in different states, so that ends it."""
+    for (step, their_lines), (_, our_lines) in zip(theirs, ours):
+        a, b = [parse(line) for line in their_lines], [parse(line) for line in our_lines]
+        if waves(a) != waves(b):
+            yield "calls", f"{step}\n    Pacemaker: {', '.join(waves(a))}\n    Buoy:      {', '.join(waves(b))}"
+            return
+
+        def key(call):
+            return *call[:3], call[3].get("OCF_RESKEY_CRM_meta_interval") if call[2] == "monitor" else ""
+        for place in {key(c) for c in a}:
+            for x, y in zip((c for c in a if key(c) == place), (c for c in b if key(c) == place)):
+                for name in x[3].keys() | y[3].keys():
+                    if x[3].get(name) != y[3].get(name):
+                        yield name, f"{step}: {x[2]} on {x[0]}: Pacemaker {x[3].get(name)!r}, Buoy {y[3].get(name)!r}"
+
+
+def main(first, count, cache=None):
+    seeds = range(int(first), int(first) + int(count))
+    files = {s: pathlib.Path(cache, f"{s}.json") for s in seeds} if cache else {}
+    results = {"buoy": {}, "pacemaker": {s: json.loads(f.read_text()) for s, f in files.items() if f.exists()}}
+    runs = {stack: subprocess.Popen([sys.executable, "-B", __file__, stack, *missing], stdout=subprocess.PIPE)
+            for stack, known in results.items() if (missing := [str(s) for s in seeds if s not in known])}
+    causes = collections.defaultdict(dict)
+    for seed in seeds:
+        for stack, known in results.items():
+            if seed not in known:
+                known[seed] = json.loads(runs[stack].stdout.readline() or sys.exit(f"{stack} ended at {seed}"))[1]
+        if cache:
+            files[seed].write_text(json.dumps(results["pacemaker"][seed]))
+        for cause, example in differences(results["pacemaker"][seed], results["buoy"][seed]):
+            causes[cause].setdefault(seed, example)
+    for cause, examples in sorted(causes.items()):
+        print(f"{cause}: {len(examples)} scenarios")
+        for seed, example in list(examples.items())[:None if cause == "calls" else 1]:
+            print(f"  seed {seed}, {example}")
+    total = sum(len(lines) for steps in results["buoy"].values() for _, lines in steps)
+    print(f"{len(seeds)} scenarios, {total} calls, {len(set().union(*causes.values()))} scenarios differ")
+    return 1 if causes else 0
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 3:
+        sys.exit(__doc__)
+    if sys.argv[1] in ("buoy", "pacemaker"):
+        record_all(sys.argv[1], [int(s) for s in sys.argv[2:]])
+    else:
+        sys.exit(main(*sys.argv[1:]))
