@@ -1,4 +1,5 @@
 using Buoy.Agents;
+using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Control;
 
@@ -79,5 +80,31 @@ public sealed class AgentVariableTests
                 .Select(a => $"{a.Key["CRM_meta_".Length..]}='{a.Value}'")
                 .Where(a => !a.StartsWith("op_target_rc", StringComparison.Ordinal)).Order(StringComparer.Ordinal));
         }
+    }
+
+    [Fact]
+    public void Stop_AfterAChangeOfParameters_GetsThoseOfItsStart()
+    {
+        static string Mount(string directory) => $"""
+            <primitive id="m" class="ocf" provider="test" type="Mount"><instance_attributes id="i">
+              <nvpair id="d" name="directory" value="{directory}"/></instance_attributes></primitive>
+            """;
+        var calls = new List<string>();
+        var c = new SimulatedCluster
+        {
+            ExpectedVotes = 1, Scheduler = static () => new ClusterScheduler(), Editor = CibEditing.Apply,
+        };
+        c.Agent = (n, r) =>
+        {
+            calls.Add($"{r.Task} {r.Attributes["directory"]}");
+            return n.Run(r);
+        };
+        c.Disk[1] = DangerTests.Disk(Mount("/old"), 1);
+        c.Boot(1);
+        c.View(1);
+        c.Run(500);
+        c.Apply(1, new CibOperation(CibOperationKind.Replace, "resources", Xml: Mount("/new")));
+        c.Run(500);
+        Assert.Equal(["monitor /old", "start /old", "stop /old", "start /new"], calls);
     }
 }

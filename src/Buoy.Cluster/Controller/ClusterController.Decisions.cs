@@ -425,20 +425,33 @@ public sealed partial class ClusterController
             Forget(r.Id, null);
         }
 
-        if (a.Task is "start" or "monitor")
+        if (a.Task is "start" or "monitor" or "migrate_from" or "reload-agent")
         {
             _lastOrders[r.Id] = a;
         }
 
         long call = ++_callId;
         _executing[call] = (m, _now.Ms);
-        var attributes = new Dictionary<string, string>(a.Attributes);
+        var attributes = new Dictionary<string, string>(a.Task == "stop" ? AsStarted(a) : a.Attributes);
         attributes.TryAdd("crm_feature_set", FeatureSet);
         attributes.TryAdd("CRM_meta_on_node", _options.NodeName);
         attributes.TryAdd("CRM_meta_on_node_uuid", NodeKey(_options.NodeId));
         _effects.Add(new ExecuteOperation(call, new AgentRequest(
             new AgentName(r.Class, r.Provider, r.Type), r.Id, a.Task, a.IntervalMs, a.TimeoutMs, a.TargetRc,
                 attributes)));
+    }
+
+    /// <summary>
+    /// A stop gets the parameters with which the resource runs. With changed ones, a script would look for another
+    /// mount or process, and leave this one behind. The built-in agents remember what they started.
+    /// </summary>
+    private IEnumerable<KeyValuePair<string, string>> AsStarted(GraphAction stop)
+    {
+        static bool IsMeta(KeyValuePair<string, string> a) => a.Key.StartsWith("CRM_meta_", StringComparison.Ordinal);
+        var r = stop.Resource!;
+        return _lastOrders.TryGetValue(r.Id, out var last)
+            && AgentCatalog.BuiltInMetaData(new AgentName(r.Class, r.Provider, r.Type)) is null
+            ? last.Attributes.Where(static a => !IsMeta(a)).Concat(stop.Attributes.Where(IsMeta)) : stop.Attributes;
     }
 
     private const string FeatureSet = Buoy.Cib.CibDocument.FeatureSet;
