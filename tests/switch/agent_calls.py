@@ -11,6 +11,7 @@ import itertools
 import json
 import pathlib
 import random
+import re
 import subprocess
 import sys
 import time
@@ -19,10 +20,13 @@ from pair import NODES, SHARED, Pair, isolate, pairs, until
 
 # Variables that differ on purpose, and why.
 IGNORED = {
-    "PATH": "Buoy's tools come first",
-    "HA_SBIN_DIR": "the same",
-    "PWD": "no agent may rely on it",
+    "PATH|HA_SBIN_DIR": "Buoy's tools come first",
+    "PWD|umask": "no agent may rely on them",
     "OCF_RESKEY_crm_feature_set": "each program names its own",
+    "BUOY_.*|PCMK_.*|HA_mcp|HA_LOGFILE|HA_logfile": "settings of one program's daemons",
+    "HA_RSCTMP|HA_VARRUN": "Buoy spells out the defaults of the agents' shell functions",
+    "OCF_RESKEY_CRM_meta_(name|op_target_rc)": "Buoy sets them for every call",
+    "OCF_RESKEY_CRM_meta_clone": "anonymous instances are numbered in the order in which the nodes joined",
 }
 
 
@@ -161,7 +165,12 @@ def record_all(stack, seeds):
 def parse(line):
     node, resource, call, rest = line.split(" ", 3)
     variables = dict(v.split("=", 1) for v in rest.split("\t") if "=" in v)
-    return node, resource, call, {k: v for k, v in variables.items() if k not in IGNORED}
+    variables = {"OCF_CHECK_LEVEL": "0", "OCF_RESKEY_CRM_meta_interval": "0"} | variables
+
+    # Lists follow the instances' numbers. An empty one is as good as none.
+    for name in [n for n in variables if re.search("_notify_.*_(resource|uname)$", n)]:
+        variables[name] = " ".join(sorted(re.sub(r":\d+", "", variables[name]).split()))
+    return node, resource, call, {k: v for k, v in variables.items() if v and not re.fullmatch("|".join(IGNORED), k)}
 
 
 def waves(calls):

@@ -140,6 +140,9 @@ class Pair:
             <constraints>{constraints}</constraints></configuration>""")
 
     def is_idle(self):
+        if self.stack == "buoy":
+            self.tool("crm_resource", "--wait")
+            return True
         state = self.tool("crmadmin", "-S", self.dc, check=False)
         if "S_NOT_DC" in state:
             self.dc = "n2" if self.dc == "n1" else "n1"
