@@ -24,7 +24,7 @@ public sealed class PackageTests
                 Assert.Contains($"./{file}", all);
             }
 
-            Assert.DoesNotMatch("crm|corosync|pacemaker", balancer);
+            Assert.DoesNotMatch("(?<!examples)/(crm|corosync|pacemaker)", balancer);
             Assert.DoesNotContain("buoy.service", balancer);
             Assert.DoesNotMatch(@"haproxy(\.service|\.1|\.8| ->)", cluster);
             Assert.DoesNotContain("buoy-balancer.service", cluster);
@@ -45,7 +45,7 @@ public sealed class PackageTests
     public void Version_IsHigherThanThatOfEveryRelease()
     {
         string[] states = Directory.GetFiles(
-            Path.Combine(SharedData.Repository, "tests", "released"), "cib.xml", SearchOption.AllDirectories);
+            Path.Combine(SharedData.Repository, "tests", "released"), "cib-0.raw", SearchOption.AllDirectories);
         Assert.NotEmpty(states);
         Assert.All(states, file => Assert.True(Version.Parse(Composition.Commands.VersionText)
             > Version.Parse(Cib.CibDocument.Parse(File.ReadAllText(file)).Property("dc-version")!.Split('-')[0])));

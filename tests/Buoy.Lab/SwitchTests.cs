@@ -13,6 +13,7 @@ public sealed class SwitchTests
     [InlineData("pacemakerd", "agent_calls.py 24 5")]
     [InlineData("keepalived", "from_keepalived.py")]
     [InlineData("pacemakerd", "lone_node.py")]
+    [InlineData("redis-server", "redis_switchovers.py 3")]
     public void Script_OnTwoNodes_Succeeds(string other, string command)
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "needs root");
