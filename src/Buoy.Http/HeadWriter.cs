@@ -1,10 +1,17 @@
 namespace Buoy.Http;
 
-/// <summary>Writes a parsed head anew: names lower-case, hop-by-hop tokens replaced, fields added at the end.</summary>
-public unsafe ref struct HeadWriter(byte* into)
+/// <summary>Writes a header section: a start, fields with lower-case names, an end.</summary>
+/// <param name="into">Where it begins.</param>
+/// <param name="packed">As a <see cref="PackedHead"/>; else as HTTP/1 lines.</param>
+public unsafe ref struct HeadWriter(byte* into, bool packed = false)
 {
     private byte* _at = into;
     private readonly byte* _start = into;
+    private readonly bool _packed = packed;
+
+    /// <summary>The field that is being written, and the length of its name.</summary>
+    private byte* _field;
+    private int _nameLength;
 
     /// <summary>Bytes written.</summary>
     public readonly int Length => (int)(_at - _start);
@@ -21,7 +28,96 @@ public unsafe ref struct HeadWriter(byte* into)
         _at += bytes.Length;
     }
 
-    public void Text(string ascii) => _at += System.Text.Encoding.ASCII.GetBytes(ascii, new(_at, ascii.Length));
+    /// <param name="version">Lines have it; the packed form has none.</param>
+    public void RequestLine(
+        scoped ReadOnlySpan<byte> method, scoped ReadOnlySpan<byte> target, scoped ReadOnlySpan<byte> version) =>
+        StartLine(method, target, version, response: false);
+
+    /// <inheritdoc cref="RequestLine"/>
+    public void StatusLine(scoped ReadOnlySpan<byte> version, int status, scoped ReadOnlySpan<byte> reason) =>
+        StartLine(
+            version, [(byte)('0' + (status / 100)), (byte)('0' + (status / 10 % 10)), (byte)('0' + (status % 10))],
+            reason, response: true);
+
+    private void StartLine(
+        scoped ReadOnlySpan<byte> a, scoped ReadOnlySpan<byte> b, scoped ReadOnlySpan<byte> c, bool response)
+    {
+        if (_packed)
+        {
+            var first = response ? b : a;
+            var second = response ? c : b;
+            _at += PackedHead.Size;
+            Raw(first);
+            Raw(second);
+            *(PackedHead*)_start = new() { FirstLength = first.Length, SecondLength = second.Length, Fields = Length };
+            return;
+        }
+
+        Raw(a);
+        *_at++ = (byte)' ';
+        Raw(b);
+        *_at++ = (byte)' ';
+        Raw(c);
+        LineEnd();
+    }
+
+    public void Field(scoped ReadOnlySpan<byte> name, scoped ReadOnlySpan<byte> value)
+    {
+        BeginField(name);
+        Raw(value);
+        EndField();
+    }
+
+    /// <summary>What is written until <see cref="EndField"/> is its value.</summary>
+    public void BeginField(scoped ReadOnlySpan<byte> name)
+    {
+        _field = _at;
+        _nameLength = name.Length;
+        _at += _packed ? PackedHead.RecordSize : 0;
+        Raw(name);
+        if (!_packed)
+        {
+            *(ushort*)_at = ':' | (' ' << 8);
+            _at += 2;
+        }
+    }
+
+    public void EndField()
+    {
+        if (!_packed)
+        {
+            LineEnd();
+            return;
+        }
+
+        int valueLength = (int)(_at - _field) - PackedHead.RecordSize - _nameLength;
+        bool fits = _nameLength <= PackedHead.LongestName && valueLength <= PackedHead.LongestValue;
+
+        // An empty record stands for a field that is too long. HttpHead refuses it.
+        *(uint*)_field = fits ? PackedHead.Record(_nameLength, valueLength) : 0;
+        _at = fits ? _at : _field + PackedHead.RecordSize;
+    }
+
+    /// <summary>Stored fields, such as trailers.</summary>
+    /// <param name="without">The name of those that are left out.</param>
+    public void Fields(scoped FieldReader fields, scoped ReadOnlySpan<byte> without = default)
+    {
+        while (fields.Next(out var name, out var value))
+        {
+            if (!System.Text.Ascii.EqualsIgnoreCase(name, without))
+            {
+                Field(name, value);
+            }
+        }
+    }
+
+    /// <summary>A packed request as HTTP/1.1 lines.</summary>
+    public void Request(scoped StoredHead request)
+    {
+        RequestLine(request.First, request.Second, "HTTP/1.1"u8);
+        Fields(request.Fields);
+        End();
+    }
 
     /// <summary>
     /// All fields but those that the proxy decides on; of Connection the tokens other than close and keep-alive remain.
@@ -43,16 +139,19 @@ public unsafe ref struct HeadWriter(byte* into)
                 continue;
             }
 
-            Raw(data + f.Name, f.NameLength);
-            *(ushort*)_at = ':' | (' ' << 8);
-            _at += 2;
+            BeginField(HttpHead.Name(data, f));
+            if (_packed && head.Relaxed)
+            {
+                // The parser stops lower-casing a name at its first invalid character.
+                _ = System.Text.Ascii.ToLowerInPlace(new Span<byte>(_at - f.NameLength, f.NameLength), out _);
+            }
+
             if (edits is null || !Edited(edits, i, data, f))
             {
                 Raw(data + f.Value, f.ValueLength);
             }
 
-            *(ushort*)_at = '\r' | ('\n' << 8);
-            _at += 2;
+            EndField();
         }
     }
 
@@ -73,7 +172,23 @@ public unsafe ref struct HeadWriter(byte* into)
         return false;
     }
 
-    public void End() => Raw("\r\n"u8);
+    public void End()
+    {
+        if (_packed)
+        {
+            ((PackedHead*)_start)->Length = Length;
+        }
+        else
+        {
+            LineEnd();
+        }
+    }
+
+    private void LineEnd()
+    {
+        *(ushort*)_at = '\r' | ('\n' << 8);
+        _at += 2;
+    }
 
     /// <summary>Part of a body as a chunk (RFC 9112, 7.1). None if it is empty: that would end the body.</summary>
     public void Chunk(ReadOnlySpan<byte> data)
@@ -82,34 +197,32 @@ public unsafe ref struct HeadWriter(byte* into)
         {
             _ = System.Buffers.Text.Utf8Formatter.TryFormat((uint)data.Length, new(_at, 8), out int digits, 'x');
             _at += digits;
-            End();
+            LineEnd();
             Raw(data);
-            End();
+            LineEnd();
         }
     }
 
-    /// <param name="trailers">Field lines, each with its line end.</param>
-    public void LastChunk(ReadOnlySpan<byte> trailers)
+    public void LastChunk(FieldReader trailers)
     {
         Raw("0\r\n"u8);
-        Raw(trailers);
-        End();
+        Fields(trailers);
+        LineEnd();
     }
 
     /// <summary>A Connection field without the tokens that this side decides on.</summary>
     public void Connection(ReadOnlySpan<byte> value)
     {
-        byte* field = _at;
-        Raw("connection: "u8);
+        BeginField("connection"u8);
         value.CopyTo(new Span<byte>(_at, value.Length));
         int kept = HttpHead.TakeOwnTokens(_at, value.Length);
         _at += kept;
         if (kept == 0)
         {
-            _at = field;
+            _at = _field;
             return;
         }
 
-        Raw("\r\n"u8);
+        EndField();
     }
 }

@@ -36,8 +36,8 @@ public struct HeaderField
 /// An HTTP/1.x message head, parsed strictly (RFC 9112) in place: field names are lower-cased where they stand. What
 /// could be read in two ways (smuggling) is refused or made one: spaces before colons, differing or malformed lengths,
 /// codings other than chunked, several hosts, NUL and bare CR are refused; folded lines are joined, equal lengths and
-/// hosts become one, a length beside a transfer coding is taken out. A bare LF ends a line, as in HAProxy. One object
-/// per shard, used again for every message.
+/// hosts become one, a length beside a transfer coding is taken out. A bare LF ends a line, as in HAProxy. Headers from
+/// HTTP/2 get the same index and checks without being parsed. One object per shard, used again for every message.
 /// </summary>
 public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
 {
@@ -49,7 +49,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     private static ReadOnlySpan<byte> Version => " HTTP/1.1"u8;
 
     /// <summary>Bytes of a field's name at most, as the original has it.</summary>
-    private const int MaxName = 255;
+    private const int MaxName = PackedHead.LongestName;
 
     private static readonly byte[] TokenTable = BuildTokenTable();
 
@@ -165,9 +165,9 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     }
 
     /// <summary>Parses a request head at <paramref name="data"/>.</summary>
-    public ParseResult ParseRequest(byte* data, int length, Framing framing = Framing.Fields)
+    public ParseResult ParseRequest(byte* data, int length)
     {
-        Framing = framing;
+        Framing = Framing.Fields;
         int at = SkipEmptyLines(data, length);
         var result = Line(data, length, at, request: true, out int end, out int next);
         if (result != ParseResult.Complete)
@@ -195,7 +195,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
 
         Target = i;
         while (i < end && (data[i] is > 0x20 and < 0x7f and not (byte)'#'
-            || ((Relaxed || Trusted || framing != Framing.Fields) && data[i] is > 0x20 and not 0x7f)))
+            || ((Relaxed || Trusted) && data[i] is > 0x20 and not 0x7f)))
         {
             i++;
         }
@@ -220,11 +220,12 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
 
         Compact(data, at, version);
         result = ParseFields(data, length, next);
-        if (result != ParseResult.Complete)
-        {
-            return result;
-        }
+        return result == ParseResult.Complete ? CheckRequest(data) : result;
+    }
 
+    /// <summary>What the fields of a request say together, in either version.</summary>
+    private ParseResult CheckRequest(byte* data)
+    {
         if (Chunked && Minor == 0)
         {
             if (!Trusted && !AnyPayload && HasNoPayload(new(data + Method, MethodLength)))
@@ -297,9 +298,9 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     }
 
     /// <summary>Parses a response head at <paramref name="data"/>.</summary>
-    public ParseResult ParseResponse(byte* data, int length, Framing framing = Framing.Fields)
+    public ParseResult ParseResponse(byte* data, int length)
     {
-        Framing = framing;
+        Framing = Framing.Fields;
         var result = Line(data, length, 0, request: false, out int end, out int next);
         if (result != ParseResult.Complete)
         {
@@ -307,41 +308,41 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
                 ? Bad("malformed status line") : result;
         }
 
-        if (end < 12 || !ReadVersion(data) || data[8] != ' ' || (end > 12 && data[12] != ' '))
+        if (end < 12 || !ReadVersion(data) || data[8] != ' ' || (end > 12 && data[12] != ' ') || !ReadStatus(data + 9))
         {
             return Bad("malformed status line");
         }
 
-        int status = 0;
-        for (int i = 9; i < 12; i++)
-        {
-            if (data[i] is < (byte)'0' or > (byte)'9')
-            {
-                return Bad("malformed status line");
-            }
-
-            status = (status * 10) + data[i] - '0';
-        }
-
-        if (status < 100)
-        {
-            return Bad("malformed status line");
-        }
-
-        Status = status;
         Method = 0;
         MethodLength = 0;
         Target = Math.Min(13, end);
         TargetLength = end - Target;
         result = ParseFields(data, length, next);
-        if (result == ParseResult.Complete && Chunked)
+        return result == ParseResult.Complete ? CheckResponse(data) : result;
+    }
+
+    private bool ReadStatus(byte* digits)
+    {
+        if (digits[0] is < (byte)'1' or > (byte)'9' || !char.IsAsciiDigit((char)digits[1])
+            || !char.IsAsciiDigit((char)digits[2]))
+        {
+            return false;
+        }
+
+        Status = ((digits[0] - '0') * 100) + ((digits[1] - '0') * 10) + digits[2] - '0';
+        return true;
+    }
+
+    /// <summary>What the fields of a response say together, in either version.</summary>
+    private ParseResult CheckResponse(byte* data)
+    {
+        if (Chunked)
         {
             DropLength();
         }
 
-        return result == ParseResult.Complete && status == 101 && HasUpgrade
-            && !CheckWebSocket(data, "sec-websocket-accept"u8, 0)
-            ? Bad("WebSocket without the answer to its key") : result;
+        return Status == 101 && HasUpgrade && !CheckWebSocket(data, "sec-websocket-accept"u8, 0)
+            ? Bad("WebSocket without the answer to its key") : ParseResult.Complete;
     }
 
     private static bool IsBlank(byte b) => b is (byte)' ' or (byte)'\t';
@@ -393,6 +394,10 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
 
         return true;
     }
+
+    /// <summary>The version that an HTTP/1 peer is given.</summary>
+    public ReadOnlySpan<byte> VersionIn(byte* data) =>
+        IsPacked ? Version[1..] : new(MethodLength > 0 ? data + Target + TargetLength + 1 : data, Version.Length - 1);
 
     /// <summary>A field's value, trimmed.</summary>
     public static ReadOnlySpan<byte> Value(byte* data, in HeaderField field) =>

@@ -163,8 +163,10 @@ public sealed class CertificateFacts
         AsnDecoder.ReadEncodedValue(
             validity.PeekEncodedValue().Span, AsnEncodingRules.BER, out int at, out int length, out _);
         string text = System.Text.Encoding.ASCII.GetString(validity.PeekEncodedValue().Span.Slice(at, length));
-        return (validity.PeekTag().HasSameClassAndValue(Asn1Tag.UtcTime)
-            ? validity.ReadUtcTime() : validity.ReadGeneralizedTime(), text);
+
+        // The text has two digits of the year, also after 2049 (configuration manual 7.3.4, ssl_c_notafter).
+        return validity.PeekTag().HasSameClassAndValue(Asn1Tag.UtcTime)
+            ? (validity.ReadUtcTime(), text) : (validity.ReadGeneralizedTime(), text[2..]);
     }
 
     private static List<string> Names(AsnReader extensions)

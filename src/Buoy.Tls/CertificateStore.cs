@@ -139,6 +139,7 @@ public sealed class CertificateStore
         {
             CertificateResult.Loaded => null,
             CertificateResult.NotACertificate => $"unable to load certificate from file '{path}'.",
+            CertificateResult.BrokenChain => $"unable to load certificate chain from file '{path}'.",
             CertificateResult.NoKey => $"No Private Key found in '{keyPath}'.",
             _ => $"inconsistencies between private key and certificate loaded '{path}'.",
         };

@@ -109,16 +109,21 @@ public sealed unsafe class TlsCertificate : SafeHandle
 
     private CertificateResult Load()
     {
+        // PEM_R_NO_START_LINE: there is no further certificate.
+        const ulong ReasonBits = 0xfff, NoMore = 108;
         byte none = 0;
+        bool whole;
         fixed (byte* pem = Texts.Pem, key = Texts.Key, issuer = Texts.Issuer)
         {
             nint bio = OpenSsl.BIO_new_mem_buf(pem, Texts.Pem.Length);
             SetHandle(OpenSsl.PEM_read_bio_X509_AUX(bio, 0, 0, 0));
+            OpenSsl.ERR_clear_error();
             for (nint next; handle != 0 && (next = OpenSsl.PEM_read_bio_X509_AUX(bio, 0, 0, 0)) != 0;)
             {
                 _chain.Add(next);
             }
 
+            whole = (OpenSslRecords.ERR_peek_error() & ReasonBits) is 0 or NoMore;
             _ = OpenSsl.BIO_free(bio);
             if (handle == 0 || FactsOf(handle) is not { } facts)
             {
@@ -154,6 +159,11 @@ public sealed unsafe class TlsCertificate : SafeHandle
         if (X509_check_private_key(handle, _key) != 1)
         {
             return CertificateResult.WrongKey;
+        }
+
+        if (!whole)
+        {
+            return CertificateResult.BrokenChain;
         }
 
         Status = Texts.Status is { Length: > 0 } answer ? CertificateStatus.Read(answer) : null;

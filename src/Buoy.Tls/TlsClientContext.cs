@@ -10,6 +10,9 @@ public enum CertificateResult
     NotACertificate,
     NoKey,
     WrongKey,
+
+    /// <summary>A certificate behind the first is cut off or damaged.</summary>
+    BrokenChain,
 }
 
 /// <summary>

@@ -12,9 +12,9 @@ public sealed record CertificateUse(
     IReadOnlyList<string>? Exceptions = null);
 
 /// <summary>
-/// The certificates of a listener by name. Exact names come first, then a wildcard for one label, then the default.
-/// Where a name has certificates with several kinds of keys, the client decides. Never changed: new certificates make a
-/// new one.
+/// The certificates of a listener by name. Of each kind of key, the exact name comes first, then a wildcard for one
+/// label; among the kinds the client decides. Other names get the default. Never changed: new certificates make a new
+/// one.
 /// </summary>
 public sealed class TlsNames
 {
@@ -64,10 +64,14 @@ public sealed class TlsNames
         }
 
         var problem = default((ServerProblem, TlsServerSettings));
-        made.Default = Context(uses.Count > 0 ? uses[0].Settings : settings, [.. uses.Take(defaults)])!;
+        made.Default = Context(
+            uses.Count > 0 ? uses[0].Settings : settings,
+            [.. uses.Take(defaults), .. exact.GetValueOrDefault("*") ?? []])!;
         foreach (var (name, all) in exact)
         {
-            if (Context(all[0].Settings, all) is { } context)
+            var wider = name.IndexOf('.') is >= 0 and var dot ? wild.GetValueOrDefault(name[(dot + 1)..]) : null;
+            if (Context(all[0].Settings, [.. all, .. wider?.Where(u => u.Exceptions?.Contains(name) != true) ?? []])
+                is { } context)
             {
                 made._exact[name] = context;
             }

@@ -73,7 +73,7 @@ public sealed partial class BalancerFloorTests
             ", ", Misplaced.Except(excused)));
     }
 
-    /// <summary>The engine's parts are one floor and share its namespace; their folders group them by job.</summary>
+    /// <summary>The engine's parts share one namespace, and so do the samples; their folders group them.</summary>
     [Fact]
     public void Namespaces_OfTheBalancer_AreItsFolders()
     {
@@ -85,7 +85,9 @@ public sealed partial class BalancerFloorTests
                 && Namespace().Match(File.ReadAllText(file)) is { Success: true } m)
             {
                 Assert.True(m.Groups[1].Value == $"{Root}.{folder}"
-                    || (m.Groups[1].Value == $"{Root}.Engine" && folder.Split('.') is ["Engine", _]),
+                    || (m.Groups[1].Value == $"{Root}.Engine" && folder.Split('.') is ["Engine", _])
+                    || (m.Groups[1].Value == $"{Root}.Expressions.Samples"
+                        && folder.Split('.') is ["Expressions", "Samples", _]),
                     $"{Path.GetRelativePath(src, file)} says {m.Groups[1].Value}");
             }
         }

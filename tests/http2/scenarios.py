@@ -56,9 +56,10 @@ class GrpcService(grpc.GenericRpcHandler):
 
     def hang(self, requests, context):
         over = threading.Event()
-        context.add_callback(over.set)
+        # Not behind the yield: grpcio does not resume a call that is cancelled by then.
+        context.add_callback(lambda: (over.set(), self.ended.put(True)))
         yield next(requests)
-        self.ended.put(over.wait(PATIENCE))
+        over.wait(PATIENCE)
 
     def pause(self, requests, _):
         yield next(requests)

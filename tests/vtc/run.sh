@@ -10,7 +10,7 @@ while getopts ov option; do
   case $option in o) original=1 ;; v) verbose=-v ;; *) exit 64 ;; esac
 done
 shift $((OPTIND - 1))
-[ $# -gt 0 ] || set -- "$here"/*.vtc
+[ $# -gt 0 ] || set -- "$here"/*/*.vtc
 
 # Paths of sockets end at 107 bytes, so the folder's own path is short.
 TMPDIR="$(mktemp -d /tmp/vtc.XXXXXX)"; export TMPDIR

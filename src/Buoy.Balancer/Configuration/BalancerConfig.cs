@@ -175,7 +175,11 @@ public sealed record GlobalConfig
 /// <param name="Level">user, operator, admin.</param>
 /// <param name="Mode">Octal permission bits, null = umask decides.</param>
 public sealed record StatsSocketConfig(
-    string Address, string Level, int? Mode, string? User, string? Group, bool ExposeListeners, SourcePlace Place);
+    string Address, string Level, int? Mode, string? User, string? Group, bool ExposeListeners, SourcePlace Place)
+{
+    /// <summary>What its sessions begin with: none, number or string.</summary>
+    public string SeverityOutput { get; init; } = "none";
+}
 
 /// <summary>What a section is.</summary>
 public enum ProxyKind { Frontend, Backend, Listen }

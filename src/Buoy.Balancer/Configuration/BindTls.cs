@@ -13,8 +13,11 @@ public sealed record BindTls
     /// <summary>crt and crt-list, in their order.</summary>
     public IReadOnlyList<NamedCertificates> Certificates { get; init; } = [];
 
-    /// <summary>strict-sni.</summary>
-    public bool IsStrict { get; init; }
+    /// <summary>strict-sni, no-strict-sni; null = as ssl-default-bind-options says.</summary>
+    public bool? IsStrict { get; init; }
+
+    /// <summary>no-tls-tickets, tls-tickets; null = likewise.</summary>
+    public bool? NoTickets { get; init; }
 
     /// <summary>ssl-min-ver and the like.</summary>
     public TlsVersions Versions { get; init; }

@@ -86,7 +86,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         var tcpRules = new TcpRules<TPoller>(
             _shard, _work, streams, accounts, _sticks, _chooser, deadlines, stage, _names, _wire, _runQueue);
         var replies = new Replies<TPoller>(_shard, _work, streams, accounts, queue, filters, stage, heads, _wire);
-        var local = new LocalAnswers<TPoller>(_shard, _work, streams, accounts, deadlines, stage, _wire);
+        var local = new LocalAnswers<TPoller>(_shard, _work, streams, accounts, deadlines, stage, filters, _wire);
         var spliced = _spliced = new SplicedStreams<TPoller>(_shard, streams, deadlines, _wire, destinations,
             new AdoptedStreams<TPoller>(_shard, _acceptor, accounts, _sessions, destinations));
         var exchange = new HttpExchange<TPoller>(

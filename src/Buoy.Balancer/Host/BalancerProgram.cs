@@ -132,7 +132,8 @@ public static class BalancerProgram
             line.Files,
             new LoadOptions
             {
-                LocalPeer = line.LocalPeer, Diagnosing = line.Diagnosing,
+                LocalPeer = line.LocalPeer, Diagnosing = line.Diagnosing, GlobalLines = line.GlobalLines,
+                OnlyIpv4 = line.OnlyIpv4,
                 MasterWorker = line.MasterWorker || role is not null,
 
                 // A master's variables would be its workers' for ever.

@@ -9,13 +9,23 @@ namespace Buoy.Balancer.Host;
 /// </summary>
 internal sealed class CommandLine
 {
+    /// <summary>Options that stand for a line of the global section.</summary>
+    private static readonly Dictionary<string, string> Equivalents = new(StringComparer.Ordinal)
+    {
+        ["-de"] = "noepoll", ["-dp"] = "nopoll", ["-dS"] = "nosplice", ["-dR"] = "noreuseport",
+        ["-dV"] = "ssl-server-verify none", ["-dI"] = "insecure-fork-wanted", ["-dF"] = "tune.disable-fast-forward",
+        ["-dZ"] = "tune.disable-zero-copy-forwarding",
+    };
+
+    /// <inheritdoc cref="Equivalents"/>
+    public List<string> GlobalLines { get; } = [];
+    public bool OnlyIpv4 { get; private set; }
     public List<string> Files { get; } = [];
     public List<int> OldPids { get; } = [];
     public bool OldPidsTerminate { get; private set; }
     public bool Check { get; private set; }
     public bool Daemon { get; private set; }
     public bool Foreground { get; private set; }
-    public bool Debug { get; private set; }
     public bool Quiet { get; private set; }
     public bool Verbose { get; private set; }
     public bool Version { get; private set; }
@@ -67,7 +77,14 @@ internal sealed class CommandLine
 
     private bool Option(IReadOnlyList<string> args, ref int i)
     {
-        string o = args[i];
+        // These carry their argument.
+        string o = args[i] is ['-', 'd', 'M' or 'K' or 'C', ..] ? args[i][..3] : args[i];
+        if (Equivalents.TryGetValue(o, out string? line))
+        {
+            GlobalLines.Add(line);
+            return true;
+        }
+
         if (IgnoredKeywords.CommandLine.TryGetValue(o, out string? instead))
         {
             Ignored.Add(new Diagnostic(Severity.Warning, $"option '{o}' is ignored: {instead}.") { Advisory = true });
@@ -81,9 +98,7 @@ internal sealed class CommandLine
                 return Version = BuildOptions = true;
             case "-c":
                 return Check = true;
-            case "-d":
-                return Debug = Foreground = true;
-            case "-db":
+            case "-d" or "-db":
                 return Foreground = true;
             case "-D":
                 return Daemon = true;
@@ -100,8 +115,14 @@ internal sealed class CommandLine
                 return IgnoreUnresolved = true;
             case "-dD":
                 return Diagnosing = true;
-            case "-de" or "-dp" or "-dS" or "-dG" or "-dR" or "-dV" or "-dL" or "-dI":
+            case "-dG" or "-dL" or "-dM":
                 return true;
+            case "-dK" or "-dC" or "-dc" or "-dt":
+                Refused = o;
+                i = args.Count;
+                return true;
+            case "-4":
+                return OnlyIpv4 = true;
             case "-sf" or "-st":
                 OldPidsTerminate = o == "-st";
                 while (i + 1 < args.Count
@@ -112,17 +133,6 @@ internal sealed class CommandLine
                 }
 
                 return true;
-        }
-
-        if (o.StartsWith("-dM", StringComparison.Ordinal))
-        {
-            return true;
-        }
-
-        if (o.StartsWith("-dK", StringComparison.Ordinal))
-        {
-            Refused = "-dK";
-            return true;
         }
 
         return i + 1 < args.Count && WithValue(o, args[++i]);

@@ -78,7 +78,7 @@ internal static class AddressParser
                         + $"{(prefix == "quic4" ? 2 : 10)} address '{text}'; QUIC is not compiled in if this is what "
                         + "you were "
                         + "looking for.");
-                case "abnsz" or "mptcp" or "mptcp4" or "mptcp6" or "rhttp":
+                case "abnsz" or "mptcp" or "mptcp4" or "mptcp6" or "rhttp" or "backend":
                     throw new ConfigurationException($"'{prefix}@' is not supported yet");
                 case "sockpair" when int.TryParse(rest, out int pair):
                     throw new ConfigurationException(OpenSocket(pair) < 0 ? "" : $"'{text}' is not supported yet");

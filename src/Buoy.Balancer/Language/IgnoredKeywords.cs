@@ -11,8 +11,10 @@ internal static class IgnoredKeywords
     /// <summary>Options of the command line.</summary>
     public static IReadOnlyDictionary<string, string> CommandLine { get; } = Table(
         ("-m", "memory is not limited; use 'maxconn' and systemd's MemoryMax="),
-        ("-dR", "use 'noreuseport' in the global section"),
-        ("-dV", "use 'ssl-server-verify none' in the global section"));
+        ("-d", "it keeps the process in the foreground, but no traffic is printed"),
+        ("-dG", "names are always resolved with getaddrinfo()"),
+        ("-dL", "the loaded libraries are not listed"),
+        ("-dM", "it is for debugging HAProxy's memory"));
 
     public static IReadOnlyDictionary<string, string> Global { get; } = Table(
         ("cpu-map cpu-policy cpu-set", "threads are not bound to CPUs; use systemd's CPUAffinity="),
@@ -26,7 +28,6 @@ internal static class IgnoredKeywords
         ("maxcompcpuusage maxcomprate", "compression is not throttled"),
         ("tune.buffers.limit", "the number of buffers is not limited"),
         ("tune.max-checks-per-thread", "the number of concurrent checks is not limited"),
-        ("tune.stick-counters", "there are always three counters, sc0 to sc2"),
         ("tune.vars.check-max-size tune.vars.global-max-size tune.vars.proc-max-size tune.vars.reqres-max-size "
             + "tune.vars.sess-max-size tune.vars.txn-max-size", "this limit on variables is not enforced"),
         ("tune.h2.be.glitches-threshold tune.h2.fe.glitches-threshold tune.glitches.kill.cpu-usage",

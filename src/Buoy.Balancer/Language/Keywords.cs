@@ -53,8 +53,9 @@ public static class Keywords
         + "httpclient.resolvers.prefer httpclient.resolvers.id httpclient.ssl.verify httpclient.ssl.ca-file "
         + "pp2-never-send-local ssl-skip-self-issued-ca ssl-default-server-ciphers ssl-default-server-ciphersuites "
         + "ssl-server-verify tune.ssl.capture-buffer-size noepoll insecure-fork-wanted dns-accept-family setcap "
-        + "ssl-dh-param-file close-spread-time tune.ssl.lifetime tune.ssl.cachesize tune.ssl.default-dh-param",
-        "ssl-mode-async maxpipes maxzlibmem no-memory-trimming noevports nogetaddrinfo nokqueue nopoll nosplice "
+        + "ssl-dh-param-file close-spread-time tune.ssl.lifetime tune.ssl.cachesize tune.ssl.default-dh-param "
+        + "tune.stick-counters nosplice tune.disable-fast-forward tune.disable-zero-copy-forwarding",
+        "ssl-mode-async maxpipes maxzlibmem no-memory-trimming noevports nogetaddrinfo nokqueue nopoll "
         + "profiling.tasks busy-polling insecure-setuid-wanted numa-cpu-mapping thread-group thread-groups "
         + "tune.buffers.reserve tune.chksize tune.comp.maxlevel tune.fd.edge-triggered tune.idletimer "
         + "tune.listener.multi-queue tune.lua.forced-yield tune.lua.maxmem tune.lua.service-timeout "
@@ -63,8 +64,8 @@ public static class Keywords
         + "tune.recv_enough tune.runqueue-depth tune.sched.low-latency tune.ssl.force-private-cache "
         + "tune.ssl.ssl-ctx-cache-size tune.zlib.memlevel tune.zlib.windowsize cluster-secret "
         + "expose-deprecated-directives harden.reject-privileged-ports.quic prealloc-fd "
-        + "tune.applet.zero-copy-forwarding tune.bufsize.small tune.disable-fast-forward "
-        + "tune.disable-zero-copy-forwarding tune.epoll.mask-events tune.events.max-events-at-once "
+        + "tune.applet.zero-copy-forwarding tune.bufsize.small "
+        + "tune.epoll.mask-events tune.events.max-events-at-once "
         + "tune.h1.zero-copy-fwd-recv tune.h1.zero-copy-fwd-send tune.h2.be.max-frames-at-once "
         + "tune.h2.fe.max-frames-at-once tune.h2.fe.max-rst-at-once tune.h2.log-errors tune.h2.zero-copy-fwd-send "
         + "tune.listener.default-shards tune.max-rules-at-once tune.memory.hot-size tune.pt.zero-copy-forwarding "
@@ -211,7 +212,8 @@ public static class Keywords
 
     /// <summary>Algorithms of <c>balance</c>.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Balance { get; } = Table(
-        "roundrobin static-rr leastconn first source random hash uri url_param hdr rdp-cookie", "", "");
+        "roundrobin static-rr leastconn first source random hash uri url_param hdr rdp-cookie", "",
+        "log-hash sticky");
 
     /// <summary>All tables with their titles, in the order of the document.</summary>
     public static IReadOnlyList<(string Title, IReadOnlyDictionary<string, KeywordStatus> Table)> All { get; } =

@@ -32,7 +32,8 @@ internal static class AcceptedSettings
     /// <summary>Other supported settings that are read from what is kept.</summary>
     private const string Others = " ssl-default-server-options tune.idle-pool.shared tune.ssl.keylog "
         + "tune.ssl.capture-cipherlist-size httpclient.resolvers.prefer httpclient.resolvers.id httpclient.ssl.verify "
-        + "httpclient.ssl.ca-file pp2-never-send-local ssl-skip-self-issued-ca ";
+        + "httpclient.ssl.ca-file pp2-never-send-local ssl-skip-self-issued-ca "
+        + "tune.disable-fast-forward tune.disable-zero-copy-forwarding ";
 
     /// <summary>Checks the line; false, with an alert, where it is not as it must be.</summary>
     public static bool Check(LoadingContext context)
@@ -65,10 +66,8 @@ internal static class AcceptedSettings
         else if (k is "ssl-default-bind-options" or "ssl-default-server-options")
         {
             wrong = a.Length == 0 ? $"global statement '{k}' expects an option as an argument."
-                : context.Words.Skip(1).FirstOrDefault(option => !SslOption(option)) is { } option
-                    ? option is "strict-sni" or "no-strict-sni" or "tls-tickets"
-                        ? $"'{k} {option}' is not supported yet"
-                        : $"unknown option '{option}' on global statement '{k}'."
+                : context.Words.Skip(1).FirstOrDefault(option => !SslOption(k, option)) is { } option
+                    ? $"unknown option '{option}' on global statement '{k}'."
                     : null;
         }
         else if (In(Choices, k) || k == "profiling.tasks")
@@ -113,9 +112,10 @@ internal static class AcceptedSettings
 
     private static bool In(string list, string word) => list.Contains($" {word} ", StringComparison.Ordinal);
 
-    private static bool SslOption(string option) =>
+    private static bool SslOption(string keyword, string option) =>
         option is "no-sslv3" or "no-tlsv10" or "no-tlsv11" or "no-tlsv12" or "no-tlsv13" or "no-tls-tickets"
             or "prefer-client-ciphers" or "force-sslv3" or "force-tlsv10" or "force-tlsv11" or "force-tlsv12"
             or "force-tlsv13" or "ssl-min-ver" or "ssl-max-ver" or "SSLv3" or "TLSv1.0" or "TLSv1.1" or "TLSv1.2"
-            or "TLSv1.3" or "allow-0rtt";
+            or "TLSv1.3" or "allow-0rtt" or "tls-tickets"
+        || (option is "strict-sni" or "no-strict-sni" && keyword == "ssl-default-bind-options");
 }

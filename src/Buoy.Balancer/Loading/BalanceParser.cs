@@ -74,7 +74,11 @@ internal static class BalanceParser
         {
             "sdbm" => HashFunction.Sdbm, "djb2" => HashFunction.Djb2, "crc32" => HashFunction.Crc32, _ => null,
         };
-        if (function is null)
+        if (context[2] == "none")
+        {
+            context.NotSupported($"hash-type {context[1]} none");
+        }
+        else if (function is null)
         {
             context.Alert("'hash-type' only supports 'sdbm', 'djb2', 'crc32', or 'wt6' hash functions.");
         }

@@ -42,11 +42,11 @@ public sealed class ConfigurationLoader
     /// </summary>
     public static LoadResult Load(IReadOnlyList<string> paths, LoadOptions? options = null)
     {
-        var loader = new ConfigurationLoader(options ?? new LoadOptions());
-        return loader.LoadAll(paths);
+        options ??= new LoadOptions();
+        return new ConfigurationLoader(options).LoadAll(paths, options);
     }
 
-    private LoadResult LoadAll(IReadOnlyList<string> paths)
+    private LoadResult LoadAll(IReadOnlyList<string> paths, LoadOptions options)
     {
         var files = new List<string>();
         foreach (string path in paths)
@@ -70,6 +70,7 @@ public sealed class ConfigurationLoader
 
         _context.SetVariable("HAPROXY_CFGFILES", ByteText.FromSystem(string.Join(';', files)));
         var reader = new ConfigurationFileReader(_context, _sections);
+        ReadOptions(reader, options.GlobalLines);
         foreach (string file in files)
         {
             int before = _context.Alerts;
@@ -94,7 +95,16 @@ public sealed class ConfigurationLoader
             }
         }
 
+        ReadOptions(reader, options.OnlyIpv4 ? ["dns-accept-family ipv4"] : []);
         return _context.Alerts > 0 ? Failed() : Finish();
+    }
+
+    private static void ReadOptions(ConfigurationFileReader reader, IReadOnlyList<string> globalLines)
+    {
+        if (globalLines.Count > 0)
+        {
+            reader.Read("command line", ByteText.Bytes($"global\n{string.Join('\n', globalLines)}\n"));
+        }
     }
 
     /// <summary>Resolves what the sections say of each other.</summary>

@@ -73,8 +73,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 Keep();
                 break;
             case KeywordStatus.Warned:
-                if ((k, context[1]) is not (("harden.reject-privileged-ports.tcp", "off")
-                    or ("tune.stick-counters", "3")))
+                if ((k, context[1]) is not ("harden.reject-privileged-ports.tcp", "off"))
                 {
                     IgnoredKeywords.Warn(context, IgnoredKeywords.Global, k);
                 }
@@ -543,7 +542,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         bool expose = false;
         try
         {
-            string text = context[2];
+            string text = context[2], severity = "none";
             try
             {
                 var a = AddressParser.Parse(
@@ -584,11 +583,13 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                         expose = value == "listeners" ? true : throw new ConfigurationException(
                             $"''expose-fd' only supports 'listeners' (got '{value}')'");
                         break;
-                    case "severity-output" when value != "none":
-                        context.Ignored(option, "send 'set severity-output' on each connection");
+                    case "severity-output" when value is "none" or "number" or "string":
+                        severity = value;
                         break;
-                    case "name" or "backlog" or "maxconn" or "severity-output" or "thread" or "process"
-                        or "id" or "nice":
+                    case "severity-output":
+                        context.Ignored(option, $"expected 'none', 'number' or 'string', but got '{value}'");
+                        break;
+                    case "name" or "backlog" or "maxconn" or "thread" or "process" or "id" or "nice":
                         break;
                     default:
                         throw new ConfigurationException(Keywords.Bind.ContainsKey(option)
@@ -599,7 +600,10 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 i++;
             }
 
-            _sockets.Add(new StatsSocketConfig(text, level, mode, user, group, expose, context.Place));
+            _sockets.Add(new StatsSocketConfig(text, level, mode, user, group, expose, context.Place)
+            {
+                SeverityOutput = severity,
+            });
         }
         catch (ConfigurationException e)
         {

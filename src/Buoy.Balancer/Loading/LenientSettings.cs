@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.StickTables;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Loading;
@@ -25,6 +26,7 @@ internal static class LenientSettings
         return context.Keyword switch
         {
             "dns-accept-family" => Family(context, global),
+            "tune.stick-counters" => StickCounters(context, global),
             "setcap" => SetCap(context, global),
             "ssl-dh-param-file" => DhFile(context, global),
             "close-spread-time" when a == "infinite" => global with { KeepsIdleClients = true },
@@ -51,6 +53,17 @@ internal static class LenientSettings
             DnsFamily = words.Distinct().Count() > 1 ? null
                 : words[0] == "ipv4" ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6,
         };
+    }
+
+    private static GlobalConfig StickCounters(LoadingContext context, GlobalConfig global)
+    {
+        if (!uint.TryParse(context[1], out uint count) || count > TrackedCounters.Most)
+        {
+            return Ignore(context, global, $"expected a number up to {TrackedCounters.Most}, but got '{context[1]}'");
+        }
+
+        context.StickCounters = Math.Max((int)count, TrackedCounters.Size);
+        return global;
     }
 
     private static GlobalConfig SetCap(LoadingContext context, GlobalConfig global)

@@ -28,6 +28,12 @@ public sealed record LoadOptions
     /// <summary><c>-L</c>: name of this peer; null = the machine's.</summary>
     public string? LocalPeer { get; init; }
 
+    /// <summary>Lines of the global section that options such as <c>-dR</c> stand for. They are read first.</summary>
+    public IReadOnlyList<string> GlobalLines { get; init; } = [];
+
+    /// <summary><c>-4</c>, which overrides <c>dns-accept-family</c>.</summary>
+    public bool OnlyIpv4 { get; init; }
+
     /// <summary><c>-dD</c>: are suspicious things told?</summary>
     public bool Diagnosing { get; init; }
 }

@@ -10,6 +10,9 @@ namespace Buoy.Balancer.Loading;
 internal sealed class LoadingContext(Func<string, string?> environment, CertificateStore? certificates = null)
     : ParseContext(name => environment(name) ?? Logging.SessionLine.Variable(name))
 {
+    /// <summary>tune.stick-counters, as far as the files are read.</summary>
+    public int StickCounters { get; set; } = StickTables.TrackedCounters.Size;
+
     /// <summary>Maps and lists of patterns.</summary>
     public PatternStore Patterns { get; } = new();
 

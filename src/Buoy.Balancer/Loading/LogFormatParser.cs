@@ -140,8 +140,8 @@ internal static class LogFormatParser
                 return null;
             }
 
-            var places = what == "unique-id" ? SamplePlaces.FrontendHttpRequest
-                : what == "error-log-format" ? SamplePlaces.FrontendConnection : SamplePlaces.Log;
+            var places = what != "unique-id" ? SamplePlaces.Log
+                : SamplePlaces.FrontendHttpRequest | (proxy.HasBackend ? SamplePlaces.BackendHttpRequest : 0);
             var among = new SampleContext
             {
                 Places = places,

@@ -124,7 +124,7 @@ internal sealed unsafe partial class LogFormat
             case LogVariable.Server:
                 Text(ref into, flags, log.Server >= 0 ? context.Names.ServerName(log.Server)
                     : log.Server == SessionLog.Cache ? "<CACHE>" : log.Server == SessionLog.Stats ? "<STATS>"
-                    : "<NOSRV>");
+                    : log.Server == SessionLog.Exporter ? "<PROMEX>" : "<NOSRV>");
                 break;
             case LogVariable.Retries:
                 into.Add(log.Redispatched ? "+"u8 : default);

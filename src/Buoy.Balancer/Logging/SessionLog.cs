@@ -25,6 +25,9 @@ public readonly record struct SessionLog
     /// <summary>As <see cref="Stats"/>, for an answer from a cache ("&lt;CACHE&gt;").</summary>
     public const int Cache = -3;
 
+    /// <summary>Likewise for the Prometheus exporter ("&lt;PROMEX&gt;").</summary>
+    public const int Exporter = -4;
+
     /// <summary>-1: no server ("&lt;NOSRV&gt;"), or <see cref="Stats"/>.</summary>
     public required int Server { get; init; }
     public required IPEndPoint? Client { get; init; }

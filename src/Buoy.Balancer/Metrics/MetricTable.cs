@@ -214,6 +214,14 @@ internal static class MetricTable
         failed_header_rewriting_total http_cache_lookups_total http_cache_hits_total internal_errors_total
         """;
 
+    /// <summary>Scope listener: the binds of frontends with <c>option socket-stats</c>.</summary>
+    public const string Listener =
+        """
+        current_sessions max_sessions limit_sessions sessions_total bytes_in_total bytes_out_total
+        requests_denied_total responses_denied_total request_errors_total status denied_connections_total
+        denied_sessions_total failed_header_rewriting_total internal_errors_total
+        """;
+
     /// <summary>Scope backend.</summary>
     public const string Backend =
         """

@@ -29,10 +29,12 @@ internal sealed class PrometheusExporter(ControlPlane plane)
 
     private static readonly string[] ServerStates = ["DOWN", "UP", "MAINT", "DRAIN", "NOLB"];
     private static readonly string[] ProxyStates = ["DOWN", "UP"];
+    private static readonly string[] ListenerStates = ["WAITING", "OPEN", "FULL"];
     private static readonly string[] Codes = ["1xx", "2xx", "3xx", "4xx", "5xx", "other"];
     private static readonly Exported[] Process = [.. Rows(MetricTable.Process).Select(r => new Exported("process", r))];
     private static readonly Dictionary<string, string[]> OfProxies = Rows(MetricTable.Proxies).ToDictionary(r => r[0]);
     private static readonly Exported[] Frontends = Named("frontend", MetricTable.Frontend);
+    private static readonly Exported[] Listeners = Named("listener", MetricTable.Listener);
     private static readonly Exported[] Backends = Named("backend", MetricTable.Backend);
     private static readonly Exported[] Servers = Named("server", MetricTable.Server);
 
@@ -53,8 +55,9 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         Backend = 4,
         Server = 8,
         StickTable = 16,
-        OfTheOriginal = 31,
-        Own = 32,
+        Listener = 32,
+        OfTheOriginal = 63,
+        Own = 64,
     }
 
     /// <summary>A metric of the table, and how its value is found.</summary>
@@ -67,7 +70,8 @@ internal sealed class PrometheusExporter(ControlPlane plane)
             Seconds = row[2].Contains('/', StringComparison.Ordinal);
             string[] labels =
             [
-                .. scope switch { "process" => (string[])[], "server" => ["proxy", "server"], _ => ["proxy"] },
+                .. scope switch { "process" => (string[])[], "server" or "listener" => ["proxy", scope],
+                    _ => ["proxy"] },
                 .. Source switch { "code" => (string[])["code"], "Build info" => ["version"],
                     _ => Sign == '!' ? ["state"] : [] },
             ];
@@ -105,6 +109,11 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         if ((scopes & Scopes.Frontend) != 0)
         {
             Write(to, Frontends, [.. rows.Where(r => r.Type == StatObject.Frontend)], servers);
+        }
+
+        if ((scopes & Scopes.Listener) != 0)
+        {
+            Write(to, Listeners, [.. rows.Where(r => r.Type == StatObject.Listener)], servers);
         }
 
         if ((scopes & Scopes.Backend) != 0)
@@ -177,7 +186,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
                 "backend" => Scopes.Backend,
                 "server" => Scopes.Server,
                 "sticktable" => Scopes.StickTable,
-                "listener" => Scopes.None,
+                "listener" => Scopes.Listener,
                 "buoy" => Scopes.Own,
                 _ => null,
             };
@@ -254,7 +263,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
 
     /// <summary>The values of the labels that every metric of the row has.</summary>
     private static string[] Labels(StatRow r) =>
-        r.Type == StatObject.Server ? [r.Proxy.Name, r["svname"] ?? ""] : [r.Proxy.Name];
+        r.Type is StatObject.Server or StatObject.Listener ? [r.Proxy.Name, r["svname"] ?? ""] : [r.Proxy.Name];
 
     /// <summary>Is there a line of the metric for this row?</summary>
     private static bool Concerns(Exported m, StatRow r) =>
@@ -272,7 +281,10 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         switch (m.Source)
         {
             case "status":
-                Write(r.Type == StatObject.Server ? ServerStates : ProxyStates, state => StateOf(r) == state ? 1 : 0);
+                Write(
+                    r.Type == StatObject.Server ? ServerStates
+                        : r.Type == StatObject.Listener ? ListenerStates : ProxyStates,
+                    state => StateOf(r) == state ? 1 : 0);
                 break;
             case "check_status":
                 Write(CheckStates, state => CheckOf(r) == state ? 1 : 0);
@@ -304,6 +316,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         return r.Type switch
         {
             StatObject.Frontend => status is "STOP" ? "DOWN" : "UP",
+            StatObject.Listener => status,
             StatObject.Backend => status == "DOWN" ? "DOWN" : "UP",
             _ => status.StartsWith("MAINT", StringComparison.Ordinal) ? "MAINT"
                 : status.StartsWith("DRAIN", StringComparison.Ordinal) ? "DRAIN"

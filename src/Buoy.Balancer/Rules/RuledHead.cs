@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Http;
 
@@ -22,10 +21,10 @@ internal static unsafe class RuledHead
         return size;
     }
 
-    /// <summary>The complete head with all its fields, to be parsed again.</summary>
+    /// <summary>The complete head with all its fields, to be read again.</summary>
     public static void WriteAsReceived(ref HeadWriter w, HttpMessage m)
     {
-        StartLine(ref w, m);
+        w.RequestLine(m.MethodBytes, m.UriBytes, VersionOf(m));
         Lines(ref w, m, hopByHop: true);
         w.End();
     }
@@ -33,23 +32,11 @@ internal static unsafe class RuledHead
     /// <summary>Status line and fields; the end of the head is the caller's.</summary>
     public static void WriteResponse(ref HeadWriter w, HttpMessage m, bool hopByHop = false)
     {
-        w.Raw(m.Minor == 0 ? "HTTP/1.0 "u8 : "HTTP/1.1 "u8);
-        Span<byte> digits = stackalloc byte[11];
-        _ = Utf8Formatter.TryFormat(m.Status, digits, out int n);
-        w.Raw(digits[..n]);
-        w.Raw(" "u8);
-        w.Raw(m.Reason, m.ReasonLength);
-        w.Raw("\r\n"u8);
+        w.StatusLine(VersionOf(m), m.Status, m.ReasonBytes);
         Lines(ref w, m, hopByHop);
     }
 
-    private static void StartLine(ref HeadWriter w, HttpMessage m)
-    {
-        w.Raw(m.Method, m.MethodLength);
-        w.Raw(" "u8);
-        w.Raw(m.Uri, m.UriLength);
-        w.Raw(m.Minor == 0 ? " HTTP/1.0\r\n"u8 : " HTTP/1.1\r\n"u8);
-    }
+    private static ReadOnlySpan<byte> VersionOf(HttpMessage m) => m.Minor == 0 ? "HTTP/1.0"u8 : "HTTP/1.1"u8;
 
     private static void Lines(ref HeadWriter w, HttpMessage m, bool hopByHop)
     {
@@ -65,14 +52,11 @@ internal static unsafe class RuledHead
             if (line.Known == KnownField.Connection && HttpHead.Contains(line.ValueBytes, "close"u8))
             {
                 // Who is told to close is told nothing else.
-                w.Raw("connection: close\r\n"u8);
+                w.Field("connection"u8, "close"u8);
                 continue;
             }
 
-            w.Raw(line.Name, line.NameLength);
-            w.Raw(": "u8);
-            w.Raw(line.Value, line.ValueLength);
-            w.Raw("\r\n"u8);
+            w.Field(line.NameBytes, line.ValueBytes);
         }
     }
 }

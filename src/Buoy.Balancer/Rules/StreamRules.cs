@@ -81,6 +81,9 @@ internal sealed class StreamRules : IDisposable
     /// <summary>The request is for the statistics page.</summary>
     public bool Statistics { get; set; }
 
+    /// <summary>A rule gave the request to the Prometheus exporter.</summary>
+    public bool UsesExporter { get; set; }
+
     /// <summary>The client may act on servers from the statistics page.</summary>
     public bool StatsAdmin { get; set; }
 
@@ -278,7 +281,7 @@ internal sealed class StreamRules : IDisposable
         CompressionOf = null;
         CacheRequest = null;
         Cached = null;
-        NotModified = Compressed = ForcePersist = IgnorePersist = false;
+        NotModified = Compressed = UsesExporter = ForcePersist = IgnorePersist = false;
         Storing = null;
         LastRule = null;
         Line.Forget();

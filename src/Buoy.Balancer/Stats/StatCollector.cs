@@ -158,7 +158,10 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("slim", bind.MaxConn ?? 0);
         r.Set("stot", c.Sum(e, Counter.SessionsTotal));
         Traffic(r, e);
-        Zero(r, "ereq", "dcon", "dses", "wrew", "eint");
+        r.Set("ereq", c.Sum(e, Counter.RequestErrors));
+        r.Set("dcon", c.Sum(e, Counter.DeniedConnections));
+        r.Set("dses", c.Sum(e, Counter.DeniedSessions));
+        Zero(r, "wrew", "eint");
         Tls(r, e);
         r["status"] = p.Stopped || p.Paused ? "WAITING" : "OPEN";
         if (details)
@@ -307,6 +310,11 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("connect", c.Sum(e, Counter.ConnectAttempts));
         r.Set("reuse", c.Sum(e, Counter.Reused));
         r.Set("srv_icur", c.Sum(e, Counter.IdleConnections));
+        if (s.Config.PoolMaxConn >= 0)
+        {
+            r.Set("src_ilim", s.Config.PoolMaxConn);
+        }
+
         r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
         Zero(r, "eint");
         long proven = c.Sum(e, Counter.ProvenConnections);

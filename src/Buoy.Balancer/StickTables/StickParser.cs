@@ -103,6 +103,8 @@ internal static class StickParser
                     peers = value;
                     i++;
                     break;
+                case "brates-factor" or "recv-only" or "write-to":
+                    return Fail(context, $"'{word}' is not supported yet");
                 default:
                     return Fail(context, $"unknown argument '{word}'.");
             }

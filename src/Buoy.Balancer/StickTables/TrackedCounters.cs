@@ -10,28 +10,41 @@ internal struct TrackedCounter
 }
 
 /// <summary>
-/// What a connection, or one of its streams, tracks: sc0, sc1 and sc2 (manual 4.2 "http-request track-sc0"). Entries
-/// of a connection are held until it ends, those of a stream until the stream does.
+/// What a connection, or one of its streams, tracks: sc0, sc1 and so on (manual 4.2 "http-request track-sc0").
+/// Entries of a connection are held until it ends, those of a stream until the stream does.
 /// </summary>
 internal sealed class TrackedCounters
 {
-    /// <summary>MAX_SESS_STKCTR of the original's build.</summary>
+    /// <summary>Without tune.stick-counters there are so many. These have fetches of their own: sc0_….</summary>
     public const int Size = 3;
-    private Slots _slots;
+
+    /// <summary>The largest value of tune.stick-counters.</summary>
+    public const int Most = 100;
+    private Slots _usual;
+
+    /// <summary>All of them, once one beyond the usual ones was tracked.</summary>
+    private TrackedCounter[]? _more;
+
+    private Span<TrackedCounter> All => _more ?? (Span<TrackedCounter>)_usual;
 
     /// <summary>Is anything tracked?</summary>
     public bool Any { get; private set; }
 
     /// <summary>The counter of a number; without an entry where it tracks nothing, or there is no such
     /// number.</summary>
-    public TrackedCounter this[long number] => (ulong)number < Size ? _slots[(int)number] : default;
+    public TrackedCounter this[long number] => (ulong)number < (ulong)All.Length ? All[(int)number] : default;
 
     /// <summary>Begins to track; not where the table is full.</summary>
     public void Track(int number, StickTable table, ReadOnlySpan<byte> key, StickEvents events, long now)
     {
         if (table.Track(key, events, now) is { } entry)
         {
-            _slots[number] = new TrackedCounter { Table = table, Entry = entry };
+            if (number >= All.Length)
+            {
+                _more = [.. All, .. new TrackedCounter[number + 1 - All.Length]];
+            }
+
+            All[number] = new TrackedCounter { Table = table, Entry = entry };
             Any = true;
         }
     }
@@ -66,12 +79,12 @@ internal sealed class TrackedCounters
             return;
         }
 
-        for (int i = 0; i < Size; i++)
+        for (int i = 0; i < All.Length; i++)
         {
-            if (_slots[i] is { Table: { } table, Entry: { } entry })
+            if (All[i] is { Table: { } table, Entry: { } entry })
             {
                 table.Release(entry, now);
-                _slots[i] = default;
+                All[i] = default;
             }
         }
 
@@ -81,9 +94,9 @@ internal sealed class TrackedCounters
     private void Apply<T>(long now, ref T change)
         where T : struct, IStickVisitor
     {
-        for (int i = 0; i < Size; i++)
+        for (int i = 0; i < All.Length; i++)
         {
-            if (_slots[i] is { Table: { } table, Entry: { } entry })
+            if (All[i] is { Table: { } table, Entry: { } entry })
             {
                 table.Apply(entry, now, ref change);
             }

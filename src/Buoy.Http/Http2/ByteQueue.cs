@@ -3,9 +3,9 @@ using System.Buffers;
 namespace Buoy.Http.Http2;
 
 /// <summary>Bytes that wait, first come, first gone; holds no memory while there are none.</summary>
-public class ByteQueue
+/// <param name="spare">Where small buffers come from and go to; null = the shared pool, like large ones.</param>
+public class ByteQueue(SpareBuffers? spare = null)
 {
-    private const int Least = 512;
     private byte[] _bytes = [];
     private int _start;
     private int _end;
@@ -19,22 +19,40 @@ public class ByteQueue
     {
         if (_end + size > _bytes.Length)
         {
-            byte[] from = _bytes;
-            int length = Length;
-            if (length + size > from.Length)
-            {
-                _bytes = ArrayPool<byte>.Shared.Rent(Math.Max(Least, length + size + (length / 2)));
-            }
-
-            from.AsSpan(_start, length).CopyTo(_bytes);
-            (_start, _end) = (0, length);
-            if (from != _bytes && from.Length > 0)
-            {
-                ArrayPool<byte>.Shared.Return(from);
-            }
+            Grow(size);
         }
 
         return _bytes.AsSpan(_end, size);
+    }
+
+    private void Grow(int size)
+    {
+        byte[] from = _bytes;
+        int length = Length;
+        if (length + size > from.Length)
+        {
+            int wanted = Math.Max(SpareBuffers.Size, length + size + (length / 2));
+            _bytes = (wanted == SpareBuffers.Size ? spare?.Take() : null) ?? ArrayPool<byte>.Shared.Rent(wanted);
+        }
+
+        if (length > 0)
+        {
+            from.AsSpan(_start, length).CopyTo(_bytes);
+        }
+
+        (_start, _end) = (0, length);
+        if (from != _bytes)
+        {
+            Return(from);
+        }
+    }
+
+    private void Return(byte[] bytes)
+    {
+        if (bytes.Length > 0 && spare?.Keep(bytes) != true)
+        {
+            ArrayPool<byte>.Shared.Return(bytes);
+        }
     }
 
     public void Add(int written) => _end += written;
@@ -59,10 +77,36 @@ public class ByteQueue
     {
         if (_bytes.Length > 0)
         {
-            ArrayPool<byte>.Shared.Return(_bytes);
+            Return(_bytes);
+            _bytes = [];
+            _start = _end = 0;
+        }
+    }
+}
+
+/// <summary>
+/// One thread's small buffers. The shared pool keeps only one of a size per thread and locks for the others, while a
+/// turn needs one for each of its messages.
+/// </summary>
+public sealed class SpareBuffers
+{
+    public const int Size = 512;
+
+    /// <summary>In a struct, because a store into an array of references checks the type.</summary>
+    private readonly ValueTuple<byte[]>[] _kept = new ValueTuple<byte[]>[256];
+    private int _count;
+
+    public byte[]? Take() => _count > 0 ? _kept[--_count].Item1 : null;
+
+    /// <summary>False where it is too large, or there are enough.</summary>
+    public bool Keep(byte[] bytes)
+    {
+        if (bytes.Length != Size || _count == _kept.Length)
+        {
+            return false;
         }
 
-        _bytes = [];
-        _start = _end = 0;
+        _kept[_count++].Item1 = bytes;
+        return true;
     }
 }

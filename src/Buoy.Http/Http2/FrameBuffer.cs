@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Buoy.Http.Http2;
 
 /// <summary>Frames that wait to be sent.</summary>
-public sealed class FrameBuffer : ByteQueue
+public sealed class FrameBuffer(SpareBuffers? spare = null) : ByteQueue(spare)
 {
     /// <summary>A frame with its payload.</summary>
     public void Write(FrameType type, FrameFlags flags, int stream, ReadOnlySpan<byte> payload)

@@ -6,7 +6,13 @@ namespace Buoy.Http.Http2;
 /// </summary>
 public static class HpackEncoder
 {
-    private const int Status = 8;
+    /// <summary>Names in the static table (RFC 7541, appendix A).</summary>
+    public const int Authority = 1, Path = 4;
+    private const int Method = 2, Status = 8;
+
+    /// <summary>Whole fields of that table.</summary>
+    public const byte Http = 0x86, Https = 0x87;
+    private const byte Get = 0x82, Post = 0x83;
 
     /// <summary>Bytes that a field takes at most beside its text.</summary>
     public const int Overhead = 13;
@@ -36,6 +42,20 @@ public static class HpackEncoder
 
         into[0] = Status;
         return 1 + WriteText(into[1..], digits);
+    }
+
+    /// <summary>:method; gives the bytes written.</summary>
+    public static int WriteMethod(Span<byte> into, ReadOnlySpan<byte> method)
+    {
+        into[0] = method.SequenceEqual("GET"u8) ? Get : method.SequenceEqual("POST"u8) ? Post : default;
+        return into[0] != 0 ? 1 : Write(into, Method, method);
+    }
+
+    /// <summary>A field whose name is in the static table; gives the bytes written.</summary>
+    public static int Write(Span<byte> into, int name, ReadOnlySpan<byte> value)
+    {
+        int at = WriteNumber(into, 4, name);
+        return at + WriteText(into[at..], value);
     }
 
     /// <summary>A field; its name must be lower-case. Gives the bytes written.</summary>

@@ -51,6 +51,7 @@ public sealed class Http2Connection
     public Http2Connection(Http2Tools tools, Func<Http2Stream> newStream, ulong seed, long now, bool client = false)
     {
         _client = client;
+        Output = new FrameBuffer(tools.Spare);
         (_tools, _limits, _newStream, _seed) = (tools, tools.Limits, newStream, seed);
         _idle = new IdleFrames(_limits, now);
         if (client)
@@ -69,7 +70,7 @@ public sealed class Http2Connection
     }
 
     /// <summary>Frames to send.</summary>
-    public FrameBuffer Output { get; } = new();
+    public FrameBuffer Output { get; }
 
     /// <summary>Those that are not closed.</summary>
     public List<Http2Stream> Streams => _streams.Open;

@@ -5,7 +5,7 @@ public enum Http2EventKind : byte
     /// <summary>What is left of the input is no whole frame.</summary>
     None,
 
-    /// <summary>A stream began. The bytes are its request's headers as lines; none = they are too long.</summary>
+    /// <summary>A stream began. The bytes are its request's headers, packed; none = they are too long.</summary>
     Request,
 
     /// <summary>An answer to a stream that we opened, or an interim one, likewise.</summary>
@@ -25,7 +25,7 @@ public enum Http2EventKind : byte
     /// <summary>A part of its body.</summary>
     Data,
 
-    /// <summary>Its body is over, and fields follow, as lines.</summary>
+    /// <summary>Its body is over, and packed fields follow.</summary>
     Trailers,
 
     /// <summary>It is over, by the peer's will or through its fault.</summary>

@@ -5,6 +5,8 @@ public sealed class Http2Tools(Http2Limits limits)
 {
     public Http2Limits Limits { get; } = limits;
 
+    public SpareBuffers Spare { get; } = new();
+
     public MessageHead Head { get; } = new(limits.Head);
 
     /// <summary>Room for the strings of a field: packed ones grow by five eighths at most.</summary>

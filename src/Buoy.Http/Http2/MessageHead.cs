@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Text;
+using System.Runtime.InteropServices;
 
 namespace Buoy.Http.Http2;
 
@@ -12,9 +13,8 @@ public enum HeadKind : byte
 }
 
 /// <summary>
-/// Checks the fields of a block (RFC 9113, 8.2 and 8.3) and stores them as lines, the form that <see cref="HttpHead"/>
-/// indexes. It adds no field about the body: that is the stream's <see cref="Framing"/>. One for all connections of a
-/// shard.
+/// Checks the fields of a block (RFC 9113, 8.2 and 8.3) and stores them as a <see cref="PackedHead"/>. It adds no field
+/// about the body: that is the stream's <see cref="Framing"/>. One for all connections of a shard.
 /// </summary>
 public sealed class MessageHead(int limit)
 {
@@ -32,7 +32,7 @@ public sealed class MessageHead(int limit)
     }
 
     /// <summary>
-    /// Of a head. Fields are written behind as many bytes, the request line and the host before them once they are
+    /// Of a head. Fields are written behind as many bytes, the start and the host before them once they are
     /// known.
     /// </summary>
     private readonly int _limit = limit;
@@ -43,7 +43,7 @@ public sealed class MessageHead(int limit)
     private static readonly SearchValues<byte> MethodBytes = SearchValues.Create(
         "!#$%&'*+-.^_`|~0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
 
-    private readonly byte[] _text = new byte[(2 * limit) + 1024];
+    private readonly byte[] _packed = new byte[2 * limit];
     private readonly byte[] _pseudo = new byte[limit];
     private readonly byte[] _cookies = new byte[limit];
     private readonly byte[] _host = new byte[limit];
@@ -126,7 +126,7 @@ public sealed class MessageHead(int limit)
         {
             // Blanks around a value may be refused, but sites send them and work behind HAProxy.
             _regular = true;
-            AddField(name, HttpHead.Trim(value));
+            AddRegular(name, HttpHead.Trim(value));
         }
     }
 
@@ -177,7 +177,7 @@ public sealed class MessageHead(int limit)
         return true;
     }
 
-    private void AddField(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    private void AddRegular(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
         switch (name.Length)
         {
@@ -222,7 +222,7 @@ public sealed class MessageHead(int limit)
                 break;
         }
 
-        Line(name, value);
+        Field(name, value);
     }
 
     private ReadOnlySpan<byte> Host => _host.AsSpan(0, _hostLength);
@@ -239,31 +239,32 @@ public sealed class MessageHead(int limit)
         return at + value.Length;
     }
 
-    private void Line(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    private void Field(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
-        if (_at + name.Length + value.Length + 4 > 2 * _limit)
+        if (name.Length > PackedHead.LongestName || value.Length > PackedHead.LongestValue
+            || _at + PackedHead.RecordSize + name.Length + value.Length > 2 * _limit)
         {
             IsTooLong = true;
             return;
         }
 
+        MemoryMarshal.Write(_packed.AsSpan(_at), PackedHead.Record(name.Length, value.Length));
+        _at += PackedHead.RecordSize;
         Put(name);
-        Put(": "u8);
         Put(value);
-        Put("\r\n"u8);
     }
 
     private void Put(ReadOnlySpan<byte> text)
     {
-        text.CopyTo(_text.AsSpan(_at));
+        text.CopyTo(_packed.AsSpan(_at));
         _at += text.Length;
     }
 
-    /// <summary>The trailers' lines, without the empty one behind them.</summary>
-    public ReadOnlySpan<byte> Trailers => _text.AsSpan(_limit, _at - _limit);
+    /// <summary>Their records.</summary>
+    public ReadOnlySpan<byte> Trailers => _packed.AsSpan(_limit, _at - _limit);
 
     /// <summary>
-    /// The block is over: the request's lines, its target with scheme and host; empty where it is malformed or too
+    /// The block is over: the request, its target with scheme and host; empty where it is malformed or too
     /// long.
     /// </summary>
     /// <param name="key">Makes the key of a WebSocket.</param>
@@ -277,10 +278,10 @@ public sealed class MessageHead(int limit)
 
         EndFields(key);
         int start = IsTooLong ? -1 : Front();
-        return start < 0 ? default : _text.AsSpan(start, _at - start);
+        return start < 0 ? default : _packed.AsSpan(start, _at - start);
     }
 
-    /// <summary>The block is over: the response's lines; empty where it is malformed or too long.</summary>
+    /// <summary>The block is over: the response; empty where it is malformed or too long.</summary>
     /// <param name="upgraded">The stream, if the response switches it to the protocol that it asked for.</param>
     public ReadOnlySpan<byte> FinishAnswer(Http2Stream? upgraded)
     {
@@ -293,22 +294,25 @@ public sealed class MessageHead(int limit)
         if (upgraded is not null)
         {
             Status = 101;
-            Line("connection"u8, "upgrade"u8);
-            Line("upgrade"u8, upgraded.Upgrade);
+            Field("connection"u8, "upgrade"u8);
+            Field("upgrade"u8, upgraded.Upgrade);
             if (upgraded.WebSocketAccept is { } accept)
             {
-                Line("sec-websocket-accept"u8, accept);
+                Field("sec-websocket-accept"u8, accept);
             }
         }
 
-        Put("\r\n"u8);
-        int end = _at;
-        var first = "HTTP/1.1 000 \r\n"u8;
-        _at = _limit - first.Length;
-        Put(first);
-        _ = Utf8Formatter.TryFormat(Status, _text.AsSpan(_limit - first.Length + 9), out _);
-        _at = end;
-        return _text.AsSpan(_limit - first.Length, end - _limit + first.Length);
+        if (IsTooLong)
+        {
+            IsMalformed = true;
+            return default;
+        }
+
+        const int Digits = 3, Start = PackedHead.Size + Digits;
+        var all = _packed.AsSpan((_limit - Start).._at);
+        MemoryMarshal.Write(all, new PackedHead { Length = all.Length, FirstLength = Digits, Fields = Start });
+        _ = Utf8Formatter.TryFormat(Status, all[PackedHead.Size..], out _);
+        return all;
     }
 
     /// <summary>RFC 9113, 8.3.1 and 8.5; RFC 8441, 4.</summary>
@@ -366,44 +370,44 @@ public sealed class MessageHead(int limit)
     {
         if (IsUpgrade)
         {
-            Line("connection"u8, "upgrade"u8);
-            Line("upgrade"u8, _pseudo.AsSpan(_protocol));
+            Field("connection"u8, "upgrade"u8);
+            Field("upgrade"u8, _pseudo.AsSpan(_protocol));
             if (!_hasKey && System.Text.Ascii.EqualsIgnoreCase(_pseudo.AsSpan(_protocol), "websocket"u8))
             {
                 byte[] key = WebSocketKey.From(seed);
-                Line("sec-websocket-key"u8, key);
+                Field("sec-websocket-key"u8, key);
                 WebSocketAccept = WebSocketKey.AcceptOf(key);
             }
         }
 
         if (_cookiesLength > 0)
         {
-            Line("cookie"u8, _cookies.AsSpan(0, _cookiesLength));
+            Field("cookie"u8, _cookies.AsSpan(0, _cookiesLength));
         }
-
-        Put("\r\n"u8);
     }
 
-    /// <summary>
-    /// Writes the request line and the host directly before the fields. Where they begin; -1 = they do not fit.
-    /// </summary>
+    /// <summary>Writes the start and the host directly before the fields. Where they begin; -1 = no room.</summary>
     private int Front()
     {
         var host = (_seen & Pseudo.Authority) != 0 ? _pseudo.AsSpan(_authority) : Host;
         var method = IsUpgrade ? "GET"u8 : _pseudo.AsSpan(_method);
         var target = IsTunnel ? host : _pseudo.AsSpan(_path);
         var scheme = IsTunnel || host.IsEmpty || target[0] != '/' ? default : _pseudo.AsSpan(_scheme);
-        int length = method.Length + 1 + target.Length + " HTTP/1.1\r\n"u8.Length
-            + (scheme.IsEmpty ? 0 : scheme.Length + 3 + host.Length) + (host.IsEmpty ? 0 : host.Length + 8);
-        if (length > _limit)
+        int targetLength = target.Length + (scheme.IsEmpty ? 0 : scheme.Length + "://"u8.Length + host.Length);
+        int fields = PackedHead.Size + method.Length + targetLength;
+        int start = _limit - fields - (host.IsEmpty ? 0 : PackedHead.RecordSize + "host"u8.Length + host.Length);
+        if (start < 0)
         {
             return -1;
         }
 
         int end = _at;
-        _at = _limit - length;
+        MemoryMarshal.Write(_packed.AsSpan(start), new PackedHead
+        {
+            Length = end - start, FirstLength = method.Length, SecondLength = targetLength, Fields = fields,
+        });
+        _at = start + PackedHead.Size;
         Put(method);
-        Put(" "u8);
         if (!scheme.IsEmpty)
         {
             Put(scheme);
@@ -412,15 +416,12 @@ public sealed class MessageHead(int limit)
         }
 
         Put(target);
-        Put(" HTTP/1.1\r\n"u8);
         if (!host.IsEmpty)
         {
-            Put("host: "u8);
-            Put(host);
-            Put("\r\n"u8);
+            Field("host"u8, host);
         }
 
         _at = end;
-        return _limit - length;
+        return IsTooLong ? -1 : start;
     }
 }

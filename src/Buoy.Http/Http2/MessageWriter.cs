@@ -3,9 +3,10 @@ using System.Buffers.Text;
 namespace Buoy.Http.Http2;
 
 /// <summary>
-/// Turns a message into frames: a response, or a request to a server. Headers come whole, as lines; bodies in any
-/// pieces, of which it takes what the peer's windows have room for. A body from HTTP/1.1 ends as its fields say; one
-/// from another stream is plain bytes, and its end and trailers are given apart (<see cref="EndAfter"/>).
+/// Turns a message into frames: a response, or a request to a server. Headers come whole (<see cref="StoredHead"/>);
+/// bodies in any pieces, of which it takes what the peer's windows have room for. A body from HTTP/1.1 ends as its
+/// fields say; one from another stream is plain bytes, and its end and trailers are given apart
+/// (<see cref="EndAfter"/>).
 /// </summary>
 public struct MessageWriter
 {
@@ -118,7 +119,7 @@ public struct MessageWriter
     private readonly bool EndsWith(int bytes) => _untilEnd == bytes && _line is not { Length: > 0 };
 
     /// <summary>A plain body ends after so many more bytes were taken, those of its headers included.</summary>
-    /// <param name="trailers">Field lines, each with its line end.</param>
+    /// <param name="trailers">Packed fields.</param>
     public void EndAfter(
         Http2Connection connection, Http2Stream stream, int bytes, ReadOnlySpan<byte> trailers, byte[] scratch)
     {
@@ -139,24 +140,22 @@ public struct MessageWriter
     {
         if (_part == Part.Rest)
         {
-            EndBody(connection, stream, _line is null ? default : _line.Bytes, scratch);
+            EndBody(connection, stream, _line is null ? default : _line.Bytes, packed: true, scratch);
         }
     }
 
     private int TakeHead(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> data, byte[] scratch)
     {
-        int end = data.IndexOf("\n\r\n"u8) + 3;
-        int bare = data.IndexOf("\n\n"u8) + 2;
-        end = end < 3 || (bare >= 2 && bare < end) ? bare : end;
-        int line = data.IndexOf((byte)'\n');
-        if (end < 3 || line < 12)
+        var head = new StoredHead(data);
+        int end = head.Length;
+        if (end == 0)
         {
             return -1;
         }
 
         if (connection.IsClient)
         {
-            var protocol = stream.IsUpgrade ? UpgradeOf(data[(line + 1)..end]) : default;
+            var protocol = stream.IsUpgrade ? UpgradeOf(head.Find("upgrade"u8)) : default;
             if (!protocol.IsEmpty && !connection.TakesUpgrades
                 && (!connection.IsSettled || protocol.SequenceEqual("websocket"u8)))
             {
@@ -166,17 +165,17 @@ public struct MessageWriter
 
             stream.IsUpgrade = !protocol.IsEmpty && connection.TakesUpgrades;
             stream.Upgrade = stream.IsUpgrade ? protocol.ToArray() : null;
-            TakeRequest(connection, stream, data[..end], line, scratch);
+            TakeRequest(connection, stream, head, scratch);
             return end;
         }
 
-        var status = data.Slice(9, 3);
+        var status = head.First;
         bool switches = stream.IsUpgrade && status.SequenceEqual("101"u8);
         bool tunnel = switches || (stream.IsConnect && !stream.IsUpgrade && status[0] == '2');
         int at = connection.BeginBlock(scratch);
         at += HpackEncoder.WriteStatus(scratch.AsSpan(at), switches ? "200"u8 : status);
         (_part, _left) = (Part.Rest, 0);
-        at += WriteFields(data[(line + 1)..end], scratch.AsSpan(at), switches ? "sec-websocket-accept"u8 : default);
+        at += WriteFields(head.Fields, scratch.AsSpan(at), switches ? "sec-websocket-accept"u8 : default);
         if (status[0] == '1' && !switches)
         {
             connection.SendBlock(stream, scratch.AsSpan(0, at), ended: false);
@@ -191,21 +190,18 @@ public struct MessageWriter
         return end;
     }
 
-    /// <summary>RFC 9113, 8.3.1: a request's line and its Host become pseudo-fields.</summary>
-    private void TakeRequest(
-        Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> head, int line, byte[] scratch)
+    /// <summary>RFC 9113, 8.3.1: a request's method, target and Host become pseudo-fields.</summary>
+    private void TakeRequest(Http2Connection connection, Http2Stream stream, in StoredHead head, byte[] scratch)
     {
         // Numbers are used in the order in which requests go out (5.1.1).
         connection.Open(stream);
-        int space = head.IndexOf((byte)' ');
-        var method = head[..space];
-        var target = head[(space + 1)..line];
-        target = target[..target.IndexOf((byte)' ')];
+        var method = head.First;
+        var target = head.Second;
         stream.IsHead = method.SequenceEqual("HEAD"u8);
         stream.IsConnect = stream.IsUpgrade || method.SequenceEqual("CONNECT"u8);
         int at = connection.BeginBlock(scratch);
-        at += HpackEncoder.Write(scratch.AsSpan(at), ":method"u8, stream.IsUpgrade ? "CONNECT"u8 : method);
-        var host = FieldOf(head[(line + 1)..], "host:"u8);
+        at += HpackEncoder.WriteMethod(scratch.AsSpan(at), stream.IsUpgrade ? "CONNECT"u8 : method);
+        var host = head.Find("host"u8);
         if (stream.IsConnect && !stream.IsUpgrade)
         {
             host = target;
@@ -219,24 +215,24 @@ public struct MessageWriter
                 target = target.IndexOf((byte)'/') is >= 0 and var slash ? target[slash..] : "/"u8;
             }
 
-            at += HpackEncoder.Write(scratch.AsSpan(at), ":scheme"u8, stream.IsSecure ? "https"u8 : "http"u8);
-            at += HpackEncoder.Write(scratch.AsSpan(at), ":path"u8, target);
+            scratch[at++] = stream.IsSecure ? HpackEncoder.Https : HpackEncoder.Http;
+            at += HpackEncoder.Write(scratch.AsSpan(at), HpackEncoder.Path, target);
         }
 
         if (stream.IsUpgrade)
         {
             at += HpackEncoder.Write(scratch.AsSpan(at), ":protocol"u8, stream.Upgrade);
-            stream.WebSocketAccept = FieldOf(head[(line + 1)..], "sec-websocket-key:"u8) is [_, ..] key
+            stream.WebSocketAccept = head.Find("sec-websocket-key"u8) is [_, ..] key
                 ? WebSocketKey.AcceptOf(key) : null;
         }
 
         if (!host.IsEmpty)
         {
-            at += HpackEncoder.Write(scratch.AsSpan(at), ":authority"u8, host);
+            at += HpackEncoder.Write(scratch.AsSpan(at), HpackEncoder.Authority, host);
         }
 
         (_part, _left) = (Part.Rest, 0);
-        at += WriteFields(head[(line + 1)..], scratch.AsSpan(at), "host"u8);
+        at += WriteFields(head.Fields, scratch.AsSpan(at), "host"u8);
         bool empty = !stream.IsConnect
             && (IsPlain ? EndsWith(head.Length) : _part == Part.Rest || (_part == Part.Length && _left == 0));
         _part = empty ? Part.Done : stream.IsConnect ? Part.Rest : _part;
@@ -244,9 +240,8 @@ public struct MessageWriter
     }
 
     /// <summary>Of the protocols that a request offers, the one to ask for in HTTP/2; empty = none.</summary>
-    private static ReadOnlySpan<byte> UpgradeOf(ReadOnlySpan<byte> lines)
+    private static ReadOnlySpan<byte> UpgradeOf(ReadOnlySpan<byte> offered)
     {
-        var offered = FieldOf(lines, "upgrade:"u8);
         if (HttpHead.Contains(offered, "websocket"u8))
         {
             return "websocket"u8;
@@ -256,43 +251,34 @@ public struct MessageWriter
         return MessageHead.MayUpgradeTo(first) ? first : default;
     }
 
-    /// <summary>The value of the first field with a name, which is given with its colon; empty = none.</summary>
-    private static ReadOnlySpan<byte> FieldOf(ReadOnlySpan<byte> lines, ReadOnlySpan<byte> name)
-    {
-        while (lines.IndexOf((byte)'\n') is > 0 and var end)
-        {
-            var line = lines[..end];
-            lines = lines[(end + 1)..];
-            if (line.Length > name.Length && System.Text.Ascii.EqualsIgnoreCase(line[..name.Length], name))
-            {
-                return line[name.Length..].Trim(" \t\r"u8);
-            }
-        }
-
-        return default;
-    }
-
     /// <summary>
     /// Fields of a head or of trailers, but for those that are about an HTTP/1.1 connection (RFC 9113, 8.2.2). What
     /// they say of the body is noted.
     /// </summary>
-    private int WriteFields(ReadOnlySpan<byte> lines, Span<byte> into, ReadOnlySpan<byte> without)
+    private int WriteFields(FieldReader fields, Span<byte> into, ReadOnlySpan<byte> without)
     {
         int written = 0;
-        Span<byte> lower = stackalloc byte[256];
-        while (lines.IndexOf((byte)'\n') is > 0 and var end)
+        Span<byte> lower = stackalloc byte[PackedHead.LongestName];
+        while (fields.Next(out var given, out var value))
         {
-            var line = lines[..end].TrimEnd((byte)'\r');
-            lines = lines[(end + 1)..];
-            int colon = line.IndexOf((byte)':');
-            if (colon is <= 0 or > 256)
+            if (given.Length > lower.Length)
             {
                 continue;
             }
 
-            var name = lower[..colon];
-            _ = System.Text.Ascii.ToLower(line[..colon], name, out _);
-            var value = line[(colon + 1)..].Trim(" \t"u8);
+            scoped var name = given;
+            if (!fields.IsPacked)
+            {
+                given.CopyTo(lower);
+                _ = System.Text.Ascii.ToLowerInPlace(lower[..given.Length], out _);
+                name = lower[..given.Length];
+            }
+            else if (value is [<= (byte)' ', ..] or [.., <= (byte)' '])
+            {
+                // A rule may write blanks there, for which a peer may refuse the message (RFC 9113, 8.2.1).
+                value = HttpHead.Trim(value);
+            }
+
             if (!IsOfConnection(name, value) && !name.SequenceEqual(without))
             {
                 written += HpackEncoder.Write(into[written..], name, value);
@@ -312,9 +298,11 @@ public struct MessageWriter
             case 17 when name.SequenceEqual("transfer-encoding"u8):
                 _part = IsPlain || _part == Part.Done ? _part : Part.ChunkSize;
                 return true;
-            default:
+            case 7 or 10 or 16:
                 return name.SequenceEqual("connection"u8) || name.SequenceEqual("keep-alive"u8)
                     || name.SequenceEqual("proxy-connection"u8) || name.SequenceEqual("upgrade"u8);
+            default:
+                return false;
         }
     }
 
@@ -336,7 +324,7 @@ public struct MessageWriter
         {
             if (lines.SequenceEqual("\r\n"u8) || lines.EndsWith("\n\r\n"u8))
             {
-                EndBody(connection, stream, lines[..^2], scratch);
+                EndBody(connection, stream, lines[..^2], packed: false, scratch);
             }
 
             return end;
@@ -360,7 +348,8 @@ public struct MessageWriter
         return end;
     }
 
-    private void EndBody(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> trailers, byte[] scratch)
+    private void EndBody(
+        Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> trailers, bool packed, byte[] scratch)
     {
         _part = Part.Done;
         if (trailers.IsEmpty)
@@ -370,7 +359,7 @@ public struct MessageWriter
         else
         {
             int at = connection.BeginBlock(scratch);
-            at += WriteFields(trailers, scratch.AsSpan(at), default);
+            at += WriteFields(new FieldReader(trailers, packed), scratch.AsSpan(at), default);
             connection.SendBlock(stream, scratch.AsSpan(0, at), ended: true);
         }
 

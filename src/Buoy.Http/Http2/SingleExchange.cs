@@ -42,7 +42,7 @@ public sealed class SingleExchange(Http2Tools tools, bool secure)
 
             if (met.Kind is Http2EventKind.Answer or Http2EventKind.Data)
             {
-                _came.Append(met.Bytes);
+                _came.Append(met.Kind == Http2EventKind.Answer ? Lines(new StoredHead(met.Bytes)) : met.Bytes);
                 _connection.Take(met.Stream!, met.Kind == Http2EventKind.Data ? met.Bytes.Length : 0);
             }
         }
@@ -52,6 +52,20 @@ public sealed class SingleExchange(Http2Tools tools, bool secure)
         _came.Clear();
         reply = TakeOutput();
         return text;
+    }
+
+    private static unsafe ReadOnlySpan<byte> Lines(StoredHead response)
+    {
+        // Lines are no longer than the packed form.
+        byte[] lines = new byte[response.Length];
+        fixed (byte* p = lines)
+        {
+            var w = new HeadWriter(p);
+            w.StatusLine("HTTP/1.1"u8, int.Parse(response.First, provider: null), default);
+            w.Fields(response.Fields);
+            w.End();
+            return lines.AsSpan(0, w.Length);
+        }
     }
 
     private byte[] TakeOutput()

@@ -38,17 +38,24 @@ public sealed class StreamTable
     /// <summary>The last number that was used.</summary>
     public int Highest { get; private set; }
 
-    public Http2Stream? Find(int id)
+    public Http2Stream? Find(int id) => IndexOf(id) is >= 0 and var at ? Open[at] : null;
+
+    /// <summary>They are in the order of their numbers. Most frames are for a new stream, or for the oldest.</summary>
+    private int IndexOf(int id)
     {
-        for (int i = Open.Count - 1; i >= 0; i--)
+        int low = 0, high = id > Highest ? -1 : Open.Count - 1;
+        for (int at = 0; low <= high; at = (low + high) / 2)
         {
-            if (Open[i].Id == id)
+            int found = Open[at].Id;
+            if (found == id)
             {
-                return Open[i];
+                return at;
             }
+
+            (low, high) = found < id ? (at + 1, high) : (low, at - 1);
         }
 
-        return null;
+        return -1;
     }
 
     /// <summary>A number above all others is used: those below can be used no more.</summary>
@@ -67,7 +74,7 @@ public sealed class StreamTable
     public void Close(Http2Stream stream, bool? resetByPeer)
     {
         stream.IsClosed = true;
-        _ = Open.Remove(stream);
+        Open.RemoveAt(IndexOf(stream.Id));
         if (resetByPeer is bool peer)
         {
             NoteReset(stream.Id, peer);

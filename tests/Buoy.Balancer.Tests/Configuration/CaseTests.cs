@@ -3,22 +3,14 @@ using Buoy.Tests;
 namespace Buoy.Balancer.Tests.Configuration;
 
 /// <summary>
-/// Scenario files: cases/NAME.cfg and, beside it, what is to be said about it. BUOY_REWRITE=1 writes the expectations
+/// Scenario files: cases/*/NAME.cfg and, beside it, what is to be said about it. BUOY_REWRITE=1 writes the expectations
 /// anew. Files whose name begins with "ours-" tell what we refuse and the original does not; all others must agree with
 /// it.
 /// </summary>
 public sealed class CaseTests
 {
-    public static TheoryData<string> Cases()
-    {
-        var data = new TheoryData<string>();
-        foreach (string file in Directory.GetFiles(ConfigurationCase.Folder, "*.cfg").Order(StringComparer.Ordinal))
-        {
-            data.Add(Path.GetFileNameWithoutExtension(file));
-        }
-
-        return data;
-    }
+    public static TheoryData<string> Cases() =>
+        [.. new CaseFiles("Buoy.Balancer.Tests/Configuration/cases", ".cfg").Names];
 
     [Theory]
     [MemberData(nameof(Cases))]
@@ -37,7 +29,7 @@ public sealed class CaseTests
 
     /// <summary>The cases in which we must agree with the original.</summary>
     public static TheoryData<string> CommonCases() =>
-        [.. Cases().Select(c => c.Data).Where(name => !name.StartsWith("ours-", StringComparison.Ordinal))];
+        [.. Cases().Select(c => c.Data).Where(name => !name.StartsWith("ours/", StringComparison.Ordinal))];
 
     [Theory]
     [MemberData(nameof(CommonCases))]

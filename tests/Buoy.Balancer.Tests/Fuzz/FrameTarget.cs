@@ -152,7 +152,7 @@ internal sealed unsafe class FrameTarget : IFuzzTarget
         }
     }
 
-    /// <summary>The engine's reader of HTTP/1.1 must see a message end where its stream does.</summary>
+    /// <summary>The engine must see a message end where its stream does.</summary>
     private void Judge(Http2Event met)
     {
         var message = (Message)met.Stream!;
@@ -165,7 +165,8 @@ internal sealed unsafe class FrameTarget : IFuzzTarget
                 message.Awaited -= met.Bytes.Length;
                 break;
             case Http2EventKind.Trailers:
-                Assert.Matches(@"\A([^\0- :]+:[^\0\r\n]*\r\n)*\z", Latin(met.Bytes));
+                Assert.Matches(
+                    @"\A([^\0- :]+:[^\0\r\n]*\r\n)*\z", Http2Backend.LinesOf(new FieldReader(met.Bytes, packed: true)));
                 break;
             default:
                 return;
@@ -174,16 +175,48 @@ internal sealed unsafe class FrameTarget : IFuzzTarget
         Assert.False(message.Awaited < 0 || (met.Ended && message.Awaited > 0), "a body is not as its head says");
     }
 
+    /// <summary>An HTTP/1.1 peer must read the fields that were checked here, and no others.</summary>
+    private void RequireSameInLines(byte* packed, bool request)
+    {
+        fixed (byte* lines = new byte[_head.Length])
+        {
+            var w = new HeadWriter(lines);
+            if (request)
+            {
+                w.RequestLine(
+                    new(packed + _head.Method, _head.MethodLength), new(packed + _head.Target, _head.TargetLength),
+                    _head.VersionIn(packed));
+            }
+            else
+            {
+                w.StatusLine(_head.VersionIn(packed), _head.Status, default);
+            }
+
+            w.Fields(_head, packed);
+            w.End();
+            var result = request ? _peer.ParseRequest(lines, w.Length) : _peer.ParseResponse(lines, w.Length);
+            Assert.Equal(
+                (ParseResult.Complete, w.Length, _head.MethodLength, _head.ContentLength,
+                    _head.Fields.Take(_head.Count).Count(static f => f.Known != KnownField.Dropped)),
+                (result, _peer.Length, _peer.MethodLength, _peer.ContentLength, _peer.Count));
+        }
+    }
+
+    /// <summary>Lenient, because HTTP/2 allows UTF-8 in a target.</summary>
+    private readonly HttpHead _peer = new() { Relaxed = true };
+
     private long? BodyOf(byte[] head, Message message, bool request)
     {
         fixed (byte* p = head)
         {
             var result = request
-                ? _head.ParseRequest(p, head.Length, Framing.Open) : _head.ParseResponse(p, head.Length, Framing.Open);
+                ? _head.ReadRequest(p, head.Length, Framing.Open) : _head.ReadResponse(p, head.Length, Framing.Open);
             if (result != ParseResult.Complete)
             {
                 return null;
             }
+
+            RequireSameInLines(p, request);
         }
 
         Assert.True(_head.Length == head.Length, "something follows the head");

@@ -12,7 +12,8 @@ namespace Buoy.Balancer.Tests.RealProcess;
 /// </summary>
 public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
 {
-    private static readonly CaseFiles Files = new("scripts", ".sh", "acme_lib", "lib", "run", "tls_lib", "tls_shapes");
+    private static readonly CaseFiles Files =
+        new("scripts", ".sh", "acme_lib", "compare", "lib", "run", "tls_lib", "tls_shapes");
 
     public static TheoryData<string> Scripts => Files.Rows;
 
@@ -41,13 +42,13 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
     public static TheoryData<string> CommonScripts => [.. Common];
 
     private static IEnumerable<string> Common =>
-        Files.Names.Where(static s => !s.StartsWith("ours_", StringComparison.Ordinal));
+        Files.Names.Where(static s => !Path.GetFileName(s).StartsWith("ours_", StringComparison.Ordinal));
 
     [Theory, MemberData(nameof(CommonScripts))]
     [Long(Tier.Reference)]
     public void Original(string script)
     {
-        static bool IsNew(string name) => name.StartsWith("new_", StringComparison.Ordinal);
+        static bool IsNew(string name) => Path.GetFileName(name).StartsWith("new_", StringComparison.Ordinal);
         RequireTools();
         string haproxy = IsNew(script) ? NewestOriginal.Require() : SharedData.RequireProgram("haproxy");
         runs.Require(haproxy, Common.Where(s => IsNew(s) == IsNew(script)), script, s => Difference(s, haproxy));

@@ -27,7 +27,24 @@ public sealed class Http2ServerTests
     [Long(Tier.Reference)]
     public void HAProxy(string scenario) => Play(scenario, NewestOriginal.Require());
 
+    /// <summary><c>BUOY_TRAFFIC=FROM-TO</c> names other seeds.</summary>
+    [Fact]
+    [Long(Tier.Compare)]
+    public void GeneratedTraffic_IsTreatedAsByHAProxy()
+    {
+        string seeds = Environment.GetEnvironmentVariable("BUOY_TRAFFIC") ?? "1-200";
+        var (said, errors) = Run("differential.py", [seeds, NewestOriginal.Require(), $"{VtcRuns.Ours()} balancer"]);
+        Assert.True(said.StartsWith("0 of ", StringComparison.Ordinal), said + errors);
+    }
+
     private static void Play(string scenario, params string[] balancer)
+    {
+        var (said, errors) = Run("scenarios.py", [scenario, .. balancer]);
+        string expected = File.ReadAllText(Files[scenario]);
+        Assert.True(said == expected, $"expected:\n{expected}\nsaid:\n{said}\n{errors}");
+    }
+
+    private static (string Output, string Errors) Run(string file, string[] arguments)
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "a network of its own needs root");
         foreach (string needed in (string[])["unshare", "ip", "curl", "nginx"])
@@ -41,15 +58,15 @@ public sealed class Http2ServerTests
                 Directory.Exists($"/usr/lib/python3/dist-packages/{module}"), $"python3-{package} is not installed");
         }
 
-        string script = Path.Combine(SharedData.Repository, "tests", "http2", "scenarios.py");
+        string script = Path.Combine(SharedData.Repository, "tests", "http2", file);
         using var p = System.Diagnostics.Process.Start(new ProcessStartInfo(
-            "unshare", ["-npf", "--kill-child", "--mount-proc", Python, "-B", script, scenario, .. balancer])
+            "unshare", ["-npf", "--kill-child", "--mount-proc", Python, "-B", script, .. arguments])
         {
             RedirectStandardOutput = true, RedirectStandardError = true,
         })!;
         var errors = p.StandardError.ReadToEndAsync();
-        string said = p.StandardOutput.ReadToEnd(), expected = File.ReadAllText(Files[scenario]);
+        string said = p.StandardOutput.ReadToEnd();
         p.WaitForExit();
-        Assert.True(said == expected, $"expected:\n{expected}\nsaid:\n{said}\n{errors.Result}");
+        return (said, errors.Result);
     }
 }

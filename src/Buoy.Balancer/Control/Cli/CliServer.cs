@@ -119,9 +119,9 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
     public CliReply Run(string[] words) =>
         CliCommands.Run(new CliContext(plane, new CliSession(loop, plane, -1, CliLevel.Admin)), words);
 
-    private void Start(int fd, CliLevel level, bool exposed)
+    private void Start(int fd, CliLevel level, bool exposed, string severity = "none")
     {
-        var s = new CliSession(loop, plane, fd, level) { Exposed = exposed };
+        var s = new CliSession(loop, plane, fd, level) { Exposed = exposed, SeverityOutput = severity };
         _sessions.Add(s);
         Taken++;
         s.Begin();
@@ -173,7 +173,7 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
                 return;
             }
 
-            Start(fd, CliListener.LevelOf(l.Config), l.Config.ExposeListeners);
+            Start(fd, CliListener.LevelOf(l.Config), l.Config.ExposeListeners, l.Config.SeverityOutput);
         }
 
         Pause();

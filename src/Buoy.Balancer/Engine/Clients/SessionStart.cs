@@ -38,6 +38,13 @@ internal sealed unsafe class SessionStart<TPoller>(
             return Next.Close;
         }
 
+        if (_streams.Of(c) is { } ruled)
+        {
+            // Only connection rules change these. A PROXY header changes the session's addresses.
+            ruled.ConnectionSource = c->Address;
+            ruled.ConnectionDestination = _destinations.Kept(c);
+        }
+
         if (_config.Proxies[c->Frontend].Mode == ProxyMode.Http)
         {
             c->Flags |= StreamFlags.Http;
@@ -78,14 +85,14 @@ internal sealed unsafe class SessionStart<TPoller>(
         var channel = _shard.Channels[&c->Client];
         if (result < 0)
         {
-            CountTls(c, Counter.TlsFailed);
+            CountAtEntrance(c, Counter.TlsFailed);
             return Refuse(c, channel.Failure);
         }
 
-        CountTls(c, Counter.TlsSessions);
+        CountAtEntrance(c, Counter.TlsSessions);
         if (channel.Tls is { IsResumed: true })
         {
-            CountTls(c, Counter.TlsResumed);
+            CountAtEntrance(c, Counter.TlsResumed);
         }
 
         c->HandshakeMs += (int)(_shard.Now - c->Begin);
@@ -142,8 +149,6 @@ internal sealed unsafe class SessionStart<TPoller>(
     /// <summary>The session begins, after a PROXY header where one is awaited. False where they refuse it.</summary>
     private bool BeginSession(Stream* c, StreamRules st)
     {
-        st.ConnectionSource = c->Address;
-        st.ConnectionDestination = _destinations.Kept(c);
         bool lives = _config.Proxies[c->Frontend].Rules is not { } rules
             || MayBegin(c, st, rules.Session, Counter.DeniedSessions);
         st.SessionSource = c->Address;
@@ -175,7 +180,7 @@ internal sealed unsafe class SessionStart<TPoller>(
             return true;
         }
 
-        c->FrontendCounters[(int)denied]++;
+        CountAtEntrance(c, denied);
         c->FrontendCounters[(int)Counter.SessionsTotal] -= denied == Counter.DeniedConnections
             ? 1 : 0; // it never was one
         if (result == RuleResult.SilentDrop)
@@ -221,6 +226,12 @@ internal sealed unsafe class SessionStart<TPoller>(
 
         if (Sockets.IsSet(source))
         {
+            if (_streams.Of(c) is { } ruled)
+            {
+                _destinations.Remember(c);
+                ruled.ConnectionDestination = _destinations.Kept(c);
+            }
+
             c->Address = source;
             _destinations.Keep(c, destination);
         }
@@ -253,18 +264,12 @@ internal sealed unsafe class SessionStart<TPoller>(
         return BeginStream(c, rest);
     }
 
-    private static void CountTls(Stream* c, Counter counter)
-    {
-        c->FrontendCounters[(int)counter]++;
-        c->BindCounters[(int)counter]++;
-    }
-
     /// <summary>No header came in time, or no end of a handshake.</summary>
     public Outcome TimedOut(Stream* c)
     {
         if (c->Client.Has(LinkFlags.Channeled))
         {
-            CountTls(c, Counter.TlsFailed);
+            CountAtEntrance(c, Counter.TlsFailed);
             return Refuse(c, ConnectionError.TlsTimeout);
         }
 

@@ -6,11 +6,17 @@ namespace Buoy.Balancer.Engine;
 /// <summary>The channels of a shard's links. Few links have one: a flag says so.</summary>
 internal sealed unsafe class ChannelTable
 {
+    /// <summary>A store into an array of references would check the type.</summary>
+    private struct Slot
+    {
+        public IChannel? Channel;
+    }
+
     /// <summary>By link of clients, of servers that may be kept, and of others.</summary>
-    private readonly IChannel?[][] _channels = [[], [], []];
+    private Slot[] _clients = [], _servers = [], _plain = [];
 
     /// <summary>The link's channel. It has one.</summary>
-    public IChannel this[Link* link] => TableOf(link)[link->Index]!;
+    public IChannel this[Link* link] => TableOf(link)[link->Index].Channel!;
 
     /// <summary>The channel of a link that is an HTTP/2 stream.</summary>
     public Http2Channel StreamOf(Link* link) => (Http2Channel)this[link];
@@ -30,19 +36,19 @@ internal sealed unsafe class ChannelTable
             Array.Resize(ref table, Math.Max(link->Index + 1, 2 * table.Length));
         }
 
-        table[link->Index] = channel;
+        table[link->Index].Channel = channel;
         link->Flags |= LinkFlags.Channeled;
     }
 
     /// <summary>The link is closed.</summary>
     public void Close(Link* link)
     {
-        ref var channel = ref TableOf(link)[link->Index];
+        ref var channel = ref TableOf(link)[link->Index].Channel;
         channel!.Close();
         channel = null;
         link->Flags &= ~LinkFlags.Channeled;
     }
 
-    private ref IChannel?[] TableOf(Link* link) =>
-        ref _channels[link->Kind == LinkKind.Client ? 0 : link->Has(LinkFlags.Plain) ? 2 : 1];
+    private ref Slot[] TableOf(Link* link) =>
+        ref link->Kind == LinkKind.Client ? ref _clients : ref link->Has(LinkFlags.Plain) ? ref _plain : ref _servers;
 }

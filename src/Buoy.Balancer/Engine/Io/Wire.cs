@@ -40,6 +40,8 @@ internal sealed unsafe partial class Wire<TPoller>(
     private readonly LinkSlab _plain = new(Link.PlainSize);
     private readonly BufferPool _buffers = new();
     private readonly PipePool _pipes = new(shard.Plane.State.Pipes, shard.Id);
+    private readonly bool _splices = !shard.Config.Global.Kept.Keys.Any(
+        static k => k is "nosplice" or "tune.disable-fast-forward" or "tune.disable-zero-copy-forwarding");
     private TPoller _poller = new();
     private Link* _dead;
 
@@ -343,7 +345,7 @@ internal sealed unsafe partial class Wire<TPoller>(
     /// </summary>
     public bool TakePipe(Link* src)
     {
-        if (src->Pipe < 0 && MaySplice(src, src->Peer))
+        if (src->Pipe < 0 && _splices && MaySplice(src, src->Peer))
         {
             src->Pipe = _pipes.Rent(_shard.Now);
         }

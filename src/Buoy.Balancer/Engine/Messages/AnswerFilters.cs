@@ -56,6 +56,23 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
         s->Flags |= LinkFlags.Filtered;
     }
 
+    /// <summary>The body of a built-in page as it is sent. Adapts the headers if it is compressed.</summary>
+    public ReadOnlySpan<byte> EncodePage(Stream* c, RuleRun run, StreamRules st, ReadOnlySpan<byte> body)
+    {
+        bool chunked = run.Scope.Response.Find("transfer-encoding"u8) >= 0;
+        if (body.IsEmpty || st.Compression == CompressionAlgorithm.None
+            || !CompressionChoice.Begin(run.Scope, st.Compression, st.CompressionOf!))
+        {
+            return body;
+        }
+
+        st.Compressed = true;
+        using var filter = new ResponseFilter(chunked, new(st.Compression, _encoded ??= new EncodedBytes()), null);
+        var output = filter.Take(body, last: true);
+        CountCompression(c->FrontendCounters, st.Compression, filter.Taken, filter.Given);
+        return output;
+    }
+
     /// <summary>A body that ends with its connection is complete.</summary>
     public void End(Link* s, Stream* c)
     {

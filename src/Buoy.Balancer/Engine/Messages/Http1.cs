@@ -89,7 +89,7 @@ internal sealed unsafe class Http1<TPoller>(
 
             c->Client.Flags &= ~LinkFlags.InFresh;
             _head.Relaxed = _config.Proxies[c->Frontend].AcceptsInvalidRequests;
-            switch (_head.ParseRequest(_scratch, have, _channels.FramingOf(&c->Client)))
+            switch (_head.ReadRequest(_scratch, have, _channels.FramingOf(&c->Client)))
             {
                 case ParseResult.Complete when _work.IsTooLong():
                     return new Outcome(Next.BadRequest, status: 400);
@@ -122,14 +122,23 @@ internal sealed unsafe class Http1<TPoller>(
                 case ParseResult.Incomplete:
                 case ParseResult.Bad:
                 default:
-                    _plane.State.Errors.Add(
-                        request: true, c->Frontend, -1, -1, Sockets.Read(&c->Address),
-                        new ReadOnlySpan<byte>(_scratch, have), _head.ErrorAt);
+                    NoteError(c, request: true, have);
                     return new Outcome(Next.BadRequest, status: _head.ErrorStatus);
             }
 
             _wire.SaveIn(&c->Client, _scratch, have);
             _deadlines.Arm(c);
+        }
+    }
+
+    /// <summary>For <c>show errors</c>, which shows bytes as they came: as in HAProxy, none of HTTP/2.</summary>
+    private void NoteError(Stream* c, bool request, int have)
+    {
+        if (!_head.IsPacked)
+        {
+            _plane.State.Errors.Add(
+                request, c->Frontend, request ? -1 : c->Backend, request ? -1 : c->Server, Sockets.Read(&c->Address),
+                new ReadOnlySpan<byte>(_scratch, have), _head.ErrorAt);
         }
     }
 
@@ -171,11 +180,8 @@ internal sealed unsafe class Http1<TPoller>(
                 continue;
             }
 
-            int end = f.Value + f.ValueLength;
-            end += new ReadOnlySpan<byte>(_scratch + end, have - end).IndexOf((byte)'\n') + 1;
-            Buffer.MemoryCopy(_scratch + end, _scratch + f.Name, _work.ScratchSize, have - end);
-            have -= end - f.Name;
-            _ = _head.ParseRequest(_scratch, have, _head.Framing);
+            have = _head.Remove(_scratch, have, i);
+            _ = _head.ReadRequest(_scratch, have, _head.Framing);
             fixed (byte* p = "HTTP/1.1 100 Continue\r\n\r\n"u8)
             {
                 return _wire.Send(&c->Client, p, 25);
@@ -185,20 +191,31 @@ internal sealed unsafe class Http1<TPoller>(
         return true;
     }
 
-    /// <summary>The log tells the client's version, not that of the words which the head is in.</summary>
+    /// <summary>A request never became whole. The log has its line if only its body was missing.</summary>
+    public void KeepUnfinishedLine(Stream* c)
+    {
+        int have = c->Client.InLength;
+        Buffer.MemoryCopy(c->Client.In, _scratch, _work.ScratchSize, have);
+        _head.Relaxed = _config.Proxies[c->Frontend].AcceptsInvalidRequests;
+        if (have > 0 && _head.ReadRequest(_scratch, have, _channels.FramingOf(&c->Client)) == ParseResult.Complete)
+        {
+            KeepRequestLine(c);
+        }
+        else
+        {
+            _accounts.KeepRequestLine(c, "<BADREQ>"u8);
+        }
+    }
+
     private void KeepRequestLine(Stream* c)
     {
-        byte* version = _scratch + _head.Target + _head.TargetLength + 6;
-        bool http2 = c->Client.Has(LinkFlags.Stream);
-        if (http2)
+        if (_plane.Logs.Wants(c->Frontend))
         {
-            (version[0], version[2]) = ((byte)'2', (byte)'0');
-        }
-
-        _accounts.KeepRequestLine(c, _scratch + _head.Method, _head.Target + _head.TargetLength + 9 - _head.Method);
-        if (http2)
-        {
-            (version[0], version[2]) = ((byte)'1', (byte)'1');
+            var w = new HeadWriter(_headOut);
+            w.RequestLine(
+                new(_scratch + _head.Method, _head.MethodLength), new(_scratch + _head.Target, _head.TargetLength),
+                _head.IsPacked ? "HTTP/2.0"u8 : _head.VersionIn(_scratch));
+            _accounts.KeepRequestLine(c, _headOut, w.Length - "\r\n"u8.Length);
         }
     }
 
@@ -334,7 +351,7 @@ internal sealed unsafe class Http1<TPoller>(
             }
 
             _head.Relaxed = _config.Proxies[c->Backend].AcceptsInvalidResponses;
-            switch (_head.ParseResponse(_scratch, have, _channels.FramingOf(s)))
+            switch (_head.ReadResponse(_scratch, have, _channels.FramingOf(s)))
             {
                 case ParseResult.Complete when _head.Status < 200 && _head.Status != 101:
                     if (!ForwardInterim(c, s, have))
@@ -353,9 +370,7 @@ internal sealed unsafe class Http1<TPoller>(
                 case ParseResult.Incomplete:
                 case ParseResult.Bad:
                 default:
-                    _plane.State.Errors.Add(
-                        request: false, c->Frontend, c->Backend, c->Server, Sockets.Read(&c->Address),
-                        new ReadOnlySpan<byte>(_scratch, have), _head.ErrorAt);
+                    NoteError(c, request: false, have);
                     return new Outcome(Next.Junk, have);
             }
         }
@@ -394,8 +409,7 @@ internal sealed unsafe class Http1<TPoller>(
         int length = _head.Length;
         CountResponseHead(c, _head);
         _head.DropFraming();
-        var w = new HeadWriter(_headOut);
-        _heads.WriteStatusLine(ref w, c);
+        var w = _heads.BeginResponse(c);
         w.Fields(_head, _scratch);
         w.End();
         _heads.AdjustCase(c, w.Length);

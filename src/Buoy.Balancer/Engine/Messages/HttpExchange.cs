@@ -84,7 +84,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
 
         if (have > 0 || reset || first)
         {
-            c->FrontendCounters[(int)Counter.RequestErrors]++;
+            CountAtEntrance(c, Counter.RequestErrors);
         }
 
         if (have > 0 || first)
@@ -95,7 +95,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
         if ((have > 0 || first) && !reset)
         {
             // It may still read: half a request is answered.
-            _accounts.KeepRequestLine(c, "<BADREQ>"u8);
+            _http.KeepUnfinishedLine(c);
             return Outcome.Fail(400, _streams.Of(c) is { Upgraded: not null } ? 'P' : 'C', 'R');
         }
 
@@ -121,7 +121,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
     public Outcome RefuseRequest(Stream* c, int status)
     {
         CountBadRequest(c);
-        c->FrontendCounters[(int)Counter.RequestErrors]++;
+        CountAtEntrance(c, Counter.RequestErrors);
         c->FrontendCounters[(int)Counter.Requests]++;
         _accounts.KeepRequestLine(c, "<BADREQ>"u8);
         c->RequestAt = 0;
@@ -137,9 +137,9 @@ internal sealed unsafe class HttpExchange<TPoller>(
         }
 
         c->Flags |= StreamFlags.InTransaction;
-        c->FrontendCounters[(int)Counter.RequestErrors]++;
+        CountAtEntrance(c, Counter.RequestErrors);
         _streams.Of(c)?.CountRequest(_shard.Now);
-        _accounts.KeepRequestLine(c, "<BADREQ>"u8);
+        _http.KeepUnfinishedLine(c);
         return Outcome.Fail(408, 'c', 'R');
     }
 

@@ -22,14 +22,24 @@ internal sealed unsafe class HttpHeads(
     private readonly RuleStreams _streams = streams;
     private readonly SessionAccounting _accounts = accounts;
     private readonly PersistenceCookies _cookies = cookies;
+    private readonly FramedBodies _framed = new(shard.Channels, work);
 
+    /// <summary>By backend: its servers are likely to speak HTTP/2.</summary>
+    private readonly bool[] _expectsHttp2 = [.. shard.Config.Proxies.Select(static p => p.Servers.Any(static s =>
+        s.Protocol == "h2" || (s.Tls.IsOn && s.Tls.TrafficProtocols.Contains("h2"))))];
+
+    /// <summary>
+    /// The server's version is not known yet. A request from HTTP/2 stays packed where it is likely to go on in HTTP/2;
+    /// a connection of either version takes either form (<see cref="ForServer"/>).
+    /// </summary>
     public int WriteRequest(Stream* c, ProxyConfig frontend, ProxyConfig backend)
     {
-        var w = new HeadWriter(_headOut);
-        int skipped = c->Client.Has(LinkFlags.Stream) ? OriginOf(new(_scratch + _head.Target, _head.TargetLength)) : 0;
-        w.Raw(_scratch + _head.Method, _head.MethodLength + 1);
-        w.Raw(_scratch + _head.Target + skipped, _head.TargetLength + 9 - skipped);
-        w.Raw("\r\n"u8);
+        bool packed = _head.IsPacked && _expectsHttp2[backend.Index];
+        var w = new HeadWriter(_headOut, packed);
+        var target = new ReadOnlySpan<byte>(_scratch + _head.Target, _head.TargetLength);
+        w.RequestLine(
+            new(_scratch + _head.Method, _head.MethodLength), _head.IsPacked ? target[OriginOf(target)..] : target,
+            _head.VersionIn(_scratch));
         w.Fields(_head, _scratch);
         if ((backend.ForwardFor ?? frontend.ForwardFor) is { } forward)
         {
@@ -44,7 +54,7 @@ internal sealed unsafe class HttpHeads(
         if (_head.Close && _streams.Of(c) is not null)
         {
             // A rule wrote it.
-            w.Raw("connection: close\r\n"u8);
+            w.Field("connection"u8, "close"u8);
         }
         else if (c->Has(StreamFlags.UpgradeRequest))
         {
@@ -54,22 +64,46 @@ internal sealed unsafe class HttpHeads(
         else if (!backend.PretendKeepAlive && (frontend.HttpConnection != HttpConnectionMode.KeepAlive
             || backend.HttpConnection != HttpConnectionMode.KeepAlive))
         {
-            w.Raw(c->Has(StreamFlags.Http10) ? default : "connection: close\r\n"u8);
+            WriteClose(ref w, c->Has(StreamFlags.Http10));
         }
         else if (c->Has(StreamFlags.Http10) && !_head.Chunked)
         {
-            w.Raw("connection: keep-alive\r\n"u8);
+            w.Field("connection"u8, "keep-alive"u8);
         }
 
         _accounts.WriteUniqueId(ref w, c, frontend);
         WriteCoding(ref w, &c->Client);
         w.End();
-        if (_headerCase is not null && backend.AdjustsServerCase)
+        AdjustCase(backend.AdjustsServerCase, w.Length);
+        return w.Length;
+    }
+
+    /// <summary>What an HTTP/2 client has sent of its request so far, as a server's connection takes it.</summary>
+    public byte* ForServer(Stream* c, Link* s, byte* request, ref int length)
+    {
+        var all = new ReadOnlySpan<byte>(request, length);
+        if (!StoredHead.BeginsPacked(all) || s->Has(LinkFlags.Stream))
         {
-            _headerCase.Apply(_headOut, w.Length);
+            return c->RequestBody.Kind != BodyKind.Frames ? request
+                : _framed.Frame(&c->Client, s, request, new StoredHead(all).Length, ref length, c->RequestBody.Done);
         }
 
-        return w.Length;
+        var head = new StoredHead(all);
+        var w = new HeadWriter(_headOut);
+        w.Request(head);
+        AdjustCase(_config.Proxies[c->Backend].AdjustsServerCase, w.Length);
+        _framed.WriteForHttp1(ref w, &c->Client, all[head.Length..], c->RequestBody.Done);
+        length = w.Length;
+        return _headOut;
+    }
+
+    /// <summary>HTTP/1.0 means it without saying it.</summary>
+    private static void WriteClose(ref HeadWriter w, bool http10)
+    {
+        if (!http10)
+        {
+            w.Field("connection"u8, "close"u8);
+        }
     }
 
     /// <summary>
@@ -116,22 +150,28 @@ internal sealed unsafe class HttpHeads(
             }
         }
 
-        w.Raw(System.Text.Encoding.ASCII.GetBytes($"{name}: {address}\r\n"));
+        w.Field(Encoding.ASCII.GetBytes(name), Encoding.ASCII.GetBytes(address.ToString()));
     }
 
-    /// <summary>HTTP/2 has no reason phrase, and some HTTP/1.1 clients (h2load) fail without one.</summary>
-    public void WriteStatusLine(ref HeadWriter w, Stream* c)
+    /// <summary>Starts a server's response in the form that its client takes.</summary>
+    public HeadWriter BeginResponse(Stream* c)
     {
-        w.Raw(_scratch, _head.Target + _head.TargetLength);
-        if (_head.TargetLength == 0)
-        {
-            w.Raw(_scratch[_head.Target - 1] != ' ' ? " "u8 : default);
-            w.Text(_head.Framing == Framing.Fields || c->Client.Has(LinkFlags.Stream) ? ""
-                : Rules.StatusTexts.Reason(_head.Status));
-        }
+        bool packed = c->Client.Has(LinkFlags.Stream);
+        var w = new HeadWriter(_headOut, packed);
 
-        w.End();
+        // HTTP/2 has no reason phrase, and some HTTP/1.1 clients (h2load) fail without one.
+        w.StatusLine(
+            _head.VersionIn(_scratch), _head.Status,
+            packed ? default : _head.IsPacked && _head.TargetLength == 0 ? ReasonOf(_head.Status)
+                : new ReadOnlySpan<byte>(_scratch + _head.Target, _head.TargetLength));
+        return w;
     }
+
+    /// <summary>By status.</summary>
+    private readonly Dictionary<int, byte[]> _reasons = [];
+
+    private byte[] ReasonOf(int status) => _reasons.TryGetValue(status, out byte[]? known) ? known
+        : _reasons[status] = Encoding.ASCII.GetBytes(Rules.StatusTexts.Reason(status));
 
     public int WriteResponse(Stream* c, bool tunnel)
     {
@@ -140,8 +180,7 @@ internal sealed unsafe class HttpHeads(
             _head.DropFraming();
         }
 
-        var w = new HeadWriter(_headOut);
-        WriteStatusLine(ref w, c);
+        var w = BeginResponse(c);
         if (!_cookies.Has(c->Backend))
         {
             w.Fields(_head, _scratch);
@@ -162,15 +201,18 @@ internal sealed unsafe class HttpHeads(
 
         if (c->Client.Has(LinkFlags.CloseAfter))
         {
-            // HTTP/1.0 means it without saying it.
-            w.Raw(_head.Minor == 0 ? default : "connection: close\r\n"u8);
+            WriteClose(ref w, _head.Minor == 0);
         }
         else if (c->Has(StreamFlags.Http10) || _head.Minor == 0)
         {
-            w.Raw("connection: keep-alive\r\n"u8);
+            w.Field("connection"u8, "keep-alive"u8);
         }
 
-        w.Raw(_head.IsEmpty ? "content-length: 0\r\n"u8 : default);
+        if (_head.IsEmpty)
+        {
+            w.Field("content-length"u8, "0"u8);
+        }
+
         WriteCoding(ref w, c->ServerLink);
         w.End();
         AdjustCase(c, w.Length);
@@ -185,7 +227,7 @@ internal sealed unsafe class HttpHeads(
     {
         if (sender->Has(LinkFlags.Unsized))
         {
-            w.Raw("transfer-encoding: chunked\r\n"u8);
+            w.Field("transfer-encoding"u8, "chunked"u8);
         }
     }
 
@@ -194,9 +236,12 @@ internal sealed unsafe class HttpHeads(
         ? new HeaderCase(shard.Config.Global.HeaderCase) : null;
 
     /// <summary>A head for a client stands in <see cref="_headOut"/>.</summary>
-    public void AdjustCase(Stream* c, int length)
+    public void AdjustCase(Stream* c, int length) =>
+        AdjustCase(_headerCase is not null && _config.Proxies[c->Frontend].AdjustsClientCase, length);
+
+    private void AdjustCase(bool wanted, int length)
     {
-        if (_headerCase is not null && _config.Proxies[c->Frontend].AdjustsClientCase)
+        if (wanted && _headerCase is not null && !StoredHead.BeginsPacked(new(_headOut, length)))
         {
             _headerCase.Apply(_headOut, length);
         }
@@ -209,34 +254,20 @@ internal sealed unsafe class HttpHeads(
     /// </summary>
     public int TellName(Stream* c, string field, byte* data, int length)
     {
-        string name = field.ToLowerInvariant();
-        byte[] line = Encoding.Latin1.GetBytes($"{name}: {_config.Servers[c->Server].Name}\r\n");
-        var all = new ReadOnlySpan<byte>(data, length);
-        int end = all.IndexOf("\r\n\r\n"u8) + 2;
-        if (end < 2 || length + line.Length > _work.ScratchSize)
+        byte[] name = Encoding.Latin1.GetBytes(field.ToLowerInvariant());
+        byte[] value = Encoding.Latin1.GetBytes(_config.Servers[c->Server].Name);
+        var head = new StoredHead(new(data, length));
+        if (head.Length == 0 || length + name.Length + value.Length + ": \r\n"u8.Length > _work.ScratchSize)
         {
             return -1;
         }
 
-        var into = new Span<byte>(_headOut, _work.ScratchSize);
-        int to = 0;
-        for (int at = 0; at < end;)
-        {
-            var one = all[at..end];
-            one = one[..(one.IndexOf((byte)'\n') + 1)];
-            if (at == 0 || one.Length <= name.Length || one[name.Length] != ':'
-                || !Ascii.EqualsIgnoreCase(one[..name.Length], name))
-            {
-                one.CopyTo(into[to..]);
-                to += one.Length;
-            }
-
-            at += one.Length;
-        }
-
-        line.CopyTo(into[to..]);
-        to += line.Length;
-        all[end..].CopyTo(into[to..]);
-        return to + length - end;
+        var w = new HeadWriter(_headOut, head.IsPacked);
+        w.Raw(head.Start);
+        w.Fields(head.Fields, without: name);
+        w.Field(name, value);
+        w.End();
+        w.Raw(data + head.Length, length - head.Length);
+        return w.Length;
     }
 }

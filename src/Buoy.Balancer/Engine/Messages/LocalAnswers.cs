@@ -13,8 +13,7 @@ namespace Buoy.Balancer.Engine;
 /// </summary>
 internal sealed unsafe class LocalAnswers<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, Deadlines deadlines,
-    RuleStage stage,
-    Wire<TPoller> wire)
+    RuleStage stage, AnswerFilters filters, Wire<TPoller> wire)
     where TPoller : struct, IPoller
 {
     private readonly ShardContext _shard = shard;
@@ -28,6 +27,7 @@ internal sealed unsafe class LocalAnswers<TPoller>(
     private readonly SessionAccounting _accounts = accounts;
     private readonly Deadlines _deadlines = deadlines;
     private readonly RuleStage _stage = stage;
+    private readonly AnswerFilters _filters = filters;
     private readonly Wire<TPoller> _wire = wire;
 
     /// <summary>By connection.</summary>
@@ -191,11 +191,12 @@ internal sealed unsafe class LocalAnswers<TPoller>(
     }
 
     /// <summary>
-    /// http-after-response rules run on every answer, those of the statistics too. False where one fails.
+    /// http-after-response rules and compression apply to the built-in pages too. False where a rule fails.
     /// </summary>
     private bool RunAfter(Stream* c, StreamRules st, ref byte[] reply)
     {
-        bool wanted = _config.Proxies[c->Frontend].Rules is { AfterResponse.Length: > 0 }
+        bool wanted = st.Compression != Filters.CompressionAlgorithm.None
+            || _config.Proxies[c->Frontend].Rules is { AfterResponse.Length: > 0 }
             || (c->Backend >= 0 && _config.Proxies[c->Backend].Rules is { AfterResponse.Length: > 0 });
         int length = reply.AsSpan().IndexOf("\r\n\r\n"u8) + 4;
         if (!wanted || length < 4 || length > _work.HeadLimit)
@@ -217,10 +218,11 @@ internal sealed unsafe class LocalAnswers<TPoller>(
             return false;
         }
 
+        var body = _filters.EncodePage(c, run, st, reply.AsSpan(length));
         var w = new HeadWriter(_headOut);
         RuledHead.WriteResponse(ref w, run.Scope.Response, hopByHop: true);
         w.End();
-        reply = [.. new ReadOnlySpan<byte>(_headOut, w.Length), .. reply.AsSpan(length)];
+        reply = [.. new ReadOnlySpan<byte>(_headOut, w.Length), .. body];
         return true;
     }
 

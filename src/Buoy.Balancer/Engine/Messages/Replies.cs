@@ -103,9 +103,7 @@ internal sealed unsafe class Replies<TPoller>(
     /// <summary>A server with <c>redir</c> has the stream, whose request is held: it is sent elsewhere.</summary>
     public Outcome Redirect(Stream* c)
     {
-        var all = new ReadOnlySpan<byte>(c->Hold, c->HoldLength);
-        var path = all[(all.IndexOf((byte)' ') + 1)..];
-        path = path[..path.IndexOf((byte)' ')];
+        var path = new StoredHead(new(c->Hold, c->HoldLength)).Second;
         int scheme = path[0] == '/' ? -1 : path.IndexOf("://"u8);
         if (scheme >= 0)
         {
@@ -137,7 +135,7 @@ internal sealed unsafe class Replies<TPoller>(
         var run = _streams.FillScope(c, st);
         _head.Trusted = true;
         if (c->HoldLength > 0 && c->Has(StreamFlags.Http)
-            && _head.ParseRequest(c->Hold, c->HoldLength) == ParseResult.Complete)
+            && _head.ReadStoredRequest(c->Hold, c->HoldLength) == ParseResult.Complete)
         {
             // The request was not sent yet: its page may speak of it.
             run.Scope.Request.LoadRequest(_head, c->Hold);

@@ -37,18 +37,24 @@ internal sealed unsafe class FramedBodies(ChannelTable channels, Workspace work)
 
         var w = new HeadWriter(work.HeadOut);
         w.Raw(data, headLength);
-        w.Chunk(new ReadOnlySpan<byte>(data + headLength, length - headLength));
-        if (last)
-        {
-            w.LastChunk(channels.StreamOf(src).Trailers);
-        }
-
+        WriteForHttp1(ref w, src, new(data + headLength, length - headLength), last);
         length = w.Length;
         return work.HeadOut;
     }
 
-    /// <summary>Likewise for what a stream has of its request so far, from its start.</summary>
-    public byte* FrameRequest(Stream* c, Link* s, byte* request, ref int length) => Frame(
-        &c->Client, s, request, new ReadOnlySpan<byte>(request, length).IndexOf("\r\n\r\n"u8) + 4, ref length,
-        c->RequestBody.Done);
+    /// <summary>A part of such a body, as an HTTP/1.1 receiver takes it.</summary>
+    public void WriteForHttp1(ref HeadWriter w, Link* src, ReadOnlySpan<byte> body, bool last)
+    {
+        if (!src->Has(LinkFlags.Unsized))
+        {
+            w.Raw(body);
+            return;
+        }
+
+        w.Chunk(body);
+        if (last)
+        {
+            w.LastChunk(new FieldReader(channels.StreamOf(src).Trailers, packed: true));
+        }
+    }
 }

@@ -8,7 +8,7 @@ namespace Buoy.Balancer.Engine;
 /// One stream of an HTTP/2 connection as the channel of a link. Headers and the plain body are read and sent as its
 /// bytes. What HTTP/1.1 has no bytes for is kept beside them: the end, the trailers, and the reason for a reset.
 /// </summary>
-internal sealed unsafe class Http2Channel : Http2Stream, IChannel
+internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IChannel
 {
     /// <summary>
     /// What <see cref="Receive"/> returns, once, for the end of a body whose last bytes were read earlier. It is no
@@ -16,8 +16,8 @@ internal sealed unsafe class Http2Channel : Http2Stream, IChannel
     /// </summary>
     public const int EndOfBody = -4096;
 
-    private readonly ByteQueue _received = new();
-    private readonly ByteQueue _trailers = new();
+    private readonly ByteQueue _received = new(spare);
+    private readonly ByteQueue _trailers = new(spare);
     private MessageWriter _writer;
 
     /// <summary>The peer's message is whole, though perhaps not read yet.</summary>
@@ -53,7 +53,7 @@ internal sealed unsafe class Http2Channel : Http2Stream, IChannel
     /// <summary>Of the peer's message, as far as it was read.</summary>
     public Framing Framing { get; private set; }
 
-    /// <summary>Field lines, each with its line end.</summary>
+    /// <summary>Packed fields.</summary>
     public ReadOnlySpan<byte> Trailers => _trailers.Bytes;
 
     /// <summary>The server has not processed the request, so it may be sent again (RFC 9113, 8.7).</summary>
@@ -182,6 +182,7 @@ internal sealed unsafe class Http2Channel : Http2Stream, IChannel
         }
 
         Waits = taken < length;
+        Session.MayHaveWaiting |= Waits;
         return taken < 0 ? -EPIPE : taken == 0 && length > 0 ? -EAGAIN : taken;
     }
 

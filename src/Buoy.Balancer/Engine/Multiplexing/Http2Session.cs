@@ -42,6 +42,9 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     /// <summary>There is something to send at the end of the turn.</summary>
     public bool IsTouched { get; set; }
 
+    /// <summary>False where no stream waits for room, so that none has to be looked at.</summary>
+    public bool MayHaveWaiting { get; set; }
+
     /// <summary>No stream is left, and none can come.</summary>
     public bool IsOver => Live == 0 && (HasEnded || Connection.IsOver || Connection.HasLeft);
 

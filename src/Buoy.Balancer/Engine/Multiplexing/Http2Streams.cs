@@ -191,7 +191,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
     // Both.
 
-    private Http2Channel NewChannel() => _free.TryPop(out var free) ? free : new Http2Channel();
+    private Http2Channel NewChannel() => _free.TryPop(out var free) ? free : new Http2Channel(Tools.Spare);
 
     private Http2Session Of(Link* c) => _sessions[c->Kind == LinkKind.Client ? 0 : 1][c->Index]!;
 
@@ -378,15 +378,17 @@ internal sealed unsafe class Http2Streams<TPoller>(
     private void WakeWaiting(Http2Session session)
     {
         var streams = session.Connection.Streams;
-        if (streams.Count == 0 || session.Room == 0)
+        if (!session.MayHaveWaiting || session.Room == 0)
         {
             return;
         }
 
         int first = session.NextTurn();
+        session.MayHaveWaiting = false;
         for (int i = 0; i < streams.Count; i++)
         {
             var channel = (Http2Channel)streams[(first + i) % streams.Count];
+            session.MayHaveWaiting |= channel.Waits;
             if (channel.Waits && channel.Link != null && session.Connection.RoomFor(channel) > 0)
             {
                 Wake(channel, LinkFlags.WriteReady);

@@ -126,9 +126,11 @@ internal sealed unsafe class HttpRules<TPoller>(
                 return WaitForMore(c, run, st, m, have, headLength);
             case RuleResult.Service:
                 st.Phase = RulePhase.None;
+                st.UsesExporter = true;
+                _filters.ChooseCompression(c, st, m, c->Backend);
                 return new Outcome(Next.Service, have, c->Frontend);
             case RuleResult.Reject or RuleResult.SilentDrop:
-                c->FrontendCounters[(int)Counter.DeniedRequests]++;
+                CountAtEntrance(c, Counter.DeniedRequests);
                 if (st.Phase == RulePhase.FrontendContent)
                 {
                     _accounts.KeepRequestLine(c, "<BADREQ>"u8); // no HTTP was looked at
@@ -138,7 +140,7 @@ internal sealed unsafe class HttpRules<TPoller>(
             case RuleResult.Reply or RuleResult.Tarpit:
                 if (run.ReplyCause == 'P')
                 {
-                    c->FrontendCounters[(int)Counter.DeniedRequests]++;
+                    CountAtEntrance(c, Counter.DeniedRequests);
                 }
 
                 if (run.ReplyCause == 'P' || run.ReplyHeader is not null)
@@ -165,7 +167,7 @@ internal sealed unsafe class HttpRules<TPoller>(
             case RuleResult.Error:
             case RuleResult.Stop:
             default:
-                c->FrontendCounters[(int)Counter.RequestErrors]++;
+                CountAtEntrance(c, Counter.RequestErrors);
                 return Outcome.Fail(500, 'P', 'R');
         }
     }
@@ -190,7 +192,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         if ((backend >= 0 && _config.Proxies[backend].Forwarded?.Run(run) == RuleResult.Error)
             || !_stage.KeepFraming(run, m) || !_stage.RewriteHead(m, response: false, ref have))
         {
-            c->FrontendCounters[(int)Counter.RequestErrors]++;
+            CountAtEntrance(c, Counter.RequestErrors);
             return Outcome.Fail(500, 'P', 'R');
         }
 
@@ -273,7 +275,7 @@ internal sealed unsafe class HttpRules<TPoller>(
             return Outcome.Fail(500, 'P', 'R');
         }
 
-        var w = new HeadWriter(_headOut);
+        var w = new HeadWriter(_headOut, _head.IsPacked);
         RuledHead.WriteAsReceived(ref w, m);
         w.Raw(_scratch + headLength, have - headLength);
         _wire.SaveIn(&c->Client, _headOut, w.Length);
@@ -481,7 +483,7 @@ internal sealed unsafe class HttpRules<TPoller>(
             case RuleResult.Reply when run.BuildReply(status => _stage.ErrorPage(c, status)):
                 if (run.ReplyCause == 'P')
                 {
-                    c->FrontendCounters[(int)Counter.DeniedResponses]++;
+                    CountAtEntrance(c, Counter.DeniedResponses);
                     c->BackendCounters[(int)Counter.DeniedResponses]++;
                     c->ServerCounters[(int)Counter.DeniedResponses]++;
                 }
@@ -512,7 +514,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         }
 
         (st.HeldResponse, st.HeldRule) = (run.Scope.CurrentProxy, run.Index);
-        var w = new HeadWriter(_headOut);
+        var w = new HeadWriter(_headOut, _head.IsPacked);
         RuledHead.WriteResponse(ref w, m, hopByHop: true);
         w.End();
         w.Raw(_scratch + _head.Length, behind);

@@ -392,7 +392,7 @@ internal sealed unsafe class RuleStage
     }
 
     /// <summary>
-    /// Puts the head as rules left it before the bytes behind it in the scratch buffer, and parses it: what follows
+    /// Puts the head as rules left it before the bytes behind it in the scratch buffer, and reads it: what follows
     /// works as if it had come so. False where it does not fit or is no head any more.
     /// </summary>
     public bool RewriteHead(HttpMessage m, bool response, ref int have)
@@ -403,7 +403,7 @@ internal sealed unsafe class RuleStage
             return false;
         }
 
-        var w = new HeadWriter(_headOut);
+        var w = new HeadWriter(_headOut, _head.IsPacked);
         if (response)
         {
             RuledHead.WriteResponse(ref w, m, hopByHop: true);
@@ -418,8 +418,8 @@ internal sealed unsafe class RuleStage
         Buffer.MemoryCopy(_headOut, _scratch, _work.ScratchSize, w.Length);
         have = w.Length + behind;
         _head.Trusted = true;
-        bool good = (response ? _head.ParseResponse(_scratch, have, _head.Framing)
-            : _head.ParseRequest(_scratch, have, _head.Framing)) == ParseResult.Complete && _head.Length == w.Length;
+        bool good = (response ? _head.ReadResponse(_scratch, have, _head.Framing)
+            : _head.ReadRequest(_scratch, have, _head.Framing)) == ParseResult.Complete && _head.Length == w.Length;
         _head.Trusted = false;
         return good;
     }

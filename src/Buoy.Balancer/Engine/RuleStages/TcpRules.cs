@@ -198,7 +198,7 @@ internal sealed unsafe class TcpRules<TPoller>(
 
         if (result is RuleResult.Reject or RuleResult.SilentDrop)
         {
-            c->FrontendCounters[(int)Counter.DeniedRequests]++;
+            CountAtEntrance(c, Counter.DeniedRequests);
             c->Backend = -1;
             if (st.Phase == RulePhase.BackendContent)
             {

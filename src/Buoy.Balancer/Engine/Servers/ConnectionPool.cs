@@ -91,6 +91,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     /// <summary>
     /// A kept connection is worth its descriptors only while about as many are in use at once: without this bound every
     /// client that asks once would leave one behind (<c>http-reuse safe</c> opens a new one for each first request).
+    /// <c>pool-low-conn</c> raises the bound, for connections that differ in their SNI.
     /// </summary>
     private bool IsNeeded(Stream* c)
     {
@@ -111,7 +112,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         int used = (int)c->ServerCounters[(int)Counter.SessionsCurrent];
         _peak[c->Server] = Math.Max(_peak[c->Server], used);
         return used + c->ServerCounters[(int)Counter.IdleConnections]
-            <= Math.Max(_peak[c->Server], _peakBefore[c->Server]);
+            <= Math.Max(Math.Max(_peak[c->Server], _peakBefore[c->Server]), _config.Servers[c->Server].PoolLowConn);
     }
 
     /// <summary>May an HTTP/2 connection carry other streams beside this one?</summary>

@@ -20,7 +20,7 @@ internal sealed class CookiePlan
         _dynamic = dynamic;
         Config = backend.Cookie!;
         Name = Encoding.Latin1.GetBytes(Config.Name);
-        Attributes = Encoding.Latin1.GetBytes(Config.Attributes + "\r\n");
+        Attributes = Encoding.Latin1.GetBytes(Config.Attributes);
         Persist = backend.Persist;
         _lookup = _servers.GetAlternateLookup<ReadOnlySpan<char>>();
         Fill(null);
@@ -71,7 +71,7 @@ internal sealed class CookiePlan
     public CookieConfig Config { get; }
     public byte[] Name { get; }
 
-    /// <summary>From the path to the line's end.</summary>
+    /// <summary>From the path on.</summary>
     public byte[] Attributes { get; }
 
     /// <summary>option persist: servers that are down are tried too.</summary>

@@ -266,10 +266,11 @@ internal sealed unsafe class PersistenceCookies
         if (plan.Of(c->Server) is not { } value)
         {
             // This server has no cookie: one that the client may have for another is taken from it.
-            w.Raw("set-cookie: "u8);
+            w.BeginField("set-cookie"u8);
             w.Raw(plan.Name);
             w.Raw("=; Expires=Thu, 01-Jan-1970 00:00:01 GMT"u8);
             w.Raw(plan.Attributes);
+            w.EndField();
             c->ResponseCookie = (byte)'I';
             KeepFromCaches(ref w, c, plan);
             return;
@@ -285,7 +286,7 @@ internal sealed unsafe class PersistenceCookies
             return;
         }
 
-        w.Raw("set-cookie: "u8);
+        w.BeginField("set-cookie"u8);
         w.Raw(plan.Name);
         w.Raw("="u8);
         w.Raw(value);
@@ -303,6 +304,7 @@ internal sealed unsafe class PersistenceCookies
         }
 
         w.Raw(plan.Attributes);
+        w.EndField();
         c->ResponseCookie = stays ? (byte)'U' : (byte)'I';
         KeepFromCaches(ref w, c, plan);
     }
@@ -311,7 +313,7 @@ internal sealed unsafe class PersistenceCookies
     {
         if (plan.Config.NoCache && !c->Has(StreamFlags.PostRequest) && Cacheable())
         {
-            w.Raw("cache-control: private\r\n"u8);
+            w.Field("cache-control"u8, "private"u8);
         }
     }
 

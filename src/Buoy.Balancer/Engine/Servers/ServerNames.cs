@@ -35,7 +35,7 @@ internal sealed unsafe class ServerNames(ShardContext shard, Workspace work, Ses
         }
 
         var scope = _accounts.ScopeOf(c);
-        if (c->Has(StreamFlags.Http) && _head.ParseRequest(payload, length) == ParseResult.Complete)
+        if (c->Has(StreamFlags.Http) && _head.ReadStoredRequest(payload, length) == ParseResult.Complete)
         {
             scope.Request.LoadRequest(_head, payload);
         }

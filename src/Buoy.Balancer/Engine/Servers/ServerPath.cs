@@ -40,7 +40,6 @@ internal sealed unsafe class ServerPath<TPoller>(
     private readonly ConnectionPool<TPoller> _pool = pool;
     private readonly Hedges<TPoller> _hedges = hedges;
     private readonly Http2Streams<TPoller> _http2 = http2;
-    private readonly FramedBodies _framed = new(shard.Channels, work);
 
     // Step 5: a server.
 
@@ -177,8 +176,8 @@ internal sealed unsafe class ServerPath<TPoller>(
     /// <summary>GET and HEAD can be sent elsewhere, others go to the server.</summary>
     private static bool IsPage(byte* request, int length)
     {
-        var all = new ReadOnlySpan<byte>(request, length);
-        return all.StartsWith("GET "u8) || all.StartsWith("HEAD "u8);
+        var method = new StoredHead(new(request, length)).First;
+        return method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8);
     }
 
     /// <summary>A server was chosen for a stream that had another one.</summary>
@@ -270,8 +269,7 @@ internal sealed unsafe class ServerPath<TPoller>(
 
     /// <summary>What a stream has for its server so far, as this connection takes it.</summary>
     private byte* AsSent(Stream* c, Link* s, byte* payload, ref int length) =>
-        c->Client.Has(LinkFlags.Stream) && c->RequestBody.Kind == BodyKind.Frames
-            ? _framed.FrameRequest(c, s, payload, ref length) : payload;
+        c->Client.Has(LinkFlags.Stream) ? _heads.ForServer(c, s, payload, ref length) : payload;
 
     public Outcome Connect(Stream* c)
     {

@@ -331,7 +331,11 @@ internal sealed unsafe class Relay<TPoller>(
         if (src->Has(LinkFlags.Filtered))
         {
             var st = _streams.Of(c)!;
-            var output = st.Filter!.Take(new ReadOnlySpan<byte>(data + headLength, bodyLength), last, trailers);
+
+            // Filters and the cache keep trailers as they stand in the last chunk.
+            var lines = new HeadWriter(_headOut);
+            lines.Fields(new FieldReader(trailers, packed: true));
+            var output = st.Filter!.Take(new(data + headLength, bodyLength), last, new(_headOut, lines.Length));
             if (last)
             {
                 CountFilter(c, st.Compression, st.Filter);

@@ -335,8 +335,8 @@ internal sealed unsafe class SessionAccounting
             Frontend = c->Frontend,
             Bind = c->Bind,
             Backend = c->Backend,
-            Server = st is { Cached: not null }
-                ? SessionLog.Cache : c->State == StreamState.Local || st is { Statistics: true } ? SessionLog.Stats
+            Server = st is { Cached: not null } ? SessionLog.Cache : st is { UsesExporter: true } ? SessionLog.Exporter
+                : c->State == StreamState.Local || st is { Statistics: true } ? SessionLog.Stats
                 : c->Server >= 0 && _config.Servers[c->Server].Unseen ? -1 : c->Server,
             Client = Sockets.Read(&c->Address),
             Local = _destinations.Of(c),
@@ -577,7 +577,7 @@ internal sealed unsafe class SessionAccounting
         NameRequest(c);
         if (frontend.UniqueIdHeader is { } name && UniqueId(c) is { } id)
         {
-            w.Raw(Encoding.Latin1.GetBytes($"{name.ToLowerInvariant()}: {id}\r\n"));
+            w.Field(Encoding.Latin1.GetBytes(name.ToLowerInvariant()), Encoding.Latin1.GetBytes(id));
         }
     }
 

@@ -62,8 +62,21 @@ internal static unsafe class StreamCounters
     public static void CountResponseHead(Stream* c, HttpHead head) => CountOut(c, head.CountedSize - head.Length);
 
     /// <summary>Of HTTP/2 trailers names and values count, and one byte for their end.</summary>
-    public static void CountTrailers(Link* src, Stream* c, ReadOnlySpan<byte> lines) =>
-        CountReceived(src, c, lines.IsEmpty ? 0 : lines.Length - (": \r\n"u8.Length * lines.Count((byte)'\n')) + 1);
+    public static void CountTrailers(Link* src, Stream* c, ReadOnlySpan<byte> packed)
+    {
+        if (packed.IsEmpty)
+        {
+            return;
+        }
+
+        int size = 1;
+        for (var fields = new FieldReader(packed, packed: true); fields.Next(out var name, out var value);)
+        {
+            size += name.Length + value.Length;
+        }
+
+        CountReceived(src, c, size);
+    }
 
     /// <summary>An answer of ours, with its head or a part of its body.</summary>
     public static void CountOwn(Stream* c, ReadOnlySpan<byte> answer, int beside = 0)
@@ -89,6 +102,13 @@ internal static unsafe class StreamCounters
         }
 
         CountOut(c, size);
+    }
+
+    /// <summary>Counts at the frontend and at its bind.</summary>
+    public static void CountAtEntrance(Stream* c, Counter counter)
+    {
+        c->FrontendCounters[(int)counter]++;
+        c->BindCounters[(int)counter]++;
     }
 
     public static void CountReceived(Link* src, Stream* c, nint bytes)

@@ -136,7 +136,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     {
         if (src == &c->Client)
         {
-            c->FrontendCounters[(int)Counter.RequestErrors]++;
+            CountAtEntrance(c, Counter.RequestErrors);
             return Outcome.Fail(400, 'P', 'D');
         }
 

@@ -8,16 +8,16 @@ internal static unsafe class QueryParameters
     /// the sample, which notes where to go on.
     /// </summary>
     public static bool Find(
-        byte* data, int length, int at, byte delimiter, ReadOnlySpan<byte> name, ref Sample sample)
+        byte* data, int length, int at, byte delimiter, ReadOnlySpan<byte> name, bool anyCase, ref Sample sample)
     {
-        if (!FindOne(data, length, at, delimiter, name, out int start, out int end))
+        if (!FindOne(data, length, at, delimiter, name, anyCase, out int start, out int end))
         {
             return false;
         }
 
         sample.SetText(data + start, end - start);
         sample.Cursor = end + 1;
-        if (FindOne(data, length, end + 1, delimiter, name, out _, out _))
+        if (FindOne(data, length, end + 1, delimiter, name, anyCase, out _, out _))
         {
             sample.Flags |= SampleFlags.NotLast;
         }
@@ -26,7 +26,8 @@ internal static unsafe class QueryParameters
     }
 
     private static bool FindOne(
-        byte* data, int length, int at, byte delimiter, ReadOnlySpan<byte> name, out int start, out int end)
+        byte* data, int length, int at, byte delimiter, ReadOnlySpan<byte> name, bool anyCase, out int start,
+        out int end)
     {
         while (at < length)
         {
@@ -38,7 +39,8 @@ internal static unsafe class QueryParameters
 
             var pair = new ReadOnlySpan<byte>(data + at, end - at);
             int equals = pair.IndexOf((byte)'=');
-            if (equals > 0 && (name.IsEmpty || pair[..equals].SequenceEqual(name)))
+            if (equals > 0 && (name.IsEmpty || pair[..equals].SequenceEqual(name)
+                || (anyCase && System.Text.Ascii.EqualsIgnoreCase(pair[..equals], name))))
             {
                 start = at + equals + 1;
                 return true;

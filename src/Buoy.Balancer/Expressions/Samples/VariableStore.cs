@@ -33,6 +33,12 @@ internal readonly record struct VariableName(VariableScope Scope, int Id)
             _ => null,
         };
         error = "";
+        if (dot > 0 && text[..dot] is "psess" or "ptxn" or "preq" or "pres")
+        {
+            error = $"the scope '{text[..dot]}' is not supported yet";
+            return null;
+        }
+
         if (scope is null || dot == text.Length - 1)
         {
             error = $"invalid variable name '{text}'. A variable name must be start by its scope. The scope can be "

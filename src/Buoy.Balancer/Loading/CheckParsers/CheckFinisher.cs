@@ -30,8 +30,11 @@ internal static class CheckFinisher
 
         string rule = s.TcpCheckOption && s.CheckRules.Tcp.Count > 0
             ? " nor tcp_check rule 'connect' with port information" : "";
+
+        // A server without an address, as from variables that are not set, may get address and port at run time.
         foreach (var server in proxy.Servers.Where(
-            v => v is { Check: true, MapPort: true, CheckPort: null, CheckAddressPort: null }))
+            v => v is { Check: true, MapPort: true, CheckPort: null, CheckAddressPort: null }
+                && v.Host is not ("" or "*" or "0.0.0.0")))
         {
             if (!ConnectsElsewhere(s))
             {

@@ -113,7 +113,8 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         {
             Verify = verifies, Ciphers = tls.Ciphers ?? Setting("ssl-default-server-ciphers"),
             CipherSuites = tls.CipherSuites ?? Setting("ssl-default-server-ciphersuites"),
-            NoTickets = tls.NoTickets ?? Setting("ssl-default-server-options")?.Split(' ').Contains("no-tls-tickets"),
+            NoTickets = tls.NoTickets ?? Setting("ssl-default-server-options")?.Split(' ')
+                .LastOrDefault(static o => o is "no-tls-tickets" or "tls-tickets") == "no-tls-tickets",
             Curves = tls.Curves ?? Setting("ssl-default-server-curves"),
             Signatures = tls.Signatures ?? Setting("ssl-default-server-sigalgs"),
             ClientSignatures = tls.ClientSignatures ?? Setting("ssl-default-server-client-sigalgs"),

@@ -38,7 +38,8 @@ internal static class ActionTable
             ["accept"] = ([.. Tcp, TcpResponse], _ => new EndAction(RuleResult.Stop)),
             ["reject"] = ([Request, .. Tcp, TcpResponse], _ => new EndAction(RuleResult.Reject)),
             ["close"] = ([TcpResponse], _ => new EndAction(RuleResult.Close)),
-            ["silent-drop"] = ([Request, Response, .. Tcp, TcpResponse], _ => new EndAction(RuleResult.SilentDrop)),
+            ["silent-drop"] = ([Request, Response, .. Tcp, TcpResponse], r => r[0] == "rst-ttl"
+                ? r.Fail("'rst-ttl' is not supported yet") : new EndAction(RuleResult.SilentDrop)),
             ["deny"] = ([Request, Response], ReplyParser.Deny),
             ["tarpit"] = ([Request], ReplyParser.Deny),
             ["return"] = ([Request, Response], ReplyParser.Return),

@@ -229,7 +229,8 @@ internal sealed partial class RuleParser(RuleSection section)
             WarnOfOrder(RuleKind.HttpRequest);
         }
 
-        bool final = name is "allow" or "deny" or "tarpit" or "return" or "redirect" or "auth";
+        bool final = name is "allow" or "deny" or "tarpit" or "return" or "redirect" or "auth"
+            && action is not Rules.Actions.RedirectAction { IgnoresEmpty: true };
         list.Add(new Rule(action, condition, _context.Place) { Final = final, Recorded = true });
     }
 

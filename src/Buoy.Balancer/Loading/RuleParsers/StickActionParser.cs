@@ -7,13 +7,14 @@ using Buoy.Balancer.StickTables;
 
 namespace Buoy.Balancer.Loading.RuleParsers;
 
-/// <summary>Reads track-sc0 … track-sc2, sc-inc-gpc… and sc-set-gpt… (manual 4.2).</summary>
+/// <summary>Reads track-scN, sc-inc-gpc… and sc-set-gpt… (manual 4.2).</summary>
 internal static class StickActionParser
 {
-    private const int MaxNumber = TrackedCounters.Size - 1;
     private static readonly StickKeyword Gpc0 = new("gpc0", StickData.Gpc0, StickQuery.Increment);
     private static readonly StickKeyword Gpc1 = new("gpc1", StickData.Gpc1, StickQuery.Increment);
     private static readonly StickKeyword Gpc = new("gpc", StickData.Gpc, StickQuery.Increment, Indexed: true);
+
+    private static int MaxNumber(ActionReader r) => r.Section.Context.StickCounters - 1;
 
     /// <summary><c>track-scN KEY [table TABLE]</c>.</summary>
     public static RuleAction? Track(ActionReader r)
@@ -25,9 +26,9 @@ internal static class StickActionParser
             return r.Fail($"Wrong track-sc number '{rest}'");
         }
 
-        if (number is < 0 or > MaxNumber)
+        if (number < 0 || number > MaxNumber(r))
         {
-            return r.Fail($"{number} track-sc number exceeding {MaxNumber} (MAX_SESS_STKCTR-1) value");
+            return r.Fail($"{number} track-sc number exceeding {MaxNumber(r)} (MAX_SESS_STKCTR-1) value");
         }
 
         if (r.PlacedExpression(r[0]) is not { } key)
@@ -64,8 +65,9 @@ internal static class StickActionParser
         }
 
         bool first = r.Name.StartsWith("sc-inc-gpc0", StringComparison.Ordinal);
-        return number is >= 0 and <= MaxNumber ? new IncrementCounterAction((int)number, first ? Gpc0 : Gpc1, 0)
-            : r.Fail($"invalid stick table track ID. The max allowed ID is {MaxNumber}");
+        return number >= 0 && number <= MaxNumber(r)
+            ? new IncrementCounterAction((int)number, first ? Gpc0 : Gpc1, 0)
+            : r.Fail($"invalid stick table track ID. The max allowed ID is {MaxNumber(r)}");
     }
 
     /// <summary><c>sc-inc-gpc(I,N)</c>.</summary>
@@ -119,16 +121,16 @@ internal static class StickActionParser
     private static bool Number(ActionReader r, string text, string expects, out int number)
     {
         long value = Units.Atol(text, out string rest);
-        number = (int)Math.Clamp(value, 0, MaxNumber);
+        number = (int)Math.Clamp(value, 0, MaxNumber(r));
         if (rest.Length > 0)
         {
             r.Fail($"invalid stick table track ID '{r.Name}'. Expects {expects}");
             return false;
         }
 
-        if (value is < 0 or > MaxNumber)
+        if (value < 0 || value > MaxNumber(r))
         {
-            r.Fail($"invalid stick table track ID '{r.Name}'. The max allowed ID is {MaxNumber}");
+            r.Fail($"invalid stick table track ID '{r.Name}'. The max allowed ID is {MaxNumber(r)}");
             return false;
         }
 

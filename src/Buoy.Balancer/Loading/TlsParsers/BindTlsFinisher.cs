@@ -55,7 +55,8 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         var general = Complete(tls, proxy.Name, where);
         var certificates = tls.Certificates.Where(static named => named.Paths.Count > 0).ToList();
         var entries = certificates.ConvertAll(named => Entry(tls, named, general, proxy.Name, where));
-        if (entries.Count == 0 && !tls.IsStrict)
+        bool strict = tls.IsStrict ?? IsDefault("strict-sni", unless: "no-strict-sni");
+        if (entries.Count == 0 && !strict)
         {
             throw new ConfigurationException($"no SSL certificate specified {where} (use 'crt').");
         }
@@ -68,7 +69,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
 
         Outdated(entries, proxy.Name, where);
         int first = certificates.Count > 0 ? certificates[0].First : 1;
-        var entrance = new TlsEntrance(context.Certificates, general, entries, first, tls.IsStrict,
+        var entrance = new TlsEntrance(context.Certificates, general, entries, first, strict,
             tls.Tickets ?? context.Tickets) { Forge = tls.MakesCertificates ? Forge(tls, where) : null };
         return entrance.Renew(out var wrong) ? tls with { Entrance = entrance }
             : throw new ConfigurationException(Problem(wrong.Problem, wrong.Settings) + $" {where}.");
@@ -163,10 +164,14 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
             SessionLifetime = global.TlsSessionLifetime, SkipsRoots = Setting("ssl-skip-self-issued-ca") is not null,
             CachedSessions = Setting("tune.ssl.cachesize") is { } size ? Math.Max(0, Units.Atoi(size)) : null,
             KeepsSecrets = Setting("tune.ssl.keylog") == "on",
-            NoTickets = s.NoTickets || options.Contains("no-tls-tickets"),
+            NoTickets = tls.NoTickets ?? IsDefault("no-tls-tickets", unless: "tls-tickets"),
             ClientChooses = s.ClientChooses || options.Contains("prefer-client-ciphers"),
         };
     }
+
+    /// <summary>Of two opposite words in ssl-default-bind-options, the last one counts.</summary>
+    private bool IsDefault(string option, string unless) =>
+        Setting("ssl-default-bind-options")?.Split(' ').LastOrDefault(o => o == option || o == unless) == option;
 
     private string? Setting(string keyword) => global.Kept.TryGetValue(keyword, out string? value) ? value : null;
 

@@ -98,7 +98,7 @@ internal static class BindTlsParser
             case "tls-ticket-keys":
                 return tls with { Tickets = context.TicketFiles.Read(context.FilePath(Value(o, value))) };
             case "no-tls-tickets" or "tls-tickets":
-                return tls with { Settings = s with { NoTickets = o == "no-tls-tickets" } };
+                return tls with { NoTickets = o == "no-tls-tickets" };
             case "generate-certificates":
                 return tls with { MakesCertificates = true };
             case "ca-sign-file":
@@ -154,7 +154,10 @@ internal static class BindTlsParser
 
     private static string Errors(string option, string list)
     {
-        foreach (string one in list.Split(',', StringSplitOptions.RemoveEmptyEntries))
+        string[] numbers = Array.ConvertAll(
+            list.Split(',', StringSplitOptions.RemoveEmptyEntries),
+            static one => Expressions.Samples.VerifyErrorConverters.NumberOf(one) is > 0 and var n ? $"{n}" : one);
+        foreach (string one in numbers)
         {
             if (one != "all" && Units.Atoi(one) is < 1 or > LastError)
             {
@@ -163,6 +166,6 @@ internal static class BindTlsParser
             }
         }
 
-        return list;
+        return string.Join(',', numbers);
     }
 }

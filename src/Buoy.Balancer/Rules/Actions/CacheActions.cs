@@ -71,7 +71,9 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
     {
         string uri = ByteText.Of(m.UriBytes);
         int host = uri.StartsWith('/') ? m.Find("host"u8) : -1;
-        return host < 0 ? uri : ByteText.Of(m.Lines[host].ValueBytes) + uri;
+
+        // With the scheme, which the same request has in HTTP/2 over TLS.
+        return host < 0 ? uri : $"https://{ByteText.Of(m.Lines[host].ValueBytes)}{uri}";
     }
 
     /// <summary>The answer is for this client only (RFC 9111, 5.2.1.5). A kept one may still be given.</summary>

@@ -72,6 +72,8 @@ internal sealed unsafe class RedirectAction(
     private readonly byte[] _reason = Encoding.ASCII.GetBytes(code == 302 ? "Found" : StatusTexts.Reason(code));
     private readonly bool _bare = text == "/";
 
+    public bool IgnoresEmpty => ignoreEmpty;
+
     /// <summary>keep-query: a location gets the query of the request, behind its own.</summary>
     public bool KeepsQuery { get; init; }
 

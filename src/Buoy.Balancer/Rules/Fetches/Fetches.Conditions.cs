@@ -100,5 +100,5 @@ internal static class ConditionFetches
         ProgressFetches.Of(scope) is not { } log || SessionLine.IsNormal(log);
 
     private static bool IsLocal(SampleScope scope) =>
-        ProgressFetches.Of(scope)?.Server is SessionLog.Stats or SessionLog.Cache;
+        ProgressFetches.Of(scope)?.Server is SessionLog.Stats or SessionLog.Cache or SessionLog.Exporter;
 }

@@ -27,8 +27,9 @@ internal static class ProgressFetches
         Number("bc_srv_queue", ServerAddress, static c => Of(c)?.ServerQueue),
         Number("txn.conn_retries", ServerAddress, static c => Of(c)?.Retries),
         Number("txn.status", Response, static c => Of(c)?.Status is > 0 and var status ? status : null),
-        Number("server_status", Response, static c => Of(c) is { Server: SessionLog.Stats or SessionLog.Cache } own
-            ? own.Status : c.Stream?.ServerStatus),
+        Number("server_status", Response, static c =>
+            Of(c) is { Server: SessionLog.Stats or SessionLog.Cache or SessionLog.Exporter } own
+                ? own.Status : c.Stream?.ServerStatus),
         Truth("txn.redispatched", static c => Of(c)?.Redispatched),
         Truth("bc_reused", static c => c.Stream is { IsConnected: true } stream ? stream.IsReused : null),
         Number("cur_client_timeout", Frontend, static c => c.Frontend < 0 ? null

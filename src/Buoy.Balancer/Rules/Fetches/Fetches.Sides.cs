@@ -10,8 +10,9 @@ internal static unsafe class SideFetches
 {
     public static IEnumerable<FetchEntry> Entries() =>
     [
-        new("fc_dst", "", SampleType.Ipv4, SampleSource.ClientAddress, ClientDestination),
-        new("fc_dst_port", "", SampleType.Sint, SampleSource.ClientAddress, ClientDestinationPort),
+        new("fc_dst", "", SampleType.Ipv4, SampleSource.ClientAddress, ClientDestination) { NeedsStream = true },
+        new("fc_dst_port", "", SampleType.Sint, SampleSource.ClientAddress, ClientDestinationPort)
+            { NeedsStream = true },
         new("fc_http_major", "", SampleType.Sint, SampleSource.ClientAddress,
             (SampleScope c, SampleArguments _, ref Sample s) => Major(c.ClientMajor, ref s)),
         new("bc_http_major", "", SampleType.Sint, SampleSource.ServerAddress,

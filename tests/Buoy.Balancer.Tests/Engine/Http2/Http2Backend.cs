@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
+using Buoy.Http;
 using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Tests.Engine.Http2;
@@ -78,7 +79,12 @@ internal sealed class Http2Backend : IDisposable
                     open.Add(exchange);
                 }
 
-                exchange.Request.Append(HpackWriter.Latin(met.Bytes));
+                exchange.Request.Append(met.Kind switch
+                {
+                    Http2EventKind.Request => MessageTests.LinesOf(met.Bytes),
+                    Http2EventKind.Trailers => LinesOf(new FieldReader(met.Bytes, packed: true)),
+                    _ => HpackWriter.Latin(met.Bytes),
+                });
                 connection.Take(exchange, met.Kind == Http2EventKind.Data ? met.Bytes.Length : 0);
                 if (met.Ended)
                 {
@@ -90,6 +96,17 @@ internal sealed class Http2Backend : IDisposable
             input.CopyTo(buffer);
             have = input.Length;
         }
+    }
+
+    internal static string LinesOf(FieldReader fields)
+    {
+        var lines = new StringBuilder();
+        while (fields.Next(out var name, out var value))
+        {
+            lines.Append($"{HpackWriter.Latin(name)}: {HpackWriter.Latin(value)}\r\n");
+        }
+
+        return lines.ToString();
     }
 
     public void Dispose() => _server.Dispose();

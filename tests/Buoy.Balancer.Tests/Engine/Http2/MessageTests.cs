@@ -1,14 +1,26 @@
 using System.Text;
+using Buoy.Http;
 using Buoy.Http.Http2;
 using CsCheck;
 
 namespace Buoy.Balancer.Tests.Engine.Http2;
 
-/// <summary>Requests become lines, answers become frames, and damage does no harm.</summary>
+/// <summary>Requests are decoded, answers become frames, and damage does no harm.</summary>
 public sealed class MessageTests
 {
     /// <summary>One for each connection: samples run side by side.</summary>
     private static Http2Tools Tools => new(new Http2Limits { Block = 20_000 });
+
+    /// <summary>A packed request as an HTTP/1.1 server gets it.</summary>
+    internal static unsafe string LinesOf(ReadOnlySpan<byte> request)
+    {
+        fixed (byte* lines = new byte[request.Length])
+        {
+            var w = new HeadWriter(lines);
+            w.Request(new StoredHead(request));
+            return Encoding.Latin1.GetString(lines, w.Length);
+        }
+    }
 
     private static Http2Connection Connect(FrameText text, params string[] lines)
     {
@@ -58,18 +70,18 @@ public sealed class MessageTests
         "get -:method :method=CONNECT :protocol=websocket sec-websocket-version=13",
         "GET http://a.test/ HTTP/1.1|host: a.test|sec-websocket-version: 13|connection: upgrade|upgrade: websocket"
         + "|sec-websocket-key: AgAAAAAAAAAq+JT+cvNuPA==||")]
-    public void Request_OfAStream_IsStoredAsLines(string fields, string expected)
+    public void Request_OfAStream_GoesToHttp1AsLines(string fields, string expected)
     {
         var text = new FrameText();
         var connection = Connect(text);
         ReadOnlySpan<byte> input = text.Write($"HEADERS 1 {fields}");
         var met = connection.Next(ref input, 0);
         Assert.Equal(Http2EventKind.Request, met.Kind);
-        Assert.Equal(expected, Encoding.Latin1.GetString(met.Bytes).Replace("\r\n", "|"));
+        Assert.Equal(expected, LinesOf(met.Bytes).Replace("\r\n", "|"));
     }
 
     [Fact]
-    public void Request_ThatIsTooLong_HasNoLines()
+    public void Request_ThatIsTooLong_HasNoHeaders()
     {
         var text = new FrameText();
         var connection = Connect(text);
@@ -251,7 +263,8 @@ public sealed class MessageTests
             while (connection.Next(ref input, 0) is { Kind: not Http2EventKind.None } met)
             {
                 events.Append($"{met.Kind} {met.Stream?.Id} {Convert.ToHexString(met.Bytes)}\n");
-                Assert.True(met.Kind != Http2EventKind.Request || met.Bytes.EndsWith("\r\n\r\n"u8));
+                Assert.True(
+                    met.Kind != Http2EventKind.Request || new StoredHead(met.Bytes).Length == met.Bytes.Length);
                 if (met.Kind == Http2EventKind.Failed)
                 {
                     break;

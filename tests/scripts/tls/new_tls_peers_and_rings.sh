@@ -1,7 +1,7 @@
 # Peers, the servers of a ring and log-forward over TLS, with certificates verified on both sides.
 # RealTime: peers drop a session after 5 s of silence.
 # shellcheck shell=bash
-# shellcheck source=tls_lib.sh
+# shellcheck source=../tls_lib.sh
 . "$0/tls_lib.sh"
 certificate ca ec /CN=ca; signed node /CN=node ca; certificate stranger ec /CN=node
 node() { # node NAME PORT OTHER: a peer that listens on PORT, and counts the requests to PORT + 100

@@ -1,6 +1,6 @@
 # TLS at run time: "set server ssl", the certificate of a deleted server, a chain's file, and what "add server" refuses.
 # shellcheck shell=bash
-# shellcheck source=tls_lib.sh
+# shellcheck source=../tls_lib.sh
 . "$0/tls_lib.sh"
 certificate ca ec /CN=ca -addext subjectKeyIdentifier=hash -addext basicConstraints=critical,CA:true
 echo authorityKeyIdentifier=keyid >ext; signed client /CN=client ca -extfile ext

@@ -1,6 +1,6 @@
 # A new key may come before its certificate. A certificate without a key gets the key that was committed last.
 # shellcheck shell=bash
-# shellcheck source=tls_lib.sh
+# shellcheck source=../tls_lib.sh
 . "$0/tls_lib.sh"
 for name in site new last; do
   certificate $name ec /CN=$name; openssl x509 -in $name.pem -out $name.crt; openssl pkey -in $name.pem -out $name.key

@@ -11,7 +11,7 @@ internal static unsafe class CryptoConverters
     private const int TagSize = 16;
 
     /// <summary>What jwt_verify answers.</summary>
-    private enum Verdict { Wrong = 0, Good = 1, UnknownAlgorithm = -1, Unmanaged = -2, Invalid = -3, UnknownKey = -5 }
+    private enum Verdict { Wrong = 0, Good = 1, UnknownAlgorithm = -1, Invalid = -3, UnknownKey = -5 }
 
     private static readonly string[] Algorithms =
         ["HS256", "HS384", "HS512", "RS256", "RS384", "RS512", "ES256", "ES384", "ES512", "PS256", "PS384", "PS512",
@@ -55,11 +55,6 @@ internal static unsafe class CryptoConverters
         if (algorithm.Text is not null && Array.IndexOf(Algorithms, arguments[0]!.Text) < 0)
         {
             return $"unknown JWT algorithm: {arguments[0]!.Text}";
-        }
-
-        if (algorithm.Text is not null && arguments[0]!.Text[0] == 'P')
-        {
-            return "RSASSA-PSS JWS signing not managed yet";
         }
 
         string key = arguments[1]?.Text ?? "";
@@ -126,11 +121,6 @@ internal static unsafe class CryptoConverters
             return Verdict.UnknownAlgorithm;
         }
 
-        if (name[0] == 'P')
-        {
-            return Verdict.Unmanaged;
-        }
-
         int last = token.LastIndexOf((byte)'.');
         if (last < 0 || token.Count((byte)'.') != 2)
         {
@@ -167,8 +157,9 @@ internal static unsafe class CryptoConverters
                 int n = CryptographicOperations.HmacData(hash, secret, signed, mac);
                 good = CryptographicOperations.FixedTimeEquals(mac[..n], signature.AsSpan(0, length));
                 break;
-            case 'R' when v.Public is RSA rsa:
-                good = rsa.VerifyData(signed, signature.AsSpan(0, length), hash, RSASignaturePadding.Pkcs1);
+            case 'R' or 'P' when v.Public is RSA rsa:
+                var padding = name[0] == 'P' ? RSASignaturePadding.Pss : RSASignaturePadding.Pkcs1;
+                good = rsa.VerifyData(signed, signature.AsSpan(0, length), hash, padding);
                 break;
             case 'E' when v.Public is ECDsa ec:
                 good = ec.VerifyData(signed, signature.AsSpan(0, length), hash);

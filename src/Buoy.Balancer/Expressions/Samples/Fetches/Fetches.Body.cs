@@ -8,7 +8,7 @@ internal static unsafe class BodyFetches
         new("req.body", "", SampleType.Bin, SampleSource.RequestHeaders, RequestBody),
         new("req.body_len", "", SampleType.Sint, SampleSource.RequestHeaders, RequestLength),
         new("req.body_size", "", SampleType.Sint, SampleSource.RequestHeaders, RequestSize),
-        new("req.body_param", "[string]", SampleType.Bin, SampleSource.RequestHeaders, Parameter),
+        new("req.body_param", "[string,string]", SampleType.Bin, SampleSource.RequestHeaders, Parameter),
         new("res.body", "", SampleType.Bin, SampleSource.ResponseHeaders, ResponseBody),
         new("res.body_len", "", SampleType.Sint, SampleSource.ResponseHeaders, ResponseLength),
         new("res.body_size", "", SampleType.Sint, SampleSource.ResponseHeaders, ResponseSize),
@@ -82,7 +82,8 @@ internal static unsafe class BodyFetches
         }
 
         var name = arguments[0] is { } a ? a.Bytes : default;
-        bool found = QueryParameters.Find(m.Body, m.BodyLength, (int)sample.Cursor, (byte)'&', name, ref sample);
+        bool found = QueryParameters.Find(
+            m.Body, m.BodyLength, (int)sample.Cursor, (byte)'&', name, anyCase: arguments[1]?.Text == "i", ref sample);
         sample.Type = SampleType.Bin;
         Note(scope, m, ref sample);
         return found;

@@ -28,9 +28,12 @@ internal static unsafe class HttpFetches
         new("res.fhdr", "[string,integer]", SampleType.Str, SampleSource.ResponseHeaders, FullResponse, LowerResponse),
         new("res.fhdr_cnt", "[string]", SampleType.Sint, SampleSource.ResponseHeaders, FullResponseCount,
             LowerResponse),
-        new("url_param", "[string,string]", SampleType.Str, SampleSource.RequestHeaders, UrlParameter, CheckParameter),
-        new("urlp", "[string,string]", SampleType.Str, SampleSource.RequestHeaders, UrlParameter, CheckParameter),
-        new("urlp_val", "[string,string]", SampleType.Sint, SampleSource.RequestHeaders, UrlValue, CheckParameter),
+        new("url_param", "[string,string,string]", SampleType.Str, SampleSource.RequestHeaders,
+            UrlParameter, CheckParameter),
+        new("urlp", "[string,string,string]", SampleType.Str, SampleSource.RequestHeaders,
+            UrlParameter, CheckParameter),
+        new("urlp_val", "[string,string,string]", SampleType.Sint, SampleSource.RequestHeaders,
+            UrlValue, CheckParameter),
     ];
 
     private static IEnumerable<FetchEntry> Headers(string prefix, SampleSource source)
@@ -418,7 +421,8 @@ internal static unsafe class HttpFetches
         }
 
         return QueryParameters.Find(
-            m.Uri, uri.Length, at, delimiter, arguments[0] is { Length: > 0 } name ? name.Bytes : default, ref sample);
+            m.Uri, uri.Length, at, delimiter, arguments[0] is { Length: > 0 } name ? name.Bytes : default,
+            anyCase: arguments[2]?.Text == "i", ref sample);
     }
 
     private static bool UrlValue(SampleScope scope, SampleArguments arguments, ref Sample sample) =>

@@ -1,6 +1,6 @@
 # DH parameters, the lifetime and the cache of sessions, and root certificates in a chain.
 # shellcheck shell=bash
-# shellcheck source=tls_lib.sh
+# shellcheck source=../tls_lib.sh
 . "$0/tls_lib.sh"
 certificate ca rsa /CN=ca; certificate site rsa /CN=site -CA ca.pem -CAkey ca.pem; openssl x509 -in ca.pem >>site.pem
 for bits in 3072 4096; do openssl genpkey -genparam -algorithm DH -pkeyopt group:ffdhe$bits -out dh$bits; done

@@ -1,6 +1,6 @@
 # One client's token has a wrong signature. The TLS connections of the other clients go on.
 # shellcheck shell=bash
-# shellcheck source=tls_lib.sh
+# shellcheck source=../tls_lib.sh
 . "$0/tls_lib.sh"
 certificate site ec /CN=site
 base64url() { base64 -w0 | tr '/+' '_-' | tr -d =; }

@@ -1,6 +1,6 @@
 # A TLS bind in HTTP mode offers HTTP/2 unless its line says otherwise.
 # shellcheck shell=bash
-# shellcheck source=tls_lib.sh
+# shellcheck source=../tls_lib.sh
 . "$0/tls_lib.sh"
 for name in a b c; do certificate $name ec /CN=$name.test; done
 printf 'a.pem\nb.pem [no-alpn]\nc.pem [ssl-min-ver TLSv1.2]\n' >list

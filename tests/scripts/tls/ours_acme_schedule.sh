@@ -1,6 +1,6 @@
 # The CA's Retry-After outlives a reload, a broken response ends one attempt only, and ARI brings a renewal forward.
 # shellcheck shell=bash
-# shellcheck source=acme_lib.sh
+# shellcheck source=../acme_lib.sh
 . "$0/acme_lib.sh"
 mock_ca; configure https://127.0.0.1:9001/directory
 printf '429 90000 {"detail":"zu viele f\374r\\nheute"}' >refusal

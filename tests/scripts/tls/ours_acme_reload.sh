@@ -1,6 +1,6 @@
 # A balancer without privileges places one order, although it is reloaded during it, after it, and restarted.
 # shellcheck shell=bash
-# shellcheck source=acme_lib.sh
+# shellcheck source=../acme_lib.sh
 . "$0/acme_lib.sh"
 mock_ca; configure https://127.0.0.1:9001/directory
 touch hold; start; until_true grep -q challenge requests

@@ -1,6 +1,6 @@
 # A directory behind crt is a crt-list. Deploy hooks of ACME clients add a certificate to it with these commands.
 # shellcheck shell=bash
-# shellcheck source=tls_lib.sh
+# shellcheck source=../tls_lib.sh
 . "$0/tls_lib.sh"
 for name in a b; do certificate $name ec /CN=$name.test; done
 mkdir certs empty; cp a.pem certs; : >list

@@ -1,6 +1,6 @@
 # A revoked client does not get in by resuming its session, although the ticket keys stay the same over a restart.
 # shellcheck shell=bash
-# shellcheck source=tls_lib.sh
+# shellcheck source=../tls_lib.sh
 . "$0/tls_lib.sh"
 certificate ca ec /CN=ca; signed site /CN=site ca; signed leaver /CN=leaver ca
 printf '%s\n' '[ca]' default_ca=c '[c]' database=index certificate=ca.pem private_key=ca.pem default_md=sha256 \

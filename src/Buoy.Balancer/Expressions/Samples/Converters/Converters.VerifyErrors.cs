@@ -42,6 +42,9 @@ internal static class VerifyErrorConverters
             static (c, _, ref s) => s.SetCopy(c, ByteText.Bytes(Name(s.Integer)))),
     ];
 
+    /// <summary>The number for a name such as <c>X509_V_ERR_CERT_HAS_EXPIRED</c>; 0 = it is none.</summary>
+    public static int NumberOf(string name) => Array.FindIndex(Names, n => name == "X509_V_ERR_" + n) + 1;
+
     private static string Name(long error) =>
         error == 0 ? "X509_V_OK" : error > 0 && error <= Names.Length ? "X509_V_ERR_" + Names[error - 1] : $"{error}";
 }

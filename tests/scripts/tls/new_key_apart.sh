@@ -1,6 +1,6 @@
 # Certificate and key are renewed one after the other. They must match at the commit.
 # shellcheck shell=bash
-# shellcheck source=tls_lib.sh
+# shellcheck source=../tls_lib.sh
 . "$0/tls_lib.sh"
 for name in old new; do
   certificate $name ec /CN=$name; openssl x509 -in $name.pem -out $name.crt; openssl pkey -in $name.pem -out $name.key

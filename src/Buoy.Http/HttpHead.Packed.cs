@@ -1,0 +1,145 @@
+namespace Buoy.Http;
+
+/// <content>Headers from an HTTP/2 stream: their lengths are given, so they are indexed and not parsed.</content>
+public sealed unsafe partial class HttpHead
+{
+    /// <summary>The section is a <see cref="PackedHead"/>, not lines.</summary>
+    public bool IsPacked => Framing != Framing.Fields;
+
+    /// <summary>Reads a request in the form that its framing implies.</summary>
+    public ParseResult ReadRequest(byte* data, int length, Framing framing)
+    {
+        if (framing == Framing.Fields)
+        {
+            return ParseRequest(data, length);
+        }
+
+        var result = Index(data, length, framing, request: true);
+        return result == ParseResult.Complete ? CheckRequest(data) : result;
+    }
+
+    /// <summary>Reads a response in the form that its framing implies.</summary>
+    public ParseResult ReadResponse(byte* data, int length, Framing framing)
+    {
+        if (framing == Framing.Fields)
+        {
+            return ParseResponse(data, length);
+        }
+
+        var result = Index(data, length, framing, request: false);
+        if (result != ParseResult.Complete)
+        {
+            return result;
+        }
+
+        bool good = MethodLength == 3 && ReadStatus(data + Method);
+        Method = MethodLength = 0;
+        return good ? CheckResponse(data) : Bad("malformed status");
+    }
+
+    /// <summary>Reads a request that the balancer wrote for a server, in either form.</summary>
+    public ParseResult ReadStoredRequest(byte* data, int length) =>
+        ReadRequest(data, length, StoredHead.BeginsPacked(new(data, length)) ? Framing.Empty : Framing.Fields);
+
+    private ParseResult Index(byte* data, int length, Framing framing, bool request)
+    {
+        Framing = framing;
+        var start = (PackedHead*)data;
+        if (length < PackedHead.Size || length < start->Length)
+        {
+            return ParseResult.Incomplete;
+        }
+
+        if (start->Mark != 0 || (start->FirstLength | start->SecondLength) < 0 || start->Fields > start->Length
+            || start->Fields < (long)PackedHead.Size + start->FirstLength + start->SecondLength)
+        {
+            return Bad("malformed headers");
+        }
+
+        (Method, MethodLength, Minor, Length) = (PackedHead.Size, start->FirstLength, 1, start->Length);
+        (Target, TargetLength) = (Method + MethodLength, start->SecondLength);
+        if (!IsGoodStart(data, request))
+        {
+            return Bad(request ? "malformed method or target" : "malformed reason");
+        }
+
+        BeginFields();
+        for (int at = start->Fields; at < Length;)
+        {
+            var (name, value) = Length - at < PackedHead.RecordSize ? default
+                : PackedHead.LengthsOf(*(uint*)(data + at));
+            at += PackedHead.RecordSize;
+            if (name == 0 || name + value > Length - at || Count == Fields.Length)
+            {
+                return Bad(Count == Fields.Length ? "too many fields" : "field too long");
+            }
+
+            ref var f = ref Fields[Count++];
+            f = new HeaderField { Name = at, NameLength = name, Value = at + name, ValueLength = value };
+            at += name + value;
+
+            // The peer's bytes were checked when they were decoded; a rule's were not.
+            if (Trusted && (EndsALine(Value(data, f))
+                || !(Relaxed ? !EndsALine(Name(data, f)) : IsToken(Name(data, f)))))
+            {
+                return Bad("forbidden character in a field");
+            }
+
+            if (!Understand(data, ref f))
+            {
+                return ParseResult.Bad;
+            }
+        }
+
+        return EndFields();
+    }
+
+    /// <summary>An HTTP/1 peer must not read more or other parts in it. A rule may write blanks, as in lines.</summary>
+    private bool IsGoodStart(byte* data, bool request)
+    {
+        var target = new ReadOnlySpan<byte>(data + Target, TargetLength);
+        if (!request)
+        {
+            return target.IsEmpty || !EndsALine(target);
+        }
+
+        return MethodLength > 0 && !target.IsEmpty && (Trusted
+            ? IsToken(new(data + Method, MethodLength)) && !EndsALine(target)
+            : !target.ContainsAnyInRange((byte)0, (byte)' ') && !target.Contains((byte)0x7f));
+    }
+
+    private static bool EndsALine(ReadOnlySpan<byte> text) => text.ContainsAny((byte)0, (byte)'\r', (byte)'\n');
+
+    private static bool IsToken(ReadOnlySpan<byte> text)
+    {
+        foreach (byte b in text)
+        {
+            if (TokenTable[b] == 0)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Takes a field out of the bytes, in either form. Read them again afterwards.</summary>
+    /// <returns>Their new length.</returns>
+    public int Remove(byte* data, int length, int field)
+    {
+        ref readonly var f = ref Fields[field];
+        int from = f.Name, end = f.Value + f.ValueLength;
+        if (IsPacked)
+        {
+            from -= PackedHead.RecordSize;
+            ((PackedHead*)data)->Length -= end - from;
+        }
+        else
+        {
+            end += new ReadOnlySpan<byte>(data + end, length - end).IndexOf((byte)'\n') + 1;
+        }
+
+        Buffer.MemoryCopy(data + end, data + from, length - from, length - end);
+        return length - (end - from);
+    }
+}
