@@ -6,7 +6,7 @@ from functools import partial
 
 from lab import FRONT, Case, Lab, both_ends
 from nodes import Cluster
-from peers import together, transfer
+from peers import Connection, together, transfer
 from sites import Traits
 
 PLAIN, NAT, NARROW = Traits(), Traits(nat=True), Traits(narrow=True)
