@@ -187,6 +187,11 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
                 kernel[c.Place].Client.Promise = kernel[c.Place].Server.Promise = 0;
                 owner.Assign(c);
             }
+            else
+            {
+                // It ended here while no node had the address, so nobody has reported that.
+                owner.Ended(c.Record);
+            }
         }
 
         _ours += taken.Count;

@@ -50,6 +50,9 @@ public sealed partial class AddressHost
             }
 
             peer.IsInView = members.Contains(peer.Node);
+
+            // One that was given up may be reachable again. It needs its clients' resets to end its drain.
+            peer.Misses = Math.Min(peer.Misses, ForwardPlan.MostMisses);
         }
 
         Turn();
