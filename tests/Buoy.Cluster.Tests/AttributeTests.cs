@@ -187,7 +187,7 @@ public sealed class AttributeTests
         node.Feed(new ViewInstalled(view, 1));
         node.Feed(new MessageDelivered(1, System.Text.Encoding.UTF8.GetBytes(old.ToJsonString())));
         Assert.False(node.Controller.Syncing);
-        Assert.Equal(0, node.Controller.Dropped);
+        Assert.DoesNotContain(c.Log, line => line.Contains($" {LogTopic.MessageDropped}: ", StringComparison.Ordinal));
     }
 
     [Theory]

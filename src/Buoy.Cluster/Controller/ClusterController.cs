@@ -168,9 +168,6 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
     /// <summary>The replica; readers may look.</summary>
     public XElement Cib => _cib.Root;
 
-    /// <summary>Messages that could not be read.</summary>
-    public long Dropped => _desk.Dropped;
-
     /// <summary>Times a replica was found to differ.</summary>
     public long Divergences { get; private set; }
 

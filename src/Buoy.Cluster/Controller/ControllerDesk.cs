@@ -26,8 +26,6 @@ internal sealed class ControllerDesk(ControllerOptions options)
     /// <summary>A name each, so that setting one again moves it; ms.</summary>
     public SortedDictionary<string, long> Deadlines { get; } = new(StringComparer.Ordinal);
 
-    public long Dropped { get; private set; }
-
     public long WallSeconds => Now.Wall.ToUnixTimeSeconds();
 
     public static string NodeKey(uint id) => id.ToString(CultureInfo.InvariantCulture);
@@ -41,12 +39,8 @@ internal sealed class ControllerDesk(ControllerOptions options)
 
     public void Log(LogTopic topic, string text) => Effects.Add(new LogRecord(topic, text));
 
-    /// <summary>Counts and logs a message that cannot be used.</summary>
-    public void Drop(string why)
-    {
-        Dropped++;
-        Log(LogTopic.MessageDropped, why);
-    }
+    /// <summary>Logs a message that cannot be used.</summary>
+    public void Drop(string why) => Log(LogTopic.MessageDropped, why);
 
     public void Refuse(long id, int status, string text) =>
         Effects.Add(new AnswerControl(id, new ControlResponse(status, "", text)));

@@ -48,7 +48,8 @@ public sealed class KernelForwarding(NftSession session, SocketTable sockets, st
 
         var rules = Enumerable.Range(1, before.Count + 1).Select(n => new ForwardRules(resource, address, n))
             .First(r => !before.Contains(r.Table.Table));
-        Must(session.Run(s => rules.Begin(s, link.Name, session.TableFlags, OwnPorts?.Invoke() ?? (0, ushort.MaxValue))));
+        var ports = OwnPorts?.Invoke() ?? (0, ushort.MaxValue);
+        Must(session.Run(s => rules.Begin(s, link.Name, session.TableFlags, ports)));
         foreach (var part in plan.Next is null ? [] : sockets.Flows(address).All.Chunk(FlowsAtOnce))
         {
             Must(session.Run(s => rules.Add(s, part)));
