@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Buoy.Linux;
 
 namespace Buoy.Network;
 
@@ -11,14 +12,12 @@ namespace Buoy.Network;
 /// </summary>
 public static class NetlinkCodec
 {
-    private const int HeaderBytes = 16, AddressBodyBytes = 8, LinkBodyBytes = 16, RouteBodyBytes = 12;
-    private const ushort Error = 2, Done = 3;
+    private const int AddressBodyBytes = 8, LinkBodyBytes = 16, RouteBodyBytes = 12;
     private const ushort NewLinkType = 16, DelLinkType = 17, GetLinkType = 18;
     private const ushort NewAddressType = 20, DelAddressType = 21, GetAddressType = 22;
     private const ushort NewRouteType = 24, DelRouteType = 25, GetRouteType = 26;
     private const ushort NewNeighbourType = 28, GetNeighbourType = 30, NeighbourBodyBytes = 12;
-    private const ushort DumpInterrupted = 0x10;
-    private const ushort Request = 1, Ack = 4, Dump = 0x300, Replace = 0x100, Exclusive = 0x200, Create = 0x400;
+    private const ushort Ack = 4, Dump = 0x300, Replace = 0x100, Exclusive = 0x200, Create = 0x400;
     private const byte FamilyIPv4 = 2, FamilyIPv6 = 10;
 
     /// <summary>
@@ -29,47 +28,47 @@ public static class NetlinkCodec
 
     /// <summary>Dump of all interfaces.</summary>
     public static byte[] DumpLinks(uint sequence) =>
-        new Writer(GetLinkType, Request | Dump, sequence, LinkBodyBytes).End();
+        new NetlinkWriter(GetLinkType, Dump, sequence, LinkBodyBytes).Finish();
 
     /// <summary>Dump of all addresses of a family (unspecified = both).</summary>
     public static byte[] DumpAddresses(uint sequence, AddressFamily family)
     {
-        var w = new Writer(GetAddressType, Request | Dump, sequence, AddressBodyBytes);
+        var w = new NetlinkWriter(GetAddressType, Dump, sequence, AddressBodyBytes);
         w.Body[0] = Family(family);
-        return w.End();
+        return w.Finish();
     }
 
     /// <summary>Dump of all routes of a family.</summary>
     public static byte[] DumpRoutes(uint sequence, AddressFamily family)
     {
-        var w = new Writer(GetRouteType, Request | Dump, sequence, RouteBodyBytes);
+        var w = new NetlinkWriter(GetRouteType, Dump, sequence, RouteBodyBytes);
         w.Body[0] = Family(family);
-        return w.End();
+        return w.Finish();
     }
 
     /// <summary>Dump of all neighbours.</summary>
     public static byte[] DumpNeighbours(uint sequence) =>
-        new Writer(GetNeighbourType, Request | Dump, sequence, NeighbourBodyBytes).End();
+        new NetlinkWriter(GetNeighbourType, Dump, sequence, NeighbourBodyBytes).Finish();
 
     /// <summary>Asks which route the kernel takes to <paramref name="destination"/>.</summary>
     public static byte[] LookupRoute(uint sequence, IPAddress destination)
     {
-        var w = new Writer(GetRouteType, Request, sequence, RouteBodyBytes);
+        var w = new NetlinkWriter(GetRouteType, 0, sequence, RouteBodyBytes);
         w.Body[0] = Family(destination.AddressFamily);
         byte[] bytes = destination.GetAddressBytes();
         w.Body[1] = (byte)(bytes.Length * 8);
         w.Attribute(1, bytes);
-        return w.End();
+        return w.Finish();
     }
 
     /// <summary>Sets an interface administratively up.</summary>
     public static byte[] SetLinkUp(uint sequence, int index)
     {
-        var w = new Writer(NewLinkType, Request | Ack, sequence, LinkBodyBytes);
+        var w = new NetlinkWriter(NewLinkType, Ack, sequence, LinkBodyBytes);
         BinaryPrimitives.WriteInt32LittleEndian(w.Body[4..], index);
         BinaryPrimitives.WriteUInt32LittleEndian(w.Body[8..], (uint)LinkFlags.Up);
         BinaryPrimitives.WriteUInt32LittleEndian(w.Body[12..], (uint)LinkFlags.Up);
-        return w.End();
+        return w.Finish();
     }
 
     /// <summary>
@@ -79,19 +78,15 @@ public static class NetlinkCodec
     public static byte[] PromoteSecondaries(uint sequence, int index)
     {
         const ushort specification = 26, configuration = 1, promote = 20, nested = 0x8000;
-        var w = new Writer(NewLinkType, Request | Ack, sequence, LinkBodyBytes);
+        var w = new NetlinkWriter(NewLinkType, Ack, sequence, LinkBodyBytes);
         BinaryPrimitives.WriteInt32LittleEndian(w.Body[4..], index);
         // IFLA_AF_SPEC { AF_INET { IFLA_INET_CONF { IPV4_DEVCONF_PROMOTE_SECONDARIES: 1 } } }
-        Span<byte> inner = stackalloc byte[16];
-        BinaryPrimitives.WriteUInt16LittleEndian(inner, 16);
-        BinaryPrimitives.WriteUInt16LittleEndian(inner[2..], FamilyIPv4 | nested);
-        BinaryPrimitives.WriteUInt16LittleEndian(inner[4..], 12);
-        BinaryPrimitives.WriteUInt16LittleEndian(inner[6..], configuration | nested);
-        BinaryPrimitives.WriteUInt16LittleEndian(inner[8..], 8);
-        BinaryPrimitives.WriteUInt16LittleEndian(inner[10..], promote);
-        BinaryPrimitives.WriteUInt32LittleEndian(inner[12..], 1);
-        w.Attribute(specification | nested, inner);
-        return w.End();
+        int outer = w.Open(specification | nested), family = w.Open(FamilyIPv4 | nested);
+        int inner = w.Open(configuration | nested);
+        w.Number(promote, 1).Close(inner);
+        w.Close(family);
+        w.Close(outer);
+        return w.Finish();
     }
 
     /// <summary>
@@ -99,9 +94,9 @@ public static class NetlinkCodec
     /// </summary>
     public static byte[] AddAddress(uint sequence, AddressInfo address, bool replace)
     {
-        ushort how = (ushort)(Request | Ack | Create | (replace ? Replace : Exclusive));
-        var w = new Writer(NewAddressType, how, sequence, AddressBodyBytes);
-        AddressBody(ref w, address);
+        ushort how = (ushort)(Ack | Create | (replace ? Replace : Exclusive));
+        var w = new NetlinkWriter(NewAddressType, how, sequence, AddressBodyBytes);
+        AddressBody(w, address);
         if (address.Broadcast is { } broadcast)
         {
             w.Attribute(4, broadcast.GetAddressBytes());
@@ -128,15 +123,15 @@ public static class NetlinkCodec
             w.Attribute(11, [address.Protocol]);
         }
 
-        return w.End();
+        return w.Finish();
     }
 
     /// <summary>Removes an address of that prefix length from its interface.</summary>
     public static byte[] DeleteAddress(uint sequence, AddressInfo address)
     {
-        var w = new Writer(DelAddressType, Request | Ack, sequence, AddressBodyBytes);
-        AddressBody(ref w, address);
-        return w.End();
+        var w = new NetlinkWriter(DelAddressType, Ack, sequence, AddressBodyBytes);
+        AddressBody(w, address);
+        return w.Finish();
     }
 
     /// <summary>
@@ -147,8 +142,8 @@ public static class NetlinkCodec
     public static byte[] LocalRoute(uint sequence, IPAddress address, int link, uint metric, bool add)
     {
         const byte localTable = 255, byAdministrator = 4, hostScope = 254, local = 2;
-        ushort how = (ushort)(Request | Ack | (add ? Create | Replace : 0));
-        var w = new Writer(add ? NewRouteType : DelRouteType, how, sequence, RouteBodyBytes);
+        ushort how = (ushort)(Ack | (add ? Create | Replace : 0));
+        var w = new NetlinkWriter(add ? NewRouteType : DelRouteType, how, sequence, RouteBodyBytes);
         byte[] bytes = address.GetAddressBytes();
         w.Body[0] = Family(address.AddressFamily);
         w.Body[1] = (byte)(bytes.Length * 8);
@@ -166,44 +161,28 @@ public static class NetlinkCodec
 
         BinaryPrimitives.WriteUInt32LittleEndian(four, metric);
         w.Attribute(6, four);
-        return w.End();
+        return w.Finish();
     }
-
-    /// <summary>Whether a message, of any netlink protocol, belongs to a dump that something changed during.</summary>
-    public static bool IsInterrupted(ReadOnlySpan<byte> message) =>
-        (BinaryPrimitives.ReadUInt16LittleEndian(message[6..]) & DumpInterrupted) != 0;
 
     /// <summary>Reads every whole message of a datagram, in order.</summary>
     public static void Read(ReadOnlySpan<byte> datagram, ICollection<NetlinkMessage> into)
     {
-        while (datagram.Length >= HeaderBytes)
+        while (NetlinkFrame.Next(ref datagram, out var frame))
         {
-            uint length = BinaryPrimitives.ReadUInt32LittleEndian(datagram);
-            if (length < HeaderBytes || length > (uint)datagram.Length)
-            {
-                return;
-            }
-
-            into.Add(One(datagram[..(int)length]));
-            datagram = datagram[Math.Min(Align((int)length), datagram.Length)..];
+            into.Add(One(frame));
         }
     }
 
-    private static NetlinkMessage One(ReadOnlySpan<byte> message)
+    private static NetlinkMessage One(NetlinkFrame frame)
     {
-        ushort type = BinaryPrimitives.ReadUInt16LittleEndian(message[4..]);
-        uint sequence = BinaryPrimitives.ReadUInt32LittleEndian(message[8..]);
-        var body = message[HeaderBytes..];
-        var nothing = new NetlinkMessage(NetlinkKind.Other, sequence) { Interrupted = IsInterrupted(message) };
+        ushort type = frame.Type;
+        var body = frame.Body;
+        var nothing = new NetlinkMessage(NetlinkKind.Other, frame.Sequence) { Interrupted = frame.IsInterrupted };
         switch (type)
         {
-            case Error:
-                return body.Length < 4 ? nothing : nothing with
-                {
-                    Kind = NetlinkKind.Ack,
-                    Errno = unchecked(-BinaryPrimitives.ReadInt32LittleEndian(body)),
-                };
-            case Done:
+            case NetlinkFrame.Error when frame.Errno is { } errno:
+                return nothing with { Kind = NetlinkKind.Ack, Errno = errno };
+            case NetlinkFrame.Done:
                 return nothing with { Kind = NetlinkKind.DumpDone };
             case NewLinkType or DelLinkType:
                 var change = type == NewLinkType ? NetlinkKind.NewLink : NetlinkKind.RemovedLink;
@@ -233,7 +212,7 @@ public static class NetlinkCodec
         IPAddress? address = null;
         Guard.LinkAddress? station = null;
         var rest = body[NeighbourBodyBytes..];
-        while (Next(ref rest, out ushort type, out var value))
+        while (NetlinkFrame.NextAttribute(ref rest, out ushort type, out var value))
         {
             switch (type, value.Length)
             {
@@ -261,7 +240,7 @@ public static class NetlinkCodec
         byte[] mac = [];
         int mtu = 0;
         var rest = body[LinkBodyBytes..];
-        while (Next(ref rest, out ushort type, out var value))
+        while (NetlinkFrame.NextAttribute(ref rest, out ushort type, out var value))
         {
             switch (type)
             {
@@ -301,7 +280,7 @@ public static class NetlinkCodec
         uint flags = body[2], preferred = AddressInfo.Forever, valid = AddressInfo.Forever;
         byte protocol = 0;
         var rest = body[AddressBodyBytes..];
-        while (Next(ref rest, out ushort type, out var value))
+        while (NetlinkFrame.NextAttribute(ref rest, out ushort type, out var value))
         {
             switch (type)
             {
@@ -355,7 +334,7 @@ public static class NetlinkCodec
         uint table = body[4], metric = 0;
         int index = 0;
         var rest = body[RouteBodyBytes..];
-        while (Next(ref rest, out ushort type, out var value))
+        while (NetlinkFrame.NextAttribute(ref rest, out ushort type, out var value))
         {
             switch (type)
             {
@@ -384,29 +363,7 @@ public static class NetlinkCodec
         return new RouteInfo(destination, body[1], index, gateway, table, body[6], body[7], metric);
     }
 
-    /// <summary>The next attribute; false at the end, or where its length does not fit what is left.</summary>
-    private static bool Next(ref ReadOnlySpan<byte> rest, out ushort type, out ReadOnlySpan<byte> value)
-    {
-        type = 0;
-        value = default;
-        if (rest.Length < 4)
-        {
-            return false;
-        }
-
-        int length = BinaryPrimitives.ReadUInt16LittleEndian(rest);
-        if (length < 4 || length > rest.Length)
-        {
-            return false;
-        }
-
-        type = (ushort)(BinaryPrimitives.ReadUInt16LittleEndian(rest[2..]) & 0x3FFF);
-        value = rest[4..length];
-        rest = rest[Math.Min(Align(length), rest.Length)..];
-        return true;
-    }
-
-    private static void AddressBody(ref Writer w, AddressInfo address)
+    private static void AddressBody(NetlinkWriter w, AddressInfo address)
     {
         byte[] bytes = address.Address.GetAddressBytes();
         w.Body[0] = Family(address.Address.AddressFamily);
@@ -433,39 +390,4 @@ public static class NetlinkCodec
     };
 
     private static int AddressSize(byte family) => family switch { FamilyIPv4 => 4, FamilyIPv6 => 16, _ => 0 };
-
-    private static int Align(int length) => (length + 3) & ~3;
-
-    private ref struct Writer
-    {
-        private readonly Span<byte> _buffer;
-        private readonly int _body;
-        private int _length;
-
-        public Writer(ushort type, ushort flags, uint sequence, int body)
-        {
-            _buffer = new byte[256];
-            _body = body;
-            _length = HeaderBytes + body;
-            BinaryPrimitives.WriteUInt16LittleEndian(_buffer[4..], type);
-            BinaryPrimitives.WriteUInt16LittleEndian(_buffer[6..], flags);
-            BinaryPrimitives.WriteUInt32LittleEndian(_buffer[8..], sequence);
-        }
-
-        public readonly Span<byte> Body => _buffer.Slice(HeaderBytes, _body);
-
-        public void Attribute(ushort type, scoped ReadOnlySpan<byte> value)
-        {
-            BinaryPrimitives.WriteUInt16LittleEndian(_buffer[_length..], (ushort)(4 + value.Length));
-            BinaryPrimitives.WriteUInt16LittleEndian(_buffer[(_length + 2)..], type);
-            value.CopyTo(_buffer[(_length + 4)..]);
-            _length += Align(4 + value.Length);
-        }
-
-        public readonly byte[] End()
-        {
-            BinaryPrimitives.WriteUInt32LittleEndian(_buffer, (uint)_length);
-            return _buffer[.._length].ToArray();
-        }
-    }
 }

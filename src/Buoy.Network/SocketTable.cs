@@ -33,7 +33,7 @@ public sealed class SocketTable : IDisposable
     /// <summary>Clients that <see cref="SocketFlows.Clients"/> names at most.</summary>
     public const int MostClients = 16;
 
-    private const int HeaderBytes = 16, RequestBytes = 56, MessageBytes = 72;
+    private const int RequestBytes = 56, MessageBytes = 72;
     private const int Established = 1, SynReceived = 3, Close = 7, CloseWait = 8, Listen = 10;
     private readonly NetlinkSocket _socket = NetlinkSocket.OpenSocketDiagnosis();
     private readonly byte[] _buffer = new byte[64 * 1024];
@@ -98,26 +98,14 @@ public sealed class SocketTable : IDisposable
         {
             Dump(family, (1u << Established) | (ms is null ? 1u << CloseWait : 0), own, (_, s) =>
             {
-                for (var rest = s[MessageBytes..]; rest.Length >= 4;)
+                // struct tcp_info (linux/tcp.h)
+                if (NetlinkFrame.Attribute(s[MessageBytes..], information) is { Length: >= lastReceived + 4 } info
+                    && (ms is null || (BinaryPrimitives.ReadUInt64LittleEndian(s[56..]) == 0
+                        && BinaryPrimitives.ReadUInt32LittleEndian(info[lastSent..]) >= ms
+                        && BinaryPrimitives.ReadUInt32LittleEndian(info[lastReceived..]) >= ms)))
                 {
-                    int length = BinaryPrimitives.ReadUInt16LittleEndian(rest);
-                    if (length < 4 || length > rest.Length)
-                    {
-                        return;
-                    }
-
-                    // struct tcp_info (linux/tcp.h)
-                    if (BinaryPrimitives.ReadUInt16LittleEndian(rest[2..]) == information && length >= 4 + lastReceived
-                        + 4
-                        && (ms is null || (BinaryPrimitives.ReadUInt64LittleEndian(s[56..]) == 0
-                            && BinaryPrimitives.ReadUInt32LittleEndian(rest[(4 + lastSent)..]) >= ms
-                            && BinaryPrimitives.ReadUInt32LittleEndian(rest[(4 + lastReceived)..]) >= ms)))
-                    {
-                        idle.Add(new IdleSocket(
-                            BinaryPrimitives.ReadUInt32LittleEndian(s[68..]), [family, .. s.Slice(4, 48)]));
-                    }
-
-                    rest = rest[Math.Min((length + 3) & ~3, rest.Length)..];
+                    idle.Add(new IdleSocket(
+                        BinaryPrimitives.ReadUInt32LittleEndian(s[68..]), [family, .. s.Slice(4, 48)]));
                 }
             }, extension: information);
         }
@@ -128,20 +116,12 @@ public sealed class SocketTable : IDisposable
     /// <summary>Ends a connection with a reset (SOCK_DESTROY); false: it is over, or the kernel cannot.</summary>
     public bool Reset(IdleSocket socket)
     {
-        const ushort destroy = 21, requestWithAnswer = 5, error = 2;
-        byte[] b = new byte[HeaderBytes + RequestBytes];
-        BinaryPrimitives.WriteInt32LittleEndian(b, b.Length);
-        BinaryPrimitives.WriteUInt16LittleEndian(b.AsSpan(4), destroy);
-        BinaryPrimitives.WriteUInt16LittleEndian(b.AsSpan(6), requestWithAnswer);
-        BinaryPrimitives.WriteUInt32LittleEndian(b.AsSpan(8), ++_sequence);
-        b[16] = socket.Identity[0];
-        b[17] = Tcp;
-        BinaryPrimitives.WriteUInt32LittleEndian(b.AsSpan(20), uint.MaxValue);
-        socket.Identity.AsSpan(1).CopyTo(b.AsSpan(24));
-        _socket.Send(b);
-        int n = _socket.Receive(_buffer);
-        return n >= HeaderBytes + 4 && BinaryPrimitives.ReadUInt16LittleEndian(_buffer.AsSpan(4)) == error
-            && BinaryPrimitives.ReadInt32LittleEndian(_buffer.AsSpan(HeaderBytes)) == 0;
+        const ushort destroy = 21, acknowledge = 4;
+        var request = new NetlinkWriter(destroy, acknowledge, ++_sequence, RequestBytes);
+        (request.Body[0], request.Body[1]) = (socket.Identity[0], Tcp);
+        BinaryPrimitives.WriteUInt32LittleEndian(request.Body[4..], uint.MaxValue);
+        socket.Identity.AsSpan(1).CopyTo(request.Body[8..]);
+        return request.Ask(_socket) == 0;
     }
 
     /// <summary>Ports at which somebody listens who is reached at the address.</summary>
@@ -213,23 +193,7 @@ public sealed class SocketTable : IDisposable
     private static bool IsOnlyIPv6(ReadOnlySpan<byte> attributes)
     {
         const ushort onlyIPv6 = 11;
-        for (var rest = attributes; rest.Length >= 5;)
-        {
-            int length = BinaryPrimitives.ReadUInt16LittleEndian(rest);
-            if (length < 4 || length > rest.Length)
-            {
-                return false;
-            }
-
-            if (BinaryPrimitives.ReadUInt16LittleEndian(rest[2..]) == onlyIPv6)
-            {
-                return rest[4] != 0;
-            }
-
-            rest = rest[Math.Min((length + 3) & ~3, rest.Length)..];
-        }
-
-        return false;
+        return NetlinkFrame.Attribute(attributes, onlyIPv6) is [not 0, ..];
     }
 
     /// <inheritdoc/>
@@ -243,51 +207,37 @@ public sealed class SocketTable : IDisposable
     /// </summary>
     private void Dump(byte family, uint states, byte[]? own, Visitor visit, int extension = 0)
     {
-        const ushort byFamily = 20, request = 0x301, done = 3, error = 2;
-        int filter = own is null ? 0 : 16 + own.Length;
-        byte[] b = new byte[HeaderBytes + RequestBytes + filter];
-        BinaryPrimitives.WriteInt32LittleEndian(b, b.Length);
-        BinaryPrimitives.WriteUInt16LittleEndian(b.AsSpan(4), byFamily);
-        BinaryPrimitives.WriteUInt16LittleEndian(b.AsSpan(6), request);
-        BinaryPrimitives.WriteUInt32LittleEndian(b.AsSpan(8), ++_sequence);
-        b[16] = family;
-        b[17] = Tcp;
-        b[18] = (byte)(extension == 0 ? 0 : 1 << (extension - 1));
-        BinaryPrimitives.WriteUInt32LittleEndian(b.AsSpan(20), states);
+        const ushort byFamily = 20, dump = 0x300, bytecode = 1;
+        var request = new NetlinkWriter(byFamily, dump, ++_sequence, RequestBytes);
+        (request.Body[0], request.Body[1]) = (family, Tcp);
+        request.Body[2] = (byte)(extension == 0 ? 0 : 1 << (extension - 1));
+        BinaryPrimitives.WriteUInt32LittleEndian(request.Body[4..], states);
         if (own is not null)
         {
-            Filter(b.AsSpan(HeaderBytes + RequestBytes), own);
+            request.Attribute(bytecode, Filter(own));
         }
 
-        _socket.Send(b);
+        _socket.Send(request.Finish());
         int n;
         while ((n = _socket.Receive(_buffer)) > 0)
         {
-            for (var rest = _buffer.AsSpan(0, n); rest.Length >= HeaderBytes;)
+            ReadOnlySpan<byte> rest = _buffer.AsSpan(0, n);
+            while (rest.Length >= NetlinkFrame.HeaderBytes)
             {
-                int length = BinaryPrimitives.ReadInt32LittleEndian(rest);
-                ushort type = BinaryPrimitives.ReadUInt16LittleEndian(rest[4..]);
-                if (length < HeaderBytes || length > rest.Length || type == done)
+                if (!NetlinkFrame.Next(ref rest, out var frame) || frame.Type == NetlinkFrame.Done)
                 {
                     return;
                 }
 
-                if (BinaryPrimitives.ReadUInt32LittleEndian(rest[8..]) == _sequence)
+                if (frame.Sequence == _sequence && frame.Errno is { } errno)
                 {
-                    if (type == error)
-                    {
-                        throw new LinuxException("sock_diag",
-                            -BinaryPrimitives.ReadInt32LittleEndian(rest[HeaderBytes..]));
-                    }
-
-                    if (type == byFamily && length >= HeaderBytes + MessageBytes)
-                    {
-                        var socket = rest[HeaderBytes..length];
-                        visit(socket[1], socket);
-                    }
+                    throw new LinuxException("sock_diag", errno);
                 }
 
-                rest = rest[Math.Min((length + 3) & ~3, rest.Length)..];
+                if (frame.Sequence == _sequence && frame is { Type: byFamily, Body.Length: >= MessageBytes })
+                {
+                    visit(frame.Body[1], frame.Body);
+                }
             }
         }
 
@@ -297,18 +247,15 @@ public sealed class SocketTable : IDisposable
     /// <summary>
     /// One condition: "the own address is this one". What fails it jumps behind the end, which rejects.
     /// </summary>
-    private static void Filter(Span<byte> attribute, ReadOnlySpan<byte> own)
+    private static byte[] Filter(ReadOnlySpan<byte> own)
     {
-        const byte sourceCondition = 7;
-        int length = 12 + own.Length;
-        BinaryPrimitives.WriteUInt16LittleEndian(attribute, (ushort)(4 + length));
-        BinaryPrimitives.WriteUInt16LittleEndian(attribute[2..], 1);
-        attribute[4] = sourceCondition;
-        attribute[5] = (byte)length;
-        BinaryPrimitives.WriteUInt16LittleEndian(attribute[6..], (ushort)(length + 4));
-        attribute[8] = own.Length == 4 ? FamilyIPv4 : FamilyIPv6;
-        attribute[9] = (byte)(own.Length * 8);
-        BinaryPrimitives.WriteInt32LittleEndian(attribute[12..], -1);
-        own.CopyTo(attribute[16..]);
+        const byte sourceCondition = 7, anyPort = 0xFF;
+        byte length = (byte)(12 + own.Length);
+        return
+        [
+            sourceCondition, length, (byte)(length + 4), 0,
+            own.Length == 4 ? FamilyIPv4 : FamilyIPv6, (byte)(own.Length * 8), 0, 0,
+            anyPort, anyPort, anyPort, anyPort, .. own,
+        ];
     }
 }

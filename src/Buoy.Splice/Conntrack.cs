@@ -36,17 +36,17 @@ internal sealed class Conntrack : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _socket?.Dispose();
 
-    private static NetlinkRequest Request(in Endpoint from, in Endpoint to)
+    private static NetlinkWriter Request(in Endpoint from, in Endpoint to)
     {
         bool v4 = from.Address.IsIPv4;
-        var r = new NetlinkRequest(
-            Delete, Acknowledge, [(byte)(v4 ? DataSyscalls.AF_INET : DataSyscalls.AF_INET6), 0, 0, 0]);
+        var r = new NetlinkWriter(
+            Delete, Acknowledge, 0, [(byte)(v4 ? DataSyscalls.AF_INET : DataSyscalls.AF_INET6), 0, 0, 0]);
         int tuple = r.Open(Original | Nested), part = r.Open(Addresses | Nested);
-        r.Value((ushort)(v4 ? 1 : 3), from.Address.Address.GetAddressBytes())
-            .Value((ushort)(v4 ? 2 : 4), to.Address.Address.GetAddressBytes()).Close(part);
+        r.Attribute((ushort)(v4 ? 1 : 3), from.Address.Address.GetAddressBytes())
+            .Attribute((ushort)(v4 ? 2 : 4), to.Address.Address.GetAddressBytes()).Close(part);
         part = r.Open(Protocol | Nested);
-        r.Value(Number, [DataSyscalls.IPPROTO_TCP]).Value(FromPort, BitConverter.GetBytes(from.PortWire))
-            .Value(ToPort, BitConverter.GetBytes(to.PortWire)).Close(part);
+        r.Attribute(Number, [DataSyscalls.IPPROTO_TCP]).Attribute(FromPort, BitConverter.GetBytes(from.PortWire))
+            .Attribute(ToPort, BitConverter.GetBytes(to.PortWire)).Close(part);
         r.Close(tuple);
         return r;
     }

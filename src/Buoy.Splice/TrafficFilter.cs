@@ -11,9 +11,8 @@ public static class TrafficFilter
 {
     private const ushort NewQueue = 36, DeleteQueue = 37, NewFilter = 44, DeleteFilter = 45, GetFilter = 46;
     private const ushort Acknowledge = 4, Dump = 0x300, Create = 0x400, Exclusive = 0x200;
-    private const ushort ErrorMessage = 2, DoneMessage = 3;
     private const uint Hooks = 0xFFFF_FFF1, HooksHandle = 0xFFFF_0000, Arriving = 0xFFFF_FFF2, Leaving = 0xFFFF_FFF3;
-    private const int HeaderBytes = 16, BodyBytes = 20, Exists = 17;
+    private const int BodyBytes = 20, Exists = 17;
     private const ushort Kind = 1, Options = 2, BpfDescriptor = 6, BpfName = 7, BpfFlags = 8, BpfId = 11;
     private const uint ProgramDecides = 1;
 
@@ -75,40 +74,32 @@ public static class TrafficFilter
     public static uint? Find(int link, bool egress) =>
         Filters(link, egress ? Leaving : Arriving).Find(static f => f is { Ours: true, Program: not null }).Program;
 
-    private static NetlinkRequest Queue(ushort type, int how, int link) =>
+    private static NetlinkWriter Queue(ushort type, int how, int link) =>
         Message(type, Acknowledge | how, link, Hooks, HooksHandle, 0).Text(Kind, "clsact");
 
     private static List<(bool Ours, uint? Program)> Filters(int link, uint hook)
     {
         using var socket = NetlinkSocket.Open();
-        socket.Send(Message(GetFilter, Dump, link, hook, 0, 0).End());
+        socket.Send(Message(GetFilter, Dump, link, hook, 0, 0).Finish());
         byte[] buffer = new byte[32768];
         List<(bool, uint?)> found = [];
         while (socket.Receive(buffer) is var n and > 0)
         {
-            var rest = buffer.AsSpan(0, n);
-            while (rest.Length >= HeaderBytes)
+            ReadOnlySpan<byte> rest = buffer.AsSpan(0, n);
+            while (rest.Length >= NetlinkFrame.HeaderBytes)
             {
-                int length = BinaryPrimitives.ReadInt32LittleEndian(rest);
-                if (length < HeaderBytes || length > rest.Length)
+                if (!NetlinkFrame.Next(ref rest, out var frame)
+                    || frame.Type is NetlinkFrame.Done or NetlinkFrame.Error)
                 {
                     return found;
                 }
 
-                ushort type = BinaryPrimitives.ReadUInt16LittleEndian(rest[4..]);
-                if (type is DoneMessage or ErrorMessage)
+                if (frame is { Type: NewFilter, Body.Length: >= BodyBytes })
                 {
-                    return found;
-                }
-
-                if (type == NewFilter && length >= HeaderBytes + BodyBytes)
-                {
-                    var id = Attribute(Attribute(rest[(HeaderBytes + BodyBytes)..length], Options), BpfId);
-                    found.Add((BinaryPrimitives.ReadUInt32LittleEndian(rest[(HeaderBytes + 16)..]) == Place,
+                    var id = NetlinkFrame.Attribute(NetlinkFrame.Attribute(frame.Body[BodyBytes..], Options), BpfId);
+                    found.Add((BinaryPrimitives.ReadUInt32LittleEndian(frame.Body[16..]) == Place,
                         id.Length >= 4 ? BinaryPrimitives.ReadUInt32LittleEndian(id) : null));
                 }
-
-                rest = rest[Math.Min((length + 3) & ~3, rest.Length)..];
             }
         }
 
@@ -128,33 +119,12 @@ public static class TrafficFilter
         }
     }
 
-    private static NetlinkRequest Message(ushort type, int how, int link, uint parent, uint handle, uint info) =>
-        new(type, how, MemoryMarshal.AsBytes<uint>([0, (uint)link, handle, parent, info]));
+    private static NetlinkWriter Message(ushort type, int how, int link, uint parent, uint handle, uint info) =>
+        new(type, how, 0, MemoryMarshal.AsBytes<uint>([0, (uint)link, handle, parent, info]));
 
-    private static int Ask(NetlinkRequest request)
+    private static int Ask(NetlinkWriter request)
     {
         using var socket = NetlinkSocket.Open();
         return request.Ask(socket);
-    }
-
-    private static Span<byte> Attribute(Span<byte> rest, ushort wanted)
-    {
-        while (rest.Length >= 4)
-        {
-            int length = BinaryPrimitives.ReadUInt16LittleEndian(rest);
-            if (length < 4 || length > rest.Length)
-            {
-                break;
-            }
-
-            if ((BinaryPrimitives.ReadUInt16LittleEndian(rest[2..]) & 0x3FFF) == wanted)
-            {
-                return rest[4..length];
-            }
-
-            rest = rest[Math.Min((length + 3) & ~3, rest.Length)..];
-        }
-
-        return [];
     }
 }

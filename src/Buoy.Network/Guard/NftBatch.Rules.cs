@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Buoy.Linux;
 
 namespace Buoy.Network.Guard;
 
@@ -221,64 +222,27 @@ internal sealed partial class NftBatch
     /// </summary>
     public static bool ReadCounters(ReadOnlySpan<byte> datagram, uint sequence, List<long> packets)
     {
-        while (datagram.Length >= 16)
+        while (NetlinkFrame.Next(ref datagram, out var frame))
         {
-            int length = BinaryPrimitives.ReadInt32LittleEndian(datagram);
-            ushort type = BinaryPrimitives.ReadUInt16LittleEndian(datagram[4..]);
-            bool ours = BinaryPrimitives.ReadUInt32LittleEndian(datagram[8..]) == sequence;
-            if (length < 16 || length > datagram.Length || (ours && type is 2 or 3))
+            bool ours = frame.Sequence == sequence;
+            if (ours && frame.Type is NetlinkFrame.Error or NetlinkFrame.Done)
             {
                 return false;
             }
 
-            if (ours && type == Command(NewRule) && length >= HeaderBytes)
+            // NFTA_RULE_EXPRESSIONS, each NFTA_EXPR_NAME and NFTA_EXPR_DATA.
+            var list = ours && frame.Type == Command(NewRule) ? NetlinkFrame.Attribute(AttributesOf(frame), 4) : [];
+            while (NetlinkFrame.NextAttribute(ref list, out _, out var expression))
             {
-                // NFTA_RULE_EXPRESSIONS, each NFTA_EXPR_NAME and NFTA_EXPR_DATA.
-                for (var list = Attribute(datagram[HeaderBytes..length], 4); list.Length >= 4;)
+                if (NetlinkFrame.Attribute(expression, 1).StartsWith("counter"u8)
+                    && NetlinkFrame.Attribute(NetlinkFrame.Attribute(expression, 2), 2) is { Length: 8 } count)
                 {
-                    int element = BinaryPrimitives.ReadUInt16LittleEndian(list);
-                    if (element < 4 || element > list.Length)
-                    {
-                        break;
-                    }
-
-                    var expression = list[4..element];
-                    if (Attribute(expression, 1).StartsWith("counter"u8)
-                        && Attribute(Attribute(expression, 2), 2) is { Length: 8 } count)
-                    {
-                        packets.Add(BinaryPrimitives.ReadInt64BigEndian(count));
-                    }
-
-                    list = list[Math.Min(Align(element), list.Length)..];
+                    packets.Add(BinaryPrimitives.ReadInt64BigEndian(count));
                 }
             }
-
-            datagram = datagram[Math.Min(Align(length), datagram.Length)..];
         }
 
-        return true;
-    }
-
-    /// <summary>The first attribute of a type; empty: there is none.</summary>
-    private static ReadOnlySpan<byte> Attribute(ReadOnlySpan<byte> attributes, ushort type)
-    {
-        while (attributes.Length >= 4)
-        {
-            int length = BinaryPrimitives.ReadUInt16LittleEndian(attributes);
-            if (length < 4 || length > attributes.Length)
-            {
-                break;
-            }
-
-            if ((BinaryPrimitives.ReadUInt16LittleEndian(attributes[2..]) & 0x3FFF) == type)
-            {
-                return attributes[4..length];
-            }
-
-            attributes = attributes[Math.Min(Align(length), attributes.Length)..];
-        }
-
-        return default;
+        return datagram.Length < NetlinkFrame.HeaderBytes;
     }
 
     /// <summary>Expression: the end of the packet's way, or of this chain.</summary>

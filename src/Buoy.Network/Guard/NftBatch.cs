@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using Buoy.Linux;
 
 namespace Buoy.Network.Guard;
 
@@ -21,10 +22,9 @@ internal sealed partial class NftBatch
     /// </summary>
     public const uint OwnedTable = 2 | 4;
 
-    private const ushort Request = 1, AckFlag = 4, Dump = 0x300, Create = 0x400, Append = 0x800, Nested = 0x8000;
-    private const int HeaderBytes = 20;
+    private const ushort AckFlag = 4, Dump = 0x300, Create = 0x400, Append = 0x800, Nested = 0x8000;
     private const uint TimeoutFlag = 0x10;
-    private readonly List<byte> _bytes = [];
+    private readonly NetlinkWriter _writer = new();
     private uint _sequence;
     private int _lastCommand = -1;
     private uint _setId;
@@ -37,16 +37,8 @@ internal sealed partial class NftBatch
     }
 
     /// <summary>Asks for the tables of a family.</summary>
-    public static byte[] DumpTables(uint sequence, byte family)
-    {
-        byte[] b = new byte[HeaderBytes];
-        BinaryPrimitives.WriteInt32LittleEndian(b, HeaderBytes);
-        BinaryPrimitives.WriteUInt16LittleEndian(b.AsSpan(4), (Subsystem << 8) | GetTable);
-        BinaryPrimitives.WriteUInt16LittleEndian(b.AsSpan(6), Request | Dump);
-        BinaryPrimitives.WriteUInt32LittleEndian(b.AsSpan(8), sequence);
-        b[16] = family;
-        return b;
-    }
+    public static byte[] DumpTables(uint sequence, byte family) =>
+        new NetlinkWriter(Command(GetTable), Dump, sequence, [family, 0, 0, 0]).Finish();
 
     /// <summary>
     /// Names of the tables (of a dump of rules: one for each rule) in a datagram; false: it was the last.
@@ -56,37 +48,32 @@ internal sealed partial class NftBatch
     public static bool ReadTables(
         ReadOnlySpan<byte> datagram, uint sequence, ICollection<string> names, ref bool interrupted)
     {
-        while (datagram.Length >= 16)
+        while (NetlinkFrame.Next(ref datagram, out var frame))
         {
-            int length = BinaryPrimitives.ReadInt32LittleEndian(datagram);
-            ushort type = BinaryPrimitives.ReadUInt16LittleEndian(datagram[4..]);
-            bool ours = BinaryPrimitives.ReadUInt32LittleEndian(datagram[8..]) == sequence;
-            if (length < 16 || length > datagram.Length || (ours && type is 2 or 3))
+            if (frame.Sequence != sequence)
+            {
+                continue;
+            }
+
+            if (frame.Type is NetlinkFrame.Error or NetlinkFrame.Done)
             {
                 return false;
             }
 
-            interrupted |= ours && NetlinkCodec.IsInterrupted(datagram);
-            if (ours && type is (Subsystem << 8 | NewTable) or (Subsystem << 8 | NewRule) && length >= HeaderBytes)
+            interrupted |= frame.IsInterrupted;
+            if (frame.Type is (Subsystem << 8 | NewTable) or (Subsystem << 8 | NewRule)
+                && NetlinkFrame.Attribute(AttributesOf(frame), 1) is { Length: > 0 } name)
             {
-                ReadName(datagram[HeaderBytes..length], names);
+                names.Add(Encoding.UTF8.GetString(name.TrimEnd((byte)0)));
             }
-
-            datagram = datagram[Math.Min(Align(length), datagram.Length)..];
         }
 
-        return true;
+        return datagram.Length < NetlinkFrame.HeaderBytes;
     }
 
     /// <summary>Asks for the rules of a table.</summary>
-    public static byte[] DumpRules(uint sequence, byte family, string table)
-    {
-        var b = new NftBatch(sequence - 1);
-        int at = b.Begin(Command(GetRule), Dump, family, 0);
-        b.Text(1, table);
-        b.End(at);
-        return [.. b._bytes.Skip(at)];
-    }
+    public static byte[] DumpRules(uint sequence, byte family, string table) =>
+        new NetlinkWriter(Command(GetRule), Dump, sequence, [family, 0, 0, 0]).Text(1, table).Finish();
 
     /// <summary>Makes a table, or does nothing where it is there.</summary>
     /// <param name="flags">NFTA_TABLE_FLAGS; 0: as it is there.</param>
@@ -232,31 +219,13 @@ internal sealed partial class NftBatch
             throw new InvalidOperationException("a transaction of nothing");
         }
 
-        Patch16(_lastCommand + 6, (ushort)(Read16(_lastCommand + 6) | AckFlag));
-        End(Begin(BatchEnd, 0, 0, Subsystem));
-        return [.. _bytes];
+        _writer.AddFlags(_lastCommand, AckFlag);
+        Begin(BatchEnd, 0, 0, Subsystem);
+        return _writer.Finish();
     }
 
-    private static void ReadName(ReadOnlySpan<byte> attributes, ICollection<string> names)
-    {
-        while (attributes.Length >= 4)
-        {
-            int length = BinaryPrimitives.ReadUInt16LittleEndian(attributes);
-            if (length < 4 || length > attributes.Length)
-            {
-                return;
-            }
-
-            if (BinaryPrimitives.ReadUInt16LittleEndian(attributes[2..]) == 1)
-            {
-                names.Add(Encoding.UTF8.GetString(attributes[4..length].TrimEnd((byte)0)));
-            }
-
-            attributes = attributes[Math.Min(Align(length), attributes.Length)..];
-        }
-    }
-
-    private static int Align(int length) => (length + 3) & ~3;
+    /// <summary>What follows struct nfgenmsg.</summary>
+    private static ReadOnlySpan<byte> AttributesOf(NetlinkFrame frame) => frame.Body[Math.Min(4, frame.Body.Length)..];
 
     private static ushort Command(ushort command) => (ushort)((Subsystem << 8) | command);
 
@@ -292,14 +261,7 @@ internal sealed partial class NftBatch
 
     private int Begin(ushort type, ushort flags, byte family, ushort resource)
     {
-        int at = _bytes.Count;
-        byte[] header = new byte[HeaderBytes];
-        BinaryPrimitives.WriteUInt16LittleEndian(header.AsSpan(4), type);
-        BinaryPrimitives.WriteUInt16LittleEndian(header.AsSpan(6), (ushort)(Request | flags));
-        BinaryPrimitives.WriteUInt32LittleEndian(header.AsSpan(8), _sequence);
-        header[16] = family;
-        BinaryPrimitives.WriteUInt16BigEndian(header.AsSpan(18), resource);
-        _bytes.AddRange(header);
+        int at = _writer.Begin(type, flags, _sequence, [family, 0, (byte)(resource >> 8), (byte)resource]);
         if (type >> 8 == Subsystem)
         {
             _lastCommand = at;
@@ -309,22 +271,11 @@ internal sealed partial class NftBatch
         return at;
     }
 
-    private void End(int at)
-    {
-        int length = _bytes.Count - at;
-        Patch16(at, (ushort)length);
-        Patch16(at + 2, (ushort)(length >> 16));
-    }
+    private void End(int at) => _writer.End(at);
 
-    private int BeginNest(ushort type)
-    {
-        int at = _bytes.Count;
-        _bytes.AddRange([0, 0, 0, 0]);
-        Patch16(at + 2, (ushort)(type | Nested));
-        return at;
-    }
+    private int BeginNest(ushort type) => _writer.Open((ushort)(type | Nested));
 
-    private void EndNest(int at) => Patch16(at, (ushort)(_bytes.Count - at));
+    private void EndNest(int at) => _writer.Close(at);
 
     private void Number(ushort type, uint value)
     {
@@ -333,24 +284,9 @@ internal sealed partial class NftBatch
         Attribute(type, b);
     }
 
-    private void Text(ushort type, string value) => Attribute(type, [.. Encoding.UTF8.GetBytes(value), 0]);
+    private void Text(ushort type, string value) => _writer.Text(type, value);
 
-    private void Attribute(ushort type, byte[] value)
-    {
-        int at = _bytes.Count;
-        _bytes.AddRange([0, 0, 0, 0]);
-        Patch16(at, (ushort)(4 + value.Length));
-        Patch16(at + 2, type);
-        _bytes.AddRange(value);
-        while (_bytes.Count % 4 != 0)
-        {
-            _bytes.Add(0);
-        }
-    }
-
-    private void Patch16(int at, ushort value) => (_bytes[at], _bytes[at + 1]) = ((byte)value, (byte)(value >> 8));
-
-    private ushort Read16(int at) => (ushort)(_bytes[at] | (_bytes[at + 1] << 8));
+    private void Attribute(ushort type, byte[] value) => _writer.Attribute(type, value);
 }
 
 /// <summary>Bytes that a packet must have.</summary>

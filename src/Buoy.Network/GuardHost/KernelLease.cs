@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Net;
 using Buoy.Linux;
 using Buoy.Network.Guard;
@@ -286,12 +285,7 @@ public sealed class NftSession : IDisposable
     internal int Run(byte[] batch)
     {
         uint first = _sequence;
-        for (var rest = batch.AsSpan(); rest.Length >= 16;)
-        {
-            int length = BinaryPrimitives.ReadInt32LittleEndian(rest);
-            BinaryPrimitives.WriteUInt32LittleEndian(rest[8..], _sequence++);
-            rest = rest[Math.Min((length + 3) & ~3, rest.Length)..];
-        }
+        NetlinkWriter.Renumber(batch, ref _sequence);
 
         // The last message is the transaction's end; the command before it alone is acknowledged when all is done.
         uint last = _sequence - 2;

@@ -4,7 +4,7 @@ namespace Buoy.Linux;
 
 /// <summary>
 /// A netlink socket (netlink(7), rtnetlink(7)) of the calling thread's network namespace. It carries whole messages;
-/// what is in them is the business of the room above.
+/// <see cref="NetlinkWriter"/> builds them, and <see cref="NetlinkFrame"/> reads them.
 /// </summary>
 public sealed unsafe partial class NetlinkSocket : IDisposable
 {
