@@ -12,46 +12,47 @@ namespace Buoy.Cluster.Controller;
 public readonly record struct EarlyChoice(string Address, string Balancer, string? Denied);
 
 /// <summary>
-/// Which addresses may be answered for early, and by whom. The configuration says whether (<see cref="Refusal"/>): only
+/// Which addresses may be answered for early, and by whom. The configuration says whether (<c>Refusal</c>): only
 /// the built-in balancer may be tied to the address, for two that pass connections on do little harm, and two that
 /// write do. The scheduler says who: the node on which it would start both if their present one were lost.
 /// </summary>
 public static class EarlyPolicy
 {
     private const string Parameter = "early_takeover";
-    private const string Address = "ocf:heartbeat:IPaddr2", Balancer = "ocf:heartbeat:haproxy";
 
     /// <summary>Each node foresees what the cluster would do, after every change: that must cost nothing.</summary>
     private const int MostResources = 100;
 
-    /// <summary>Addresses for which neither their parameter nor the configuration forbids it.</summary>
-    public static IReadOnlyList<string> Candidates(XElement cib) =>
-        [.. Wanted(cib).Where(address => Refusal(cib, address, out _) is null)];
-
     /// <summary>What the configuration says of an address. Who is next in line is left open.</summary>
     public static AddressPlan PlanOf(XElement cib, string address, int tokenMs, bool hasWitness)
     {
-        var tied = Tied(cib, address).Select(id => Primitive(cib, id)).ToList();
-        var balancers = tied.FindAll(p => Type(cib, p) == Balancer);
-        bool isAlone = tied.TrueForAll(p => Type(cib, p) == Address);
+        var resources = new CibResources(cib);
+        var tied = Tied(cib, resources, address).Select(resources.Find).ToList();
+        var balancers = tied.FindAll(static p => p is { IsBalancer: true });
+        bool isAlone = tied.TrueForAll(static p => p is { IsBuiltInFloatingIp: true });
         return new AddressPlan(
-            balancers is [var one] && Value(cib, one!, "binpath") is null ? (string?)one!.Attribute("id") : null,
-            balancers.Count > 0
-                || (isAlone && Resources(cib).Descendants("primitive").Any(p => Type(cib, p) == Balancer)),
-            !Wanted(cib).Contains(address) ? $"its parameter {Parameter} is false" : Refusal(cib, address, out _)
-                ?? (TakeoverWatch.WaitMs(hasWitness) >= tokenMs ? "the token is as short" : null), null);
+            balancers is [{ } one] && IsBuiltInBalancer(one) ? one.Id : null,
+            balancers.Count > 0 || (isAlone && resources.Primitives.Any(static p => p.IsBalancer)),
+            !IsWanted(resources.Find(address)) ? $"its parameter {Parameter} is false"
+                : Refusal(cib, resources, address, out _)
+                    ?? (TakeoverWatch.WaitMs(hasWitness) >= tokenMs ? "the token is as short" : null), null);
     }
 
-    /// <summary>All candidates.</summary>
+    /// <summary>The floating IPs for which neither their parameter nor the configuration forbids it.</summary>
     /// <param name="quorateWithout">Whether the others have quorum when the node of that id is lost.</param>
     public static IReadOnlyList<EarlyChoice> Of(
         XElement cib, string node, ISchedulerSeam scheduler, DateTimeOffset now, Func<string, bool> quorateWithout)
     {
         var found = new List<EarlyChoice>();
         var starts = new Dictionary<XElement, HashSet<string>?>();
-        foreach (string address in Candidates(cib))
+        var resources = new CibResources(cib);
+        foreach (string address in resources.Primitives.Where(IsWanted).Select(static p => p.Id))
         {
-            _ = Refusal(cib, address, out string balancer);
+            if (Refusal(cib, resources, address, out string balancer) is not null)
+            {
+                continue;
+            }
+
             var holder = HoldersOf(cib, address).FirstOrDefault();
             if (holder is not null && (string?)holder.Attribute("uname") != node && !starts.ContainsKey(holder))
             {
@@ -74,21 +75,21 @@ public static class EarlyPolicy
         .Elements("node_state")
         .Where(n => (string?)n.Attribute("in_ccm") is not "false" && StatusWriter.RanLast(n, address));
 
-    /// <summary>Resources whose parameter is not off, in the words that the agent takes.</summary>
-    public static IEnumerable<string> Wanted(XElement cib) => Primitives(cib)
-        .Where(p => Value(cib, p, Parameter)?.ToLowerInvariant()
-            is null or "yes" or "true" or "1" or "ja" or "on" or "y")
-        .Select(static p => (string)p.Attribute("id")!);
-
     /// <summary>All addresses that could ask for it.</summary>
     public static IEnumerable<string> Addresses(XElement cib) =>
-        Primitives(cib).Select(static p => (string)p.Attribute("id")!);
-
-    internal static IEnumerable<XElement> Primitives(XElement cib) => Resources(cib).Descendants("primitive")
-        .Where(p => Type(cib, p) == Address);
+        new CibResources(cib).Primitives.Where(static p => p.IsBuiltInFloatingIp).Select(static p => p.Id);
 
     /// <summary>What in the configuration forbids it; null: nothing.</summary>
-    public static string? Refusal(XElement cib, string address, out string balancer)
+    public static string? Refusal(XElement cib, string address, out string balancer) =>
+        Refusal(cib, new CibResources(cib), address, out balancer);
+
+    /// <summary>Its parameter is not off, in the spellings that the agent takes.</summary>
+    private static bool IsWanted(CibPrimitive? p) => p is { IsBuiltInFloatingIp: true }
+        && p.Value(Parameter)?.ToLowerInvariant() is null or "yes" or "true" or "1" or "ja" or "on" or "y";
+
+    private static bool IsBuiltInBalancer(CibPrimitive p) => p.IsBalancer && p.Value("binpath") is null;
+
+    private static string? Refusal(XElement cib, CibResources resources, string address, out string balancer)
     {
         balancer = "";
         if (ClusterProperties.Fences(cib) || ClusterProperties.DependsOnRule(cib, ClusterProperties.FencingEnabled))
@@ -96,29 +97,27 @@ public static class EarlyPolicy
             return "fencing is on: nothing is taken from a node that may live";
         }
 
-        if (Resources(cib).Descendants("primitive").Skip(MostResources).Any())
+        if (resources.Primitives.Count > MostResources)
         {
             return $"there are more than {MostResources} resources";
         }
 
-        var tied = Tied(cib, address);
+        var tied = Tied(cib, resources, address);
         var balancers = new List<string>();
         foreach (string id in tied)
         {
-            var primitive = Primitive(cib, id);
-            switch (Type(cib, primitive))
+            var primitive = resources.Find(id);
+            if (primitive is not null && IsBuiltInBalancer(primitive))
             {
-                case Balancer when Value(cib, primitive!, "binpath") is null:
-                    balancers.Add(id);
-                    break;
-                case Address:
-                    break;
-                default:
-                    return $"{id} is tied to it, and may write";
+                balancers.Add(id);
+            }
+            else if (primitive is not { IsBuiltInFloatingIp: true })
+            {
+                return $"{id} is tied to it, and may write";
             }
 
             // A plain clone of the balancer is a standby that the cluster has started.
-            if (primitive!.Ancestors().Any(a => a.Name.LocalName is "master" or "bundle"
+            if (primitive.Element.Ancestors().Any(a => a.Name.LocalName is "master" or "bundle"
                 || (a.Name == "clone" && (!balancers.Contains(id) || IsSpecial(a)))))
             {
                 return $"{id} is part of a clone";
@@ -159,10 +158,10 @@ public static class EarlyPolicy
     }
 
     /// <summary>All that groups and constraints tie to a resource, over any number of steps; itself too.</summary>
-    private static HashSet<string> Tied(XElement cib, string resource)
+    private static HashSet<string> Tied(XElement cib, CibResources resources, string resource)
     {
         var ties = new List<HashSet<string>>();
-        var parents = Resources(cib).Descendants()
+        var parents = resources.Section.Descendants()
             .Where(static e => e.Name.LocalName is "group" or "clone" or "master").ToList();
         foreach (var parent in parents)
         {
@@ -191,36 +190,10 @@ public static class EarlyPolicy
     private static IEnumerable<string> Ids(IEnumerable<XElement> elements, string name) =>
         elements.Select(e => (string?)e.Attribute(name)).OfType<string>();
 
-    private static XElement Resources(XElement cib) =>
-        cib.Element("configuration")?.Element("resources") ?? new XElement("resources");
-
-    internal static XElement? Template(XElement cib, XElement primitive) => Resources(cib).Elements("template")
-        .FirstOrDefault(t => (string?)t.Attribute("id") == (string?)primitive.Attribute("template"));
-
-    private static XElement? Primitive(XElement cib, string id) =>
-        Resources(cib).Descendants("primitive").FirstOrDefault(p => (string?)p.Attribute("id") == id);
-
     private static bool Runs(XElement cib, string node, string resource) =>
         StatusWriter.FindNodeByName(cib.Element("status")!, node) is { } state && StatusWriter.RanLast(state, resource);
 
     private static bool IsSpecial(XElement clone) => clone.Elements("meta_attributes").Elements("nvpair")
         .Any(static p => (string?)p.Attribute("name") is "promotable" or "globally-unique"
             && ((string?)p.Attribute("value"))?.ToLowerInvariant() is not ("false" or "no" or "off" or "0" or "n"));
-
-    private static string Type(XElement cib, XElement? primitive)
-    {
-        if (primitive is null)
-        {
-            return "";
-        }
-
-        var from = primitive.Attribute("type") is null ? Template(cib, primitive) ?? primitive : primitive;
-        return $"{(string?)from.Attribute("class")}:{(string?)from.Attribute("provider")}:"
-            + (string?)from.Attribute("type");
-    }
-
-    private static string? Value(XElement cib, XElement primitive, string name) =>
-        ((XElement?[])[primitive, Template(cib, primitive)]).OfType<XElement>().Elements("instance_attributes")
-            .Elements("nvpair").Where(p => (string?)p.Attribute("name") == name)
-            .Select(static p => ((string?)p.Attribute("value"))?.Trim()).FirstOrDefault();
 }

@@ -37,17 +37,17 @@ public sealed record ProtectionSetting(
     public static IReadOnlyList<ProtectionSetting> Of(XElement cib, ProtectionMode byDefault)
     {
         var found = new List<ProtectionSetting>();
-        foreach (var primitive in EarlyPolicy.Primitives(cib))
+        foreach (var primitive in new CibResources(cib).Primitives.Where(static p => p.IsBuiltInFloatingIp))
         {
-            string id = (string)primitive.Attribute("id")!;
-            var pairs = Pairs(cib, primitive).ToLookup(static p => p.Name);
-            string? text = pairs[Parameter].Select(static p => p.Value).FirstOrDefault();
+            string id = primitive.Id;
+            string? text = primitive.Value(Parameter);
             var mode = text is null ? byDefault : Parse(text);
             string? problem = mode is null ? $"{id}: parameter {Parameter}=\"{text}\": expected auto, on or off"
-                : pairs[Parameter].Any(static p => p.HasRule)
+                : primitive.Values(Parameter).Any(static p => p.HasRule)
                     ? $"{id}: parameter {Parameter} depends on a rule: expected one value for the whole cluster"
                 : null;
-            found.AddRange(pairs["ip"].Select(static p => IPAddress.TryParse(p.Value, out var ip) ? ip : null)
+            found.AddRange(primitive.Values("ip")
+                .Select(static p => IPAddress.TryParse(p.Value, out var ip) ? ip : null)
                 .OfType<IPAddress>().Distinct().Select(ip => new ProtectionSetting(
                     id, ip, problem is null ? mode!.Value : ProtectionMode.Off, text is not null, problem)));
         }
@@ -85,17 +85,4 @@ public sealed record ProtectionSetting(
         static IEnumerable<string> Problems(XElement cib) =>
             Of(cib, ProtectionMode.Off).Select(static s => s.Problem).OfType<string>();
     }
-
-    /// <summary>A resource's own parameters come first, then its template's, then its group's and clone's.</summary>
-    private static IEnumerable<(string? Name, string Value, bool HasRule)> Pairs(XElement cib, XElement primitive) =>
-        from set in new[] { primitive, EarlyPolicy.Template(cib, primitive) }.OfType<XElement>()
-            .Concat(primitive.Ancestors()).Elements("instance_attributes").Select(s => Resolve(cib, s))
-        from written in set.Elements("nvpair")
-        let pair = Resolve(cib, written)
-        let value = ((string?)pair.Attribute("value") ?? "").Trim()
-        where value.Length > 0
-        select ((string?)(written.Attribute("name") ?? pair.Attribute("name")), value, set.Element("rule") is not null);
-
-    private static XElement Resolve(XElement cib, XElement e) => (string?)e.Attribute("id-ref") is { } id
-        ? cib.Descendants(e.Name).FirstOrDefault(d => (string?)d.Attribute("id") == id) ?? e : e;
 }

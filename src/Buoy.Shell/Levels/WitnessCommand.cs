@@ -72,10 +72,7 @@ internal sealed class WitnessCommand(Crm crm)
         // Many clusters have the name that their package gave them.
         var nodes = cib.Root.Elements("configuration").Elements("nodes").Elements("node")
             .Select(static n => (string?)n.Attribute("uname")).Order(StringComparer.Ordinal);
-        var floating = cib.Root.Descendants("primitive")
-            .Where(static p => (string?)p.Attribute("type") is "IPaddr" or "IPaddr2" or "IPv6addr")
-            .Descendants("nvpair").Where(static p => (string?)p.Attribute("name") is "ip" or "ipv6addr")
-            .Select(static p => (string?)p.Attribute("value") ?? "");
+        var floating = new CibResources(cib.Root).Primitives.SelectMany(static p => p.Addresses);
         LeaseAccess lease;
         try
         {

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Xml.Linq;
 using Buoy.Agents;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
@@ -27,9 +26,8 @@ internal static class Budget
 
     public static IEnumerable<(string What, string Text)> Of(CheckedFiles f)
     {
-        var unit = f.Cib?.Root.Elements("configuration").Descendants("primitive").FirstOrDefault(static p =>
-            (string?)p.Attribute("class") is "systemd" or "service" or "lsb"
-            && (string?)p.Attribute("type") is "haproxy" or "haproxy.service");
+        var unit = f.Resources?.Primitives.FirstOrDefault(static p =>
+            p is { Class: "systemd" or "service" or "lsb", Type: "haproxy" or "haproxy.service" });
         int start = unit is null ? 0 : UnitMs;
         yield return ("planned move, cluster stop", unit is null
             ? "nothing: old connections go on, new ones are never refused"
@@ -96,9 +94,8 @@ internal static class Budget
         }
     }
 
-    private static int? MonitorMs(XElement primitive) => (int?)primitive.Elements("operations").Elements("op")
-        .Where(static op => (string?)op.Attribute("name") == "monitor")
-        .Select(static op => Interval.Parse((string?)op.Attribute("interval") ?? "0", 1000))
+    private static int? MonitorMs(CibPrimitive primitive) => (int?)primitive.MonitorIntervals
+        .Select(static text => Interval.Parse(text, 1000))
         .Where(static ms => ms is > 0 and < int.MaxValue - UnitMs).Min();
 
     private static string Seconds(int ms) => string.Create(CultureInfo.InvariantCulture, $"{ms / 1000.0:0.0#} s");

@@ -1,4 +1,3 @@
-using System.Xml.Linq;
 using Buoy.Balancer.Configuration;
 using Buoy.Membership.Configuration;
 
@@ -139,23 +138,19 @@ internal static class Traps
                 "leave no-quorum-policy out: with two_node one node is enough anyway");
         }
 
-        var configuration = f.Cib.Root.Element("configuration");
-        foreach (var op in configuration?.Element("resources")?.Descendants("op")
-            .Where(static o => (string?)o.Attribute("name") == "monitor") ?? [])
+        foreach (var resource in f.Resources!.Primitives
+            .Where(static p => !p.IsBuiltInFloatingIp && p.Type != "haproxy"))
         {
-            string resource = (string?)op.Parent?.Parent?.Attribute("id") ?? "",
-                type = (string?)op.Parent?.Parent?.Attribute("type") ?? "";
-            if (type is not ("IPaddr2" or "haproxy"))
+            foreach (string interval in resource.MonitorIntervals)
             {
-                yield return new Trap(resource,
-                    $"its failure is seen at the next monitor, after up to {(string?)op.Attribute("interval")}",
+                yield return new Trap(resource.Id, $"its failure is seen at the next monitor, after up to {interval}",
                     "a shorter interval; only the built-in agents tell at once");
             }
         }
 
-        foreach (var c in configuration?.Element("constraints")?.Elements("rsc_colocation") ?? [])
+        foreach (var c in f.Cib.Section("constraints")?.Elements("rsc_colocation") ?? [])
         {
-            if (Type(configuration!, (string?)c.Attribute("rsc")) == "IPaddr2"
+            if (f.Resources.Find((string?)c.Attribute("rsc")) is { IsFloatingIp: true }
                 && (string?)c.Attribute("score") == "INFINITY")
             {
                 yield return new Trap((string?)c.Attribute("id") ?? "colocation",
@@ -165,10 +160,6 @@ internal static class Traps
             }
         }
     }
-
-    private static string? Type(XElement configuration, string? resource) =>
-        (string?)configuration.Element("resources")?.Descendants("primitive")
-            .FirstOrDefault(p => (string?)p.Attribute("id") == resource)?.Attribute("type");
 
     private static int? Least(int? a, int? b) => a is null ? b : b is null ? a : Math.Min(a.Value, b.Value);
 }

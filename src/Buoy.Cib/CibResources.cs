@@ -1,0 +1,104 @@
+using System.Xml.Linq;
+
+namespace Buoy.Cib;
+
+/// <summary>One value of a resource's parameter.</summary>
+/// <param name="HasRule">Its set applies only where a rule holds.</param>
+public readonly record struct ResourceParameter(string Value, bool HasRule);
+
+/// <summary>
+/// The primitives of a CIB, with templates, references and inherited parameters resolved. It is for code that must know
+/// what is configured without running the scheduler. It evaluates no rules, and does not follow later changes.
+/// </summary>
+public sealed class CibResources
+{
+    private readonly Dictionary<string, CibPrimitive> _byId = [];
+
+    public CibResources(XElement cib)
+    {
+        Section = cib.Element("configuration")?.Element("resources") ?? new XElement("resources");
+        var templates = Section.Elements("template").ToLookup(static t => (string?)t.Attribute("id"));
+        Primitives = [.. Section.Descendants("primitive")
+            .Select(p => new CibPrimitive(cib, p, templates[(string?)p.Attribute("template")].FirstOrDefault()))];
+        foreach (var primitive in Primitives)
+        {
+            _byId.TryAdd(primitive.Id, primitive);
+        }
+    }
+
+    /// <summary>The element <c>resources</c>; an empty one if the CIB has none.</summary>
+    public XElement Section { get; }
+
+    /// <summary>In the order of the CIB, also those in groups, clones and bundles.</summary>
+    public IReadOnlyList<CibPrimitive> Primitives { get; }
+
+    /// <summary>The primitive with this id; null: there is none.</summary>
+    public CibPrimitive? Find(string? id) => id is null ? null : _byId.GetValueOrDefault(id);
+}
+
+/// <summary>A primitive of <see cref="CibResources"/>.</summary>
+public sealed class CibPrimitive
+{
+    private readonly XElement _cib;
+    private readonly XElement[] _withTemplate;
+    private ILookup<string, ResourceParameter>? _parameters;
+
+    internal CibPrimitive(XElement cib, XElement element, XElement? template)
+    {
+        (_cib, Element) = (cib, element);
+        _withTemplate = template is null ? [element] : [element, template];
+        var agent = element.Attribute("type") is null ? template ?? element : element;
+        Id = (string?)element.Attribute("id") ?? "";
+        Class = (string?)agent.Attribute("class") ?? "";
+        Provider = (string?)agent.Attribute("provider") ?? "";
+        Type = (string?)agent.Attribute("type") ?? "";
+    }
+
+    public XElement Element { get; }
+
+    public string Id { get; }
+
+    public string Class { get; }
+
+    public string Provider { get; }
+
+    public string Type { get; }
+
+    /// <summary>Its agent moves an IP address: the built-in one or a script.</summary>
+    public bool IsFloatingIp => Type is "IPaddr2" or "IPaddr" or "IPv6addr";
+
+    /// <summary>Only this kind of floating IP has a lease, early takeover and connection protection.</summary>
+    public bool IsBuiltInFloatingIp => IsHeartbeat("IPaddr2");
+
+    /// <summary>Its agent is the built-in one of the balancer, whichever program that starts.</summary>
+    public bool IsBalancer => IsHeartbeat("haproxy");
+
+    /// <summary>Every address that a floating IP may have, as written. Empty for other resources.</summary>
+    public IEnumerable<string> Addresses =>
+        IsFloatingIp ? Values("ip").Concat(Values("ipv6addr")).Select(static p => p.Value) : [];
+
+    /// <summary>The intervals of its monitor operations, as written.</summary>
+    public IEnumerable<string> MonitorIntervals =>
+        from op in _withTemplate.Elements("operations").Select(Resolve).Elements("op")
+        where (string?)op.Attribute("name") == "monitor"
+        select (string?)op.Attribute("interval") ?? "0";
+
+    /// <summary>The first of <see cref="Values"/>; null: not set.</summary>
+    public string? Value(string name) => Values(name).Select(static p => p.Value).FirstOrDefault();
+
+    /// <summary>Its own values come first, then its template's, its group's and its clone's. None is empty.</summary>
+    public IEnumerable<ResourceParameter> Values(string name) => (_parameters ??= (
+        from set in _withTemplate.Concat(Element.Ancestors()).Elements("instance_attributes").Select(Resolve)
+        from written in set.Elements("nvpair")
+        let pair = Resolve(written)
+        let value = ((string?)pair.Attribute("value") ?? "").Trim()
+        where value.Length > 0
+        select (Name: (string?)(written.Attribute("name") ?? pair.Attribute("name")) ?? "",
+            Value: new ResourceParameter(value, set.Element("rule") is not null)))
+        .ToLookup(static p => p.Name, static p => p.Value))[name];
+
+    private bool IsHeartbeat(string type) => Type == type && Class == "ocf" && Provider == "heartbeat";
+
+    private XElement Resolve(XElement e) => (string?)e.Attribute("id-ref") is { } id
+        ? _cib.Descendants(e.Name).FirstOrDefault(d => (string?)d.Attribute("id") == id) ?? e : e;
+}
