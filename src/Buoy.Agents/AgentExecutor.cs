@@ -244,7 +244,7 @@ public sealed class AgentExecutor : IAgentExecutor
             $"process {leftover.Pid} of a former daemon still runs: it is waited for"));
         var limit = _loop.Schedule(
             Math.Max(0, (long)(leftover.Deadline - DateTimeOffset.UtcNow).TotalMilliseconds),
-            () => process.SignalGroup(PidFd.SigKill));
+            () => process.SignalGroup(ProcessControl.SigKill));
         _loop.Add(process.Fd, PollEvents.Readable, _ =>
         {
             limit.Cancel();

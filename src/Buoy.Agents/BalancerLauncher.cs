@@ -84,7 +84,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         void Kill(Outcome why)
         {
             killed = why;
-            _ = !isOver && process.Signal(PidFd.SigKill);
+            _ = !isOver && process.Signal(ProcessControl.SigKill);
         }
 
         void Look(long until) => loop.Schedule(ListenLookMs, () =>
@@ -151,8 +151,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
             {
                 // Renamed: whoever reads it during a reload finds one number or the other.
                 Directory.CreateDirectory(Path.GetDirectoryName(file) ?? "/");
-                File.WriteAllLines(file + ".new", lines);
-                File.Move(file + ".new", file, overwrite: true);
+                AtomicFile.Write(file, string.Join('\n', lines) + '\n');
             }
             else if (File.Exists(file))
             {

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using Buoy.Linux;
 
 namespace Buoy.Agents;
@@ -163,7 +162,7 @@ internal sealed class BalancerProcess : IDisposable
         }
 
         // The process is held first and looked at then: its number cannot pass to another in between.
-        if (CommandLine(pid) is { } line && Contains(line, arguments) && process.Signal(0))
+        if (ProcessArguments.Of(pid) is [_, ..] line && Contains(line, arguments) && process.Signal(0))
         {
             return new BalancerProcess(loop, process, limitMs, null);
         }
@@ -236,18 +235,6 @@ internal sealed class BalancerProcess : IDisposable
             _loop.Remove(_channel);
             ProcessControl.Close(_channel);
             _channel = -1;
-        }
-    }
-
-    private static string[]? CommandLine(int pid)
-    {
-        try
-        {
-            return Encoding.UTF8.GetString(File.ReadAllBytes($"/proc/{pid}/cmdline")).Split('\0');
-        }
-        catch (IOException)
-        {
-            return null;
         }
     }
 

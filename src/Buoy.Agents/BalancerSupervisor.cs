@@ -25,7 +25,7 @@ internal sealed class BalancerSupervisor(
     /// <summary>Time for a soft stop: what is left then is no connection of a floating IP.</summary>
     private const int SoftMs = 10_000;
 
-    private const int FirstRetryMs = 200, LastRetryMs = 10_000, SigUsr1 = 10;
+    private const int FirstRetryMs = 200, LastRetryMs = 10_000;
     private readonly List<BalancerProcess> _older = [];
     private readonly List<Action> _afterLaunch = [];
     private BalancerProcess? _current, _launching;
@@ -155,17 +155,17 @@ internal sealed class BalancerSupervisor(
         bool hangs = process.HangsForMs is not null;
         CloseListeners(hangs ? HoldMs : 0);
         _current = null;
-        _older.ForEach(static o => o.Signal(PidFd.SigTerm));
+        _older.ForEach(static o => o.Signal(ProcessControl.SigTerm));
         var kill = loop.Schedule(hangs ? 0 : request.TimeoutMs - Math.Min(2000, request.TimeoutMs / 2),
-            () => process.Signal(PidFd.SigKill));
+            () => process.Signal(ProcessControl.SigKill));
         process.Ended += _ =>
         {
             kill.Cancel();
             launcher.DeletePidFile(p);
             end(new Outcome(Ocf.Ok));
         };
-        process.Signal(PidFd.SigTerm);
-        return new OperationStep { OnAbort = () => process.Signal(PidFd.SigKill) };
+        process.Signal(ProcessControl.SigTerm);
+        return new OperationStep { OnAbort = () => process.Signal(ProcessControl.SigKill) };
     }
 
     /// <summary>The daemon ends, and a keeper looks after the processes that have old connections.</summary>
@@ -204,7 +204,7 @@ internal sealed class BalancerSupervisor(
             CloseListeners(0);
             _current = null;
             Retire(unneeded);
-            _older.ForEach(o => loop.Schedule(SoftMs, () => o.Signal(PidFd.SigTerm)));
+            _older.ForEach(o => loop.Schedule(SoftMs, () => o.Signal(ProcessControl.SigTerm)));
         }
         else if (_current is not null || need != BalancerNeed.None)
         {
@@ -222,7 +222,7 @@ internal sealed class BalancerSupervisor(
         bool ends = Started is null && !_isLeft;
         foreach (var process in Processes.Concat(_launching is null ? [] : [_launching]))
         {
-            _ = (ends || process == _launching) && process.Signal(PidFd.SigTerm);
+            _ = (ends || process == _launching) && process.Signal(ProcessControl.SigTerm);
             process.Dispose();
         }
 
@@ -321,7 +321,7 @@ internal sealed class BalancerSupervisor(
             _older.Remove(process);
             WriteList();
         };
-        process.Signal(process.HangsForMs is null ? SigUsr1 : PidFd.SigKill);
+        process.Signal(process.HangsForMs is null ? ProcessControl.SigUsr1 : ProcessControl.SigKill);
     }
 
     private void OnEnded(BalancerProcess process, string words)

@@ -14,7 +14,7 @@ namespace Buoy.Agents;
 /// </summary>
 public static class DrainKeeper
 {
-    private const int LookMs = 1000, EndMs = 5000, KillMs = 100, SigUsr1 = 10;
+    private const int LookMs = 1000, EndMs = 5000, KillMs = 100;
 
     /// <summary>Leaves a keeper behind.</summary>
     /// <param name="command">This program's word for <see cref="Run"/>, its path first.</param>
@@ -58,7 +58,7 @@ public static class DrainKeeper
     internal static void Relieve(string folder, string resource)
     {
         using var keeper = Keeper(folder, resource);
-        _ = keeper?.Signal(PidFd.SigKill) == true && keeper.WaitForEnd(KillMs);
+        _ = keeper?.Signal(ProcessControl.SigKill) == true && keeper.WaitForEnd(KillMs);
         File.Delete(PathOf(folder, resource));
         DrainTerms.Delete(PathOf(folder, resource));
     }
@@ -113,11 +113,11 @@ public static class DrainKeeper
 
         if (relieved)
         {
-            Array.ForEach(balancers, static b => b.Signal(SigUsr1));
+            Array.ForEach(balancers, static b => b.Signal(ProcessControl.SigUsr1));
             return 0;
         }
 
-        Array.ForEach(balancers, b => b.Signal(alive > 0 ? PidFd.SigTerm : SigUsr1));
+        Array.ForEach(balancers, b => b.Signal(alive > 0 ? ProcessControl.SigTerm : ProcessControl.SigUsr1));
         // Their last words to clients need the address.
         for (long end = EventLoop.Now + (alive > 0 ? EndMs : 0); EventLoop.Now < end && !relieved;)
         {
@@ -169,8 +169,7 @@ public static class DrainKeeper
         }
 
         // The number may be another's by now.
-        string line = KeptDrain.TextOf($"/proc/{pid}/cmdline");
-        if (line.Contains($"\0{resource}\0", StringComparison.Ordinal) && keeper.Signal(0))
+        if (ProcessArguments.Of(pid).Skip(1).Contains(resource) && keeper.Signal(0))
         {
             return keeper;
         }

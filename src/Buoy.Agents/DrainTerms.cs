@@ -1,4 +1,5 @@
 using System.Globalization;
+using Buoy.Linux;
 
 namespace Buoy.Agents;
 
@@ -27,9 +28,7 @@ internal readonly record struct DrainTerms(long IdleFrom, long Until)
 
     public void Write(string pidFile)
     {
-        string file = PathOf(pidFile);
-        File.WriteAllText(file + ".new", FormattableString.Invariant($"{IdleFrom} {Until}"));
-        File.Move(file + ".new", file, overwrite: true);
+        AtomicFile.Write(PathOf(pidFile), FormattableString.Invariant($"{IdleFrom} {Until}"));
     }
 
     private static string PathOf(string pidFile) => Path.ChangeExtension(pidFile, "terms");

@@ -164,7 +164,6 @@ internal sealed class HaproxyAgent : IAgent, IDisposable
         BalancerSupervisor supervisor, AgentRequest request, HaproxyParameters p, Action<Outcome> end) =>
         Checked(request, p, quiet: true, end, () =>
         {
-            const int sigUsr2 = 12;
             if (supervisor.Started is not { } former)
             {
                 supervisor.Renew();
@@ -172,7 +171,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable
             }
             else if (p is { BinPath: not null } && p.Extra.Any(static a => a is "-W" or "-Ws"))
             {
-                former.Signal(sigUsr2);
+                former.Signal(ProcessControl.SigUsr2);
                 end(new Outcome(Ocf.Ok));
             }
             else

@@ -42,7 +42,7 @@ public sealed class KeptDrain
         foreach (string file in Directory.Exists(folder) ? Directory.GetFiles(folder, "drain-*.pid") : [])
         {
             if (int.TryParse(TextOf(file), out int pid)
-                && CommandLine(pid) is [.., var resource, var ip, _, var limit, _, var balancers]
+                && ProcessArguments.Of(pid) is [.., var resource, var ip, _, var limit, _, var balancers]
                 && DrainKeeper.PathOf(folder, resource) == file && IPAddress.TryParse(ip, out var address)
                 && long.TryParse(limit, CultureInfo.InvariantCulture, out long limitMs))
             {
@@ -76,17 +76,16 @@ public sealed class KeptDrain
             // The number may be another program's by now.
             using var balancer = PidFd.Open(pid);
             if (balancer is not null
-                && CommandLine(balancer.Pid).Take(2).Any(static w => Path.GetFileName(w) is "haproxy" or "balancer"))
+                && ProcessArguments.Of(balancer.Pid).Take(2)
+                    .Any(static w => Path.GetFileName(w) is "haproxy" or "balancer"))
             {
-                balancer.Signal(PidFd.SigTerm);
+                balancer.Signal(ProcessControl.SigTerm);
             }
         }
 
         _ = Shorten(0, idle: false);
         return keeper?.WaitForEnd(EndMs) ?? true;
     }
-
-    private static string[] CommandLine(int pid) => TextOf($"/proc/{pid}/cmdline").Split('\0')[..^1];
 
     /// <summary>Empty where the file or its process has just gone.</summary>
     internal static string TextOf(string file)

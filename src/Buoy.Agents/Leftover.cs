@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Buoy.Linux;
 
 namespace Buoy.Agents;
 
@@ -58,7 +59,7 @@ internal sealed record Leftover(int Pid, string ResourceId, string Task, DateTim
                 return null;
             }
 
-            string[] command = Words(folder + "/cmdline");
+            string[] command = ProcessArguments.Of(pid);
             return command.Contains(path) && command.Contains(task)
                 ? new Leftover(pid, resource, task, DateTimeOffset.FromUnixTimeMilliseconds(ms)) : null;
         }

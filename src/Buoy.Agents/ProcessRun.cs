@@ -97,8 +97,8 @@ internal sealed class ProcessRun : IRunningOperation
         _timeout.Cancel();
         if (_kill is null)
         {
-            _process.SignalGroup(PidFd.SigTerm);
-            _kill = _loop.Schedule(GraceMs, () => _process.SignalGroup(PidFd.SigKill));
+            _process.SignalGroup(ProcessControl.SigTerm);
+            _kill = _loop.Schedule(GraceMs, () => _process.SignalGroup(ProcessControl.SigKill));
         }
     }
 
@@ -107,7 +107,7 @@ internal sealed class ProcessRun : IRunningOperation
         if (_kill is not null)
         {
             // Not reaped yet, so the group's number is still ours: end what the leader left behind.
-            _process.SignalGroup(PidFd.SigKill);
+            _process.SignalGroup(ProcessControl.SigKill);
         }
 
         if (_process.TryReap() is not { } end)

@@ -70,7 +70,7 @@ public sealed class HaproxyAgentTests
         string first = Workers(bench).Single();
         using (var process = PidFd.Open(int.Parse(first, System.Globalization.CultureInfo.InvariantCulture)))
         {
-            Assert.True(process!.Signal(PidFd.SigKill));
+            Assert.True(process!.Signal(ProcessControl.SigKill));
         }
 
         bench.Loop.Until(() => Workers(bench) is [var next] && next != first);
@@ -147,7 +147,7 @@ public sealed class HaproxyAgentTests
         var news = Watch(bench, at);
         using (var process = PidFd.Open(Pid(bench))!)
         {
-            process.Signal(PidFd.SigKill);
+            process.Signal(ProcessControl.SigKill);
         }
 
         bench.Loop.Until(() => news.Count == 2);
@@ -207,7 +207,7 @@ public sealed class HaproxyAgentTests
         Assert.Equal(0, Run(bench, "monitor", at).Rc);
         var news = Watch(bench, at);
         using var process = PidFd.Open(pid)!;
-        process.Signal(PidFd.SigKill);
+        process.Signal(ProcessControl.SigKill);
         bench.Loop.Until(() => news.Count == 2);
         Assert.Equal(7, news[1].Rc);
     }

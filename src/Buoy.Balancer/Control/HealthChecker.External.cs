@@ -83,7 +83,7 @@ public sealed partial class HealthChecker
             return;
         }
 
-        _ = process.SignalGroup(PidFd.SigKill);
+        _ = process.SignalGroup(ProcessControl.SigKill);
         _loop.Remove(process.Fd);
         c.Process = null;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Buoy.Linux;
 
 namespace Buoy.Membership.Host;
 
@@ -34,9 +35,7 @@ internal sealed class ExpectedVotesFile(string folder, Action<string> warn)
 
         try
         {
-            string beside = _path + ".new";
-            File.WriteAllText(beside, votes.ToString(CultureInfo.InvariantCulture) + "\n");
-            File.Move(beside, _path, overwrite: true);
+            AtomicFile.Write(_path, votes.ToString(CultureInfo.InvariantCulture) + "\n");
             _stored = votes;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

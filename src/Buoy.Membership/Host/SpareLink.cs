@@ -149,26 +149,9 @@ internal sealed class SpareLink
         try
         {
             Directory.CreateDirectory(Path.GetDirectoryName(_file)!);
-            string next = _file + ".new";
-            File.Delete(next);
-            using (var file = new StreamWriter(next, new FileStreamOptions
-            {
-                Mode = FileMode.CreateNew, Access = FileAccess.Write,
-                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-            }))
-            {
-                foreach (var f in Floating)
-                {
-                    file.WriteLine($"floating {f.Address} {f.Interface}".TrimEnd());
-                }
-
-                foreach (var (id, a) in _addresses)
-                {
-                    file.WriteLine($"node {id} {a.Address} {Convert.ToHexString(a.Key)}");
-                }
-            }
-
-            File.Move(next, _file, overwrite: true);
+            var lines = Floating.Select(static f => $"floating {f.Address} {f.Interface}".TrimEnd()).Concat(
+                _addresses.Select(static a => $"node {a.Key} {a.Value.Address} {Convert.ToHexString(a.Value.Key)}"));
+            AtomicFile.Write(_file, string.Concat(lines.Select(static l => l + '\n')), AtomicFile.OwnerOnly);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,3 +1,5 @@
+using Buoy.Linux;
+
 namespace Buoy.Membership.Services;
 
 /// <summary>What becomes of a process that failed: sam_overview(3).</summary>
@@ -60,10 +62,9 @@ public interface IAvailabilitySink
 /// </summary>
 public sealed class AvailabilityManager(IAvailabilitySink sink)
 {
-    /// <summary>Between two starts of a process, at least: one that dies at once does not take the processor.</summary>
+    /// <summary>Between two starts of a process, at least: one that dies at once does not take the CPU.</summary>
     public const int RestartEveryMs = 1000;
 
-    private const int Kill = 9;
     private readonly SortedDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
     private bool _quorate;
 
@@ -208,7 +209,7 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
                     break;
                 case AvailabilityState.Warned:
                     e.State = AvailabilityState.Failed;
-                    sink.Signal(e.Process.Name, e.Process.ProcessId, Kill);
+                    sink.Signal(e.Process.Name, e.Process.ProcessId, ProcessControl.SigKill);
                     break;
                 case AvailabilityState.Failed when e.Ended:
                     e.Ended = false;

@@ -1,4 +1,5 @@
 using Buoy.Cib;
+using Buoy.Linux;
 using Buoy.Shell.Tools;
 
 namespace Buoy.Shell.Cluster;
@@ -27,7 +28,7 @@ internal static class SettingsFile
         {
             bool exists = File.Exists(path);
             path = (exists ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName : null) ?? path;
-            using (var fresh = new FileStream(path + ".new", FileMode.Create))
+            AtomicFile.Write(path, flush: true, fill: fresh =>
             {
                 if (exists)
                 {
@@ -35,10 +36,7 @@ internal static class SettingsFile
                 }
 
                 fresh.Write(System.Text.Encoding.UTF8.GetBytes(text));
-                fresh.Flush(flushToDisk: true);
-            }
-
-            File.Move(path + ".new", path, overwrite: true);
+            });
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Buoy.Linux;
 
 namespace Buoy.Shell.Tools;
 
@@ -63,22 +64,7 @@ internal static class CorosyncKeygen
                 Directory.CreateDirectory(Path.GetDirectoryName(file)!);
             }
 
-            // Written beside it first: the key is never there in part, nor for a moment readable by others.
-            string temporary = file + ".new";
-            File.Delete(temporary);
-            var create = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-            if (!OperatingSystem.IsWindows())
-            {
-                create.UnixCreateMode = UnixFileMode.UserRead;
-            }
-
-            using (var f = new FileStream(temporary, create))
-            {
-                f.Write(key);
-                f.Flush(flushToDisk: true);
-            }
-
-            File.Move(temporary, file, overwrite: true);
+            AtomicFile.Write(file, f => f.Write(key), UnixFileMode.UserRead, flush: true);
             output.Write($"Writing corosync key to {file}.\n");
             return 0;
         }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Buoy.Cib;
+using Buoy.Linux;
 using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Tools;
@@ -46,13 +47,9 @@ internal sealed class StatusWatch(ShellServices services, GivenOptions options, 
 
             if (file is not null)
             {
-                // Readers see the old page or the new one, never a part.
-                using (var writer = new StreamWriter(file + ".new"))
-                {
-                    once(writer);
-                }
-
-                File.Move(file + ".new", file, overwrite: true);
+                var page = new StringWriter();
+                once(page);
+                AtomicFile.Write(file, page.ToString());
             }
             else if (agent is null)
             {

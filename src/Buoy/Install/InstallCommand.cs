@@ -114,9 +114,12 @@ internal static class InstallCommand
         }
 
         // A running binary cannot be written over, but its name can be given to another file.
-        string fresh = program + ".new";
-        File.Copy(self, fresh, overwrite: true);
-        File.Move(fresh, program, overwrite: true);
+        using var source = File.OpenRead(self);
+        AtomicFile.Write(program, file =>
+        {
+            File.SetUnixFileMode(file.SafeFileHandle, File.GetUnixFileMode(self));
+            source.CopyTo(file);
+        });
     }
 
     private static bool Same(string one, string other)

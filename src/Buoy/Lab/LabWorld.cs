@@ -212,7 +212,7 @@ internal sealed class LabWorld : IDisposable
     {
         CutLink(node, down: true);
         var (process, pid) = _machines[node];
-        if (!ProcessControl.Kill(pid, 9 /* SIGKILL */))
+        if (!ProcessControl.Kill(pid, ProcessControl.SigKill))
         {
             throw new LabException($"{node}'s process {pid} cannot be killed");
         }

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Buoy.Linux;
 using Buoy.Membership.Configuration;
 
 namespace Buoy.Setup;
@@ -27,18 +28,10 @@ internal static class NodeFiles
     public static void Write(string path, byte[] content, UnixFileMode mode = Public)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
-        string fresh = path + ".new";
-        File.Delete(fresh);
-        using (var file = new FileStream(fresh, new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = Secret,
-        }))
+        AtomicFile.Write(path, mode: Secret, flush: true, fill: file =>
         {
             File.SetUnixFileMode(file.SafeFileHandle, mode);
             file.Write(content);
-            file.Flush(flushToDisk: true);
-        }
-
-        File.Move(fresh, path, overwrite: true);
+        });
     }
 }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
+using Buoy.Linux;
 using Buoy.Membership.Witness;
 using Buoy.Setup;
 
@@ -31,11 +32,7 @@ internal sealed class WitnessEnrolment(string folder)
     /// <summary>The witness of this folder takes this code from now on, in place of any before.</summary>
     public static void Expect(string folder, JoinCode code)
     {
-        string next = Path.Combine(folder, FileName + ".new");
-        File.WriteAllText(next, "");
-        File.SetUnixFileMode(next, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-        File.WriteAllText(next, $"{code}\n");
-        File.Move(next, Path.Combine(folder, FileName), overwrite: true);
+        AtomicFile.Write(Path.Combine(folder, FileName), $"{code}\n", AtomicFile.OwnerOnly);
     }
 
     /// <summary>Whether a datagram is a node's request.</summary>

@@ -92,20 +92,11 @@ internal sealed class WitnessStore : IDisposable
     /// </summary>
     public void Write(StoredCluster cluster)
     {
-        string path = Path.Combine(_folder, $"{cluster.Id:x32}{Extension}"), next = path + ".new";
-        using (var file = new FileStream(next, new FileStreamOptions
-        {
-            Mode = FileMode.Create, Access = FileAccess.Write,
-            UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-        }))
-        {
-            file.Write(System.Text.Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture,
-                $"name {cluster.Name}\nkey {Convert.ToBase64String(cluster.Key)}\n"
-                + $"owner {cluster.Record.Owner}\nlong {(cluster.Record.IsLong ? "yes" : "no")}\n")));
-            file.Flush(flushToDisk: true);
-        }
-
-        File.Move(next, path, overwrite: true);
+        string text = string.Create(CultureInfo.InvariantCulture,
+            $"name {cluster.Name}\nkey {Convert.ToBase64String(cluster.Key)}\n"
+            + $"owner {cluster.Record.Owner}\nlong {(cluster.Record.IsLong ? "yes" : "no")}\n");
+        AtomicFile.Write(
+            Path.Combine(_folder, $"{cluster.Id:x32}{Extension}"), text, AtomicFile.OwnerOnly, flush: true);
         FolderSync.Sync(_folder);
     }
 

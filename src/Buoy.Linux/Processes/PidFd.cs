@@ -13,9 +13,6 @@ public readonly record struct ProcessEnd(int Code, bool Signalled);
 /// </summary>
 public sealed unsafe partial class PidFd : IDisposable
 {
-    /// <summary>Signal numbers (signal(7)).</summary>
-    public const int SigTerm = 15, SigKill = 9;
-
     private const int SysPidfdSendSignal = 424, SysPidfdOpen = 434, PPidfd = 3;
     private const int Wnohang = 1, Wexited = 4, Esrch = 3, Eintr = 4, Echild = 10, CldExited = 1;
 
