@@ -12,8 +12,7 @@ namespace Buoy.Cluster.Host;
 /// </summary>
 internal sealed class AcmeHost : IDisposable
 {
-    /// <summary>First byte of its messages; see <see cref="ReloadHost"/> for the others'.</summary>
-    private const byte Mark = 12;
+    private const byte Mark = (byte)RingMessageKind.Acme;
 
     private const int AgainMs = 5000;
     private readonly SharedSecrets _secrets = new();

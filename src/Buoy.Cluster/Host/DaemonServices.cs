@@ -15,8 +15,7 @@ namespace Buoy.Cluster.Host;
 /// </summary>
 internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDisposable
 {
-    /// <summary>First byte of what is ours on the total order; the cluster's own messages are JSON.</summary>
-    private const byte Mark = 1;
+    private const byte Mark = (byte)RingMessageKind.Services;
 
     /// <summary>Second byte: a node is to end (corosync-cfgtool -k).</summary>
     private const byte Kill = 16;

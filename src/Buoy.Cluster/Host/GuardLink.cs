@@ -21,8 +21,7 @@ namespace Buoy.Cluster.Host;
 /// </remarks>
 internal sealed class GuardLink : IDisposable
 {
-    /// <summary>First byte of the stations' message; the cluster's own are JSON, the services' begin with 1.</summary>
-    private const byte Mark = 2;
+    private const byte Mark = (byte)RingMessageKind.MacAddresses;
 
     /// <summary>UDP port of the question: behind those of eight links from 5405 on.</summary>
     private const ushort Port = 5415;
@@ -185,9 +184,7 @@ internal sealed class GuardLink : IDisposable
     {
         try
         {
-            string next = _file + ".new";
-            File.WriteAllText(next, _table.Save());
-            File.Move(next, _file, overwrite: true);
+            AtomicFile.Write(_file, _table.Save());
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

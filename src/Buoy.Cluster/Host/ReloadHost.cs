@@ -28,10 +28,7 @@ internal sealed class ReloadHost(
     EventLoop loop, IClusterEngine engine, IAgentExecutor executor, Func<uint, bool> knows, Action<byte[]> send,
     Action<long, ControlResponse> answer)
 {
-    /// <summary>
-    /// First byte of its messages; the cluster's own are JSON, the services' begin with 1, the guard's with 2 and 3.
-    /// </summary>
-    private const byte Mark = 4;
+    private const byte Mark = (byte)RingMessageKind.Reload;
 
     /// <summary>Longer than a node takes: a check and a start.</summary>
     private const int PatienceMs = 40_000;

@@ -15,8 +15,7 @@ namespace Buoy.Cluster.Host;
 /// </summary>
 internal sealed class SpliceHost : IDisposable
 {
-    /// <summary>First byte of its messages; see <see cref="ReloadHost"/> for the others'.</summary>
-    internal const byte Mark = 5;
+    internal const byte Mark = (byte)RingMessageKind.Protection;
 
     /// <summary>Second byte; 1, 2 and 5 are those of <see cref="SpliceReplication"/>.</summary>
     private const byte Figures = 3, Note = 4;

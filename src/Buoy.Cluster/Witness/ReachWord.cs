@@ -6,8 +6,7 @@ namespace Buoy.Cluster.Witness;
 /// <summary>A member's word in the total order: whether it reaches the witness, and its token.</summary>
 internal static class ReachWord
 {
-    /// <summary>Its first byte; see <see cref="Network.Floating.AddressNode"/> for the others'.</summary>
-    public const byte Mark = 7;
+    public const byte Mark = (byte)RingMessageKind.WitnessReach;
 
     private const int TokenAt = 2, Bytes = TokenAt + sizeof(int);
 

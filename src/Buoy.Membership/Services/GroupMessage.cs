@@ -40,7 +40,7 @@ public enum GroupReason
 internal static class GroupMessage
 {
     /// <summary>First byte of every message of the services.</summary>
-    public const byte Mark = 1;
+    public const byte Mark = ProcessGroups.FirstByte;
 
     public const byte Join = 1;
     public const byte Leave = 2;

@@ -39,6 +39,9 @@ public interface IProcessGroupSink
 /// </summary>
 public sealed class ProcessGroups(uint nodeId, IProcessGroupSink sink)
 {
+    /// <summary>The first byte of its messages in the ring.</summary>
+    public const byte FirstByte = 1;
+
     private readonly SortedDictionary<string, SortedSet<GroupProcess>> _groups = new(StringComparer.Ordinal);
     private readonly Dictionary<long, Client> _clients = [];
     private readonly Dictionary<uint, List<(string Group, uint Process)>> _lists = [];

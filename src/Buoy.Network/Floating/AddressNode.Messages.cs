@@ -7,7 +7,7 @@ namespace Buoy.Network.Floating;
 public sealed partial class AddressNode
 {
     /// <summary>First bytes of messages in the ring. Release 6d3d760d ignores those of ours with the second.</summary>
-    private const byte WordMark = 3, StatusMark = 6;
+    public const byte WordMark = 3, StatusMark = 6;
 
     private const byte KeyKind = 1, StatusKind = 2;
 

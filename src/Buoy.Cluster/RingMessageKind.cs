@@ -1,0 +1,38 @@
+using Buoy.Membership.Services;
+using Buoy.Network.Floating;
+
+namespace Buoy.Cluster;
+
+/// <summary>
+/// The first byte of each message that daemons send through the ring. It names the part that receives the message.
+/// Released values never change. Parts in lower layers cannot use this type, so their values are taken from them.
+/// </summary>
+internal enum RingMessageKind : byte
+{
+    /// <summary>Process groups, and the requests of Corosync's tools.</summary>
+    Services = ProcessGroups.FirstByte,
+
+    /// <summary>A node's MAC addresses.</summary>
+    MacAddresses = 2,
+
+    /// <summary>The handover of a floating IP, as release 6d3d760d does it.</summary>
+    Handover = AddressNode.WordMark,
+
+    /// <summary>A reload of the balancer on all nodes.</summary>
+    Reload = 4,
+
+    /// <summary>Records of protected connections.</summary>
+    Protection = 5,
+
+    /// <summary>A floating IP's status, and the keys of its heartbeats.</summary>
+    AddressStatus = AddressNode.StatusMark,
+
+    /// <summary>Whether a member reaches the witness.</summary>
+    WitnessReach = 7,
+
+    /// <summary>ACME accounts, orders and certificates.</summary>
+    Acme = 12,
+
+    /// <summary>The controller's messages, which are JSON objects.</summary>
+    Controller = (byte)'{',
+}
