@@ -10,94 +10,94 @@ using Buoy.Membership.Transport;
 namespace Buoy.Membership.Host;
 
 /// <summary>
-/// Our ring as a cluster engine: the pure core, its quorum, and their host. One turn: measure own lateness, feed every
-/// waiting datagram, then the deadlines; after each step its effects, in order. A view is given when every member of
-/// the new ring has said who it is (<see cref="SyncRecord"/>) on that ring.
+/// Buoy's ring as a cluster engine. It waits for the node's interface, then starts the parts and connects them:
+/// <see cref="TotemHost"/>, <see cref="QuorumHost"/>, <see cref="ViewHost"/> and <see cref="KeyRotation"/>.
 /// </summary>
-public sealed partial class RingEngine : IClusterEngine
+public sealed class RingEngine : IClusterEngine, ITotemSink
 {
-    private const byte KindApplication = 0;
-    private const byte KindSync = 1;
-    private const byte KindExpectedVotes = 2;
-    private const byte KindReload = 3;
-    private const byte KindKeyReady = 4;
-    private const byte KindQuorumRecord = 5;
-    private const byte KindCancelWaitForAll = 6;
+    private const string NotUp = "this node is not up yet";
 
-    /// <summary>A member's address for the spare link; versions without one drop it.</summary>
-    private const byte KindSpareAddress = 7;
-
-    /// <summary>Copies of the last word: a lost Leave costs the others a token time-out.</summary>
-    private const int LeaveCopies = 3;
-
-    private readonly EventLoop _loop;
-    private readonly RingOptions _options;
+    private readonly RingNode _node;
+    private readonly RingFiles _files;
     private readonly RingTransport _transport;
-    private readonly SendBatch _batch;
-    private readonly Queue<Effect> _effects = new();
-    private readonly SortedDictionary<string, long> _counters = new(StringComparer.Ordinal);
-    private readonly byte[] _plain = new byte[65536];
-    private readonly byte[] _sealed = new byte[65536 + 256];
-    private readonly byte[] _encoded = new byte[65536];
-    private readonly MessageAssembler _assembler = new();
-    private readonly MessageHandler _onAssembled;
-    private readonly LinkHandler _feed;
-    private readonly ulong _incarnation;
-    private readonly string _folder;
-    private readonly ExpectedVotesFile _expectedVotes;
     private readonly SpareLink _spare;
+    private readonly string _stateDirectory;
     private readonly string _hostName;
-    private CorosyncConfig _config;
-    private NodeSettings? _self;
-    private MessagePacker? _packer;
-    private TotemCore? _core;
-    private bool _silent;
-    private bool _hasListened;
-    private bool _isDeaf;
-    private int _refusals;
-    private VoteQuorum? _quorum;
-    private DatagramSeal? _seal;
-    private RingSeqFile? _seqFile;
-    private HeartbeatKeeper? _heartbeat;
+    private readonly byte[] _firstKey;
+    private readonly ulong _incarnation;
     private IClusterEngineSink? _sink;
-    private EventLoop.LoopTimer? _timer;
-    private long _timerDue = long.MaxValue;
-    private EventLoop.LoopTimer? _quorumTimer;
-    private bool _performing;
-    private bool _inTurn;
-    private bool _disposed;
+    private HeartbeatKeeper? _heartbeat;
+    private bool _hasListened;
+    private int _refusals;
 
-    // The synchronisation of the newest ring, and the last view given.
-    private ViewSync? _sync;
+    /// <summary>Null until the node knows its id and has the ring's port.</summary>
+    private Parts? _parts;
 
     private RingEngine(EventLoop loop, RingOptions options)
     {
-        _loop = loop;
-        _options = options;
-        _config = options.Config ?? CorosyncConfig.Load(options.ConfigPath);
-        foreach (string warning in _config.Warnings)
+        _node = new RingNode(loop, options, options.Config ?? CorosyncConfig.Load(options.ConfigPath));
+        foreach (string warning in Config.Warnings)
         {
-            options.Log(true, warning);
+            _node.Warn(warning);
         }
 
-        LocalNodeName = _hostName = options.LocalName ?? HostNames.Own;
-        _firstKey = ReadKey(_config);
-        Span<byte> random = stackalloc byte[4];
-        RandomNumberGenerator.Fill(random);
+        _hostName = _node.Name;
+        _files = new RingFiles(_node);
+        _firstKey = _files.ReadKey(Config);
         _incarnation = ((ulong)DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() << 20)
-            | (BitConverter.ToUInt32(random) & 0xFFFFF);
-        _folder = options.StateFolder ?? Environment.GetEnvironmentVariable("BUOY_STATE") ?? "/var/lib/corosync";
-        _expectedVotes = new ExpectedVotesFile(_folder, line => options.Log(true, line));
-        _spare = new SpareLink(_folder, options.Log);
-        _transport = new RingTransport(loop, _config, options.Log, a => AddressSegment.IsFloating(_spare.Floating, a))
+            | (uint)RandomNumberGenerator.GetInt32(1 << 20);
+        _stateDirectory =
+            options.StateFolder ?? Environment.GetEnvironmentVariable("BUOY_STATE") ?? "/var/lib/corosync";
+        _spare = new SpareLink(_stateDirectory, options.Log);
+        _transport = new RingTransport(loop, Config, options.Log, a => AddressSegment.IsFloating(_spare.Floating, a))
         {
-            Readable = () => Turn(timers: false),
+            Readable = () => _parts?.Totem.Turn(timers: false),
         };
-        _batch = new SendBatch(_transport);
-        _onAssembled = OnAssembled;
-        _feed = OnDatagram;
         Identify();
     }
+
+    /// <summary>Id of this node; 0 while no interface has its address (then no view was given yet).</summary>
+    public uint LocalNodeId => _node.Id;
+
+    /// <inheritdoc/>
+    public string LocalNodeName => _node.Name;
+
+    /// <inheritdoc/>
+    public IReadOnlyList<string> FormerNodeNames =>
+        _node.Self is { Name.Length: > 0 } ? [] : HostNames.Former(_node.Name, _node.Self?.Addresses[0]);
+
+    /// <inheritdoc/>
+    public string ClusterName => Config.ClusterName;
+
+    /// <inheritdoc/>
+    public IReadOnlyList<(uint NodeId, string Name)> ConfiguredNodes =>
+        [.. Config.Nodes.Select(n => (n.NodeId, n.Name))];
+
+    /// <inheritdoc/>
+    public int TokenMs => Config.Totem.Token;
+
+    /// <inheritdoc/>
+    public bool IsEncrypted => Config.Crypto.KeyBits > 0 && _parts?.Keys.IsPending != true;
+
+    /// <inheritdoc/>
+    public long BackedAt => _parts?.Quorum.Votes.BackedAt(_parts.Totem.Core.TogetherAt) ?? long.MaxValue;
+
+    /// <inheritdoc/>
+    public long PartedAt => _parts?.Totem.Core.PartedAt(EventLoop.Now) ?? long.MinValue / 2;
+
+    /// <inheritdoc/>
+    public EngineStatus Status => RingStatus.Of(
+        Config, _parts?.Totem.Core, _parts?.Quorum.Votes, _transport, _parts?.Views.Sync.Records ?? [], _node.Id,
+        _node.Name, _node.Counters, _parts?.Totem.Packer.Waiting ?? 0,
+        RingWire.IpHeaders(_transport) + (_parts?.Seal.Overhead ?? 0)) with
+    {
+        Device = _parts?.Quorum.Device?.Description,
+    };
+
+    private CorosyncConfig Config => _node.Config;
+
+    /// <summary>The parts while the engine runs; null before and after.</summary>
+    private Parts? Running => _node.IsClosed ? null : _parts;
 
     /// <summary>
     /// Reads configuration and key. Nothing is sent before <see cref="Start"/>. Throws
@@ -106,37 +106,8 @@ public sealed partial class RingEngine : IClusterEngine
     /// </summary>
     public static RingEngine Create(EventLoop loop, RingOptions options) => new(loop, options);
 
-    /// <summary>Id of this node; 0 while no interface tells it (then no view was given yet).</summary>
-    public uint LocalNodeId { get; private set; }
-
     /// <inheritdoc/>
-    public string LocalNodeName { get; private set; }
-
-    /// <inheritdoc/>
-    public IReadOnlyList<string> FormerNodeNames => _self is { Name.Length: > 0 } ? []
-        : HostNames.Former(LocalNodeName, _self?.Addresses[0]);
-
-    /// <inheritdoc/>
-    public string ClusterName => _config.ClusterName;
-
-    /// <inheritdoc/>
-    public IReadOnlyList<(uint NodeId, string Name)> ConfiguredNodes => [.. _config.Nodes.Select(n => (n.NodeId,
-        n.Name))];
-
-    /// <inheritdoc/>
-    public int TokenMs => _config.Totem.Token;
-
-    /// <inheritdoc/>
-    public bool IsEncrypted => _config.Crypto.KeyBits > 0 && _nextKey is null;
-
-    /// <inheritdoc/>
-    public PeerSigns? SignsOf(uint node) => _core?.SignsOf(node) ?? PeerSigns.None;
-
-    /// <inheritdoc/>
-    public long BackedAt => _core is null || _quorum is null ? long.MaxValue : _quorum.BackedAt(_core.TogetherAt);
-
-    /// <inheritdoc/>
-    public long PartedAt => _core?.PartedAt(EventLoop.Now) ?? long.MinValue / 2;
+    public PeerSigns? SignsOf(uint node) => _parts?.Totem.Core.SignsOf(node) ?? PeerSigns.None;
 
     /// <inheritdoc/>
     public void Start(IClusterEngineSink sink)
@@ -148,168 +119,207 @@ public sealed partial class RingEngine : IClusterEngine
     /// <inheritdoc/>
     public bool TrySend(ReadOnlySpan<byte> message)
     {
-        if (_packer is null || _disposed)
+        if (Running is not { } parts || !parts.Totem.Packer.TryAdd((byte)EngineChannel.Application, message))
         {
             return false;
         }
 
-        bool taken = _packer.TryAdd(KindApplication, message);
-        if (taken && _sync!.IsSynced)
+        if (parts.IsSynced)
         {
-            _core!.OnMessageQueued(EventLoop.Now);
-            Perform();
+            parts.Totem.Core.OnMessageQueued(EventLoop.Now);
+            parts.Totem.Perform();
         }
 
-        return taken;
+        return true;
     }
+
+    /// <inheritdoc/>
+    public string? SetExpectedVotes(int votes) => _parts is null ? NotUp
+        : votes < 1 ? "expected votes must be 1 or more"
+        : _parts.Quorum.Votes.RefusesExpected(votes)
+            ?? Order(EngineChannel.ExpectedVotes, BitConverter.GetBytes(votes));
+
+    /// <inheritdoc/>
+    public string? CancelWaitForAll() => _parts is null ? NotUp : Order(EngineChannel.CancelWaitForAll, []);
+
+    /// <summary>The quorum device's provider reports its vote.</summary>
+    public void SetDevice(QuorumDevice device) => Running?.Views.SetDevice(device);
+
+    /// <inheritdoc/>
+    public void UseFloating(IReadOnlyCollection<FloatingAddress> addresses)
+    {
+        if (_spare.Use(addresses))
+        {
+            SendSpareAddress();
+        }
+    }
+
+    /// <summary>This node checks its own file first. Then every member reads its own.</summary>
+    public string? Reload() => _files.ReadFresh(_parts is not null).Error
+        ?? (Running is { IsSynced: true } ? Order(EngineChannel.Reload, []) : ReloadHere(_node.Id));
 
     /// <inheritdoc/>
     public void Leave()
     {
-        if (_core is null || _disposed)
+        if (Running is { } parts)
         {
-            return;
+            parts.Totem.Leave();
+            _heartbeat?.End();
+            Dispose();
         }
-
-        _core.Leave(EventLoop.Now);
-        _core.TakeEffects(_effects);
-        foreach (var effect in _effects.OfType<Broadcast>().ToList())
-        {
-            for (int i = 0; i < LeaveCopies; i++)
-            {
-                Send(null, effect.Message, again: false);
-            }
-        }
-
-        _effects.Clear();
-        _heartbeat?.End();
-        Dispose();
     }
 
     /// <inheritdoc/>
     public void Dispose()
     {
-        if (!_disposed)
+        if (!_node.IsClosed)
         {
-            _disposed = true;
-            _timer?.Cancel();
+            _node.IsClosed = true;
+            _parts?.Totem.Dispose();
             _heartbeat?.Dispose();
-            _device?.Dispose();
+            _parts?.Quorum.Dispose();
             _transport.Dispose();
-            _seal?.Dispose();
-            _linkTimer?.Cancel();
+            _parts?.Seal.Dispose();
             CryptographicOperations.ZeroMemory(_firstKey);
         }
     }
 
-    /// <inheritdoc/>
-    public string? SetExpectedVotes(int votes)
+    void ITotemSink.OnConfiguration(ConfigurationChange change) => _parts!.Views.OnConfiguration(change);
+
+    void ITotemSink.OnSilence(bool silent) => _sink!.OnSilence(silent);
+
+    void ITotemSink.OnMessage(uint sender, EngineChannel channel, ReadOnlySpan<byte> message)
     {
-        if (_quorum is null || _packer is null)
+        var parts = _parts!;
+        switch (channel)
         {
-            return "this node is not up yet";
-        }
+            case EngineChannel.Application when parts.IsSynced:
+                _sink!.OnMessage(sender, message);
+                break;
+            case EngineChannel.Sync:
+                if (parts.Views.OnRecord(sender, message) is { } view)
+                {
+                    parts.Keys.Announce();
+                    SendSpareAddress();
+                    _sink!.OnView(view);
+                    parts.Quorum.Device?.OnQuorum(view.Quorate);
+                }
 
-        if (votes < 1 || _quorum.RefusesExpected(votes) is not null)
-        {
-            return votes < 1 ? "expected votes must be 1 or more" : _quorum.RefusesExpected(votes);
-        }
+                break;
+            case EngineChannel.ExpectedVotes when parts.IsSynced && message.Length == 4:
+                int votes = BitConverter.ToInt32(message);
+                parts.Quorum.Change(q => q.SetExpected(votes));
+                break;
+            case EngineChannel.CancelWaitForAll when parts.IsSynced:
+                parts.Quorum.Change(static q => q.CancelWaitForAll());
+                break;
+            case EngineChannel.Reload when parts.IsSynced:
+                ReloadHere(sender);
+                break;
+            case EngineChannel.QuorumRecord when parts.IsSynced:
+                if (SyncRecord.DecodeQuorum(message) is { } record && record.NodeId == sender)
+                {
+                    parts.Quorum.Change(q => q.OnRecord(record));
+                }
 
-        return Order(KindExpectedVotes, BitConverter.GetBytes(votes));
+                break;
+            case EngineChannel.SpareAddress when parts.IsSynced && SpareAddress.TryDecode(message, out var address):
+                if (_spare.Take(sender, address))
+                {
+                    UseLinks();
+                    parts.Totem.UpdateMtu();
+                    parts.Totem.Links.Poll();
+                }
+
+                break;
+            case EngineChannel.KeyReady when message.Length == 8:
+                parts.Keys.OnReady(sender, BitConverter.ToUInt64(message));
+                break;
+            default:
+                _node.Count("drop.kind");
+                break;
+        }
     }
 
-    /// <inheritdoc/>
-    public string? CancelWaitForAll() => _packer is null ? "this node is not up yet" : Order(KindCancelWaitForAll, []);
-
-    /// <summary>What every member does, in the same order; an error for people, or null.</summary>
-    private string? Order(byte kind, byte[] what)
-    {
-        if (!_packer!.TryAdd(kind, what))
-        {
-            return "too many messages wait; try again";
-        }
-
-        _core!.OnMessageQueued(EventLoop.Now);
-        Perform();
-        return null;
-    }
-
-    /// <inheritdoc/>
-    public EngineStatus Status => RingStatus.Of(
-        _config, _core, _quorum, _transport, _sync?.Records ?? [], LocalNodeId, LocalNodeName, _counters,
-            _packer?.Waiting ?? 0, IpHeaders() + (_seal?.Overhead ?? 0)) with
-        {
-            Device = _device?.Description,
-        };
-
-    // ── Beginning ────────────────────────────────────────────────────────────────────────────────────────────────
+    /// <summary>Has every member do something, in the same order. Returns an error for the operator, or null.</summary>
+    private string? Order(EngineChannel channel, byte[] what) =>
+        _parts!.Totem.Send(channel, what) ? null : "too many messages wait; try again";
 
     private void Identify()
     {
-        (LocalNodeId, _self) = _transport.Identify(_hostName);
-        LocalNodeName = _self is { Name.Length: > 0 } named ? named.Name : _hostName;
+        (_node.Id, _node.Self) = _transport.Identify(_hostName);
+        _node.Name = _node.Self is { Name.Length: > 0 } named ? named.Name : _hostName;
     }
 
-    private void Begin()
+    /// <summary>Every downcheck ms, looks for what is missing: the interface, a name, the id.</summary>
+    private void DownCheck()
     {
-        if (_core is not null)
+        if (_node.IsClosed)
         {
             return;
         }
 
-        if (LocalNodeId == 0)
+        if (_parts is null)
+        {
+            _transport.Resolve();
+            TryBegin();
+        }
+        else if (!_transport.Settled || _parts.Quorum.IsDeaf)
+        {
+            // A link also opens between two checks, when its name is resolved.
+            _transport.Check();
+            _refusals = _transport.Refusal is null ? 0 : _refusals + 1;
+            UpdateDeafness();
+            _parts.Totem.Links.Poll();
+        }
+
+        _node.Loop.Schedule(Config.DownCheck, DownCheck);
+    }
+
+    private void TryBegin()
+    {
+        if (_node.Id == 0)
         {
             Identify();
         }
 
-        if (LocalNodeId == 0)
+        if (_node.Id == 0)
         {
             return;
         }
 
         UseLinks();
-        if (_transport.Refusal is { } refusal)
+        if (_transport.Refusal is not { } refusal)
         {
-            OnRefused(refusal);
+            Begin();
             return;
         }
 
-        _seqFile = new RingSeqFile(_folder, LocalNodeId);
-        _seal = new DatagramSeal(
-            _config.Crypto, _firstKey, _config.ClusterName, LocalNodeId, _incarnation, _config.Totem.Token);
-        CryptographicOperations.ZeroMemory(_firstKey);
-        _packer = new MessagePacker(MaxContents());
-        bool alone = _config.Nodes.Count <= 1 && !_config.Quorum.TwoNode;
-        _quorum = new VoteQuorum(
-            _config.Quorum, LocalNodeId, _self?.Votes ?? _config.Quorum.DefaultVotes,
-            alone ? 0 : EventLoop.Now + _config.Totem.Token,
-            _config.Quorum.ExpectedVotesTracking ? _expectedVotes.Load() : 0);
-        HearAgain();
-        _sync = new ViewSync(LocalNodeId, _quorum);
-        _core = new TotemCore(
-            _config.Totem, LocalNodeId, _incarnation, _seqFile.Load(), _packer, RandomNumberGenerator.GetInt32,
-                Allowed(_config));
-        _device = _config.Device is { } device ? _options.Device?.Invoke(this, device) : null;
-        _core.Start(EventLoop.Now);
-        Perform();
-        OnLinkTimer();
-        if (_options.HeartbeatCommand is { } command)
-        {
-            _heartbeat = new HeartbeatKeeper(_loop, command, _transport, _seal, LocalNodeId, _options.Log);
-            Vouch();
-        }
-    }
-
-    /// <summary>
-    /// Another program has the ring's port. This node would be a cluster of its own beside the others', so it does not
-    /// begin: it ends, unless the port is free at the next look (a former daemon may just be ending).
-    /// </summary>
-    private void OnRefused(string why)
-    {
+        // Another program has the ring's port, so this node would be a cluster of its own. It exits, unless the port is
+        // free at the next check: the previous daemon may just be exiting.
         _transport.Release();
         if (++_refusals > 1)
         {
-            LeaveFor(why);
+            LeaveFor(refusal);
+        }
+    }
+
+    private void Begin()
+    {
+        var seal = new DatagramSeal(Config.Crypto, _firstKey, ClusterName, _node.Id, _incarnation, TokenMs);
+        CryptographicOperations.ZeroMemory(_firstKey);
+        var quorum = new QuorumHost(_node, _stateDirectory, quorate => _sink?.OnQuorum(quorate));
+        var wire = new RingWire(_node, _transport, seal);
+        var totem = new TotemHost(_node, wire, new RingSeqFile(_stateDirectory, _node.Id), _incarnation, this);
+        var views = new ViewHost(_node, _transport, totem, quorum, LeaveFor);
+        _parts = new Parts(seal, totem, quorum, views, new KeyRotation(_node, seal, totem, views.Sync));
+        UpdateDeafness();
+        quorum.Device = Config.Device is { } device ? _node.Options.Device?.Invoke(this, device) : null;
+        totem.Start();
+        if (_node.Options.HeartbeatCommand is { } command)
+        {
+            _heartbeat = new HeartbeatKeeper(_node.Loop, command, _transport, seal, _node.Id, _node.Options.Log);
+            ConfigureHeartbeat();
         }
     }
 
@@ -317,404 +327,95 @@ public sealed partial class RingEngine : IClusterEngine
     /// A node that never listened, or whose port went to another program, has no quorum. One whose interface went later
     /// is as cut off as one whose cable was pulled, and keeps what the settings give to a node that is alone.
     /// </summary>
-    private void HearAgain()
+    private void UpdateDeafness()
     {
-        _hasListened |= _transport.IsOpen || _config.Nodes.Count == 1;
-        bool deaf = !_hasListened || _refusals > 1;
-        if (deaf != _isDeaf)
+        _hasListened |= _transport.IsOpen || Config.Nodes.Count == 1;
+        _parts!.Quorum.SetDeaf(!_hasListened || _refusals > 1);
+    }
+
+    private void ConfigureHeartbeat() => _heartbeat?.Use(Config.HasHeartbeat ? Config.Totem : null);
+
+    /// <summary>Opens the configured links, and the spare one where members have addresses for it.</summary>
+    private void UseLinks()
+    {
+        var all = _spare.Extend(Config, _node.Id, _node.Self);
+        _transport.Use(all, all.Nodes.FirstOrDefault(n => n.NodeId == _node.Id) ?? _node.Self);
+        _transport.Check();
+    }
+
+    /// <summary>Sends this node's address on the segment of a floating IP, if it has or had one.</summary>
+    private void SendSpareAddress()
+    {
+        if (Running is not { IsSynced: true } parts)
         {
-            _isDeaf = deaf;
-            ChangeQuorum(q => q.SetDeaf(deaf, EventLoop.Now + _config.Totem.Token));
-            ArmQuorumTimer();
+            return;
+        }
+
+        var ring = _transport.Links.Where(l => l is { IsOpen: true, IsSpare: false }).Select(l => l.Local).ToList();
+        var known = _spare.AddressOf(_node.Id);
+        var address = !Config.HasSpareLink || _spare.Floating.Count == 0 ? null
+            : (_node.Options.SpareAddress ?? AddressSegment.Find(_spare.Floating, UdpInterfaces.List(), ring))
+            ?? known?.Address;
+        if (address is not null || known is not null)
+        {
+            parts.Totem.Queue(EngineChannel.SpareAddress,
+                address is { } own ? new SpareAddress(own, known?.Key ?? SpareSeal.NewKey()).Encode() : [0]);
         }
     }
 
-    /// <summary>Has this daemon vouched for as the configuration says.</summary>
-    private void Vouch() => _heartbeat?.Use(_config.HasHeartbeat ? _config.Totem : null);
-
-    private static NodeSet? Allowed(CorosyncConfig config) =>
-        config.Nodes.Count > 0 && config.Nodes.All(n => n.NodeId != 0)
-            ? NodeSet.Of(config.Nodes.Select(n => n.NodeId)) : null;
-
-    /// <summary>Every downcheck ms while something is missing: the interface, a name, the id.</summary>
-    private void DownCheck()
+    /// <summary>Applies this node's own corosync.conf. Returns the error, which is logged too.</summary>
+    private string? ReloadHere(uint requestedBy)
     {
-        if (_disposed)
+        var (fresh, key, error) = _files.ReadFresh(_parts is not null);
+        if (fresh is null)
         {
-            return;
+            _node.Warn($"reload requested by node {requestedBy}: {error}");
+            return error;
         }
 
-        if (_core is null)
+        foreach (string warning in fresh.Warnings)
         {
-            _transport.Resolve();
-            Begin();
-        }
-        else if (!_transport.Settled || _isDeaf)
-        {
-            // A link also opens between two checks, when its name is resolved.
-            _transport.Check();
-            _refusals = _transport.Refusal is null ? 0 : _refusals + 1;
-            HearAgain();
-            OnLinkTimer();
+            _node.Warn(warning);
         }
 
-        _loop.Schedule(_config.DownCheck, DownCheck);
+        _node.Config = _files.KeepWhatCannotChange(fresh);
+        _node.Inform($"reload requested by node {requestedBy}: done");
+        if (_parts is not { } parts)
+        {
+            return null;
+        }
+
+        _node.Self = Config.Nodes.FirstOrDefault(n => n.NodeId == _node.Id) ?? _node.Self;
+        parts.Keys.Take(new SealKey(Config.Crypto, key, ClusterName));
+        CryptographicOperations.ZeroMemory(key);
+        UseLinks();
+        UpdateDeafness();
+        parts.Totem.Reconfigure();
+        parts.Quorum.Reconfigure();
+        parts.Views.SendQuorumRecord();
+        SendSpareAddress();
+        parts.Totem.Links.Poll();
+        ConfigureHeartbeat();
+        return null;
     }
 
-    // ── Turns ────────────────────────────────────────────────────────────────────────────────────────────────────
-
-    private void Turn(bool timers)
+    private void LeaveFor(string why)
     {
-        if (_disposed || _core is null || _inTurn)
+        _node.Warn(why);
+        _node.Loop.Post(() =>
         {
-            return;
-        }
-
-        _inTurn = true;
-        try
-        {
-            _core.BeginTurn(EventLoop.Now);
-            _transport.Drain(_feed);
-            if (_disposed)
+            if (!_node.IsClosed)
             {
-                return;
-            }
-
-            _core.EndDrain();
-            if (timers || _core.NextDeadline <= EventLoop.Now)
-            {
-                _core.OnTimers(EventLoop.Now);
-            }
-
-            Perform();
-        }
-        finally
-        {
-            _inTurn = false;
-        }
-    }
-
-    private void OnDatagram(int link, ReadOnlyMemory<byte> datagram, UdpEndpoint from)
-    {
-        if (_disposed || _options.Loses?.Invoke(link, from) == true)
-        {
-            return;
-        }
-
-        if (!_transport.IsListed(link, from))
-        {
-            Count("drop.unlisted-ip");
-            WarnOnce("drop.unlisted-ip", from);
-            return;
-        }
-
-        long now = EventLoop.Now;
-        if (_seal!.Open(now, datagram.Span, _plain, out uint sender, out ulong incarnation, out int length) is { } drop)
-        {
-            // What came over several links is dropped but once; the counter tells both apart only where there is one
-            // link.
-            Count(drop == "drop.replay" && _transport.Links.Count > 1 ? "drop.repeat" : drop);
-            WarnOnce(drop, from);
-            if (drop == DatagramSeal.Superseded && MessageCodec.Decode(_plain.AsSpan(0, length)) is ProbeMessage probe
-                && _core!.ProvesLife(now, probe))
-            {
-                _seal.OnProvenAlive(now, sender);
-            }
-
-            return;
-        }
-
-        _transport.Learn(link, sender, from);
-        if (LinkMessage.IsOne(_plain.AsSpan(0, length)))
-        {
-            OnLinkMessage(now, link, sender, _plain.AsSpan(0, length));
-            return;
-        }
-
-        if (MessageCodec.Decode(_plain.AsSpan(0, length)) is not { } message)
-        {
-            Count("drop.malformed");
-            return;
-        }
-
-        _core!.OnMessage(now, sender, incarnation, message);
-        Perform();
-    }
-
-    private void Rearm()
-    {
-        long due = _core!.NextDeadline;
-        if (due >= _timerDue || due == long.MaxValue)
-        {
-            return;
-        }
-
-        _timer?.Cancel();
-        _timerDue = due;
-        _timer = _loop.Schedule(due - EventLoop.Now, () =>
-        {
-            _timerDue = long.MaxValue;
-            Turn(timers: true);
-            if (!_disposed)
-            {
-                Rearm();
+                Leave();
+                Dispose();
+                _node.Options.Fatal?.Invoke(why);
             }
         });
     }
 
-    // ── Effects ──────────────────────────────────────────────────────────────────────────────────────────────────
-
-    private void Perform()
+    private sealed record Parts(DatagramSeal Seal, TotemHost Totem, QuorumHost Quorum, ViewHost Views, KeyRotation Keys)
     {
-        if (_performing)
-        {
-            return;
-        }
-
-        _performing = true;
-        try
-        {
-            _core!.TakeEffects(_effects);
-            while (!_disposed && _effects.TryDequeue(out var effect))
-            {
-                Perform(effect);
-                _core.TakeEffects(_effects);
-            }
-
-            if (!_disposed)
-            {
-                _batch.Flush(LocalNodeId);
-            }
-        }
-        finally
-        {
-            _performing = false;
-        }
-
-        if (_disposed)
-        {
-            return;
-        }
-
-        if (_core.IsTokenOverdue != _silent)
-        {
-            _silent = !_silent;
-            _sink!.OnSilence(_silent);
-        }
-
-        Rearm();
+        /// <summary>The newest ring has become a view.</summary>
+        public bool IsSynced => Views.Sync.IsSynced;
     }
-
-    private void Perform(Effect effect)
-    {
-        switch (effect)
-        {
-            case SendTo e when e.NodeId == LocalNodeId:
-                _core!.OnOwnMessage(EventLoop.Now, e.Message);
-                break;
-            case SendTo e:
-                _batch.Flush(LocalNodeId);
-                Send(e.NodeId, e.Message, e.Again);
-                break;
-            case Broadcast { Message: RegularMessage regular }:
-                AddToBatch(regular);
-                break;
-            case Broadcast e:
-                _batch.Flush(LocalNodeId);
-                Send(null, e.Message, again: false);
-                break;
-            case PersistRingSeq e:
-                Persist(e.Seq);
-                break;
-            case Deliver e:
-                if (!_assembler.OnContents(e.Message.SenderId, e.Message.Contents, _onAssembled))
-                {
-                    Count("drop.pieces");
-                }
-
-                break;
-            case ConfigurationChange e:
-                OnConfigurationChange(e);
-                break;
-            case Note e:
-                _options.Log(e.Warning, e.Text);
-                break;
-        }
-    }
-
-    private void AddToBatch(RegularMessage message)
-    {
-        int length = MessageCodec.Encode(message, _encoded);
-        var room = _batch.Room(LocalNodeId, length + _seal!.Overhead);
-        _batch.Add(LocalNodeId, _seal.Seal(_encoded.AsSpan(0, length), room));
-    }
-
-    private void Send(uint? node, TotemMessage message, bool again)
-    {
-        int length = MessageCodec.Encode(message, _encoded);
-        length = _seal!.Seal(_encoded.AsSpan(0, length), _sealed);
-        bool everywhere = again || message is JoinMessage or ProbeMessage or CommitTokenMessage;
-        if (node is { } to)
-        {
-            _transport.SendTo(to, _sealed.AsSpan(0, length), length, everywhere);
-        }
-        else
-        {
-            _transport.Broadcast(LocalNodeId, _sealed.AsSpan(0, length), length, everywhere);
-        }
-    }
-
-    private void Persist(ulong seq)
-    {
-        try
-        {
-            _seqFile!.Store(seq);
-        }
-        catch (Exception e) when ((e is IOException or UnauthorizedAccessException)
-            && _core!.State is TotemState.Commit)
-        {
-            _options.Log(true, $"{_seqFile!.Path}: {e.Message} No ring can be formed before the ring seq is stored.");
-            _effects.Clear();
-            _core.OnPersistFailed(EventLoop.Now);
-        }
-    }
-
-    // ── Views ────────────────────────────────────────────────────────────────────────────────────────────────────
-
-    private void OnConfigurationChange(ConfigurationChange change)
-    {
-        var record = _sync!.OnConfiguration(
-            change, LocalNodeName, _transport.Local, _config.ConfigVersion, _core!.HasSaidGoodbye);
-        if (record is not null)
-        {
-            _assembler.Clear();
-            AskDevice(record, [.. change.Members]);
-        }
-    }
-
-    private void OnAssembled(uint sender, byte kind, ReadOnlySpan<byte> message)
-    {
-        switch (kind)
-        {
-            case KindApplication when _sync!.IsSynced:
-                _sink!.OnMessage(sender, message);
-                break;
-            case KindSync:
-                OnSyncRecord(sender, message);
-                break;
-            case KindExpectedVotes when _sync!.IsSynced && message.Length == 4:
-                int votes = BitConverter.ToInt32(message);
-                ChangeQuorum(q => q.SetExpected(votes));
-                break;
-            case KindCancelWaitForAll when _sync!.IsSynced:
-                ChangeQuorum(static q => q.CancelWaitForAll());
-                break;
-            case KindReload when _sync!.IsSynced:
-                ReloadHere(sender);
-                break;
-            case KindQuorumRecord when _sync!.IsSynced:
-                if (SyncRecord.DecodeQuorum(message) is { } record && record.NodeId == sender)
-                {
-                    ChangeQuorum(q => q.OnRecord(record));
-                }
-
-                break;
-            case KindSpareAddress when _sync!.IsSynced && SpareAddress.TryDecode(message, out var address):
-                OnSpareAddress(sender, address);
-                break;
-            case KindKeyReady when message.Length == 8:
-                OnKeyReady(sender, BitConverter.ToUInt64(message));
-                break;
-            default:
-                Count("drop.kind");
-                break;
-        }
-    }
-
-    private void OnSyncRecord(uint sender, ReadOnlySpan<byte> message)
-    {
-        if (!_sync!.OnRecord(sender, message))
-        {
-            if (message.Length > 0 && message[0] < SyncRecord.Version && _sync.Members.Contains(sender))
-            {
-                OnOlderProtocol(sender, message[0]);
-                return;
-            }
-
-            Count("drop.sync-record");
-            return;
-        }
-
-        if (_sync.IsSynced || !_sync.IsComplete || IsOutdated())
-        {
-            return;
-        }
-
-        var view = _sync.Install(EventLoop.Now);
-        TrackExpected();
-        ArmQuorumTimer();
-        if (_sync.LetsOut(_core!.InstalledRingId))
-        {
-            _packer!.Open();
-            _core.OnMessageQueued(EventLoop.Now);
-        }
-
-        _options.Log(false,
-            $"ring {view.RingId}: {string.Join(' ', view.Members.Select(m => m.Name))}; left {Ids(view.Left)}, came "
-            + $"{Ids(view.Came)}; votes {_quorum!.TotalVotes} of {_quorum.ExpectedVotes}, "
-            + $"{(view.Quorate ? "" : "not ")}quorate; "
-            + $"{EventLoop.Now - view.FirstSign} ms after the first sign");
-        AnnounceKey();
-        TellSpareAddress();
-        _sink!.OnView(view);
-        _device?.OnQuorum(view.Quorate);
-    }
-
-    private static string Ids(IReadOnlyList<uint> ids) => ids.Count == 0 ? "nobody" : string.Join(',', ids);
-
-    private void ArmQuorumTimer()
-    {
-        _quorumTimer?.Cancel();
-        _quorumTimer = _quorum!.Deadline == long.MaxValue ? null : _loop.Schedule(
-            _quorum.Deadline - EventLoop.Now, () =>
-            {
-                if (!_disposed)
-                {
-                    ChangeQuorum(static q => q.OnTimer(EventLoop.Now));
-                    ArmQuorumTimer();
-                }
-            });
-    }
-
-    private void ChangeQuorum(Action<VoteQuorum> change)
-    {
-        bool was = _quorum!.Quorate;
-        change(_quorum);
-        TrackExpected();
-        if (_quorum.Quorate != was)
-        {
-            _sink?.OnQuorum(_quorum.Quorate);
-            _device?.OnQuorum(_quorum.Quorate);
-        }
-    }
-
-    private void TrackExpected()
-    {
-        if (_config.Quorum.ExpectedVotesTracking)
-        {
-            _expectedVotes.Raise(_quorum!.HighestEver);
-        }
-    }
-
-    /// <summary>The first datagram dropped for a reason that an operator should know of leaves a line.</summary>
-    private void WarnOnce(string drop, UdpEndpoint from)
-    {
-        if (_counters.GetValueOrDefault(drop) == 1
-            && drop is not ("drop.own" or "drop.replay" or DatagramSeal.Superseded))
-        {
-            _options.Log(true, $"{from}: {drop[5..]}: such datagrams are dropped and counted as {drop}");
-        }
-    }
-
-    private void Count(string name) => _counters[name] = _counters.GetValueOrDefault(name) + 1;
 }

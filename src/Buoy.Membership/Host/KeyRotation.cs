@@ -1,0 +1,87 @@
+using Buoy.Membership.Quorum;
+using Buoy.Membership.Transport;
+
+namespace Buoy.Membership.Host;
+
+/// <summary>
+/// Changes the ring's key or cipher in three steps, so that no datagram is lost. Every member accepts both keys and
+/// reports that in an ordered message. When all have, each sends with the new key. A while later the old one ends.
+/// </summary>
+internal sealed class KeyRotation(RingNode node, DatagramSeal seal, TotemHost totem, ViewSync sync)
+{
+    private readonly HashSet<uint> _ready = [];
+    private SealKey? _next;
+    private SealKey? _old;
+
+    /// <summary>A new key is accepted, but not yet used for sending.</summary>
+    public bool IsPending => _next is not null;
+
+    /// <summary>Takes the key of a reloaded configuration, and owns it from now on.</summary>
+    public void Take(SealKey key)
+    {
+        if (_next is not null && _next.Id != key.Id)
+        {
+            seal.Forget(_next);
+            _next = null;
+        }
+
+        if (key.Id == seal.Current.Id || key.Id == _next?.Id)
+        {
+            key.Dispose();
+            return;
+        }
+
+        EndOldKey();
+        _next = key;
+        seal.Accept(key);
+        Announce();
+    }
+
+    /// <summary>Needed in each new view again, until the rotation is over.</summary>
+    public void Announce()
+    {
+        if (_next is { } key)
+        {
+            _ready.Clear();
+            totem.Queue(EngineChannel.KeyReady, BitConverter.GetBytes(key.Id));
+        }
+    }
+
+    public void OnReady(uint sender, ulong id)
+    {
+        if (_next is not { } next || id != next.Id || !sync.IsSynced)
+        {
+            return;
+        }
+
+        _ready.Add(sender);
+        if (!sync.Members.All(_ready.Contains))
+        {
+            return;
+        }
+
+        var old = _old = seal.Current;
+        seal.SendWith(next);
+        _next = null;
+        totem.UpdateMtu();
+        node.Inform("the new key is in use on all members");
+
+        // Datagrams with the old key may be in flight, and a member that delivers this late still sends with it.
+        node.Loop.Schedule(2L * node.Config.Totem.Token, () =>
+        {
+            if (!node.IsClosed && ReferenceEquals(_old, old))
+            {
+                EndOldKey();
+            }
+        });
+    }
+
+    private void EndOldKey()
+    {
+        if (_old is { } old)
+        {
+            seal.Forget(old);
+            _old = null;
+        }
+    }
+}

@@ -1,0 +1,80 @@
+using Buoy.Linux;
+using Buoy.Membership.Links;
+
+namespace Buoy.Membership.Host;
+
+/// <summary>Runs the monitor of the links: sends its pings, responds to the others', and logs what it finds.</summary>
+/// <param name="onPathChanged">A link went up or down, or its MTU changed.</param>
+internal sealed class LinkHost(RingNode node, RingWire wire, Action onPathChanged) : IDisposable
+{
+    private readonly Queue<LinkEffect> _effects = new();
+    private EventLoop.LoopTimer? _timer;
+
+    public void OnMessage(long now, int link, uint sender, ReadOnlySpan<byte> bytes)
+    {
+        if (LinkMessage.Decode(bytes) is not { } message || message.Link != link
+            || (message.IsPong && !wire.Transport.IsMonitored))
+        {
+            node.Count("drop.link-message");
+        }
+        else if (message.IsPong)
+        {
+            wire.Transport.Monitor.OnPong(now, sender, link, message.Number);
+            Perform();
+        }
+        else
+        {
+            wire.SendOnLink(link, sender, message with { IsPong = true }, 0);
+        }
+    }
+
+    /// <summary>Does what is due. Also needed after the links have changed.</summary>
+    public void Poll()
+    {
+        if (!node.IsClosed && wire.Transport.IsMonitored)
+        {
+            wire.Transport.Monitor.OnTimers(EventLoop.Now);
+            Perform();
+        }
+    }
+
+    public void Dispose() => _timer?.Cancel();
+
+    private void Perform()
+    {
+        var monitor = wire.Transport.Monitor;
+        monitor.TakeEffects(_effects);
+        while (!node.IsClosed && _effects.TryDequeue(out var effect))
+        {
+            switch (effect)
+            {
+                case SendPing e:
+                    wire.SendOnLink(e.Link, e.NodeId, new LinkMessage(false, e.Link, e.Number), e.Size);
+                    break;
+                case LinkChanged e:
+                    node.Options.Log(
+                        !e.Up, $"link {e.Link} to node {e.NodeId} is {(e.Up ? "up" : "down")}: {e.Reason}");
+                    if (!e.Up && !monitor.IsReachable(e.NodeId) && wire.Transport.Links.Count > 1)
+                    {
+                        node.Warn($"node {e.NodeId} has no active links");
+                    }
+
+                    onPathChanged();
+                    break;
+                case MtuChanged e:
+                    node.Inform($"link {e.Link} to node {e.NodeId}: MTU {e.Mtu}");
+                    onPathChanged();
+                    break;
+            }
+
+            monitor.TakeEffects(_effects);
+        }
+
+        if (!node.IsClosed)
+        {
+            _timer?.Cancel();
+            long due = monitor.NextDeadline;
+            _timer = due == long.MaxValue ? null : node.Loop.Schedule(Math.Max(0, due - EventLoop.Now), Poll);
+        }
+    }
+}

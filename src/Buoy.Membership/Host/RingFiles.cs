@@ -1,0 +1,102 @@
+using Buoy.Membership.Configuration;
+using Buoy.Membership.Transport;
+
+namespace Buoy.Membership.Host;
+
+/// <summary>
+/// Reads corosync.conf and the key, and decides what a reload may change. That is what Corosync changes too:
+/// cluster_name, transport, ip_version and netmtu are kept with a warning, and a link's new address is refused.
+/// </summary>
+internal sealed class RingFiles(RingNode node)
+{
+    /// <summary>Reads file and key and compares with what is in use. Nothing is changed.</summary>
+    public (CorosyncConfig? Fresh, byte[] Key, string? Error) ReadFresh(bool hasBegun)
+    {
+        try
+        {
+            var fresh = CorosyncConfig.Load(node.Options.ConfigPath);
+            return Refusal(fresh, hasBegun) is { } refused
+                ? (null, [], refused) : (fresh, ReadKey(fresh), null);
+        }
+        catch (Exception e) when (e is IOException or CorosyncConfigException or UnauthorizedAccessException)
+        {
+            return (null, [], e.Message);
+        }
+    }
+
+    private string? Refusal(CorosyncConfig fresh, bool hasBegun)
+    {
+        foreach (var entry in fresh.Nodes)
+        {
+            var before = node.Config.Nodes.FirstOrDefault(n => n.NodeId == entry.NodeId && n.NodeId != 0);
+            int links = before is null ? 0 : Math.Min(entry.Addresses.Count, before.Addresses.Count);
+            for (int link = 0; link < links; link++)
+            {
+                if (entry.Addresses[link] != before!.Addresses[link] && entry.Addresses[link].Length > 0
+                    && before.Addresses[link].Length > 0)
+                {
+                    return $"{fresh.File}:{entry.Line}: new config has different address for link {link} (addr changed "
+                        + $"from {before.Addresses[link]} to {entry.Addresses[link]}); expected the same: to "
+                        + "reconfigure a link it must be deleted and recreated. Nothing was reloaded";
+                }
+            }
+        }
+
+        if (hasBegun && fresh.Nodes.Count > 0 && fresh.Nodes.All(n => n.NodeId != node.Id)
+            && fresh.Nodes.All(n => n.NodeId != 0))
+        {
+            return $"{fresh.File}: this node's id {node.Id} is not in the node list. Nothing was reloaded";
+        }
+
+        return null;
+    }
+
+    /// <summary>The key a configuration asks for. Throws <see cref="IOException"/>.</summary>
+    public byte[] ReadKey(CorosyncConfig config)
+    {
+        if (!config.Crypto.Enabled)
+        {
+            return [];
+        }
+
+        string path = node.Options.AuthkeyPath ?? config.KeyFile ?? "/etc/corosync/authkey";
+        bool inline = node.Options.AuthkeyPath is null && config is { Key: not null, KeyFile: null };
+        byte[] key;
+        try
+        {
+            key = inline ? System.Text.Encoding.UTF8.GetBytes(config.Key!) : File.ReadAllBytes(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            string why = e is FileNotFoundException or DirectoryNotFoundException
+                ? "no such file. Copy it from another node; corosync-keygen makes the first one." : e.Message;
+            throw new IOException($"{path}: {why} The key is needed: {config.File} sets crypto_hash.", e);
+        }
+
+        return key.Length >= DatagramSeal.MinKeySize ? key : throw new IOException(
+            $"{(inline ? $"{config.File}: key" : path)}: the key has {key.Length} bytes; expected "
+            + $"{DatagramSeal.MinKeySize} or more, as corosync-keygen makes");
+    }
+
+    /// <summary>Warns of each setting that needs a restart, and keeps its value.</summary>
+    public CorosyncConfig KeepWhatCannotChange(CorosyncConfig fresh)
+    {
+        var kept = fresh with
+        {
+            ClusterName = node.Config.ClusterName, Transport = node.Config.Transport,
+            IpVersion = node.Config.IpVersion, NetMtu = node.Config.NetMtu,
+        };
+        foreach (var (name, changed) in ((string, bool)[])[
+            ("cluster_name", fresh.ClusterName != node.Config.ClusterName),
+            ("transport", fresh.Transport != node.Config.Transport),
+            ("ip_version", fresh.IpVersion != node.Config.IpVersion), ("netmtu", fresh.NetMtu != node.Config.NetMtu)])
+        {
+            if (changed)
+            {
+                node.Warn($"modified entry 'totem.{name}' in {fresh.File} cannot be changed at run-time");
+            }
+        }
+
+        return kept.Transport == fresh.Transport ? kept : kept with { Links = node.Config.Links };
+    }
+}

@@ -1,0 +1,115 @@
+using Buoy.Linux;
+using Buoy.Membership.Links;
+using Buoy.Membership.Totem;
+using Buoy.Membership.Transport;
+
+namespace Buoy.Membership.Host;
+
+/// <summary>Encodes, encrypts and sends the ring's datagrams, and authenticates those that arrive.</summary>
+internal sealed class RingWire(RingNode node, RingTransport transport, DatagramSeal seal)
+{
+    /// <summary>A regular message's own fields, and those of one it carries in recovery, bytes.</summary>
+    private const int RegularHeader = 96;
+
+    private readonly SendBatch _batch = new(transport);
+    private readonly byte[] _plain = new byte[65536];
+    private readonly byte[] _sealed = new byte[65536 + 256];
+    private readonly byte[] _encoded = new byte[65536];
+
+    public RingTransport Transport => transport;
+
+    /// <summary>Bytes of contents that fit into one datagram which no path fragments.</summary>
+    public int MaxContents
+    {
+        get
+        {
+            int mtu = Math.Min(node.Config.NetMtu, transport.IsMonitored ? transport.Monitor.Mtu : 65535);
+            mtu = Math.Min(mtu, Math.Max(LinkPath.DefaultMtu, TotemLimits.VisitBytes / node.Config.Totem.MaxMessages));
+            return Math.Clamp(mtu - Overhead - RegularHeader, 256, TotemLimits.Contents);
+        }
+    }
+
+    private int Overhead => IpHeaders(transport) + seal.Overhead;
+
+    /// <summary>IP and UDP headers of the links in use.</summary>
+    public static int IpHeaders(RingTransport transport) => transport.Links.Any(l => l.Local.IsV6) ? 48 : 28;
+
+    /// <summary>False: the datagram is dropped and counted.</summary>
+    /// <param name="core">Judges whether a probe of a superseded incarnation proves that its sender is alive.</param>
+    /// <param name="plain">Valid until the next call.</param>
+    public bool TryOpen(
+        long now, int link, ReadOnlySpan<byte> datagram, UdpEndpoint from, TotemCore core,
+        out (uint Id, ulong Incarnation) sender, out ReadOnlySpan<byte> plain)
+    {
+        sender = default;
+        plain = default;
+        if (!transport.IsListed(link, from))
+        {
+            Drop("drop.unlisted-ip", from);
+            return false;
+        }
+
+        if (seal.Open(now, datagram, _plain, out sender.Id, out sender.Incarnation, out int length) is { } drop)
+        {
+            // With several links each datagram arrives several times, so a copy is no sign of a replay.
+            Drop(drop == "drop.replay" && transport.Links.Count > 1 ? "drop.repeat" : drop, from);
+            if (drop == DatagramSeal.Superseded && MessageCodec.Decode(_plain.AsSpan(0, length)) is ProbeMessage probe
+                && core.ProvesLife(now, probe))
+            {
+                seal.OnProvenAlive(now, sender.Id);
+            }
+
+            return false;
+        }
+
+        transport.Learn(link, sender.Id, from);
+        plain = _plain.AsSpan(0, length);
+        return true;
+    }
+
+    /// <summary>Adds a broadcast to those that <see cref="Flush"/> sends.</summary>
+    public void AddToBatch(RegularMessage message)
+    {
+        int length = MessageCodec.Encode(message, _encoded);
+        var space = _batch.Room(node.Id, length + seal.Overhead);
+        _batch.Add(node.Id, seal.Seal(_encoded.AsSpan(0, length), space));
+    }
+
+    public void Flush() => _batch.Flush(node.Id);
+
+    /// <param name="to">Null: all nodes.</param>
+    /// <param name="again">It is a retransmission, which takes every link.</param>
+    public void Send(uint? to, TotemMessage message, bool again)
+    {
+        int length = MessageCodec.Encode(message, _encoded);
+        length = seal.Seal(_encoded.AsSpan(0, length), _sealed);
+        bool everywhere = again || message is JoinMessage or ProbeMessage or CommitTokenMessage;
+        if (to is { } id)
+        {
+            transport.SendTo(id, _sealed.AsSpan(0, length), length, everywhere);
+        }
+        else
+        {
+            transport.Broadcast(node.Id, _sealed.AsSpan(0, length), length, everywhere);
+        }
+    }
+
+    /// <param name="packet">The size of the IP packet, to probe the path's MTU; 0: as small as possible.</param>
+    public void SendOnLink(int link, uint to, LinkMessage message, int packet)
+    {
+        int size = packet == 0 ? 0 : Math.Clamp(packet - Overhead, LinkMessage.Size, _encoded.Length);
+        int length = message.Encode(_encoded, size);
+        length = seal.Seal(_encoded.AsSpan(0, length), _sealed);
+        transport.SendOn(link, to, _sealed.AsSpan(0, length), whole: packet > 0);
+    }
+
+    /// <summary>The first drop for a reason that an operator should know is logged.</summary>
+    private void Drop(string reason, UdpEndpoint from)
+    {
+        if (node.Count(reason) == 1
+            && reason is not ("drop.own" or "drop.replay" or "drop.repeat" or DatagramSeal.Superseded))
+        {
+            node.Warn($"{from}: {reason[5..]}: such datagrams are dropped and counted as {reason}");
+        }
+    }
+}

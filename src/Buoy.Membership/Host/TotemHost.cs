@@ -1,0 +1,288 @@
+using System.Security.Cryptography;
+using Buoy.Linux;
+using Buoy.Membership.Configuration;
+using Buoy.Membership.Links;
+using Buoy.Membership.Totem;
+using Buoy.Membership.Transport;
+
+namespace Buoy.Membership.Host;
+
+/// <summary>Receives what a <see cref="TotemHost"/> delivers, in the total order.</summary>
+internal interface ITotemSink
+{
+    void OnConfiguration(ConfigurationChange change);
+
+    void OnMessage(uint sender, EngineChannel channel, ReadOnlySpan<byte> message);
+
+    /// <summary>The token is overdue, or has come again.</summary>
+    void OnSilence(bool silent);
+}
+
+/// <summary>
+/// Runs the pure <see cref="TotemCore"/>. One turn measures the node's own lateness, feeds every waiting datagram, and
+/// then the deadlines. After each step its effects are performed, in order.
+/// </summary>
+internal sealed class TotemHost : IDisposable
+{
+    /// <summary>A lost Leave costs the others a token time-out, so it is sent several times.</summary>
+    private const int LeaveCopies = 3;
+
+    private readonly RingNode _node;
+    private readonly RingWire _wire;
+    private readonly ITotemSink _sink;
+    private readonly RingSeqFile _seqFile;
+    private readonly Queue<Effect> _effects = new();
+    private readonly MessageHandler _deliver;
+    private readonly LinkHandler _feed;
+    private EventLoop.LoopTimer? _timer;
+    private long _timerDue = long.MaxValue;
+    private bool _silent;
+    private bool _performing;
+    private bool _inTurn;
+
+    public TotemHost(RingNode node, RingWire wire, RingSeqFile seqFile, ulong incarnation, ITotemSink sink)
+    {
+        (_node, _wire, _seqFile, _sink) = (node, wire, seqFile, sink);
+        _deliver = (sender, kind, message) => sink.OnMessage(sender, (EngineChannel)kind, message);
+        _feed = OnDatagram;
+        Links = new LinkHost(node, wire, UpdateMtu);
+        Packer = new MessagePacker(wire.MaxContents);
+        Core = new TotemCore(node.Config.Totem, node.Id, incarnation, seqFile.Load(), Packer,
+            RandomNumberGenerator.GetInt32, Allowed(node.Config));
+    }
+
+    public TotemCore Core { get; }
+
+    public MessagePacker Packer { get; }
+
+    public MessageAssembler Assembler { get; } = new();
+
+    public LinkHost Links { get; }
+
+    public void Start()
+    {
+        Core.Start(EventLoop.Now);
+        Perform();
+        Links.Poll();
+    }
+
+    /// <summary>Applies a reloaded configuration.</summary>
+    public void Reconfigure()
+    {
+        UpdateMtu();
+        Core.Reconfigure(EventLoop.Now, _node.Config.Totem, Allowed(_node.Config));
+    }
+
+    public void UpdateMtu() => Packer.MaxContents = _wire.MaxContents;
+
+    /// <summary>Queues a message; the next <see cref="Perform()"/> sends it. False: too many are waiting.</summary>
+    public bool Queue(EngineChannel channel, ReadOnlySpan<byte> message)
+    {
+        bool added = Packer.TryAdd((byte)channel, message);
+        Core.OnMessageQueued(EventLoop.Now);
+        return added;
+    }
+
+    /// <summary><see cref="Queue"/>, then <see cref="Perform()"/>.</summary>
+    public bool Send(EngineChannel channel, ReadOnlySpan<byte> message)
+    {
+        bool added = Queue(channel, message);
+        Perform();
+        return added;
+    }
+
+    /// <summary>Announces that this node leaves.</summary>
+    public void Leave()
+    {
+        Core.Leave(EventLoop.Now);
+        Core.TakeEffects(_effects);
+        foreach (var effect in _effects.OfType<Broadcast>().ToList())
+        {
+            for (int i = 0; i < LeaveCopies; i++)
+            {
+                _wire.Send(null, effect.Message, again: false);
+            }
+        }
+
+        _effects.Clear();
+    }
+
+    public void Turn(bool timers)
+    {
+        if (_node.IsClosed || _inTurn)
+        {
+            return;
+        }
+
+        _inTurn = true;
+        try
+        {
+            Core.BeginTurn(EventLoop.Now);
+            _wire.Transport.Drain(_feed);
+            if (_node.IsClosed)
+            {
+                return;
+            }
+
+            Core.EndDrain();
+            if (timers || Core.NextDeadline <= EventLoop.Now)
+            {
+                Core.OnTimers(EventLoop.Now);
+            }
+
+            Perform();
+        }
+        finally
+        {
+            _inTurn = false;
+        }
+    }
+
+    /// <summary>Performs the effects of the core. A nested call leaves that to the outer one.</summary>
+    public void Perform()
+    {
+        if (_performing)
+        {
+            return;
+        }
+
+        _performing = true;
+        try
+        {
+            Core.TakeEffects(_effects);
+            while (!_node.IsClosed && _effects.TryDequeue(out var effect))
+            {
+                Perform(effect);
+                Core.TakeEffects(_effects);
+            }
+
+            if (!_node.IsClosed)
+            {
+                _wire.Flush();
+            }
+        }
+        finally
+        {
+            _performing = false;
+        }
+
+        if (_node.IsClosed)
+        {
+            return;
+        }
+
+        if (Core.IsTokenOverdue != _silent)
+        {
+            _silent = !_silent;
+            _sink.OnSilence(_silent);
+        }
+
+        Rearm();
+    }
+
+    public void Dispose()
+    {
+        _timer?.Cancel();
+        Links.Dispose();
+    }
+
+    private static NodeSet? Allowed(CorosyncConfig config) =>
+        config.Nodes.Count > 0 && config.Nodes.All(n => n.NodeId != 0)
+            ? NodeSet.Of(config.Nodes.Select(n => n.NodeId)) : null;
+
+    private void OnDatagram(int link, ReadOnlyMemory<byte> datagram, UdpEndpoint from)
+    {
+        long now = EventLoop.Now;
+        if (_node.IsClosed || _node.Options.Loses?.Invoke(link, from) == true
+            || !_wire.TryOpen(now, link, datagram.Span, from, Core, out var sender, out var plain))
+        {
+            return;
+        }
+
+        if (LinkMessage.IsOne(plain))
+        {
+            Links.OnMessage(now, link, sender.Id, plain);
+        }
+        else if (MessageCodec.Decode(plain) is { } message)
+        {
+            Core.OnMessage(now, sender.Id, sender.Incarnation, message);
+            Perform();
+        }
+        else
+        {
+            _node.Count("drop.malformed");
+        }
+    }
+
+    private void Rearm()
+    {
+        long due = Core.NextDeadline;
+        if (due >= _timerDue || due == long.MaxValue)
+        {
+            return;
+        }
+
+        _timer?.Cancel();
+        _timerDue = due;
+        _timer = _node.Loop.Schedule(due - EventLoop.Now, () =>
+        {
+            _timerDue = long.MaxValue;
+            Turn(timers: true);
+            if (!_node.IsClosed)
+            {
+                Rearm();
+            }
+        });
+    }
+
+    private void Perform(Effect effect)
+    {
+        switch (effect)
+        {
+            case SendTo e when e.NodeId == _node.Id:
+                Core.OnOwnMessage(EventLoop.Now, e.Message);
+                break;
+            case SendTo e:
+                _wire.Flush();
+                _wire.Send(e.NodeId, e.Message, e.Again);
+                break;
+            case Broadcast { Message: RegularMessage regular }:
+                _wire.AddToBatch(regular);
+                break;
+            case Broadcast e:
+                _wire.Flush();
+                _wire.Send(null, e.Message, again: false);
+                break;
+            case PersistRingSeq e:
+                Persist(e.Seq);
+                break;
+            case Deliver e:
+                if (!Assembler.OnContents(e.Message.SenderId, e.Message.Contents, _deliver))
+                {
+                    _node.Count("drop.pieces");
+                }
+
+                break;
+            case ConfigurationChange e:
+                _sink.OnConfiguration(e);
+                break;
+            case Note e:
+                _node.Options.Log(e.Warning, e.Text);
+                break;
+        }
+    }
+
+    private void Persist(ulong seq)
+    {
+        try
+        {
+            _seqFile.Store(seq);
+        }
+        catch (Exception e) when ((e is IOException or UnauthorizedAccessException) && Core.State is TotemState.Commit)
+        {
+            _node.Warn($"{_seqFile.Path}: {e.Message} No ring can be formed before the ring seq is stored.");
+            _effects.Clear();
+            Core.OnPersistFailed(EventLoop.Now);
+        }
+    }
+}
