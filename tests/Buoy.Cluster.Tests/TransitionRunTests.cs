@@ -1,4 +1,4 @@
-using Buoy.Cluster.Controller;
+using Buoy.Cluster.Controller.Transitions;
 using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Tests;

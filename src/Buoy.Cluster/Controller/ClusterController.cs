@@ -1,322 +1,204 @@
-using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
-using Buoy.Cluster.Controller.Alerts;
 using Buoy.Cluster.Controller.Attributes;
 using Buoy.Cluster.Controller.Fencing;
+using Buoy.Cluster.Controller.Transitions;
 using Buoy.Control;
-using Buoy.Membership;
-using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller;
 
-/// <summary>Carries out CIB operations on a copy; throws <see cref="CibException"/> where one cannot be.</summary>
-/// <param name="cib">The CIB; may be changed.</param>
-/// <param name="operations">In order.</param>
-/// <returns>The CIB after them; its version numbers are set by the controller.</returns>
-public delegate XElement CibEditor(XElement cib, IReadOnlyList<CibOperation> operations);
-
-/// <summary>What a controller is made of.</summary>
-public sealed record ControllerOptions
-{
-    public required uint NodeId { get; init; }
-    public required string NodeName { get; init; }
-    public required string ClusterName { get; init; }
-
-    /// <summary>
-    /// Other names that a stored CIB may have for this node (see <see cref="Controller.FormerNames"/>).
-    /// </summary>
-    public IReadOnlyList<string> FormerNames { get; init; } = [];
-
-    /// <summary>Ids of corosync.conf's node list; empty without one.</summary>
-    public IReadOnlyList<uint> ConfiguredNodes { get; init; } = [];
-
-    /// <summary>Names this run of this daemon in transition keys.</summary>
-    public required string TransitionUuid { get; init; }
-    public required ISchedulerSeam Scheduler { get; init; }
-    public required CibEditor Editor { get; init; }
-
-    /// <summary>The CIB as it was found on disk.</summary>
-    public required XElement InitialCib { get; init; }
-
-    /// <summary>What dc-version says.</summary>
-    public string DcVersion { get; init; } = "0.1.0-buoy";
-
-    /// <summary>
-    /// How long a node that just came up waits for the others, ms, before it schedules without them; dc-deadtime
-    /// replaces it where the CIB sets it.
-    /// </summary>
-    public long StartupWindowMs { get; init; } = 2000;
-
-    /// <summary>Operations that this node does well at once; 0: no limit.</summary>
-    public int ActionLimit { get; init; }
-
-    /// <summary>The time after which this node's watchdog ends it when nobody feeds it, ms; 0: it has none.</summary>
-    public long WatchdogMs { get; init; }
-
-    /// <summary>How long an orderly stop may take, ms (shutdown-escalation replaces it where the CIB sets
-    /// it).</summary>
-    public long ShutdownEscalationMs { get; init; } = 20 * 60_000;
-
-    /// <summary>For tests only.</summary>
-    internal BrokenRules Broken { get; init; }
-}
-
 /// <summary>
 /// The controller of one node: (event, now) in, effects out. It keeps a replica of the CIB that is the same on all
-/// members after the same messages, and on one of them, the DC, it drives the cluster to where the scheduler wants it.
+/// members after the same messages. On one of them, the DC, it drives the cluster to where the scheduler wants it.
+/// This class only routes events, messages and deadlines to the <see cref="ControllerParts"/>.
 /// <code>
-///            view                     all states, one CIB                  known nodes here, or window over
-///  (start) --------> Syncing --------------------------------> Waiting --------------------------------> Serving
-///                       ^   messages wait in order                |  replicas change, nothing scheduled      |  DC
-/// schedules
-///                       +----------------------------------------+------------------ view -------------------+
+///            view              all states, one CIB            known nodes here, or window over
+///  (start) ------> Syncing ----------------------> Waiting -------------------------------> Serving
+///                     ^  messages wait in order       |  replicas change, nothing scheduled    |  the DC schedules
+///                     +-------------------------------+---------------- view ------------------+
 /// </code>
-/// 1. <b>View</b> (Sync): every member multicasts its <see cref="StateMessage"/>; the best CIB is multicast by its
-/// holder where any
-///    differs; each node is the authority for its own history; then every member applies the same node states.
-/// 2. <b>Change</b> (Changes): requests and results are messages; every member applies them in the same order.
-/// 3. <b>Decision</b> (Decisions): the DC runs the scheduler once per turn of the loop, sends actions, waits for
-/// results; what
-///    arrives meanwhile aborts: nothing new is fired, what runs is waited for, then it decides anew.
+/// 1. A view: <see cref="ViewAgreement"/> gives all members the same CIB, node states and DC.
+/// 2. A change is a message: <see cref="ChangeApplier"/> applies it on every member in the same order.
+/// 3. On the DC, <see cref="TransitionPlanner"/> decides and <see cref="TransitionDispatcher"/> sends the actions.
+/// 4. <see cref="ActionReceiver"/> takes them, <see cref="OperationRunner"/> runs this node's, and
+///    <see cref="ResultRecorder"/> writes the results on every member.
 /// </summary>
-public sealed partial class ClusterController : IFencingCluster, IAttributeCluster
+public sealed class ClusterController
 {
-    /// <summary>A request that no tool sent: its answer goes nowhere.</summary>
+    /// <summary>A request that no tool sent: its response goes nowhere.</summary>
     public const long Nobody = -1;
 
     private const int MaxQueued = 100_000;
-    private readonly ControllerOptions _options;
     private readonly ControllerDesk _desk;
-    private readonly CibReplica _cib;
-    private readonly List<ControllerEffect> _effects;
-    private readonly SortedDictionary<string, long> _deadlines;
-    private readonly AlertSender _alerts;
-    private readonly FencingManager _fencing;
-    private readonly AttributeManager _attributes;
-    private readonly ShutdownLocks _locks;
-    private readonly HeldChanges _heldChanges;
-    private readonly OwnConfiguration _own;
-    private readonly NodeStates _nodeStates;
-    private long? _wakeAt;
-    private ControllerTime _now;
-    private bool _turnRequested;
+    private readonly ViewState _state;
+    private readonly ControllerParts _parts;
+    private readonly ViewAgreement _agreement;
 
-    // The view and what is agreed in it.
-    private ClusterView? _view;
-    private readonly SortedDictionary<uint, string> _names;
-    private readonly Dictionary<uint, int> _protocols = [];
-    private bool _quorate, _hadQuorum;
-    private uint _dc;
-    private bool _established;
-    private bool _idle;
-    private long _applied;
-    private long? _firstEvent;
-    private readonly Dictionary<string, long> _released = new(StringComparer.Ordinal);
+    /// <summary>Messages that wait until the members have the same CIB.</summary>
+    private List<(uint Sender, ClusterMessage Message)> _queue = [];
+    private long? _wakeAt;
 
     /// <summary>Makes a controller that knows nothing but its CIB.</summary>
     public ClusterController(ControllerOptions options)
     {
-        _options = options;
-        _retries = new Retries(options.Scheduler);
         _desk = new ControllerDesk(options);
-        (_cib, _effects, _deadlines, _names) = (_desk.Cib, _desk.Effects, _desk.Deadlines, _desk.Names);
-        _alerts = new AlertSender(_desk);
-        _fencing = new FencingManager(_desk, _alerts, this);
-        _attributes = new AttributeManager(_desk, _alerts, this);
-        _locks = new ShutdownLocks(_cib);
-        _heldChanges = new HeldChanges(_desk);
-        _own = new OwnConfiguration(_desk);
-        _nodeStates = new NodeStates(_desk, _locks);
-        // A status of a former life says nothing.
-        _cib.Status.RemoveNodes();
-        if (_cib.Option("dc-version") is null)
+        _state = new ViewState(_desk);
+        _parts = new ControllerParts(_desk, _state);
+        _agreement = new ViewAgreement(_desk, _state, _parts, DrainQueue);
+        // The status of a previous run is out of date.
+        _desk.Cib.Status.RemoveNodes();
+        if (_desk.Cib.Option("dc-version") is null)
         {
             // Tools are answered before the cluster is established: an operator's first change must not meet these.
-            _own.SetOptions(options.WatchdogMs > 0, options.DcVersion, options.ClusterName);
+            _parts.Own.SetOptions(options.WatchdogMs > 0, options.DcVersion, options.ClusterName);
         }
     }
 
     /// <summary>Id of the DC; 0 while there is none.</summary>
-    public uint Dc => _dc;
+    public uint Dc => _state.Dc;
 
     /// <summary>True while the members of the view have not yet agreed on a CIB.</summary>
-    public bool Syncing => _view is null || _sync is not null;
+    public bool Syncing => _state.Syncing;
 
     /// <summary>True when nothing is left to do in the cluster, as far as this node knows.</summary>
-    public bool Idle => _idle && !Syncing;
-
-    /// <summary>Whether the one holder of a resource has told, within the last <paramref name="withinMs"/>, that it
-    /// stopped it.</summary>
-    public bool WasReleased(string resource, long nowMs, int withinMs) =>
-        _released.TryGetValue(resource, out long at) && nowMs - at <= withinMs;
+    public bool Idle => _state.Idle;
 
     /// <summary>Whether leases of addresses may be renewed without quorum: no-quorum-policy leaves resources
     /// running.</summary>
-    public bool KeepsWithoutQuorum => _cib.Option("no-quorum-policy") is "ignore" or "freeze"
-        && _cib.Option(WitnessStanding.Host) is null or "";
+    public bool KeepsWithoutQuorum => _state.KeepsWithoutQuorum;
 
     /// <summary>no-quorum-policy says that quorum does not matter.</summary>
-    public bool IgnoresQuorum => _cib.Option("no-quorum-policy") == "ignore";
+    public bool IgnoresQuorum => _state.IgnoresQuorum;
 
-    /// <summary>This node.</summary>
-    public uint NodeId => _options.NodeId;
+    public uint NodeId => _desk.NodeId;
+
+    public string NodeName => _desk.NodeName;
 
     /// <summary>Version of this node's replica.</summary>
-    public CibVersion Version => _cib.Version;
+    public CibVersion Version => _desk.Cib.Version;
 
     /// <summary>The replica; readers may look.</summary>
-    public XElement Cib => _cib.Root;
+    public XElement Cib => _desk.Cib.Root;
 
     /// <summary>Times a replica was found to differ.</summary>
-    public long Divergences { get; private set; }
+    public long Divergences => _parts.Replica.Divergences;
+
+    /// <summary>
+    /// Whether all members know the second release's messages. False until the first view's members have agreed.
+    /// </summary>
+    public bool AllKnow => _state.AllKnow;
+
+    /// <summary>Whether all members exchange statuses of floating IPs.</summary>
+    public bool AllExchangeStatuses => _state.Protocols.Values.All(static p => p >= ClusterProtocol.Current);
+
+    /// <summary>The time of the last event.</summary>
+    public DateTimeOffset Wall => _desk.Now.Wall;
+
+    /// <summary>Whether a floating IP without the parameter has <c>protection=auto</c>; false: it has none.</summary>
+    public bool ProtectsByDefault => _desk.Cib.ProtectsByDefault;
+
+    /// <summary>All fencings that are known, the newest first.</summary>
+    public IReadOnlyList<FencingReport> FencingHistory => _parts.Fencing.History;
+
+    /// <summary>Stalls of this daemon before this time are settled with the other members.</summary>
+    public long SleepsCountFrom => _parts.Stalls.SleepsCountFrom;
+
+    /// <summary>Until then a node that has left the view may still own its floating IPs.</summary>
+    public long RightsEndAt => _agreement.RightsEndAt;
+
+    /// <summary>
+    /// This node was part of a cluster with quorum, is not any more, and the others count on its watchdog: it must not
+    /// live on.
+    /// </summary>
+    public bool MustEnd =>
+        _state is { Established: true, HadQuorum: true, Quorate: false } && _parts.Fencing.Watchdogs.Ms("") is not null;
+
+    /// <summary>What this daemon has seen since it started.</summary>
+    public IEnumerable<KeyValuePair<string, long>> Counters => _parts.Failovers.Counters;
+
+    /// <summary>Whether a failover is under way, or was just now.</summary>
+    public bool IsRecording(long nowMs) => _parts.Failovers.IsRecording(nowMs);
+
+    /// <summary>Whether the one node that ran a resource reported its stop in the last <paramref name="withinMs"/>.
+    /// </summary>
+    public bool WasReleased(string resource, long nowMs, int withinMs) =>
+        nowMs - _parts.Results.ReleasedAt(resource) <= withinMs;
+
+    /// <summary>Whether a member knows the second release's messages.</summary>
+    public bool Knows(uint node) => _state.Knows(node);
+
+    /// <summary>The members that the configuration names, here or not.</summary>
+    public IEnumerable<uint> KnownNodeIds() => _state.KnownNodeIds();
 
     /// <summary>MD5 of the replica: equal on all members after the same messages.</summary>
-    public string Digest() => _cib.Digest();
+    public string Digest() => _desk.Cib.Digest();
 
     /// <summary>Handles one event. The effects are to be carried out in order.</summary>
     public IReadOnlyList<ControllerEffect> Handle(ControllerEvent e, ControllerTime now)
     {
-        _now = _desk.Now = now;
-        _firstEvent ??= now.Ms;
-        _effects.Clear();
+        _desk.Now = now;
+        _state.StartedAt ??= now.Ms;
+        _desk.Effects.Clear();
         switch (e)
         {
             case ViewInstalled v:
-                OnView(v);
+                _agreement.OnView(v);
                 break;
             case QuorumChanged q:
-                OnQuorum(q.Quorate);
+                _parts.Quorum.OnQuorum(q.Quorate);
                 break;
             case MessageDelivered m:
                 OnMessage(m.Sender, m.Payload.Span);
                 break;
             case OperationEnded o:
-                OnOperationEnded(o);
+                if (!_parts.Fencing.OnCallEnded(o))
+                {
+                    _parts.Runner.OnEnded(o);
+                }
+
                 break;
             case ControlAsked c:
-                OnControl(c.RequestId, c.Request);
+                _parts.Requests.Ask(c.RequestId, c.Request);
                 break;
             case ControlGone g:
-                _waiters.RemoveAll(w => w.RequestId == g.RequestId);
-                _heldChanges.Forget(g.RequestId);
+                _parts.Waiters.Forget(g.RequestId);
+                _parts.HeldChanges.Forget(g.RequestId);
                 break;
             case ShutdownAsked:
-                OnShutdown(null);
+                _parts.Shutdown.Begin(null);
                 break;
             case TimerFired:
                 OnTimer();
                 break;
             case TurnEnded:
-                _turnRequested = false;
-                OnTurnEnded();
+                _desk.IsTurnRequested = false;
+                _parts.Planner.OnTurnEnded();
                 break;
             case CibPersisted p:
-                OnPersisted(p);
+                _parts.Persistence.OnPersisted(p);
                 break;
             case FailureOver f:
-                TellFailureOver(f);
+                _parts.Cleanup.ReportFailureOver(f);
                 break;
             case StepSeen s when IsRecording(now.Ms):
-                Send(new StepMessage(s.What));
+                _desk.Send(new StepMessage(s.What));
                 break;
             case StepSeen:
                 break;
             case OutageSeen o:
-                _outages[o.Resource] = o;
+                _parts.Failovers.NoteOutage(o);
                 break;
             default:
                 throw new ArgumentException($"unknown event {e.GetType().Name}", nameof(e));
         }
 
-        if (_heldChanges.Any)
+        if (_parts.HeldChanges.Any)
         {
-            _heldChanges.WaitUntil(RejoinsUntil);
+            _parts.HeldChanges.WaitUntil(_state.RejoinsUntil);
         }
 
         UpdateWake();
-        return _effects.ToArray();
-    }
-
-    /// <summary>Whether a member knows what this release tells beyond what the first one did.</summary>
-    public bool Knows(uint node) => _protocols.GetValueOrDefault(node) >= ClusterProtocol.Second;
-
-    /// <summary>Whether all members do. False until the first view's members have told their states.</summary>
-    public bool AllKnow => _protocols.Count > 0 && _protocols.Values.All(static p => p >= ClusterProtocol.Second);
-
-    /// <summary>Whether all members exchange statuses of floating IPs.</summary>
-    public bool AllExchangeStatuses => _protocols.Values.All(static p => p >= ClusterProtocol.Current);
-
-    public string NodeName => _options.NodeName;
-
-    /// <summary>The time of the last event.</summary>
-    public DateTimeOffset Wall => _now.Wall;
-
-    /// <summary>Whether a floating IP without the parameter has <c>protection=auto</c>; false: it has none.</summary>
-    public bool ProtectsByDefault => _cib.ProtectsByDefault;
-
-    /// <summary>The members that the configuration names, here or not.</summary>
-    public IEnumerable<uint> KnownNodeIds() => _cib.Configuration.Element("nodes")!.Elements("node")
-        .Where(n => (string?)n.Attribute("type") is null or "member")
-        .Select(n => uint.TryParse((string?)n.Attribute("id"), out uint id) ? id : 0)
-        .Where(id => id != 0);
-
-    /// <summary>All fencings that are known, the newest first.</summary>
-    public IReadOnlyList<FencingReport> FencingHistory => _fencing.History;
-
-    /// <inheritdoc/>
-    bool IAttributeCluster.IsDc => IsDc;
-
-    /// <summary>Until when a daemon that has just started expects its cluster's other nodes; null: no more.</summary>
-    private long? RejoinsUntil => !_quorate && !_hadQuorum && _firstEvent + RejoinMs is { } until && _now.Ms < until
-        ? until : null;
-
-    /// <summary>A node that ignores the quorum is the cluster once its start-up window is over.</summary>
-    private int RejoinMs => !IgnoresQuorum && KnownNodeIds().Any(id => id != _options.NodeId && !_names.ContainsKey(id))
-        ? HeldChanges.MostForKnownMs : _established ? 0 : HeldChanges.MostMs;
-
-    private bool IsDc => _dc == _options.NodeId && !Syncing;
-
-    private string NameOf(uint id) => _desk.NameOf(id);
-
-    private static string NodeKey(uint id) => ControllerDesk.NodeKey(id);
-
-    private bool IsMember(string name) => _desk.IsMember(name);
-
-    private long WallSeconds => _desk.WallSeconds;
-
-    private void Send(ClusterMessage m) => _desk.Send(m);
-
-    private void Log(LogTopic topic, string text) => _desk.Log(topic, text);
-
-    /// <inheritdoc/>
-    void IAttributeCluster.StatusChanged(string why)
-    {
-        AbortRun(why);
-        Changed();
-    }
-
-    /// <inheritdoc/>
-    void IFencingCluster.Changed() => Changed();
-
-    private void RequestTurn()
-    {
-        if (!_turnRequested)
-        {
-            _turnRequested = true;
-            _effects.Add(new RequestTurn());
-        }
-    }
-
-    /// <summary>Something changed that the DC must look at.</summary>
-    private void Changed()
-    {
-        _dirty = true;
-        _idle = false;
-        if (IsDc)
-        {
-            RequestTurn();
-        }
+        return _desk.Effects.ToArray();
     }
 
     private void OnMessage(uint sender, ReadOnlySpan<byte> payload)
@@ -331,13 +213,20 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
         switch (m)
         {
             case StateMessage s:
-                OnState(sender, s);
+                _agreement.OnState(sender, s);
+                break;
+            case CibMessage { For: null } c:
+                _agreement.OnCib(c);
                 break;
             case CibMessage c:
-                OnCib(sender, c);
+                if (_parts.Replica.OnCib(sender, c))
+                {
+                    DrainQueue();
+                }
+
                 break;
             default:
-                if (!Syncing && _resync is null)
+                if (!Syncing && !_parts.Replica.IsFetching)
                 {
                     Process(sender, m);
                 }
@@ -355,129 +244,135 @@ public sealed partial class ClusterController : IFencingCluster, IAttributeClust
         }
     }
 
+    private void DrainQueue()
+    {
+        var queue = _queue;
+        _queue = [];
+        foreach (var (sender, m) in queue)
+        {
+            Process(sender, m);
+        }
+    }
+
     /// <summary>Every member comes here with the same messages in the same order.</summary>
     private void Process(uint sender, ClusterMessage m)
     {
         switch (m)
         {
             case ApplyMessage a:
-                OnApply(a);
+                _parts.Changes.OnApply(a);
                 break;
             case ActionMessage a:
-                OnAction(sender, a);
+                _parts.Actions.OnAction(sender, a);
                 break;
             case ResultMessage r:
-                OnResult(sender, r);
+                _parts.Results.OnResult(r);
                 break;
             case IdleMessage i:
-                OnIdle(sender, i);
+                if (_parts.Replica.OnIdle(sender, i))
+                {
+                    _parts.Failovers.Close();
+                    _parts.Waiters.OnIdle();
+                }
+
                 break;
             case CleanupMessage c:
-                OnCleanup(c);
+                _parts.Cleanup.OnCleanup(c);
                 break;
             case FailureOverMessage f:
-                OnFailureOver(f);
+                _parts.Cleanup.OnFailureOver(f);
                 break;
             case ShutdownMessage s:
-                OnShutdownMessage(s);
+                _parts.Shutdown.OnMessage(s);
                 break;
             case EstablishMessage e:
-                OnEstablish(e.At);
+                _parts.Startup.OnEstablish(e.At);
                 break;
             case QuorumMessage q:
-                OnQuorumMessage(q);
+                _parts.Quorum.OnMessage(q);
                 break;
             case ResyncMessage:
-                OnResync(sender);
+                _parts.Replica.OnResync(sender);
                 break;
             case WrittenMessage w:
-                OnWritten(sender, w.Version);
+                _parts.Persistence.OnWritten(sender, w.Version);
                 break;
             case StepMessage s:
-                NoteStep(s with { What = $"{s.What} on {NameOf(sender)}" });
+                _parts.Failovers.NoteStep(s with { What = $"{s.What} on {_desk.NameOf(sender)}" });
                 break;
             case AttributeMessage a:
-                _attributes.OnChange(a);
+                _parts.Attributes.OnChange(a);
                 break;
             case AttributeWriteMessage a:
-                _attributes.OnWrite(a);
+                _parts.Attributes.OnWrite(a);
                 break;
             case FenceMessage f:
-                _fencing.OnWish(f);
+                _parts.Fencing.OnWish(f);
                 break;
             case FenceOrderMessage f:
-                _fencing.OnOrder(f);
+                _parts.Fencing.OnOrder(f);
                 break;
             case FenceStepMessage f:
-                _fencing.OnStep(f);
+                _parts.Fencing.OnStep(f);
                 break;
             case FenceDoneMessage f:
-                _fencing.OnDone(f);
+                _parts.Fencing.OnDone(f);
                 break;
             case FenceForgetMessage f:
-                _fencing.OnForget(f);
+                _parts.Fencing.OnForget(f);
                 break;
         }
 
         if (m is not (WrittenMessage or StepMessage))
         {
             // These change nothing that must be equal.
-            _applied++;
+            _state.Applied++;
         }
     }
 
-    // Deadlines: a name each, so that setting one again moves it.
-    private void SetDeadline(string name, long dueMs) => _deadlines[name] = dueMs;
-
     private void UpdateWake()
     {
-        long? due = _deadlines.Count == 0 ? null : _deadlines.Values.Min();
+        long? due = _desk.Deadlines.Count == 0 ? null : _desk.Deadlines.Values.Min();
         if (due != _wakeAt)
         {
             _wakeAt = due;
-            _effects.Add(new WakeAt(due));
+            _desk.Effects.Add(new WakeAt(due));
         }
     }
 
     private void OnTimer()
     {
         _wakeAt = null;
-        foreach (string name in _deadlines.Where(d => d.Value <= _now.Ms).Select(d => d.Key).ToList())
+        foreach (string name in _desk.Deadlines.Where(d => d.Value <= _desk.Now.Ms).Select(d => d.Key).ToList())
         {
-            _deadlines.Remove(name);
+            _desk.Deadlines.Remove(name);
             switch (name)
             {
-                case StartupDeadline:
-                    OnStartupWindowOver();
+                case StartupWindow.Deadline:
+                    _parts.Startup.OnDeadline();
                     break;
-                case RecheckDeadline:
-                    _fencing.Release();
-                    _dirty = true;
-                    RequestTurn();
+                case TransitionPlanner.Deadline:
+                    _parts.Planner.OnDeadline();
                     break;
-                case EscalationDeadline:
-                    OnShutdownEscalation();
+                case NodeShutdown.Deadline:
+                    _parts.Shutdown.OnDeadline();
                     break;
                 case HeldChanges.Deadline:
-                    _heldChanges.WaitUntil(RejoinsUntil);
+                    _parts.HeldChanges.WaitUntil(_state.RejoinsUntil);
                     break;
-                case WaitersDeadline:
-                    OnWaitersDeadline();
+                case IdleWaiters.Deadline:
+                    _parts.Waiters.OnDeadline();
                     break;
                 case var _ when name.StartsWith(FencingManager.Deadline, StringComparison.Ordinal):
-                    _fencing.OnDeadline(name[FencingManager.Deadline.Length..]);
+                    _parts.Fencing.OnDeadline(name[FencingManager.Deadline.Length..]);
                     break;
                 case var _ when name.StartsWith(AttributeManager.Deadline, StringComparison.Ordinal):
-                    _attributes.OnDeadline(name[AttributeManager.Deadline.Length..]);
+                    _parts.Attributes.OnDeadline(name[AttributeManager.Deadline.Length..]);
                     break;
                 default:
-                    OnActionTimeout(name);
+                    _parts.InFlight.OnDeadline(name);
                     break;
             }
         }
     }
-
-    private long Duration(string option, long defaultMs) => _desk.Duration(option, defaultMs);
-
-    private static bool IsTrue(string? text, bool otherwise) => ControllerDesk.IsTrue(text, otherwise);
 }

@@ -12,6 +12,10 @@ internal sealed class ControllerDesk(ControllerOptions options)
 {
     public ControllerOptions Options => options;
 
+    public uint NodeId => options.NodeId;
+
+    public string NodeName => options.NodeName;
+
     public CibReplica Cib { get; } = new(new XElement(options.InitialCib));
 
     /// <summary>Of the event that is being handled.</summary>
@@ -25,6 +29,9 @@ internal sealed class ControllerDesk(ControllerOptions options)
 
     /// <summary>A name each, so that setting one again moves it; ms.</summary>
     public SortedDictionary<string, long> Deadlines { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>A <see cref="TurnEnded"/> event is on its way.</summary>
+    public bool IsTurnRequested { get; set; }
 
     public long WallSeconds => Now.Wall.ToUnixTimeSeconds();
 
@@ -41,6 +48,22 @@ internal sealed class ControllerDesk(ControllerOptions options)
 
     /// <summary>Logs a message that cannot be used.</summary>
     public void Drop(string why) => Log(LogTopic.MessageDropped, why);
+
+    public void SetDeadline(string name, long dueMs) => Deadlines[name] = dueMs;
+
+    /// <summary>Asks for one <see cref="TurnEnded"/>, after the events that are waiting.</summary>
+    public void RequestTurn()
+    {
+        if (!IsTurnRequested)
+        {
+            IsTurnRequested = true;
+            Effects.Add(new RequestTurn());
+        }
+    }
+
+    /// <summary>A local request has succeeded.</summary>
+    public void Respond(long id, string text = "") =>
+        Effects.Add(new AnswerControl(id, new ControlResponse(ControlStatus.Ok, text)));
 
     public void Refuse(long id, int status, string text) =>
         Effects.Add(new AnswerControl(id, new ControlResponse(status, "", text)));

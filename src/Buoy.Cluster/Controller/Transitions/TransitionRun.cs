@@ -1,6 +1,6 @@
 using Buoy.Scheduler;
 
-namespace Buoy.Cluster.Controller;
+namespace Buoy.Cluster.Controller.Transitions;
 
 /// <summary>How much of a transition may be under way at once; 0 or less: no limit.</summary>
 /// <param name="OnNode">On one node (node-action-limit, by default twice its processors).</param>

@@ -1,7 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Scheduler;
 
-namespace Buoy.Cluster.Controller;
+namespace Buoy.Cluster.Controller.Transitions;
 
 /// <summary>
 /// Starts that failed for a reason that nobody knows. Only another try tells whether it is gone, and a try must cost

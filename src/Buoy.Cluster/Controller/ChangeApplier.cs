@@ -1,0 +1,136 @@
+using System.Globalization;
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Cluster.Controller.Fencing;
+using Buoy.Cluster.Controller.Transitions;
+using Buoy.Control;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>Applies a change of the CIB. Every member applies the same changes in the same order.</summary>
+internal sealed class ChangeApplier(
+    ControllerDesk desk, ViewState state, CibPersistence persistence, TransitionPlanner planner, FencingManager fencing,
+    OwnConfiguration own, HeldChanges heldChanges, FailoverHistory failovers)
+{
+    public void OnApply(ApplyMessage a)
+    {
+        bool mine = a.Origin == desk.NodeId;
+        if (a.Expect is not null && a.Expect != $"{desk.Cib.Version.AdminEpoch}.{desk.Cib.Version.Epoch}")
+        {
+            Refuse(ControlStatus.OldData,
+                $"the CIB is at {desk.Cib.Version.AdminEpoch}.{desk.Cib.Version.Epoch}, not at {a.Expect}: "
+                + "someone else changed it meanwhile");
+            return;
+        }
+
+        XElement next;
+        try
+        {
+            next = desk.Options.Editor(new XElement(desk.Cib.Root), a.Operations);
+            var problems = desk.Options.Scheduler.UnsupportedFeatures(next);
+            if (problems.Count > 0)
+            {
+                Refuse(ControlStatus.NotSupported, string.Join('\n', problems));
+                return;
+            }
+
+            if ((state.AllKnow ? fencing.Watchdogs.Shortens(next, desk.Names.Values)
+                : ClusterProtocol.FirstRefuses(desk.Cib.Root, next)) is { } why)
+            {
+                Refuse(ControlStatus.Invalid, why);
+                return;
+            }
+        }
+        catch (CibException e)
+        {
+            Refuse(e.Status, e.Message);
+            return;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // Every member applies this message: a fault that one edit trips would end the whole cluster at once.
+            desk.Log(LogTopic.Problem, $"internal error while applying the change by {a.User} ({a.Client}): {e}");
+            Refuse(ControlStatus.Error, $"not applied because of an internal error: {e.Message}");
+            return;
+        }
+
+        bool whole = a.Operations.Any(o => o.Section is null && o.XPath is null
+            && o.Kind is CibOperationKind.Replace or CibOperationKind.Erase);
+        next = Settle(next, whole);
+        bool configuration = !XNode.DeepEquals(desk.Cib.Configuration, next.Element("configuration"))
+            || (string?)next.Attribute("validate-with") != (string?)desk.Cib.Root.Attribute("validate-with");
+        bool any = configuration || !XNode.DeepEquals(desk.Cib.Root, next);
+        if (any)
+        {
+            desk.Cib.Replace(next);
+        }
+
+        if (!configuration)
+        {
+            if (any)
+            {
+                desk.Cib.BumpUpdates();
+                planner.Changed();
+            }
+
+            Answer(new ControlResponse(ControlStatus.Ok));
+            return;
+        }
+
+        if (state.Established)
+        {
+            // A configuration put in place of ours may know nothing of the nodes that are here.
+            own.Ensure(renames: state.AllKnow);
+        }
+
+        desk.Cib.BumpEpoch(a.At, desk.NameOf(a.Origin), a.Client, a.User);
+        desk.Log(LogTopic.Configuration,
+            $"CIB {desk.Cib.Version}: changed by {a.User} with {a.Client} on {desk.NameOf(a.Origin)}");
+        persistence.Persist(mine ? a.RequestId : null);
+        if (mine && !state.Quorate)
+        {
+            heldChanges.MadeWithoutQuorum();
+        }
+
+        failovers.OpenTentative($"configuration changed by {a.Client} on {desk.NameOf(a.Origin)}");
+        planner.Abort("the configuration changed");
+        planner.Changed();
+
+        void Refuse(int status, string text) => Answer(new ControlResponse(status, "", text));
+
+        void Answer(ControlResponse r)
+        {
+            if (mine)
+            {
+                desk.Effects.Add(new AnswerControl(a.RequestId, r));
+            }
+        }
+    }
+
+    /// <summary>
+    /// Versions are the cluster's to write: those of the edit are put back, but a higher admin_epoch is meant. The live
+    /// status stays where a whole CIB was put in its place.
+    /// </summary>
+    private XElement Settle(XElement next, bool whole)
+    {
+        foreach (string name in (string[])["epoch", "num_updates", "cib-last-written", "update-origin", "update-client",
+            "update-user", "have-quorum", "dc-uuid"])
+        {
+            next.SetAttributeValue(name, (string?)desk.Cib.Root.Attribute(name));
+        }
+
+        if (!long.TryParse((string?)next.Attribute("admin_epoch"), out long admin)
+            || admin < desk.Cib.Version.AdminEpoch)
+        {
+            next.SetAttributeValue("admin_epoch", desk.Cib.Version.AdminEpoch.ToString(CultureInfo.InvariantCulture));
+        }
+
+        if (whole || next.Element("status") is null)
+        {
+            next.Element("status")?.Remove();
+            next.Add(new XElement(desk.Cib.Status));
+        }
+
+        return next;
+    }
+}

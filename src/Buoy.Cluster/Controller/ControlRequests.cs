@@ -1,0 +1,178 @@
+using System.Text.Json;
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Cib.Access;
+using Buoy.Cluster.Controller.Attributes;
+using Buoy.Cluster.Controller.Fencing;
+using Buoy.Cluster.Controller.Transitions;
+using Buoy.Control;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>Checks what local tools ask, and responds or hands the request to the part that does.</summary>
+internal sealed class ControlRequests(
+    ControllerDesk desk, ViewState state, HeldChanges heldChanges, FailureCleanup cleanup, IdleWaiters waiters,
+    FailoverHistory failovers, NodeShutdown shutdown, AttributeManager attributes, FencingManager fencing)
+{
+    public void Ask(long id, ControlRequest r)
+    {
+        switch (r.Command)
+        {
+            case ControlCommand.CibQuery when Access(r) is { } access:
+                if (access.Readable(desk.Cib.Root) is { } seen)
+                {
+                    desk.Respond(id, seen.ToString());
+                }
+                else
+                {
+                    desk.Refuse(id, ControlStatus.NoPermission, "permission to read the CIB denied");
+                }
+
+                break;
+            case ControlCommand.Cleanup or AttributeCommand.Update when Access(r) is { } access
+                && !MayChangeStatus(access):
+                desk.Refuse(id, ControlStatus.NoPermission, "permission to change the status denied");
+                break;
+            case ControlCommand.CibQuery:
+                desk.Respond(id, desk.Cib.Root.ToString());
+                break;
+            case ControlCommand.CibApply:
+                AskApply(id, r);
+                break;
+            case ControlCommand.Cleanup:
+                cleanup.Ask(id, r);
+                break;
+            case ControlCommand.WaitIdle:
+                waiters.Ask(id, r);
+                break;
+            case ControlCommand.History:
+                desk.Respond(id, failovers.ToJson());
+                break;
+            case ControlCommand.Explain:
+                AskExplain(id, r);
+                break;
+            case ControlCommand.Shutdown:
+                shutdown.Begin(id);
+                break;
+            case AttributeCommand.Update or AttributeCommand.Query or AttributeCommand.Refresh:
+                attributes.Ask(id, r);
+                break;
+            case FencingCommand.Fence or FencingCommand.Confirm or FencingCommand.History or FencingCommand.Forget
+                or FencingCommand.Devices:
+                fencing.Ask(id, r);
+                break;
+            default:
+                desk.Refuse(id, ControlStatus.Usage, $"unknown command '{r.Command}'");
+                break;
+        }
+    }
+
+    private void AskApply(long id, ControlRequest r)
+    {
+        List<CibOperation>? operations = null;
+        string reason = "the body is missing";
+        try
+        {
+            operations = r.Body is null ? null : JsonSerializer.Deserialize(r.Body, CibJson.Default.ListCibOperation);
+        }
+        catch (JsonException e)
+        {
+            reason = e.Message;
+        }
+
+        if (operations is null || operations.Contains(null!))
+        {
+            desk.Refuse(id, ControlStatus.Usage, $"cib-apply expects a list of CIB operations as JSON: {reason}");
+            return;
+        }
+
+        if (Access(r) is { } access && Denied(access, operations) is { } why)
+        {
+            desk.Refuse(id, ControlStatus.NoPermission, why);
+            return;
+        }
+
+        // Refused here and not by every member: those of an earlier release would accept it, and the CIBs would differ.
+        if (ProtectionSetting.Refusal(desk.Cib.Root, operations, desk.Options.Editor) is { } wrong)
+        {
+            desk.Refuse(id, ControlStatus.Invalid, wrong);
+            return;
+        }
+
+        var change = new ApplyMessage(desk.NodeId, id, operations, r.Arguments.GetValueOrDefault("expect"),
+            StatusWriter.XmlText(r.Arguments.GetValueOrDefault("client", "buoy")),
+            StatusWriter.XmlText(r.Arguments.GetValueOrDefault("user", "root")), desk.WallSeconds);
+        if (state.Established && operations.All(static o => o.Section == "status"))
+        {
+            // Agents run by now, and their node attributes are wanted within their operation's time.
+            desk.Send(change);
+            return;
+        }
+
+        heldChanges.Add(change);
+        heldChanges.WaitUntil(state.RejoinsUntil);
+    }
+
+    /// <summary>The access rules that hold for the one who asks; null where he may do everything.</summary>
+    private CibAccess? Access(ControlRequest r) => CibAccess.Of(
+        desk.Cib.Root, r.Arguments.GetValueOrDefault("user", "root"),
+            r.Arguments.GetValueOrDefault("groups", "").Split(','));
+
+    /// <summary>Histories and transient attributes are the status section's.</summary>
+    private bool MayChangeStatus(CibAccess access)
+    {
+        var after = new XElement(desk.Cib.Root);
+        after.Element("status")?.SetAttributeValue("changed", "");
+        return access.Refusal(desk.Cib.Root, after) is null;
+    }
+
+    /// <summary>What he may not do of a change; a change that fails anyway says so itself.</summary>
+    private string? Denied(CibAccess access, List<CibOperation> operations)
+    {
+        try
+        {
+            return access.Refusal(desk.Cib.Root, CibEditing.Apply(desk.Cib.Root, operations));
+        }
+        catch (CibException)
+        {
+            return null;
+        }
+    }
+
+    private void AskExplain(long id, ControlRequest r)
+    {
+        if (r.Arguments.GetValueOrDefault("resource") is not { Length: > 0 } resource)
+        {
+            desk.Refuse(id, ControlStatus.Usage, "explain expects the argument resource");
+        }
+        else
+        {
+            Explain(id, resource);
+        }
+    }
+
+    private void Explain(long id, string resource)
+    {
+        string? text;
+        try
+        {
+            text = desk.Options.Scheduler.Explain(desk.Cib.Root, desk.Now.Wall, resource);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // A question must not end the node that serves.
+            desk.Log(LogTopic.Problem, $"the scheduler could not explain {resource}: {e}");
+            desk.Refuse(id, ControlStatus.Error, $"a fault of this program: {e.Message}");
+            return;
+        }
+
+        if (text is null)
+        {
+            desk.Refuse(id, ControlStatus.NoSuchObject, $"there is no resource '{resource}'");
+        }
+        else
+        {
+            desk.Respond(id, text);
+        }
+    }
+}

@@ -1,0 +1,141 @@
+using System.Text.Json;
+using Buoy.Control;
+using Buoy.Membership;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>One record per failover: opened by its first sign, closed when the cluster is idle again.</summary>
+internal sealed class FailoverHistory(ControllerDesk desk)
+{
+    private const int MaxRecords = 64;
+    private const int MaxSteps = 64;
+
+    /// <summary>What is seen so long after the cluster came to rest still belongs to the failover, ms.</summary>
+    private const int LateStepMs = 10_000;
+    private readonly List<FailoverRecord> _records = [];
+
+    /// <summary>An early takeover comes before the ring has decided, so its outage waits for the record.</summary>
+    private readonly SortedDictionary<string, OutageSeen> _outages = new(StringComparer.Ordinal);
+    private long _views;
+    private long _failovers;
+    private double _failoverMs;
+    private OpenedRecord? _open;
+
+    /// <summary>The record closed last, and until when a client's first response still belongs to it.</summary>
+    private (OpenedRecord Record, long Until)? _closed;
+
+    /// <summary>What this daemon has seen since it started.</summary>
+    public IEnumerable<KeyValuePair<string, long>> Counters =>
+    [
+        new("cluster.views", _views), new("cluster.failovers", _failovers),
+        new("cluster.failover-ms", (long)_failoverMs),
+    ];
+
+    /// <summary>Whether a failover is under way, or was just now.</summary>
+    public bool IsRecording(long nowMs) => _open is not null || nowMs < _closed?.Until;
+
+    public string ToJson() => JsonSerializer.Serialize(_records, ControlJson.Default.ListFailoverRecord);
+
+    public void NoteOutage(OutageSeen outage) => _outages[outage.Resource] = outage;
+
+    /// <summary>A view that lacks a member opens a record.</summary>
+    public void OnView(ClusterView view)
+    {
+        _views++;
+        if (view.Left.Count == 0 || _views == 1)
+        {
+            return;
+        }
+
+        var causes = view.Left.Select(id =>
+        {
+            var node = StatusWriter.FindNode(desk.Cib.Status, ControllerDesk.NodeKey(id));
+            bool told = (string?)node?.Attribute("expected") == "down";
+            return $"{(string?)node?.Attribute("uname") ?? ControllerDesk.NodeKey(id)} {(told ? "left" : "was lost")}";
+        });
+        Open(string.Join(", ", causes), view.FirstSign, tentative: false);
+        Step("view installed");
+    }
+
+    /// <summary>A failover may begin now. The record is dropped if nothing has to be done.</summary>
+    public void OpenTentative(string cause) => Open(cause, desk.Now.ExactMs, tentative: true);
+
+    public void Step(string what)
+    {
+        if (_open is null || (what == "scheduled" && _open.Scheduled))
+        {
+            return;
+        }
+
+        _open.Scheduled |= what == "scheduled";
+        Add(_open, what);
+    }
+
+    /// <summary>A step that a member saw; it may say so again.</summary>
+    public void NoteStep(StepMessage step)
+    {
+        var record = _open ?? (desk.Now.Ms < _closed?.Until ? _closed.Value.Record : null);
+        if (record?.Steps.Exists(s => s.What == step.What) == false)
+        {
+            Add(record, step.What, step.AgoMs ?? 0, step.OutageMs);
+        }
+    }
+
+    public void Close()
+    {
+        if (_open is { } o && (!o.Tentative || o.Scheduled))
+        {
+            Step("idle");
+            _failovers++;
+            _failoverMs += desk.Now.ExactMs - o.FirstSignMs;
+            _closed = (o, desk.Now.Ms + LateStepMs);
+            _records.Add(new FailoverRecord { At = o.At, Cause = o.Cause, Steps = o.Steps });
+            if (_records.Count > MaxRecords)
+            {
+                _records.RemoveAt(0);
+            }
+
+            foreach (var outage in _outages.Values.Where(each => each.EndedMs > o.FirstSignMs - LateStepMs))
+            {
+                desk.Send(new StepMessage(
+                    $"{outage.Resource} answered", desk.Now.Ms - outage.EndedMs, outage.EndedMs - outage.BeganMs));
+            }
+
+            _outages.Clear();
+        }
+
+        _open = null;
+    }
+
+    /// <param name="cause">What happened.</param>
+    /// <param name="firstSignMs">Monotonic ms of its first sign.</param>
+    /// <param name="tentative">Forgotten again where nothing had to be done.</param>
+    private void Open(string cause, double firstSignMs, bool tentative)
+    {
+        if (_open is { Tentative: false } || (_open is not null && tentative))
+        {
+            Step(cause);
+            return;
+        }
+
+        _open = new OpenedRecord(
+            desk.Now.Wall - TimeSpan.FromMilliseconds(Math.Max(0, desk.Now.ExactMs - firstSignMs)), cause,
+            firstSignMs, tentative);
+    }
+
+    private void Add(OpenedRecord record, string what, long agoMs = 0, long? outageMs = null)
+    {
+        if (record.Steps.Count < MaxSteps)
+        {
+            double at = Math.Round(Math.Max(0, desk.Now.ExactMs - agoMs - record.FirstSignMs), 1);
+            record.Steps.Insert(
+                record.Steps.FindLastIndex(s => s.Milliseconds <= at) + 1, new FailoverStep(what, at, outageMs));
+        }
+    }
+
+    private sealed record OpenedRecord(DateTimeOffset At, string Cause, double FirstSignMs, bool Tentative)
+    {
+        public List<FailoverStep> Steps { get; } = [];
+        public bool Scheduled { get; set; }
+    }
+}

@@ -1,0 +1,82 @@
+using System.Globalization;
+using Buoy.Cluster.Controller.Transitions;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>The orderly stop of a node: it asks the DC to move its resources, and exits when the DC says so.</summary>
+internal sealed class NodeShutdown(
+    ControllerDesk desk, ViewState state, TransitionPlanner planner, FailoverHistory failovers)
+{
+    public const string Deadline = "shutdown-escalation";
+
+    private bool _shuttingDown;
+    private long? _shutdownRequest;
+
+    public void Begin(long? request)
+    {
+        if (request is not null)
+        {
+            _shutdownRequest ??= request;
+        }
+
+        if (_shuttingDown)
+        {
+            return;
+        }
+
+        _shuttingDown = true;
+        desk.Log(LogTopic.Shutdown, "stopping: resources are stopped or moved first");
+        if (!state.Established)
+        {
+            // Nothing was ever started here.
+            Leave("not yet part of a cluster that schedules");
+            return;
+        }
+
+        desk.SetDeadline(
+            Deadline, desk.Now.Ms + desk.Duration("shutdown-escalation", desk.Options.ShutdownEscalationMs));
+        desk.Send(new ShutdownMessage(desk.NodeId, desk.WallSeconds));
+    }
+
+    /// <summary>A new view may have lost the wish: say it again.</summary>
+    public void Resume()
+    {
+        if (_shuttingDown)
+        {
+            desk.Send(new ShutdownMessage(desk.NodeId, desk.WallSeconds));
+        }
+    }
+
+    public void OnMessage(ShutdownMessage s)
+    {
+        var node = StatusWriter.FindNode(desk.Cib.Status, ControllerDesk.NodeKey(s.NodeId));
+        if (node is null || StatusWriter.Attribute(node, "shutdown") is not null)
+        {
+            return;
+        }
+
+        StatusWriter.Attribute(node, "shutdown", s.At.ToString(CultureInfo.InvariantCulture));
+        desk.Cib.BumpUpdates();
+        failovers.OpenTentative($"{desk.NameOf(s.NodeId)} asked to stop");
+        planner.Abort($"{desk.NameOf(s.NodeId)} wants to stop");
+        planner.Changed();
+    }
+
+    public void OnDeadline()
+    {
+        desk.Log(LogTopic.Problem, "graceful shutdown timed out; exiting with resources still active");
+        Leave("shutdown escalation");
+    }
+
+    public void Leave(string why)
+    {
+        desk.Log(LogTopic.Shutdown, $"leaving the cluster: {why}");
+        if (_shutdownRequest is { } request)
+        {
+            desk.Respond(request);
+            _shutdownRequest = null;
+        }
+
+        desk.Effects.Add(new LeaveAndExit(0));
+    }
+}

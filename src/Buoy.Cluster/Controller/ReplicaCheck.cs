@@ -1,0 +1,75 @@
+using Buoy.Cluster.Controller.Transitions;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>Compares this node's CIB with the DC's whenever the cluster is idle, and fetches the DC's if they differ.
+/// </summary>
+internal sealed class ReplicaCheck(
+    ControllerDesk desk, ViewState state, TransitionPlanner planner, CibPersistence persistence)
+{
+    private CibTransfer? _resync;
+
+    /// <summary>Times the replica was found to differ.</summary>
+    public long Divergences { get; private set; }
+
+    /// <summary>This node has asked for the DC's CIB. Other messages wait until it is here.</summary>
+    public bool IsFetching => _resync is not null;
+
+    /// <summary>A new view's agreement does the same.</summary>
+    public void Cancel() => _resync = null;
+
+    /// <summary>True: the cluster is idle, and the CIBs are equal.</summary>
+    public bool OnIdle(uint sender, IdleMessage i)
+    {
+        if (sender != state.Dc)
+        {
+            return false;
+        }
+
+        if (i.Applied != state.Applied || !state.ForThisView(i.RingSeq, i.RingRep))
+        {
+            // Something came between. Where it was nothing to decide on, the DC says it again.
+            planner.RepeatIdle();
+            return false;
+        }
+
+        if (i.Version != desk.Cib.Version || i.Digest != desk.Cib.Digest())
+        {
+            Divergences++;
+            desk.Log(LogTopic.Divergence, $"CIB {desk.Cib.Version} is not the DC's {i.Version}: asking for the DC's");
+            desk.Send(new ResyncMessage());
+            return false;
+        }
+
+        state.SaidIdle = true;
+        return true;
+    }
+
+    /// <summary>A replica that differs asks the DC; messages wait until the whole CIB, as it was at the question, is
+    /// here.</summary>
+    public void OnResync(uint sender)
+    {
+        if (sender == desk.NodeId)
+        {
+            _resync = state.IsDc ? null : new CibTransfer(desk);
+        }
+        else if (state.IsDc)
+        {
+            CibTransfer.Send(desk, state.View!, sender);
+        }
+    }
+
+    /// <summary>A part of the DC's CIB. True: it was the last, and the CIB is replaced.</summary>
+    public bool OnCib(uint sender, CibMessage c)
+    {
+        if (c.For != desk.NodeId || sender != state.Dc || _resync?.Add(c) != true || _resync.Received is not { } whole)
+        {
+            return false;
+        }
+
+        desk.Cib.Replace(whole);
+        _resync = null;
+        persistence.Persist();
+        return true;
+    }
+}

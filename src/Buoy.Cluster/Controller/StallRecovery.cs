@@ -1,0 +1,59 @@
+using System.Globalization;
+using System.Xml.Linq;
+using Buoy.Cluster.Controller.Transitions;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>What a daemon does after it was stalled, when the others may have taken its resources over.</summary>
+internal sealed class StallRecovery(
+    ControllerDesk desk, ViewState state, InFlightOperations inFlight, OperationRunner runner,
+    TransitionDispatcher dispatcher, ActionReceiver actions)
+{
+    /// <summary>How long this daemon was stalled since it last met the others, ms.</summary>
+    public long SleptMs { get; private set; }
+
+    /// <summary>
+    /// What others took over in stalls of this daemon before then is settled. Reported again, such a stall would have
+    /// this node yield to one that stalled later.
+    /// </summary>
+    public long SleepsCountFrom { get; private set; } = long.MinValue;
+
+    public void Note(long sleptMs) => SleptMs = Math.Max(SleptMs, sleptMs);
+
+    /// <summary>The stops that this node offers in its state message.</summary>
+    /// <param name="own">This node's element of the status.</param>
+    public List<InFlight> Offer(XElement? own) => SleptMs > 0 && own is not null
+        ? Yield.Stops(own, runner.LastOrders, desk.Options, dispatcher.NextNumber()) : [];
+
+    /// <summary>
+    /// A node that slept finds what it ran running elsewhere: it stops its own, and the others' goes on. The DC waits
+    /// for that. Without it everything that runs twice would be stopped everywhere and start again.
+    /// </summary>
+    public void CarryOutYields(SortedDictionary<uint, StateMessage> states)
+    {
+        foreach (var (id, yields) in Yield.Due(states, desk.Cib, inFlight.All))
+        {
+            foreach (var stop in yields)
+            {
+                // The stop cancels a monitor, so its first result would be awaited in vain.
+                actions.VoidRecurring(stop.Node, stop.Action.Resource!.Id, null);
+                inFlight.Add(stop);
+                desk.Log(LogTopic.Membership, $"{stop.Action.Resource!.Id} runs elsewhere since {stop.Node} "
+                    + $"stood still: {stop.Node} stops its own");
+                if (id == desk.NodeId)
+                {
+                    string[] key = stop.TransitionKey.Split(':', 4);
+                    runner.Execute(new ActionMessage(state.View!.RingId.Seq, state.View.RingId.Rep, key[3],
+                        int.Parse(key[1], CultureInfo.InvariantCulture), stop.Action,
+                        RecordedDigest.Of(stop.Action.Attributes, 0)));
+                }
+            }
+        }
+
+        SleptMs = states.Count == 1 ? SleptMs : 0;
+        if (states.Count > 1 && state.KnownNodeIds().All(states.ContainsKey))
+        {
+            SleepsCountFrom = desk.Now.Ms;
+        }
+    }
+}

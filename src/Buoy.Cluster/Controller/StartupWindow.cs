@@ -1,0 +1,89 @@
+using Buoy.Cluster.Controller.Transitions;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>
+/// A node that has just started waits for the other known nodes before anything is scheduled, up to dc-deadtime.
+/// </summary>
+internal sealed class StartupWindow(
+    ControllerDesk desk, ViewState state, OwnConfiguration own, CibPersistence persistence, TransitionPlanner planner)
+{
+    public const string Deadline = "startup";
+
+    /// <summary>The members of a view have agreed on a CIB. True: this has changed the configuration.</summary>
+    public bool OnAgreed(StateMessage dcState)
+    {
+        state.Established = state.Established || AllKnownHere(dcState);
+        if (state.Established)
+        {
+            desk.Deadlines.Remove(Deadline);
+            return WriteBootstrapOptions(dcState.At);
+        }
+
+        long window = desk.Duration("dc-deadtime", desk.Options.StartupWindowMs);
+        desk.SetDeadline(Deadline, Math.Max(desk.Now.Ms, state.StartedAt!.Value + window));
+        return false;
+    }
+
+    public void OnDeadline()
+    {
+        if (state.Established)
+        {
+            return;
+        }
+
+        if (state.IsDc)
+        {
+            desk.Send(new EstablishMessage(desk.WallSeconds));
+        }
+
+        // Until the message is back (or this node becomes DC) look again.
+        desk.SetDeadline(Deadline, desk.Now.Ms + 1000);
+    }
+
+    public void OnEstablish(long at)
+    {
+        if (state.Established)
+        {
+            return;
+        }
+
+        state.Established = true;
+        desk.Deadlines.Remove(Deadline);
+        desk.Log(LogTopic.Membership, $"start-up window over: going on with {string.Join(' ', desk.Names.Values)}");
+        if (WriteBootstrapOptions(at))
+        {
+            persistence.Persist();
+        }
+
+        SendFormerNames();
+        planner.Changed();
+    }
+
+    public void SendFormerNames()
+    {
+        if (!state.AllKnow && state.Established)
+        {
+            own.SendRenaming();
+        }
+    }
+
+    /// <summary>Nodes that the CIB or the DC's corosync.conf names are all here, and as many as votes are
+    /// expected.</summary>
+    private bool AllKnownHere(StateMessage dcState)
+    {
+        return state.KnownNodeIds().Concat(dcState.Configured).All(desk.Names.ContainsKey)
+            && desk.Names.Count >= dcState.ExpectedVotes;
+    }
+
+    private bool WriteBootstrapOptions(long at)
+    {
+        bool changed = own.Ensure(renames: state.AllKnow);
+        if (changed)
+        {
+            desk.Cib.BumpEpoch(at, desk.NameOf(state.Dc), "crmd", "root");
+        }
+
+        return changed;
+    }
+}

@@ -1,0 +1,144 @@
+using System.Xml.Linq;
+using Buoy.Control;
+
+namespace Buoy.Cluster.Controller.Transitions;
+
+/// <summary>Forgets failures of resources: at an operator's request, or when their cause is gone.</summary>
+internal sealed class FailureCleanup(
+    ControllerDesk desk, ViewState state, ActionReceiver actions, TransitionPlanner planner)
+{
+    public void Ask(long id, ControlRequest r)
+    {
+        string? resource = r.Arguments.GetValueOrDefault("resource");
+        string? node = r.Arguments.GetValueOrDefault("node");
+        if (node is not null && StatusWriter.FindNodeByName(desk.Cib.Status, node) is null)
+        {
+            desk.Refuse(id, ControlStatus.NoSuchObject, $"there is no node '{node}'");
+            return;
+        }
+
+        if (resource is not null && desk.Cib.Status.Descendants("lrm_resource").All(x =>
+            !BelongsTo((string)x.Attribute("id")!, resource))
+            && desk.Cib.Configuration.Element("resources")!.Descendants()
+                .All(x => (string?)x.Attribute("id") != resource))
+        {
+            desk.Refuse(id, ControlStatus.NoSuchObject, $"there is no resource '{resource}'");
+            return;
+        }
+
+        desk.Send(new CleanupMessage(desk.NodeId, id, resource, node));
+    }
+
+    public void OnCleanup(CleanupMessage c)
+    {
+        bool changed = false;
+        foreach (var node in desk.Cib.Status.Elements("node_state"))
+        {
+            string uname = (string?)node.Attribute("uname") ?? "";
+            if (c.Node is not null && c.Node != uname)
+            {
+                continue;
+            }
+
+            bool here = desk.IsMember(uname);
+            var ids = (node.Element("lrm")?.Element("lrm_resources")?.Elements("lrm_resource") ?? [])
+                .Select(r => (string)r.Attribute("id")!)
+                .Concat(FailedResources(node))
+                .Where(id => c.Resource is null || BelongsTo(id, c.Resource)).Distinct().ToList();
+            foreach (string id in ids)
+            {
+                changed |= StatusWriter.ClearFailCounts(node, id);
+                // Of a node that is not here the history cannot be probed anew: it stays.
+                if (here && StatusWriter.FindResource(node, id) is { } history)
+                {
+                    history.Remove();
+                    changed = true;
+                    actions.VoidRecurring(uname, id, null);
+                    if (uname == desk.NodeName)
+                    {
+                        desk.Effects.Add(new CancelAllOperations(id));
+                    }
+                }
+            }
+        }
+
+        if (changed)
+        {
+            desk.Cib.BumpUpdates();
+            planner.Abort("a clean-up");
+            planner.Changed();
+        }
+
+        if (c.Origin == desk.NodeId)
+        {
+            desk.Respond(c.RequestId);
+        }
+    }
+
+    public void ReportFailureOver(FailureOver f)
+    {
+        if (state.AllKnow)
+        {
+            desk.Send(new FailureOverMessage(desk.NodeName, f.ResourceId, !f.IsKnown));
+        }
+        else if (f.IsKnown && StatusWriter.FindNodeByName(desk.Cib.Status, desk.NodeName) is { } node
+            && Retries.MayBeForgotten(node, f.ResourceId))
+        {
+            // A member of the first release only knows the clean-up by hand.
+            desk.Send(new CleanupMessage(0, 0, f.ResourceId, desk.NodeName));
+        }
+    }
+
+    /// <summary>
+    /// Why a resource failed on a node is over. What is known of it there stays, if it was found out after the failure;
+    /// else it is probed anew, as after a clean-up by hand.
+    /// </summary>
+    public void OnFailureOver(FailureOverMessage m)
+    {
+        if (StatusWriter.FindNodeByName(desk.Cib.Status, m.Node) is not { } node
+            || !Retries.MayBeForgotten(node, m.Resource))
+        {
+            return;
+        }
+
+        if (m.IsGuess)
+        {
+            planner.RetryWhenFree(m.Node, m.Resource);
+            return;
+        }
+
+        desk.Log(LogTopic.Operation,
+            $"{m.Resource} may be tried on {m.Node} again: the reason of its failure there is gone");
+        if (!StatusWriter.IsKnownSinceFailure(node, m.Resource))
+        {
+            OnCleanup(new CleanupMessage(0, 0, m.Resource, m.Node));
+            return;
+        }
+
+        _ = StatusWriter.ClearFailCounts(node, m.Resource) | StatusWriter.ClearLastFailure(node, m.Resource);
+        desk.Cib.BumpUpdates();
+        planner.Abort($"{m.Resource} may be tried on {m.Node} again");
+        planner.Changed();
+    }
+
+    private static IEnumerable<string> FailedResources(XElement node) =>
+        (node.Element("transient_attributes")?.Element("instance_attributes")?.Elements("nvpair") ?? [])
+        .Select(p => (string?)p.Attribute("name") ?? "")
+        .Where(n => n.StartsWith("fail-count-", StringComparison.Ordinal))
+        .Select(n => n["fail-count-".Length..].Split('#')[0]);
+
+    /// <summary>Whether a history id is that resource, an instance of it, or something inside it.</summary>
+    private bool BelongsTo(string id, string resource)
+    {
+        string plain = id.Split(':')[0];
+        if (id == resource || plain == resource)
+        {
+            return true;
+        }
+
+        var outer = desk.Cib.Configuration.Element("resources")!.Descendants()
+            .FirstOrDefault(r => (string?)r.Attribute("id") == resource);
+        return outer is not null && outer.Name.LocalName is "group" or "clone" or "master" or "bundle"
+            && outer!.Descendants("primitive").Any(p => (string?)p.Attribute("id") == plain);
+    }
+}

@@ -1,0 +1,92 @@
+using Buoy.Agents;
+using Buoy.Scheduler;
+
+namespace Buoy.Cluster.Controller.Transitions;
+
+/// <summary>
+/// Operations that were ordered and have no result yet, by transition key. Every member keeps them, so that the next DC
+/// knows what to wait for. On the DC each has a deadline, whose name is its key.
+/// </summary>
+internal sealed class InFlightOperations(ControllerDesk desk, ViewState state)
+{
+    private const long ClusterDelayMs = 60_000;
+
+    private readonly Dictionary<string, InFlight> _byKey = new(StringComparer.Ordinal);
+
+    public IReadOnlyCollection<InFlight> All => _byKey.Values;
+
+    public bool Contains(string key) => _byKey.ContainsKey(key);
+
+    public void Add(InFlight operation) => _byKey[operation.TransitionKey] = operation;
+
+    /// <summary>True: it was in flight.</summary>
+    public bool Remove(string key)
+    {
+        desk.Deadlines.Remove(key);
+        return _byKey.Remove(key);
+    }
+
+    /// <summary>With what the members of a new view report. <see cref="DropStaleDeadlines"/> must follow.</summary>
+    public void Replace(IEnumerable<InFlight> operations)
+    {
+        _byKey.Clear();
+        foreach (var operation in operations)
+        {
+            Add(operation);
+        }
+    }
+
+    public void OnNodeLost(uint id)
+    {
+        string name = desk.NameOf(id);
+        foreach (var lost in All.Where(f => f.Node == name).ToList())
+        {
+            Remove(lost.TransitionKey);
+        }
+    }
+
+    /// <summary>What the node itself does not report in its time is reported for it.</summary>
+    public void Watch(string key, GraphAction action) =>
+        desk.SetDeadline(key, desk.Now.Ms + action.TimeoutMs + desk.Duration("cluster-delay", ClusterDelayMs));
+
+    public void DropStaleDeadlines()
+    {
+        // Of deadlines only those of actions have a transition key as their name.
+        foreach (string key in desk.Deadlines.Keys.Where(k => k.Contains(':') && !k.Contains(' ') && !Contains(k))
+            .ToList())
+        {
+            desk.Deadlines.Remove(key);
+        }
+    }
+
+    /// <summary>A node that is here but says nothing of an operation in its time and the cluster delay.</summary>
+    public void OnDeadline(string transitionKey)
+    {
+        if (!state.IsDc || !_byKey.TryGetValue(transitionKey, out var f))
+        {
+            return;
+        }
+
+        var a = f.Action;
+        desk.Log(LogTopic.Problem, $"{a.Key} on {f.Node}: no result in time");
+        desk.Send(new ResultMessage
+        {
+            Node = f.Node,
+            TransitionKey = transitionKey,
+            Resource = a.Resource!,
+            Task = a.Task,
+            Key = a.KeyOnNode(),
+            IntervalMs = a.IntervalMs,
+            TargetRc = a.TargetRc,
+            CallId = 0,
+            Rc = 1,
+            Status = OperationStatus.Timeout,
+            ExitReason = "the node gave no result in time",
+            Started = desk.WallSeconds,
+            At = desk.WallSeconds,
+            ExecMs = a.TimeoutMs,
+            QueueMs = 0,
+            Digest = RecordedDigest.Of(a.Attributes, a.IntervalMs),
+        });
+    }
+}

@@ -1,0 +1,90 @@
+using System.Xml.Linq;
+
+namespace Buoy.Cluster.Controller.Transitions;
+
+/// <summary>On every member: writes an operation's result into the status. A failure makes the DC plan again.</summary>
+internal sealed class ResultRecorder(
+    ControllerDesk desk, ViewState state, InFlightOperations inFlight, TransitionDispatcher dispatcher,
+    TransitionPlanner planner, ShutdownLocks locks, FailoverHistory failovers)
+{
+    private readonly Dictionary<string, long> _released = new(StringComparer.Ordinal);
+
+    /// <summary>When the one node that ran the resource reported its stop; null: it has started since.</summary>
+    public long? ReleasedAt(string resource) => _released.TryGetValue(resource, out long at) ? at : null;
+
+    public void OnResult(ResultMessage r)
+    {
+        var node = StatusWriter.FindNodeByName(desk.Cib.Status, r.Node);
+        if (node is null)
+        {
+            return;
+        }
+
+        if (r.IntervalMs > 0 && !inFlight.Contains(r.TransitionKey)
+            && !StatusWriter.KnowsTransition(node, r.Resource.Id, r.TransitionKey))
+        {
+            // Its history was cleaned up, or it was cancelled, before this came in the total order.
+            return;
+        }
+
+        bool wasExpected = inFlight.Remove(r.TransitionKey);
+        bool failed = StatusWriter.Failed(r);
+        bool probe = r.Task == "monitor" && r.IntervalMs == 0;
+        NoteRelease(node, r, failed);
+        StatusWriter.Record(node, r, "do_update_resource");
+        locks.Note(node, r, failed);
+        if (failed)
+        {
+            StatusWriter.CountFailure(node, r,
+                ControllerDesk.IsTrue(desk.Cib.Option("start-failure-is-fatal"), true));
+        }
+
+        desk.Cib.BumpUpdates();
+        string text = $"{r.Resource.Id} {r.Task} on {r.Node}: {r.Outcome()}"
+            + $" ({r.ExecMs} ms{(r.ExitReason.Length > 0 ? ", " + r.ExitReason : "")})";
+        desk.Log(
+            (failed && !probe) || (r.Task == "notify" && r.Rc != 0) ? LogTopic.OperationFailed : LogTopic.Operation,
+            text);
+        if (failed && !probe)
+        {
+            failovers.OpenTentative($"{r.Resource.Id} {r.Task} on {r.Node}: {r.Outcome()}");
+        }
+        else if (!probe && r.IntervalMs == 0)
+        {
+            failovers.Step($"{r.Resource.Id} {r.Task} done on {r.Node}");
+        }
+
+        bool settled = dispatcher.Settle(r.TransitionKey, failed ? $"{r.Key} on {r.Node} gave {r.Rc}" : null);
+        if (failed || !(settled || wasExpected))
+        {
+            if (failed)
+            {
+                planner.Abort($"{r.Key} on {r.Node} gave {r.Rc}", external: false);
+            }
+
+            planner.Changed();
+        }
+        else if (state.WasChosenDc)
+        {
+            desk.RequestTurn();
+        }
+    }
+
+    /// <summary>
+    /// The one node that ran it has stopped it: until somebody starts it nobody does. Not where a monitor had failed
+    /// before: an address is also lost to a node that is not in this view.
+    /// </summary>
+    private void NoteRelease(XElement node, ResultMessage r, bool failed)
+    {
+        string id = r.Resource.Id;
+        if (r.Task == "stop" && !failed && StatusWriter.IsKnownSinceFailure(node, id)
+            && desk.Cib.Status.Elements("node_state").Where(n => StatusWriter.RanLast(n, id)).SequenceEqual([node]))
+        {
+            _released[id] = desk.Now.Ms;
+        }
+        else if (r.Task == "start")
+        {
+            _released.Remove(id);
+        }
+    }
+}

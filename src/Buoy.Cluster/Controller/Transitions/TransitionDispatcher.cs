@@ -1,0 +1,188 @@
+using System.Globalization;
+using Buoy.Agents;
+using Buoy.Cluster.Controller.Fencing;
+using Buoy.Scheduler;
+
+namespace Buoy.Cluster.Controller.Transitions;
+
+/// <summary>On the DC: sends out the actions of one transition as their turn comes, and ticks off their results.
+/// </summary>
+internal sealed class TransitionDispatcher(
+    ControllerDesk desk, ViewState state, InFlightOperations inFlight, FencingManager fencing)
+{
+    private TransitionRun? _run;
+    private int _transitionNumber;
+
+    public bool IsRunning => _run is not null;
+
+    public static bool IsAgentOperation(GraphAction a) =>
+        a.Kind == ActionKind.Resource && a.Task is not "cancel" and not "delete" and not "lrm_delete";
+
+    public int NextNumber() => _transitionNumber++;
+
+    public void Start(Transition t)
+    {
+        _run = new TransitionRun(NextNumber(), t, new RunLimits(ActionLimit, t.MigrationLimit));
+        desk.Log(LogTopic.Decision, $"transition {_run.Number}: {t.Synapses.Count} actions"
+            + string.Concat(t.Summary.Select(s => $"; {s.Trim()}")));
+        Fire();
+    }
+
+    /// <summary>Drops a transition that is over. True: the scheduler must look at what it left.</summary>
+    public bool Finish()
+    {
+        if (_run is { Aborted: not null, Over: false })
+        {
+            // Notifications that waited for an action limit, or for a new view's agreement.
+            Fire();
+        }
+
+        if (_run is not { Over: true } done)
+        {
+            return false;
+        }
+
+        _run = null;
+        if (done.Aborted is null && done.Left > 0 && !done.Held)
+        {
+            desk.Log(LogTopic.Problem, $"transition {done.Number}: {done.Left} actions could never be fired");
+        }
+
+        return !done.Held || done.Aborted is not null;
+    }
+
+    /// <summary>Nothing new is fired. What runs is waited for.</summary>
+    public void Abort(string why)
+    {
+        if (_run is { Aborted: null } run)
+        {
+            run.Abort(why);
+            desk.Log(LogTopic.Decision, $"transition {run.Number} aborted: {why}");
+            foreach (int id in run.Waiting.Where(w => w.Value.Task == "stonith").Select(w => w.Key).ToList())
+            {
+                // A fencing goes on by itself; the next transition's request for the same joins it.
+                run.Drop(id);
+            }
+        }
+    }
+
+    /// <summary>What runs is known from the states; what was not yet delivered is void. Notifications go on.</summary>
+    public void OnView() => _run = _run is { Notifies: true } ? _run : null;
+
+    /// <summary>After a view the (perhaps new) DC watches over what is still running.</summary>
+    public void Resume()
+    {
+        inFlight.DropStaleDeadlines();
+        if (!state.IsDc)
+        {
+            _run = null;
+            return;
+        }
+
+        foreach (var lost in _run?.Waiting.Values.Where(a => !inFlight.Contains(KeyOf(a))).ToList() ?? [])
+        {
+            _run!.Retract(lost.Id);
+        }
+
+        foreach (var f in inFlight.All.Where(f => !desk.Deadlines.ContainsKey(f.TransitionKey)))
+        {
+            inFlight.Watch(f.TransitionKey, f.Action);
+        }
+    }
+
+    /// <summary>An action that needs no agent has been carried out.</summary>
+    /// <param name="failure">Null: it succeeded.</param>
+    public void Settle(ActionMessage m, string? failure)
+    {
+        if (state.WasChosenDc && _run?.Number == m.Transition && m.Uuid == desk.Options.TransitionUuid)
+        {
+            Settle(m.Action.Id, failure);
+        }
+    }
+
+    /// <summary>An operation or a fencing is over. True: this node's transition waited for it.</summary>
+    /// <param name="failure">Null: it succeeded.</param>
+    public bool Settle(string key, string? failure) => Awaited(key) is { } id && Settle(id, failure);
+
+    /// <summary>No result will come for this action.</summary>
+    public void Drop(string key)
+    {
+        if (Awaited(key) is { } id)
+        {
+            _run!.Drop(id);
+        }
+    }
+
+    private bool Settle(int id, string? failure)
+    {
+        bool settled = failure is null ? _run!.Confirm(id) : _run!.Fail(id, failure);
+        Fire();
+        return settled;
+    }
+
+    /// <summary>The id of the action with this key, if this node's transition waits for it.</summary>
+    private int? Awaited(string key) =>
+        state.WasChosenDc && _run is { } run && key.Split(':', 4) is [var action, var number, _, var uuid]
+        && uuid == desk.Options.TransitionUuid && number == run.Number.ToString(CultureInfo.InvariantCulture)
+        && int.TryParse(action, out int id) && run.Waiting.ContainsKey(id) ? id : null;
+
+    private void Fire()
+    {
+        if (state.Syncing)
+        {
+            return;
+        }
+
+        foreach (var action in _run!.Advance())
+        {
+            string key = KeyOf(action);
+            if (action.Task == "stonith" && fencing.IsHeld(
+                action.Node, action.Attributes.GetValueOrDefault("CRM_meta_stonith_action")))
+            {
+                // Given up until there is news. What waits for it waits too; all else goes on.
+                _run.Drop(action.Id);
+                _run.Held = true;
+                continue;
+            }
+
+            if (action.Node is { } node && !desk.IsMember(node)
+                && action.Task is not "clear_failcount" and not "lrm_delete" and not "stonith")
+            {
+                _run.Drop(action.Id);
+                _run.Abort($"{action.Key}: {node} is not here");
+                desk.RequestTurn();
+                desk.Log(LogTopic.Problem, $"{action.Key} cannot be carried out: {node} is no member");
+                continue;
+            }
+
+            desk.Send(new ActionMessage(state.View!.RingId.Seq, state.View.RingId.Rep, desk.Options.TransitionUuid,
+                _run.Number, WithSuccessor(action), RecordedDigest.Of(action.Attributes, action.IntervalMs)));
+            if (IsAgentOperation(action))
+            {
+                inFlight.Watch(key, action);
+            }
+        }
+
+        if (_run.Over)
+        {
+            desk.RequestTurn();
+        }
+    }
+
+    /// <summary>Operations at once on a node: node-action-limit, or what the node said of itself.</summary>
+    private int ActionLimit(string node) =>
+        int.TryParse(desk.Cib.Option("node-action-limit"), NumberStyles.None, CultureInfo.InvariantCulture, out int n)
+            && n > 0
+            ? n : state.ActionLimits.GetValueOrDefault(node);
+
+    private string KeyOf(GraphAction a) => $"{a.Id}:{_run!.Number}:{a.TargetRc}:{desk.Options.TransitionUuid}";
+
+    /// <summary>
+    /// Tells the agents of a moving address where it goes: what they do until it is there is their matter.
+    /// </summary>
+    private GraphAction WithSuccessor(GraphAction action) => _run!.SuccessorOf(action) is not { } to ? action
+        : action with
+    {
+        Attributes = new Dictionary<string, string>(action.Attributes) { [AddressMove.Successor] = to },
+    };
+}

@@ -1,0 +1,210 @@
+using Buoy.Cluster.Controller.Fencing;
+using Buoy.Scheduler;
+
+namespace Buoy.Cluster.Controller.Transitions;
+
+/// <summary>
+/// On the DC: runs the scheduler when something has changed and nothing is in flight, once per turn of the loop at
+/// most. It hands the transition to the dispatcher, or reports that the cluster is idle.
+/// </summary>
+internal sealed class TransitionPlanner(
+    ControllerDesk desk, ViewState state, TransitionDispatcher dispatcher, InFlightOperations inFlight,
+    FencingManager fencing)
+{
+    public const string Deadline = "recheck";
+
+    private const long RecheckIntervalMs = 15 * 60_000;
+
+    /// <summary>
+    /// The same transition this often, each time within <see cref="LoopWindowMs"/> of the one before, is a loop: a
+    /// recovery that is real takes its resource's stop and start, and the failure that follows it.
+    /// </summary>
+    private const int LoopLimit = 10;
+    private const long LoopWindowMs = 1000;
+    private const long LongestBackOffMs = 60_000;
+    private readonly Retries _retries = new(desk.Options.Scheduler);
+    private bool _dirty;
+    private bool _idleSent;
+    private string? _lastSignature;
+    private long _lastComputedMs;
+    private int _repeats;
+    private long _holdUntilMs;
+
+    /// <summary>Something changed that the DC must look at.</summary>
+    public void Changed()
+    {
+        _dirty = true;
+        state.SaidIdle = false;
+        if (state.IsDc)
+        {
+            desk.RequestTurn();
+        }
+    }
+
+    /// <summary>What was planned is void.</summary>
+    /// <param name="why">For the log.</param>
+    /// <param name="external">Not a result of the transition itself: what follows is no loop.</param>
+    public void Abort(string why, bool external = true)
+    {
+        dispatcher.Abort(why);
+        if (external)
+        {
+            _holdUntilMs = 0;
+            _repeats = 0;
+            fencing.Release();
+        }
+
+        desk.RequestTurn();
+    }
+
+    public void OnDeadline()
+    {
+        fencing.Release();
+        _dirty = true;
+        desk.RequestTurn();
+    }
+
+    /// <summary>The last report of idleness was overtaken by another message.</summary>
+    public void RepeatIdle()
+    {
+        _idleSent = false;
+        if (state.IsDc)
+        {
+            desk.RequestTurn();
+        }
+    }
+
+    /// <summary>A start failed for an unknown reason. It is retried when that disturbs nothing.</summary>
+    public void RetryWhenFree(string node, string resource)
+    {
+        _retries.Add(node, resource);
+        if (state.IsDc && state.Idle)
+        {
+            TryAgain();
+        }
+    }
+
+    public void OnTurnEnded()
+    {
+        if (!state.IsDc || !state.Established)
+        {
+            return;
+        }
+
+        _dirty |= dispatcher.Finish();
+        if (dispatcher.IsRunning)
+        {
+            return;
+        }
+
+        // An operation that another DC sent out must end before it can be seen what is to be done.
+        if (inFlight.All.Count == 0 && _dirty)
+        {
+            Decide();
+        }
+        else if (!_dirty && !state.SaidIdle && !_idleSent)
+        {
+            SendIdle();
+        }
+    }
+
+    private void Decide()
+    {
+        if (desk.Now.Ms < _holdUntilMs)
+        {
+            desk.SetDeadline(Deadline, _holdUntilMs);
+            return;
+        }
+
+        _dirty = false;
+        Transition t;
+        try
+        {
+            t = desk.Options.Scheduler.Compute(desk.Cib.Root, desk.Now.Wall);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // A fault of the scheduler must not take the node's running resources with it.
+            // What was to be decided stays to be decided, so nobody is told that the cluster is idle.
+            desk.Log(LogTopic.Problem, $"the scheduler failed: {e}");
+            _dirty = true;
+            _holdUntilMs = desk.Now.Ms + LongestBackOffMs;
+            desk.SetDeadline(Deadline, _holdUntilMs);
+            return;
+        }
+
+        foreach (string problem in t.Problems)
+        {
+            desk.Log(LogTopic.Problem, problem);
+        }
+
+        long recheck = desk.Duration("cluster-recheck-interval", RecheckIntervalMs);
+        long due = t.RecheckBy is { } by ? (long)Math.Max(1, Math.Ceiling((by - desk.Now.Wall).TotalMilliseconds))
+            : long.MaxValue;
+        desk.SetDeadline(Deadline, desk.Now.Ms + Math.Min(due, recheck > 0 ? recheck : RecheckIntervalMs));
+        if (t.Synapses.Count == 0)
+        {
+            SendIdle();
+            return;
+        }
+
+        if (Loops(t))
+        {
+            return;
+        }
+
+        state.SaidIdle = false;
+        _idleSent = false;
+        dispatcher.Start(t);
+    }
+
+    private void TryAgain()
+    {
+        foreach (var (node, resource) in _retries.Due(desk.Cib, desk.Now.Wall))
+        {
+            desk.Send(new FailureOverMessage(node, resource));
+        }
+    }
+
+    private void SendIdle()
+    {
+        if (fencing.IsUnderWay)
+        {
+            // The node may be back, but it is still going to lose its power. The fencing's end brings the next look.
+            return;
+        }
+
+        TryAgain();
+        _idleSent = true;
+        desk.Send(new IdleMessage(
+            state.View!.RingId.Seq, state.View.RingId.Rep, state.Applied, desk.Cib.Version, desk.Cib.Digest()));
+    }
+
+    private bool Loops(Transition t)
+    {
+        string signature = string.Join(' ', t.Synapses.Select(s => $"{s.Action.Key}@{s.Action.Node}"));
+        bool same = signature == _lastSignature && desk.Now.Ms - _lastComputedMs < LoopWindowMs + (_holdUntilMs > 0
+            ? LongestBackOffMs : 0);
+        _repeats = same ? _repeats + 1 : 0;
+        _lastSignature = signature;
+        _lastComputedMs = desk.Now.Ms;
+        if (_repeats < LoopLimit)
+        {
+            _holdUntilMs = 0;
+            return false;
+        }
+
+        long wait = Math.Min(LongestBackOffMs, 1000L << Math.Min(6, _repeats - LoopLimit));
+        bool waited = _holdUntilMs > 0 && desk.Now.Ms >= _holdUntilMs;
+        _holdUntilMs = desk.Now.Ms + wait;
+        if (waited)
+        {
+            return false;
+        }
+
+        desk.Log(LogTopic.Loop, $"the same transition {_repeats + 1} times on end: waiting {wait} ms ({signature})");
+        _dirty = true;
+        desk.SetDeadline(Deadline, _holdUntilMs);
+        return true;
+    }
+}

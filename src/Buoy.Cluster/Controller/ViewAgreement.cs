@@ -1,0 +1,291 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Cluster.Controller.Attributes;
+using Buoy.Cluster.Controller.Fencing;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>
+/// After each view every member multicasts its state. All take the newest CIB, choose the same DC, and write the same
+/// node states. Then the other parts resume.
+/// </summary>
+/// <param name="drainQueue">Processes the messages that waited for the agreement.</param>
+internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, ControllerParts parts, Action drainQueue)
+{
+    private Exchange? _sync;
+
+    /// <summary>Until then a node that a member has left may speak for its addresses.</summary>
+    public long RightsEndAt { get; private set; } = long.MinValue;
+
+    public void OnView(ViewInstalled e)
+    {
+        // What waited for an exchange that never ended is applied to what this node has; the next exchange levels the
+        // rest.
+        drainQueue();
+        parts.Replica.Cancel();
+        var view = e.View;
+        foreach (uint gone in desk.Names.Keys.Where(id => view.Members.All(m => m.NodeId != id)).ToList())
+        {
+            parts.InFlight.OnNodeLost(gone);
+        }
+
+        parts.Failovers.OnView(view);
+        parts.Planner.Abort("a new view");
+        parts.Dispatcher.OnView();
+        state.View = view;
+        desk.Cib.Ring = view.RingId.Seq;
+        state.SetQuorate(view.Quorate);
+        parts.Fencing.Watchdogs.ExpectedVotes = e.ExpectedVotes;
+        state.Applied = 0;
+        state.SaidIdle = false;
+        state.Syncing = true;
+        _sync = new Exchange(desk);
+        parts.Stalls.Note(e.SleptMs);
+        SendState(e);
+    }
+
+    public void OnState(uint sender, StateMessage s)
+    {
+        if (_sync is null || !state.ForThisView(s.RingSeq, s.RingRep)
+            || state.View!.Members.All(m => m.NodeId != sender))
+        {
+            return;
+        }
+
+        // What an older daemon does not send is null here, whatever the initialisers say.
+        _sync.States[sender] = s with
+        {
+            Fencing = s.Fencing ?? FencingState.None, Attributes = s.Attributes ?? AttributeState.None,
+        };
+        TryCompleteSync();
+    }
+
+    /// <summary>A part of the newest CIB.</summary>
+    public void OnCib(CibMessage c)
+    {
+        if (state.ForThisView(c.RingSeq, c.RingRep) && _sync?.Cib.Add(c) == true)
+        {
+            TryCompleteSync();
+        }
+    }
+
+    private void SendState(ViewInstalled e)
+    {
+        var view = e.View;
+        var own = StatusWriter.FindNode(desk.Cib.Status, ControllerDesk.NodeKey(desk.NodeId));
+        desk.Send(new StateMessage
+        {
+            RingSeq = view.RingId.Seq,
+            RingRep = view.RingId.Rep,
+            Name = desk.NodeName,
+            Protocol = ClusterProtocol.Current,
+            FormerNames = [.. desk.Options.FormerNames],
+            FeatureSet = CibDocument.FeatureSet,
+            Version = desk.Cib.Version,
+            ChangedAlone = !desk.Cib.HadQuorum,
+            QuorateEpoch = state.KeepsWithoutQuorum && state.IgnoresQuorum || state.KnownNodeIds().Count() < 2 ? null
+                : desk.Cib.QuorateEpoch,
+            QuorateRing = desk.Cib.QuorateRing,
+            ProtectsByDefault = desk.Cib.ProtectsByDefault,
+            FailedStarts = [.. parts.Runner.FailedStarts],
+            Digest = desk.Cib.Digest(),
+            Quorate = view.Quorate,
+            ExpectedVotes = e.ExpectedVotes,
+            Configured = [.. desk.Options.ConfiguredNodes],
+            Established = state.Established,
+            NodeState = own?.ToString(SaveOptions.DisableFormatting),
+            InFlight = [.. parts.InFlight.All.Where(f => f.Node == desk.NodeName)],
+            SleptMs = parts.Stalls.SleptMs,
+            RightLeftMs = e.RightLeftMs,
+            Speaks = e.Speaks,
+            Yields = parts.Stalls.Offer(own),
+            At = desk.WallSeconds,
+            Written = parts.Persistence.Written,
+            ActionLimit = desk.Options.ActionLimit,
+            Fencing = parts.Fencing.OwnState(),
+            Attributes = parts.Attributes.Own,
+            DcVersion = desk.Options.DcVersion,
+            ClusterName = desk.Options.ClusterName,
+        });
+    }
+
+    private void TryCompleteSync()
+    {
+        var x = _sync!;
+        if (state.View!.Members.Any(m => !x.States.ContainsKey(m.NodeId)))
+        {
+            return;
+        }
+
+        var best = NewestCib.Of(x.States);
+        bool differ = x.States.Values.Any(s => s.Digest != best.Value.Digest);
+        if (differ && best.Key == desk.NodeId && !x.Sent)
+        {
+            x.Sent = true;
+            CibTransfer.Send(desk, state.View, null);
+        }
+
+        bool changed = false;
+        if (x.States[desk.NodeId].Digest != best.Value.Digest)
+        {
+            if (x.Cib.Received is not { } received)
+            {
+                return;
+            }
+
+            changed = !XNode.DeepEquals(desk.Cib.Configuration, received.Element("configuration"));
+            desk.Cib.Replace(received, !best.Value.ChangedAlone,
+                (best.Value.QuorateEpoch ?? best.Value.Version.Epoch - 1, best.Value.QuorateRing));
+            desk.Log(LogTopic.Configuration, $"adopted CIB {desk.Cib.Version} from {best.Value.Name}");
+        }
+
+        parts.HeldChanges.Met(changed ? best.Value.Name : null, state.Quorate);
+
+        // The default belongs to the CIB that was chosen. An earlier release may hold that CIB without knowing it.
+        bool protects = x.States.Values.Any(s => s.ProtectsByDefault && s.Digest == best.Value.Digest);
+        changed |= protects != desk.Cib.ProtectsByDefault;
+        desk.Cib.ProtectsByDefault = protects;
+        CompleteSync(x, changed);
+    }
+
+    private void CompleteSync(Exchange x, bool configurationChanged)
+    {
+        var fenced = parts.Fencing.FencedAmong(x.States);
+        if (fenced.Contains(desk.NodeId))
+        {
+            EndExchange();
+            parts.Fencing.EndAsFenced("the others");
+            return;
+        }
+
+        TakeMembers(x.States, fenced);
+        bool wasEstablished = state.Established;
+        if (EndsForWatchdog(wasEstablished))
+        {
+            EndExchange();
+            return;
+        }
+
+        state.Established |= x.States.Values.Any(s => s.Established);
+        var dcState = x.States[state.Dc];
+        parts.Own.OnView(x.States, state.Dc);
+        parts.NodeStates.Integrate(x.States, state.Dc);
+        configurationChanged |= Overrule(x, dcState.At);
+        if (state.Knows(state.Dc))
+        {
+            parts.Stalls.CarryOutYields(x.States);
+        }
+
+        configurationChanged |= parts.Startup.OnAgreed(dcState);
+        string waiting = !state.Established ? ", waiting for others"
+            : wasEstablished ? "" : ", all known nodes are here";
+        desk.Log(LogTopic.Membership, $"view {state.View!.RingId}: {string.Join(' ', desk.Names.Values)}, "
+            + $"DC {desk.NameOf(state.Dc)}, {(dcState.Quorate ? "quorum" : "no quorum")}, "
+            + $"CIB {desk.Cib.Version}{waiting}");
+        EndExchange();
+        if (configurationChanged)
+        {
+            parts.Persistence.Persist();
+        }
+
+        parts.Persistence.AnswerWritten();
+        parts.Dispatcher.Resume();
+        parts.Attributes.Resume();
+        parts.Shutdown.Resume();
+        parts.Startup.SendFormerNames();
+        parts.Planner.Changed();
+        drainQueue();
+        if (state.IsDc && state.Quorate != dcState.Quorate)
+        {
+            parts.Quorum.Send();
+        }
+    }
+
+    /// <summary>Takes over what the members report, and chooses the DC. Fenced ones are removed from the states.
+    /// </summary>
+    private void TakeMembers(SortedDictionary<uint, StateMessage> states, IReadOnlyCollection<uint> fenced)
+    {
+        var before = desk.Names.ToList();
+        desk.Names.Clear();
+        state.Protocols.Clear();
+        foreach (var (id, s) in states.Where(s => !fenced.Contains(s.Key)))
+        {
+            desk.Names[id] = s.Name;
+            state.Protocols[id] = s.Protocol;
+            state.ActionLimits[s.Name] = s.ActionLimit;
+            parts.Persistence.NoteWritten(id, s.Written);
+        }
+
+        foreach (var (id, name) in before.Where(n => !desk.Names.ContainsKey(n.Key)))
+        {
+            parts.Alerts.Node(id, name, here: false);
+        }
+
+        foreach (var (id, name) in desk.Names.Except(before).ToList())
+        {
+            parts.Alerts.Node(id, name, here: true);
+        }
+
+        RightsEndAt = desk.Now.Ms + states.Values.Max(static s => s.RightLeftMs);
+        parts.Fencing.Merge(states);
+        parts.Attributes.Merge(states.Values.Select(s => s.Attributes));
+        foreach (uint id in fenced)
+        {
+            // It exits as soon as it has seen the same states; its history is that of a node that is down.
+            states.Remove(id);
+        }
+
+        state.Dc = state.View!.Members.Where(m => !fenced.Contains(m.NodeId))
+            .OrderBy(m => m.Joined).ThenBy(m => m.NodeId).First().NodeId;
+
+        // Each node knows best what it is running; the others' knowledge may stem from another partition.
+        parts.InFlight.Replace(states.Values.SelectMany(s => s.InFlight));
+    }
+
+    private void EndExchange() => (_sync, state.Syncing) = (null, false);
+
+    /// <summary>The others would start what runs here before its watchdog has ended it.</summary>
+    private bool EndsForWatchdog(bool wasEstablished)
+    {
+        if (parts.Fencing.Watchdogs.KeepsOut() is not { } why)
+        {
+            return false;
+        }
+
+        desk.Log(LogTopic.Problem, $"this node cannot take part: {why}");
+        if (wasEstablished)
+        {
+            parts.Shutdown.Begin(null);
+            return false;
+        }
+
+        desk.Effects.Add(new LeaveAndExit(WatchdogRules.FencedStatus));
+        return true;
+    }
+
+    /// <summary>
+    /// A member made more changes without quorum than the majority made meanwhile. The majority's were promised and
+    /// are kept; they get a higher epoch, so that no member's version goes back.
+    /// </summary>
+    private bool Overrule(Exchange x, long at)
+    {
+        var newest = x.States.Values.MaxBy(static s => s.Version)!;
+        if (newest.Version.AdminEpoch != desk.Cib.Version.AdminEpoch || newest.Version.Epoch <= desk.Cib.Version.Epoch)
+        {
+            return false;
+        }
+
+        desk.Log(LogTopic.Problem, $"what was changed on {newest.Name} without quorum "
+            + $"(CIB {newest.Version}) is dropped: the nodes with quorum changed the configuration too");
+        desk.Cib.BumpEpoch(at, desk.NameOf(state.Dc), "crmd", "root", newest.Version.Epoch);
+        return true;
+    }
+
+    /// <summary>The exchange of one view, from its installation until all hold the same CIB.</summary>
+    private sealed class Exchange(ControllerDesk desk)
+    {
+        public SortedDictionary<uint, StateMessage> States { get; } = [];
+        public bool Sent { get; set; }
+        public CibTransfer Cib { get; } = new(desk);
+    }
+}

@@ -1,0 +1,76 @@
+using Buoy.Membership;
+
+namespace Buoy.Cluster.Controller;
+
+/// <summary>The view, and what its members have agreed on. <see cref="ViewAgreement"/> writes most of it.</summary>
+internal sealed class ViewState(ControllerDesk desk)
+{
+    public ClusterView? View { get; set; }
+
+    /// <summary>True while the members of the view have not yet agreed on a CIB.</summary>
+    public bool Syncing { get; set; } = true;
+
+    /// <summary>Id of the DC; 0 while there is none.</summary>
+    public uint Dc { get; set; }
+
+    /// <summary>The last agreement chose this node. A newer view may be about to choose another.</summary>
+    public bool WasChosenDc => Dc == desk.NodeId;
+
+    public bool IsDc => WasChosenDc && !Syncing;
+
+    /// <summary>The start-up window is over: resources are scheduled.</summary>
+    public bool Established { get; set; }
+
+    public bool Quorate { get; private set; }
+
+    /// <summary>This node has had quorum in an established cluster.</summary>
+    public bool HadQuorum { get; private set; }
+
+    /// <summary>The DC has reported that nothing is left to do, and nothing has happened since.</summary>
+    public bool SaidIdle { get; set; }
+
+    public bool Idle => SaidIdle && !Syncing;
+
+    /// <summary>Messages applied in this view. Equal on all members at the same place in the total order.</summary>
+    public long Applied { get; set; }
+
+    /// <summary>The time of the controller's first event, ms.</summary>
+    public long? StartedAt { get; set; }
+
+    /// <summary>Each member's <see cref="ClusterProtocol"/>.</summary>
+    public Dictionary<uint, int> Protocols { get; } = [];
+
+    /// <summary>How many operations each node runs at once, by its name.</summary>
+    public Dictionary<string, int> ActionLimits { get; } = new(StringComparer.Ordinal);
+
+    public bool AllKnow => Protocols.Count > 0 && Protocols.Values.All(static p => p >= ClusterProtocol.Second);
+
+    public bool IgnoresQuorum => desk.Cib.Option("no-quorum-policy") == "ignore";
+
+    public bool KeepsWithoutQuorum => desk.Cib.Option("no-quorum-policy") is "ignore" or "freeze"
+        && desk.Cib.Option(WitnessStanding.Host) is null or "";
+
+    /// <summary>Until when a daemon that has just started expects its cluster's other nodes; null: no more.</summary>
+    public long? RejoinsUntil => !Quorate && !HadQuorum && StartedAt + RejoinMs is { } until && desk.Now.Ms < until
+        ? until : null;
+
+    /// <summary>A node that ignores the quorum is the cluster once its start-up window is over.</summary>
+    private int RejoinMs => !IgnoresQuorum && KnownNodeIds().Any(id => id != desk.NodeId && !desk.Names.ContainsKey(id))
+        ? HeldChanges.MostForKnownMs : Established ? 0 : HeldChanges.MostMs;
+
+    public void SetQuorate(bool quorate)
+    {
+        HadQuorum |= Quorate && Established;
+        Quorate = quorate;
+    }
+
+    public bool Knows(uint node) => Protocols.GetValueOrDefault(node) >= ClusterProtocol.Second;
+
+    public bool ForThisView(ulong seq, uint rep) => View is { } v && v.RingId.Seq == seq && v.RingId.Rep == rep;
+
+    /// <summary>The members that the configuration names, here or not.</summary>
+    public IEnumerable<uint> KnownNodeIds() => desk.Cib.Configuration.Element("nodes")!.Elements("node")
+        .Where(n => (string?)n.Attribute("type") is null or "member")
+        .Select(n => uint.TryParse((string?)n.Attribute("id"), out uint id) ? id : 0)
+        .Where(id => id != 0);
+}
