@@ -29,7 +29,8 @@ public sealed partial class ManualTests
         ["./buoy package --arch arm64"] = ("PackageTests.cs", "\"arm64\""),
         ["corosync-quorumtool -e 1"] = ("../switch/lone_node.py", "\"corosync-quorumtool\", \"-e\", \"1\""),
         ["buoy balancer"] = ("../boot/emulated.sh", "balancer -db -f"),
-        ["buoy cluster --engine corosync"] = ("CorosyncEngineTests.cs", "cluster --engine corosync </dev/null"),
+        ["buoy cluster --engine corosync"] =
+            ("Compatibility/CorosyncEngineTests.cs", "cluster --engine corosync </dev/null"),
         ["crm cluster init -n NAME"] = ("MemberTests.cs", "cluster init -y -n"),
         ["crm cluster join -c HOST --code CODE"] = ("MemberTests.cs", "cluster join -y -c"),
         ["crm cluster remove NODE"] = ("MemberTests.cs", "cluster remove"),
@@ -39,9 +40,9 @@ public sealed partial class ManualTests
         ["crm sbd configure watchdog-device=/dev/watchdog"] = (NodeSetup, "sbd configure watchdog-device="),
         ["crm sbd status"] = (NodeSetup, "sbd status"),
         ["crm sbd purge"] = (NodeSetup, "sbd purge"),
-        ["buoy corosync-qdevice-tool -s"] = ("QnetdTests.cs", "\"corosync-qdevice-tool\", \"-s\""),
+        ["buoy corosync-qdevice-tool -s"] = ("Witness/QnetdTests.cs", "\"corosync-qdevice-tool\", \"-s\""),
         ["crm cluster witness lease secret.json 192.168.4.21 192.168.4.22 192.168.4.23"] =
-            ("LeaseTests.cs", "\"witness\", \"lease\""),
+            ("Witness/LeaseTests.cs", "\"witness\", \"lease\""),
         ["buoy migrate kube-vip.yaml --node cp1=192.168.4.21 --node cp2=192.168.4.22 --node cp3=192.168.4.23"] =
             ("KubeVipTests.cs", "\"migrate\""),
     };

@@ -11,8 +11,8 @@ namespace Buoy.Scheduler.Tests.Plans;
 public sealed class PlanTests
 {
     public static TheoryData<string> Names =>
-        [.. Directory.GetFiles(Folder(), "*.xml").Select(f => Path.GetFileNameWithoutExtension(f))
-            .Order(StringComparer.Ordinal)];
+        [.. Directory.GetFiles(Folder(), "*.xml", SearchOption.AllDirectories)
+            .Select(f => Path.GetRelativePath(Folder(), f)[..^".xml".Length]).Order(StringComparer.Ordinal)];
 
     [Theory]
     [MemberData(nameof(Names))]

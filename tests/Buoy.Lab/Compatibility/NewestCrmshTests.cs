@@ -36,7 +36,8 @@ public sealed class NewestCrmshTests(ITestOutputHelper output)
         c.StartDaemons();
         c.AwaitAllOnline();
         c.World.InNode(c.First, ["sh", "-ec", Preparation, "sh", root, c.Program]).Require("our tools in the root");
-        string[] lines = [.. File.ReadLines(Path.Combine(SharedData.Repository, "tests/Buoy.Lab/crmsh-commands.txt"))
+        string[] lines = [.. File.ReadLines(
+                Path.Combine(SharedData.Repository, "tests/Buoy.Lab/Compatibility/crmsh-commands.txt"))
             .Where(l => !l.StartsWith('#') && (live || !l.StartsWith("live: ", StringComparison.Ordinal)))
             .Select(l => l.Replace("live: ", "").Replace("ONE", c.First).Replace("TWO", c.Second))];
         string[] source = live ? [] : ["CIB_file=/tmp/cib.xml"];
