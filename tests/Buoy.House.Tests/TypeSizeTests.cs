@@ -1,14 +1,20 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 
 namespace Buoy.House.Tests;
 
 /// <summary>
-/// A type has one idea, so three files hold it. What needs more is several types that do not yet say what they want of
-/// each other.
+/// A type has one job, so 800 lines in three files hold it. <c>large.txt</c> names the types from before that rule.
 /// </summary>
 public sealed partial class TypeSizeTests
 {
-    private const int MostFiles = 3;
+    private const int MostFiles = 3, MostLines = 800;
+
+    /// <summary>How far a listed limit may lie above its type: a fix fits in, but a split must lower it.</summary>
+    private const int Slack = 100;
+
+    /// <summary>The length of <c>large.txt</c>. It is never raised.</summary>
+    private const int MostLarge = 17;
 
     /// <summary>
     /// Types that were larger when the rule was made, with their files. The list may only become shorter.
@@ -20,9 +26,7 @@ public sealed partial class TypeSizeTests
         ["Buoy.Balancer.Control.ServerOperations"] = 4,
         ["Buoy.Balancer.Expressions.Patterns.RegexTranslator"] = 4,
         ["Buoy.Cib.CibDocument"] = 4,
-        ["Buoy.Cluster.Controller.ClusterController"] = 5,
         ["Buoy.Membership.Configuration.CorosyncConfigReader"] = 5,
-        ["Buoy.Membership.Host.RingEngine"] = 4,
         ["Buoy.Membership.Totem.TotemCore"] = 7,
         ["Buoy.Shell.Configure.ConfigureSession"] = 6,
         ["Buoy.Shell.HelpTexts"] = 4,
@@ -30,6 +34,35 @@ public sealed partial class TypeSizeTests
         ["Buoy.Shell.Tools.CrmResource"] = 4,
         ["Buoy.Balancer.Loading.RuleParsers.RuleParser"] = 4,
     };
+
+    [Fact]
+    public void Lines_OfEveryType_KeepTheLimit()
+    {
+        var listed = RepositoryFiles.List("large.txt").Select(static l => l.Split(' '))
+            .ToDictionary(static l => l[0], static l => int.Parse(l[1], CultureInfo.InvariantCulture));
+        var lines = SourceType.In("src").GroupBy(static t => t.FullName)
+            .ToDictionary(static t => t.Key, static t => t.Sum(static part => part.Lines));
+        string[] problems =
+        [
+            .. lines.Where(t => t.Value > listed.GetValueOrDefault(t.Key, MostLines))
+                .Select(t => $"{t.Key} has {t.Value} lines, {listed.GetValueOrDefault(t.Key, MostLines)} are allowed"),
+            .. listed.Where(t => lines.GetValueOrDefault(t.Key) <= Math.Max(MostLines, t.Value - Slack - 1))
+                .Select(t => $"{t.Key} has {lines.GetValueOrDefault(t.Key)} lines: lower or remove it in large.txt"),
+        ];
+        Assert.True(problems.Length == 0, string.Join('\n', problems));
+        Assert.True(listed.Count <= MostLarge, "large.txt has grown: split the type instead");
+    }
+
+    [Fact]
+    public void SourceTypes_OfAText_HaveTheirLines()
+    {
+        string[] text =
+        [
+            "namespace N;", "", "/// <summary>A class B.</summary>", "public sealed partial class A<T>", "{",
+            "    private sealed class Inner;", "}", "", "internal readonly record struct B(", "    int X);",
+        ];
+        Assert.Equal([new("f", "N.A", 5), new("f", "N.B", 2)], SourceType.Parse("f", text));
+    }
 
     [Fact]
     public void PartialFiles_OfEveryType_AreThreeAtMost()
