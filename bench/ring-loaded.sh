@@ -69,7 +69,7 @@ for ((k = 0; k < spinners; k++)); do
 done
 if [ "$pressure" != 0 ]; then
   for ((i = 1; i <= nodes; i++)); do
-    BUOY_RUN="$work/run.$i" timeout $((minutes * 60 + 60)) ip netns exec "$tag-$i" "$buoy" lab ringload ring "$nodes" "$pressure" 0 \
+    BUOY_RUN="$work/run.$i" timeout $((minutes * 60 + 60)) ip netns exec "$tag-$i" "${BUOY_LAB:-$root/out/lab/buoy-lab}" ringload ring "$nodes" "$pressure" 0 \
       "$work/pid.$i" $((minutes * 60 + 30)) >"$work/sent.$i" 2>&1 &
     spinning+=($!); sender[i]=$!
   done

@@ -11,18 +11,19 @@
 # BUOY_BENCH=FILE runs a bench-lb.sh of one's own instead of the first, with the same two comparisons.
 set -euo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
+export BUOY_PROGRAM="${BUOY_PROGRAM:-$root/out/buoy}" BUOY_LAB="${BUOY_LAB:-$root/out/lab/buoy-lab}"
 case "${1:-}" in
 ring-loaded) shift; exec bash "$root/bench/ring-loaded.sh" "$@" ;;
-move|guard|splice|early) exec "$root/out/buoy" lab failover "$@" ;;
-splice-cost) shift; exec "$root/out/buoy" lab splicebench "$@" ;;
+move|guard|splice|early) exec "$BUOY_LAB" failover "$@" ;;
+splice-cost) shift; exec "$BUOY_LAB" splicebench "$@" ;;
 ring-crash) shift; exec bash "$root/bench/ring-crash.sh" "$@" ;;
 scheduler) shift; exec bash "$root/bench/scheduler.sh" "$@" ;;
 ring)
   shift
   command -v corosync >/dev/null 2>&1 || { echo "buoy bench: corosync, which is compared with, is not installed" >&2; exit 1; }
-  exec "$root/out/buoy" lab ringbench "$@" ;;
+  exec "$BUOY_LAB" ringbench "$@" ;;
 esac
-[ -n "${BUOY_BENCH:-}" ] || exec "$root/out/buoy" lab bench "$@"
+[ -n "${BUOY_BENCH:-}" ] || exec "$BUOY_LAB" bench "$@"
 [ -r "$BUOY_BENCH" ] || { echo "buoy bench: cannot read $BUOY_BENCH" >&2; exit 1; }
 [ $# -gt 0 ] || set -- -w crr,echo,bulk -r 5 -s 2
 splice='option splice-request;option splice-response'

@@ -1,8 +1,8 @@
 namespace Buoy.House.Tests;
 
 /// <summary>
-/// Each type and method of src/ has a caller in src/: code that nothing calls looks like a feature and is none. Public
-/// ones count too, for nothing else uses these projects. <c>uncalled.txt</c> names those from before that rule.
+/// Each type and method of src/ has a caller in src/ or in <c>buoy-lab</c>: code that nothing calls looks like a
+/// feature and is none. Public ones count too. <c>uncalled.txt</c> names those from before that rule.
 /// </summary>
 public sealed class CallerTests
 {
@@ -17,7 +17,8 @@ public sealed class CallerTests
         // A project that is gone may have left its assembly behind.
         var uncalled = new Callers(Directory.GetDirectories(Path.Combine(SharedData.Repository, "src"))
             .Select(static d => Path.GetFileName(d) is not "Buoy" and var project ? project : "buoy")
-            .Select(static name => Path.Combine(AppContext.BaseDirectory, name + ".dll"))).Uncalled();
+            .Select(static name => Path.Combine(AppContext.BaseDirectory, name + ".dll")))
+            .Uncalled(new Callers([Path.Combine(AppContext.BaseDirectory, "buoy-lab.dll")]));
         string[] listed = [.. Listed.Select(static l => l[0])];
         string[] problems =
         [

@@ -17,8 +17,7 @@ public sealed class TreeTests
     [InlineData(@"File\.Move\(", "AtomicFile",
         "CibStore", // two files that change together, with a backup, in a project without system calls
         "AcmeShare", "CliListener", "ListenerFactory", "ControlServer", "ServiceServer", // they rename sockets
-        "JoinCommand", "InstallCommand", "UninstallCommand", // they keep or restore a backup
-        "MoveStories")]
+        "JoinCommand", "InstallCommand", "UninstallCommand")] // they keep or restore a backup
     [InlineData(@"(?i)\bsig(hup|int|quit|kill|usr[12]|term) = \d", "ProcessControl")]
     [InlineData("(?<!self)/cmdline", "ProcessArguments")]
     [InlineData(@"\+ 3\) & ~3", "NetlinkFrame")]

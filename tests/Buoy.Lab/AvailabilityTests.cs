@@ -1,3 +1,5 @@
+using Buoy.Lab;
+
 namespace Buoy.LabTests;
 
 /// <summary>The availability manager with real processes: one that dies and one that hangs come again.</summary>
@@ -13,8 +15,8 @@ public sealed class AvailabilityTests
         const string File = "/run/managed";
         c.World.InNode(
             c.First,
-            ["sh", "-c", "setsid \"$1\" lab managed quorum-restart /run/managed >/run/managed.out 2>&1 </dev/null &",
-                "sh", c.Program])
+            ["sh", "-c", "setsid \"$1\" managed quorum-restart /run/managed >/run/managed.out 2>&1 </dev/null &",
+                "sh", LabTools.Self])
             .Require("managed");
         string first = "", second = "";
         c.WaitFor(() => Read(c, File) is [var pid, "1"] && (first = pid) != "", "the first instance");

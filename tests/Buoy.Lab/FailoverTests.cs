@@ -1,3 +1,5 @@
+using Buoy.Lab;
+
 namespace Buoy.LabTests;
 
 /// <summary>The seed's cluster, real processes in namespaces, one fault each.</summary>

@@ -120,11 +120,11 @@ public sealed class FaultTests
             """);
         foreach (string node in (string[])[Controller(c, c.First), Runner(c)])
         {
-            int before = c.World.Power.Done.Count;
+            int before = c.Power.Done.Count;
             c.World.Crash(node);
-            c.WaitFor(() => c.World.Power.Done.Count > before, "it is fenced");
+            c.WaitFor(() => c.Power.Done.Count > before, "it is fenced");
             Settle(c, $"{node} crashed");
-            Assert.Equal($"reboot {node}", c.World.Power.Done[before]);
+            Assert.Equal($"reboot {node}", c.Power.Done[before]);
         }
     }
 
@@ -173,7 +173,7 @@ public sealed class FaultTests
 
     /// <summary>A file that the test and all nodes see under the same path.</summary>
     private static string Shared(LabCluster c, string name) =>
-        Path.Combine(Path.GetDirectoryName(c.World.Power.AgentFolder)!, name);
+        Path.Combine(c.World.Scratch, name);
 
     private static string[] Journal(LabCluster c) => File.ReadAllLines(Shared(c, "journal"));
 
@@ -200,14 +200,14 @@ public sealed class FaultTests
     /// <summary>As systemd does; the others may have been faster and taken its power.</summary>
     private static void StartAgain(LabCluster c, string node)
     {
-        int before = c.World.Power.Done.Count;
+        int before = c.Power.Done.Count;
         try
         {
             c.World.StartDaemon(node);
         }
         catch (LabException e)
         {
-            c.WaitFor(() => c.World.Power.Done.Count > before, $"{node} was fenced: {e.Message}");
+            c.WaitFor(() => c.Power.Done.Count > before, $"{node} was fenced: {e.Message}");
         }
     }
 

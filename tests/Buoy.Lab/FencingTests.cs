@@ -74,7 +74,7 @@ public sealed class FencingTests
                     Assert.Fail("it runs twice\n" + c.Logs());
                 }
 
-                return c.World.Power.Done.Count > 0;
+                return c.Power.Done.Count > 0;
             }, "one of them is fenced");
         c.World.Split(false);
         c.AwaitAllOnline("it is back");
@@ -85,7 +85,7 @@ public sealed class FencingTests
         c.WaitIdle();
         Assert.Single(Runner(c));
         Assert.Equal(Runner(c), c.World.Holders());
-        Assert.Equal(["reboot hapx-node02"], c.World.Power.Done);
+        Assert.Equal(["reboot hapx-node02"], c.Power.Done);
 
         string History() => c.World.Buoy(c.First, null, "stonith_admin", "-H", "*").Output;
     }
@@ -98,9 +98,9 @@ public sealed class FencingTests
             Device("ipmi", ("broken", "1")), Device("switch"));
         string from = Runner(c)[0], other = c.Other(from);
         c.World.Crash(from);
-        c.WaitFor(() => c.World.Power.Done.Count > 0, "the second level fences");
+        c.WaitFor(() => c.Power.Done.Count > 0, "the second level fences");
         c.WaitFor(() => Runner(c).SequenceEqual([other]), "it runs on the other node");
-        Assert.Equal([$"off {from}"], c.World.Power.Done);
+        Assert.Equal([$"off {from}"], c.Power.Done);
         Assert.Contains("the switch does not answer", c.World.InNode(other, ["cat",
             "/var/log/corosync/corosync.log"]).Output);
     }
@@ -126,9 +126,9 @@ public sealed class FencingTests
             <operations><op id="thing-stop" name="stop" interval="0" timeout="2s"/>
             <op id="thing-reload" name="reload-agent" interval="0" timeout="2s"/></operations></primitive>
             """).Require("cibadmin");
-        c.WaitFor(() => c.World.Power.Done.Count > 0, "the node is fenced");
+        c.WaitFor(() => c.Power.Done.Count > 0, "the node is fenced");
         c.WaitFor(() => Runner(c).SequenceEqual([other]), "it runs on the other node");
-        Assert.Equal([$"off {from}"], c.World.Power.Done);
+        Assert.Equal([$"off {from}"], c.Power.Done);
         c.World.Buoy(other, null, "cibadmin", "--delete", "--xpath",
             "//instance_attributes[@id='slow']").Require("mended");
 

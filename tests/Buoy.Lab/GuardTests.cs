@@ -213,13 +213,13 @@ public sealed class GuardTests
         c.World.InNode(node, ["ip", "route", "show", "table", "local"]).Require("ip route").Output;
 
     private static string Rules(LabCluster c, string node) =>
-        c.World.InNode(node, [c.Program, "lab", "rules"]).Require("rules").Output.Trim();
+        c.World.InNode(node, [LabTools.Self, "rules"]).Require("rules").Output.Trim();
 
     private static void Cut(LabCluster c, params string[] words)
     {
         foreach (string node in c.World.Nodes)
         {
-            c.World.InNode(node, [c.Program, "lab", .. words]).Require(words[0]);
+            c.World.InNode(node, [LabTools.Self, .. words]).Require(words[0]);
         }
     }
 
@@ -231,7 +231,7 @@ public sealed class GuardTests
 
         public Owners(LabCluster c)
         {
-            _process = c.World.StartInHost("client", [c.Program, "lab", "owners", "eth0", $"{c.World.Network.Vip}",
+            _process = c.World.StartInHost("client", [LabTools.Self, "owners", "eth0", $"{c.World.Network.Vip}",
                 AskMs.ToString(CultureInfo.InvariantCulture)]);
             Assert.Equal("ready", _process.StandardOutput.ReadLine());
         }

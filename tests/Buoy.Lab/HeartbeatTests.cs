@@ -35,7 +35,7 @@ public sealed class HeartbeatTests
         c.WaitFor(() => c.Logs().Split("vouches for this daemon").Length == 3, "both have a heartbeat process");
         string ring = Ring(c);
         var loads = c.World.Nodes.Select(n => LabProcess.Start(
-            [.. c.World.NodePrefix(n), c.Program, "lab", "ringload", "ring", "2", "64000", "4",
+            [.. c.World.NodePrefix(n), LabTools.Self, "ringload", "ring", "2", "64000", "4",
                 "/run/buoy/cluster.pid"],
             redirectInput: true)).ToList();
         for (int i = 0; i < Stops; i++)

@@ -99,7 +99,7 @@ public sealed class PlannedMoveTests
         client.AwaitOpenedAnew(c, Streams + Idle);
         Assert.True(client.Total is { Failed: 0, Ended: Streams + Idle }, $"{client.Total}\n{c.Logs()}");
         c.WaitFor(
-            () => c.World.InNode(active, [c.Program, "lab", "rules"]).Output.Trim().Length == 0, "no rule is left");
+            () => c.World.InNode(active, [LabTools.Self, "rules"]).Output.Trim().Length == 0, "no rule is left");
         c.WaitFor(() => c.Status(other) is { Length: > 0 } s && !s.Contains("Draining", StringComparison.Ordinal),
             "the other node knows that the drain is over");
         Assert.DoesNotContain(
@@ -244,7 +244,7 @@ public sealed class PlannedMoveTests
             {
                 int number = server[^1] - '0';
                 var p = c.World.StartInHost(server,
-                    [c.Program, "lab", "pattern", "serve", $"{c.World.Network.Server(number)}:{c.World.Network.Port}"]);
+                    [LabTools.Self, "pattern", "serve", $"{c.World.Network.Server(number)}:{c.World.Network.Port}"]);
                 Assert.Equal("ready", p.StandardOutput.ReadLine());
             }
 
@@ -278,7 +278,7 @@ public sealed class PlannedMoveTests
         {
             string[] numbers = [.. ((int[])[5, Streams, Idle]).Select(n => n.ToString(CultureInfo.InvariantCulture))];
             _process = c.World.StartInHost("client",
-                [c.Program, "lab", "pattern", "watch", $"{c.World.Network.Vip}:{c.World.Network.Port}", .. numbers]);
+                [LabTools.Self, "pattern", "watch", $"{c.World.Network.Vip}:{c.World.Network.Port}", .. numbers]);
             Assert.Equal("ready", _process.StandardOutput.ReadLine());
             c.WaitFor(() => Read() is { Alive: Streams + Idle, Failed: 0 }, "all connections are open");
             Total = PatternFigures.None;

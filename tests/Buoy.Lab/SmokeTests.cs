@@ -1,3 +1,5 @@
+using Buoy.Lab;
+
 namespace Buoy.LabTests;
 
 /// <summary>

@@ -84,6 +84,8 @@ def run(options):
         names = [*names, *tiers.SCRIPTS]
     if not options.list and any(project.needs_native() for project in chosen):
         projects.build_native()
+    if options.long and not options.list and any(project.name == projects.LAB for project in chosen):
+        projects.build_lab_tools()
     projects.build(chosen, everything=not options.projects)
 
     built = time.monotonic()

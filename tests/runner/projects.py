@@ -90,6 +90,13 @@ def build_native():
         raise Failure("out/buoy could not be built")
 
 
+def build_lab_tools():
+    """For the long tiers: as a native program, a load generator takes less CPU from what it measures."""
+    if subprocess.run([ROOT / "buoy", "build", "--lab"]).returncode != 0:
+        raise Failure("out/lab/buoy-lab could not be built")
+    os.environ["BUOY_LAB"] = str(ROOT / "out" / "lab" / "buoy-lab")
+
+
 def fingerprint():
     digest = hashlib.sha256()
     for file in files(ROOT):

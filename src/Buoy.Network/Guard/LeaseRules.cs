@@ -209,36 +209,6 @@ internal sealed class LeaseRules
         return b;
     }
 
-    /// <summary>A table of its own that drops incoming UDP to a port: nothing is ever in its set.</summary>
-    public static NftBatch DropUdp(uint sequence, string name, ushort port)
-    {
-        const byte udp = 17;
-        string table = Prefix + name;
-        var b = new NftBatch(sequence);
-        b.AddTable(NftBatch.FamilyIPv4, table);
-        b.AddTimeoutSet(NftBatch.FamilyIPv4, table, Lease, 13, 2);
-        b.AddChain(NftBatch.FamilyIPv4, table, In, LocalIn, Early);
-        b.AddDropUnlessIn(NftBatch.FamilyIPv4, table, In, Lease, NftMatch.Protocol(udp),
-            new NftMatch(NftBase.Transport, 2, [(byte)(port >> 8), (byte)port]));
-        return b;
-    }
-
-    /// <summary>A table of its own that loses every third ARP packet that comes in, by chance.</summary>
-    public static NftBatch LoseArp(uint sequence, string name)
-    {
-        string table = Prefix + name;
-        var b = new NftBatch(sequence);
-        b.AddTable(NftBatch.FamilyArp, table);
-        b.AddChain(NftBatch.FamilyArp, table, In, ArpIn, Early);
-        b.AddRule(NftBatch.FamilyArp, table, In, () =>
-        {
-            b.Chance(3, 0);
-            b.Compare(0, new byte[4]);
-            b.End(NftBatch.Verdict.Drop);
-        });
-        return b;
-    }
-
     /// <summary>Tables that have rules while the address is guarded.</summary>
     public IEnumerable<(byte Family, string Table)> Tables => Families.Select(f => (f, _table));
 

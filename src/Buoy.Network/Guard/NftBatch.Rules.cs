@@ -154,15 +154,6 @@ internal sealed partial class NftBatch
         Number(5, inside ? 0u : 1u);
     });
 
-    /// <summary>Expression: a random number below <paramref name="below"/> into a register.</summary>
-    public void Chance(uint below, uint register) => Expression("numgen", () =>
-    {
-        const uint random = 1;
-        Number(1, FirstRegister + register);
-        Number(2, below);
-        Number(3, random);
-    });
-
     /// <summary>Expression: adds the key to the set, or makes it last anew, for <paramref name="ms"/>.</summary>
     public void Update(string set, uint register, long ms) => Expression("dynset", () =>
     {

@@ -204,29 +204,6 @@ public sealed class NftSession : IDisposable
             StringComparison.Ordinal))];
     }
 
-    /// <summary>Drops incoming UDP over IPv4 to a port until <see cref="Lift"/>: a fault that is made on
-    /// purpose.</summary>
-    public void DropUdp(string name, ushort port)
-    {
-        int errno = Run(s => LeaseRules.DropUdp(s, name, port));
-        if (errno != 0)
-        {
-            throw new LinuxException("nf_tables: drop", errno);
-        }
-    }
-
-    /// <summary>
-    /// Loses a third of the incoming ARP packets until <see cref="Lift"/>: a fault that is made on purpose.
-    /// </summary>
-    public void LoseArp(string name)
-    {
-        int errno = Run(s => LeaseRules.LoseArp(s, name));
-        if (errno != 0)
-        {
-            throw new LinuxException("nf_tables: loss", errno);
-        }
-    }
-
     /// <inheritdoc/>
     public void Dispose() => _socket.Dispose();
 

@@ -1,10 +1,6 @@
-using Buoy.Lab.Bench;
-using Buoy.Lab.Failover;
-using Buoy.Lab.Pattern;
-
 namespace Buoy.Lab;
 
-/// <summary>The lab's helpers, started by itself inside its hosts: <c>buoy lab ROLE …</c>.</summary>
+/// <summary>The servers and clients that <c>buoy demo</c> starts inside its hosts: <c>buoy lab ROLE …</c>.</summary>
 internal static class LabRoles
 {
     /// <summary>Runs a role; 64 for an unknown one.</summary>
@@ -15,28 +11,14 @@ internal static class LabRoles
         ["syslog", ..] => LabSyslog.Run(args[1..]),
         ["client", ..] => LabClient.Run(args[1..]),
         ["relay", ..] => LabRelay.Run(args[1..]),
-        ["engine", ..] => LabEngine.Run(args[1..]),
-        ["managed", _, _] => LabManaged.Run(args[1..]),
-        ["group", _] => LabGroup.Run(args[1..]),
-        ["ringload", _, _, _, _, _] or ["ringload", _, _, _, _, _, _] => LabRingLoad.Run(args[1..]),
-        ["ringbench", ..] => LabRingBench.Run(args[1..]),
-        ["owners", _, _, _, ..] => LabOwners.Run(args[1..]),
-        ["cut", _] or ["lose"] or ["mend"] or ["rules"] => LabCut.Run(args),
-        ["benchbackend", _] => BenchBackend.Run(args[1..]),
-        ["benchload", ..] => BenchLoad.Run(args[1..]),
-        ["bench", ..] => BalancerBench.Run(args[1..]),
-        ["splicebench", ..] => SpliceBench.Run(args[1..]),
-        ["failover", ..] => FailoverBench.Run(args[1..]),
-        ["pattern", ..] => LabPattern.Run(args[1..]),
         ["ask", _, _] => LabAsk.Run(args[1..]),
         _ => Unknown(),
     };
 
     private static int Unknown()
     {
-        Console.Error.WriteLine("buoy lab: the lab's own helpers (apiserver, dns, syslog, client, relay, ask, engine, "
-            + "group, ringload, ringbench, bench, benchload, benchbackend, splicebench, failover, managed, owners, "
-            + "pattern, cut, lose, mend, rules); see 'buoy demo'");
+        Console.Error.WriteLine(
+            "buoy lab: expected apiserver, dns, syslog, client, relay or ask. Only 'buoy demo' needs these.");
         return 64;
     }
 }

@@ -48,9 +48,6 @@ internal sealed class LabWorld : IDisposable
     private readonly ConcurrentDictionary<string, string> _daemonPids = [];
     private readonly int _nodes;
 
-    /// <summary>What a node gets at each boot beside its IPv4 address.</summary>
-    private Action<string>? _configure;
-
     private LabWorld(
         string program, string scratch, string shared, Process init, int initPid, bool userNamespace, int nodes,
         LabNetwork network)
@@ -63,11 +60,13 @@ internal sealed class LabWorld : IDisposable
         _initPid = initPid;
         _userNamespace = userNamespace;
         _nodes = nodes;
-        Power = new LabPower(this, scratch);
     }
 
-    /// <summary>The switch that fence agents press.</summary>
-    public LabPower Power { get; }
+    /// <summary>A temporary directory that all hosts see at its path. Fence agents are in its sbin.</summary>
+    public string Scratch => _scratch;
+
+    /// <summary>What a node gets at each boot beside its IPv4 address.</summary>
+    public Action<string>? AtBoot { get; set; }
 
     /// <summary>Addresses and names.</summary>
     public LabNetwork Network => _net;
@@ -185,7 +184,7 @@ internal sealed class LabWorld : IDisposable
         // nsenter -p forks: nsenter, then unshare (which ip became), then the node's process 1.
         int unshare = ChildOf(p.Id);
         _machines[node] = (p, ChildOf(unshare));
-        _configure?.Invoke(node);
+        AtBoot?.Invoke(node);
     }
 
     /// <summary>
@@ -194,7 +193,7 @@ internal sealed class LabWorld : IDisposable
     public void StartDaemon(string node) => _daemonPids[node] =
         InNode(node, ["sh", "-c",
             "BUOY_SPLICE=$3 BUOY_FENCE_AGENTS=$2 setsid \"$1\" cluster </dev/null >>/var/log/buoy.out 2>&1 & echo $!",
-            "sh", ProgramOf(node), Power.AgentFolder, Splices switch { true => "on", false => "off", null => "" }])
+            "sh", ProgramOf(node), Scratch + "/sbin", Splices switch { true => "on", false => "off", null => "" }])
         .Require("start of the cluster daemon").Output.Trim();
 
     /// <summary>Whether the daemon that <see cref="StartDaemon"/> started last on a node has not exited.</summary>
@@ -224,38 +223,16 @@ internal sealed class LabWorld : IDisposable
 
     /// <summary>Takes a node's port on the bridge down or up.</summary>
     public void CutLink(string node, bool down) =>
-        Script("ip -n \"$1\" link set \"$2\" \"$3\"", LanName, $"p-n{NumberOf(node)}", down ? "down" : "up");
+        AtPort(node, "ip -n \"$1\" link set \"$2\" \"$3\"", down ? "down" : "up");
+
+    /// <summary>Runs a script: $1 is the bridge's namespace, $2 the node's port on it, $3 the value.</summary>
+    public void AtPort(string node, string script, string value) =>
+        Script(script, LanName, $"p-n{NumberOf(node)}", value);
 
     /// <summary>Takes the link of API server 1, 2 or 3 down or up: it says nothing more, and goodbye neither.</summary>
     public void CutServer(int number, bool down) =>
         InHost(LabNetwork.Servers[number - 1], ["ip", "link", "set", "eth0", down ? "down" : "up"])
             .Require("link of an API server");
-
-    /// <summary>A node's port on the bridge passes nothing, or all again; the node's carrier stays.</summary>
-    public void Block(string node, bool on) => Script("ip netns exec \"$1\" bridge link set dev \"$2\" state \"$3\"",
-        LanName, $"p-n{NumberOf(node)}", on ? "0" : "3");
-
-    /// <summary>
-    /// Blocks a node's port for a while. One process does both steps: on a busy machine the start of a second one
-    /// would make the while much longer.
-    /// </summary>
-    public void BlockFor(string node, int milliseconds) => Script(
-        """
-        ip netns exec "$1" sh -c '
-            { echo "link set dev $1 state 0"; sleep "$2"; echo "link set dev $1 state 3"; } | bridge -batch -
-        ' sh "$2" "$3"
-        """,
-        LanName, $"p-n{NumberOf(node)}", (milliseconds / 1000.0).ToString(CultureInfo.InvariantCulture));
-
-    /// <summary>Nodes cannot see each other; client and servers see all of them.</summary>
-    public void Split(bool on)
-    {
-        foreach (string node in Nodes)
-        {
-            Script("ip netns exec \"$1\" bridge link set dev \"$2\" isolated \"$3\"", LanName, $"p-n{NumberOf(node)}",
-                on ? "on" : "off");
-        }
-    }
 
     /// <summary>Running nodes whose interface holds the floating address.</summary>
     public IReadOnlyList<string> Holders() =>
@@ -276,7 +253,6 @@ internal sealed class LabWorld : IDisposable
     /// <summary>Ends everything.</summary>
     public void Dispose()
     {
-        Power.Dispose();
         foreach (var p in _started)
         {
             if (!p.HasExited)
@@ -338,30 +314,6 @@ internal sealed class LabWorld : IDisposable
         {
             Host(node, _net.Nic);
             Boot(node);
-        }
-    }
-
-    /// <summary>
-    /// Gives every host an IPv6 address as well, with the last number of its other one; they outlive no crash.
-    /// </summary>
-    public void AddIPv6()
-    {
-        const string add = """
-            set -e
-            echo 0 >/proc/sys/net/ipv6/conf/$1/disable_ipv6
-            a=$(ip -4 -o addr show dev "$1" | sed -n 's/.*inet [0-9.]*\.\([0-9]*\)\/.*/\1/p')
-            ip addr add "$2$a/64" dev "$1" nodad
-            """;
-        _configure = node =>
-            InNode(node, ["sh", "-c", add, "sh", _net.Nic, LabNetwork.Prefix6]).Require("IPv6 address");
-        foreach (string node in Nodes)
-        {
-            _configure(node);
-        }
-
-        foreach (string host in (string[])["client", .. LabNetwork.Servers])
-        {
-            InHost(host, ["sh", "-c", add, "sh", "eth0", LabNetwork.Prefix6]).Require("IPv6 address");
         }
     }
 

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Buoy.LabTests;
 
-/// <summary>One engine in a namespace (<c>buoy lab engine</c>) and everything that it has told so far.</summary>
+/// <summary>One engine in a namespace (<c>buoy-lab engine</c>) and everything that it has told so far.</summary>
 internal sealed class ConformanceNode : IDisposable
 {
     /// <summary>Only a defect reaches this.</summary>

@@ -108,7 +108,7 @@ internal sealed class ConformanceWorld : IDisposable
     public ConformanceNode Start(int number)
     {
         string host = LabNetwork.NodeName(number);
-        var node = new ConformanceNode([.. World.NodePrefix(host), Program, "lab", "engine", Engine], host);
+        var node = new ConformanceNode([.. World.NodePrefix(host), LabTools.Self, "engine", Engine], host);
         _nodes.Add(node);
         return node;
     }
@@ -117,7 +117,7 @@ internal sealed class ConformanceWorld : IDisposable
     public ConformanceNode StartGroup(int number)
     {
         string host = LabNetwork.NodeName(number);
-        var node = new ConformanceNode([.. World.NodePrefix(host), Program, "lab", "group", Engine], host);
+        var node = new ConformanceNode([.. World.NodePrefix(host), LabTools.Self, "group", Engine], host);
         _nodes.Add(node);
         return node;
     }

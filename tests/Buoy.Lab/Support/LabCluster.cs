@@ -22,9 +22,13 @@ internal sealed class LabCluster : IDisposable
     {
         World = world;
         Program = program;
+        Power = new LabPower(world);
     }
 
     public LabWorld World { get; }
+
+    /// <summary>The switch that fence agents press.</summary>
+    public LabPower Power { get; }
 
     public string Program { get; }
 
@@ -214,6 +218,7 @@ internal sealed class LabCluster : IDisposable
     public void Dispose()
     {
         Client?.Dispose();
+        Power.Dispose();
         World.Dispose();
     }
 }

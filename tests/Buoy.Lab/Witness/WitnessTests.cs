@@ -187,7 +187,7 @@ public sealed class WitnessTests
             case "ring cut":
                 foreach (string node in c.World.Nodes)
                 {
-                    c.World.InNode(node, [c.Program, "lab", "cut", "5405"]).Require("cut");
+                    c.World.InNode(node, [LabTools.Self, "cut", "5405"]).Require("cut");
                 }
 
                 break;

@@ -5,7 +5,7 @@ using Buoy.Control;
 namespace Buoy.Lab;
 
 /// <summary>
-/// <c>buoy lab managed POLICY FILE</c>: a process that the availability manager keeps: it writes its pid and instance
+/// <c>buoy-lab managed POLICY FILE</c>: a process that the availability manager keeps: it writes its pid and instance
 /// to the file, says that it is alive every tenth of a second, and is silent while FILE.hang exists.
 /// </summary>
 internal static class LabManaged
@@ -13,7 +13,7 @@ internal static class LabManaged
     public static int Run(string[] args)
     {
         using var client = ServiceClient.TryConnect() ?? throw new LabException("no daemon answers");
-        client.Register("managed", args[0], 3000, 15, Environment.ProcessPath!, "lab", "managed", args[0], args[1]);
+        client.Register("managed", args[0], 3000, 15, LabTools.Self, "managed", args[0], args[1]);
         bool runs = false;
         while (true)
         {

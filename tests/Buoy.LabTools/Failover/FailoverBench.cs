@@ -30,7 +30,7 @@ internal static class FailoverBench
         if (stories is null)
         {
             Console.Error.WriteLine(
-                "buoy lab failover: expected move, guard, splice or early, and their options (--help)");
+                "buoy-lab failover: expected move, guard, splice or early, and their options (--help)");
             return 64;
         }
 
@@ -96,7 +96,7 @@ internal static class FailoverBench
 
             try
             {
-                foreach (var round in story.Play(new Stage(Environment.ProcessPath!, rounds, Log, cancel.Token)))
+                foreach (var round in story.Play(new Stage(LabTools.Measured, rounds, Log, cancel.Token)))
                 {
                     if (story.IsBroken(round))
                     {

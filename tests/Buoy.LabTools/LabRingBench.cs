@@ -6,7 +6,7 @@ using Buoy.Demo;
 namespace Buoy.Lab;
 
 /// <summary>
-/// <c>buoy lab ringbench</c> (<c>./buoy bench ring</c>): process groups of our cluster daemon against those of the real
+/// <c>buoy-lab ringbench</c> (<c>./buoy bench ring</c>): process groups of our cluster daemon against those of the real
 /// Corosync, both in namespaces on this machine, with the same corosync.conf (aes256, sha256), by turns in one run;
 /// medians are printed. Every node has one client that sends and receives. It needs root and an installed Corosync.
 /// <c>--noise</c> takes a second Corosync in our place: what differs then is the machine's doing.
@@ -126,8 +126,9 @@ internal static class LabRingBench
 
     private static LabWorld Start(string engine, int nodes)
     {
-        string program = Environment.ProcessPath!;
-        var world = LabWorld.Create(program, SeedFiles.Load() with { CorosyncConf = Conf(nodes) }, nodes);
+        string program = LabTools.Measured;
+        var world = LabWorld.Create(
+            program, SeedFiles.Load() with { CorosyncConf = Conf(nodes) }, nodes, shared: LabTools.Home);
         foreach (string node in world.Nodes)
         {
             if (engine == "ring")
@@ -160,7 +161,7 @@ internal static class LabRingBench
         var c = CultureInfo.InvariantCulture;
         var clients = world.Nodes.Select(n => LabProcess.Start(
             [
-                .. world.NodePrefix(n), Environment.ProcessPath!, "lab", "ringload",
+                .. world.NodePrefix(n), LabTools.Self, "ringload",
                 engine == "ring" ? engine : "corosync",
                 nodes.ToString(c), size.ToString(c), seconds.ToString(c), PidFile(engine),
             ],

@@ -89,7 +89,7 @@ internal static class BalancerBench
             string? rival = p.GetValue(other) ?? (InPath("haproxy") ? "haproxy -db -f {cfg}" : null);
             status = Compare(
                 chosen, p.GetValue(rounds), p.GetValue(seconds), p.GetValue(connections), rival,
-                p.GetValue(own) ?? $"{Environment.ProcessPath} balancer -db -f {{cfg}}",
+                p.GetValue(own) ?? $"{LabTools.Measured} balancer -db -f {{cfg}}",
                 new BenchSide.Setting(p.GetValue(threads), p.GetValue(proxyCpus)!, p.GetValue(loadCpus)!));
         });
         try

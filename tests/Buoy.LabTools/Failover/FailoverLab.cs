@@ -22,7 +22,6 @@ internal sealed class FailoverLab : IDisposable
     public const int AskMs = 2;
 
     private const int NewEveryMs = 5, SeldomMs = 50, PatienceMs = 60_000;
-    private readonly string _program;
     private readonly CancellationToken _cancel;
     private readonly List<Process> _clients = [];
     private Process? _owners;
@@ -30,7 +29,7 @@ internal sealed class FailoverLab : IDisposable
     private FailoverLab(LabWorld world, Stage stage)
     {
         World = world;
-        (_program, _cancel) = (stage.Program, stage.Cancel);
+        _cancel = stage.Cancel;
     }
 
     public LabWorld World { get; }
@@ -64,7 +63,8 @@ internal sealed class FailoverLab : IDisposable
     /// <summary>Hosts and servers; no daemon runs, nobody asks yet.</summary>
     public static FailoverLab Bare(Stage stage, LabFiles files, LabNetwork? network = null)
     {
-        var lab = new FailoverLab(LabWorld.Create(stage.Program, files, network: network), stage);
+        var world = LabWorld.Create(stage.Program, files, network: network, shared: LabTools.Home);
+        var lab = new FailoverLab(world, stage);
         try
         {
             for (int i = 1; i <= LabNetwork.Servers.Count; i++)
@@ -73,7 +73,7 @@ internal sealed class FailoverLab : IDisposable
                 string host = lab.World.Network.Vip.AddressFamily == AddressFamily.InterNetworkV6 ? "[::]"
                     : lab.World.Network.Server(i);
                 string at = $"{host}:{lab.World.Network.Port}";
-                string[] serve = [stage.Program, "lab", "pattern", "serve", at];
+                string[] serve = [LabTools.Self, "pattern", "serve", at];
                 Ready(lab.World.StartInHost(LabNetwork.Servers[i - 1], serve), "a server");
             }
 
@@ -145,7 +145,7 @@ internal sealed class FailoverLab : IDisposable
     {
         int[] numbers = [everyMs, held.Streams, held.Idle, held.Slow, held.Busy, held.Uploads];
         var at = new IPEndPoint(address, World.Network.Port);
-        var client = World.StartInHost("client", [_program, "lab", "pattern", "watch", $"{at}",
+        var client = World.StartInHost("client", [LabTools.Self, "pattern", "watch", $"{at}",
             .. numbers.Select(n => n.ToString(CultureInfo.InvariantCulture))]);
         Ready(client, "the client");
         _clients.Add(client);
@@ -161,7 +161,7 @@ internal sealed class FailoverLab : IDisposable
     /// <param name="but">Stations that answer for others.</param>
     public void StartOwners(params string[] but)
     {
-        _owners = World.StartInHost("client", [_program, "lab", "owners", "eth0", $"{World.Network.Vip}",
+        _owners = World.StartInHost("client", [LabTools.Self, "owners", "eth0", $"{World.Network.Vip}",
             AskMs.ToString(CultureInfo.InvariantCulture), .. but]);
         Ready(_owners, "the third host");
     }

@@ -9,7 +9,7 @@ using Buoy.Membership.Host;
 namespace Buoy.Lab;
 
 /// <summary>
-/// <c>buoy lab engine ring|corosync</c>: one cluster engine alone, driven by lines on standard input, telling what it
+/// <c>buoy-lab engine ring|corosync</c>: one cluster engine alone, driven by lines on standard input, telling what it
 /// delivers by lines on standard output. The conformance suite runs it on every node of a world.
 /// <code>
 /// in:   send TEXT | burst COUNT SIZE | expected VOTES | status | digest | leave
@@ -49,7 +49,7 @@ internal sealed class LabEngine : IClusterEngineSink
         }
         catch (Exception e) when (e is IOException or LabException)
         {
-            Console.Error.WriteLine($"buoy lab engine: {e.Message}");
+            Console.Error.WriteLine($"buoy-lab engine: {e.Message}");
             return 1;
         }
     }

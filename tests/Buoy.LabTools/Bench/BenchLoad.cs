@@ -6,7 +6,7 @@ using Buoy.Linux;
 namespace Buoy.Lab.Bench;
 
 /// <summary>
-/// <c>buoy lab benchload KIND [ADDRESS:]PORT CONNECTIONS SECONDS [WARM]</c>: the clients, one thread. Kinds: connect
+/// <c>buoy-lab benchload KIND [ADDRESS:]PORT CONNECTIONS SECONDS [WARM]</c>: the clients, one thread. Kinds: connect
 /// (connection, 64 B and back, end), echo (64 B and back), down, up (streams, in bytes), http N, httpclose N (responses
 /// of N bytes; a connection each), idle (holds the connections until its standard input ends). The first WARM seconds,
 /// a tenth unless given, are not counted. Prints <c>load UNITS SECONDS P50 P99 ERRORS CPU</c>, times in microseconds

@@ -46,15 +46,16 @@ internal static class SpliceBench
 
     private static int Compare(int rounds, double seconds, string other)
     {
-        string program = Environment.ProcessPath!, folder = Directory.CreateTempSubdirectory("buoy-bench-").FullName;
+        string program = LabTools.Measured, folder = Directory.CreateTempSubdirectory("buoy-bench-").FullName;
         try
         {
             var files = SeedFiles.Load();
-            using var world = LabWorld.Create(program, files with { HaproxyCfg = Config("*:6443") + Unspliced });
+            using var world = LabWorld.Create(
+                program, files with { HaproxyCfg = Config("*:6443") + Unspliced }, shared: LabTools.Home);
             world.Splices = true;
             _ = world.InHost("client", ["sh", "-c", "echo 1 >/proc/sys/net/ipv4/tcp_tw_reuse"]);
             string backend = $"{world.Network.Server(1)}:{ServerPort}";
-            var server = world.StartInHost(LabNetwork.Servers[0], [program, "lab", "benchbackend", backend]);
+            var server = world.StartInHost(LabNetwork.Servers[0], [LabTools.Self, "benchbackend", backend]);
             _ = server.StandardOutput.ReadLine();
             Process Rival(int number)
             {
@@ -87,7 +88,7 @@ internal static class SpliceBench
                     {
                         int way = (i + round) % ways.Length;
                         var (_, to, pid) = ways[way];
-                        var (cost, p99, failed) = Measure(world, program, name, to, connections, seconds, () =>
+                        var (cost, p99, failed) = Measure(world, name, to, connections, seconds, () =>
                             Used(server.Id) + (pid() is > 0 and var p ? Used(p) : 0) + softirqs.Sum(Used));
                         found[way].Add(cost * scale);
                         slow[way].Add(p99);
@@ -124,12 +125,12 @@ internal static class SpliceBench
 
     /// <summary>Client, server and balancer together, µs for a unit; its p99; units that failed.</summary>
     private static (double Cost, double P99, long Errors) Measure(
-        LabWorld world, string program, string load, string to, int connections, double seconds, Func<double> others)
+        LabWorld world, string load, string to, int connections, double seconds, Func<double> others)
     {
         var c = CultureInfo.InvariantCulture;
         double warm = load == "connect" ? seconds / 10 : WarmSeconds;
         // The world ends it, and disposes of it.
-        var p = world.StartInHost("client", [program, "lab", "benchload", load, to, connections.ToString(c),
+        var p = world.StartInHost("client", [LabTools.Self, "benchload", load, to, connections.ToString(c),
             (seconds + warm).ToString(c), warm.ToString(c)]);
         if (p.StandardOutput.ReadLine() != "begin")
         {

@@ -5,8 +5,8 @@ using Buoy.Linux;
 namespace Buoy.Lab.Pattern;
 
 /// <summary>
-/// A service and its clients that notice everything: <c>buoy lab pattern serve ADDRESS:PORT</c>
-/// (<see cref="PatternServer"/>), <c>buoy lab pattern watch ADDRESS:PORT EVERY-MS STREAMS IDLE [SLOW BUSY
+/// A service and its clients that notice everything: <c>buoy-lab pattern serve ADDRESS:PORT</c>
+/// (<see cref="PatternServer"/>), <c>buoy-lab pattern watch ADDRESS:PORT EVERY-MS STREAMS IDLE [SLOW BUSY
 /// [UPLOADS]]</c> (<see cref="PatternClient"/>).
 /// </summary>
 /// <remarks>
@@ -49,7 +49,7 @@ internal static class LabPattern
                 }
 
             default:
-                Console.Error.WriteLine("buoy lab pattern: expected serve ADDRESS:PORT, "
+                Console.Error.WriteLine("buoy-lab pattern: expected serve ADDRESS:PORT, "
                     + "or watch ADDRESS:PORT MS STREAMS IDLE [SLOW BUSY [UPLOADS]]");
                 return 64;
         }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Security.Cryptography;
 using System.Text;
 using Buoy.Control;
 using Buoy.Linux;
@@ -36,7 +37,7 @@ internal abstract class LabGroup : IDisposable
             _ => throw new LabException($"there is no engine '{engine}'"),
         };
 
-    /// <summary><c>buoy lab group ring|corosync</c>: join NAME, say TEXT, leave on the input; change and msg on the
+    /// <summary><c>buoy-lab group ring|corosync</c>: join NAME, say TEXT, leave on the input; change and msg on the
     /// output.</summary>
     public static int Run(string[] args)
     {
@@ -229,7 +230,7 @@ internal abstract class LabGroup : IDisposable
 }
 
 /// <summary>
-/// <c>buoy lab ringload ring|corosync NODES SIZE SECONDS PIDFILE [SLOW]</c>: joins a group, waits until all nodes are
+/// <c>buoy-lab ringload ring|corosync NODES SIZE SECONDS PIDFILE [SLOW]</c>: joins a group, waits until all nodes are
 /// in it, sends as fast as the window lets it, then slowly for the latency (SLOW seconds; else as long as before, two
 /// at most); prints one line of what it measured here.
 /// </summary>
@@ -254,7 +255,7 @@ internal static class LabRingLoad
         var latencies = new List<long>();
         byte[] message = new byte[size];
         uint process = (uint)Environment.ProcessId;
-        BitConverter.TryWriteBytes(message.AsSpan(8), Random.Shared.NextInt64());
+        RandomNumberGenerator.Fill(message.AsSpan(8, sizeof(long)));
         long mark = BitConverter.ToInt64(message, 8);
         using var group = LabGroup.Open(
             args[0], (node, _, payload) =>

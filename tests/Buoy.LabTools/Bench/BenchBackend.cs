@@ -6,7 +6,7 @@ using Buoy.Linux;
 namespace Buoy.Lab.Bench;
 
 /// <summary>
-/// <c>buoy lab benchbackend [ADDRESS:]PORT</c>: the server behind the balancers that are compared, one thread. The
+/// <c>buoy-lab benchbackend [ADDRESS:]PORT</c>: the server behind the balancers that are compared, one thread. The
 /// first byte of a connection says what it wants: P = every byte back, D = bytes without end, U = takes bytes, G = an
 /// HTTP request <c>GET /N</c>, answered with N bytes, and the connection is kept unless the request says close.
 /// </summary>

@@ -7,7 +7,7 @@ using Buoy.Network;
 namespace Buoy.Lab;
 
 /// <summary>
-/// A third host that looks who answers for an address: <c>buoy lab owners NIC ADDRESS MS [STATION…]</c>. It asks every
+/// A third host that looks who answers for an address: <c>buoy-lab owners NIC ADDRESS MS [STATION…]</c>. It asks every
 /// MS milliseconds; stations that are named answer for others and do not count. For each line on its standard input,
 /// and when that ends, it tells what was seen since the last: a line <c>STATION FIRST LAST ANSWERS</c> for each station
 /// (ms of the monotonic clock), and <c>dual ROUNDS of ROUNDS</c>, the questions that two stations answered.
@@ -21,7 +21,7 @@ internal static class LabOwners
         if (link is null || !IPAddress.TryParse(args[1], out var address)
             || !int.TryParse(args[2], CultureInfo.InvariantCulture, out int interval))
         {
-            Console.Error.WriteLine("buoy lab owners: expected NIC ADDRESS MS [STATION…]");
+            Console.Error.WriteLine("buoy-lab owners: expected NIC ADDRESS MS [STATION…]");
             return 64;
         }
 

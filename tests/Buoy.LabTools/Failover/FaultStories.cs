@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Security.Cryptography;
 using Buoy.Demo;
 using Buoy.Lab.Pattern;
 using Buoy.Linux;
@@ -189,7 +190,7 @@ internal static class FaultStories
     /// <summary>Everything seen so far is forgotten; the moment, ms of the monotonic clock.</summary>
     private static long Begin(FailoverLab lab)
     {
-        lab.Pause(Random.Shared.Next(AnyMomentMs));
+        lab.Pause(RandomNumberGenerator.GetInt32(AnyMomentMs));
         _ = lab.Read();
         _ = lab.ReadOwners();
         return EventLoop.Now;
@@ -208,7 +209,7 @@ internal static class FaultStories
     {
         foreach (string node in lab.World.Nodes)
         {
-            lab.World.Buoy(node, null, ["lab", .. words]).Require(words[0]);
+            lab.World.InNode(node, [LabTools.Self, .. words]).Require(words[0]);
         }
     }
 }

@@ -1,4 +1,6 @@
-namespace Buoy.Lab;
+using Buoy.Lab;
+
+namespace Buoy.LabTests;
 
 /// <summary>
 /// The power switch of the lab's nodes, and the fence agent <c>fence_lab</c> that presses it. The agent runs in a node
@@ -15,23 +17,19 @@ internal sealed class LabPower : IDisposable
     private volatile bool _ending;
 
     /// <param name="world">Whose nodes it switches.</param>
-    /// <param name="folder">Seen by all nodes under the same path.</param>
-    public LabPower(LabWorld world, string folder)
+    public LabPower(LabWorld world)
     {
         _world = world;
-        _requests = Path.Combine(folder, "power");
-        AgentFolder = Path.Combine(folder, "sbin");
+        _requests = Path.Combine(world.Scratch, "power");
+        string agents = Path.Combine(world.Scratch, "sbin");
         Directory.CreateDirectory(_requests);
-        Directory.CreateDirectory(AgentFolder);
-        string agent = Path.Combine(AgentFolder, "fence_lab");
+        Directory.CreateDirectory(agents);
+        string agent = Path.Combine(agents, "fence_lab");
         File.WriteAllText(agent, Agent);
         File.SetUnixFileMode(agent, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         _thread = new Thread(Serve) { IsBackground = true, Name = "lab power switch" };
         _thread.Start();
     }
-
-    /// <summary>Where the agent lies.</summary>
-    public string AgentFolder { get; }
 
     /// <summary>What was done, in order: <c>off hapx-node02</c>.</summary>
     public IReadOnlyList<string> Done

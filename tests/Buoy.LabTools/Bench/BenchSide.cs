@@ -31,7 +31,7 @@ internal sealed class BenchSide : IDisposable
                 $"{name}: a network namespace");
             _enter = ["nsenter", "-t", keeper.Id.ToString(CultureInfo.InvariantCulture), "-n", "--"];
             Start(
-                [.. _enter, "taskset", "-c", setting.LoadCpus, Environment.ProcessPath!, "lab", "benchbackend",
+                [.. _enter, "taskset", "-c", setting.LoadCpus, LabTools.Self, "benchbackend",
                     $"{ServerPort}"], "up",
                 $"{name}: the server");
             string config = Path.Combine(_folder, "bench.cfg");
@@ -49,7 +49,7 @@ internal sealed class BenchSide : IDisposable
             _proxy.BeginOutputReadLine();
             _proxy.BeginErrorReadLine();
             AwaitService(
-                name, _proxy, [Environment.ProcessPath!, "lab", "benchload", "http", "100", $"{HttpPort}", "1", "0.05"],
+                name, _proxy, [LabTools.Self, "benchload", "http", "100", $"{HttpPort}", "1", "0.05"],
                 static output => output.Split('\n')
                     .FirstOrDefault(l => l.StartsWith("load ", StringComparison.Ordinal))?.Split(' ') is { } f
                     && f[1] != "0" && f[5] == "0");
@@ -82,7 +82,7 @@ internal sealed class BenchSide : IDisposable
         var c = CultureInfo.InvariantCulture;
         using var p = LabProcess.Start(
             [
-                .. _enter, "taskset", "-c", _setting.LoadCpus, Environment.ProcessPath!, "lab", "benchload",
+                .. _enter, "taskset", "-c", _setting.LoadCpus, LabTools.Self, "benchload",
                 .. load.Split(' '),
                 port.ToString(c), connections.ToString(c), seconds.ToString(c),
             ],
@@ -136,7 +136,7 @@ internal sealed class BenchSide : IDisposable
         var c = CultureInfo.InvariantCulture;
         long before = Pss();
         using var p = LabProcess.Start(
-            [.. _enter, Environment.ProcessPath!, "lab", "benchload", "idle", port.ToString(c), connections.ToString(c),
+            [.. _enter, LabTools.Self, "benchload", "idle", port.ToString(c), connections.ToString(c),
                 "0"], redirectInput: true);
         string said = p.StandardOutput.ReadLine() ?? "";
         long after = Pss();
@@ -227,7 +227,7 @@ internal sealed class BenchSide : IDisposable
 
             """);
         var server = Start(
-            [.. _enter, "taskset", "-c", _setting.LoadCpus, Environment.ProcessPath!, "balancer", "-db", "-f", config],
+            [.. _enter, "taskset", "-c", _setting.LoadCpus, LabTools.Measured, "balancer", "-db", "-f", config],
             null, $"{_name}: the HTTP/2 server");
         server.BeginOutputReadLine();
         server.BeginErrorReadLine();

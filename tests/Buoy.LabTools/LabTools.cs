@@ -1,0 +1,48 @@
+using Buoy.Lab.Bench;
+using Buoy.Lab.Failover;
+using Buoy.Lab.Pattern;
+
+namespace Buoy.Lab;
+
+/// <summary>
+/// <c>buoy-lab</c>: the benchmarks, load generators and fault injection that tests and <c>./buoy bench</c> start. It is
+/// not shipped.
+/// </summary>
+internal static class LabTools
+{
+    /// <summary>This program: the one that BUOY_LAB names, or the one beside the running assembly.</summary>
+    public static string Self =>
+        Environment.GetEnvironmentVariable("BUOY_LAB") ?? Path.Combine(AppContext.BaseDirectory, "buoy-lab");
+
+    /// <summary>The directory that a lab's hosts must see to start <see cref="Self"/>.</summary>
+    public static string Home => Path.GetDirectoryName(Self)!;
+
+    /// <summary>The program that a benchmark measures.</summary>
+    public static string Measured => Environment.GetEnvironmentVariable("BUOY_PROGRAM")
+        ?? throw new LabException("BUOY_PROGRAM is not set: start benchmarks with ./buoy bench");
+
+    private static int Main(string[] args) => args switch
+    {
+        ["engine", ..] => LabEngine.Run(args[1..]),
+        ["managed", _, _] => LabManaged.Run(args[1..]),
+        ["group", _] => LabGroup.Run(args[1..]),
+        ["ringload", _, _, _, _, _] or ["ringload", _, _, _, _, _, _] => LabRingLoad.Run(args[1..]),
+        ["ringbench", ..] => LabRingBench.Run(args[1..]),
+        ["owners", _, _, _, ..] => LabOwners.Run(args[1..]),
+        ["cut", _] or ["lose"] or ["mend"] or ["rules"] => LabCut.Run(args),
+        ["benchbackend", _] => BenchBackend.Run(args[1..]),
+        ["benchload", ..] => BenchLoad.Run(args[1..]),
+        ["bench", ..] => BalancerBench.Run(args[1..]),
+        ["splicebench", ..] => SpliceBench.Run(args[1..]),
+        ["failover", ..] => FailoverBench.Run(args[1..]),
+        ["pattern", ..] => LabPattern.Run(args[1..]),
+        _ => Unknown(),
+    };
+
+    private static int Unknown()
+    {
+        Console.Error.WriteLine("buoy-lab: expected bench, splicebench, ringbench, failover, benchload, benchbackend, "
+            + "ringload, pattern, owners, engine, group, managed, cut, lose, mend or rules, with its arguments");
+        return 64;
+    }
+}
