@@ -91,7 +91,7 @@ for ((i = 1; i <= nodes; i++)); do
   changes=$(($(views "$i") - before[i])); [ "$changes" = 0 ] || status=1
   tail -n "+$((lines[i] + 1))" "$work/log.$i" >"$work/later.$i"
   printf 'node %s: %s view changes, %s late tokens, did not run for long %s times\n' "$i" "$changes" \
-    "$(grep -c 'token late' "$work/later.$i")" "$(grep -c 'did not run for' "$work/later.$i")"
+    "$(grep -c 'token late' "$work/later.$i")" "$(grep -c 'stalled for' "$work/later.$i")"
   [ "$changes" = 0 ] || head -n 40 "$work/later.$i"
 done
 echo "processors busy $((100 * busy / (busy + rest + 1))) % of the time"

@@ -130,9 +130,9 @@ public sealed class AgentExecutor : IAgentExecutor
                 _options.Log(
                     new AgentLogLine(request.ResourceId, "reload", r.Rc is not (Ocf.Ok or Ocf.NotRunning), r.Rc switch
                 {
-                    Ocf.Ok => "the balancer loaded its configuration anew",
+                    Ocf.Ok => "the balancer reloaded its configuration",
                     Ocf.NotRunning => "does not run here; its configuration is good",
-                    _ => $"the former configuration stays in effect: {r.ExitReason}",
+                    _ => $"the previous configuration stays in effect: {r.ExitReason}",
                 }));
                 results.Add(result);
                 if (results.Count == known.Count)
@@ -241,7 +241,7 @@ public sealed class AgentExecutor : IAgentExecutor
                 new Dictionary<string, string>()), static _ => { });
         _ = _operations.Occupy(operation);
         _options.Log(new AgentLogLine(leftover.ResourceId, leftover.Task, true,
-            $"process {leftover.Pid} of a former daemon still runs: it is waited for"));
+            $"process {leftover.Pid} of the previous daemon still runs: waiting for it"));
         var limit = _loop.Schedule(
             Math.Max(0, (long)(leftover.Deadline - DateTimeOffset.UtcNow).TotalMilliseconds),
             () => process.SignalGroup(ProcessControl.SigKill));

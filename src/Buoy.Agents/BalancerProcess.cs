@@ -292,7 +292,7 @@ internal sealed class BalancerProcess : IDisposable
         };
         Dispose();
         string words = end.Signalled ? BalancerWords.Trace(_errors) : LastWords;
-        Ended?.Invoke($"balancer process {Pid} ended ({how}){(words.Length > 0 ? ": " : "")}{words}");
+        Ended?.Invoke($"balancer process {Pid} exited ({how}){(words.Length > 0 ? ": " : "")}{words}");
     }
 
     private void OnBeat()
@@ -316,7 +316,8 @@ internal sealed class BalancerProcess : IDisposable
         if (hangs || (!known && _heart.Seen is not null))
         {
             string verdict = hangs ? "it hangs" : "the machine holds it up, so it gets more time";
-            _log?.Invoke($"process {Pid} has been silent for {_heart.SilentMs(now)} ms: {verdict} ({_heart.Seen})");
+            _log?.Invoke($"process {Pid} has sent no heartbeat for {_heart.SilentMs(now)} ms: {verdict} "
+                + $"({_heart.Seen})");
         }
 
         if (hangs)

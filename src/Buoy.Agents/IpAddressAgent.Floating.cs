@@ -284,7 +284,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         }
         catch (LinuxException e)
         {
-            options.Log(new AgentLogLine("guard", "start", true, $"routes of a former daemon: {e.Message}"));
+            options.Log(new AgentLogLine("guard", "start", true,
+                $"cannot remove the previous daemon's routes: {e.Message}"));
         }
     }
 

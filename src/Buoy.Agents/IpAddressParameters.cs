@@ -120,7 +120,7 @@ internal sealed record IpAddressParameters
             GuardProbes = r.Number("guard_probes", 1, 20),
             EarlyTakeover = r.Flag("early_takeover"),
             DrainMs = r.Time("drain_limit", LongestDrainMs,
-                "a time up to 24h, as 30min; 0: old connections end with a move"),
+                "a time up to 24h, such as 30min; 0: a move closes all connections"),
             IsDrainAsked = r.Given("drain_limit") is not null,
             DrainIdleMs = r.Time("drain_idle", LongestDrainMs,
                 "a time up to 24h, as 5min; not below drain_limit: never"),

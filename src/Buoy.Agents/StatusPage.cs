@@ -46,11 +46,11 @@ internal sealed class StatusPage : IRunningOperation
                 && int.TryParse(line.AsSpan(9, 3), NumberStyles.None, CultureInfo.InvariantCulture, out int status)
                 && status is >= 200 and < 400;
             return answered ? new Outcome(Ocf.Ok)
-                : new Outcome(Ocf.Error, $"{url} answers \"{line}\": expected status 2xx or 3xx");
+                : new Outcome(Ocf.Error, $"{url} responds with \"{line}\": expected status 2xx or 3xx");
         }
         catch (OperationCanceledException)
         {
-            return new Outcome(Ocf.Error, $"{url} does not answer in time", OperationStatus.Timeout);
+            return new Outcome(Ocf.Error, $"{url} does not respond in time", OperationStatus.Timeout);
         }
         catch (SocketException e)
         {

@@ -16,7 +16,7 @@ public static class BuiltInAgents
     public static AgentDeclaration IpAddress { get; } = new(
         "IPaddr2", "A floating IPv4 or IPv6 address",
         "Keeps one floating IPv4 or IPv6 address on an interface of this node. Built in: the address is set over "
-            + "netlink, and neighbours are told by gratuitous ARP (IPv4) or unsolicited neighbour advertisements "
+            + "netlink, and announced by gratuitous ARP (IPv4) or unsolicited neighbour advertisements "
             + "(IPv6), at once and again after 50, 100, 200, 500 and 1000 ms. A removed address or a lost carrier "
             + "fails a recurring monitor at once.",
         [
@@ -45,16 +45,15 @@ public static class BuiltInAgents
             Number("arp_count", 6, "Announcements after a start", "How many announcements follow a start; 0 = none."),
             Number("arp_interval", 200, "Announcement interval", "Milliseconds between announcements after the sixth."),
             Number("arp_count_refresh", 0, "Announcements of a monitor", "How many announcements each monitor sends."),
-            Flag("guard", true, "Guard the address against two owners",
-                "Before the address is taken the segment is asked whether somebody has it, and the kernel lets it "
-                    + "speak only while the cluster daemon renews a lease of one second. Off: as the original, "
-                    + "which does neither."),
+            Flag("guard", true, "Guard the floating IP against split brain",
+                "A node probes the network segment before it takes the floating IP, and answers ARP for it only while "
+                    + "the cluster daemon renews a lease of one second. Off: neither, as with the IPaddr2 script."),
             Number("guard_probes", 3, "Probes of the guard",
-                "How many probes, 40 ms apart, must remain without an answer; five where the segment loses packets."),
-            Flag("early_takeover", true, "Answer before the cluster has decided",
-                "When the active node has been out of contact for 300 ms (with a witness: 700 ms), the standby takes "
-                    + "over while the cluster still waits for the token. Only where nothing but the built-in balancer "
-                    + "is tied to the address; that balancer then listens on the standby too. \"buoy check\" reports "
+                "How many probes, 40 ms apart, must get no response; five if the segment loses packets."),
+            Flag("early_takeover", true, "Take over before the cluster has decided",
+                "When the active node has been out of contact for 300 ms (with a witness: 700 ms), the passive node "
+                    + "takes over while the cluster still waits for the token. Only the built-in balancer may be tied "
+                    + "to the floating IP; it then listens on the passive node too. \"buoy check\" reports "
                     + "both times."),
             Text("protection", "auto", "Connections outlive their node",
                 "auto, on or off. With on, connections in mode tcp outlive their balancer and their node, and servers "
@@ -64,14 +63,14 @@ public static class BuiltInAgents
             {
                 IsReloadable = true,
             },
-            Time("drain_limit", "30min", "How long old connections outlive a move",
-                "After a planned move, connections go on at the previous node until they end, or for so long. 0: "
-                    + "they end with the move. The default is for the built-in balancer; any other service drains "
-                    + "only where this is set. \"buoy drain\" lists and ends them."),
-            Time("drain_idle", "5min", "When old connections that are idle are closed",
-                "Some clients, as those of Kubernetes, keep one connection for ever. So long after a planned move "
-                    + "the connections that the former node still has are closed, each when it carries nothing for "
-                    + "a second; the client opens the next one with the new node. Not below drain_limit: never. "
+            Time("drain_limit", "30min", "How long connections drain after a move",
+                "After a planned move, connections drain on the previous owner for at most this long. 0: the move "
+                    + "closes them. The default is for the built-in balancer; any other service drains "
+                    + "only where this is set. \"buoy drain\" lists and closes them."),
+            Time("drain_idle", "5min", "When idle draining connections are closed",
+                "Some clients, such as those of Kubernetes, keep one connection for ever. This long after a planned "
+                    + "move, each draining connection is closed once it is idle for a second, and its client "
+                    + "reconnects to the active node. A value of drain_limit or more turns this off. "
                     + "\"buoy drain --idle\" does so at once."),
             Flag("arp_bg", true, "Announce in the background",
                 "Accepted for compatibility: announcements always go on in the background."),
@@ -80,9 +79,9 @@ public static class BuiltInAgents
                     + "run."),
             Text("send_arp_opts", null, "Form of announcements",
                 "-A: announce with ARP replies only. -U: with requests and replies, which is the default."),
-            Flag("run_arping", false, "Ask whether the address is in use",
-                "IPv4: before the address is taken, ask the network three times in 160 ms whether another host has "
-                    + "it (RFC 5227)."),
+            Flag("run_arping", false, "Probe for an address conflict",
+                "IPv4: before the address is taken, send three ARP probes in 160 ms to find another host that has it "
+                    + "(RFC 5227)."),
             Flag("check_link_status", true, "Watch the link", "A link that is down or has no carrier is a failure."),
             Flag("flush_routes", false, "Flush routes on stop", "The kernel's route cache is emptied on stop."),
             Flag("lvs_support", false, "Support for LVS direct routing", "") with { Unavailable = DirectRouting },
@@ -91,7 +90,7 @@ public static class BuiltInAgents
                 Unavailable = DirectRouting,
             },
             Number("lvs_ipv6_addrlabel_value", 99, "Value of that label",
-                "Accepted for compatibility: without lvs_ipv6_addrlabel it says nothing."),
+                "Accepted for compatibility: without lvs_ipv6_addrlabel it has no effect."),
             Text("mac", null, "MAC address of a load-shared address", "") with { Unavailable = LoadSharing },
             Text("clusterip_hash", null, "Hash of a load-shared address", "") with { Unavailable = LoadSharing },
             Flag("unique_clone_address", false, "Clone instances take consecutive addresses", "") with
@@ -108,17 +107,17 @@ public static class BuiltInAgents
     /// <summary>The load balancer.</summary>
     public static AgentDeclaration Haproxy { get; } = new(
         "haproxy", "The load balancer",
-        "Runs the load balancer for a haproxy.cfg. Built in: the balancer is this program's own, and its end or a "
-            + "loop that stands still fails a recurring monitor at once. With binpath it runs that HAProxy.",
+        "Runs the load balancer for a haproxy.cfg. Built in: the balancer is this program's own, and its exit or a "
+            + "stall fails a recurring monitor at once. With binpath it runs that HAProxy.",
         [
             Text("binpath", null, "HAProxy program", "A HAProxy program to run in place of the built-in balancer."),
             Text("conffile", "/etc/haproxy/haproxy.cfg", "Configuration file", "The configuration file."),
             Text("extraconf", null, "Further configuration",
                 "A second configuration file, or, where it begins with a hyphen, further arguments."),
-            Text("pidfile", "/run/haproxy.pid", "Process number file",
-                "Where the process number is kept. Two balancers on one node need two.") with { IsUnique = true },
+            Text("pidfile", "/run/haproxy.pid", "PID file",
+                "The file with the balancer's PID. Two balancers on one node need two.") with { IsUnique = true },
             Text("statusurl", null, "Status page",
-                "An http:// page that monitor asks for; it must answer with status 2xx or 3xx."),
+                "An http:// URL that monitor requests. The response must have status 2xx or 3xx."),
         ],
         Operations);
 

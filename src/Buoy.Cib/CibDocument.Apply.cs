@@ -484,7 +484,7 @@ public sealed partial class CibDocument
         "tag" => "tags",
         "alert" => "alerts",
         "node_state" => "status",
-        _ => throw new CibException(64, $"say in which section <{e.Name}> belongs"),
+        _ => throw new CibException(64, $"cannot place <{e.Name}>: name its section"),
     };
 
     private static string Describe(XElement e) =>

@@ -69,13 +69,13 @@ public sealed class ControlClient : IDisposable
             if (length is < 0 or > MaxMessage)
             {
                 return new ControlResponse(ControlStatus.Error, "",
-                    $"the daemon's answer has an impossible length of {length}");
+                    $"the daemon's response has an impossible length of {length}");
             }
 
             byte[] answer = new byte[length];
             ReceiveAll(answer);
             return JsonSerializer.Deserialize(answer, ControlJson.Default.ControlResponse)
-                ?? new ControlResponse(ControlStatus.Error, "", "the daemon's answer is empty");
+                ?? new ControlResponse(ControlStatus.Error, "", "the daemon's response is empty");
         }
         catch (SocketException e)
         {

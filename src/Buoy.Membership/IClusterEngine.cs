@@ -123,7 +123,7 @@ public interface IClusterEngine : IDisposable
     /// wait_for_all waits no longer, on all members (cmap: quorum.cancel_wait_for_all); returns an error for people, or
     /// null.
     /// </summary>
-    string? CancelWaitForAll() => "this engine does not do that";
+    string? CancelWaitForAll() => "this membership engine does not support that";
 }
 
 /// <summary>Receiver of an engine's events, in total order with respect to each other.</summary>

@@ -345,7 +345,7 @@ public sealed class ScriptAgentTests
         using var next = new AgentExecutor(bench.Loop, bench.Options);
         string? seen = null;
         next.Execute(Bench.Request(agent, "monitor", id: "r:1"), _ => seen = File.ReadAllText($"{folder}/log"));
-        bench.Loop.Until(() => bench.Lines.Any(l => l.Text.Contains("former daemon", StringComparison.Ordinal)));
+        bench.Loop.Until(() => bench.Lines.Any(l => l.Text.Contains("previous daemon", StringComparison.Ordinal)));
         Assert.Null(seen);
         File.WriteAllText($"{folder}/go", "");
         bench.Loop.Until(() => seen is not null);

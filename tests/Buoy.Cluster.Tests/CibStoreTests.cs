@@ -124,6 +124,6 @@ public sealed class CibStoreTests : IDisposable
         var load = Store().Load();
         Assert.Null(load.Document);
         Assert.Contains(load.Messages, m => m.Contains("no digest"));
-        Assert.Contains(load.Messages, m => m.Contains("beginning with an empty one"));
+        Assert.Contains(load.Messages, m => m.Contains("starting with an empty one"));
     }
 }

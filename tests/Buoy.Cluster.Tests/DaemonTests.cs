@@ -344,7 +344,7 @@ public sealed class DaemonTests : IDisposable
         var e = Assert.Throws<IOException>(() => RunWith(Options()));
         Assert.Contains("runs on this node already", e.Message);
         Assert.True(
-            SpinWait.SpinUntil(() => File.Exists(SocketPath) && _log.Exists(l => l.Contains("made anew")), 60_000));
+            SpinWait.SpinUntil(() => File.Exists(SocketPath) && _log.Exists(l => l.Contains("created again")), 60_000));
         Assert.Equal(0, Call(ControlCommand.CibQuery).Status);
         Assert.Equal($"{Environment.ProcessId}\n", File.ReadAllText(Path.Combine(run, "cluster.pid")));
     });
@@ -355,7 +355,7 @@ public sealed class DaemonTests : IDisposable
         string file = Path.Combine(_folder, "file");
         File.WriteAllText(file, "");
         var e = Assert.Throws<IOException>(() => new NodeLock(Path.Combine(_folder, "run"), Path.Combine(file, "cib")));
-        Assert.Contains($"the folder {file}/cib cannot be written", e.Message);
+        Assert.Contains($"cannot write to the directory {file}/cib", e.Message);
     }
 
     [Fact]

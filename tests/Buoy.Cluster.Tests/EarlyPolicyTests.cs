@@ -10,7 +10,7 @@ public sealed class EarlyPolicyTests
 
     [Theory]
     [InlineData(Colocation, "", "false", null)]
-    [InlineData(Colocation, "", "true", "fencing is on: nothing is taken from a node that may live")]
+    [InlineData(Colocation, "", "true", "fencing is on: a failover waits until the lost node is fenced")]
     [InlineData("", "", "false", "no balancer is tied to it")]
     [InlineData(Colocation + "<rsc_order id='o' first='vip' then='db'/>", "", "false",
         "db is tied to it, and may write")]
@@ -88,7 +88,7 @@ public sealed class EarlyPolicyTests
     [Theory]
     [InlineData("one", "it runs here")]
     [InlineData("two", null)]
-    [InlineData("three", "this node would not be the next one")]
+    [InlineData("three", "it is not the failover target (standby, a ban, or another node is preferred)")]
     public void Node_MayOnlyWhereTheSchedulerWouldStartBoth(string node, string? expected)
     {
         var choice = EarlyPolicy.Of(Cib(Colocation, "", "false"), node, new ClusterScheduler(),
@@ -101,7 +101,7 @@ public sealed class EarlyPolicyTests
     {
         var choice = EarlyPolicy.Of(Cib(Colocation, "", "false"), "two", new ClusterScheduler(),
             DateTimeOffset.UnixEpoch.AddDays(20_000), static _ => false).Single();
-        Assert.Equal("this node would not be the next one", choice.Denied);
+        Assert.Equal("it is not the failover target (standby, a ban, or another node is preferred)", choice.Denied);
     }
 
     [Theory]

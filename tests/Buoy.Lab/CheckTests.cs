@@ -16,11 +16,11 @@ public sealed class CheckTests
         string[] expected =
         [
             "a node dies                        3.08 s (token 3000 ms)", "6.0 s (inter 2000 ms, fall 3)",
-            "silent for 20 s is cut",
+            "idle for 20 s is closed",
             "'option tcp-check' without rules", "'check-ssl verify none'", "'option ssl-hello-chk'",
             "'timeout tunnel 1h'",
             "'default-server on-marked-down shutdown-sessions'", "'option redispatch 1'", "admin:admin",
-            "speaks by multicast", "every half may run everything", "two_node turns wait_for_all on",
+            "uses multicast", "partition causes split brain", "two_node turns wait_for_all on",
             "virtual-ip-resource follows haproxy-resource",
         ];
         Assert.All(expected, e => Assert.Contains(e, said, StringComparison.Ordinal));
@@ -68,7 +68,7 @@ public sealed class CheckTests
             int status = CheckCommand.Run(["--files", folder], output, error);
             Assert.True(status == 0 && error.ToString().Length == 0, $"{status}\n{error}{output}");
             Assert.DoesNotContain(
-                "kubernetes-master-nodes", output.ToString().Split("What will hurt")[1], StringComparison.Ordinal);
+                "kubernetes-master-nodes", output.ToString().Split("Warnings")[1], StringComparison.Ordinal);
             using var haproxy = System.Diagnostics.Process.Start(new System.Diagnostics.ProcessStartInfo(
                 Buoy.Tests.SharedData.RequireProgram(
                     "haproxy"), ["-c", "-q", "-f", file]) { RedirectStandardError = true })!;
@@ -95,7 +95,7 @@ public sealed class CheckTests
             </crm_config><nodes/><resources/><constraints/></configuration></cib>
             """);
         Assert.Equal(named, Traps.Of(new CheckedFiles(null, null, cib))
-            .Any(t => t.ToString().Contains("every half may run everything", StringComparison.Ordinal)));
+            .Any(t => t.ToString().Contains("partition causes split brain", StringComparison.Ordinal)));
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using Buoy.Demo;
 using Buoy.Lab;
 
 namespace Buoy.LabTests;
@@ -41,7 +42,7 @@ public sealed class DemoTests
             Keep(e.Data);
 
             // A null line: it ended.
-            if (e.Data?.StartsWith("Ctrl-C ends it", StringComparison.Ordinal) ?? true)
+            if (e.Data?.StartsWith("Ctrl-C stops", StringComparison.Ordinal) ?? true)
             {
                 kept.Set();
             }
@@ -63,6 +64,8 @@ public sealed class DemoTests
 
             Assert.False(demo.HasExited, text);
             Assert.DoesNotContain("not recovered", text, StringComparison.Ordinal);
+            Assert.All(text.Split('\n'), line => Assert.True(line.Length <= 100 || line.Contains(program), line));
+            Assert.Matches(@"(?m)^Clients noticed outages of at most \d+ ms: .*\.\nstats page", text);
             Assert.True(OutageMs(text, "node crash") <= LabCluster.LongestTakeoverMs, text);
             Assert.All((string[])["quiet", "node returns", "standby", "online"],
                 step => Assert.True(OutageMs(text, step) == 0, $"{step}\n{text}"));
@@ -85,6 +88,18 @@ public sealed class DemoTests
                 demo.Kill(entireProcessTree: true);
             }
         }
+    }
+
+    [Theory]
+    [InlineData(true, 0, 0, "Clients noticed no outage: all 300 requests succeeded, and no stream ended.")]
+    [InlineData(true, 29, 1,
+        "Clients noticed outages of at most 305 ms: 29 of 300 requests failed, and 1 stream ended.")]
+    [InlineData(false, 29, 5, "The service did not recover from \"crash\": 29 of 300 requests failed.")]
+    public void Sentence_OfARun_SaysWhatClientsNoticed(bool recovered, int failed, int ended, string expected)
+    {
+        var quiet = new LabInterval("quiet", 100, 0, 0, new Dictionary<string, int>(), 1, 2, [], [], 5, 0);
+        var crash = quiet with { Requests = 200, Failed = failed, OutageMs = failed > 0 ? 305 : 0, LongEnded = ended };
+        Assert.Equal(expected, DemoSummary.Sentence([new("quiet", true, quiet), new("crash", recovered, crash)]));
     }
 
     /// <summary>

@@ -32,7 +32,8 @@ public sealed class HeartbeatTests
         using var c = LabCluster.Bare(LabCluster.WithToken(Token));
         c.StartDaemons();
         c.AwaitAllOnline("one view");
-        c.WaitFor(() => c.Logs().Split("vouches for this daemon").Length == 3, "both have a heartbeat process");
+        c.WaitFor(
+            () => c.Logs().Split("sends heartbeats for this daemon").Length == 3, "both have a heartbeat process");
         string ring = Ring(c);
         var loads = c.World.Nodes.Select(n => LabProcess.Start(
             [.. c.World.NodePrefix(n), LabTools.Self, "ringload", "ring", "2", "64000", "4",

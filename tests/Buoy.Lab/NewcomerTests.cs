@@ -26,7 +26,7 @@ public sealed class NewcomerTests
         try
         {
             c.WaitFor(() => Screen().Contains("# ", StringComparison.Ordinal), "a prompt");
-            Type("help", "help COMMAND tells more");
+            Type("help", "help COMMAND shows details");
             Type("configure", "configure# ");
             Type("property stonith-enabled=false", "false\n");
             Complete("prim", "primitive ");

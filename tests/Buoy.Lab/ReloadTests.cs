@@ -45,7 +45,7 @@ public sealed class ReloadTests
         Append(c, "nonsense\n");
         var r = c.World.Buoy(other, null, "crm", "resource", "reload", "haproxy-resource");
         Assert.NotEqual(0, r.Status);
-        Assert.Contains($"{active}: haproxy-resource keeps its former configuration", r.Output + r.Errors);
+        Assert.Contains($"{active}: haproxy-resource keeps its previous configuration", r.Output + r.Errors);
         Assert.NotEqual(0, c.World.Buoy(active, null, "reload").Status);
         c.WaitFor(() => c.World.Nodes.All(
             n => c.Status(active).Contains($"{n} cannot run haproxy-resource: ", StringComparison.Ordinal)),

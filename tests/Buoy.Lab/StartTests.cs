@@ -80,7 +80,7 @@ public sealed class StartTests
         c.WaitIdle();
         Assert.Equal(shown, c.World.Buoy(c.First, null, "crm", "configure", "show").Output);
         Assert.Contains(
-            "is not what was written", c.World.InNode(c.First, ["cat", "/var/log/corosync/corosync.log"]).Output);
+            "is damaged or was edited", c.World.InNode(c.First, ["cat", "/var/log/corosync/corosync.log"]).Output);
     }
 
     [Fact]

@@ -38,7 +38,7 @@ public sealed class ProtocolTests
         using var old = new OlderMember(lab, 3);
         lab.Until(
             () => old.Turn() && one.Views.Count > before && one.Sees(1, 2) && two.Sees(1, 2), "a view without it");
-        Assert.Contains(lab.Log, l => l.Contains("node 3 speaks version 1", StringComparison.Ordinal)
+        Assert.Contains(lab.Log, l => l.Contains("node 3 uses version 1", StringComparison.Ordinal)
             && l.Contains("left out until it is updated", StringComparison.Ordinal));
         lab.Until(() => old.Turn() && one.Send("after"), "room for a message");
         lab.Until(() => old.Turn() && two.Messages.Count == 1, "a message");

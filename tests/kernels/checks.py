@@ -28,7 +28,7 @@ def _hooks(node: Guest) -> set[str]:
 def load(cluster: Cluster, node: Guest) -> None:
     def problem() -> str | None:
         log = node.log.read_text(errors="replace")
-        if refusal := re.search(r"^.*(BPF_PROG_LOAD|do not outlive this node)(.*\n){1,30}", log, re.MULTILINE):
+        if refusal := re.search(r"^.*(BPF_PROG_LOAD|cannot protect connections)(.*\n){1,30}", log, re.MULTILINE):
             raise Failure(f"the kernel refuses the programs:\n{refusal[0]}")
         return None if _hooks(node) else f"no program is attached. The log ends:\n{log[-2000:]}"
     node.wait(problem)

@@ -72,11 +72,11 @@ public sealed class CibStore
             .OrderByDescending(c => c.Document!.Version).ThenByDescending(c => Number(c.File)).FirstOrDefault();
         if (best.Document is not null)
         {
-            messages.Add($"going on with {best.File}, version {best.Document.Version}");
+            messages.Add($"loading {best.File} instead, version {best.Document.Version}");
         }
         else if (messages.Count > 0)
         {
-            messages.Add("no good CIB is left: beginning with an empty one");
+            messages.Add("no intact CIB is left: starting with an empty one");
         }
 
         return new CibLoad(best.Document, messages);
@@ -132,7 +132,7 @@ public sealed class CibStore
             byte[] content = File.ReadAllBytes(file);
             if (!digests.Contains(Digest(content)))
             {
-                messages.Add($"{file} is not what was written: no digest in its folder fits it");
+                messages.Add($"{file} is damaged or was edited: it matches no digest in its directory");
                 return null;
             }
 

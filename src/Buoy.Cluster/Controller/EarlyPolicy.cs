@@ -35,7 +35,8 @@ public static class EarlyPolicy
             balancers.Count > 0 || (isAlone && resources.Primitives.Any(static p => p.IsBalancer)),
             !IsWanted(resources.Find(address)) ? $"its parameter {Parameter} is false"
                 : Refusal(cib, resources, address, out _)
-                    ?? (TakeoverWatch.WaitMs(hasWitness) >= tokenMs ? "the token is as short" : null), null);
+                    ?? (TakeoverWatch.WaitMs(hasWitness) >= tokenMs ? "the token time-out is no longer than that wait"
+                    : null), null);
     }
 
     /// <summary>The floating IPs for which neither their parameter nor the configuration forbids it.</summary>
@@ -62,9 +63,9 @@ public static class EarlyPolicy
 
             found.Add(new EarlyChoice(address, balancer, holder is null ? "it runs nowhere"
                 : !starts.TryGetValue(holder, out var here) ? "it runs here"
-                : here is null ? "what the cluster would do cannot be foreseen"
+                : here is null ? "the scheduler failed to plan the failover"
                 : here.Contains(address) && (here.Contains(balancer) || Runs(cib, node, balancer)) ? null
-                : "this node would not be the next one"));
+                : "it is not the failover target (standby, a ban, or another node is preferred)"));
         }
 
         return found;
@@ -94,7 +95,7 @@ public static class EarlyPolicy
         balancer = "";
         if (ClusterProperties.Fences(cib) || ClusterProperties.DependsOnRule(cib, ClusterProperties.FencingEnabled))
         {
-            return "fencing is on: nothing is taken from a node that may live";
+            return "fencing is on: a failover waits until the lost node is fenced";
         }
 
         if (resources.Primitives.Count > MostResources)

@@ -38,8 +38,8 @@ internal sealed class StallRecovery(
                 // The stop cancels a monitor, so its first result would be awaited in vain.
                 actions.VoidRecurring(stop.Node, stop.Action.Resource!.Id, null);
                 inFlight.Add(stop);
-                desk.Log(LogTopic.Membership, $"{stop.Action.Resource!.Id} runs elsewhere since {stop.Node} "
-                    + $"stood still: {stop.Node} stops its own");
+                desk.Log(LogTopic.Membership, $"{stop.Node} was stalled and {stop.Action.Resource!.Id} failed over: "
+                    + $"stopping it on {stop.Node}");
                 if (id == desk.NodeId)
                 {
                     string[] key = stop.TransitionKey.Split(':', 4);

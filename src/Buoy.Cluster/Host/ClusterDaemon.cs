@@ -605,7 +605,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             JsonSerializer.Serialize(drains, ControlJson.Default.ListDrainReport));
 
         static ControlResponse Nothing(string? resource) => new(ControlStatus.NoSuchObject, "",
-            $"this node serves no old connections{(resource is null ? "" : $" of {resource}")}");
+            $"this node has no draining connections{(resource is null ? "" : $" of {resource}")}");
     }
 
     /// <summary>Another node's operator wants this node gone: no resource is stopped first.</summary>

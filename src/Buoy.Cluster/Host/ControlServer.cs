@@ -156,7 +156,7 @@ public sealed class ControlServer : IDisposable
             if (_clients.Count >= MaxClients
                 && _clients.Where(c => c.Request is null).MinBy(c => c.Heard) is { } silent)
             {
-                Close(silent, $"silent for longest while {MaxClients} are connected");
+                Close(silent, $"idle for longest while {MaxClients} are connected");
             }
 
             if (_clients.Count >= MaxClients)

@@ -205,8 +205,8 @@ internal sealed class GuardLink : IDisposable
             // Without IPv6 in the kernel there is nobody to ask over it.
             if (!any.IsV6)
             {
-                _problem($"UDP port {Port} for questions of other nodes: {e.Message}; a holder that only lost the ring "
-                    + "will be waited for as if it were frozen");
+                _problem($"cannot listen on UDP port {Port} for heartbeats of floating IPs: {e.Message}. An active "
+                    + $"node that only lost the ring will be treated as stalled. Free that port");
             }
         }
     }

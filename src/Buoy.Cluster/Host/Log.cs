@@ -91,7 +91,7 @@ internal static partial class Log
     [LoggerMessage(203, LogLevel.Warning, "control socket: {Text}")]
     public static partial void Control(ILogger log, string text);
 
-    [LoggerMessage(204, LogLevel.Information, "corosync.conf read anew")]
+    [LoggerMessage(204, LogLevel.Information, "corosync.conf reloaded")]
     public static partial void Reloaded(ILogger log);
 
     [LoggerMessage(205, LogLevel.Error, "corosync.conf not taken: {Text}")]

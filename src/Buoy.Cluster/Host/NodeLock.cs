@@ -90,7 +90,7 @@ internal sealed class NodeLock : IDisposable
     }
 
     private static IOException Unusable(string folder, Exception e) =>
-        new($"the folder {folder} cannot be written, and the daemon needs it: {e.Message}", e);
+        new($"cannot write to the directory {folder}, which the daemon needs: {e.Message}", e);
 
     private static int? Holder(string runFolder)
     {

@@ -132,14 +132,14 @@ internal sealed class ReloadHost(
                 {
                     Ok => $"{r.Resource} has loaded its configuration; no connection was ended",
                     NotRunning => $"{r.Resource} does not run here; its configuration is good",
-                    _ => $"{r.Resource} keeps its former configuration: {r.Reason}",
+                    _ => $"{r.Resource} keeps its previous configuration: {r.Reason}",
                 });
             }
         }
 
         bad.AddRange(
             asked.Old.Select(static n => $"node {n} runs an older release, which cannot reload: upgrade it first"));
-        bad.AddRange(asked.Missing.Select(static n => $"node {n} does not answer"));
+        bad.AddRange(asked.Missing.Select(static n => $"node {n} does not respond"));
         if (good.Count + bad.Count == 0)
         {
             return asked.Resource is null ? new ControlResponse(ControlStatus.Ok)

@@ -77,13 +77,13 @@ internal sealed class RunFolderKeeper : IDisposable
                 Directory.CreateDirectory(_folder);
                 _restore();
                 Watch();
-                _log($"{_folder} was removed, or files in it: its sockets were made anew");
+                _log($"{_folder} was removed, or files in it: its sockets were created again");
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException
             or System.Net.Sockets.SocketException)
         {
-            _log($"{_folder} was removed and cannot be made anew, no tool reaches this daemon: {e.Message}");
+            _log($"cannot create {_folder} again after its removal, so no tool reaches this daemon: {e.Message}");
         }
 
         _timer = _loop.Schedule(LookMs, Look);

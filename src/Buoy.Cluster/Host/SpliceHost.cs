@@ -252,7 +252,7 @@ internal sealed class SpliceHost : IDisposable
         catch (LinuxException e)
         {
             _refusal = $"its kernel refuses the BPF programs: {e.Message}";
-            _log($"connections do not outlive this node: the kernel does not pass them on ({e.Message})");
+            _log($"cannot protect connections on this node: the kernel refuses the BPF programs ({e.Message})");
             _loop.Post(Update);
             return null;
         }

@@ -51,7 +51,7 @@ internal sealed class WatchdogKeeper
         bool starve = _mustEnd();
         if (starve != _starving)
         {
-            _log(starve ? $"this node is cut off: its watchdog ends it within {_watchdog.TimeoutMs} ms"
+            _log(starve ? $"this node is cut off: its watchdog resets it within {_watchdog.TimeoutMs} ms"
                 : "this node is back before its watchdog ended it");
         }
 

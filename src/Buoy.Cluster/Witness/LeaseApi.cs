@@ -99,12 +99,12 @@ public sealed class LeaseApi : IDisposable
                 HttpStatusCode.OK when body is not null => body,
                 HttpStatusCode.Conflict when patch is not null => null,
                 var status => throw new IOException($"{server.Authority}: {(int)status} "
-                    + (LeaseJson.Text(body, "message") ?? "and no answer of an API server")),
+                    + (LeaseJson.Text(body, "message") ?? "and the response is not from an API server")),
             };
         }
         catch (OperationCanceledException)
         {
-            throw new IOException($"{server.Authority}: no answer within {timeoutMs} ms");
+            throw new IOException($"{server.Authority}: no response within {timeoutMs} ms");
         }
         catch (HttpRequestException e)
         {

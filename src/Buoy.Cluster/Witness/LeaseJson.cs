@@ -14,7 +14,7 @@ public static class LeaseJson
     public static LeaseState Read(JsonObject lease)
     {
         string version = Text(lease, "metadata", "resourceVersion")
-            ?? throw new FormatException("the answer has no resourceVersion, expected a Lease");
+            ?? throw new FormatException("the response has no resourceVersion, expected a Lease");
         uint holder = 0;
         if (Text(lease, "spec", "holderIdentity") is { Length: > 0 } name
             && !(name.StartsWith(Node, StringComparison.Ordinal) && uint.TryParse(name[Node.Length..], out holder)))

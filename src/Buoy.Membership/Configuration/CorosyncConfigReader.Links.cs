@@ -189,7 +189,7 @@ internal sealed partial class CorosyncConfigReader
             return null;
         }
 
-        Warn(entry.Line, "a key in this file is readable by whoever may read the file; keyfile is better");
+        Warn(entry.Line, "every user who can read this file can read the key; use keyfile instead");
         return entry.Value;
     }
 }

@@ -89,7 +89,7 @@ internal sealed partial class CorosyncConfigReader
             ["qb_ipc_type", "sched_rr", "priority", "move_to_root_cgroup", "allow_knet_handle_fallback", "state_dir"],
             []);
         foreach (var (key, why) in ((string, string)[])[
-            ("qb_ipc_type", "tools speak another protocol here"),
+            ("qb_ipc_type", "Buoy's tools use another protocol"),
             ("allow_knet_handle_fallback", "links need no privilege"),
             ("state_dir", "see BUOY_STATE")])
         {

@@ -42,7 +42,7 @@ internal sealed partial class CorosyncConfigReader
 
             if (node.Name.Length > 0 && nodes.Exists(n => n.Name == node.Name))
             {
-                Warn(s.Line, $"node '{node.Name}' a second time: whoever asks for it by name gets the first");
+                Warn(s.Line, $"node '{node.Name}' a second time: a lookup by name finds only the first");
             }
 
             nodes.Add(node);

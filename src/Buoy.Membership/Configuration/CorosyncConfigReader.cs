@@ -207,7 +207,7 @@ internal sealed partial class CorosyncConfigReader(string text, string file)
         if (ReadHeartbeat(totem) is HeartbeatUse.Off && token < 1000)
         {
             Warn(totem.Find("heartbeat")!.Line,
-                $"heartbeat: off with a token of {token} ms: a daemon that stands still for a moment is taken for a "
+                $"heartbeat: off with a token of {token} ms: a daemon that stalls briefly is taken for a "
                     + $"dead one");
         }
 

@@ -99,7 +99,7 @@ internal sealed class HeartbeatKeeper : IDisposable
         catch (LinuxException e)
         {
             ProcessControl.Close(mine);
-            _log(true, $"heartbeat: {e.Message}: a daemon that stands still for {_parameters.Token} ms will look dead");
+            _log(true, $"heartbeat: {e.Message}: a daemon that stalls for {_parameters.Token} ms will look dead");
             _timer = _loop.Schedule(AgainMs, Start);
             return;
         }
@@ -125,7 +125,7 @@ internal sealed class HeartbeatKeeper : IDisposable
         }
         else if (n is 0 or < -ControlSocket.EAgain)
         {
-            _log(true, $"heartbeat: process {Pid} has ended: another one is started");
+            _log(true, $"heartbeat: process {Pid} exited: starting another one");
             Forget();
             _timer = _loop.Schedule(AgainMs, Start);
         }
@@ -140,7 +140,7 @@ internal sealed class HeartbeatKeeper : IDisposable
             : $"; its memory can be paged out ({new LinuxException("mlockall", memory).Message})";
         string wait = _patience <= _parameters!.Token ? ""
             : $": others wait {_patience} ms for this node, not {_parameters.Token}";
-        _log(wait.Length > 0, $"heartbeat: process {Pid} vouches for this daemon, {priority}{locked}{wait}");
+        _log(wait.Length > 0, $"heartbeat: process {Pid} sends heartbeats for this daemon, {priority}{locked}{wait}");
     }
 
     private void Look()

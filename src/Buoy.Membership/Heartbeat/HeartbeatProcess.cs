@@ -34,7 +34,7 @@ public sealed class HeartbeatProcess : IDisposable
         if (args.Length > 0 || DescriptorPassing.LocalAddress(Descriptor).Length == 0)
         {
             Console.Error.WriteLine(
-                "buoy heartbeat: is started by the cluster daemon, where corosync.conf asks for it");
+                "buoy heartbeat: only the cluster daemon starts this, if corosync.conf enables totem.heartbeat");
             return 64;
         }
 

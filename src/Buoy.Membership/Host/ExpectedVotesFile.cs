@@ -22,7 +22,7 @@ internal sealed class ExpectedVotesFile(string folder, Action<string> warn)
 
         string text = File.ReadAllText(_path).Trim();
         return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out _stored) ? _stored
-            : throw new IOException($"{_path}: '{text}'; expected a number of votes. Remove it to begin anew");
+            : throw new IOException($"{_path}: '{text}'; expected a number of votes. Remove the file to reset them");
     }
 
     /// <summary>Stores a number that is higher than the stored one.</summary>
@@ -40,7 +40,7 @@ internal sealed class ExpectedVotesFile(string folder, Action<string> warn)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            warn($"{_path}: {e.Message} Expected votes are not tracked.");
+            warn($"cannot write {_path}: {e.Message} Expected votes are not tracked.");
         }
     }
 }

@@ -243,7 +243,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
 
     /// <summary>Has every member do something, in the same order. Returns an error for the operator, or null.</summary>
     private string? Order(EngineChannel channel, byte[] what) =>
-        _parts!.Totem.Send(channel, what) ? null : "too many messages wait; try again";
+        _parts!.Totem.Send(channel, what) ? null : "the ring's send queue is full; try again";
 
     private void Identify()
     {

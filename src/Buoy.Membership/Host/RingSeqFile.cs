@@ -40,7 +40,8 @@ public sealed class RingSeqFile(string folder, uint nodeId)
         }
 
         return highest ?? throw new IOException(
-            $"{Path}: damaged: expected a ring seq and its check; remove it only while the other nodes run");
+            $"{Path}: damaged: expected a ring sequence number and its checksum; remove it only while the other nodes "
+                + $"run");
     }
 
     /// <summary>Stores; returns only when it is durable. Throws <see cref="IOException"/>.</summary>

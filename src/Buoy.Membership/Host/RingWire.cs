@@ -109,7 +109,8 @@ internal sealed class RingWire(RingNode node, RingTransport transport, DatagramS
         if (node.Count(reason) == 1
             && reason is not ("drop.own" or "drop.replay" or "drop.repeat" or DatagramSeal.Superseded))
         {
-            node.Warn($"{from}: {reason[5..]}: such datagrams are dropped and counted as {reason}");
+            node.Warn($"dropped a datagram from {from}: {reason[5..]}. If that is a node, compare its corosync.conf "
+                + $"and authkey with this node's. Further ones are only counted, as {reason}");
         }
     }
 }

@@ -140,7 +140,7 @@ internal sealed class SpareLink
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
-            _log(true, $"{_file}: {e.Message}");
+            _log(true, $"cannot access {_file}, the addresses of the spare link: {e.Message}");
         }
     }
 
@@ -155,7 +155,7 @@ internal sealed class SpareLink
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _log(true, $"{_file}: {e.Message}");
+            _log(true, $"cannot access {_file}, the addresses of the spare link: {e.Message}");
         }
     }
 }

@@ -280,7 +280,7 @@ internal sealed class TotemHost : IDisposable
         }
         catch (Exception e) when ((e is IOException or UnauthorizedAccessException) && Core.State is TotemState.Commit)
         {
-            _node.Warn($"{_seqFile.Path}: {e.Message} No ring can be formed before the ring seq is stored.");
+            _node.Warn($"cannot write {_seqFile.Path}: {e.Message} This node cannot join a ring until it can.");
             _effects.Clear();
             Core.OnPersistFailed(EventLoop.Now);
         }

@@ -138,7 +138,7 @@ internal sealed class ViewHost(
     /// </summary>
     private void OnOlderProtocol(uint other, byte version)
     {
-        string text = $"node {other} speaks version {version} of the ring's protocol, this node version "
+        string text = $"node {other} uses version {version} of the ring's protocol, this node version "
             + $"{SyncRecord.Version}; they cannot be in one view";
         if (_metOthers)
         {

@@ -4,9 +4,9 @@ namespace Buoy.Membership.Links;
 /// Which links to which peers work, and which of them a datagram takes (docs/design/ring.md, "Links";
 /// knet_* and link_mode of corosync.conf(5)). A pure state machine: events with the time in, effects out.
 /// <code>
-///          pong_count answers in a row
+///          pong_count responses in a row
 ///   Down ──────────────────────────────▶ Up
-///     ▲    no answer for ping_timeout,   │
+///     ▲    no response for ping_timeout,   │
 ///     └──── or the local address went ───┘
 /// </code>
 /// Every link is pinged each interval, up or down. Only round trips count, so that a one-way fault takes the link down
@@ -169,7 +169,7 @@ public sealed class LinkMonitor
         {
             path.IsUp = true;
             path.UpCount++;
-            _effects.Add(new LinkChanged(link, from, true, $"{path.Row} answers in a row"));
+            _effects.Add(new LinkChanged(link, from, true, $"{path.Row} responses in a row"));
             StartSearch(now, path);
         }
     }
@@ -201,7 +201,7 @@ public sealed class LinkMonitor
 
                 if (now - path.LastPong >= link.Parameters.PingTimeout)
                 {
-                    Down(path, $"no answer for {link.Parameters.PingTimeout} ms");
+                    Down(path, $"no response for {link.Parameters.PingTimeout} ms");
                 }
 
                 Ping(now, path, 0);

@@ -127,7 +127,7 @@ public sealed class QdeviceCore(QdeviceSettings settings, string cluster, uint m
         }
         else
         {
-            Do(new QdeviceDisconnect("the server says nothing"));
+            Do(new QdeviceDisconnect("the server does not respond"));
             Leave(now);
         }
     });

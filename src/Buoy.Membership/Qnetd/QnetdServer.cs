@@ -31,7 +31,7 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
     {
         if (name != c.Cluster)
         {
-            Close(c, $"its certificate is {name}'s, and it speaks for {c.Cluster}");
+            Close(c, $"its certificate is {name}'s, but it names the cluster {c.Cluster}");
             return;
         }
 
@@ -47,7 +47,7 @@ public sealed class QnetdServer(bool hasTls, bool requiresTls)
         _effects.Clear();
         foreach (var c in _clients.Values.Where(c => SilentAt(c) <= now).ToArray())
         {
-            Close(c, "it has said nothing for too long");
+            Close(c, "its heartbeat timed out");
         }
 
         return _effects.ToArray();

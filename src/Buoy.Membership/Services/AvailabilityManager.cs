@@ -93,7 +93,7 @@ public sealed class AvailabilityManager(IAvailabilitySink sink)
     {
         string? problem = process.Name.Length is 0 or > 64 ? "a name has 1 to 64 characters"
             : process.IntervalMs < 0 ? "an interval is 0 or more"
-            : process.WarnSignal is < 1 or > 64 ? $"{process.WarnSignal} is no signal"
+            : process.WarnSignal is < 1 or > 64 ? $"{process.WarnSignal} is not a signal number"
             : process.Policy == RecoveryPolicy.Restart && (process.Command.Count == 0 || process.Command[0][..1] != "/")
                 ? "to be restarted it needs a command with an absolute path"
             : _entries.TryGetValue(process.Name, out var there) && there.State != AvailabilityState.Failed

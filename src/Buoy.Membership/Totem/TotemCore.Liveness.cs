@@ -305,7 +305,7 @@ public sealed partial class TotemCore
 
         if (now - _lastTurn > _parameters.Token / 2)
         {
-            Emit(new Note(true, $"this node did not run for {now - _lastTurn} ms"));
+            Emit(new Note(true, $"this node stalled for {now - _lastTurn} ms"));
             NotePause(now, now - _lastTurn);
             _dropHistory = true;
         }

@@ -131,7 +131,7 @@ internal sealed class UdpLink(
         if (local.IsNone)
         {
             _lost = had ? before : _lost;
-            Fault(_lost.IsNone ? "no interface for this node yet: waiting for it"
+            Fault(_lost.IsNone ? "no interface has this node's address from corosync.conf yet: waiting for it"
                 : $"address {_lost} is gone: waiting for it");
             return had;
         }

@@ -154,7 +154,7 @@ internal static partial class HelpTexts
             output.Write($"\t{c,-16} {Line("", c)}\n");
         }
 
-        output.Write("\nhelp COMMAND tells more, with an example.\n");
+        output.Write("\nhelp COMMAND shows details, with an example.\n");
     }
 
     /// <summary>

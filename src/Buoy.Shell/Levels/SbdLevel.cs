@@ -75,7 +75,8 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
 
         if (cib.Property(Wait) is not { } wait || CrmTime.Milliseconds(wait) == 0)
         {
-            yield return $"{Wait} is not set, so nobody counts on a watchdog: set it once every node has one";
+            yield return $"{Wait} is not set, so the cluster does not rely on a watchdog: set it once every node has "
+                + $"one";
         }
 
         if (!ClusterProperties.Fences(cib.Root))
@@ -85,7 +86,7 @@ internal sealed class SbdLevel(Crm crm) : Level(crm)
 
         if (cib.Nodes().Count() < 3 || cib.Property("no-quorum-policy") == "ignore")
         {
-            yield return "a watchdog ends only a node without quorum: that takes three nodes, and a no-quorum-policy "
+            yield return "a watchdog resets only a node without quorum: that takes three nodes, and a no-quorum-policy "
                 + "other than ignore";
         }
     }

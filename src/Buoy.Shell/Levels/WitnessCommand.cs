@@ -120,7 +120,8 @@ internal sealed class WitnessCommand(Crm crm)
         crm.Messages.Info($"{host} decides from now on which node goes on when they lose each other");
         if (cib.Property("no-quorum-policy") == "ignore")
         {
-            crm.Messages.Info("no-quorum-policy=ignore does not apply meanwhile: a node without the right stops its "
+            crm.Messages.Info("no-quorum-policy=ignore does not apply meanwhile: a node that the witness refuses stops "
+                + "its "
                 + "resources");
         }
     }

@@ -49,9 +49,9 @@ public sealed class ClusterOverview
 
     public IEnumerable<Finding> Drains => Facts.Drains.Select(d => new Finding(
         Health.Warning, $"{d.Connections} connection{(d.Connections == 1 ? "" : "s")}",
-        $"Keep {d.Node} running: it serves old connections of {AddressOf(d.Resource)} for up to "
+        $"Keep {d.Node} running: it drains connections of {AddressOf(d.Resource)} for up to "
             + $"{Span(TimeSpan.FromMilliseconds(d.LeftMs))}."))
-        .DefaultIfEmpty(new(Health.Neutral, "Nothing", "No node reports old connections."));
+        .DefaultIfEmpty(new(Health.Neutral, "Nothing", "No node reports draining connections."));
 
     /// <summary>From the first sign until the cluster was at rest, ms.</summary>
     public static double Duration(FailoverRecord record) =>

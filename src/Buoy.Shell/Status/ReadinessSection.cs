@@ -28,7 +28,7 @@ public static class ReadinessSection
     public static IEnumerable<string> Lines(CibDocument cib, IStatusView? view = null) =>
         NotReady(cib).Select(n => $"{n.Node} cannot run {n.Resource}: {n.Reason}"
             + (view is not null && ResourceQueries.NodesOf(view, n.Resource).Contains(n.Node)
-                ? "; the one that runs there has its former configuration" : ""));
+                ? "; the one that runs there has its previous configuration" : ""));
 
     /// <summary>What nodes told of resources that are still configured.</summary>
     public static IEnumerable<(string Node, string Resource, string Reason)> NotReady(CibDocument cib)

@@ -138,7 +138,7 @@ internal sealed class CrmShadow(ShellServices services)
         if (both.Count > 0)
         {
             throw new CibException(ExitCode.Old, $"the cluster's configuration was changed too since {name} was made "
-                + $"({string.Join(", ", both)}): nothing was committed; crm_shadow --reset {name} makes the copy anew");
+                + $"({string.Join(", ", both)}): nothing was committed; crm_shadow --reset {name} makes a new copy");
         }
 
         File.WriteAllText(origin, copy.ToXml());

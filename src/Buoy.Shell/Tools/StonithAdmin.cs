@@ -245,7 +245,7 @@ internal sealed class StonithAdmin(ShellServices services)
         var (status, text) = r.Status == ControlStatus.NotConnected ? (r.Status, "Transport endpoint is not connected")
             : why.Contains("no device can fence", StringComparison.Ordinal)
                 ? (ControlStatus.NoSuchObject, "No such device")
-            : why.Contains("did not complete within", StringComparison.Ordinal) || why.Contains("no answer in time")
+            : why.Contains("did not complete within", StringComparison.Ordinal) || why.Contains("no response in time")
                 ? (ControlStatus.Timeout, "Timer expired")
             : (1, "No data available");
         answer.Error($"{Name}: Couldn't {verb} {node}: {text}"

@@ -8,7 +8,7 @@ using Buoy.Shell.Status;
 namespace Buoy.Shell.Top;
 
 /// <summary>buoy top: nodes, floating addresses, resources, servers and failures on one screen, drawn anew each second.
-/// q ends it.</summary>
+/// q quits.</summary>
 public sealed class ClusterTop(ShellServices services)
 {
     private const int IntervalMs = 1000;
@@ -21,7 +21,7 @@ public sealed class ClusterTop(ShellServices services)
         if (args is ["--help" or "-h"])
         {
             output.Write("Usage: buoy top [--once]\nNodes, addresses, resources, servers and failures, each second. "
-                + "q ends it.\n");
+                + "q quits.\n");
             return 0;
         }
 

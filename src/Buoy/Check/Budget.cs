@@ -30,7 +30,7 @@ internal static class Budget
             p is { Class: "systemd" or "service" or "lsb", Type: "haproxy" or "haproxy.service" });
         int start = unit is null ? 0 : UnitMs;
         yield return ("planned move, cluster stop", unit is null
-            ? "nothing: old connections go on, new ones are never refused"
+            ? "nothing: open connections continue, new ones are never refused"
             : $"about {Seconds(start)}: the service haproxy is stopped and started, and its connections end");
         if (f.Ring is { } ring)
         {
@@ -45,14 +45,15 @@ internal static class Budget
             int hang = ring.HasHeartbeat ? token + ring.Totem.StallLimit : token;
             yield return ("a node's cluster daemon hangs", $"{Seconds(Math.Max(hang, LeaseMs) + AskMs + start)} ("
                 + (ring.HasHeartbeat
-                    ? "its heartbeat process vouches for it so long" : "token, or the address's lease of 1 s") + ")");
+                    ? "its heartbeat process covers a stall for so long" : "token, or the floating IP's lease of 1 s")
+                    + ")");
         }
 
         yield return ("the balancer dies", unit is null ? "its restart, up to 0.3 s: its death is seen at once"
             : MonitorMs(unit) is { } every ? $"{Seconds(every + start)}: its next monitor, and its restart"
             : "until systemd restarts it: the resource has no monitor");
         yield return ("the balancer hangs", unit is null
-            ? $"{Seconds(HangMs)} and its restart; up to 10 s on a machine without processor time"
+            ? $"{Seconds(HangMs)} and its restart; up to 10 s on a machine without free CPU time"
             : "for ever: a monitor only sees whether the service runs");
         foreach (var proxy in f.Balancer?.Proxies.Where(p => p.HasBackend && !p.Disabled) ?? [])
         {

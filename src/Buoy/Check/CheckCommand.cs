@@ -10,7 +10,7 @@ namespace Buoy.Check;
 
 /// <summary>
 /// <c>buoy check</c>: reads the user's three files as the programs would, says how long each failure will be noticed
-/// with them, and names what will hurt, before anything fails.
+/// with them, and warns of risky settings, before anything fails.
 /// </summary>
 internal static class CheckCommand
 {
@@ -21,12 +21,12 @@ internal static class CheckCommand
     {
         var folder = new Option<string?>("--files", "-d")
         {
-            Description = "a folder with haproxy.cfg, corosync.conf and cluster.crm (default: this machine's, and the "
+            Description = "directory with haproxy.cfg, corosync.conf and cluster.crm (default: this machine's, and the "
                 + "running cluster's resources)",
             HelpName = "DIR",
         };
         var root = new Command("check",
-            "Reports how long each failure goes unnoticed with these files, and which settings are risky.") { folder };
+            "Predicts the outage that each failure causes with these files, and warns of risky settings.") { folder };
         root.SetAction(p => Check(p.GetValue(folder), output, error));
         return BuoyWord.Parse(root, args).Invoke(new InvocationConfiguration { Output = output, Error = error });
     }
@@ -58,7 +58,7 @@ internal static class CheckCommand
 
         List<Trap> traps = [.. Traps.Of(facts), .. SpliceTraps.Of(facts, daemon)];
         output.WriteLine();
-        output.WriteLine(traps.Count == 0 ? "Nothing in these files is known to hurt." : "What will hurt");
+        output.WriteLine(traps.Count == 0 ? "No warnings." : "Warnings");
         foreach (var trap in traps)
         {
             output.WriteLine($"  {trap.Place}: {trap.Text}");
@@ -69,7 +69,7 @@ internal static class CheckCommand
         if (unready.Count > 0)
         {
             output.WriteLine();
-            output.WriteLine("Nodes that a failover would find unable");
+            output.WriteLine("Nodes that are not ready for a failover");
             unready.ForEach(l => output.WriteLine($"  {l}"));
         }
 
@@ -114,8 +114,8 @@ internal static class CheckCommand
         using var client = ControlClient.TryConnect();
         if (client is null)
         {
-            error.WriteLine("buoy check: no cluster daemon answers here: nothing is said of its resources (--files DIR "
-                + "reads cluster.crm)");
+            error.WriteLine("buoy check: cannot check the resources: the cluster daemon does not run on this node. "
+                + "Start it, or use --files DIR with a cluster.crm");
             return null;
         }
 

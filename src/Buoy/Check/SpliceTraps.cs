@@ -73,7 +73,7 @@ internal static class SpliceTraps
             lack.Node == daemon.NodeName && ending is not null ? $"{ending}: {lack.Lack}"
                 : ProtectionSection.Line(lack),
             "no node protects new connections until that is fixed. Every node needs this release, Linux 5.10, the "
-            + "right to load BPF programs, and no BUOY_SPLICE=off. To do without, set protection=off");
+                + "permission to load BPF programs, and no BUOY_SPLICE=off. To do without, set protection=off");
 
     private static IEnumerable<Trap> OfSection(BalancerConfig config, ProxyConfig p, List<ProtectionSetting> settings)
     {

@@ -3,7 +3,7 @@ using Buoy.Membership.Configuration;
 
 namespace Buoy.Check;
 
-/// <summary>Something in a file that will hurt one day.</summary>
+/// <summary>A warning about a risky setting.</summary>
 /// <param name="Place">File and line, or the resource.</param>
 /// <param name="Text">What it does.</param>
 /// <param name="Advice">What helps.</param>
@@ -31,15 +31,15 @@ internal static class Traps
                 && p.Binds.Any(static b => b.EndPoint is { } at && !System.Net.IPAddress.IsLoopback(at.Address)))
             {
                 yield return new Trap($"{p.Place}",
-                    $"the statistics are open to everybody who tries {user}:{user}, and go in plain text",
-                    "another password, and bind 127.0.0.1");
+                    $"the statistics page accepts the login {user}:{user}, without TLS",
+                    "set another password, and bind 127.0.0.1");
             }
 
             foreach (var s in p.Servers.Where(static s => s is { IsName: true, Resolvers: null }))
             {
                 yield return new Trap(
                     $"{p.Place}", $"the name {s.Host} of server {s.Name} is looked up only at the start",
-                    "resolvers SECTION on the server");
+                    "add 'resolvers SECTION' to the server");
             }
         }
     }
@@ -54,8 +54,9 @@ internal static class Traps
         if (p.Mode == ProxyMode.Tcp && silence < ShortSilenceMs)
         {
             yield return new Trap($"{p.Place}",
-                $"a connection through {p.Name} that is silent for {silence / 1000} s is cut: watches, logs and "
-                + "shells are", $"'timeout tunnel 1h' in {p.Name}" + (ends ? "" : $", and with it {EndSessions}"));
+                $"a connection through {p.Name} that is idle for {silence / 1000} s is closed: this affects watches, "
+                    + $"logs and shells", $"'timeout tunnel 1h' in {p.Name}" + (ends ? "" : $", and with it "
+                    + $"{EndSessions}"));
         }
         else if (p.Mode == ProxyMode.Tcp && !ends)
         {
@@ -66,8 +67,8 @@ internal static class Traps
         if (p is { TcpCheckOption: true, CheckRules.Tcp.Count: 0 })
         {
             yield return new Trap($"{p.Place}",
-                $"'option tcp-check' without rules only connects: a server of {p.Name} that accepts and "
-                + "does not answer stays UP",
+                $"'option tcp-check' without rules only connects: a server of {p.Name} that accepts but does not "
+                    + $"respond stays UP",
                 "instead of it, for API servers of Kubernetes, 'option httpchk GET /readyz', and on the servers "
                 + "'check-ssl verify none'; for other TLS servers 'option ssl-hello-chk'. Traffic can stay in mode "
                 + "tcp");
@@ -82,8 +83,8 @@ internal static class Traps
         }
     }
 
-    private const string EndSessions = "'default-server on-marked-down shutdown-sessions' before the servers: it ends "
-        + "their connections when they are DOWN";
+    private const string EndSessions = "'default-server on-marked-down shutdown-sessions' before the servers: it "
+        + "closes their connections when they are DOWN";
 
     private static IEnumerable<Trap> OfRing(CorosyncConfig c)
     {
@@ -96,8 +97,8 @@ internal static class Traps
 
         if (c.Transport == TransportKind.Multicast)
         {
-            yield return new Trap(c.File, "the ring speaks by multicast, which many switches and all clouds drop",
-                "a nodelist: then it is unicast");
+            yield return new Trap(c.File, "the ring uses multicast, which many switches and all clouds drop",
+                "add a nodelist to use unicast");
         }
 
         int votes = c.Nodes.Sum(static n => n.Votes);
@@ -109,8 +110,8 @@ internal static class Traps
 
         if (!c.Crypto.Enabled)
         {
-            yield return new Trap(c.File, "whoever reaches the ring's port can rule the cluster",
-                "crypto_cipher: aes256, crypto_hash: sha256, and an authkey");
+            yield return new Trap(c.File, "cluster traffic is not authenticated",
+                "set crypto_cipher: aes256 and crypto_hash: sha256, and create an authkey with corosync-keygen");
         }
     }
 
@@ -125,10 +126,10 @@ internal static class Traps
 
         if (!Cib.ClusterProperties.Fences(f.Cib.Root) && ignores)
         {
-            yield return new Trap(properties, "after a split of the network every half may run everything: "
+            yield return new Trap(properties, "a network partition causes split brain: "
                 + "stonith-enabled=no with no-quorum-policy=ignore",
-                "the guard keeps an address from two owners while they share its segment; beyond that only fencing or "
-                    + "a third vote helps");
+                "a floating IP keeps one owner only while the nodes share its network segment; add a witness or "
+                    + "fencing");
         }
 
         if (ignores && f.Ring?.Quorum is { TwoNode: true, WaitForAll: true })
@@ -144,7 +145,7 @@ internal static class Traps
             foreach (string interval in resource.MonitorIntervals)
             {
                 yield return new Trap(resource.Id, $"its failure is seen at the next monitor, after up to {interval}",
-                    "a shorter interval; only the built-in agents tell at once");
+                    "set a shorter interval; only the built-in agents report a failure at once");
             }
         }
 
@@ -155,8 +156,8 @@ internal static class Traps
             {
                 yield return new Trap((string?)c.Attribute("id") ?? "colocation",
                     $"{(string?)c.Attribute("rsc")} follows {(string?)c.Attribute("with-rsc")}, not the other way "
-                        + $"round: where that cannot run the address stops",
-                    "right for a load balancer; turn the two around if the address shall stay");
+                        + $"round: if that cannot run, the floating IP stops",
+                    "right for a load balancer; swap the two if the floating IP must stay");
             }
         }
     }

@@ -26,7 +26,7 @@ internal static class ClusterCommand
     /// <summary>Runs the daemon; 0 after an orderly stop, 1 where it cannot start.</summary>
     public static int Run(string[] args)
     {
-        var config = new Option<string>("--config", "-c") { Description = "corosync.conf",
+        var config = new Option<string>("--config", "-c") { Description = "path of corosync.conf",
             DefaultValueFactory = _ => CorosyncConfig.DefaultPath, HelpName = "FILE" };
         var authkey = new Option<string?>(
             "--authkey") { Description = "key file (default: totem.keyfile, else /etc/corosync/authkey)",
@@ -38,10 +38,11 @@ internal static class ClusterCommand
         };
         engine.AcceptOnlyFromAmong("ring", "corosync");
         var test = new Option<bool>("--test",
-            "-t") { Description = "read the configuration, say what is wrong with it, and end" };
-        var root = new Command(
-            "cluster", "The cluster daemon: membership, quorum, resources. Runs in the foreground.") { config, authkey,
-            engine, test };
+            "-t") { Description = "check the configuration, report errors and exit" };
+        var root = new Command("cluster", "Runs the cluster daemon in the foreground: membership, quorum, resources.")
+        {
+            config, authkey, engine, test,
+        };
         int status = 0;
         root.SetAction(parsed => status = Start(parsed.GetValue(config)!, parsed.GetValue(authkey),
             parsed.GetValue(test), parsed.GetValue(engine) == "corosync"));
@@ -68,7 +69,7 @@ internal static class ClusterCommand
         {
             // The file is the running corosync's, which understands it; we only take its logging section.
             Console.Error.WriteLine(
-                $"buoy cluster: {e.Message} (corosync's own matter; the log goes to standard error)");
+                $"buoy cluster: {e.Message} (left to Corosync; Buoy logs to standard error)");
             config = CorosyncConfig.Parse(CorosyncParts.MinimalConfig, path);
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
@@ -248,6 +249,6 @@ internal static partial class RingLog
     public static partial void Overview(ILogger logger, string text);
 
     [LoggerMessage(903, LogLevel.Warning,
-        "BUOY_SPLICE is '{value}', expected on or off: connections do not outlive this node")]
+        "BUOY_SPLICE is '{value}', expected on or off: connection protection is off")]
     public static partial void UnknownSplice(ILogger logger, string value);
 }

@@ -55,6 +55,8 @@ internal static class Commands
     {
         switch (name)
         {
+            case var _ when ViewHelp.For(name, args) is { } help:
+                return BuoyWord.Parse(help, ["--help"]).Invoke();
             case "balancer" or "haproxy":
                 return BalancerProgram.Run(args, new BalancerParts(), prefix);
             case "cluster":
@@ -116,7 +118,7 @@ internal static class Commands
                     return tool(args, Console.In, Console.Out, Console.Error);
                 }
 
-                Console.Error.WriteLine($"buoy: there is no command '{name}' (buoy help lists them)");
+                Console.Error.WriteLine($"buoy: unknown command '{name}'. 'buoy help' lists the commands.");
                 return 64;
         }
     }
@@ -173,7 +175,7 @@ internal static class Commands
     private static string LiveCib()
     {
         using var client = Control.ControlClient.TryConnect()
-            ?? throw new IOException("not connected to the cluster: its daemon does not run on this node");
+            ?? throw new IOException("not connected to the cluster. " + Control.ControlClient.Absence());
         return client.Call(Control.ControlCommand.CibQuery).Output;
     }
 
@@ -188,13 +190,14 @@ internal static class Commands
 
     private static int Help()
     {
-        Console.WriteLine("Buoy keeps one address afloat: load balancer, cluster and shell in one program.\n");
+        Console.WriteLine("Buoy is a highly available load balancer with a floating IP (VIP).\n");
         foreach (var word in Word.All)
         {
             Console.WriteLine($"  buoy {word.Usage,-27} {word.Summary}");
         }
 
-        Console.WriteLine("\nIt also acts as these programs, as a first word or under their name:");
+        Console.WriteLine("\n'buoy COMMAND --help' lists a command's options.\nBuoy also acts as these programs, as a "
+            + "subcommand or through a link with that name:");
         Console.WriteLine("  " + string.Join(' ', Names));
         return 0;
     }

@@ -80,7 +80,7 @@ internal sealed class DaemonLog : IDisposable
             // A full disk must not take the address down. Said once, then the file is left out until the next reload.
             _file?.Dispose();
             _file = null;
-            Console.Error.WriteLine($"buoy cluster: the log file cannot be written any more: {e.Message}");
+            Console.Error.WriteLine($"buoy cluster: cannot write the log file any more: {e.Message}");
         }
 
         if (_syslog is not null && Passes(severity, _settings.SyslogPriority))

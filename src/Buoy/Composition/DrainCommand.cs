@@ -22,17 +22,17 @@ internal static class DrainCommand
         {
             Description = "IPaddr2 resource (default: all)", DefaultValueFactory = _ => null,
         };
-        var now = new Option<bool>("--now") { Description = "end this node's old connections at once" };
+        var now = new Option<bool>("--now") { Description = "close this node's draining connections at once" };
         var idle = new Option<bool>(
             "--idle") { Description =
-                "close this node's old connections, each as soon as it carries nothing for a second" };
-        var limit = new Option<int?>("--limit") { Description = "end them after so many seconds at the latest",
+                "close each of them as soon as it is idle for one second" };
+        var limit = new Option<int?>("--limit") { Description = "close them after this many seconds at the latest",
             HelpName = "SECONDS" };
         var json = new Option<bool>("--json") { Description = "print the list as JSON" };
         var root = new Command(
             "drain",
-            "After a planned move the old connections of an address go on at the node that had it. Lists them, or ends "
-                + "those of this node.")
+            "Lists draining connections, or closes those of this node. After a planned move, a floating IP's open "
+                + "connections drain on its previous owner.")
         {
             resource, now, idle, limit, json,
         };
@@ -55,7 +55,7 @@ internal static class DrainCommand
             if (kept.Count == 0 && !connection.IsUp)
             {
                 throw new CibException(ControlStatus.NotConnected,
-                    $"no stopped daemon has left connections here. {ControlClient.Absence()}");
+                    $"no draining connections were found on this node. {ControlClient.Absence()}");
             }
 
             string node = connection.IsUp ? connection.Membership().NodeName : Linux.HostName.Full;
@@ -130,14 +130,14 @@ internal static class DrainCommand
     {
         if (!Environment.IsPrivilegedProcess)
         {
-            throw new CibException(ControlStatus.NoPermission, "only root can end connections");
+            throw new CibException(ControlStatus.NoPermission, "cannot close connections: run this as root");
         }
 
         if (!(seconds == 0 ? kept.End() : kept.Shorten(seconds * 1000L, idle)))
         {
             throw new CibException(ControlStatus.Error, seconds == 0
                 ? $"connections of {kept.Resource} are still open; ss -tnp src {kept.Address} names their process"
-                : $"an older release left the connections of {kept.Resource}: only --now can end them early");
+                : $"cannot shorten the drain of {kept.Resource}, which an older release began: use --now");
         }
     }
 }

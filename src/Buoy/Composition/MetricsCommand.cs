@@ -23,7 +23,7 @@ internal static class MetricsCommand
     {
         var listen = new Option<string?>("--listen")
         {
-            Description = "answer http://ADDRESS:PORT/metrics until ended", HelpName = "ADDRESS:PORT",
+            Description = "serve http://ADDRESS:PORT/metrics until stopped", HelpName = "ADDRESS:PORT",
         };
         var root = new Command(
             "metrics",

@@ -19,8 +19,8 @@ internal static class ReloadCommand
         var all = new Option<bool>("--all-nodes") { Description = "on every node, as crm resource reload does" };
         var root = new Command(
             "reload",
-            "Checks this node's haproxy.cfg and loads it where its balancer runs. A wrong file leaves the former one "
-                + "in effect, and gives status 1.")
+            "Checks this node's haproxy.cfg and loads it where its balancer runs. If the file has errors, the previous "
+                + "one stays in effect and the exit status is 1.")
         {
             resource, all,
         };

@@ -12,15 +12,14 @@ internal static class DemoCommand
             "--keep") { Description = "leave it running, with the stats page on 127.0.0.1, until Ctrl-C" };
         var json = new Option<bool>("--json") { Description = "print the figures as JSON, nothing else" };
         var files = new Option<string?>(
-            "--files") { Description = "folder with haproxy.cfg, corosync.conf and cluster.crm to use",
+            "--files") { Description = "directory with haproxy.cfg, corosync.conf and cluster.crm to use",
             HelpName = "DIR" };
-        var streams = new Option<int>("--streams") { Description = "watch streams held open",
-            DefaultValueFactory = _ => 5 };
+        var streams = new Option<int>("--streams") { Description = "long-lived connections that the client holds",
+            HelpName = "N", DefaultValueFactory = _ => 5 };
         var root = new Command(
             "demo",
-            "Two nodes keep one floating address with a working load balancer behind it, on this machine, in network "
-                + "namespaces:\n" +
-            "servers, balancer, nodes fail and move while a client counts what it notices.")
+            "Runs a two-node cluster on this machine, in network namespaces. Servers, the balancer and a node fail "
+                + "while a client counts what it notices.")
         { keep, json, files, streams };
         int status = 0;
         root.SetAction(parsed =>

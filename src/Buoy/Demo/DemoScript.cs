@@ -8,10 +8,10 @@ using Spectre.Console;
 
 namespace Buoy.Demo;
 
-/// <summary>The story that <c>buoy demo</c> plays, and its table.</summary>
+/// <summary>The scenario that <c>buoy demo</c> runs.</summary>
 internal sealed class DemoScript : IDisposable
 {
-    private const int RedirectedWidth = 160;
+    private const int Width = 100;
 
     /// <summary>What takes a second on an idle machine may take a minute on one that builds something beside.</summary>
     private const int PatienceMs = 120_000;
@@ -31,18 +31,14 @@ internal sealed class DemoScript : IDisposable
         _console = options.Json
             ? AnsiConsole.Create(new AnsiConsoleSettings { Out = new AnsiConsoleOutput(TextWriter.Null) })
             : AnsiConsole.Console;
-        if (Console.IsOutputRedirected)
-        {
-            // No terminal says how wide a line may be: a log's lines are not folded.
-            _console.Profile.Width = RedirectedWidth;
-        }
+        _console.Profile.Width = Console.IsOutputRedirected ? Width : Math.Min(Width, _console.Profile.Width);
     }
 
     private LabWorld World => _world ?? throw new LabException("the lab is not up");
 
     private LabObserver Client => _client ?? throw new LabException("the client does not run");
 
-    /// <summary>Plays the story; 0 = the service recovered from every event.</summary>
+    /// <summary>Runs the scenario; 0 = the service recovered from every event.</summary>
     public int Run()
     {
         Console.CancelKeyPress += (_, e) =>
@@ -60,7 +56,7 @@ internal sealed class DemoScript : IDisposable
         {
             Build();
             Start();
-            foreach (var step in Story())
+            foreach (var step in Steps())
             {
                 _cancel.Token.ThrowIfCancellationRequested();
                 Play(step);
@@ -97,13 +93,12 @@ internal sealed class DemoScript : IDisposable
 
     private void Build()
     {
-        Say("[bold]Buoy demo[/]: two balancer nodes, three API servers, a DNS server and a client in network "
-            + "namespaces");
+        Say("[bold]Buoy demo[/]: two nodes, three API servers, a DNS server and a client, in network namespaces");
         var files = _options.Files is { } folder ? LabFiles.Read(folder) : SeedFiles.Load();
         _world = LabWorld.Create(_program, files);
         _servers = [.. Enumerable.Range(1, 3).Select(World.StartServer)];
         Say($"  segment {World.Network.Prefix}.0/{World.Network.Bits}, nodes {string.Join(", ", World.Nodes)}, "
-            + $"floating address {World.Network.Vip}");
+            + $"floating IP {World.Network.Vip}");
     }
 
     private void Start()
@@ -119,7 +114,7 @@ internal sealed class DemoScript : IDisposable
         var files = _options.Files is { } folder ? LabFiles.Read(folder) : SeedFiles.Load();
         if (!Until(() => World.Nodes.All(DaemonAnswers)))
         {
-            throw new LabException("the cluster daemon does not answer");
+            throw new LabException("the cluster daemon does not respond");
         }
 
         var configured = World.Buoy(World.Nodes[0], files.ClusterCrm, "crm", "configure");
@@ -133,11 +128,11 @@ internal sealed class DemoScript : IDisposable
         if (!Client.WaitUp(PatienceMs))
         {
             _cancel.Token.ThrowIfCancellationRequested();
-            throw new LabException($"the service does not answer at {World.Network.Vip}:{World.Network.Port} within "
+            throw new LabException($"the service does not respond at {World.Network.Vip}:{World.Network.Port} within "
                 + $"{PatienceMs / 1000} s");
         }
 
-        Say(string.Create(CultureInfo.InvariantCulture, $"  first answer through the floating address "
+        Say(string.Create(CultureInfo.InvariantCulture, $"  first response through the floating IP "
             + $"{clock.ElapsedMilliseconds} ms after the first daemon was started"));
 
         // One node serves alone when the other one is late.
@@ -171,10 +166,9 @@ internal sealed class DemoScript : IDisposable
         }
     }
 
-    private IEnumerable<DemoStep> Story()
+    private IEnumerable<DemoStep> Steps()
     {
-        yield return new DemoStep("quiet", "nothing happens: what the client sees when all is well", Settle,
-            () => true);
+        yield return new DemoStep("quiet", "no fault, for comparison", Settle, () => true);
         yield return new DemoStep(
             "API server stops", "kube-mast02 is killed; health checks take it out",
             () => EndServer(2), () => WaitServer("kube-mast02", "DOWN"));
@@ -185,7 +179,7 @@ internal sealed class DemoScript : IDisposable
             "API server vanishes", "kube-mast03's link is cut: it does not even refuse connections",
             () => World.CutServer(3, down: true), () => WaitServer("kube-mast03", "DOWN"));
         yield return new DemoStep(
-            "API server is back", "kube-mast03's link is whole again",
+            "API server is back", "kube-mast03's link is restored",
             () => World.CutServer(3, down: false), () => WaitServer("kube-mast03", "UP"));
         yield return new DemoStep("balancer killed", "SIGKILL to the active node's balancer", KillBalancer, Replaced);
         yield return new DemoStep("node crash", "the active node's link is cut and all its processes are killed",
@@ -220,8 +214,7 @@ internal sealed class DemoScript : IDisposable
             + $"{_options.Streams} streams ended");
         if (busy >= ProcessorUse.Starved)
         {
-            Say($"  [yellow]this machine's processors were {busy} % busy: failures and times may be its, not the "
-                + $"service's[/]");
+            Say($"  [yellow]this machine's CPUs were {busy} % busy, which may have caused failures and delays[/]");
         }
 
         if (step.Name is "node crash" or "standby")
@@ -243,7 +236,7 @@ internal sealed class DemoScript : IDisposable
     }
 
     private string Active() => World.Holders().FirstOrDefault()
-        ?? throw new LabException("no node holds the floating address");
+        ?? throw new LabException("no node holds the floating IP");
 
     private void EndServer(int number)
     {
@@ -359,7 +352,7 @@ internal sealed class DemoScript : IDisposable
         Say($"[grey]{node}# {Markup.Escape(string.Join(' ', words))}[/]");
         foreach (string line in World.Buoy(node, null, words).Output.TrimEnd().Split('\n'))
         {
-            Say("    " + Markup.Escape(line));
+            Say("    " + Markup.Escape(line.Replace('\t', ' ')));
         }
     }
 
@@ -387,29 +380,18 @@ internal sealed class DemoScript : IDisposable
             return;
         }
 
-        var table = new Table().Border(TableBorder.Rounded).Title("what the client noticed");
-        table.AddColumns("event", "outage ms", "failed requests", "of", "p50 ms", "p99 ms", "streams ended", "errors");
-        foreach (var (name, recovered, seen) in _outcomes)
-        {
-            table.AddRow(
-                recovered ? name : $"[red]{name} (not recovered)[/]", Number(seen.OutageMs, "0"),
-                Number(seen.Failed, "0"), Number(seen.Requests, "0"),
-                Number(seen.P50Ms, "0.0"), Number(seen.P99Ms, "0.0"), Number(seen.LongEnded, "0"),
-                Markup.Escape(string.Join(", ", seen.Errors.Select(e => $"{e.Key} {e.Value}"))));
-        }
-
-        _console.Write(table);
-        if (_starved)
-        {
-            Say("[yellow]The processors of this machine were busy, with the demo's own hosts or with other work. For "
-                + "figures that count, repeat the demo on a free machine or on a larger one.[/]");
-        }
-
         if (!_options.Keep)
         {
-            Say("Look around yourself: [bold]./buoy demo --keep[/]; with your own three files: [bold]./buoy demo "
-                + "--files DIR[/]");
+            Say("To look around: [bold]buoy demo --keep[/]. With your own files: [bold]buoy demo --files DIR[/].");
         }
+
+        if (_starved)
+        {
+            Say("[yellow]This machine's CPUs were busy. For reliable figures, repeat the demo on an idle one.[/]");
+        }
+
+        _console.Write(DemoSummary.Table(_outcomes));
+        Say($"[bold]{Markup.Escape(DemoSummary.Sentence(_outcomes))}[/]");
     }
 
     private void Keep()
@@ -419,7 +401,7 @@ internal sealed class DemoScript : IDisposable
             [_program, "lab", "relay", "unix:" + path, $"tcp:{World.Network.Vip}:32700"]);
         if (relay.StandardOutput.ReadLine() != "ready")
         {
-            throw new LabException($"the way to the stats page does not open: {relay.StandardError.ReadToEnd()}");
+            throw new LabException($"cannot forward the stats page: {relay.StandardError.ReadToEnd()}");
         }
 
         var local = FreeEndPoint(32700);
@@ -427,11 +409,12 @@ internal sealed class DemoScript : IDisposable
         Say($"stats page: [bold]http://{local}/[/] (admin, admin)");
         foreach (string node in World.Nodes.Where(World.IsUp))
         {
-            Say($"{node}: [bold]{Markup.Escape(string.Join(' ', World.NodePrefix(node)))} {Markup.Escape(_program)} "
-                + $"crm status[/]");
+            // Not through the console, which would fold a command that is meant to be copied.
+            _console.Profile.Out.Writer.WriteLine(
+                $"{node}:\n  {string.Join(' ', World.NodePrefix(node))} \\\n    {_program} crm status");
         }
 
-        Say("Ctrl-C ends it");
+        Say("Ctrl-C stops the demo");
         serve.GetAwaiter().GetResult();
         File.Delete(path);
     }
@@ -451,8 +434,6 @@ internal sealed class DemoScript : IDisposable
 
         return (IPEndPoint)probe.LocalEndPoint!;
     }
-
-    private static string Number(double value, string format) => value.ToString(format, CultureInfo.InvariantCulture);
 
     private void Say(string markup) => _console.MarkupLine(markup);
 }

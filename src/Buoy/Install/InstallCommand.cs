@@ -17,12 +17,13 @@ internal static class InstallCommand
     public static int Run(string[] args)
     {
         var prefix = new Option<string>(
-            "--prefix") { Description = "folder that gets bin/, sbin/, share/ and lib/systemd/system/",
+            "--prefix") { Description = "directory that gets bin/, sbin/, share/ and lib/systemd/system/",
             Required = true, HelpName = "DIR" };
         var staging = new Option<string?>("--destdir")
         {
             Description =
-                "put everything below this folder, for a package; the units name the prefix alone (default: $DESTDIR)",
+                "put everything below this directory, for a package; the units name the prefix alone (default: "
+                    + "$DESTDIR)",
             DefaultValueFactory = static _ => Environment.GetEnvironmentVariable("DESTDIR"), HelpName = "DIR",
         };
         var engine = new Option<string>("--engine")
@@ -99,7 +100,7 @@ internal static class InstallCommand
 
         if (!machine)
         {
-            Console.WriteLine("not root: no accounts, no folders below /etc and /var");
+            Console.WriteLine("not root: no accounts, no directories below /etc and /var");
             return good ? 0 : 1;
         }
 

@@ -50,7 +50,7 @@ internal static class ManPages
     {
         var page = Begin(name, name == "haproxy" ? "Buoy's load balancer" : $"Buoy's {name}");
         page.Append($".SH DESCRIPTION\n.B {Escape(name)}\nis a link to\n.BR buoy (8),\n"
-            + "which takes the original's options and gives its exit codes.\n");
+            + "which takes the options of the program that it replaces, and gives its exit codes.\n");
         if (HelpText.Of(name) is { Length: > 0 } help)
         {
             page.Append(".SH OPTIONS\n");

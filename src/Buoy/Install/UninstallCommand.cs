@@ -62,7 +62,7 @@ internal static class UninstallCommand
         if (MachineSetup.HasSystemd && units.Contains("buoy.service")
             && !Agents.KeptDrain.All(ControlPaths.RunFolder).All(static kept => kept.End()))
         {
-            return Fail("old connections are still served here: buoy drain lists them");
+            return Fail("connections still drain on this node: buoy drain lists them");
         }
 
         int removed = 0;

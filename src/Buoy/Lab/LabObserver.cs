@@ -72,7 +72,7 @@ internal sealed class LabObserver : IDisposable
         Tell("mark " + name);
         if (!Wait(() => _intervals.Count > 0, 30_000))
         {
-            throw new LabException("the lab's client does not answer");
+            throw new LabException("the demo's client does not respond");
         }
 
         lock (_gate)

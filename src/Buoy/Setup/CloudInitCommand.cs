@@ -17,7 +17,7 @@ internal static class CloudInitCommand
         };
         var folder = new Option<string>("--files", "-d")
         {
-            Description = "folder with haproxy.cfg, corosync.conf and cluster.crm; authkey is made there if it is "
+            Description = "directory with haproxy.cfg, corosync.conf and cluster.crm; authkey is made there if it is "
                 + "missing; user-data there may have further keys of cloud-init",
             DefaultValueFactory = static _ => ".", HelpName = "DIR",
         };

@@ -15,7 +15,7 @@ internal static class InitCommand
     {
         var address = new Option<string?>("--address")
         {
-            Description = "floating address that clients use; it gets the load balancer beside it",
+            Description = "floating IP that clients use; the load balancer runs beside it",
             HelpName = "IP[/LENGTH]",
         };
         var crm = new Option<string?>("--crm")

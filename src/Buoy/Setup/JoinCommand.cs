@@ -61,7 +61,7 @@ internal static class JoinCommand
             using var client = new TcpClient();
             if (!client.ConnectAsync(host, JoinWire.Port).Wait(TalkMs))
             {
-                return Fail($"{host} does not answer on port {JoinWire.Port}");
+                return Fail($"{host} does not respond on port {JoinWire.Port}");
             }
 
             client.ReceiveTimeout = client.SendTimeout = TalkMs;
@@ -78,7 +78,7 @@ internal static class JoinCommand
         catch (IOException e)
         {
             return Fail(
-                $"{host} ended the conversation ({e.Message}): is the code right? buoy invite prints a new one");
+                $"{host} closed the connection ({e.Message}): is the code right? buoy invite prints a new one");
         }
 
         return ClusterStart.Service("join") ? 0 : 1;
@@ -95,7 +95,7 @@ internal static class JoinCommand
         if (code.Open("answer", salt, JoinWire.Receive(stream)) is not { } text
             || JsonSerializer.Deserialize(text, JoinJson.Default.JoinAnswer) is not { } answer)
         {
-            return "the answer was not sealed with this code";
+            return "the response was not authenticated with this code";
         }
 
         if (answer.Problem is { } problem)
@@ -128,7 +128,7 @@ internal static class JoinCommand
                 && !File.ReadAllBytes(NodeFiles.Balancer).AsSpan().SequenceEqual(answer.HaproxyCfg))
             {
                 File.Move(NodeFiles.Balancer, NodeFiles.Balancer + ".before-join", overwrite: true);
-                Console.WriteLine($"kept the former one as {NodeFiles.Balancer}.before-join");
+                Console.WriteLine($"kept the previous one as {NodeFiles.Balancer}.before-join");
             }
 
             Write(NodeFiles.Balancer, answer.HaproxyCfg);

@@ -49,7 +49,7 @@ internal static class JoinWire
         int n = BinaryPrimitives.ReadInt32BigEndian(length);
         if (n is < 0 or > Longest)
         {
-            throw new IOException("the other side does not speak buoy's join protocol");
+            throw new IOException("the peer does not use Buoy's join protocol");
         }
 
         byte[] message = new byte[n];

@@ -40,7 +40,7 @@ internal sealed class ConsoleSite(string? password, bool actions)
             // A foreign site can point its own name at loopback (DNS rebinding), but cannot hide that name.
             return Uri.TryCreate($"http://{request.Headers.GetValueOrDefault("Host")}", UriKind.Absolute, out var host)
                 && host.IsLoopback
-                ? null : new("403 Forbidden", "without a password the console answers only as localhost\n");
+                ? null : new("403 Forbidden", "without a password the console accepts only requests for localhost\n");
         }
 
         string given = request.Headers.GetValueOrDefault("Authorization", "");

@@ -99,7 +99,7 @@ internal sealed class WebServer : IDisposable
         catch (Exception e)
         {
             // Nobody awaits this task: the fault would go unseen.
-            Console.Error.WriteLine($"buoy: internal error while answering a request: {e}");
+            Console.Error.WriteLine($"buoy: internal error while handling a request: {e}");
             return new("500 Internal Server Error", "internal error; the log has the details\n");
         }
         finally

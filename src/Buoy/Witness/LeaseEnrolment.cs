@@ -56,7 +56,7 @@ internal static class LeaseEnrolment
         }
         catch (JsonException e)
         {
-            throw Wrong($"line {e.LineNumber + 1} is no JSON");
+            throw Wrong($"line {e.LineNumber + 1} is not JSON");
         }
 
         string Field(string part, string key) => LeaseJson.Text(secret, part, key) is { Length: > 0 } text
@@ -73,8 +73,8 @@ internal static class LeaseEnrolment
             var own = Linux.HostAddresses.Resolve(server.DnsSafeHost);
             if (floating.Any(f => IPAddress.TryParse(f, out var address) && own.Contains(address)))
             {
-                throw new FormatException($"{server.Host} is an address that this cluster moves, and is away when the "
-                    + "witness is needed: expected the API servers' own addresses");
+                throw new FormatException($"{server.Host} is a floating IP of this cluster, and is unreachable when "
+                    + $"the witness is needed: expected the API servers' own addresses");
             }
         }
         catch (Exception e) when (e is SocketException or ArgumentException)

@@ -119,7 +119,7 @@ internal sealed class QdeviceHost : IQuorumProvider
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
             socket?.Dispose();
-            problem = e is SocketException ? e.Message : "no connection in time";
+            problem = e is SocketException ? e.Message : "the connection attempt timed out";
         }
 
         _loop.Post(() =>
@@ -177,7 +177,7 @@ internal sealed class QdeviceHost : IQuorumProvider
     {
         if (!File.Exists(Certificates))
         {
-            throw new IOException($"{Certificates}: no such file, and the server wants TLS; "
+            throw new IOException($"{Certificates}: no such file, and the server requires TLS; "
                 + "corosync-qdevice-net-certutil makes it");
         }
 
@@ -187,7 +187,7 @@ internal sealed class QdeviceHost : IQuorumProvider
         var authority = all.FirstOrDefault(static c => !c.HasPrivateKey);
         if (own is null || authority is null)
         {
-            throw new IOException($"{Certificates}: expected a certificate with its key, and the authority's");
+            throw new IOException($"{Certificates}: expected a certificate with its key, and the CA's certificate");
         }
 
         return (own, authority);

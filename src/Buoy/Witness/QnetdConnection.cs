@@ -48,7 +48,7 @@ internal sealed class QnetdConnection(
 
     private async Task Run()
     {
-        string why = "the other side ended it";
+        string why = "closed by the peer";
         try
         {
             while (await Read() is { } message)

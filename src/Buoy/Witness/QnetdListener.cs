@@ -114,7 +114,7 @@ internal sealed class QnetdListener : IDisposable
                     connection.Secure();
                     break;
                 case QnetdClose c:
-                    Console.Error.WriteLine($"buoy witness: a node's connection was ended: {c.Why}");
+                    Console.Error.WriteLine($"buoy witness: closed a node's connection: {c.Why}");
                     _connections.Remove(c.Client);
                     connection.Dispose();
                     break;

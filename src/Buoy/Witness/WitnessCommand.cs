@@ -20,11 +20,13 @@ internal static class WitnessCommand
     {
         var port = new Option<ushort>("--port")
         {
-            Description = "UDP port", DefaultValueFactory = static _ => WitnessCodec.Port, HelpName = "PORT",
+            Description = "UDP port to listen on", DefaultValueFactory = static _ => WitnessCodec.Port,
+                HelpName = "PORT",
         };
         var folder = new Option<string>("--state")
         {
-            Description = "folder with a small file for each cluster", DefaultValueFactory = static _ => DefaultFolder,
+            Description = "directory for the witness's state, one file per cluster",
+                DefaultValueFactory = static _ => DefaultFolder,
             HelpName = "DIR",
         };
         var keys = new Option<string?>("--key")
@@ -35,25 +37,26 @@ internal static class WitnessCommand
         var noCode = new Option<bool>("--no-code") { Description = "print no code for another cluster" };
         var plain = new Option<bool>("--plain")
         {
-            Description = "also serve corosync-qdevice of real Corosync clusters (TCP), without TLS: whoever reaches "
-                + "the port may speak for any of them",
+            Description = "also serve corosync-qdevice of real Corosync clusters (TCP), without TLS: their requests "
+                + "are not authenticated",
         };
         var certificates = new Option<bool>("--certificates")
         {
-            Description = "make certificates for corosync-qdevice and end; from then on it is served with TLS",
+            Description = "create certificates for corosync-qdevice and exit; it is then served with TLS",
         };
         var sign = new Option<string?>("--sign")
         {
-            Description = "sign the request that corosync-qdevice-net-certutil -r wrote, and end", HelpName = "FILE",
+            Description = "sign the request that corosync-qdevice-net-certutil -r wrote, and exit", HelpName = "FILE",
         };
         var cluster = new Option<string>("--cluster")
         {
-            Description = "the cluster whose request it is", HelpName = "NAME", DefaultValueFactory = static _ => "",
+            Description = "with --sign: the cluster that made the request", HelpName = "NAME",
+                DefaultValueFactory = static _ => "",
         };
         var root = new Command("witness",
-            "Decides which of a cluster's two nodes goes on when they lose each other. Prints the command that makes a "
-                + "cluster ask it, with a code that is good once, for ten minutes. Where a witness runs on this "
-                + "machine already, that one takes the code.") 
+            "Prevents split brain: decides which of two nodes serves in a network partition. Prints the command that "
+                + "adds this witness to a cluster, with a one-time code that is valid for ten minutes. If a witness "
+                + "already runs on this machine, that one accepts the code.") 
         {
             port, folder, keys, noCode, plain, certificates, sign, cluster,
         };
@@ -118,7 +121,7 @@ internal static class WitnessCommand
             {
                 if (!invites || keys is not null)
                 {
-                    return Fail($"a witness runs here already: {folder} is locked");
+                    return Fail($"cannot lock {folder}: a witness already runs on this machine");
                 }
 
                 Console.WriteLine("The witness that runs here takes it.");

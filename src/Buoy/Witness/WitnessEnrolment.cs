@@ -72,12 +72,12 @@ internal sealed class WitnessEnrolment(string folder)
     {
         if (!WitnessAddress.TryParse(witness, out string host, out ushort port))
         {
-            return $"'{witness}' is no address: expected NAME, ADDRESS or one of them with :PORT";
+            return $"'{witness}' is not an address: expected NAME, ADDRESS or one of them with :PORT";
         }
 
         if (JoinCode.Parse(typed) is not { } code)
         {
-            return $"'{typed}' is no code: expected the 20 letters and digits that buoy witness printed";
+            return $"'{typed}' is not a code: expected the 20 letters and digits that buoy witness printed";
         }
 
         byte[] salt = RandomNumberGenerator.GetBytes(SaltBytes), text = Encoding.UTF8.GetBytes(name);
@@ -101,8 +101,8 @@ internal sealed class WitnessEnrolment(string folder)
                 }
             }
 
-            return $"{host} does not answer on UDP port {port}: does buoy witness run there, does a firewall let it "
-                + "through, and is the code its newest one? buoy witness prints another";
+            return $"no response from {host} on UDP port {port}. Check that buoy witness runs there, that no firewall "
+                + $"blocks the port, and that the code is its newest one. buoy witness prints a new code";
         }
         catch (SocketException e)
         {

@@ -141,7 +141,7 @@ internal sealed class WitnessServer : IDisposable
 
         if (cluster.Core.OwnerAt(EventLoop.Now) is > 0 and var owner && owner != before)
         {
-            Console.WriteLine($"{cluster.Stored.Name}: node {owner} may go on alone");
+            Console.WriteLine($"{cluster.Stored.Name}: node {owner} may serve alone");
         }
 
         Store(cluster);
@@ -167,7 +167,7 @@ internal sealed class WitnessServer : IDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
             {
-                Console.Error.WriteLine($"buoy witness: {now.Name} cannot be written: {e.Message}");
+                Console.Error.WriteLine($"buoy witness: cannot store the state of cluster {now.Name}: {e.Message}");
             }
 
             _loop.Post(() =>
@@ -196,7 +196,7 @@ internal sealed class WitnessServer : IDisposable
                 // Rare enough to wait for the disk here; nothing else writes this file.
                 _store.Write(cluster);
                 Serve(cluster);
-                Console.WriteLine($"{cluster.Name}: its nodes ask this witness now");
+                Console.WriteLine($"{cluster.Name}: added to this witness");
             }
 
             _ = socket.Send(answer, from);

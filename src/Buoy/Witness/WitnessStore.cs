@@ -112,7 +112,7 @@ internal sealed class WitnessStore : IDisposable
                 ? new StoredCluster(words.GetValueOrDefault("name", ""), key,
                     new WitnessRecord(owner, words.GetValueOrDefault("long") == "yes"))
                 : throw new IOException($"{file}: expected lines with name, key, owner and long; a cluster whose file "
-                    + "is removed must be added anew");
+                    + "is removed must be added again");
     }
 
     private static byte[]? KeyOf(string text)

@@ -35,9 +35,9 @@ public sealed class LeaseTests(ITestOutputHelper output) : IDisposable
         }
 
         using var stranger = Certificate(at);
-        Refused(Add("kind: Secret", at), "line 1 is no JSON");
+        Refused(Add("kind: Secret", at), "line 1 is not JSON");
         Refused(Add("{}", at), "it has no metadata.namespace");
-        Refused(Add(secret, $"{c.World.Network.Vip}"), "an address that this cluster moves");
+        Refused(Add(secret, $"{c.World.Network.Vip}"), "a floating IP of this cluster");
         Refused(Add(secret, at, $"{at}:6445"), ":6445: Connection refused");
         Refused(Add(With(secret, "token", "wrong"), at), "401 Unauthorized");
         Refused(Add(With(secret, "ca.crt", stranger.ExportCertificatePem()), at), "certificate");

@@ -82,7 +82,8 @@ public sealed class AvailabilityTests : IAvailabilitySink
     {
         Assert.Contains(
             "absolute path", _manager.Register(0, new("p", 1, RecoveryPolicy.Restart, false, 0, 15, ["rel"])).Problem);
-        Assert.Contains("no signal", _manager.Register(0, new("p", 1, RecoveryPolicy.Quit, false, 0, 99, [])).Problem);
+        Assert.Contains(
+            "not a signal", _manager.Register(0, new("p", 1, RecoveryPolicy.Quit, false, 0, 99, [])).Problem);
         Register(0, "quit", 0);
         Assert.Contains("registered by process 10", Register(0, "quit", 0, 12).Problem);
         _manager.Ended(5, "p", 99);

@@ -401,7 +401,7 @@ internal sealed class FencingManager(ControllerDesk desk, AlertSender alerts, IF
     /// </summary>
     public void EndAsFenced(string by)
     {
-        desk.Log(LogTopic.Problem, $"this node was fenced by {by}, but still runs: it ends at once");
+        desk.Log(LogTopic.Problem, $"this node was fenced by {by}, but still runs: the daemon exits at once");
         string reaction = desk.Cib.Option("fencing-reaction") ?? "stop";
         desk.Effects.Add(new EndFenced(WatchdogRules.FencedStatus, reaction == "panic"));
     }

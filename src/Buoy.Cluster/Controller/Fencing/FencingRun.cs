@@ -121,7 +121,7 @@ internal sealed class FencingRun
         if (Current is { } order)
         {
             Current = null;
-            Note(order, "no answer in time");
+            Note(order, "no response in time");
             NextNode(nowMs);
         }
         else if (_level < _plan.Levels.Count)

@@ -108,7 +108,7 @@ internal sealed class ActionReceiver(
                 Bump(StatusWriter.ExpectDown(desk.Cib.Status, a.Node ?? ""));
                 if (here)
                 {
-                    shutdown.Leave("the cluster said so");
+                    shutdown.Leave("the DC has ordered the shutdown");
                 }
 
                 return true;
