@@ -9,7 +9,7 @@ namespace Buoy.House.Tests;
 public sealed partial class LintTests
 {
     /// <summary>The length of <c>unlinted.txt</c>. It is never raised.</summary>
-    private const int MostUnlinted = 91;
+    private const int MostUnlinted = 90;
 
     private const string Shell = "shellcheck", Python = "pyflakes3";
 

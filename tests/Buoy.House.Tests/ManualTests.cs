@@ -34,7 +34,6 @@ public sealed partial class ManualTests
         ["crm cluster init -n NAME"] = ("MemberTests.cs", "cluster init -y -n"),
         ["crm cluster join -c HOST --code CODE"] = ("MemberTests.cs", "cluster join -y -c"),
         ["crm cluster remove NODE"] = ("MemberTests.cs", "cluster remove"),
-        ["crm cluster health"] = ("MemberTests.cs", "cluster health"),
         ["crm corosync link add"] = ("MemberTests.cs", "corosync link add"),
         ["crm cluster health sbd"] = (NodeSetup, "cluster health sbd"),
         ["crm sbd configure watchdog-device=/dev/watchdog"] = (NodeSetup, "sbd configure watchdog-device="),

@@ -15,17 +15,19 @@ public sealed class BootTests
     [Theory]
     [InlineData("tutorial")]
     [InlineData("operate")]
+    [InlineData("operate", "init")]
     [InlineData("balancer")]
     [InlineData("upgrade")]
     [InlineData("mistakes")]
     [InlineData("manual")]
+    [InlineData("manual", "init")]
     [InlineData("third")]
     [InlineData("originals")]
     [InlineData("archive")]
     [InlineData("pod")]
     [InlineData("init")]
     [InlineData("cloud")]
-    public void Machines_ThatInstallThePackage_ServeTheAddressThroughReboots(string way)
+    public void Machines_ThatInstallThePackage_ServeTheAddressThroughReboots(string way, string kind = "files")
     {
         string program = LabCluster.Binary(), repository = Buoy.Tests.SharedData.Repository;
         string folder = Directory.CreateTempSubdirectory("buoy-boot-").FullName;
@@ -35,7 +37,7 @@ public sealed class BootTests
                 Path.Combine(repository, "packaging", "package.sh"), "--out", folder, "--fast"], null, LongestMs)
                 .Require("package").Output.Split('\n')[0];
             var r = LabProcess.Run(
-                [Path.Combine(repository, "tests", "boot", "run.sh"), package, way], null, LongestMs);
+                [Path.Combine(repository, "tests", "boot", "run.sh"), package, way, kind], null, LongestMs);
             Assert.SkipWhen(r.Status == CannotBoot, r.Output.TrimEnd().Split('\n')[^1]);
             Assert.True(r.Status == 0, r.Output + r.Errors);
         }

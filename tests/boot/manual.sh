@@ -1,9 +1,7 @@
-# The commands that the manual names in passing, on the example's cluster.
+# The commands that the manual names in passing.
 n=hapx-node01; fetch $n socat
-. "$(dirname "${BASH_SOURCE[0]}")/files.sh"
-until_true 60 "both nodes are online" online
-until_true 60 "the address answers" answers
-n=hapx-node01; address=virtual-ip-resource
+. "$root/tests/boot/cluster.sh"
+n=hapx-node01
 page() { until_true 30 "the page says '$1'" inside $n "curl -s $2 | grep -F '$1'"; }
 on $n "$(fill "crm resource move RESOURCE NODE" RESOURCE=$address NODE=$n)"; idle $n
 on $n "$(fill "crm resource clear RESOURCE" RESOURCE=$address)"; idle $n
@@ -14,7 +12,7 @@ says $n "--listen" "$(fill "buoy COMMAND --help" COMMAND=console)"
 says $n configure "crm help"
 says $n "102: Not connected" "crm_error -X -l"
 says $n drain_limit "$(fill "crm ra info AGENT" AGENT=ocf:heartbeat:IPaddr2)"
-says $n kube-mast01 "buoy top"
+says $n $server "buoy top"
 says $n "LINK ID" "corosync-cfgtool -s"
 says $n Quorate "corosync-quorumtool -s"
 says $n "started as node" "journalctl -u buoy | head"
@@ -27,8 +25,8 @@ on $n "systemctl enable --now buoy-metrics"; page "buoy_up 1" localhost:9664/met
 
 say "--- the console"
 says $n "read-only" "timeout 3 buoy console"
-on $n "systemctl enable --now buoy-console"; page kube-mast01 localhost:9665
-page "hapx-node02 is ready" "'admin:admin@192.168.4.20:32700/;cluster'"
+on $n "systemctl enable --now buoy-console"; page $server localhost:9665
+page "hapx-node02 is ready" "'$stats/;cluster'"
 on $n "install -m 600 /dev/null /etc/default/buoy-console"
 inside $n "printf 'LISTEN=[::]:9665\nBUOY_CONSOLE_PASSWORD=word\nOPTIONS=--allow-actions\n' >/etc/default/buoy-console"
 on $n "systemctl restart buoy-console"; page "needs its password" 192.168.4.11:9665
@@ -43,7 +41,7 @@ inside $n "apt-get install -y socat; for name in old new; do
   mv old /etc/haproxy/site.pem; mv new site.pem
   sed -i 's/^global/&\n  setenv BUOY_STATS_CLUSTER off/; \$a\  bind :443 ssl crt /etc/haproxy/site.pem' /etc/haproxy/haproxy.cfg" >/dev/null 2>&1
 on $n "buoy reload"
-page "statistics report" "'admin:admin@192.168.4.20:32700/;cluster'"
+page "statistics report" "'$stats/;cluster'"
 while read -r line; do on $n "$line"; done <<'END'
 printf 'set ssl cert /etc/haproxy/site.pem <<\n%s\n\n' "$(cat site.pem)" | socat - /run/haproxy/admin.sock
 echo 'commit ssl cert /etc/haproxy/site.pem' | socat - /run/haproxy/admin.sock
@@ -53,6 +51,8 @@ on $n 'kill -USR2 $(cat /run/haproxy.pid)'; page "CN=old" "-kv https://localhost
 on $n "chmod 400 /etc/corosync/authkey && buoy corosync-cfgtool -R"
 
 say "--- old connections of a stopped daemon"
+# Protected connections would continue on the other node, and nothing would drain.
+on $n "crm resource param $address set protection off"; idle $n
 load
 on $n "systemctl stop buoy"
 says $n "draining, 1" "buoy drain"
@@ -63,8 +63,8 @@ on $n "systemctl start buoy"
 until_true 60 "both nodes are online" online
 
 say "--- changes"
-on $n "crm resource restart haproxy-resource"
-on $n "$(fill "crm resource cleanup RESOURCE" RESOURCE=haproxy-resource)"
+on $n "crm resource restart $balancer"
+on $n "$(fill "crm resource cleanup RESOURCE" RESOURCE=$balancer)"
 on $n "$(fill "crm resource param NAME set protection on" NAME=$address)"
 on $n "$(fill "crm resource param NAME set protection auto" NAME=$address)"
 on $n "$(fill "crm resource param NAME set early_takeover false" NAME=$address)"

@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # Boots Debian in two systemd containers, installs the package there as the manual says, and serves a floating address through
 # reboots and a power-off. Prints each command that a person would type, with its node.
-#   tests/boot/run.sh PACKAGE.deb WAY      WAY is a file here: files, init and cloud lead to a cluster, tutorial, operate, manual, third and
-#                                          upgrade go on from there, balancer, mistakes, originals, archive and pod need one machine
+#   tests/boot/run.sh PACKAGE.deb WAY [KIND]
+# WAY is a file here. files, init, cloud and tutorial lead to a cluster; operate, manual, third and upgrade go on from
+# there; balancer, mistakes, originals, archive and pod need one machine.
+# KIND is the installation that operate and manual begin with: files (the example's; the default) or init (buoy init).
 # BUOY_BOOT_SUITE names another Debian than bookworm; BUOY_BOOT_FROM an older package that upgrade begins with.
 # Status 77: this machine cannot boot containers; the last line says why.
 set -euo pipefail
-package="$(realpath "$1")"; way="${2:-files}"
+package="$(realpath "$1")"; way="${2:-files}"; kind="${3:-files}"
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)"; example="$root/examples/seed"
 cannot() { echo "cannot boot: $*"; exit 77; }
 [ "$(id -u)" = 0 ] || cannot "needs root"
@@ -51,14 +53,19 @@ clean() {
 trap clean EXIT
 
 # One segment, 192.168.4.0/27, with the client at .1.
-ip netns add "$lan"; ip -n "$lan" link set lo up; ip -n "$lan" link add lan type bridge; ip -n "$lan" link set lan up
+# The bridge gets a MAC address of its own: one that it takes from a port would change with that port.
+ip netns add "$lan"; ip -n "$lan" link set lo up
+ip -n "$lan" link add lan address 02:00:00:00:04:fe type bridge; ip -n "$lan" link set lan up
 ip -n "$lan" addr add 192.168.4.1/27 dev lan
-machine() { # machine NAME NUMBER: its disk and network, both of which outlive a boot
-  local n="$1" d="$work/$1"
+network() { # network NAME NUMBER
+  local n="$1"
   ip netns add "$id-$n"; ip -n "$id-$n" link set lo up
-  ip -n "$lan" link add "port$2" type veth peer name enp0s3.41 netns "$id-$n"
+  ip -n "$lan" link add "port$2" type veth peer name enp0s3.41 address "02:00:00:00:04:0$2" netns "$id-$n"
   ip -n "$lan" link set "port$2" master lan up
   ip -n "$id-$n" addr add "192.168.4.1$2/27" dev enp0s3.41; ip -n "$id-$n" link set enp0s3.41 up
+}
+machine() { # machine NAME NUMBER: its disk and network, both of which outlive a boot
+  local n="$1" d="$work/$1"; network "$@"
   mkdir -p "$d/upper" "$d/work" "$d/root"
   mount -t overlay overlay -o "lowerdir=$base/root,upperdir=$d/upper,workdir=$d/work" "$d/root" || cannot "no overlayfs"
   echo "$n" >"$d/root/etc/hostname"; : >"$d/root/etc/machine-id"
@@ -79,6 +86,14 @@ power() { # power NAME: on, again after each reboot, until it is switched off
   keeper[$n]=$!
 }
 leader() { local p; p="$(pgrep -P "${keeper[$1]}" systemd-nspawn)" && pgrep -P "$p" | head -1; }
+cut_power() { # cut_power NAME: the link goes first, so that the dying machine sends nothing
+  ip -n "$lan" link set "port${1: -1}" down; kill -KILL "$(leader "$1")"; say "$1: the power is cut"
+}
+restore_power() { # restore_power NAME: the network namespace outlives the machine, so its state is removed
+  until_true 60 "$1 is off" test -e "$work/$1.off"
+  ip netns del "$id-$1"; ip -n "$lan" link del "port${1: -1}" 2>/dev/null || true
+  network "$1" "${1: -1}"; power "$1"
+}
 inside() { # inside NAME COMMAND…
   local n="$1" p; shift; p="$(leader "$n")" || return 1
   nsenter -t "$p" -m -u -i -n -p -- env -i HOME=/root TERM=dumb LC_ALL=C.UTF-8 \
