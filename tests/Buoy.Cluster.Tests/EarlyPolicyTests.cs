@@ -66,6 +66,20 @@ public sealed class EarlyPolicyTests
         Assert.Equal(new("lb", true, expected, null), EarlyPolicy.PlanOf(cib, "vip", 3000, hasWitness: false));
     }
 
+    /// <summary>The agents get their group's parameters, so the policy must see them too.</summary>
+    [Theory]
+    [InlineData("vip", "early_takeover", "false", "its parameter early_takeover is false")]
+    [InlineData("lb", "binpath", "/usr/sbin/haproxy", "lb is tied to it, and may write")]
+    public void Parameters_OfAGroup_CountForItsMembers(string id, string name, string value, string expected)
+    {
+        var cib = Cib(Colocation, "", "false");
+        var member = cib.Descendants("primitive").Single(p => (string?)p.Attribute("id") == id);
+        member.Descendants("nvpair").Where(p => (string?)p.Attribute("name") == name).Remove();
+        member.ReplaceWith(new XElement("group", new XAttribute("id", "g"), member,
+            XElement.Parse($"<instance_attributes><nvpair name='{name}' value='{value}'/></instance_attributes>")));
+        Assert.Equal(expected, EarlyPolicy.PlanOf(cib, "vip", 3000, hasWitness: false).NoEarly);
+    }
+
     /// <summary>Clients of a demoted database must connect again.</summary>
     [Theory]
     [InlineData(Colocation, true)]
