@@ -9,7 +9,7 @@ namespace Buoy.House.Tests;
 public sealed class LayerTests
 {
     /// <summary>The length of <c>upward.txt</c>. It is never raised.</summary>
-    private const int MostUpward = 35;
+    private const int MostUpward = 23;
 
     /// <summary>From the lowest layer up.</summary>
     private static readonly Dictionary<string, string[][]> Layers = new()
@@ -18,13 +18,12 @@ public sealed class LayerTests
         [
             ["Model", "Transition.cs", "OperationDigest.cs"],
             ["Unpack", "CibLoader.cs"],
-            ["Explaining"],
             ["Actions"],
             ["Placement"],
             ["Ordering", "Graph"],
             ["Run.cs", "Scheduler.cs"],
-            ["ClusterStatus.cs", "FenceDevices.cs", "RuleQuery.cs", "UnsupportedFeatures.cs"],
-            ["Output"],
+            ["Output", "ClusterStatus.cs", "FenceDevices.cs", "RuleQuery.cs", "UnsupportedFeatures.cs"],
+            ["Explaining"],
             ["CrmSimulate.cs"],
         ],
         ["Buoy.Shell"] =
