@@ -354,7 +354,10 @@ public sealed partial class TotemCore
             int fruitless = stayed ? 0 : _mergeHistory.GetValueOrDefault(q).Fruitless + 1;
             long pause = fruitless < TotemLimits.FruitlessMerges ? 0
                 : Math.Min(TotemLimits.MergeBackoff, (long)_parameters.Merge << Math.Min(fruitless, 16));
-            _mergeHistory[q] = (fruitless, now + pause);
+
+            // Where one link of three nodes is broken, attempts end by time-outs. The ring must work between them.
+            bool wasCostly = !before.Contains(q) && now - _firstSign >= _parameters.Token;
+            _mergeHistory[q] = (fruitless, now + Math.Max(pause, wasCostly ? _parameters.Token : 0));
         }
 
         _mergeWanted.Clear();
