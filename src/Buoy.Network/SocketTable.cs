@@ -34,7 +34,8 @@ public sealed class SocketTable : IDisposable
     public const int MostClients = 16;
 
     private const int RequestBytes = 56, MessageBytes = 72;
-    private const int Established = 1, SynReceived = 3, Close = 7, CloseWait = 8, Listen = 10;
+    private const int Established = 1, SynReceived = 3, FinWait1 = 4, Close = 7, CloseWait = 8, LastAck = 9;
+    private const int Listen = 10;
     private readonly NetlinkSocket _socket = NetlinkSocket.OpenSocketDiagnosis();
     private readonly byte[] _buffer = new byte[64 * 1024];
     private uint _sequence;
@@ -70,13 +71,15 @@ public sealed class SocketTable : IDisposable
     }
 
     /// <summary>Connections with the address that are open in both directions.</summary>
-    public IReadOnlyCollection<FlowKey> Open(IPAddress address)
+    /// <param name="closing">Also those whose other end has not acknowledged this node's FIN.</param>
+    public IReadOnlyCollection<FlowKey> Open(IPAddress address, bool closing = false)
     {
+        const uint unfinished = (1u << FinWait1) | (1u << CloseWait) | (1u << LastAck);
         var flows = new List<FlowKey>();
         byte[] own = address.GetAddressBytes();
         foreach (byte family in own.Length == 4 ? (byte[])[FamilyIPv4, FamilyIPv6] : [FamilyIPv6])
         {
-            Dump(family, 1u << Established, own, (_, s) => flows.Add(FlowKey.Of(
+            Dump(family, (1u << Established) | (closing ? unfinished : 0), own, (_, s) => flows.Add(FlowKey.Of(
                 family == FamilyIPv4 ? s.Slice(24, 4) : own.Length == 4 ? s.Slice(36, 4) : s.Slice(24, 16), Port(s, 6),
                     Port(s, 4))));
         }

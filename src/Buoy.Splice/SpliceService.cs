@@ -151,6 +151,13 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         return listed.Task.Result;
     }
 
+    /// <summary>The open connections of an address, wherever they pass; told on the splicer's thread.</summary>
+    public void Records(IPAddress front, Action<IEnumerable<SpliceRecord>> listed) => _splicer.Post(() =>
+    {
+        var address = WireAddress.Of(front);
+        listed(Connections.All.Where(c => c.IsOpen && c.Record.Front.Address == address).Select(static c => c.Record));
+    });
+
     /// <summary>Those that pass here and those that are kept, for a new view; on the splicer's thread.</summary>
     public void Tell(Action<IEnumerable<SpliceRecord>, IEnumerable<SpliceRecord>> joined) => _splicer.Post(() => joined(
         Connections.Ours.Select(Connections.RecordOf),

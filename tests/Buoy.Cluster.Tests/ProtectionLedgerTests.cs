@@ -38,6 +38,16 @@ public sealed class ProtectionLedgerTests
     }
 
     [Fact]
+    public void KeptRecords_BeyondTheActiveNodesConnections_AreFound()
+    {
+        _ledger.Set(1, [new Figure(s_vip, false, 3, 0), new Figure(s_other, false, 9, 0)]);
+        _ledger.Set(2, [new Figure(s_vip, true, 3, 0)]);
+        Assert.Equal(0, _ledger.KeptWithSurplus(1));
+        _ledger.Set(2, [new Figure(s_vip, true, 2, 5)]);
+        Assert.Equal((3, 0), (_ledger.KeptWithSurplus(1), _ledger.KeptWithSurplus(2)));
+    }
+
+    [Fact]
     public void Member_ThatSendsNothing_PausesAtOnce_AndIsNamedLater()
     {
         Assert.True(Fronts(Plan()).Paused);

@@ -72,6 +72,30 @@ public sealed class AddressHostTests
     });
 
     [Fact]
+    public void IPv6_ReceivesFromTheMomentThatItIsActive() => Run(IPAddress.Parse("fd09::77:20"), t =>
+    {
+        t.Kernel.Open(0, 0);
+        for (int i = 0; i < 20; i++)
+        {
+            t.Kernel.PlaceTicket(60_000);
+            long began = EventLoop.Now;
+            Assert.True(t.Kernel.Activate(60_000));
+            Assert.True(t.Stack.RouteTo(t.Kernel.Address)?.Interface == 1 || EventLoop.Now - began >= 50);
+            t.Kernel.SetAddress(false);
+        }
+    });
+
+    [Theory]
+    [InlineData("10.9.0.20", "10.9.0.77")]
+    [InlineData("fd09::77:20", "fd09::77:77")]
+    public void NodeWithoutTheAddress_CanSendAsIt(string address, string client) => Run(IPAddress.Parse(address), t =>
+    {
+        NetNamespace.Ip($"route add {client} dev v0");
+        using var socket = new RawTcpSocket(t.Kernel.Address);
+        Assert.Equal(0, socket.Provoke(80, IPAddress.Parse(client), 1000));
+    });
+
+    [Fact]
     public void KernelWatch_TellsOfRemovedRulesAndRoutes_NotOfRenewals() => Run(Vip, t =>
     {
         int told = 0;

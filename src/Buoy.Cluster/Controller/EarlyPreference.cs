@@ -8,7 +8,9 @@ namespace Buoy.Cluster.Controller;
 /// the cluster sees it, and after a split brain on two nodes. The first node by name would get it: a needless move.
 /// </summary>
 /// <param name="serverOf">The id of the member that serves a resource's address.</param>
-public sealed class EarlyPreference(ISchedulerSeam scheduler, Func<string, uint?> serverOf) : ISchedulerSeam
+/// <param name="balancerOf">The balancer that is tied to it. A probe that fails makes that count as running.</param>
+public sealed class EarlyPreference(
+    ISchedulerSeam scheduler, Func<string, uint?> serverOf, Func<string, string?>? balancerOf = null) : ISchedulerSeam
 {
     /// <inheritdoc/>
     public Transition Compute(XElement cib, DateTimeOffset now)
@@ -17,7 +19,9 @@ public sealed class EarlyPreference(ISchedulerSeam scheduler, Func<string, uint?
         var preferences = (
             from address in EarlyPolicy.Addresses(cib)
             let server = serverOf(address)
-            where server is not null && EarlyPolicy.HoldersOf(cib, address).Count() != 1
+            where server is not null && (EarlyPolicy.HoldersOf(cib, address).Count() != 1
+                || (balancerOf?.Invoke(address) is { } balancer
+                    && EarlyPolicy.HoldersOf(cib, balancer).All(n => (string?)n.Attribute("id") != $"{server}")))
             from state in states
             where (string?)state.Attribute("id") == $"{server}"
             select new XElement("rsc_location", new XAttribute("id", "early-takeover-" + address),

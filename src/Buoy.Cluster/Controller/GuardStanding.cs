@@ -29,7 +29,7 @@ internal sealed class GuardStanding
     private ClusterView? _view;
     private (CibVersion Version, bool HasWitness, int TokenMs)? _configured;
     private CibVersion? _foreseen;
-    private long _foreseenAt;
+    private long _foreseenAt, _viewAt;
     private bool _quorate, _awaitsReleases;
 
     public GuardStanding(
@@ -40,15 +40,17 @@ internal sealed class GuardStanding
         var guard = new GuardParameters();
         _awake = new AwakeGauge(node.Clock.Now, guard.LeaseMs);
 
-        // What waited in the sockets while this daemon stalled is old news.
+        // What waited in the sockets while this daemon stalled is old news. So is a stop from before this view: its
+        // node may have served on until its daemon was killed.
         node.WasReleased = resource => _awake.IsAwake(node.Clock.Now)
-            && controller.WasReleased(resource, node.Clock.Now, guard.ReleasedWithinMs);
+            && controller.WasReleased(
+                resource, node.Clock.Now, (int)Math.Min(guard.ReleasedWithinMs, node.Clock.Now - _viewAt - 1));
     }
 
     /// <summary>A new view.</summary>
     public void OnView(ClusterView view)
     {
-        _view = view;
+        (_view, _viewAt) = (view, _node.Clock.Now);
         OnStations();
         uint[] members = [.. view.Members.Select(static m => m.NodeId)];
         uint[] leftInOrder = [.. _controller.Cib.Descendants("node_state")
@@ -64,6 +66,10 @@ internal sealed class GuardStanding
 
         _node.SetNodes(members, leftInOrder);
         _awaitsReleases = true;
+        if (members.All(id => id == _node.Node || _stations.Knows(id)))
+        {
+            _node.TellStatuses();
+        }
     }
 
     /// <summary>Another verdict on quorum.</summary>

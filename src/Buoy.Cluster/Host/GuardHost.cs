@@ -5,6 +5,7 @@ using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
+using Buoy.Network.GuardHost;
 
 namespace Buoy.Cluster.Host;
 
@@ -21,6 +22,7 @@ internal sealed class GuardHost : IDisposable
     private readonly GuardStanding _standing;
     private readonly AddressNode _context;
     private readonly GuardLink _link;
+    private readonly ClientFiles _clients;
     private readonly StationTable _table = new();
     private IReadOnlyList<IPAddress> _paths = [];
     private long _pathsAt;
@@ -39,6 +41,8 @@ internal sealed class GuardHost : IDisposable
         _link = new GuardLink(
             loop, engine, context, _table, _standing.OnStations, Path.GetFullPath(stations), send, problem);
         context.SendHeartbeat = SendHeartbeat;
+        context.Clients = _clients = new ClientFiles(
+            Path.GetFullPath(Path.Combine(stations, "..", "clients")), text => loop.Post(() => problem(text)));
         Look();
     }
 
@@ -69,6 +73,7 @@ internal sealed class GuardHost : IDisposable
     {
         _disposed = true;
         _link.Dispose();
+        _clients.Dispose();
     }
 
     /// <summary>no-quorum-policy and the balancer's health may change at any time.</summary>

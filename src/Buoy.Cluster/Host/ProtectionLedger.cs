@@ -76,6 +76,12 @@ internal sealed class ProtectionLedger
     public bool IsContinued(IPAddress address, uint own) =>
         Members.Any(m => m != own && IsAble(m) && _figures[m].Any(f => f.Holds && f.Address.Equals(address)));
 
+    /// <summary>How many records a member keeps of addresses whose active node has fewer connections.</summary>
+    public int KeptWithSurplus(uint node) => _figures.GetValueOrDefault(node, []).Where(kept => !kept.Holds
+        && _figures.Values.SelectMany(static all => all)
+            .Any(f => f.Holds && f.Address.Equals(kept.Address) && f.Spliced < kept.Spliced))
+        .Sum(static kept => kept.Spliced);
+
     /// <summary>The members that are not able, but for those that are about to be.</summary>
     public IReadOnlyList<ProtectionLackReport> Lacks(Func<uint, string> name, long now) =>
     [

@@ -42,6 +42,7 @@ internal sealed class SpliceHost : IDisposable
     private byte[]? _sentNote, _sentFigures;
     private string? _refusal;
     private long _viewAt;
+    private int _surplusCounts;
     private bool _isLeft, _stale;
 
     /// <param name="context">Where the agents speak.</param>
@@ -58,7 +59,7 @@ internal sealed class SpliceHost : IDisposable
         _nodes = new NodeAddresses(engine, nodes);
         _isLeft = SpliceNetwork.IsLeft();
         _replication = new SpliceReplication(loop, () => _service, () => controller.AllKnow, send);
-        _protected = new ProtectedConnections(loop, _held, address => _plan.IsOff(address), Update);
+        _protected = new ProtectedConnections(loop, _held, address => _plan.IsOff(address), OnCounted);
         context.Drain = _drain = new SplicedDrain(() => _service);
         context.Connect = () => SpliceNetwork.SocketForBalancer(_service, folder);
         context.Taken = address => Hold(address, true, static (s, a) => s.Take(a));
@@ -169,6 +170,23 @@ internal sealed class SpliceHost : IDisposable
         _replication.Dispose();
         _protected.Dispose();
         _service?.Dispose();
+    }
+
+    /// <summary>
+    /// A connection that ends during a move may be reported by neither node. The counts show that. They also differ by
+    /// chance, so the more records there are, the longer they must differ.
+    /// </summary>
+    private void OnCounted()
+    {
+        const int leastCounts = 3, recordsPerCount = 200;
+        Update();
+        int kept = _ledger.KeptWithSurplus(_engine.LocalNodeId);
+        _surplusCounts = kept > 0 ? _surplusCounts + 1 : 0;
+        if (_surplusCounts >= leastCounts + (kept / recordsPerCount))
+        {
+            _surplusCounts = 0;
+            _replication.TellAll();
+        }
     }
 
     /// <summary>Brings the service and the members up to date. Neither gets what it has already.</summary>

@@ -52,7 +52,8 @@ internal sealed class SpliceReplication(
     /// <inheritdoc/>
     public void Ended(in SpliceRecord record) => Note(End, record);
 
-    private void TellAll() => service()?.Tell((here, kept) =>
+    /// <summary>The active node responds with the end of each kept record that it does not have.</summary>
+    public void TellAll() => service()?.Tell((here, kept) =>
     {
         foreach (var record in here)
         {

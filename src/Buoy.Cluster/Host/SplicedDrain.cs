@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
@@ -12,6 +13,7 @@ namespace Buoy.Cluster.Host;
 internal sealed class SplicedDrain(Func<SpliceService?> service) : ISplicedDrain
 {
     private readonly HashSet<IPAddress> _draining = [];
+    private readonly ConcurrentDictionary<IPAddress, FlowKey[]> _known = [];
 
     /// <summary>The address leaves, and its connections stay.</summary>
     public void Begin(IPAddress address) => _draining.Add(address);
@@ -34,9 +36,20 @@ internal sealed class SplicedDrain(Func<SpliceService?> service) : ISplicedDrain
     {
         var (records, _) = _draining.Contains(address) && service() is { } open ? open.List(address) : ([], 0);
         return [.. records.SelectMany(static r => (FlowKey[])[Key(r.Client, r.Front), Key(r.Server, r.Source)])];
+    }
 
-        static FlowKey Key(Endpoint peer, Endpoint own) =>
-            FlowKey.Of(peer.Address.Address.GetAddressBytes(), (ushort)peer.Port, (ushort)own.Port);
+    /// <inheritdoc/>
+    public IReadOnlyCollection<FlowKey> Known(IPAddress address)
+    {
+        if (service() is not { Count: not (_, 0, 0) } open)
+        {
+            _ = _known.TryRemove(address, out _);
+            return [];
+        }
+
+        // The loop does not wait for the splicer.
+        open.Records(address, records => _known[address] = [.. records.Select(static r => Key(r.Client, r.Front))]);
+        return _known.GetValueOrDefault(address, []);
     }
 
     /// <inheritdoc/>
@@ -51,4 +64,7 @@ internal sealed class SplicedDrain(Func<SpliceService?> service) : ISplicedDrain
             service()?.Stop(address, certain: true);
         }
     }
+
+    private static FlowKey Key(Endpoint peer, Endpoint own) =>
+        FlowKey.Of(peer.Address.Address.GetAddressBytes(), (ushort)peer.Port, (ushort)own.Port);
 }

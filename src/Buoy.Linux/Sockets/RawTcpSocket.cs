@@ -4,11 +4,13 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Linux;
 
-/// <summary>Sends single TCP segments (raw(7)) as one of this node's addresses; receives nothing.</summary>
+/// <summary>Sends single TCP segments (raw(7)) from any address; receives nothing.</summary>
 public sealed unsafe partial class RawTcpSocket : IDisposable
 {
     private const int SockRaw = 3, SockCloexec = 0x80000, SockNonblock = 0x800, Tcp = 6, HeaderBytes = 20;
     private const int WithIPHeader = 255, LongestIPHeader = 40, Ttl = 64;
+    private const int SolIP = 0, IPFreeBind = 15, IPTransparent = 19;
+    private const int SolIPv6 = 41, IPv6FreeBind = 78, IPv6Transparent = 75;
     private const byte AckFlag = 0x10;
     private const ushort FamilyIPv4 = 2, FamilyIPv6 = 10;
     private readonly byte[] _from;
@@ -30,6 +32,11 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
         int one = 1;
         // A socket that only sends: of what comes in for TCP the kernel shall keep as little as it can.
         _ = setsockopt(_fd, 1, 8, &one, sizeof(int));
+
+        // A passive node sends as the floating IP too. IPv4 needs the second option to find a route then.
+        bool v4 = _from.Length == 4;
+        _ = setsockopt(_fd, v4 ? SolIP : SolIPv6, v4 ? IPFreeBind : IPv6FreeBind, &one, sizeof(int));
+        _ = setsockopt(_fd, v4 ? SolIP : SolIPv6, v4 ? IPTransparent : IPv6Transparent, &one, sizeof(int));
         byte* address = stackalloc byte[28];
         int length = Address(address, _from);
         if (!inbound && bind(_fd, address, length) < 0)

@@ -8,15 +8,11 @@ public sealed partial class AddressHost
 {
     private const int CountMs = 1000;
 
-    /// <summary>The socket table is read no more than this part of the time: the loop has leases to renew.</summary>
-    private const int CostPart = 20;
-
-    private readonly ClientLedger _ledger = new();
     private readonly LegacyHandover _legacy;
     private AddressDetails _details = AddressDetails.None;
     private AddressStatus? _published;
     private bool _hasNews, _wasLeaving;
-    private long _countAt, _checkAt, _ledgerAt, _probeAt, _serviceSince, _toldUntil;
+    private long _countAt, _probeAt, _serviceSince, _toldUntil;
     private int _portsOpen, _silentPeers;
 
     /// <summary>As the other nodes were told last.</summary>
@@ -64,7 +60,6 @@ public sealed partial class AddressHost
         _published = null;
         _ledger.Restart();
         _legacy.Restart();
-        PassOnLostClients();
         Turn();
     }
 
@@ -98,33 +93,12 @@ public sealed partial class AddressHost
             Try("forwarding", () => Probe(p));
         }
 
-        // Another node may have reset clients of this one. Their sockets would keep the drain until its limit.
-        if (!m.Drains || !m.Watch.IsInTouch)
-        {
-            _checkAt = now + AddressTimes.LearnMs;
-        }
-        else if (now >= _checkAt)
-        {
-            _checkAt = long.MaxValue;
-            Try("connections", () => InBatches(p, [.. p.Kernel.Established()], p.Kernel.ProbeClients, () => m.Drains));
-        }
-
         if (IsLeaving && now >= _countAt)
         {
             Count(p);
         }
 
-        if ((m.Role == AddressRole.Active || m.Drains) && now >= _ledgerAt && _node.SendsClients)
-        {
-            Try("connections", () =>
-            {
-                foreach (var word in _ledger.Look(p.Kernel.Established()))
-                {
-                    Say(word);
-                }
-            });
-            _ledgerAt = now + Math.Max(ClientLedger.LookMs - AddressTimes.HeartbeatMs, CostPart * (Now - now));
-        }
+        LookAtClients(p, now);
     }
 
     private void Probe(Parts p)
@@ -265,73 +239,6 @@ public sealed partial class AddressHost
         }
 
         _silentPeers = silent;
-    }
-
-    /// <summary>Connections of a node that neither serves nor drains are over, and their clients must learn it.
-    /// </summary>
-    private void ResetLostClients(Parts p)
-    {
-        foreach (var peer in _peers)
-        {
-            if (p.Machine.Watch.Owner?.Status is { Answers: true } owner && owner.Epoch > peer.Status.Epoch
-                && !peer.Status.Drains && !peer.IsLegacy)
-            {
-                // The node that has taken over has told them.
-                peer.Clients.Clear();
-            }
-
-            if (peer.Clients.Count == 0 || p.Machine.Role != AddressRole.Active || !Answers
-                || ForwardPlan.IsInCircle(p.Machine, peer, Now) || peer.Status.Epoch > p.Machine.Epoch)
-            {
-                continue;
-            }
-
-            // A list that was passed on may name this node's own clients.
-            Try("connections", () => peer.Clients.ExceptWith(p.Kernel.Established()));
-            FlowKey[] lost = [.. peer.Clients];
-            peer.Clients.Clear();
-            if (lost.Length == 0)
-            {
-                continue;
-            }
-
-            Log(p, AddressNotice.ClientsReset, $"{lost.Length} clients of the previous node are reset");
-
-            // The first time after the first announcement, the second for those who have missed that.
-            foreach (int ms in (int[])[AddressTimes.HeartbeatMs, AddressTimes.LearnMs / 2])
-            {
-                _node.Clock.After(ms, () => InBatches(p, lost, p.Kernel.ResetClients, () => Answers));
-            }
-        }
-    }
-
-    /// <summary>
-    /// The node that serves next may not know the clients of a lost one: it is that node after a reboot, or it was
-    /// away. So a passive node sends them as its own.
-    /// </summary>
-    private void PassOnLostClients()
-    {
-        if (_parts is null || Status is not { Role: not AddressRole.Active, Drains: false } || !_node.SendsClients)
-        {
-            return;
-        }
-
-        foreach (var flows in _peers.Where(static p => p.Status is { Answers: false, Drains: false })
-            .SelectMany(static p => p.Clients).Chunk(ClientLedger.AtOnce))
-        {
-            Say(new HandoverWord(HandoverWordKind.Clients) { Flows = flows });
-        }
-    }
-
-    /// <summary>Some milliseconds of work in each turn of the loop.</summary>
-    private void InBatches(Parts p, FlowKey[] flows, Action<IEnumerable<FlowKey>> send, Func<bool> may, int from = 0)
-    {
-        const int atOnce = 1000;
-        if (_parts == p && from < flows.Length && may())
-        {
-            Try("clients", () => send(flows.Skip(from).Take(atOnce)));
-            _node.Clock.After(1, () => InBatches(p, flows, send, may, from + atOnce));
-        }
     }
 
     private IReadOnlyList<FlowKey> AllFlows()

@@ -88,6 +88,7 @@ public sealed partial class AddressHost
         _parts = new Parts(kernel, agent, new AddressGuard(settings.Guard, address, kernel.Mac),
             new AddressMachine(_node.Node, address, _peers)) { Settings = settings };
         kernel.Attach(this);
+        LoadClients(_parts);
         if (left is not null)
         {
             _events.Enqueue(left);
@@ -411,7 +412,7 @@ public sealed partial class AddressHost
         bool isBusy = _plan is not null || _neighbours.IsUrgent(Now) || (m.IsStarted && m.Role != AddressRole.Active);
         int every = isBusy ? AddressTimes.HeartbeatMs : ClientLedger.LookMs;
         long at = isBusy || _isOpen || m.Watch.Owner is not null ? ((Now / every) + 1) * every : long.MaxValue;
-        at = Math.Min(at, p.Guard.NextAt ?? long.MaxValue);
+        at = Math.Min(Math.Min(at, _lost.NextAt), p.Guard.NextAt ?? long.MaxValue);
         if (at < _wakeAt)
         {
             _wakeAt = at;

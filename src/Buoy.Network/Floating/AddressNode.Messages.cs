@@ -55,11 +55,11 @@ public sealed partial class AddressNode
 
     /// <summary>
     /// Where a majority decides, a node that hears no other must not answer beside a standby that took over early
-    /// until the token is lost. So its right ends one lease after the last contact.
+    /// until the token is lost. So its right ends one lease after the last heartbeat that another node has heard.
     /// </summary>
     public long IsolatedUntil => Beats && Suspicious && Nodes.Count > 1
         ? Nodes.Where(n => n != Node).Select(Heartbeats.Of)
-            .Max(static c => c.HadContact ? c.ContactAt + IsolatedMs : long.MaxValue) : long.MaxValue;
+            .Max(static c => c.HadContact ? c.Echo.Ours + IsolatedMs : long.MaxValue) : long.MaxValue;
 
     /// <summary>The heartbeats call for the witness's decision.</summary>
     public bool WantsWitness => _wantsWitness;
@@ -76,13 +76,29 @@ public sealed partial class AddressNode
     /// <param name="areCurrent">All of them exchange statuses.</param>
     public void SetReleases(bool ignoreUnknown, bool areCurrent)
     {
-        (_sendsStatuses, HasLegacyMembers) = (ignoreUnknown, !areCurrent);
-        if (_sendsStatuses && Nodes.Count > 1)
+        HasLegacyMembers = !areCurrent;
+        BeginStatuses(ignoreUnknown);
+        Array.ForEach(_all, static h => h.Repeat());
+    }
+
+    /// <summary>
+    /// No member of a new view is of the first release. So the statuses go ahead of the members' state, and the first
+    /// decision knows which node has the clients.
+    /// </summary>
+    public void TellStatuses()
+    {
+        BeginStatuses(true);
+        Array.ForEach(Array.FindAll(_all, static h => h.Machine is not null), Publish);
+    }
+
+    private void BeginStatuses(bool may)
+    {
+        bool begins = may && !_sendsStatuses;
+        _sendsStatuses = may;
+        if (begins && Nodes.Count > 1)
         {
             SendOrdered([StatusMark, KeyKind, .. Heartbeats.Key]);
         }
-
-        Array.ForEach(_all, static h => h.Repeat());
     }
 
     /// <summary>A message of the ring. False: it cannot be read.</summary>
@@ -107,7 +123,7 @@ public sealed partial class AddressNode
             _current.Add(sender);
             if (Heartbeats.SetKey(sender, key))
             {
-                Array.ForEach(_all, h => h.PeerOf(sender).Forget(drains: true));
+                Array.ForEach(_all, h => h.OnNewDaemon(sender));
             }
         }
         else if (message is [_, StatusKind, ..] && _current.Contains(sender))

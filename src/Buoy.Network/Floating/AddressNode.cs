@@ -98,6 +98,9 @@ public sealed partial class AddressNode
     /// <summary>Asks the daemon at a MAC address whether it holds an address. No response: no call.</summary>
     public Action<LinkAddress, IPAddress, Action<bool>> Ask { get; set; } = static (_, _, _) => { };
 
+    /// <summary>Null: the known clients are forgotten with this daemon.</summary>
+    public IClientStore? Clients { get; set; }
+
     /// <summary>A step of a failover that only this node can see. False: none is being recorded.</summary>
     public Func<string, bool> NoteStep { get; set; } = static _ => false;
 
@@ -153,6 +156,8 @@ public sealed partial class AddressNode
         : host.Peers.Where(static p => p is { IsInView: true, Status.Answers: true })
             .Select(static p => (p.Status.Epoch, p.Node)).Concat(host.Answers ? [(host.Status.Epoch, Node)] : [])
             .OrderByDescending(static s => s.Epoch).Select(static s => (uint?)s.Node).FirstOrDefault();
+
+    public string? BalancerOf(string resource) => PlanOf(resource).Balancer;
 
     public BalancerNeed NeedOf(string balancer) =>
         (Plans.Values.Any(p => p.Balancer == balancer && p is { NoEarly: null, NotNext: null })
@@ -237,6 +242,7 @@ public sealed partial class AddressNode
             if (Find(deleted) is { Machine: null or { IsStarted: false } } host)
             {
                 host.Remove();
+                host.ForgetClients();
                 _hosts.Remove(deleted);
                 _all = [.. _hosts.Values];
             }

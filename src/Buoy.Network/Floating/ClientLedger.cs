@@ -22,6 +22,18 @@ public sealed class ClientLedger
     private HashSet<FlowKey> _seen = [];
     private bool _anew = true;
 
+    /// <summary>This node's connections that were open at two looks.</summary>
+    public IReadOnlyCollection<FlowKey> Lasting => _told;
+
+    /// <summary>This node has no connections any more. Returns those that it had.</summary>
+    public FlowKey[] Clear()
+    {
+        FlowKey[] had = [.. _told];
+        _told.Clear();
+        (_seen, _anew) = ([], true);
+        return had;
+    }
+
     /// <summary>The next look sends the whole list.</summary>
     public void Restart() => _anew = true;
 

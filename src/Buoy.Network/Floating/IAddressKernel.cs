@@ -71,19 +71,29 @@ public interface IAddressKernel : IDisposable
 
     SocketFlows Connections();
 
-    /// <summary>Those that are open in both directions.</summary>
+    /// <summary>Those whose client does not know of an end.</summary>
     IReadOnlyCollection<FlowKey> Established();
 
     IReadOnlyCollection<ushort> OpenPorts();
 
     void CloseConnections(bool onlyIdle);
 
-    /// <summary>Makes each client send a packet, to which this node's kernel responds with a reset.</summary>
+    /// <summary>Makes each client send a packet. The active node resets it if its connection is over.</summary>
     void ResetClients(IEnumerable<FlowKey> flows);
 
     /// <summary>Makes each socket send a packet, to which a client that has forgotten it responds with a reset.
     /// </summary>
     void ProbeClients(IEnumerable<FlowKey> flows);
+}
+
+/// <summary>Keeps the known clients of floating IPs over a restart or a reboot.</summary>
+public interface IClientStore
+{
+    IReadOnlyCollection<FlowKey> Load(string resource, IPAddress address);
+
+    /// <summary>Does not wait for the disk. The caller leaves <paramref name="flows"/> as they are.</summary>
+    /// <param name="address">Null: the resource is deleted.</param>
+    void Save(string resource, IPAddress? address, IReadOnlyCollection<FlowKey> flows);
 }
 
 /// <summary>The daemon's loop, or the simulator's.</summary>

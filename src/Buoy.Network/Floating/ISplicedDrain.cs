@@ -11,6 +11,9 @@ public interface ISplicedDrain
     /// <summary>Both flows of each connection of a floating IP.</summary>
     IReadOnlyList<FlowKey> Of(IPAddress address);
 
+    /// <summary>The clients of all protected connections that this node has records of, as of the last call.</summary>
+    IReadOnlyCollection<FlowKey> Known(IPAddress address);
+
     /// <summary>Closes them: all, or those that carry nothing at the moment.</summary>
     void Close(IPAddress address, bool onlyIdle);
 }

@@ -9,10 +9,12 @@ public sealed partial class AddressGuard
     /// </summary>
     private const int LookOnMs = 60_000;
 
+    private const int SeldomFactor = 4;
+
     private long _leaseUntil;
     private long _nextRenewal;
     private long _renewedUntil;
-    private long _nextLook;
+    private long _nextLook, _looksSince;
     private long _looksUntil = long.MinValue;
     private long? _defended;
     private bool _retakeable;
@@ -64,13 +66,16 @@ public sealed partial class AddressGuard
 
         if (_members.Values.Any(static m => !m.InView))
         {
+            _looksSince = now < _looksUntil ? _looksSince : now;
             _looksUntil = now + LookOnMs;
         }
 
         if (now >= _nextLook && now < _looksUntil)
         {
             // Where the segment was cut too, who is missing took the address as well, and nobody would say so.
-            _nextLook = now + parameters.LookAroundMs;
+            // Most cuts heal soon. A node that is away for days must not cost its segment so many broadcasts.
+            long every = (long)parameters.LookAroundMs * (now - _looksSince < LookOnMs ? 1 : SeldomFactor);
+            _nextLook = ((now / every) + 1) * every;
             Do(new SendProbe(Claiming: false));
         }
     }
@@ -147,7 +152,9 @@ public sealed partial class AddressGuard
     /// <summary>7. Somebody else speaks as the owner of what this node holds.</summary>
     private void OnClaimWhileHolding(Sighting s, long now)
     {
-        if (!_members.ContainsKey(s.Mac))
+        // Only nodes announce an epoch. This one may be a missing node whose MAC address has not been told yet.
+        bool mayBeNode = s.Term > 0 && (_members.Count == 0 || _members.Values.Any(static m => !m.InView));
+        if (!_members.ContainsKey(s.Mac) && !mayBeNode)
         {
             if (_defended is null || now - _defended >= parameters.DefendEveryMs)
             {

@@ -20,8 +20,8 @@ public sealed record GuardParameters
     /// <summary>How often the kernel is told.</summary>
     public int RenewMs { get; init; } = 250;
 
-    /// <summary>How often a holder asks the segment while a node is missing from the view.</summary>
-    public int LookAroundMs { get; init; } = 1000;
+    /// <summary>How often a holder asks the segment in the first minute that a node is missing.</summary>
+    public int LookAroundMs { get; init; } = 250;
 
     /// <summary>How long the one that yields stays silent: longer than a window of the other.</summary>
     public int BackOffMs { get; init; } = 200;

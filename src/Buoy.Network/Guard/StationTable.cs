@@ -44,6 +44,9 @@ public sealed class StationTable
         return news;
     }
 
+    /// <summary>Whether a node has ever told its stations. The first release tells none.</summary>
+    public bool Knows(uint node) => _nodes.ContainsKey(node);
+
     /// <summary>All stations, for the guards.</summary>
     /// <param name="view">The nodes that are here.</param>
     public Dictionary<LinkAddress, GuardMember> Members(IReadOnlyCollection<uint> view)

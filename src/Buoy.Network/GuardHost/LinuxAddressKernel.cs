@@ -42,6 +42,7 @@ public sealed record AddressKernelOptions
 public sealed class LinuxAddressKernel : IAddressKernel
 {
     private const ushort ProtocolIPv4 = 0x0800;
+    private const int LocalRoute = 2, LocalRouteMs = 50;
     private readonly EventLoop _loop;
     private readonly AddressKernelOptions _options;
     private readonly KernelForwarding? _forwarding;
@@ -147,7 +148,23 @@ public sealed class LinuxAddressKernel : IAddressKernel
 
     public void PlaceTicket(int ms) => _lease?.PlaceTicket(ms);
 
-    public bool Activate(int ms) => _lease?.Activate(ms) == true;
+    public bool Activate(int ms)
+    {
+        if (_lease?.Activate(ms) != true)
+        {
+            return false;
+        }
+
+        // A kernel thread adds an IPv6 address's local route a moment later. Until then a neighbour's advertisement is
+        // dropped, and the packets that wait for it are a second late.
+        long limit = EventLoop.Now + LocalRouteMs;
+        while (!Info.IsIPv4 && _options.Stack.RouteTo(Address)?.Kind != LocalRoute && EventLoop.Now < limit)
+        {
+            Thread.Sleep(1);
+        }
+
+        return true;
+    }
 
     public bool Renew(int ms, long until)
     {
@@ -212,7 +229,7 @@ public sealed class LinuxAddressKernel : IAddressKernel
 
     public SocketFlows Connections() => _options.Sockets.Flows(Address);
 
-    public IReadOnlyCollection<FlowKey> Established() => _options.Sockets.Open(Address);
+    public IReadOnlyCollection<FlowKey> Established() => _options.Sockets.Open(Address, closing: true);
 
     public IReadOnlyCollection<ushort> OpenPorts() => _options.Sockets.OpenPorts(Address);
 

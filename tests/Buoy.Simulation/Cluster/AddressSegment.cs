@@ -5,8 +5,14 @@ namespace Buoy.Simulation.Cluster;
 /// <summary>The floating IP's segment: ARP between the machines, and the clients with their router.</summary>
 internal sealed class AddressSegment(ClusterWorld world)
 {
-    private const int BeginMs = 60, SpeakMs = 400, LongestLearnMs = 300, FirstTtl = 64;
+    private const int BeginMs = 60, SpeakMs = 400, LongestLearnMs = 300, FirstTtl = 64, SeenMs = 1500;
     private readonly Dictionary<int, (Machine Home, long Began)> _open = [];
+
+    /// <summary>Clients that only listen, and those of them that a daemon has had the time to see.</summary>
+    private readonly HashSet<int> _listeners = [], _seen = [];
+
+    /// <summary>Those whose FIN has not arrived.</summary>
+    private readonly HashSet<int> _closing = [];
     private readonly Random _chance = new(world.Chance.Next());
 
     /// <summary>Where the clients' router sends packets for the address, and when it heard so.</summary>
@@ -28,7 +34,9 @@ internal sealed class AddressSegment(ClusterWorld world)
         BeginClients();
         int connection = ++_connections;
         Deliver(_entry.Kernel, connection, isSyn: true, FirstTtl);
-        Talk(connection, _chance.Next(10) == 0 ? 100 : _chance.Next(5));
+        bool isLong = _chance.Next(10) == 0;
+        _ = isLong && connection % 3 == 0 && _listeners.Add(connection);
+        Talk(connection, isLong ? 100 : _chance.Next(5));
     });
 
     public void Send(SimulatedKernel from, Sighting sighting, LinkAddress? to)
@@ -58,16 +66,28 @@ internal sealed class AddressSegment(ClusterWorld world)
         }
     }
 
-    /// <summary>A machine's connections are over.</summary>
+    /// <summary>A machine's connections are over. A FIN that does not arrive is repeated.</summary>
     public void End(SimulatedKernel kernel, string why)
     {
-        foreach (int c in kernel.Sockets)
+        foreach (int c in kernel.Sockets.ToList())
         {
+            if (_listeners.Contains(c) && !CanSend(kernel))
+            {
+                _closing.Add(c);
+                continue;
+            }
+
+            kernel.Sockets.Remove(c);
             End(c, kernel.Machine, $"connection {c} on {kernel.Machine.Name} ends at {world.Now}: {why}");
         }
-
-        kernel.Sockets.Clear();
     }
+
+    /// <summary>A disk is lost that may have been the last to know these clients.</summary>
+    public void Forget(IEnumerable<FlowKey> clients) => _seen.ExceptWith(clients.Select(static f => (int)f.Client));
+
+    /// <summary>Clients that listen to a connection which no machine has any more.</summary>
+    public IEnumerable<int> Hanging() => _seen.Where(IsOpen).Order().Where(c => !world.Machines.Any(m =>
+        m.Kernel.Records.Contains(c) || (m.Kernel.Sockets.Contains(c) && m.Kernel.Receives)));
 
     /// <summary>Whether its client still has a connection.</summary>
     public bool IsOpen(int connection) => _open.ContainsKey(connection);
@@ -91,14 +111,27 @@ internal sealed class AddressSegment(ClusterWorld world)
         if (_open.Remove(connection, out var was))
         {
             Faults.Add(fault);
+            foreach (var machine in world.Machines)
+            {
+                machine.Kernel.Records.Remove(connection);
+            }
+
             world.Watch.OnConnectionEnded(was.Home, was.Began, by, fault);
         }
     }
 
     private void Talk(int connection, int times) => world.After(SpeakMs, () =>
     {
-        Provoke(connection);
-        if (times > 0)
+        Tend(connection);
+        bool listens = _listeners.Contains(connection);
+        if (!listens)
+        {
+            Provoke(connection);
+        }
+
+        // A listener's connection is ended by its server, through a machine that has it.
+        if ((times > 0 && !_closing.Contains(connection)) || (listens && IsOpen(connection) && !world.Machines.Any(m => CanSend(m.Kernel)
+            && (m.Kernel.Sockets.Contains(connection) || m.Kernel.Records.Contains(connection)))))
         {
             Talk(connection, times - 1);
             return;
@@ -108,13 +141,36 @@ internal sealed class AddressSegment(ClusterWorld world)
         foreach (var machine in world.Machines)
         {
             machine.Kernel.Sockets.Remove(connection);
+            machine.Kernel.Records.Remove(connection);
         }
     });
+
+    private static bool CanSend(SimulatedKernel kernel) => kernel is { Receives: true, Machine.IsPlugged: true };
+
+    /// <summary>What a sound machine does with a connection that lasts: it protects every other one.</summary>
+    private void Tend(int connection)
+    {
+        if (!_open.TryGetValue(connection, out var c) || c.Home.SoundSince is not { } sound
+            || c.Home.Kernel is not { OwnsRecords: true } kernel)
+        {
+            return;
+        }
+
+        if (connection % 2 == 0 && kernel.Sockets.Remove(connection))
+        {
+            kernel.Records.Add(connection);
+            kernel.Replicate([connection]);
+        }
+
+        _ = _listeners.Contains(connection)
+            && world.Now - Math.Max(Math.Max(sound, kernel.OwnsSince), c.Began) > SeenMs
+            && (kernel.Sockets.Contains(connection) || kernel.Records.Contains(connection)) && _seen.Add(connection);
+    }
 
     /// <summary>What <see cref="ForwardRules"/> and the kernel's TCP do with a packet.</summary>
     private void Deliver(SimulatedKernel? at, int connection, bool isSyn, int ttl)
     {
-        if (!isSyn && !_open.ContainsKey(connection))
+        if (!isSyn && (!_open.ContainsKey(connection) || at?.Records.Contains(connection) == true))
         {
             return;
         }

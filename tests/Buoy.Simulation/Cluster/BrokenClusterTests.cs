@@ -41,6 +41,17 @@ public sealed class BrokenClusterTests
             }),
         ["a holder that misses a node does not look around"] = new("C1", ClusterSetup.TwoNodes,
             static s => s with { Guard = new GuardParameters { LookAroundMs = int.MaxValue } }, ApartAndBack),
+        ["the known clients are not stored"] = new("C13", ClusterSetup.TwoNodes,
+            static s => s with { Mutation = ClusterMutation.StoresNoClients }, static w =>
+            {
+                w.Segment.BeginClients();
+                w.Run(10_000);
+                w.Machines[0].Crash();
+                w.Machines[1].Crash();
+                w.StartAll();
+                w.Run(6000);
+                w.Watch.CheckRest();
+            }),
         ["leases are renewed without quorum"] = new("C7", ClusterSetup.ThreeNodes,
             static s => s with { Mutation = ClusterMutation.RenewsWithoutQuorum }, static w =>
             {

@@ -128,4 +128,7 @@ internal enum ClusterMutation
 
     /// <summary>No heartbeat gets through, as behind a firewall. That alone must do no harm.</summary>
     BlocksHeartbeats = 2048,
+
+    /// <summary>The known clients are forgotten with the daemon.</summary>
+    StoresNoClients = 4096,
 }

@@ -19,6 +19,7 @@ namespace Buoy.Simulation.Cluster;
 /// C11: where a witness decides always, two machines never speak for one address together, whoever hears whom.
 /// C12: no connection ends without need: only for a fault of its machine, of the one that had to forward its packets,
 /// or of the segment between its machine and one that answers; or for a standby without a successor.
+/// C13: in peace no client listens to a connection that is over, and only the owner has the protected connections.
 /// </remarks>
 internal sealed class ClusterWatch(ClusterWorld world)
 {
@@ -178,6 +179,16 @@ internal sealed class ClusterWatch(ClusterWorld world)
             && world.Operator.Missing(daemon.Controller.Cib).ToList() is { Count: > 0 } missing)
         {
             Violations.Add($"C9: changes {string.Join(' ', missing)} were promised and are lost");
+        }
+
+        if (world.Segment.Hanging().ToList() is { Count: > 0 } hanging)
+        {
+            Violations.Add($"C13: the clients of connections {string.Join(' ', hanging)} hang at {world.Now}");
+        }
+
+        if (Names(static m => m.Kernel.OwnsRecords) is var protectors && protectors != Names(m => m.Speaks(Address)))
+        {
+            Violations.Add($"C13: the protected connections belong to [{protectors}] at {world.Now}");
         }
 
         string owners = Owners();

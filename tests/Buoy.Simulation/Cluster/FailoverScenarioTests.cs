@@ -171,8 +171,77 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
         Assert.Empty(standby.Kernel.Spoken);
     });
 
-    private void Play(string setup, Action<Scenario> faults) =>
-        Assert.Empty(ClusterStory.Run(Setups[setup] with { TokenMs = 3000 }, world =>
+    [Fact]
+    public void Move_TheGivingDaemonIsKilledAfterItsStop_ItsSuccessorWaitsForTheLease() => Play("two", s =>
+    {
+        var first = s.Active;
+        s.World.Operator.SetAside(first, first, aside: true);
+        s.Until(static line => line == "Operation: vip stop on n1: ok (0 ms)", "n2");
+        first.KillDaemon();
+        first.Start();
+        s.World.Run(5000);
+        Assert.NotEqual(first, s.Active);
+        Assert.Empty(s.World.Segment.Overlaps());
+    }, tokenMs: 300, seed: 2);
+
+    [Fact]
+    public void SplitBrain_WithANodeThatKnowsNoMacAddress_EndsWithTheCut() => Play("two", s =>
+    {
+        var other = s.World.Machines.Single(m => m != s.Active);
+        other.Crash();
+        other.LoseDisk();
+        s.World.CutRing(1, 2);
+        s.World.CutRing(2, 1);
+        s.World.CutSegment(1, 2);
+        other.Start();
+        s.World.Run(15_000);
+        Assert.All(s.World.Machines, static m => Assert.True(m.Kernel.Speaks));
+        s.World.HealSegment();
+        s.World.Run(300);
+        Assert.NotEqual(other, s.Active);
+    });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(70)]
+    [InlineData(140)]
+    [InlineData(210)]
+    public void SplitBrain_WithoutHeartbeats_TheNodeThatTookOverKeepsTheAddress(int later) => Play("two", s =>
+    {
+        var first = s.Active;
+        s.World.CutRing(1, 2);
+        s.World.CutRing(2, 1);
+        s.World.CutSegment(1, 2);
+        s.World.Run(5010 + later);
+        s.Heal();
+        s.World.Run(5000);
+        Assert.NotEqual(first, s.Active);
+    }, tokenMs: 300);
+
+    [Fact]
+    public void ThreeNodes_TheActiveOneIsIsolatedWhileItStalls_ItIsSilentALeaseLater() => Play("three", s =>
+    {
+        var first = s.Active;
+        first.Pause(750);
+        s.Cut(first, isDeaf: true);
+        s.Cut(first, isDeaf: false);
+        s.World.Run(1300);
+        Assert.False(first.Kernel.Speaks);
+    }, tokenMs: 1500);
+
+    [Fact]
+    public void ThreeNodes_TheStandbysCannotReachEachOther_ARestartedNodeServesSoon() => Play("three", s =>
+    {
+        s.World.CutRing(2, 3);
+        s.World.CutRing(3, 2);
+        s.Active.Crash();
+        s.World.Run(8000);
+        s.World.StartAll();
+        Assert.InRange(s.Outage(20_000), 1, 6000);
+    }, tokenMs: 1500);
+
+    private void Play(string setup, Action<Scenario> faults, int tokenMs = 3000, int seed = 1) =>
+        Assert.Empty(ClusterStory.Run(Setups[setup] with { TokenMs = tokenMs }, world =>
         {
             world.Segment.BeginClients();
             world.Run(4000);
@@ -186,7 +255,7 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
                 ClusterStory.Tell(world, story);
                 output.WriteLine(story.ToString());
             }
-        }));
+        }, seed));
 
     private sealed record Scenario(ClusterWorld World)
     {
@@ -203,6 +272,16 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
             }
 
             return longest;
+        }
+
+        /// <summary>Runs until a node has logged a line.</summary>
+        public void Until(Func<string, bool> isLine, string node)
+        {
+            int before = World.Story.Count;
+            for (int ms = 0; !World.Story.Skip(before).Any(l => l.Who == node && isLine(l.Text)); World.Run(1))
+            {
+                Assert.True(++ms < 10_000, $"{node} has not logged it");
+            }
         }
 
         public void Cut(Machine machine, bool isDeaf)

@@ -1,3 +1,4 @@
+using System.Net;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 
@@ -7,7 +8,7 @@ namespace Buoy.Simulation.Cluster;
 /// A machine: what outlives its daemon (kernel, disk, programs) and what can happen to it. Its ring node is the
 /// simulator's.
 /// </summary>
-internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
+internal sealed class Machine(ClusterWorld world, SimulatedNode ring) : IClientStore
 {
     public ClusterWorld World => world;
 
@@ -110,6 +111,12 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
     /// <summary>Why the disk takes nothing.</summary>
     public string? DiskError { get; set; }
 
+    private IReadOnlyCollection<FlowKey> _clients = [];
+
+    IReadOnlyCollection<FlowKey> IClientStore.Load(string resource, IPAddress address) => _clients;
+
+    void IClientStore.Save(string resource, IPAddress? address, IReadOnlyCollection<FlowKey> flows) => _clients = flows;
+
     /// <summary>The kernel speaks for an address.</summary>
     public bool Speaks(string resource) => resource == ClusterSetup.Address1 && Kernel.Speaks;
 
@@ -185,7 +192,8 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
     {
         world.Tell(Name, "its DISK IS LOST");
         world.Operator.OnDiskLost(this);
-        (Cib, Stations, DiskError, ring.Disk) = (world.Setup.Cib, "", null, 0);
+        world.Segment.Forget(_clients);
+        (Cib, Stations, DiskError, ring.Disk, _clients) = (world.Setup.Cib, "", null, 0, []);
     }
 
     /// <summary>Its corosync.conf gets another token, which its daemon reads at a reload or at its start.</summary>
@@ -200,6 +208,7 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
         {
             // What is still here is served on without the address.
             ring.Leave(world.Now);
+            world.Segment.End(Kernel, "its daemon has ended");
             Kernel.Clear();
             HasStandby = false;
         }
@@ -213,6 +222,7 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring)
     public SimulatedDaemon OnDaemonStarts(SimulatedNode node)
     {
         Kernel.SetLocal(false);
+        Kernel.OwnsRecords = false;
         return Daemon = new SimulatedDaemon(world, this, node);
     }
 

@@ -17,7 +17,7 @@ internal sealed class SimulatedAddress : IAddressAgent
 
     public AddressHost Host { get; }
 
-    public ISplicedDrain? Spliced => null;
+    public ISplicedDrain? Spliced => Kernel;
 
     private SimulatedKernel Kernel => _daemon.Machine.Kernel;
 
@@ -31,6 +31,12 @@ internal sealed class SimulatedAddress : IAddressAgent
 
         done(refused);
     });
+
+    public void Stop(StopAsked stop)
+    {
+        Host.Stop(stop);
+        Kernel.OwnsRecords &= Host.IsLeaving;
+    }
 
     /// <summary>What a previous daemon left on the interface is taken as at a start; 7 where another has it.</summary>
     public void Monitor(Action<int> done)
@@ -61,8 +67,11 @@ internal sealed class SimulatedAddress : IAddressAgent
         _daemon.Agents.Report(resource, 1, reason);
     }
 
-    public void OnOwnership(IPAddress address, bool isOwn) =>
+    public void OnOwnership(IPAddress address, bool isOwn)
+    {
+        Kernel.OwnsRecords = isOwn;
         _daemon.Tell(isOwn ? "takes the protected connections" : "gives the protected connections away");
+    }
 
     public void Log(string resource, string topic, bool isProblem, string text) =>
         _daemon.Tell($"{resource} {topic}: {text}");

@@ -134,7 +134,7 @@ internal sealed class SimulatedAgents
         if (request.Agent == AgentCatalog.IpAddress)
         {
             var address = Address(request.ResourceId);
-            operation.Running = new Running(() => address.Host.Stop(new StopAsked(Moves: false)));
+            operation.Running = new Running(() => address.Stop(new StopAsked(Moves: false)));
             Begin(address, operation);
         }
         else
@@ -167,7 +167,7 @@ internal sealed class SimulatedAgents
                 address.Start(refused => End(operation, refused is null ? 0 : 1, refused ?? ""));
                 break;
             case "stop":
-                address.Host.Stop(AddressMove.StopOf(operation.Request));
+                address.Stop(AddressMove.StopOf(operation.Request));
                 End(operation, 0, "");
                 break;
             default:

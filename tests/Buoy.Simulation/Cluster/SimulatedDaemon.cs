@@ -47,6 +47,7 @@ internal sealed class SimulatedDaemon : IRingUser, IAddressClock
             SendOrdered = message => _ring.SendOfUser(message),
             SendHeartbeat = SendHeartbeat,
             Ask = Ask,
+            Clients = world.Setup.Mutation.HasFlag(ClusterMutation.StoresNoClients) ? null : machine,
             NoteOutage = (resource, began, ended) => Feed(new OutageSeen(resource, began, ended)),
         };
         Controller = new ClusterController(new ControllerOptions
@@ -55,7 +56,7 @@ internal sealed class SimulatedDaemon : IRingUser, IAddressClock
             NodeName = machine.Name,
             ClusterName = "simulated",
             TransitionUuid = $"u{machine.Id}-{ring.Incarnation}",
-            Scheduler = new EarlyPreference(new ClusterScheduler(), Context.ServerOf),
+            Scheduler = new EarlyPreference(new ClusterScheduler(), Context.ServerOf, Context.BalancerOf),
             Editor = CibEditing.Apply,
             InitialCib = XElement.Parse(machine.Cib),
             Broken = world.Setup.BrokenRules,
@@ -166,6 +167,7 @@ internal sealed class SimulatedDaemon : IRingUser, IAddressClock
         Tell($"sees {string.Join(' ', view.Members.Select(static m => $"n{m.NodeId}"))}"
             + (view.Quorate ? "" : ", without quorum"));
         SetQuorate(view.Quorate);
+        After(0, () => Machine.Kernel.Replicate([.. Machine.Kernel.Records]));
         _standing.OnView(Has(ClusterMutation.RenewsWithoutQuorum) ? view with { Quorate = true } : view);
         var own = new Dictionary<LinkAddress, IPAddress[]>
         {

@@ -9,7 +9,7 @@ namespace Buoy.Simulation.Cluster;
 /// What a machine's kernel has of the floating IP: address, lease, forwarding rule and connections. It outlives the
 /// daemon. The product's <see cref="AddressHost"/> operates it.
 /// </summary>
-internal sealed class SimulatedKernel(Machine machine) : IAddressKernel
+internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplicedDrain
 {
     private const ushort Port = 6443;
     private readonly Queue<Sighting> _inbox = new();
@@ -39,6 +39,21 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel
     /// <summary>The clients' connections that have sockets here.</summary>
     public HashSet<int> Sockets { get; } = [];
 
+    /// <summary>
+    /// The table of protected connections: it forwards their packets wherever they began. This and
+    /// <see cref="Replicate"/> stand in for the BPF programs and their service, which need a real kernel.
+    /// </summary>
+    public HashSet<int> Records { get; } = [];
+
+    /// <summary>The product has said that the protected connections are this node's.</summary>
+    public bool OwnsRecords
+    {
+        get;
+        set => (field, OwnsSince) = (value, Now);
+    }
+
+    public long OwnsSince { get; private set; }
+
     /// <summary>When it answered for the address, without the seams of renewals.</summary>
     public List<(long From, long To)> Spoken { get; } = [];
 
@@ -66,6 +81,25 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel
         (HasAddress, _isLocal, HasRules, Plan) = (false, false, false, null);
         SetLease(0, 0);
         World.Segment.End(this, "its machine is off");
+        Sockets.Clear();
+        Records.Clear();
+    }
+
+    /// <summary>The members of the view get these records.</summary>
+    public void Replicate(int[] connections)
+    {
+        foreach (var to in World.Machines.Where(m => m != machine && machine.Daemon!.Context.Nodes.Contains(m.Id)))
+        {
+            to.Daemon?.After(2, () => to.Kernel.Records.UnionWith(connections.Where(World.Segment.IsOpen)));
+        }
+    }
+
+    IReadOnlyList<FlowKey> ISplicedDrain.Of(IPAddress address) => [];
+
+    IReadOnlyCollection<FlowKey> ISplicedDrain.Known(IPAddress address) => [.. Records.Select(Flow)];
+
+    void ISplicedDrain.Close(IPAddress address, bool onlyIdle)
+    {
     }
 
     public void Open(long openMs, long leaseMs)
@@ -179,7 +213,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel
 
     public SocketFlows Connections() => new([.. Established()], Sockets.Count, []);
 
-    public IReadOnlyCollection<FlowKey> Established() => [.. Sockets.Select(static s => new FlowKey((uint)s, 1, Port))];
+    public IReadOnlyCollection<FlowKey> Established() => [.. Sockets.Select(Flow)];
 
     public IReadOnlyCollection<ushort> OpenPorts() => machine.Listens ? [Port] : [];
 
@@ -187,7 +221,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel
 
     public void ResetClients(IEnumerable<FlowKey> flows)
     {
-        foreach (var flow in flows)
+        foreach (var flow in flows.Where(_ => machine.IsPlugged))
         {
             World.Segment.Provoke((int)flow.Client);
         }
@@ -195,6 +229,8 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel
 
     public void ProbeClients(IEnumerable<FlowKey> flows) =>
         Sockets.ExceptWith(flows.Select(static f => (int)f.Client).Where(c => !World.Segment.IsOpen(c)));
+
+    private static FlowKey Flow(int connection) => new((uint)connection, 1, Port);
 
     private void SetLease(long leaseMs, long openMs)
     {

@@ -1,0 +1,71 @@
+using Buoy.Network.Guard;
+using static Buoy.Network.Floating.AddressTimes;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>
+/// Clients whose connections may be over without their knowledge, and when to send each an ACK. The reply goes to the
+/// active node, which resets it unless the connection lives. So any node may send it, and one too many does no harm.
+/// Pure.
+/// </summary>
+public sealed class LostClients
+{
+    /// <summary>In all. A node has at most a quarter of that with sockets, and half of it protected.</summary>
+    private const int Most = 4 * ClientLedger.Most;
+
+    /// <summary>
+    /// After the first announcement, for those who have missed it, and then ever more seldom: a node cannot tell
+    /// whether its packets arrive.
+    /// </summary>
+    private static readonly int[] Rounds = [HeartbeatMs, LearnMs / 2, 2000, 5000, 12_000, 25_000, 60_000];
+
+    private readonly HashSet<FlowKey> _all = [], _certain = [];
+    private (uint Node, ulong Epoch)? _server;
+    private long _since;
+    private int _round;
+
+    public IReadOnlyCollection<FlowKey> All => _all;
+
+    /// <summary>When <see cref="Due"/> has something.</summary>
+    public long NextAt => _server is null || _all.Count == 0 ? long.MaxValue : _since + Rounds[_round];
+
+    /// <param name="areCertain">
+    /// None is protected. Others skip the first round, because the active node may not have their records yet.
+    /// </param>
+    public void Add(IEnumerable<FlowKey> flows, bool areCertain)
+    {
+        foreach (var flow in flows.Take(Most - _all.Count))
+        {
+            _ = _all.Add(flow);
+            _ = areCertain && _certain.Add(flow);
+            _server = null;
+        }
+    }
+
+    /// <summary>Those that get an ACK now. They are forgotten when one node has served through all rounds.</summary>
+    /// <param name="server">The node that answers for the address; null: none, or this node is cut off.</param>
+    public FlowKey[] Due((uint Node, ulong Epoch)? server, long now)
+    {
+        if (server != _server)
+        {
+            (_server, _since, _round) = (server, now, 0);
+        }
+
+        if (now < NextAt)
+        {
+            return [];
+        }
+
+        // After a stall the next round still keeps its distance.
+        _since = now - Rounds[_round];
+        FlowKey[] due = [.. _round == 0 ? _certain : _all];
+        if (++_round == Rounds.Length)
+        {
+            _all.Clear();
+            _certain.Clear();
+            _server = null;
+        }
+
+        return due;
+    }
+}

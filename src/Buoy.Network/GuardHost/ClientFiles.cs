@@ -1,0 +1,141 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using Buoy.Network.Floating;
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.GuardHost;
+
+/// <summary>
+/// One file for each floating IP with the connections that this node knows. Format 1:
+/// <code>
+/// "buoy clients 1\n\0" | the floating IP as IPv6, 16 | any number of (client, its port, our port)
+/// </code>
+/// A record has 8 bytes, or 32 with IPv6, so none crosses a sector. The file is overwritten in place and never synced:
+/// the kernel writes it about twice a minute, however often it changes. After a power cut each record is old, new or
+/// zero, and an old one does no harm. A thread of its own keeps a slow disk away from the daemon's loop.
+/// </summary>
+/// <param name="problem">Called on any thread.</param>
+public sealed class ClientFiles(string folder, Action<string> problem) : IClientStore, IDisposable
+{
+    private const int HeaderBytes = 32, TryAgainMs = 5000;
+    private readonly ConcurrentDictionary<string, Contents> _waiting = [];
+    private readonly AutoResetEvent _wake = new(false);
+    private Thread? _thread;
+    private volatile bool _isEnding;
+
+    private sealed record Contents(IPAddress? Address, IReadOnlyCollection<FlowKey> Flows);
+
+    private static ReadOnlySpan<byte> Mark => "buoy clients 1\n\0"u8;
+
+    /// <inheritdoc/>
+    public IReadOnlyCollection<FlowKey> Load(string resource, IPAddress address)
+    {
+        string path = Path.Combine(folder, resource);
+        try
+        {
+            byte[] bytes = File.Exists(path) ? File.ReadAllBytes(path) : [];
+            bool v4 = address.AddressFamily == AddressFamily.InterNetwork;
+            return !bytes.AsSpan().StartsWith(Header(address)) ? []
+                : [.. bytes.Skip(HeaderBytes).Chunk(RecordBytes(v4)).Where(r => r.Length == RecordBytes(v4))
+                    .Select(r => FlowKey.Read(r.AsSpan(0, FlowKey.Bytes(v4)))).Where(static f => f.Port != 0)];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            problem($"{path} cannot be read, so clients from before this start get no reset: {e.Message}");
+            return [];
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Save(string resource, IPAddress? address, IReadOnlyCollection<FlowKey> flows)
+    {
+        if (_isEnding)
+        {
+            return;
+        }
+
+        _waiting[resource] = new Contents(address, flows);
+        if (_thread is null)
+        {
+            _thread = new Thread(Work, 256 << 10) { Name = "client-files", IsBackground = true };
+            _thread.Start();
+        }
+
+        _ = _wake.Set();
+    }
+
+    /// <summary>Returns when what was saved is written.</summary>
+    public void Dispose()
+    {
+        _isEnding = true;
+        _ = _wake.Set();
+        _thread?.Join();
+        _wake.Dispose();
+    }
+
+    private static int RecordBytes(bool v4) => v4 ? 8 : 32;
+
+    private static byte[] Header(IPAddress address) => [.. Mark, .. address.MapToIPv6().GetAddressBytes()];
+
+    private void Work()
+    {
+        bool isLast = false, hasFailed = false;
+        while (!isLast)
+        {
+            _ = _wake.WaitOne(_waiting.IsEmpty ? Timeout.Infinite : TryAgainMs);
+            isLast = _isEnding;
+            foreach (var file in _waiting)
+            {
+                string path = Path.Combine(folder, file.Key);
+                try
+                {
+                    Write(path, file.Value);
+                    _ = _waiting.TryRemove(file);
+                }
+                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+                {
+                    if (!hasFailed)
+                    {
+                        problem($"{path} cannot be written, so idle clients may get no reset if all nodes fail: "
+                            + e.Message);
+                    }
+
+                    hasFailed = true;
+                }
+            }
+
+            hasFailed &= !_waiting.IsEmpty;
+        }
+    }
+
+    private void Write(string path, Contents contents)
+    {
+        if (contents is not { Address: { } address, Flows.Count: > 0 })
+        {
+            if (File.Exists(path))
+            {
+                File.Delete(path);
+            }
+
+            return;
+        }
+
+        bool v4 = address.AddressFamily == AddressFamily.InterNetwork;
+        const UnixFileMode own = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        _ = Directory.CreateDirectory(folder, own | UnixFileMode.UserExecute);
+        using var file = new FileStream(path, new FileStreamOptions
+        {
+            Mode = FileMode.OpenOrCreate, Access = FileAccess.Write, UnixCreateMode = own, BufferSize = 1 << 16,
+        });
+        file.Write(Header(address));
+        byte[] record = new byte[RecordBytes(v4)];
+        foreach (var flow in contents.Flows)
+        {
+            flow.ToBytes(v4).CopyTo(record, 0);
+            file.Write(record);
+        }
+
+        file.SetLength(file.Position);
+    }
+}
