@@ -16,6 +16,7 @@ public sealed class CheckTests
         string[] expected =
         [
             "a node dies                        3.08 s (token 3000 ms)", "6.0 s (inter 2000 ms, fall 3)",
+            "a node receives nothing            6.68 s (token, consensus 3600 ms)",
             "idle for 20 s is closed",
             "'option tcp-check' without rules", "'check-ssl verify none'", "'option ssl-hello-chk'",
             "'timeout tunnel 1h'",
@@ -39,6 +40,21 @@ public sealed class CheckTests
         var budget = Budget.Of(new CheckedFiles(null, null, cib)).ToDictionary();
         Assert.StartsWith("about 1.5 s", budget["planned move, cluster stop"], StringComparison.Ordinal);
         Assert.StartsWith("21.5 s", budget["the balancer dies"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Budget_WithFencing_CountsItsDelays()
+    {
+        var cib = Buoy.Cib.CibDocument.Empty();
+        cib.Root.Element("configuration")!.Element("resources")!.Add(System.Xml.Linq.XElement.Parse("""
+            <primitive id="power" class="stonith" type="fence_ipmilan">
+              <instance_attributes id="i"><nvpair id="d" name="pcmk_delay_base" value="a:0;b:5s"/></instance_attributes>
+            </primitive>
+            """));
+        var ring = Buoy.Membership.Configuration.CorosyncConfig.Load(
+            Path.Combine(Buoy.Tests.SharedData.Repository, "examples", "seed", "corosync.conf"));
+        Assert.Equal("8.08 s and the time of the fence agent (token 3000 ms, fence delays 5000 ms)",
+            Budget.Of(new CheckedFiles(null, ring, cib)).ToDictionary()["a node dies"]);
     }
 
     /// <summary>

@@ -1,8 +1,10 @@
 """A configuration that runs on booted machines, with its servers and a client."""
+import itertools
 import json
 import os
 import re
 import sys
+import threading
 
 from configurations import BALANCER, CERTIFICATE
 from machines import HERE, PREFIX6, REPOSITORY, Lab, LabError, now, sh, until
@@ -49,6 +51,19 @@ class Cluster:
             if splice != "on":
                 m.write("/etc/default/buoy", f"BUOY_SPLICE={splice}\n")
             m.write("/root/cluster.crm", c.crm)
+            if c.fences:
+                m.write("/usr/sbin/fence_lab", (HERE / "fence_lab.sh").read_text(), 0o755)
+        self.closed = threading.Event()
+        if c.fences:
+            threading.Thread(target=self.switch_power, daemon=True).start()
+
+    def switch_power(self):
+        """The power switch that fence_lab.sh talks to, by a file. A fenced machine stays off."""
+        while not self.closed.wait(0.02):
+            for m, target in itertools.permutations(self.machines, 2):
+                if m.is_on() and (request := m.root / f"var/tmp/fence-{target.name}").exists():
+                    target.cut_power()
+                    request.unlink(missing_ok=True)
 
     def start(self):
         """Boots and configures the nodes, and returns when the cluster is at rest."""
@@ -129,4 +144,5 @@ class Cluster:
             (directory / f"{m.name}.log").write_text(state + logs)
 
     def close(self):
+        self.closed.set()
         self.lab.close()

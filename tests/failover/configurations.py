@@ -23,6 +23,8 @@ class Configuration:
     bpf: bool = True
     arbiter: str = None  # "witness" or "lease"
     history: str = None  # what has just happened: "draining" or "returned"
+    fences: bool = False
+    slow_because: str = None  # why it cannot reach the limits
     movable: str = BALANCER  # what an operator names in `crm resource move`
     reload: str = f"crm resource reload {BALANCER}"
 
@@ -58,6 +60,11 @@ EXAMPLE = Configuration(example_file("haproxy.cfg"), example_file("corosync.conf
                         edited(example_file("cluster.crm"), "commit\nquit\n", ""))
 CFG, CRM = EXAMPLE.haproxy_cfg, EXAMPLE.crm
 CONSTRAINTS = r"colocation .*\norder .*\n"
+# The node with the resources wins the race after a split.
+FENCING = """primitive power stonith:fence_lab params pcmk_host_list="hapx-node01 hapx-node02"
+property priority-fencing-delay=2
+rsc_defaults priority=1
+"""
 WEB = CFG + f"""
 listen web
   bind *:{PORTS['http']}
@@ -77,7 +84,11 @@ CONFIGURATIONS = {
     "clone": replace(EXAMPLE, movable=IP, crm=edited(
         CRM, CONSTRAINTS, f"clone balancers {BALANCER}\ncolocation loc inf: {IP} balancers\n")),
     "systemd": replace(EXAMPLE, package="buoy-cluster", reload="systemctl reload haproxy",
-                       crm=edited(CRM, "ocf:heartbeat:haproxy", "systemd:haproxy")),
+                       crm=edited(CRM, "ocf:heartbeat:haproxy", "systemd:haproxy"),
+                       slow_because="systemd stops and starts HAProxy, which neither drains nor stands by"),
+    "fencing": replace(
+        EXAMPLE, fences=True, slow_because="nothing is taken from a node before it is switched off",
+        crm=edited(CRM, r"stonith-enabled=\w+", "stonith-enabled=true") + FENCING),
     "witness": replace(EXAMPLE, arbiter="witness"),
     "lease": replace(EXAMPLE, arbiter="lease"),
     "three-nodes": replace(

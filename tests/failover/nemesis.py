@@ -85,8 +85,7 @@ class Nemesis:
         promised = [c for c in over if scenarios.is_promised(c["opened"], self.protects(c["protocol"]), steps)]
         return {
             "connections ended": describe(promised),
-            "clients left hanging": not scenarios.all_forget(steps, len(self.cluster.machines))
-            and describe(c for c in over if c["why"] == "hangs" and c not in promised),
+            "clients left hanging": describe(c for c in over if c["why"] == "hangs" and c not in promised),
             "wrong bytes": figures.wrong_bytes,
             "two owners": figures.two_owners > TWO_OWNERS and f"for {figures.two_owners:.2f} s",
             "requests failed": scenarios.is_planned(steps) and figures.failed,
@@ -199,7 +198,7 @@ def main():
         epilog="A seed gives the same scenario, not the same timing. A is the active node at the start, B the next. "
                f"Planned: {', '.join(scenarios.PLANNED)}. Unplanned: {', '.join(scenarios.UNPLANNED)}.")
     parser.add_argument("--configuration", default="http-tls", metavar="NAME",
-                        choices=[name for name, each in CONFIGURATIONS.items() if not each.history],
+                        choices=[name for name, each in CONFIGURATIONS.items() if not each.history and not each.fences],
                         help="one of %(choices)s (default: %(default)s)")
     parser.add_argument("--splice", choices=("on", "off"), default="on", help="off: with BUOY_SPLICE=off")
     parser.add_argument("--seed", type=int, default=1, help="of the first round (default: 1)")

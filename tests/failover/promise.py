@@ -14,7 +14,7 @@ from configurations import CONFIGURATIONS
 from faults import Faults
 from known import CELLS
 from machines import REPOSITORY, Images, LabError, isolate, now, until, watched
-from verdict import EVENTS, HANG, STALL, broken, measure, prediction
+from verdict import EVENTS, HANG, NODE_IS_DEAF, STALL, broken, measure, prediction
 
 RESULTS = REPOSITORY / "out/promise"
 # Booting costs CPU time and measuring does not. So the cells of a batch boot together and then measure together,
@@ -36,6 +36,9 @@ class Cell:
         self.name, self.images, self.cluster, self.error = name, images, None, None
         configuration, event = name.split("/")
         self.configuration, self.event = CONFIGURATIONS[configuration], EVENTS[event]
+        if self.configuration.fences and event == "passive-in":
+            # A passive node that receives nothing has lost the active one, and switches it off.
+            self.event = dataclasses.replace(self.event, kind="crash", predicted_by=NODE_IS_DEAF)
 
     def attempt(self, step, *arguments):
         try:
@@ -91,7 +94,7 @@ class Cell:
     def evaluate(self, stalls):
         self.seen["stalls"] += stalls
         self.figures = measure(self.seen, self.seen["began"], self.configuration.protects)
-        terms = self.event, self.predicted, bool(self.configuration.arbiter)
+        terms = self.event, self.predicted, bool(self.configuration.arbiter), bool(self.configuration.slow_because)
         self.broken = broken(self.figures, *terms)
         # A stall can only harm. So a run counts if it keeps every promise with no allowance for the stall.
         strict = measure(self.seen | {"stalls": []}, self.seen["began"], self.configuration.protects)
@@ -192,6 +195,9 @@ def main():
     (RESULTS / "table.txt").write_text("\n".join([header, *(row for _, row in sorted(matrix.rows)), ""]))
     matrix.red += [f"{name} PASSES in each round, remove it from {known.FILE.name}"
                    for name in known.outdated(listed, matrix.runs)]
+    for name in dict.fromkeys(cell.split("/")[0] for cell in names):
+        if reason := CONFIGURATIONS[name].slow_because:
+            print(f"{name} is held to what buoy check predicts: {reason}")
     failing = sum(map(any, matrix.runs.values()))
     if matrix.red:
         print("--- not as expected", *matrix.red, sep="\n")

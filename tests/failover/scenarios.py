@@ -55,13 +55,6 @@ def too_few_nodes(steps):
                     + (BOOT_TIME if other.fault in BOOTS else START_TIME)}) > 1 for step in absent)
 
 
-def all_forget(steps, nodes):
-    """Whether all machines were off at some moment. Nobody knows then which clients there were."""
-    off = [step for step in steps if step.fault in BOOTS]
-    return any(len({other.node for other in off if other.began <= step.began <= other.ended + BOOT_TIME}) == nodes
-               for step in off)
-
-
 def is_planned(steps):
     return all(step.fault in PLANNED for step in steps) and not too_few_nodes(steps)
 

@@ -13,6 +13,7 @@ REPORT = """What a client notices, at worst
   planned move, cluster stop         nothing: old connections go on, new ones are never refused
   a node dies                        3.08 s (token 3000 ms)
     with ip1 early                   0.38 s (its parameter early_takeover)
+  a node receives nothing            6.68 s (token, consensus 3600 ms); an early takeover applies too
   a node's cluster daemon hangs      3.2 s (token, or the address's lease of 1 s)
   the balancer dies                  its restart, some 0.1 s: its death is seen at once
 """
@@ -28,8 +29,9 @@ def seen(outage=0, failed=(), connections=(), two_owners=0):
         owners={"ip": [[BEGAN - 1, BEGAN, [1]], [BEGAN, BEGAN + two_owners, [1, 2]]]})
 
 
-def verdict(event, predicted=None, witness=False, **what):
-    return broken(measure(seen(**what), BEGAN, lambda protocol: protocol == "tcp"), EVENTS[event], predicted, witness)
+def verdict(event, predicted=None, witness=False, slow=False, **what):
+    figures = measure(seen(**what), BEGAN, lambda protocol: protocol == "tcp")
+    return broken(figures, EVENTS[event], predicted, witness, slow)
 
 
 class Verdicts(unittest.TestCase):
@@ -71,6 +73,13 @@ class Verdicts(unittest.TestCase):
         self.assertEqual(["outage"], verdict("powercut", 3.08, outage=3))
         self.assertEqual(["outage", "prediction"], verdict("powercut", 0.38, outage=3))
         self.assertEqual(["ended", "prediction"], verdict("standby", 0, connections=[dict(why="OSError")]))
+
+    def test_a_slow_configuration_is_held_to_its_prediction(self):
+        self.assertEqual([], verdict("powercut", 3.08, slow=True, outage=3))
+        self.assertEqual(["prediction"], verdict("powercut", 3.08, slow=True, outage=3.2))
+        self.assertEqual(["failed"], verdict("powercut", 1, slow=True, failed=[(5, "OSError")] * 300))
+        self.assertEqual(["ended"], verdict("powercut", 3.08, slow=True, connections=[dict(why="OSError")]))
+        self.assertEqual(["outage", "prediction"], verdict("standby", 0, slow=True, outage=1))
 
 
 class Predictions(unittest.TestCase):

@@ -6,6 +6,10 @@ OUTAGE, OUTAGE_WITH_WITNESS = 0.4, 1.0
 HANG = 1.0
 # A late reply to one probe is counted with the next, so a clean takeover can look like two owners for one probe.
 TWO_OWNERS = 0.05
+# Without heartbeats, two owners find each other at the next renewal of a lease.
+TWO_OWNERS_WHEN_SLOW = TWO_OWNERS + 0.25
+# The lab's fence agent, which `buoy check` cannot know.
+FENCE_AGENT = 1.0
 STALL = 0.1
 # A request that began so long before something happened can fail because of it.
 IN_FLIGHT = 0.1
@@ -21,7 +25,7 @@ class Event:
 
 
 PLANNED = "planned move, cluster stop"
-NODE_DIES = "a node dies"
+NODE_DIES, NODE_IS_DEAF = "a node dies", "a node receives nothing"
 EVENTS = {
     "standby": Event("standby", "active", "unnoticed", PLANNED),
     "move": Event("move", "active", "unnoticed", PLANNED),
@@ -33,7 +37,7 @@ EVENTS = {
     "kill-daemon": Event("kill_daemon", "active", "crash", "a node's cluster daemon hangs"),
     # To all others, a node whose packets do not get out has died.
     "active-out": Event("drop_out", "active", "crash", NODE_DIES, 5),
-    "active-in": Event("drop_in", "active", "crash", None, 5),
+    "active-in": Event("drop_in", "active", "crash", NODE_IS_DEAF, 5),
     "passive-out": Event("drop_out", "passive", "unnoticed", None, 5),
     "passive-in": Event("drop_in", "passive", "unnoticed", None, 5),
 }
@@ -52,15 +56,17 @@ def prediction(report, event):
     if not line or (outage := seconds(line[1])) is None:
         raise ValueError(f"buoy check has no time for '{event.predicted_by}':\n{report}")
     early = re.findall(r"(?m)^    with \S+ early +(.*)", report)
-    if event.predicted_by == NODE_DIES and early and all("(its parameter early_takeover)" in each for each in early):
+    if (event.predicted_by in (NODE_DIES, NODE_IS_DEAF) and early
+            and all("(its parameter early_takeover)" in each for each in early)):
         return max(map(seconds, early))
-    return outage
+    return round(outage + FENCE_AGENT * ("fence agent" in line[1]), 2)
 
 
 @dataclass(frozen=True)
 class Figures:
     outage: float  # the longest time without a served request, at the worst target
     failed: int
+    unserved: float  # the time that the failed requests stand for
     failed_besides: int  # those that began neither at the event nor during the outage
     ended: int
     ended_protected: int
@@ -92,7 +98,8 @@ def measure(seen, began, protects):
     hanging = [c for c in connections if c["why"] == "hangs" or c["wait"] > 2 * outage + HANG]
     ended = [c for c in connections if c["why"] not in (None, "hangs")]
     return Figures(
-        outage=outage, failed=len(failed), failed_besides=len(besides),
+        outage=outage, failed=len(failed), unserved=len(failed) * seen["interval"] / len(seen["served"]),
+        failed_besides=len(besides),
         ended=len(ended), ended_protected=sum(protects(c["protocol"]) for c in ended), hanging=len(hanging),
         connections=len(connections),
         two_owners=max(sum(b - a for a, b, nodes in history if len(nodes) > 1 and b > began)
@@ -105,8 +112,11 @@ def measure(seen, began, protects):
 PROMISES = ("outage", "failed", "ended", "hanging", "two-owners", "prediction")
 
 
-def broken(figures, event, predicted, has_witness):
-    """The names of the promises that the figures break."""
+def broken(figures, event, predicted, has_witness, is_slow=False):
+    """
+    The names of the promises that the figures break.
+    `is_slow`: the configuration cannot reach the limits. Where `buoy check` predicts an outage, that is the limit.
+    """
     f, is_crash = figures, event.kind == "crash"
     allowed = OUTAGE_WITH_WITNESS if has_witness and is_crash else OUTAGE
     outage = f.outage - f.error
@@ -121,4 +131,7 @@ def broken(figures, event, predicted, has_witness):
         "wrong-bytes": f.wrong_bytes,
         "prediction": predicted is not None and (outage > predicted if predicted else noticed),
     }
+    if is_slow and predicted:
+        checks |= {"outage": False, "failed": f.unserved - f.error > predicted, "ended": f.ended_protected,
+                   "two-owners": f.two_owners > TWO_OWNERS_WHEN_SLOW + f.stall}
     return [name for name, is_broken in checks.items() if is_broken]

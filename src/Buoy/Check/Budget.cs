@@ -35,15 +35,23 @@ internal static class Budget
         if (f.Ring is { } ring)
         {
             int token = ring.Totem.Token;
-            yield return ("a node dies", $"{Seconds(token + TakeoverMs + start)} (token {token} ms"
-                + (unit is null ? ")" : ", and the start of haproxy)"));
+            int? fencing = FenceDelayMs(f);
+            int after = start + (fencing ?? 0);
+            string agent = fencing is null ? "" : " and the time of the fence agent";
+            string parts = (fencing > 0 ? $", fence delays {fencing} ms" : "")
+                + (unit is null ? "" : ", and the start of haproxy");
+            yield return ("a node dies", $"{Seconds(token + TakeoverMs + after)}{agent} (token {token} ms{parts})");
             foreach (var early in Early(f, token))
             {
                 yield return early;
             }
 
+            int consensus = ring.Totem.Consensus;
+            yield return ("a node receives nothing", $"{Seconds(token + consensus + TakeoverMs + after)}{agent} "
+                + $"(token, consensus {consensus} ms{parts}); an early takeover applies too");
             int hang = ring.HasHeartbeat ? token + ring.Totem.StallLimit : token;
-            yield return ("a node's cluster daemon hangs", $"{Seconds(Math.Max(hang, LeaseMs) + AskMs + start)} ("
+            yield return ("a node's cluster daemon hangs", $"{Seconds(Math.Max(hang, LeaseMs) + AskMs + after)}"
+                + $"{agent} ("
                 + (ring.HasHeartbeat
                     ? "its heartbeat process covers a stall for so long" : "token, or the floating IP's lease of 1 s")
                     + ")");
@@ -93,6 +101,25 @@ internal static class Budget
                 ? $"not possible: {refusal}" : EarlyPolicy.PlanOf(cib, address, token, hasWitness).NoEarly is null
                 ? $"{time} (its parameter early_takeover)" : $"{time}, if its parameter early_takeover were not false");
         }
+    }
+
+    /// <summary>The longest that fencing waits on purpose; null: there is no fencing.</summary>
+    private static int? FenceDelayMs(CheckedFiles f)
+    {
+        if (f.Cib is null || !ClusterProperties.Fences(f.Cib.Root))
+        {
+            return null;
+        }
+
+        // pcmk_delay_base may name nodes: "node1:5s;node2:10s".
+        var devices = f.Resources!.Primitives.Where(static p => p.Class == "stonith").ToList();
+        var delays = devices.SelectMany(static p => p.Values("pcmk_delay_base").Concat(p.Values("pcmk_delay_max")))
+            .SelectMany(static p => p.Value.Split(';', ' '));
+        return delays.Select(static d => Ms(d.Split(':')[^1])).DefaultIfEmpty().Max()
+            + Ms(f.Property("priority-fencing-delay"))
+            + (devices.Count == 0 ? Ms(f.Property("stonith-watchdog-timeout")) : 0);
+
+        static int Ms(string? time) => (int)Math.Clamp(Interval.Parse(time ?? "0", 1000) ?? 0, 0, int.MaxValue / 8);
     }
 
     private static int? MonitorMs(CibPrimitive primitive) => (int?)primitive.MonitorIntervals
