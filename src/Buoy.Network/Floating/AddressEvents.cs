@@ -14,7 +14,7 @@ public readonly record struct AddressFacts
     /// <summary>It can be on the interface and silent: the kernel has nf_tables.</summary>
     public bool CanBeSilent { get; init; }
 
-    /// <summary>What listened on the active node listens here, or will not.</summary>
+    /// <summary>What listened on the active node listens here, or will not; and this node may answer.</summary>
     public bool IsServiceReady { get; init; }
 
     /// <summary>This node has quorum where it needs it, and its balancer does not hang.</summary>

@@ -277,7 +277,8 @@ public sealed partial class AddressHost
             GuardWants = p.Guard.IsWanted,
             Answers = p.Guard.IsHolder(now),
             CanBeSilent = p.Kernel.CanBeSilent,
-            IsServiceReady = starts && machine.Role == AddressRole.Passive && IsServiceReady(p),
+            IsServiceReady = starts && machine.Role == AddressRole.Passive && _node.ShortRightUntil > now
+                && IsServiceReady(p),
             MayRenew = _node.Denied is null,
             AllowsEarly = plan.NoEarly is null && _node.Beats,
             MayTakeEarly = Obstacle(plan) is null,

@@ -18,7 +18,7 @@ namespace Buoy.Network.Floating;
 /// <param name="address">For the log.</param>
 public sealed class AddressMachine(uint node, string address, IReadOnlyList<AddressPeer> peers)
 {
-    private const int RetryMs = 200;
+    private const int RetryMs = 200, StopsMs = 500, LeaseMs = 1000;
     private readonly List<AddressEffect> _effects = [];
     private readonly TakeoverWatch _watch = new();
     private AddressFacts _facts;
@@ -26,7 +26,7 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
     private ulong _epoch;
     private uint _request;
     private (uint Node, uint Request) _released;
-    private long _requestedAt, _firstRequestAt, _activeAt;
+    private long _requestedAt, _firstRequestAt, _activeAt, _stoppedAt;
     private long _releasedAt = PeerContact.Never, _retryAt = PeerContact.Never;
     private Purpose _purpose;
     private bool _startWaits, _isStopped, _hasServed, _mayTakeBack, _isInPlace;
@@ -158,6 +158,12 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
 
     private bool MayReturnEarly => Drains && _facts.AllowsEarly;
 
+    /// <summary>
+    /// After a split brain the cluster stops it everywhere and starts it here. A node that requests it just now has not
+    /// got its stop yet.
+    /// </summary>
+    private bool AwaitsOtherStops => IsOffering && _isInPlace && _now - _stoppedAt < StopsMs;
+
     private void WhileActive(in Survey seen, bool isStoppedElsewhere)
     {
         if (IsStarted)
@@ -180,15 +186,17 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
                 Fail($"the cluster has {address} on another node by now");
             }
         }
-        else if (!IsStarted && seen.Taker is { } taker)
+        else if (!IsStarted && seen.Taker is { } taker && !AwaitsOtherStops)
         {
             if (IsProvisional)
             {
                 Note(AddressNotice.GivenBack, $"{address} is given back to the node on which the cluster has it");
             }
 
-            // After a lapse of the lease somebody else may have it, so the taker must probe.
-            bool isSure = _facts.Answers && taker.Status.Role == AddressRole.Requesting;
+            // After a lapse of the lease somebody else may have it, so the taker must probe. So must a third node
+            // while the lost one's lease may last: it may hear what this node does not.
+            bool isSure = _facts.Answers && taker.Status.Role == AddressRole.Requesting
+                && (peers.Count < 2 || _purpose == Purpose.Start || _now - _activeAt >= LeaseMs);
             Release((taker.Node, isSure ? taker.Status.Request : 0));
         }
         else if (!IsStarted && (isStoppedElsewhere || _now >= Until))
@@ -377,6 +385,7 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
             if (wasStarted)
             {
                 SetLimits(_facts.DrainMs);
+                _stoppedAt = _now;
                 (_isInPlace, Until) = (stop.IsInPlace, stop.IsInPlace ? _now + DecideMs : Until);
             }
         }

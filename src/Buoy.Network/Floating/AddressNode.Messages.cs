@@ -260,7 +260,12 @@ public sealed partial class AddressNode
         _shortUntil = long.MaxValue;
     }
 
-    private bool Promises => _allowsEarly && HasWitness && !HasLegacyMembers && TokenMs > WitnessTakeMs;
+    private bool Promises => _allowsEarly && HasWitness && !HasLegacyMembers && TokenMs > WitnessTakeMs && !IsUnheard;
+
+    /// <summary>The ring works, but heartbeats do not pass any more. The promise would leave this node without a right.
+    /// </summary>
+    private bool IsUnheard =>
+        HasShortRight && Nodes.Count > 1 && !Suspicious && Clock.Now - _other!.Evidence > TokenMs;
 
     private void Send()
     {

@@ -6,6 +6,7 @@ namespace Buoy.Simulation.Cluster;
 internal sealed class AddressSegment(ClusterWorld world)
 {
     private const int BeginMs = 60, SpeakMs = 400, LongestLearnMs = 300, FirstTtl = 64, SeenMs = 1500;
+    private const int AskAgainMs = 8000;
     private readonly Dictionary<int, (Machine Home, long Began)> _open = [];
 
     /// <summary>Clients that only listen, and those of them that a daemon has had the time to see.</summary>
@@ -17,6 +18,7 @@ internal sealed class AddressSegment(ClusterWorld world)
 
     /// <summary>Where the clients' router sends packets for the address, and when it heard so.</summary>
     private (SimulatedKernel? Kernel, long Heard) _entry;
+    private (long Since, long Last) _lost;
     private int _connections;
 
     /// <summary>Connections that were refused, reset or closed.</summary>
@@ -145,6 +147,17 @@ internal sealed class AddressSegment(ClusterWorld world)
         }
     });
 
+    /// <summary>The router asks for the address when its entry has been dead for a while, as Linux does.</summary>
+    private void AskAgain(SimulatedKernel? dead)
+    {
+        _lost = (world.Now - _lost.Last > SpeakMs ? world.Now : _lost.Since, world.Now);
+        if (dead == _entry.Kernel && world.Now - _lost.Since >= AskAgainMs
+            && world.Machines.FirstOrDefault(static m => m is { IsPlugged: true, Kernel.Speaks: true }) is { } owner)
+        {
+            _entry = (owner.Kernel, world.Now);
+        }
+    }
+
     private static bool CanSend(SimulatedKernel kernel) => kernel is { Receives: true, Machine.IsPlugged: true };
 
     /// <summary>What a sound machine does with a connection that lasts: it protects every other one.</summary>
@@ -184,6 +197,7 @@ internal sealed class AddressSegment(ClusterWorld world)
         }
         else if (at is not { Receives: true })
         {
+            AskAgain(at);
             if (Lost++ == 0)
             {
                 world.Tell("", $"the first packet is lost at {at?.Machine.Name}, of connection {connection}");

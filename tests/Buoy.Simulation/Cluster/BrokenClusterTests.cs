@@ -68,7 +68,7 @@ public sealed class BrokenClusterTests
             }),
         ["a view's quorum holds until the next view"] = new("C7", ClusterSetup.ThreeNodes,
             static s => s with { Mutation = ClusterMutation.TrustsItsView },
-            TakeoverStoryTests.TearTheRing, TakeoverStoryTests.SendJoinSeed),
+            TakeoverStoryTests.TearTheRing, Seed: 7),
         ["a new daemon does not wait for its former one's agents"] = new("C8", ClusterSetup.TwoNodes,
             static s => s with { Mutation = ClusterMutation.ForgetsLeftovers }, static w =>
             {

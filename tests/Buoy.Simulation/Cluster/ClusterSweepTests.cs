@@ -35,6 +35,8 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
     [InlineData(1003216)] // A refused start is forgotten as soon as the active node is in the view.
     [InlineData(1004734)] // A stop without quorum does not end another node's drain.
     [InlineData(1006214)] // A standby balancer stays while the cluster is late to start it.
+    [InlineData(3003039)] // A third node probes for an address that was taken back just now.
+    [InlineData(3004062)] // A restart in place does not give the address to a node whose stop is on its way.
     public void Story_ThatIsRare_KeepsEveryInvariant(int seed) =>
         Assert.Null(ClusterStory.Run(seed, ClusterCommand.Setup(seed)).Failure);
 

@@ -61,6 +61,9 @@ internal sealed class ClusterWorld
 
     public long Now => Ring.Now;
 
+    /// <summary>A firewall has begun to drop the heartbeats.</summary>
+    public bool DropsHeartbeats { get; set; }
+
     /// <summary>Events of the controllers.</summary>
     public long Events { get; set; }
 

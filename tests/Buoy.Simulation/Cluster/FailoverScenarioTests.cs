@@ -240,6 +240,19 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
         Assert.InRange(s.Outage(20_000), 1, 6000);
     }, tokenMs: 1500);
 
+    [Theory]
+    [MemberData(nameof(All))]
+    public void Move_AfterAFirewallHasBegunToDropHeartbeats_IsUnnoticed(string setup) => Play(setup, s =>
+    {
+        var first = s.Active;
+        s.World.DropsHeartbeats = true;
+        s.World.Run(2000);
+        s.World.Operator.SetAside(first, first, aside: true);
+        s.World.Run(15_000);
+        Assert.NotEqual(first, s.Active);
+        s.AssertUnnoticed();
+    });
+
     private void Play(string setup, Action<Scenario> faults, int tokenMs = 3000, int seed = 1) =>
         Assert.Empty(ClusterStory.Run(Setups[setup] with { TokenMs = tokenMs }, world =>
         {

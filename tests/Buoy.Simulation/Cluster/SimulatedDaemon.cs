@@ -280,7 +280,7 @@ internal sealed class SimulatedDaemon : IRingUser, IAddressClock
         foreach (var to in World.Machines)
         {
             // One copy is enough: the second is dropped unread.
-            if (to != Machine && !Has(ClusterMutation.BlocksHeartbeats))
+            if (to != Machine && !Has(ClusterMutation.BlocksHeartbeats) && !World.DropsHeartbeats)
             {
                 Send(to, World.Passes(Machine.Id, to.Id), other => other.Context.HearHeartbeat(bytes));
             }

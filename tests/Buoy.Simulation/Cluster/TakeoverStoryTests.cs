@@ -4,7 +4,7 @@ namespace Buoy.Simulation.Cluster;
 public sealed class TakeoverStoryTests
 {
     /// <summary>Its ring has send_join set.</summary>
-    internal const int SendJoinSeed = 3;
+    private const int SendJoinSeed = 3;
 
     [Fact]
     public void Node_WhoseSleepWasToldAtAMeeting_DoesNotYieldForItAgain() =>
