@@ -8,6 +8,7 @@ public sealed partial class AddressHost
 {
     private const int CountMs = 1000;
 
+    private readonly KnownClients _clients;
     private readonly LegacyHandover _legacy;
     private AddressDetails _details = AddressDetails.None;
     private AddressStatus? _published;
@@ -54,11 +55,18 @@ public sealed partial class AddressHost
         Turn();
     }
 
+    /// <summary>A node has another daemon.</summary>
+    internal void OnNewDaemon(uint node)
+    {
+        PeerOf(node).Forget(drains: true);
+        _clients.OnNewDaemon(PeerOf(node));
+    }
+
     /// <summary>New members must be told everything.</summary>
     internal void Repeat()
     {
         _published = null;
-        _ledger.Restart();
+        _clients.Repeat();
         _legacy.Restart();
         Turn();
     }
@@ -98,7 +106,7 @@ public sealed partial class AddressHost
             Count(p);
         }
 
-        LookAtClients(p, now);
+        _clients.Look(m, p.Kernel, p.Agent.Spliced);
     }
 
     private void Probe(Parts p)
@@ -190,7 +198,7 @@ public sealed partial class AddressHost
         if (changed && status.Role == AddressRole.Active && Status.Role != AddressRole.Active)
         {
             // Whoever took over meanwhile has dropped the list.
-            _ledger.Restart();
+            _clients.Repeat();
         }
 
         Status = status;
@@ -253,6 +261,6 @@ public sealed partial class AddressHost
         return all;
     }
 
-    private void Say(HandoverWord word) => _node.Say(HandoverCodec.Encode(
+    internal void Say(HandoverWord word) => _node.Say(HandoverCodec.Encode(
         Resource, word with { Station = Kernel!.Mac }, Kernel.Address.AddressFamily == AddressFamily.InterNetwork));
 }

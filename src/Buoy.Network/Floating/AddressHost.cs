@@ -32,6 +32,7 @@ public sealed partial class AddressHost
     {
         (_node, Resource, Name) = (node, resource, AddressStatus.NameOf(resource));
         _legacy = new LegacyHandover(node.Node, AllFlows, Say);
+        _clients = new KnownClients(this, node);
     }
 
     private sealed record Parts(IAddressKernel Kernel, IAddressAgent Agent, AddressGuard Guard, AddressMachine Machine)
@@ -88,7 +89,7 @@ public sealed partial class AddressHost
         _parts = new Parts(kernel, agent, new AddressGuard(settings.Guard, address, kernel.Mac),
             new AddressMachine(_node.Node, address, _peers)) { Settings = settings };
         kernel.Attach(this);
-        LoadClients(_parts);
+        _clients.Load(kernel);
         if (left is not null)
         {
             _events.Enqueue(left);
@@ -395,7 +396,10 @@ public sealed partial class AddressHost
         Publish(p);
         ReportOutage();
         AnnounceAfterSplit(p);
-        ResetLostClients(p);
+        if (_clients.ResetLost(p.Machine, p.Kernel) is > 0 and var lost)
+        {
+            Log(p, AddressNotice.ClientsReset, $"{lost} clients of the previous node are reset");
+        }
     }
 
     private void Close(Parts p)
@@ -413,7 +417,7 @@ public sealed partial class AddressHost
         bool isBusy = _plan is not null || _neighbours.IsUrgent(Now) || (m.IsStarted && m.Role != AddressRole.Active);
         int every = isBusy ? AddressTimes.HeartbeatMs : ClientLedger.LookMs;
         long at = isBusy || _isOpen || m.Watch.Owner is not null ? ((Now / every) + 1) * every : long.MaxValue;
-        at = Math.Min(Math.Min(at, _lost.NextAt), p.Guard.NextAt ?? long.MaxValue);
+        at = Math.Min(Math.Min(at, _clients.NextAt), p.Guard.NextAt ?? long.MaxValue);
         if (at < _wakeAt)
         {
             _wakeAt = at;
@@ -428,7 +432,7 @@ public sealed partial class AddressHost
         }
     }
 
-    private void Try(string what, Action action)
+    internal void Try(string what, Action action)
     {
         try
         {

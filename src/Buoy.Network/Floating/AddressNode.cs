@@ -242,7 +242,7 @@ public sealed partial class AddressNode
             if (Find(deleted) is { Machine: null or { IsStarted: false } } host)
             {
                 host.Remove();
-                host.ForgetClients();
+                Clients?.Save(deleted, null, []);
                 _hosts.Remove(deleted);
                 _all = [.. _hosts.Values];
             }

@@ -132,8 +132,9 @@ internal sealed class AddressSegment(ClusterWorld world)
         }
 
         // A listener's connection is ended by its server, through a machine that has it.
-        if ((times > 0 && !_closing.Contains(connection)) || (listens && IsOpen(connection) && !world.Machines.Any(m => CanSend(m.Kernel)
-            && (m.Kernel.Sockets.Contains(connection) || m.Kernel.Records.Contains(connection)))))
+        if ((times > 0 && !_closing.Contains(connection))
+            || (listens && IsOpen(connection) && !world.Machines.Any(m => CanSend(m.Kernel)
+                && (m.Kernel.Sockets.Contains(connection) || m.Kernel.Records.Contains(connection)))))
         {
             Talk(connection, times - 1);
             return;

@@ -1,0 +1,134 @@
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>
+/// Leaves no client of a floating IP waiting for a connection that is over. Each node knows the clients of all nodes,
+/// stores them, and sends an ACK to those whose node is lost.
+/// </summary>
+internal sealed class KnownClients(AddressHost host, AddressNode node)
+{
+    /// <summary>The socket table is read no more than this part of the time: the loop has leases to renew.</summary>
+    private const int CostPart = 20;
+
+    private readonly ClientLedger _ledger = new();
+    private readonly LostClients _lost = new();
+    private HashSet<FlowKey> _stored = [];
+    private long _ledgerAt, _checkAt, _checksSince;
+
+    /// <summary>When <see cref="ResetLost"/> has something to do.</summary>
+    public long NextAt => _lost.NextAt;
+
+    private long Now => node.Clock.Now;
+
+    /// <summary>The other nodes get the whole list again.</summary>
+    public void Repeat() => _ledger.Restart();
+
+    /// <summary>A node has a new daemon, which may know nothing of the clients that it had.</summary>
+    public void OnNewDaemon(AddressPeer peer) => _lost.Add(peer.Clients, areCertain: false);
+
+    /// <summary>Takes those that a previous daemon knew.</summary>
+    public void Load(IAddressKernel kernel)
+    {
+        _stored = [.. node.Clients?.Load(host.Resource, kernel.Address) ?? []];
+        _lost.Add(_stored, areCertain: false);
+    }
+
+    /// <summary>Reads, tells and stores the connections when that is due.</summary>
+    public void Look(AddressMachine m, IAddressKernel kernel, ISplicedDrain? spliced)
+    {
+        // Another node may have reset clients of this one. Their sockets would keep the drain until its limit.
+        long now = Now;
+        if (!m.Drains || !m.Watch.IsInTouch)
+        {
+            (_checksSince, _checkAt) = (now, now + AddressTimes.LearnMs);
+        }
+        else if (now >= _checkAt)
+        {
+            _checkAt = now + (now - _checksSince);
+            host.Try("connections",
+                () => InBatches(kernel, [.. kernel.Established()], kernel.ProbeClients, () => m.Drains));
+        }
+
+        if (now < _ledgerAt)
+        {
+            return;
+        }
+
+        if (m.Role == AddressRole.Active || m.Drains)
+        {
+            host.Try("connections", () => Tell(kernel));
+        }
+
+        HashSet<FlowKey> known = [.. _ledger.Lasting, .. _lost.All, .. spliced?.Known(kernel.Address) ?? [],
+            .. host.Peers.SelectMany(static p => p.Clients)];
+        if (!known.SetEquals(_stored))
+        {
+            node.Clients?.Save(host.Resource, kernel.Address, _stored = known);
+        }
+
+        _ledgerAt = now + Math.Max(ClientLedger.LookMs - AddressTimes.HeartbeatMs, CostPart * (Now - now));
+    }
+
+    /// <summary>Sends the ACKs that are due. Returns how many clients this node has taken from lost nodes.</summary>
+    public int ResetLost(AddressMachine m, IAddressKernel kernel)
+    {
+        if (m is { Role: not AddressRole.Active, Drains: false } && _ledger.Lasting.Count > 0)
+        {
+            // Their last packets may not have left this node.
+            _lost.Add(_ledger.Clear(), areCertain: false);
+        }
+
+        var server = Server(m, kernel);
+        int taken = 0;
+        for (int i = 0; i < host.Peers.Count; i++)
+        {
+            var peer = host.Peers[i];
+            if (peer.Clients.Count > 0 && server is { } s && IsLost(m, peer, s))
+            {
+                taken += s.Node == node.Node ? peer.Clients.Count : 0;
+                _lost.Add(peer.Clients, areCertain: s.Node == node.Node);
+                peer.Clients.Clear();
+            }
+        }
+
+        if (_lost.Due(server, Now) is { Length: > 0 } due)
+        {
+            InBatches(kernel, due, kernel.ResetClients, () => Server(m, kernel) == server);
+        }
+
+        return taken;
+    }
+
+    private void Tell(IAddressKernel kernel)
+    {
+        foreach (var word in _ledger.Look(kernel.Established()).Where(_ => node.SendsClients))
+        {
+            host.Say(word);
+        }
+    }
+
+    /// <summary>The node that clients reach, as far as this one can tell.</summary>
+    private (uint Node, ulong Epoch)? Server(AddressMachine m, IAddressKernel kernel) =>
+        m.Role == AddressRole.Active ? host.Answers && kernel.IsUsable ? (node.Node, m.Epoch) : null
+        : m.Watch is { IsInTouch: true, Owner: { Status.Answers: true } owner } ? (owner.Node, owner.Status.Epoch)
+        : null;
+
+    /// <summary>It neither serves nor drains. Only a node that forwards can tell whether a drain has died.</summary>
+    private bool IsLost(AddressMachine m, AddressPeer peer, (uint Node, ulong Epoch) server) => server.Node == node.Node
+        ? !ForwardPlan.IsInCircle(m, peer, Now) && peer.Status.Epoch <= server.Epoch
+        : peer.Node != server.Node && !peer.Status.Drains && !peer.IsLegacy
+            && (peer.Status.Epoch < server.Epoch || !peer.IsHeard(Now));
+
+    /// <summary>Some milliseconds of work in each turn of the loop.</summary>
+    private void InBatches(
+        IAddressKernel kernel, FlowKey[] flows, Action<IEnumerable<FlowKey>> send, Func<bool> may, int from = 0)
+    {
+        const int atOnce = 1000;
+        if (host.Kernel == kernel && from < flows.Length && may())
+        {
+            host.Try("clients", () => send(flows.Skip(from).Take(atOnce)));
+            node.Clock.After(1, () => InBatches(kernel, flows, send, may, from + atOnce));
+        }
+    }
+}
