@@ -183,7 +183,11 @@ public sealed record WitnessMemberReport(string Node, bool Reaches);
 /// <summary>How soon a standby would take a floating IP over if the active node died now.</summary>
 /// <param name="Obstacle">Why not sooner; null: nothing delays it.</param>
 /// <param name="IsConfigured">The obstacle is part of the configuration, and no fault.</param>
-public sealed record TakeoverReport(string Resource, string Node, int Ms, string? Obstacle, bool IsConfigured);
+public sealed record TakeoverReport(string Resource, string Node, int Ms, string? Obstacle, bool IsConfigured)
+{
+    /// <summary>Begins the obstacle of a node on which the cluster would not start the floating IP.</summary>
+    public const string NoTarget = "it is not the failover target";
+}
 
 /// <summary>Open connections of a floating address.</summary>
 /// <param name="Node">The node that serves them.</param>

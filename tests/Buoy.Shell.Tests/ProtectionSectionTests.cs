@@ -58,6 +58,8 @@ public sealed class ProtectionSectionTests
         };
         Assert.EndsWith("\nSlow Failover:\n  * vip: lb2 would take over after 3.0 s: its balancer web is not ready",
             Crm(ring, "status").Output.TrimEnd('\n'), StringComparison.Ordinal);
+        ring = s_ring with { Takeovers = [new("vip", "lb2", 3000, TakeoverReport.NoTarget, false)] };
+        Assert.Contains("vip: lb2 would not take over: it is", Crm(ring, "status").Output, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -65,7 +65,7 @@ public static class EarlyPolicy
                 : !starts.TryGetValue(holder, out var here) ? "it runs here"
                 : here is null ? "the scheduler failed to plan the failover"
                 : here.Contains(address) && (here.Contains(balancer) || Runs(cib, node, balancer)) ? null
-                : "it is not the failover target (standby, a ban, or another node is preferred)"));
+                : $"{Control.TakeoverReport.NoTarget} (standby, a ban, or another node is preferred)"));
         }
 
         return found;

@@ -39,7 +39,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     {
         // Another node may have reset clients of this one. Their sockets would keep the drain until its limit.
         long now = Now;
-        if (!m.Drains || !m.Watch.IsInTouch)
+        if (!m.Drains || !IsInTouch(m))
         {
             (_checksSince, _checkAt) = (now, now + AddressTimes.LearnMs);
         }
@@ -111,8 +111,10 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     /// <summary>The node that clients reach, as far as this one can tell.</summary>
     private (uint Node, ulong Epoch)? Server(AddressMachine m, IAddressKernel kernel) =>
         m.Role == AddressRole.Active ? host.Answers && kernel.IsUsable ? (node.Node, m.Epoch) : null
-        : m.Watch is { IsInTouch: true, Owner: { Status.Answers: true } owner } ? (owner.Node, owner.Status.Epoch)
-        : null;
+        : IsInTouch(m) && m.Watch.Owner is { Status.Answers: true } owner ? (owner.Node, owner.Status.Epoch) : null;
+
+    /// <summary>The ring is enough: a firewall may have begun to drop the heartbeats.</summary>
+    private bool IsInTouch(AddressMachine m) => !node.Suspicious && m.Watch.Owner?.IsInTouch(Now) != false;
 
     /// <summary>It neither serves nor drains. Only a node that forwards can tell whether a drain has died.</summary>
     private bool IsLost(AddressMachine m, AddressPeer peer, (uint Node, ulong Epoch) server) => server.Node == node.Node

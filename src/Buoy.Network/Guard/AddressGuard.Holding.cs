@@ -104,20 +104,21 @@ public sealed partial class AddressGuard
         Do(new DropLease());
         if (_denied is { } why)
         {
-            Report(GuardNotice.LeaseLost, $"{address} is silent here: its lease was not renewed, {why}");
+            Report(GuardNotice.LeaseLost,
+                $"this node stops answering for {address}: its lease was not renewed, {why}");
             return;
         }
 
         if (RightUntil <= now)
         {
             Report(GuardNotice.LeaseLost,
-                $"{address} is silent here: neither enough other nodes nor a witness have answered in time");
+                $"this node stops answering for {address}: neither a majority nor a witness has responded in time");
             BeginTake(Purpose.Retake, now);
             return;
         }
 
         Report(GuardNotice.LeaseLost,
-            $"{address} was silent here: this daemon came {late} ms too late to renew its lease, and asks again");
+            $"the lease of {address} has expired: the daemon was {late} ms late to renew it, and probes again");
         BeginTake(Purpose.Retake, now);
     }
 
@@ -165,7 +166,7 @@ public sealed partial class AddressGuard
         }
         else if (GoesBefore(s))
         {
-            string why = $"{NameOf(s.Mac)} holds {address} too and goes before this node";
+            string why = $"{NameOf(s.Mac)} answers for {address} too and has precedence";
             Do(new DropLease());
             Report(GuardNotice.Contested, $"{why}: given up here");
             EnterMuted(retakeable: false);

@@ -366,7 +366,7 @@ public sealed partial class AddressGuard
         if (_lates++ == 0)
         {
             Report(GuardNotice.LateActivation,
-                $"{address}: the verdict was {ms} ms old when it could be used: the segment is asked again");
+                $"{address}: the result of the probes was {ms} ms old: the segment is probed again");
         }
     }
 
@@ -423,7 +423,7 @@ public sealed partial class AddressGuard
         if (!_yielded)
         {
             _yielded = true;
-            Report(GuardNotice.Yielded, $"{NameOf(s.Mac)} takes {address} at the same time and goes first");
+            Report(GuardNotice.Yielded, $"{NameOf(s.Mac)} takes {address} at the same time and has precedence");
         }
 
         Pause(now, Math.Max(parameters.BackOffMs, parameters.WindowMs + parameters.ProbeIntervalMs));
@@ -485,7 +485,7 @@ public sealed partial class AddressGuard
             _cache = _confirming;
             Report(GuardNotice.AnsweredByCache,
                 $"something answers for {address} with {NameOf(_confirming)}, which does not answer itself: "
-                + "not heeded");
+                + "it is ignored");
         }
 
         BeginWindow(now);

@@ -26,5 +26,7 @@ public static class TakeoverSection
         [.. (ring?.Takeovers ?? []).Where(static t => t is { Obstacle: not null, IsConfigured: false })];
 
     public static string Wait(TakeoverReport t) =>
-        string.Create(CultureInfo.InvariantCulture, $"{t.Node} would take over after {t.Ms / 1000.0:0.0#} s");
+        t.Obstacle?.StartsWith(TakeoverReport.NoTarget, StringComparison.Ordinal) == true
+            ? $"{t.Node} would not take over"
+            : string.Create(CultureInfo.InvariantCulture, $"{t.Node} would take over after {t.Ms / 1000.0:0.0#} s");
 }

@@ -116,8 +116,8 @@ internal static class Budget
         var delays = devices.SelectMany(static p => p.Values("pcmk_delay_base").Concat(p.Values("pcmk_delay_max")))
             .SelectMany(static p => p.Value.Split(';', ' '));
         return delays.Select(static d => Ms(d.Split(':')[^1])).DefaultIfEmpty().Max()
-            + Ms(f.Property("priority-fencing-delay"))
-            + (devices.Count == 0 ? Ms(f.Property("stonith-watchdog-timeout")) : 0);
+            + Ms(f.Cib.Property("priority-fencing-delay"))
+            + (devices.Count == 0 ? Ms(f.Cib.Property("stonith-watchdog-timeout")) : 0);
 
         static int Ms(string? time) => (int)Math.Clamp(Interval.Parse(time ?? "0", 1000) ?? 0, 0, int.MaxValue / 8);
     }
