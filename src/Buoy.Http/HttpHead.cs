@@ -194,8 +194,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
         }
 
         Target = i;
-        while (i < end && (data[i] is > 0x20 and < 0x7f and not (byte)'#'
-            || ((Relaxed || Trusted) && data[i] is > 0x20 and not 0x7f)))
+        while (i < end && IsOfTarget(data[i]))
         {
             i++;
         }
@@ -345,6 +344,9 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
             ? Bad("WebSocket without the answer to its key") : ParseResult.Complete;
     }
 
+    private bool IsOfTarget(byte b) =>
+        b is > 0x20 and < 0x7f and not (byte)'#' || ((Relaxed || Trusted) && b is > 0x20 and not 0x7f);
+
     private static bool IsBlank(byte b) => b is (byte)' ' or (byte)'\t';
 
     /// <summary>
@@ -429,7 +431,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     /// <summary>
     /// A request line without its end yet: a wrong byte is told at once, nobody waits for the rest of it.
     /// </summary>
-    private static bool MayBecomeRequest(byte* data, int at, int length)
+    private bool MayBecomeRequest(byte* data, int at, int length)
     {
         int i = at;
         while (i < length && TokenTable[data[i]] != 0)
@@ -452,7 +454,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
             i++;
         }
 
-        while (i < length && data[i] is > 0x20 and < 0x7f and not (byte)'#')
+        while (i < length && IsOfTarget(data[i]))
         {
             i++;
         }
@@ -461,12 +463,13 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     }
 
     /// <summary>A status line without its end yet.</summary>
-    private static bool MayBecomeResponse(byte* data, int length)
+    private bool MayBecomeResponse(byte* data, int length)
     {
         var shape = "HTTP/0.0 000"u8;
         for (int i = 0; i < Math.Min(length, shape.Length); i++)
         {
-            if (shape[i] == '0' ? data[i] is < (byte)'0' or > (byte)'9' : data[i] != shape[i])
+            if (shape[i] == '0' ? !char.IsAsciiDigit((char)data[i])
+                : Relaxed && i < 4 ? !char.IsAsciiLetterUpper((char)data[i]) : data[i] != shape[i])
             {
                 return false;
             }

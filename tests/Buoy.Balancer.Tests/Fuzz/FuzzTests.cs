@@ -16,6 +16,9 @@ public sealed class FuzzTests
     public void Frames_OfAnyBytes_BecomeWholeMessagesOrNone() => Run("frames", new FrameTarget());
 
     [Fact]
+    public void Http1_OfAnyBytes_IsPassedOnWithOneReading() => Run("http1", new Http1Target());
+
+    [Fact]
     public void Hello_OfAnyBytes_IsReadWithinThem()
     {
         Assert.SkipWhen(Buoy.Tls.TlsLibrary.Problem is not null, "OpenSSL 3 is not installed");
