@@ -35,6 +35,11 @@ def command(line):
         return f"{line}: " + re.sub("no need to change the addr.*", "nothing changed", api.makefile().read().strip())
 
 
+def api_listens():
+    with socket.socket(socket.AF_UNIX) as api:
+        return api.connect_ex("api") == 0
+
+
 def shown(fields):
     pseudo = sorted(field for field in fields if field[0][0] == ":")
     rest = [field for field in fields if field[0][0] != ":" and field[0] not in HOP_BY_HOP]
@@ -167,7 +172,8 @@ def play_all(balancer, plans, threads):
     with open("log", "w") as log:
         process = subprocess.Popen([*balancer, "-db", "-f", "haproxy.cfg"], stdout=log, stderr=log)
     await_port(plans[-1].port)
-    while not Path("api").exists() and process.poll() is None:
+    # The socket's file is there before anything listens on it.
+    while not api_listens() and process.poll() is None:
         time.sleep(0.05)
     try:
         seen = [play(plan) for plan in plans]

@@ -37,7 +37,7 @@ class Connection:
 
 
 class Http1(Connection):
-    chunks_out = chunks_in = False
+    chunks_out = chunks_in = in_chunk = False
     left = 0
 
     def send_headers(self, fields, end):
@@ -75,13 +75,17 @@ class Http1(Connection):
         named = dict(fields)
         bodiless |= second in ("103", "204", "304")
         self.chunks_in = not bodiless and "transfer-encoding" in named
+        self.in_chunk = False
         self.left = 0 if bodiless or self.chunks_in else int(named.get("content-length", 0))
         return ([(":status", second)] if "/" in first else [(":method", first), (":path", second)]) + fields
 
     def read_part(self):
         """Bytes of the body; at its end, the list of trailers."""
         if self.chunks_in and not self.left:
-            self.left = int(self._line(), 16)
+            if self.in_chunk:
+                # Not sooner: HAProxy may send a chunk's line end only with the next chunk.
+                self._line()
+            self.left, self.in_chunk = int(self._line(), 16), True
             if not self.left:
                 return self._fields()
         if not self.left:
@@ -89,8 +93,6 @@ class Http1(Connection):
         if not (part := self.input.read1(self.left)):
             raise Cut("closed")
         self.left -= len(part)
-        if self.chunks_in and not self.left:
-            self._line()
         return part
 
 

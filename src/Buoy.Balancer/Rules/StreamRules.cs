@@ -180,6 +180,9 @@ internal sealed class StreamRules : IDisposable
     /// <summary>cache-store: the answer is being kept.</summary>
     public CacheWriter? Storing { get; set; }
 
+    /// <summary>The response has its persistence cookie already.</summary>
+    public bool IsCookieApplied { get; set; }
+
     /// <summary>The answer was compressed.</summary>
     public bool Compressed { get; set; }
 
@@ -281,7 +284,7 @@ internal sealed class StreamRules : IDisposable
         CompressionOf = null;
         CacheRequest = null;
         Cached = null;
-        NotModified = Compressed = UsesExporter = ForcePersist = IgnorePersist = false;
+        NotModified = Compressed = UsesExporter = ForcePersist = IgnorePersist = IsCookieApplied = false;
         Storing = null;
         LastRule = null;
         Line.Forget();

@@ -181,15 +181,13 @@ internal sealed unsafe class HttpHeads(
         }
 
         var w = BeginResponse(c);
-        if (!_cookies.Has(c->Backend))
+        if (!_cookies.Has(c->Backend) || _streams.Of(c) is { IsCookieApplied: true })
         {
             w.Fields(_head, _scratch);
         }
         else
         {
-            _cookies.TakeSetCookie(c);
-            w.Fields(_head, _scratch, _cookies.Changed);
-            _cookies.InsertCookie(ref w, c);
+            _cookies.WriteFields(ref w, c);
         }
 
         if (tunnel)

@@ -379,15 +379,9 @@ internal sealed unsafe class HttpRules<TPoller>(
         var run = _streams.FillScope(c, st);
         var m = run.Scope.Response;
         run.Scope.IsResponse = true;
-        m.LoadResponse(_head, _scratch);
+        LoadResponse(c, run, have);
         st.AnswerMinor = _head.Minor;
         st.ServerStatus = again ? st.ServerStatus : _head.Status;
-        var body = c->ResponseBody;
-        if (_work.ReadBody(ref body, _head.Length, have, out byte* data, out int length) >= 0)
-        {
-            _ = RuleStage.LoadBody(run.Scope, m, data, length, body.Done, _head.Chunked);
-        }
-
         var frontend = _config.Proxies[c->Frontend].Rules;
         if (frontend is { ResponseCaptures.Length: > 0 } && !again)
         {
@@ -446,6 +440,14 @@ internal sealed unsafe class HttpRules<TPoller>(
             st.ResponseCookie = _stage.CapturedCookie(cookie, m, "set-cookie"u8);
         }
 
+        // http-after-response comes last: it sees the persistence cookie, and checkcache does not see its changes.
+        bool cookiesFirst = (_cookies.Has(c->Backend) || _config.Proxies[c->Backend].CheckCache)
+            && _stage.HasAfterResponse(c);
+        if (cookiesFirst && !ApplyCookies(c, run, st, ref have, out next))
+        {
+            return false;
+        }
+
         bool good = _stage.RunAfterResponse(c, run, st);
         c->Client.Flags |= m.SaysClose ? LinkFlags.CloseAfter : LinkFlags.None;
         if (good)
@@ -456,20 +458,71 @@ internal sealed unsafe class HttpRules<TPoller>(
 
         if (!good || !_stage.RewriteHead(m, response: true, ref have))
         {
-            c->ResponseAt = 0;
-            next = Outcome.Fail(good ? 502 : 500, 'P', 'H');
-            return false;
+            return Fail(c, good ? 502 : 500, out next);
         }
 
-        if (_cookies.IsCacheableCookie(c))
+        return cookiesFirst || PassesCacheCheck(c, out next);
+    }
+
+    private void LoadResponse(Stream* c, RuleRun run, int have)
+    {
+        run.Scope.Response.LoadResponse(_head, _scratch);
+        var body = c->ResponseBody;
+        if (_work.ReadBody(ref body, _head.Length, have, out byte* data, out int length) >= 0)
         {
-            // The page is that of the answer's own status, as in the original.
-            c->BackendCounters[(int)Counter.DeniedResponses]++;
-            next = Outcome.Fail(_head.Status, 'P', 'H');
+            _ = RuleStage.LoadBody(run.Scope, run.Scope.Response, data, length, body.Done, _head.Chunked);
+        }
+    }
+
+    /// <summary>Cookies are handled on the parsed head, so the rules' message is written and loaded again.</summary>
+    private bool ApplyCookies(Stream* c, RuleRun run, StreamRules st, ref int have, out Outcome next)
+    {
+        var m = run.Scope.Response;
+        c->Client.Flags |= m.SaysClose ? LinkFlags.CloseAfter : LinkFlags.None;
+        _ = _stage.KeepFraming(run, m, response: true);
+        if (!_stage.RewriteHead(m, response: true, ref have))
+        {
+            return Fail(c, 502, out next);
+        }
+
+        if (!PassesCacheCheck(c, out next))
+        {
             return false;
         }
 
+        var w = new HeadWriter(_headOut, _head.IsPacked);
+        w.StatusLine(_head.VersionIn(_scratch), _head.Status, new(_scratch + _head.Target, _head.TargetLength));
+        _cookies.WriteFields(ref w, c);
+        w.End();
+        st.IsCookieApplied = true;
+        if (!_stage.ReplaceHead(w.Length, response: true, ref have))
+        {
+            return Fail(c, 502, out next);
+        }
+
+        LoadResponse(c, run, have);
         return true;
+    }
+
+    private bool PassesCacheCheck(Stream* c, out Outcome next)
+    {
+        next = Next.Wait;
+        if (!_cookies.IsCacheableCookie(c))
+        {
+            return true;
+        }
+
+        // The page is that of the response's own status, as in HAProxy.
+        c->BackendCounters[(int)Counter.DeniedResponses]++;
+        next = Outcome.Fail(_head.Status, 'P', 'H');
+        return false;
+    }
+
+    private static bool Fail(Stream* c, int status, out Outcome next)
+    {
+        c->ResponseAt = 0;
+        next = Outcome.Fail(status, 'P', 'H');
+        return false;
     }
 
     /// <summary>The client does not get this response.</summary>

@@ -391,6 +391,9 @@ internal sealed unsafe class RuleStage
         return _config.Proxies[c->Frontend].Rules is not { } rules || run.Run(rules.AfterResponse) != RuleResult.Error;
     }
 
+    public bool HasAfterResponse(Stream* c) => _config.Proxies[c->Frontend].Rules is { AfterResponse: [_, ..] }
+        || _config.Proxies[c->Backend].Rules is { AfterResponse: [_, ..] };
+
     /// <summary>
     /// Puts the head as rules left it before the bytes behind it in the scratch buffer, and reads it: what follows
     /// works as if it had come so. False where it does not fit or is no head any more.
@@ -414,12 +417,24 @@ internal sealed unsafe class RuleStage
             RuledHead.WriteAsReceived(ref w, m);
         }
 
-        Buffer.MemoryCopy(_scratch + _head.Length, _scratch + w.Length, _work.ScratchRoom - w.Length, behind);
-        Buffer.MemoryCopy(_headOut, _scratch, _work.ScratchSize, w.Length);
-        have = w.Length + behind;
+        return ReplaceHead(w.Length, response, ref have);
+    }
+
+    /// <summary>Likewise for a head of that length in <see cref="Workspace.HeadOut"/>.</summary>
+    public bool ReplaceHead(int length, bool response, ref int have)
+    {
+        int behind = have - _head.Length;
+        if (length > Math.Min(_work.HeadLimit, _work.ScratchRoom - behind))
+        {
+            return false;
+        }
+
+        Buffer.MemoryCopy(_scratch + _head.Length, _scratch + length, _work.ScratchRoom - length, behind);
+        Buffer.MemoryCopy(_headOut, _scratch, _work.ScratchSize, length);
+        have = length + behind;
         _head.Trusted = true;
         bool good = (response ? _head.ReadResponse(_scratch, have, _head.Framing)
-            : _head.ReadRequest(_scratch, have, _head.Framing)) == ParseResult.Complete && _head.Length == w.Length;
+            : _head.ReadRequest(_scratch, have, _head.Framing)) == ParseResult.Complete && _head.Length == length;
         _head.Trusted = false;
         return good;
     }

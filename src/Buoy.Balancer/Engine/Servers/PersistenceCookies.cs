@@ -23,7 +23,7 @@ internal sealed unsafe class PersistenceCookies
     private const long MaxFuture = 86400;
 
     /// <summary>Edits of Set-Cookie fields: field, offset and length in its value, what stands there instead.</summary>
-    public List<(int Field, int From, int Length, byte[] With)> Changed { get; } = [];
+    private List<(int Field, int From, int Length, byte[] With)> Changed { get; } = [];
 
     public PersistenceCookies(ShardContext shard, Workspace work, RuleStreams streams)
     {
@@ -208,11 +208,19 @@ internal sealed unsafe class PersistenceCookies
         return start;
     }
 
+    /// <summary>Writes the fields of the response in the scratch buffer, with the backend's cookie.</summary>
+    public void WriteFields(ref HeadWriter w, Stream* c)
+    {
+        TakeSetCookie(c);
+        w.Fields(_head, _scratch, Changed);
+        InsertCookie(ref w, c);
+    }
+
     /// <summary>
     /// The response's head stands parsed in the scratch buffer: what the server set is judged, and what is to be
     /// written differently is noted in <see cref="Changed"/>.
     /// </summary>
-    public void TakeSetCookie(Stream* c)
+    private void TakeSetCookie(Stream* c)
     {
         Changed.Clear();
         if (_plans[c->Backend] is not { } plan || c->Server < 0)
@@ -255,7 +263,7 @@ internal sealed unsafe class PersistenceCookies
     }
 
     /// <summary>Adds the persistence cookie to the response where it is due.</summary>
-    public void InsertCookie(ref HeadWriter w, Stream* c)
+    private void InsertCookie(ref HeadWriter w, Stream* c)
     {
         if (_plans[c->Backend] is not { Config.Mode: CookieMode.Insert } plan || c->ResponseCookie == 'P'
             || c->Server < 0 || (plan.Config.PostOnly && !c->Has(StreamFlags.PostRequest)))
@@ -311,47 +319,13 @@ internal sealed unsafe class PersistenceCookies
 
     private void KeepFromCaches(ref HeadWriter w, Stream* c, CookiePlan plan)
     {
-        if (plan.Config.NoCache && !c->Has(StreamFlags.PostRequest) && Cacheable())
+        if (plan.Config.NoCache && Cacheable(c).Response)
         {
             w.Field("cache-control"u8, "private"u8);
         }
     }
 
-    /// <summary>Does the response say that it may be kept and for how long, or how to validate it?</summary>
-    private bool Cacheable()
-    {
-        bool fresh = false;
-        for (int i = 0; i < _head.Count; i++)
-        {
-            ref var f = ref _head.Fields[i];
-            var name = HttpHead.Name(_scratch, f);
-            if (name.SequenceEqual("etag"u8) || name.SequenceEqual("last-modified"u8)
-                || name.SequenceEqual("expires"u8))
-            {
-                fresh = true;
-            }
-            else if (name.SequenceEqual("pragma"u8) && HttpHead.Value(_scratch, f).SequenceEqual("no-cache"u8))
-            {
-                return false;
-            }
-            else if (name.SequenceEqual("cache-control"u8))
-            {
-                string value = Encoding.Latin1.GetString(HttpHead.Value(_scratch, f));
-                foreach (string directive in value.Split(',', StringSplitOptions.TrimEntries))
-                {
-                    if (directive is "private" or "no-cache" or "no-store" or "max-age=0" or "s-maxage=0")
-                    {
-                        return false;
-                    }
-
-                    fresh |= directive.StartsWith("max-age=", StringComparison.Ordinal)
-                        || directive.StartsWith("s-maxage=", StringComparison.Ordinal);
-                }
-            }
-        }
-
-        return fresh && _head.Status is 200 or 203 or 204 or 206 or 300 or 301 or 404 or 405 or 410 or 414 or 501;
-    }
+    private Cacheability Cacheable(Stream* c) => Cacheability.Of(_head, _scratch, c->Has(StreamFlags.CacheableMethod));
 
     /// <summary>
     /// option checkcache: may caches on the way keep an answer that sets a cookie? Then it is not sent on. The answer's
@@ -359,7 +333,7 @@ internal sealed unsafe class PersistenceCookies
     /// </summary>
     public bool IsCacheableCookie(Stream* c)
     {
-        if (!_config.Proxies[c->Backend].CheckCache || c->Has(StreamFlags.PostRequest) || !Cacheable())
+        if (!_config.Proxies[c->Backend].CheckCache || !Cacheable(c).Cookies)
         {
             return false;
         }

@@ -130,6 +130,9 @@ internal enum StreamFlags : uint
 
     /// <summary>The last connection to a server that it had speaks HTTP/2.</summary>
     Http2Server = 0x20000000,
+
+    /// <summary>Caches may store responses to the request's method.</summary>
+    CacheableMethod = 0x40000000,
 }
 
 /// <summary>What the connections of one listener have in common: in memory once, and as long as their shard.</summary>

@@ -1,0 +1,65 @@
+using System.Text;
+using Buoy.Http;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>What a shared cache behind the balancer may store (configuration manual, "option checkcache").</summary>
+/// <param name="Response">The response at all.</param>
+/// <param name="Cookies">Its Set-Cookie headers too.</param>
+internal readonly unsafe record struct Cacheability(bool Response, bool Cookies)
+{
+    public static bool OfMethod(ReadOnlySpan<byte> method) =>
+        method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8) || method.SequenceEqual("OPTIONS"u8)
+        || method.SequenceEqual("TRACE"u8);
+
+    /// <param name="method">What <see cref="OfMethod"/> said of the request.</param>
+    public static Cacheability Of(HttpHead response, byte* data, bool method)
+    {
+        bool allowed = method
+            && response.Status is 200 or 203 or 204 or 206 or 300 or 301 or 404 or 405 or 410 or 414 or 501;
+        bool cookies = true, described = false;
+        bool? stale = null;
+        for (int i = 0; i < response.Count; i++)
+        {
+            var name = HttpHead.Name(data, response.Fields[i]);
+            var value = HttpHead.Value(data, response.Fields[i]);
+            described |= name.SequenceEqual("etag"u8) || name.SequenceEqual("last-modified"u8)
+                || name.SequenceEqual("expires"u8);
+            if (name.SequenceEqual("pragma"u8) && HttpHead.Contains(value, "no-cache"u8))
+            {
+                return default;
+            }
+
+            if (!name.SequenceEqual("cache-control"u8))
+            {
+                continue;
+            }
+
+            string directives = Encoding.Latin1.GetString(value).ToLowerInvariant();
+            foreach (string directive in directives.Split(',', StringSplitOptions.TrimEntries))
+            {
+                switch (directive.Split('=', 2))
+                {
+                    case ["public"]:
+                        allowed = cookies = true;
+                        break;
+                    case ["no-cache", var fields] when fields.StartsWith("\"set-cookie", StringComparison.Ordinal):
+                        cookies = false;
+                        break;
+                    case ["private" or "no-cache" or "no-store", ..]:
+                        allowed = false;
+                        break;
+                    case ["s-maxage", var seconds]:
+                        stale = seconds == "0";
+                        break;
+                    case ["max-age", var seconds]:
+                        stale ??= seconds == "0";
+                        break;
+                }
+            }
+        }
+
+        allowed &= stale is { } known ? !known : described;
+        return new(allowed, allowed && cookies);
+    }
+}
