@@ -74,6 +74,32 @@ public sealed class SourceTests
         Assert.Equal(1, server.Connections);
     }
 
+    [Theory]
+    [InlineData("nosplice")]
+    [InlineData("tune.disable-fast-forward")]
+    [InlineData("tune.disable-zero-copy-forwarding")]
+    public void LargeBody_WithSplicingTurnedOff_IsCopied(string keyword)
+    {
+        const int Body = 4_000_000;
+        using var server = new Backend(s =>
+        {
+            Harness.ReadUntil(s, "\r\n\r\n");
+            s.Send(Encoding.ASCII.GetBytes($"HTTP/1.1 200 OK\r\ncontent-length: {Body}\r\n\r\n"));
+            s.Send(new byte[Body]);
+        });
+        string file = Path.GetTempFileName();
+        File.WriteAllText(file, $"global\n {keyword}\nlisten l\n bind 127.0.0.1:1\n");
+        var global = Loading.ConfigurationLoader.Load([file], new Loading.LoadOptions()).Config!.Global;
+        File.Delete(file);
+        using var h = new Harness([server.Port], ProxyMode.Http, global: global);
+        using var client = h.Connect();
+        client.Send("GET / HTTP/1.1\r\nhost: a\r\n\r\n"u8);
+        Harness.ReadUntil(client, "\r\n\r\n");
+        Harness.ReadExactly(client, Body);
+        _ = h.Logs.Next();
+        Assert.Equal(0, h.Frontend(Counter.BytesSpliced));
+    }
+
     [Fact]
     public void SplicedBytes_CountForBothSections_EachWay()
     {

@@ -1,4 +1,5 @@
 # The cache keeps one response for each Origin, and s-maxage counts before max-age (RFC 9111, 4.1 and 5.2.2.10).
+# A response expires.
 # shellcheck shell=bash
 serve <<'C'
 cache c
@@ -21,7 +22,11 @@ n=0
 for origin in http://a http://b '' http://a http://b ''; do ask $((++n)) max-age=600 "$origin" page; done | xargs
 for n in 1 2; do ask $n max-age=0,s-maxage=600 http://a shared; done | xargs
 for n in 1 2; do ask $n max-age=0 http://a stale; done | xargs
+ask 1 max-age=2 http://a brief
+has_expired() { [ "$(ask 2 max-age=2 http://a brief)" = 2 ]; }
+until_true has_expired
 finish
 #> 1 2 3 1 2 3
 #> 1 1
 #> 1 2
+#> 1
