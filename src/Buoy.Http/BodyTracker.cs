@@ -334,10 +334,10 @@ public struct BodyTracker
             case Chunk.TrailerLineFeed:
                 _chunk = Chunk.TrailerStart;
                 return b == '\n';
-            case Chunk.EndLineFeed:
+            case Chunk.EndLineFeed when b == '\n':
                 *to++ = b;
                 _chunk = Chunk.Done;
-                return b == '\n';
+                return true;
             default:
                 return false;
         }
