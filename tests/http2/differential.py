@@ -171,11 +171,11 @@ def play_all(balancer, plans, threads):
     Path("api").unlink(missing_ok=True)
     with open("log", "w") as log:
         process = subprocess.Popen([*balancer, "-db", "-f", "haproxy.cfg"], stdout=log, stderr=log)
-    await_port(plans[-1].port)
     # The socket's file is there before anything listens on it.
     while not api_listens() and process.poll() is None:
         time.sleep(0.05)
     try:
+        await_port(plans[-1].port)
         seen = [play(plan) for plan in plans]
     finally:
         if process.poll() is not None:
