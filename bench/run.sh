@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Benchmarks, each against the original in one interleaved run where that is installed (bench/README.md tells how to read them).
 #   run.sh [--workloads NAME,…] [--rounds N] [--seconds S] [--threads N] …   the balancer and HAProxy (which runs twice, for the noise)
+#   run.sh table                                                              the same for the table in docs/figures.md
 #   run.sh ring [--nodes 2,3,5] [--sizes 100,1000,8000,64000] [--seconds 3] [--rounds 3]   process groups and Corosync's
 #   run.sh ring-crash …                                                       from a crash to the new view
 #   run.sh ring-loaded …                                                      no view may change while all processors are busy
@@ -22,7 +23,14 @@ ring)
   command -v corosync >/dev/null 2>&1 || { echo "buoy bench: corosync, which is compared with, is not installed" >&2; exit 1; }
   exec "$root/out/buoy" lab ringbench "$@" ;;
 esac
-[ -n "${BUOY_BENCH:-}" ] || exec "$root/out/buoy" lab bench "$@"
+if [ "${1:-}" = table ]; then
+  shift
+  set -- -w conn,down,h100,h10k,h1m,handshake,tls100,tls1m,h2x10,h2x1,h2-10k,h2-1m,h2-h2,rate100,rate10k \
+    -t 1 -t 2 -r 5 -s 0.6 "$@"
+fi
+newest=()
+! "$root/tests/newest.sh" -v >/dev/null 2>&1 || newest=(--newest "$root/tests/newest.sh")
+[ -n "${BUOY_BENCH:-}" ] || exec "$root/out/buoy" lab bench "${newest[@]}" "$@"
 [ -r "$BUOY_BENCH" ] || { echo "buoy bench: cannot read $BUOY_BENCH" >&2; exit 1; }
 [ $# -gt 0 ] || set -- -w crr,echo,bulk -r 5 -s 2
 splice='option splice-request;option splice-response'

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Runtime.InteropServices;
-using Spectre.Console;
 
 namespace Buoy.Lab.Bench;
 
@@ -9,7 +8,7 @@ namespace Buoy.Lab.Bench;
 /// <c>./buoy bench</c>: balancers on the same configuration, each in a network namespace with a server of its own,
 /// measured by turns: CPU per unit of work, rate, 99th percentile, memory per idle connection. Where HAProxy is
 /// installed it runs twice, so that the difference between it and itself shows how much of a ratio is noise; without it
-/// ours alone is measured.
+/// ours alone is measured. nginx is a second peer where that is installed.
 /// </summary>
 internal static class BalancerBench
 {
@@ -38,6 +37,8 @@ internal static class BalancerBench
         new("h10k", "http 10000", 0, BenchSide.HttpPort, "req", 1),
         new("h1m", "http 1000000", 16, BenchSide.HttpPort, "req", 1),
         new("hclose", "httpclose 100", 0, BenchSide.HttpPort, "req", 1),
+        new("rate100", "paced 100", 0, BenchSide.HttpPort, "req", 1),
+        new("rate10k", "paced 10000", 0, BenchSide.HttpPort, "req", 1),
         OverTls("handshake", new(100, 0, 400, Fresh: true), "conn"),
         OverTls("tls100", new(100, 0, 20_000)),
         OverTls("tls1m", new(1_000_000, 0, 500), "GB"),
@@ -60,8 +61,13 @@ internal static class BalancerBench
         var rounds = new Option<int>("--rounds", "-r") { DefaultValueFactory = _ => 5, HelpName = "N" };
         var seconds = new Option<double>("--seconds", "-s") { DefaultValueFactory = _ => 2, HelpName = "S",
             Description = "per measurement" };
-        var threads = new Option<int>("--threads", "-t") { DefaultValueFactory = _ => 1, HelpName = "N",
-            Description = "nbthread" };
+        var threads = new Option<int[]>("--threads", "-t") { DefaultValueFactory = _ => [1], HelpName = "N",
+            Description = "nbthread; repeat the option for several" };
+        var rate = new Option<int>("--rate") { DefaultValueFactory = _ => 10_000, HelpName = "N",
+            Description = "requests per second of rate100 and rate10k" };
+        var newest = new Option<string>("--newest") { HelpName = "SCRIPT",
+            Description = "tests/newest.sh: its HAProxy is the peer, and all use its OpenSSL; --other overrides it" };
+        var noNginx = new Option<bool>("--no-nginx") { Description = "leave nginx out" };
         var connections = new Option<int>("--connections", "-c") { DefaultValueFactory = _ => 64, HelpName = "N" };
         var other = new Option<string>("--other")
         {
@@ -72,31 +78,44 @@ internal static class BalancerBench
         {
             HelpName = "COMMAND", Description = "how ours is run, likewise: with the other's OpenSSL, for instance",
         };
-        var proxyCpus = new Option<string>("--proxy-cpus") { DefaultValueFactory = _ => "0", HelpName = "LIST" };
+        var proxyCpus = new Option<string>("--proxy-cpus") { HelpName = "LIST",
+            Description = "default: the first ones, one for each thread" };
         var loadCpus = new Option<string>(
             "--load-cpus") { DefaultValueFactory = _ =>
                 $"{Math.Max(0, Environment.ProcessorCount - 1)}", HelpName = "LIST" };
         var root = new Command("bench", "Measures the balancer, beside HAProxy where that is installed. Needs root.")
         {
-            works, rounds, seconds, threads, connections, other, own, proxyCpus, loadCpus,
+            works, rounds, seconds, threads, connections, rate, other, own, newest, noNginx, proxyCpus, loadCpus,
         };
-        int status = 0;
         root.SetAction(p =>
         {
             var chosen = p.GetValue(works)!.Split(',').Select(n => Array.Find(s_works, w => w.Name == n)
                 ?? throw new LabException(
                     $"no workload '{n}'; known: {string.Join(", ", s_works.Select(w => w.Name))}")).ToList();
-            string? rival = p.GetValue(other) ?? (InPath("haproxy") ? "haproxy -db -f {cfg}" : null);
-            status = Compare(
-                chosen, p.GetValue(rounds), p.GetValue(seconds), p.GetValue(connections), rival,
-                p.GetValue(own) ?? $"{Environment.ProcessPath} balancer -db -f {{cfg}}",
-                new BenchSide.Setting(p.GetValue(threads), p.GetValue(proxyCpus)!, p.GetValue(loadCpus)!));
+            string? loader = p.GetValue(other) is null ? p.GetValue(newest) : null;
+            string Loaded(string program) => loader is null ? program : $"env NEWEST_PROGRAM={program} {loader}";
+            var commands = Peers(
+                p.GetValue(other) ?? (loader is not null ? $"{loader} -db -f {{cfg}}"
+                    : InPath("haproxy") ? "haproxy -db -f {cfg}" : null),
+                p.GetValue(noNginx) ? null : Loaded("/usr/sbin/nginx"));
+            commands.Add((
+                BenchTable.Ours, p.GetValue(own) ?? $"{Loaded(Environment.ProcessPath!)} balancer -db -f {{cfg}}"));
+            var plan = new Plan(p.GetValue(rounds), p.GetValue(seconds), p.GetValue(connections), p.GetValue(rate));
+            var table = new BenchTable();
+            foreach (int n in p.GetValue(threads)!)
+            {
+                string cpus = p.GetValue(proxyCpus) ?? $"0-{Math.Min(n, Environment.ProcessorCount) - 1}";
+                Compare(chosen, plan, commands, new BenchSide.Setting(n, cpus, p.GetValue(loadCpus)!), table);
+            }
+
+            table.Print();
+            Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                $"medians of {plan.Rounds} rounds of {plan.Seconds} s, {plan.Connections} connections, splicing on"));
         });
         try
         {
-            int usage = BuoyWord.Parse(root,
+            return BuoyWord.Parse(root,
                 args).Invoke(new InvocationConfiguration { EnableDefaultExceptionHandler = false });
-            return usage != 0 ? usage : status;
         }
         catch (LabException e)
         {
@@ -105,9 +124,28 @@ internal static class BalancerBench
         }
     }
 
-    private static int Compare(
-        List<Work> works, int rounds, double seconds, int connections, string? rival, string ours,
-        BenchSide.Setting setting)
+    private sealed record Plan(int Rounds, double Seconds, int Connections, int Rate);
+
+    private static List<(string Name, string Command)> Peers(string? haproxy, string? nginx)
+    {
+        List<(string Name, string Command)> peers =
+            haproxy is null ? [] : [(BenchTable.Haproxy, haproxy), (BenchTable.Again, haproxy)];
+        Console.WriteLine(haproxy is null ? "haproxy is not installed: no ratios to it" : $"HAProxy: {haproxy}");
+        if (nginx is not null && File.Exists(NginxConfig.StreamModule))
+        {
+            peers.Add((BenchTable.Nginx, $"{nginx} -e stderr -c {{cfg}}"));
+        }
+        else if (nginx is not null)
+        {
+            Console.WriteLine("nginx with libnginx-mod-stream is not installed: no ratios to it");
+        }
+
+        return peers;
+    }
+
+    private static void Compare(
+        List<Work> works, Plan plan, List<(string Name, string Command)> commands, BenchSide.Setting setting,
+        BenchTable table)
     {
         if (works.Find(w => w.Tls is not null) is { } secure)
         {
@@ -115,8 +153,6 @@ internal static class BalancerBench
                 : throw new LabException($"'{secure.Name}' needs h2load, of the package nghttp2-client");
         }
 
-        (string Name, string Command)[] commands = rival is null
-            ? [("buoy", ours)] : [("haproxy", rival), ("again", rival), ("buoy", ours)];
         var sides = new List<BenchSide>();
         using var interrupted = OnSignal(PosixSignal.SIGINT, sides);
         using var terminated = OnSignal(PosixSignal.SIGTERM, sides);
@@ -127,45 +163,43 @@ internal static class BalancerBench
                 sides.Add(new BenchSide(name, command, setting));
             }
 
-            if (rival is null)
-            {
-                Console.WriteLine("haproxy is not installed: ours alone, without ratios");
-            }
-
-            var table = new Table { Border = TableBorder.Simple };
-            table.AddColumns("workload", "unit", "rate/s", "CPU µs", "p50 µs", "p99 µs", "CPU ratio", "(noise)",
-                "p99 ratio", "(noise)", "errors");
             foreach (var work in works)
             {
-                var found = sides.ToDictionary(s => s, _ => new List<BenchSide.Figures>());
-                for (int round = 0; round < (work.Name == "idle" ? 1 : rounds); round++)
-                {
-                    // By turns, and another one first each time.
-                    foreach (var side in sides.Skip(round % sides.Count).Concat(sides.Take(round % sides.Count)))
-                    {
-                        int n = work.Connections > 0 ? work.Connections : connections;
-                        found[side].Add(work.Tls is { } tls ? side.Measure(tls, n, seconds, work.Scale)
-                            : work.Name == "idle"
-                            ? side.Idle(work.Port, n) : side.Measure(work.Load, work.Port, n, seconds, work.Scale));
-                    }
-                }
-
-                Row(table, work, [.. sides.Select(s => Median(found[s]))]);
+                // nginx does not proxy to HTTP/2 servers.
+                var able = sides.FindAll(s => work.Tls is not { Http2Server: true } || s.Name != BenchTable.Nginx);
+                table.Add(work.Name, setting.Threads, work.Unit, Measure(work, plan, able));
             }
-
-            AnsiConsole.Profile.Width = Math.Max(AnsiConsole.Profile.Width, 160);
-            AnsiConsole.Write(table);
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-                $"medians of {rounds} rounds of {seconds} s, nbthread {setting.Threads}, {connections} connections, "
-                    + $"splicing on; "
-                + $"rate and times are ours; ratio = ours / haproxy, lower is better; noise = haproxy / itself; idle: "
-                + $"bytes of memory a connection"));
-            return 0;
         }
         finally
         {
             sides.ForEach(s => s.Dispose());
         }
+    }
+
+    private static Dictionary<string, List<BenchSide.Figures>> Measure(Work work, Plan plan, List<BenchSide> sides)
+    {
+        int n = work.Connections > 0 ? work.Connections : plan.Connections;
+        string load = work.Load.StartsWith("paced", StringComparison.Ordinal) ? $"{work.Load} {plan.Rate}" : work.Load;
+        var tls = work.Tls;
+        if (tls is { Fresh: false })
+        {
+            // All get as many requests as the slowest serves in the time. That warms them up, too.
+            tls = tls with { PerSecond = (int)sides.Min(s => s.Measure(work.Tls!, n, seconds: 0.2, scale: 1).Rate) };
+        }
+
+        var found = sides.ToDictionary(s => s.Name, _ => new List<BenchSide.Figures>());
+        for (int round = 0; round < (work.Name == "idle" ? 1 : plan.Rounds); round++)
+        {
+            // By turns, and another one first each time.
+            foreach (var side in sides.Skip(round % sides.Count).Concat(sides.Take(round % sides.Count)))
+            {
+                found[side.Name].Add(tls is not null ? side.Measure(tls, n, plan.Seconds, work.Scale)
+                    : work.Name == "idle" ? side.Idle(work.Port, n)
+                    : side.Measure(load, work.Port, n, plan.Seconds, work.Scale));
+            }
+        }
+
+        return found;
     }
 
     /// <summary>Whoever stops a benchmark wants no balancer left behind.</summary>
@@ -180,31 +214,6 @@ internal static class BalancerBench
 
             Environment.Exit(130);
         });
-
-    private static void Row(Table table, Work work, BenchSide.Figures[] m)
-    {
-        var ours = m[^1];
-        string Ratio(double a, double b) => m.Length == 1 || b == 0 ? ""
-            : (a / b).ToString("F3", CultureInfo.InvariantCulture);
-        string Number(double v) => v == 0 ? "" : v.ToString(v < 100 ? "F2" : "F0", CultureInfo.InvariantCulture);
-        table.AddRow(
-            work.Name, work.Unit, Number(ours.Rate), Number(ours.Cpu), Number(ours.P50), Number(ours.P99),
-            Ratio(ours.Cpu, m[0].Cpu),
-            m.Length == 1 ? "" : Ratio(m[1].Cpu, m[0].Cpu), Ratio(ours.P99, m[0].P99),
-            m.Length == 1 ? "" : Ratio(m[1].P99, m[0].P99),
-            string.Join('/', m.Select(f => f.Errors)));
-    }
-
-    private static BenchSide.Figures Median(List<BenchSide.Figures> all)
-    {
-        double Of(Func<BenchSide.Figures, double> what)
-        {
-            var sorted = all.Select(what).Order().ToList();
-            return (sorted[(sorted.Count - 1) / 2] + sorted[sorted.Count / 2]) / 2;
-        }
-
-        return new(Of(f => f.Rate), Of(f => f.Cpu), Of(f => f.P50), Of(f => f.P99), all.Sum(f => f.Errors));
-    }
 
     private static bool InPath(string program) =>
         (Environment.GetEnvironmentVariable("PATH")

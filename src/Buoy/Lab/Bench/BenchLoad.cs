@@ -8,9 +8,9 @@ namespace Buoy.Lab.Bench;
 /// <summary>
 /// <c>buoy lab benchload KIND [ADDRESS:]PORT CONNECTIONS SECONDS [WARM]</c>: the clients, one thread. Kinds: connect
 /// (connection, 64 B and back, end), echo (64 B and back), down, up (streams, in bytes), http N, httpclose N (responses
-/// of N bytes; a connection each), idle (holds the connections until its standard input ends). The first WARM seconds,
-/// a tenth unless given, are not counted. Prints <c>load UNITS SECONDS P50 P99 ERRORS CPU</c>, times in microseconds
-/// per unit, its own processor time in all.
+/// of N bytes; a connection each), paced N RATE (http at RATE requests per second), idle (holds the connections until
+/// its standard input ends). The first WARM seconds, a tenth unless given, are not counted. Prints
+/// <c>load UNITS SECONDS P50 P99 ERRORS CPU</c>, times in microseconds per unit, its own processor time in all.
 /// </summary>
 internal sealed class BenchLoad : IDisposable
 {
@@ -27,6 +27,12 @@ internal sealed class BenchLoad : IDisposable
     private readonly long _replyBody;
     private readonly bool _streams;
     private readonly bool _once;
+
+    /// <summary>Paced: the issue times of requests that wait for a connection, and the free connections.</summary>
+    private readonly Queue<long> _issued = new();
+    private readonly Queue<int> _free = new();
+    private int _rate;
+    private long _paced;
     private Link[] _links = new Link[1024];
     private long _units;
     private long _errors;
@@ -41,7 +47,7 @@ internal sealed class BenchLoad : IDisposable
         _once = kind is "connect" or "httpclose";
         _request = kind switch
         {
-            "http" => Encoding.ASCII.GetBytes($"GET /{size} HTTP/1.1\r\nHost: bench\r\n\r\n"),
+            "http" or "paced" => Encoding.ASCII.GetBytes($"GET /{size} HTTP/1.1\r\nHost: bench\r\n\r\n"),
             "httpclose" => Encoding.ASCII.GetBytes($"GET /{size} HTTP/1.1\r\nHost: bench\r\nConnection: close\r\n\r\n"),
             "down" => "D"u8.ToArray(),
             "up" => "U"u8.ToArray(),
@@ -65,15 +71,16 @@ internal sealed class BenchLoad : IDisposable
         var c = CultureInfo.InvariantCulture;
         string kind = args[0];
         int size = 0, at = 1;
-        if (kind is "http" or "httpclose")
+        if (kind is "http" or "httpclose" or "paced")
         {
             size = int.Parse(args[at++], c);
         }
 
+        int rate = kind == "paced" ? int.Parse(args[at++], c) : 0;
         int connections = int.Parse(args[at + 1], c);
         double seconds = double.Parse(args[at + 2], c);
         double warm = args.Length > at + 3 ? double.Parse(args[at + 3], c) : seconds / 10;
-        using var load = new BenchLoad(kind, args[at], size);
+        using var load = new BenchLoad(kind, args[at], size) { _rate = rate };
         for (int i = 0; i < connections; i++)
         {
             load.Begin();
@@ -103,7 +110,8 @@ internal sealed class BenchLoad : IDisposable
                 Console.WriteLine("begin");
             }
 
-            _sockets.Turn((int)Math.Max(1, (end - now) / 1000), OnReady);
+            Pace(now, (now - begin) * _rate / 1_000_000);
+            _sockets.Turn(_rate > 0 ? 1 : (int)Math.Max(1, (end - now) / 1000), OnReady);
         }
 
         long took = EventLoop.NowMicros - from;
@@ -113,6 +121,27 @@ internal sealed class BenchLoad : IDisposable
             $"load {_units} {took / 1e6:F4} {Percentile(0.5)} {Percentile(0.99)} {_errors} ")
             + used.TotalMicroseconds.ToString("F0", CultureInfo.InvariantCulture));
         return 0;
+    }
+
+    /// <summary>
+    /// Issues requests by the clock, whether responses came or not. One that finds no free connection waits, and that
+    /// counts for its time: a stalled balancer cannot hide by slowing the load down.
+    /// </summary>
+    private void Pace(long now, long due)
+    {
+        for (; _paced < due; _paced++)
+        {
+            _issued.Enqueue(now);
+        }
+
+        while (_issued.Count > 0 && _free.TryDequeue(out int fd))
+        {
+            if (_links[fd].Open)
+            {
+                _links[fd].Began = _issued.Dequeue();
+                _ = Ask(fd, ref _links[fd]);
+            }
+        }
     }
 
     private int Hold(int connections)
@@ -226,7 +255,7 @@ internal sealed class BenchLoad : IDisposable
     }
 
     /// <summary>
-    /// A unit is done: the next one begins, on this connection or a new one. False: this one is at its end.
+    /// A unit is done: the next one begins, on this connection or a new one. False: nothing is to be read on this one.
     /// </summary>
     private bool Finish(int fd, ref Link l)
     {
@@ -243,6 +272,12 @@ internal sealed class BenchLoad : IDisposable
         {
             Close(fd, ref l);
             Begin();
+            return false;
+        }
+
+        if (_rate > 0)
+        {
+            _free.Enqueue(fd);
             return false;
         }
 

@@ -43,6 +43,12 @@ internal sealed class BenchSide : IDisposable
                 StartHttp2Server();
             }
 
+            if (name == BenchTable.Nginx)
+            {
+                File.WriteAllText(config, NginxConfig.Text(
+                    _folder, setting.Threads, ServerPort, setting.Certificate is null ? null : config + ".pem"));
+            }
+
             string[] words = command.Replace("{cfg}", config, StringComparison.Ordinal).Split(' ',
                 StringSplitOptions.RemoveEmptyEntries);
             _proxy = Start([.. _enter, "taskset", "-c", setting.ProxyCpus, .. words], null, name);
@@ -60,6 +66,8 @@ internal sealed class BenchSide : IDisposable
             throw;
         }
     }
+
+    public string Name => _name;
 
     /// <summary>nbthread, and the processors of the balancer and of load and server, as taskset takes them.</summary>
     public sealed record Setting(int Threads, string ProxyCpus, string LoadCpus)
@@ -267,10 +275,15 @@ internal sealed class BenchSide : IDisposable
     }
 
     /// <summary>Processor time of all its threads so far, seconds (schedstat, in ns).</summary>
-    private double CpuSeconds() => Directory.GetDirectories($"/proc/{_proxy.Id}/task").Sum(static t =>
-        double.Parse(File.ReadAllText(t + "/schedstat").Split(' ')[0], CultureInfo.InvariantCulture)) / 1e9;
+    private double CpuSeconds() => Processes().SelectMany(static p => Directory.GetDirectories($"{p}/task"))
+        .Sum(static t => double.Parse(File.ReadAllText(t + "/schedstat").Split(' ')[0], CultureInfo.InvariantCulture))
+        / 1e9;
 
-    private long Pss() => File.ReadLines($"/proc/{_proxy.Id}/smaps_rollup")
+    /// <summary>Folders in /proc. nginx has a process for each worker.</summary>
+    private IEnumerable<string> Processes() => File.ReadAllText($"/proc/{_proxy.Id}/task/{_proxy.Id}/children")
+        .Split(' ', StringSplitOptions.RemoveEmptyEntries).Append($"{_proxy.Id}").Select(static id => $"/proc/{id}");
+
+    private long Pss() => Processes().SelectMany(static p => File.ReadLines($"{p}/smaps_rollup"))
         .Where(static l => l.StartsWith("Pss:", StringComparison.Ordinal))
         .Sum(static l =>
             long.Parse(l.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture)) * 1024;

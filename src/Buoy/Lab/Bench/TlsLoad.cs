@@ -7,7 +7,7 @@ namespace Buoy.Lab.Bench;
 /// <summary>A workload over TLS, made by nghttp2's <c>h2load</c>.</summary>
 /// <param name="Size">Bytes of each answer.</param>
 /// <param name="Streams">Of each connection of HTTP/2; 0 = HTTP/1.1.</param>
-/// <param name="PerSecond">Requests for each second that is asked for: all balancers get the same number.</param>
+/// <param name="PerSecond">Requests for each second that is asked for; a first guess unless they are fresh.</param>
 /// <param name="Fresh">Each request has a connection and a whole handshake of its own.</param>
 internal sealed record TlsLoad(int Size, int Streams, int PerSecond, bool Fresh = false)
 {
