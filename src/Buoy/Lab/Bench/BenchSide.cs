@@ -55,7 +55,7 @@ internal sealed class BenchSide : IDisposable
             _proxy.BeginOutputReadLine();
             _proxy.BeginErrorReadLine();
             AwaitService(
-                name, _proxy, [Environment.ProcessPath!, "lab", "benchload", "http", "100", $"{HttpPort}", "1", "0.05"],
+                name, _proxy, [Environment.ProcessPath!, "lab", "benchload", "http", "100", $"{HttpPort}", "1", "0.5"],
                 static output => output.Split('\n')
                     .FirstOrDefault(l => l.StartsWith("load ", StringComparison.Ordinal))?.Split(' ') is { } f
                     && f[1] != "0" && f[5] == "0");
@@ -266,7 +266,7 @@ internal sealed class BenchSide : IDisposable
                 return;
             }
 
-            if (process.HasExited || clock.Elapsed > TimeSpan.FromSeconds(10))
+            if (process.HasExited || clock.Elapsed > TimeSpan.FromSeconds(60))
             {
                 throw new LabException($"{name} does not serve"
                     + (process.HasExited ? $" (it ended with status {process.ExitCode})" : ""));
