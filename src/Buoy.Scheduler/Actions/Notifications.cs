@@ -68,6 +68,11 @@ internal sealed class Notifications(Cluster cluster, ActionFactory actions, Orde
     /// <summary>Once all flags are final: which events are needed, and each leaf's operations between them.</summary>
     public void Complete(Resource clone)
     {
+        if (clone.Notifications.Count == 0)
+        {
+            return;
+        }
+
         var facts = new NotifyFacts(cluster, clone);
         foreach (NotifyEvents events in clone.Notifications)
         {
@@ -292,7 +297,7 @@ internal sealed class NotifyFacts
 
         Set("inactive_resource", leafs.Where(l => l.Role <= ResourceRole.Stopped).Select(l => l.Id)
             .Order(StringComparer.Ordinal));
-        Set("available_uname", cluster.Nodes.Where(n => n.Available && clone.Scores.Contains(n)).Select(n => n.Name));
+        Set("available_uname", cluster.Nodes.Where(n => clone.Scores.Contains(n)).Select(n => n.Name));
         Set("all_uname", cluster.Nodes.Select(n => n.Name));
     }
 

@@ -232,7 +232,7 @@ internal sealed class HistoryInterpreter
     {
         if (entry.Id.EndsWith("_last_failure_0", StringComparison.Ordinal) && entry.Digest is not null
             && !_leaf.Parameters.DependsOnHost && _node.Kind != NodeKind.Guest
-            && (entry.IntervalMs > 0 || entry.Task is "start" or "monitor" or "promote" or "migrate_from")
+            && entry.Task is "start" or "monitor"
             && DigestComparer.Compare(cluster, _leaf, _node, entry, secretsCount: true) != DigestVerdict.Same)
         {
             actions.ClearFailCount(_leaf, _node, "resource parameters have changed");
