@@ -30,6 +30,7 @@ internal sealed class SimulatedCluster
     /// <summary>Answer of an agent: rc, or null for "never".</summary>
     public Func<SimulatedNode, AgentRequest, int?> Agent { get; set; } = static (n, r) => n.Run(r);
     public Func<AgentRequest, long> AgentMs { get; set; } = static _ => 5;
+    public AgentDefinition? Definition { get; set; }
 
     /// <summary>Agents that do nothing and are killed when their timeout is over.</summary>
     public Func<SimulatedNode, AgentRequest, bool> Hangs { get; set; } = static (_, _) => false;
@@ -372,7 +373,8 @@ internal sealed class SimulatedNode
         }
     }
 
-    private AgentResult Result(int rc) => new(rc, OperationStatus.Done, "", _cluster.Wall, 5, 0);
+    private AgentResult Result(int rc) =>
+        new(rc, OperationStatus.Done, "", _cluster.Wall, 5, 0) { Definition = _cluster.Definition };
 
     private void Carry(ControllerEffect effect)
     {

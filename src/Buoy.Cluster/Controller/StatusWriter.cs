@@ -310,6 +310,11 @@ internal static class StatusWriter
         && (string?)last.Attribute("operation") is "start" or "monitor" or "promote" or "migrate_from"
         && (string?)last.Attribute("rc-code") is "0" or "8" or "190" or "191";
 
+    /// <summary>Its last single operation promoted it there, or found it promoted.</summary>
+    public static bool IsPromoted(XElement node, string resource) => Operation(node, resource, "last_0") is { } last
+        && ((string?)last.Attribute("operation"), (string?)last.Attribute("rc-code"))
+            is ("promote", "0") or ("monitor", "8" or "191");
+
     /// <summary>Whether the history of a resource holds a result of the operation with this transition key.</summary>
     public static bool KnowsTransition(XElement node, string resource, string transitionKey) =>
         FindResource(node, resource)?.Elements("lrm_rsc_op")

@@ -101,8 +101,14 @@ internal sealed class ActionReceiver(
                 Bump(history is not null);
                 return true;
             case "clear_failcount":
-                Bump(node is not null
-                    && (StatusWriter.ClearFailCounts(node, resource) | StatusWriter.ClearLastFailure(node, resource)));
+                if (node is not null
+                    && (StatusWriter.ClearFailCounts(node, resource) | StatusWriter.ClearLastFailure(node, resource)))
+                {
+                    // The plan still counts the failure, and might promote a node that the next one demotes.
+                    desk.Cib.BumpUpdates();
+                    dispatcher.Abort($"the failures of {resource} on {a.Node} are cleared");
+                }
+
                 return true;
             case "do_shutdown":
                 Bump(StatusWriter.ExpectDown(desk.Cib.Status, a.Node ?? ""));

@@ -82,17 +82,16 @@ internal sealed class OperationRunner(ControllerDesk desk, InFlightOperations in
 
         var r = e.Result;
         var definition = r.Definition ?? AgentDefinition.Unknown;
-        var restart = a.IntervalMs == 0 && a.Task is "start" or "monitor" or "migrate_from" or "reload-agent"
+        string task = a.Task == "reload-agent" ? TaskOfReload(a.Resource!.Id, r) : a.Task;
+        var restart = a.IntervalMs == 0 && task is "start" or "monitor" or "migrate_from" or "promote"
             ? definition.NotReloadable : null;
-        // A resource that took its new parameters is as if it had been started with them.
-        bool reload = a.Task == "reload-agent";
         var result = new ResultMessage
         {
             Node = desk.NodeName,
             TransitionKey = order.TransitionKey,
             Resource = a.Resource!,
-            Task = reload ? "start" : a.Task,
-            Key = reload ? $"{a.Resource!.Id}_start_0" : a.KeyOnNode(),
+            Task = task,
+            Key = task != a.Task ? $"{a.Resource!.Id}_{task}_0" : a.KeyOnNode(),
             IntervalMs = a.IntervalMs,
             TargetRc = a.TargetRc,
             CallId = e.CallId,
@@ -131,6 +130,16 @@ internal sealed class OperationRunner(ControllerDesk desk, InFlightOperations in
             });
         }
     }
+
+    /// <summary>
+    /// As what a reload is recorded. A resource that took its new parameters is as if it had been started with them.
+    /// Pacemaker records that of a promoted one too, and may then promote a second one; here it keeps its role. A
+    /// reload without a result is a failed probe, which does not ban the node.
+    /// </summary>
+    private string TaskOfReload(string resource, AgentResult result) =>
+        result.Status != OperationStatus.Done ? "monitor"
+        : result.Rc == 0 && StatusWriter.FindNodeByName(desk.Cib.Status, desk.NodeName) is { } node
+            && StatusWriter.IsPromoted(node, resource) ? "promote" : "start";
 
     /// <summary>
     /// A stop gets the parameters with which the resource runs. With changed ones, a script would look for another

@@ -142,7 +142,9 @@ internal sealed class TransitionPlanner(
         long due = t.RecheckBy is { } by ? (long)Math.Max(1, Math.Ceiling((by - desk.Now.Wall).TotalMilliseconds))
             : long.MaxValue;
         desk.SetDeadline(Deadline, desk.Now.Ms + Math.Min(due, recheck > 0 ? recheck : RecheckIntervalMs));
-        if (t.Synapses.Count == 0)
+
+        // Pseudo actions change nothing, so the next plan would be the same. A blocked group has such a plan.
+        if (t.Synapses.All(static s => s.Action.Kind == ActionKind.Pseudo))
         {
             SendIdle();
             return;

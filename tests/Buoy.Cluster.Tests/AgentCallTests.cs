@@ -1,0 +1,108 @@
+using Buoy.Agents;
+using Buoy.Cib;
+using Buoy.Cluster.Controller;
+using Buoy.Control;
+
+namespace Buoy.Cluster.Tests;
+
+/// <summary>What tests/switch/agent_calls.py has found beside Pacemaker, on virtual time.</summary>
+public sealed class AgentCallTests
+{
+    private const string Db = """
+        <primitive id="db" class="ocf" provider="test" type="Db"><instance_attributes id="p">
+          <nvpair id="soft" name="soft" value="0"/><nvpair id="hard" name="hard" value="0"/></instance_attributes>
+        </primitive>
+        """;
+
+    private readonly List<(string Call, AgentRequest Request)> _calls = [];
+    private readonly SimulatedCluster _cluster = new()
+    {
+        Scheduler = static () => new ClusterScheduler(), Editor = CibEditing.Apply, Definition = new(["hard"], []),
+    };
+
+    private string? _failing;
+
+    [Fact]
+    public void PromotedInstance_WithANewReloadableValue_IsReloadedAndStaysPromoted()
+    {
+        Start(Clone("promotable"));
+        Promote(1, "5");
+        Assert.Equal("reload-agent1 reload-agent2", Change("soft"));
+        Assert.Equal("demote1 promote2", Promote(2, "9"));
+    }
+
+    [Fact]
+    public void Reload_ThatHangs_IsFollowedByARestartOnTheSameNode()
+    {
+        Start(Db);
+        _cluster.Hangs = static (_, request) => request.Task == "reload-agent";
+        Assert.Equal("stop1 start1", Change("soft"));
+    }
+
+    [Fact]
+    public void FailedStop_InAGroup_LeavesTheClusterIdle()
+    {
+        Start($"""<group id="g">{Db}<primitive id="b" class="ocf" provider="test" type="Db"/></group>""");
+        _failing = "stop1 db";
+        Assert.Equal("stop1 stop1", Change("hard"));
+        Assert.True(_cluster.Nodes[1].Controller.Idle);
+        Assert.DoesNotContain(_cluster.Log, l => l.Contains("the same transition", StringComparison.Ordinal));
+    }
+
+    /// <summary>Else the worse node is promoted first, and demoted a moment later.</summary>
+    [Fact]
+    public void ForgottenFailure_EndsThePlanThatStillCountedIt()
+    {
+        _failing = "start2 db";
+        Start(Clone("promotable"));
+        Promote(1, "5");
+        Promote(2, "9");
+        _failing = null;
+        Assert.DoesNotContain("promote1", Change("hard"));
+        Assert.Equal("promote2", _calls[^1].Call);
+    }
+
+    [Theory]
+    [InlineData("notify", "node1 node2")]
+    [InlineData("interleave", null)]
+    public void Stop_OnANodeInStandby_NamesTheAllowedNodesOnlyWithNotifications(string option, string? nodes)
+    {
+        Start(Clone(option));
+        CallsAfter(() => _cluster.Ask(2, AttributeCommand.Update, null, ("name", "standby"), ("value", "on")));
+        var stop = _calls.Single(c => c.Call == "stop2").Request;
+        Assert.Equal(nodes, stop.Attributes.GetValueOrDefault("CRM_meta_notify_available_uname"));
+    }
+
+    private static string Clone(string option) => $"""
+        <clone id="c"><meta_attributes id="m"><nvpair id="m1" name="{option}" value="true"/></meta_attributes>{Db}
+        </clone>
+        """;
+
+    private void Start(string resources)
+    {
+        _cluster.Agent = (node, request) =>
+        {
+            _calls.Add(($"{request.Task}{node.Id}", request));
+            return $"{request.Task}{node.Id} {request.ResourceId}" == _failing ? 1
+                : request.Task is "start" or "stop" or "monitor" ? node.Run(request) : 0;
+        };
+        _cluster.Disk[1] = _cluster.Disk[2] = DangerTests.Disk(resources, 1, 2);
+        _cluster.Boot(1);
+        _cluster.Boot(2);
+        CallsAfter(() => _cluster.View(1, 2));
+    }
+
+    private string Promote(uint node, string score) =>
+        CallsAfter(() => _cluster.Ask(node, AttributeCommand.Update, null, ("name", "master-db"), ("value", score)));
+
+    private string Change(string name) => CallsAfter(() => _cluster.Apply(1, new CibOperation(
+        CibOperationKind.Modify, "resources", Xml: $"""<nvpair id="{name}" name="{name}" value="1"/>""")));
+
+    private string CallsAfter(Action change)
+    {
+        _calls.Clear();
+        change();
+        _cluster.Run(60_000);
+        return string.Join(' ', _calls.Select(c => c.Call));
+    }
+}
