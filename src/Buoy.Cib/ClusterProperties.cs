@@ -39,7 +39,18 @@ public static class ClusterProperties
     }
 
     /// <summary>The value that counts, whichever name is asked; null: not set. Rules are taken to hold.</summary>
-    public static string? Value(XElement cib, string name) => Find(cib, name)?.Value;
+    public static string? Value(XElement cib, string name) => Find(cib, name)?.Value
+        ?? (name == "no-quorum-policy" && ServesAlone(cib) ? "ignore" : null);
+
+    /// <summary>
+    /// Whether no-quorum-policy defaults to ignore: serve-alone is on, and no resource can damage data by running in
+    /// two partitions. The guard still keeps a floating IP from two owners.
+    /// </summary>
+    public static bool ServesAlone(XElement cib) =>
+        Value(cib, "serve-alone")?.ToLowerInvariant() is "true" or "on" or "yes" or "y" or "1"
+        && new CibResources(cib).Primitives.All(static p => p.IsBuiltInFloatingIp || p.IsBalancer
+            || p is { Class: "systemd" or "service", Type: "haproxy" or "buoy-balancer" }
+                or { Class: "ocf", Provider: "buoy", Type: "Check" or "Notify" });
 
     /// <summary>The value that counts, with the name that it was given by.</summary>
     public static (string Name, string Value)? Find(XElement cib, string name)

@@ -51,7 +51,7 @@ public sealed class MigrateTests
 
     [Fact]
     public void Addresses_BecomeResourcesBesideTheBalancer() => Assert.Equal("""
-        property stonith-enabled=no no-quorum-policy=ignore
+        property stonith-enabled=no serve-alone=true
         primitive VI_1 ocf:heartbeat:IPaddr2 params ip=192.0.2.20 cidr_netmask=24 nic=eth0 meta resource-stickiness=1 op monitor interval=20s timeout=20s
         primitive VI_1-2 ocf:heartbeat:IPaddr2 params ip=192.0.2.21 cidr_netmask=32 nic=eth1 op monitor interval=20s timeout=20s
         group VI_1-addresses VI_1 VI_1-2

@@ -97,6 +97,11 @@ internal sealed class ClusterOptions
         reader.Fill(
             values, reader.Section("crm_config"), "cluster_property_set", new RuleContext(bare),
             ClusterProperties.Bootstrap);
+        if (reader.Section("crm_config")?.Parent?.Parent is { } cib && ClusterProperties.ServesAlone(cib))
+        {
+            values.TryAdd("no-quorum-policy", "ignore");
+        }
+
         return new ClusterOptions(values, quorum, noQuorumPanic) { RecheckBy = bare.RecheckBy };
     }
 

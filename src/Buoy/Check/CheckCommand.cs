@@ -158,7 +158,4 @@ internal static class CheckCommand
 internal sealed record CheckedFiles(BalancerConfig? Balancer, CorosyncConfig? Ring, CibDocument? Cib)
 {
     public CibResources? Resources { get; } = Cib is null ? null : new CibResources(Cib.Root);
-
-    /// <summary>A cluster property; null: not set.</summary>
-    public string? Property(string name) => Cib?.Property(name);
 }

@@ -117,12 +117,13 @@ internal static class Traps
     private static IEnumerable<Trap> OfCluster(CheckedFiles f)
     {
         const string properties = "cluster properties";
-        bool ignores = f.Property("no-quorum-policy") == "ignore";
         if (f.Cib is null)
         {
             yield break;
         }
 
+        // Not by serve-alone, which ends with the first resource that could be damaged.
+        bool ignores = Cib.ClusterProperties.Find(f.Cib.Root, "no-quorum-policy")?.Value == "ignore";
         if (!Cib.ClusterProperties.Fences(f.Cib.Root) && ignores)
         {
             yield return new Trap(properties, "after a split of the network every half may run everything: "

@@ -27,7 +27,7 @@ internal sealed class KeepalivedResources
         string balancer = _crm.Id("haproxy");
 
         // keepalived needs no quorum either.
-        _crm.Add("property stonith-enabled=no no-quorum-policy=ignore");
+        _crm.Add("property stonith-enabled=no serve-alone=true");
         List<string> units = [.. Units().Select(u => Unit(u.Group, u.Instances)).OfType<string>()];
         if (units.Count == 0)
         {

@@ -142,7 +142,7 @@ internal sealed class KubeVipPlan : IMigrationPlan
         string nic = Find("vip_interface") is not { Value: not "lo" } s ? ""
             : s.Value!.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_') ? $" nic={s.Value}"
             : throw Wrong(s, "the name of an interface");
-        return "property stonith-enabled=no\n"
+        return "property stonith-enabled=no serve-alone=true\n"
             + "primitive haproxy ocf:heartbeat:haproxy op monitor interval=20s timeout=60s\n"
             + string.Concat(addresses.Select((address, i) =>
             {

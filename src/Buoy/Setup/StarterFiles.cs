@@ -89,7 +89,7 @@ internal static class StarterFiles
         string[] parts = address.Split('/');
         string length = parts.Length > 1 ? $" cidr_netmask={parts[1]}" : "";
         return $"""
-            property stonith-enabled=no{(servesAlone ? " no-quorum-policy=ignore" : "")}
+            property stonith-enabled=no{(servesAlone ? " serve-alone=true" : "")}
             primitive address ocf:heartbeat:IPaddr2 params ip={parts[0]}{length} op monitor interval=20s timeout=20s
             primitive haproxy ocf:heartbeat:haproxy op monitor interval=20s timeout=60s
             colocation address-with-haproxy inf: address haproxy
