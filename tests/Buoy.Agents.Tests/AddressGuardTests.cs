@@ -36,7 +36,8 @@ public sealed class AddressGuardTests
         var result = Run(bench, "start", ("ip", "10.9.0.20"), ("nic", "v0"));
         Assert.Equal(1, result.Rc);
         Assert.Equal(
-            "10.9.0.20 is in use by 02:00:00:00:00:99, which is no node of this cluster", result.ExitReason);
+            "10.9.0.20 is in use by 02:00:00:00:00:99, which is no node of this cluster"
+            + " (if the network itself answers ARP, set guard=false)", result.ExitReason);
         Assert.DoesNotContain("10.9.0.20/", NetNamespace.Ip("-o addr show dev v0"));
         bench.Loop.Until(() => session.Resources().Count == 0);
         Assert.Contains(bench.Options.Addresses!.Counters, static c => c is { Key: "guard.conflict", Value: 1 });

@@ -20,6 +20,9 @@ public sealed partial class AddressGuard
 
     private const int StarvedAfter = 5;
 
+    /// <summary>A cloud's network answers for every address, and that looks just like an owner.</summary>
+    private const string WayOut = " (if the network itself answers ARP, set guard=false)";
+
     private Purpose _purpose;
     private Phase _phase;
     private long _windowStart;
@@ -441,7 +444,7 @@ public sealed partial class AddressGuard
 
         if (!member)
         {
-            Refuse(GuardNotice.Conflict, $"{address} is in use by {s.Mac}, which is no node of this cluster");
+            Refuse(GuardNotice.Conflict, $"{address} is in use by {s.Mac}, which is no node of this cluster{WayOut}");
             return;
         }
 
@@ -502,7 +505,7 @@ public sealed partial class AddressGuard
         Refuse(GuardNotice.Refused, _disowned
             ? $"{NameOf(_holder!.Value)} answers for {address}, though its daemon does not hold it"
             : $"{NameOf(_holder!.Value)} answers for {address} without a lease that ends, and its daemon does not "
-                + "answer");
+                + $"answer{WayOut}");
     }
 
     private void AskHolderAgain(long now)
