@@ -3,17 +3,19 @@ using Buoy.Lab;
 namespace Buoy.LabTests;
 
 /// <summary>
-/// Buoy beside Pacemaker and keepalived: the scripts of <c>tests/switch</c>. Other seeds of the agent's calls still
-/// differ: a promoted instance is restarted where Pacemaker reloads it, and a failed promotion is tried again.
+/// Buoy beside Pacemaker and keepalived: the scripts of <c>tests/switch</c>. Later seeds of the agent's calls have
+/// differences that nothing explains yet (docs/figures.md).
 /// </summary>
 [Long(Tier.Compare)]
 public sealed class SwitchTests
 {
     [Theory]
-    [InlineData("pacemakerd", "agent_calls.py 24 5")]
+    [InlineData("pacemakerd", "agent_calls.py 1 20 --pairs 2")]
     [InlineData("keepalived", "from_keepalived.py")]
     [InlineData("pacemakerd", "lone_node.py")]
-    [InlineData("redis-server", "redis_switchovers.py 3")]
+    [InlineData("keepalived", "keepalived_owners.py all")]
+    [InlineData("redis-server", "switchovers.py redis 20")]
+    [InlineData("pg_lsclusters", "switchovers.py postgresql 20")]
     public void Script_OnTwoNodes_Succeeds(string other, string command)
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "needs root");

@@ -1,14 +1,16 @@
 #!/usr/bin/env python3
 """Runs a recording agent under Buoy and under Pacemaker, and compares the calls, their order and their environment.
 
-usage: agent_calls.py FIRST-SEED COUNT [CACHE-DIRECTORY]      $BUOY names the program.
-
 A seed gives a resource, and steps that change or break it. In most steps one call of the agent aborts the transition,
-fails or hangs. Pacemaker's results are kept in the cache directory.
+fails or hangs. $BUOY names the program.
+
+Pacemaker is 3.0 from tests/originals.sh, whose plans are Buoy's. With 2.1, the plans themselves differ.
 """
+import argparse
 import collections
 import itertools
 import json
+import os
 import pathlib
 import random
 import re
@@ -18,16 +20,27 @@ import time
 
 from pair import NODES, SHARED, Pair, isolate, pairs, until
 
+NEWEST = pathlib.Path(os.environ.get("BUOY_ORIGINALS", pathlib.Path(__file__).resolve().parents[3] / "sid"))
+
 # Variables that differ on purpose, and why.
 IGNORED = {
     "PATH|HA_SBIN_DIR": "Buoy's tools come first",
     "PWD|umask": "no agent may rely on them",
     "OCF_RESKEY_crm_feature_set": "each program names its own",
     "BUOY_.*|PCMK_.*|HA_mcp|HA_LOGFILE|HA_logfile": "settings of one program's daemons",
+    "OCF_RESKEY_CRM_meta_record_pending": "an order to Pacemaker's own controller",
+    "HA_quorum_type": "Pacemaker 2.1 sets it too",
     "HA_RSCTMP|HA_VARRUN": "Buoy spells out the defaults of the agents' shell functions",
     "OCF_RESKEY_CRM_meta_(name|op_target_rc)": "Buoy sets them for every call",
     "OCF_RESKEY_CRM_meta_clone": "anonymous instances are numbered in the order in which the nodes joined",
 }
+
+# Differences that stay. Any other fails the run.
+FORGOTTEN_ROLE = "after a reload Pacemaker takes a promoted instance for unpromoted, and can promote a second one"
+NEWER_STOP = "a stop gets the parameters of the last start or reload that was tried, which may have left something"
+OLD_MONITOR = "the previous monitor ran once more between a reload and its replacement"
+LATE_COUNT = "Pacemaker's fail count comes after the result and aborts the recovery, which repeats a pre notification"
+EXPLAINED = {FORGOTTEN_ROLE, NEWER_STOP, OLD_MONITOR, LATE_COUNT}
 
 
 class Scenario:
@@ -42,12 +55,13 @@ class Scenario:
         self.best, self.other = draw.sample(NODES, 2)
         self.standby = None
         self.stopped = False
+        self.timeout = 60
         self.parameters = {"soft": 0, "hard": 0}
 
     def primitive(self, name, roles=(None,), meta=None):
         operations = [f'<op id="{name}-m{i}" name="monitor" interval="{1000 + i * 100}ms" timeout="20s"'
                       + (f' role="{role}"/>' if role else "/>") for i, role in enumerate(roles)]
-        operations += [f'<op id="{name}-{action}" name="{action}" interval="0" timeout="6s"/>'
+        operations += [f'<op id="{name}-{action}" name="{action}" interval="0" timeout="{self.timeout}s"/>'
                        for action in ("start", "stop", "promote", "demote", "notify")]
         return (f'<primitive id="{name}" class="ocf" provider="test" type="recorder">'
                 + pairs("instance_attributes", f"{name}-p", self.parameters)
@@ -105,6 +119,7 @@ class Scenario:
             if self.kind in ("promotable", "clone") and self.notify and step != "soft":
                 call = draw.choice(["", "", "pre-", "post-"]) + call
             effect = draw.choice([None, "option", "option", "attribute", "1", "1", "5", "hang"])
+            self.timeout = 6 if effect == "hang" else 60
             if step == "swap":
                 self.best, self.other = self.other, self.best
             elif step == "standby":
@@ -122,13 +137,27 @@ def settle(pair):
         size = (SHARED / "calls").stat().st_size
         time.sleep(0.7)
         return size == (SHARED / "calls").stat().st_size and pair.is_idle()
-    until("the cluster is idle", quiet)
+    until("the cluster is idle", quiet, 240)
+
+
+def look_again(pair):
+    """
+    A recovery can take two plans. Buoy makes the second at once; Pacemaker at the next event, or after
+    cluster-recheck-interval. So Pacemaker gets events until one brings no call.
+    """
+    size = None
+    while size != (size := (SHARED / "calls").stat().st_size):
+        pair.tool("crm_attribute", "-t", "crm_config", "-n", "look", "-v", str(time.monotonic()))
+        settle(pair)
 
 
 def record(pair, seed):
-    scenario, calls, steps = Scenario(seed), SHARED / "calls", []
+    scenario, calls, steps, has_failed = Scenario(seed), SHARED / "calls", [], False
     for step, trap in scenario.steps():
         calls.write_text("")
+        if step == "crash" and scenario.timeout == 6:
+            pair.configure(*scenario.configuration())
+            settle(pair)
         if trap:
             (SHARED / f"traps/{trap[0]}.{scenario.name}.{trap[1]}").write_text(trap[2] + "\n")
         state = SHARED / f"state/{scenario.best}.{scenario.name}"
@@ -136,8 +165,13 @@ def record(pair, seed):
             pair.configure(*scenario.configuration())
         elif state.exists() and state.read_text():
             state.write_text("")
-            time.sleep(2)
+
+            # No monitor runs after a failed stop.
+            until("a monitor", lambda end=time.monotonic() + 8: calls.stat().st_size or time.monotonic() > end)
         settle(pair)
+        has_failed |= step == "crash" or bool(trap and trap[2] not in ("option", "attribute"))
+        if has_failed and pair.stack == "pacemaker":
+            look_again(pair)
         for file in (SHARED / "traps").iterdir():
             file.unlink()
         steps.append([f"{scenario.kind}: {step}, trap {trap}", calls.read_text().splitlines()])
@@ -153,6 +187,8 @@ def record_all(stack, seeds):
     pair = Pair(stack, [pathlib.Path(__file__).with_name("recorder")])
     (SHARED / "traps").mkdir()
     (SHARED / "state").mkdir()
+    if stack == "pacemaker":
+        pair.use_programs_of(NEWEST)
     try:
         pair.start()
         for seed in seeds:
@@ -180,12 +216,31 @@ def waves(calls):
             for (resource, call), wave in itertools.groupby(ordered, key=lambda c: c[1:3])]
 
 
+def cause_of_calls(step, theirs, ours):
+    once = [re.sub(r"(n\d)\+\1", r"\1", wave) if " pre-" in wave else wave for wave in waves(theirs)]
+    if once == waves(ours) and not re.search("option|attribute", step):
+        return LATE_COUNT
+    tasks = [call[2] for call in theirs if call[2] in ("reload-agent", "demote", "promote")]
+    is_forgotten = step.startswith("promotable: soft") and ("reload-agent", "promote") in zip(tasks, tasks[1:])
+    return FORGOTTEN_ROLE if is_forgotten else "calls"
+
+
+def cause_of_variable(step, call, name, theirs, ours):
+    if name in ("OCF_RESKEY_soft", "OCF_RESKEY_hard") and theirs and ours:
+        if call == "stop" and ours > theirs:
+            return NEWER_STOP
+        if call == "monitor" and ours < theirs and ": soft" in step:
+            return OLD_MONITOR
+    return name
+
+
 def differences(theirs, ours):
     """Yields the cause and an example. After other calls the two clusters are in different states, so that ends it."""
     for (step, their_lines), (_, our_lines) in zip(theirs, ours):
         a, b = [parse(line) for line in their_lines], [parse(line) for line in our_lines]
         if waves(a) != waves(b):
-            yield "calls", f"{step}\n    Pacemaker: {', '.join(waves(a))}\n    Buoy:      {', '.join(waves(b))}"
+            yield (cause_of_calls(step, a, b),
+                   f"{step}\n    Pacemaker: {', '.join(waves(a))}\n    Buoy:      {', '.join(waves(b))}")
             return
 
         def key(call):
@@ -193,21 +248,35 @@ def differences(theirs, ours):
         for place in {key(c) for c in a}:
             for x, y in zip((c for c in a if key(c) == place), (c for c in b if key(c) == place)):
                 for name in x[3].keys() | y[3].keys():
-                    if x[3].get(name) != y[3].get(name):
-                        yield name, f"{step}: {x[2]} on {x[0]}: Pacemaker {x[3].get(name)!r}, Buoy {y[3].get(name)!r}"
+                    if (one := x[3].get(name)) != (other := y[3].get(name)):
+                        yield (cause_of_variable(step, x[2], name, one, other),
+                               f"{step}: {x[2]} on {x[0]}: Pacemaker {one!r}, Buoy {other!r}")
 
 
-def main(first, count, cache=None):
-    seeds = range(int(first), int(first) + int(count))
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("first", type=int, help="the first seed")
+    parser.add_argument("count", type=int)
+    parser.add_argument("--cache", help="a directory that keeps Pacemaker's results")
+    parser.add_argument("--pairs", type=int, default=1, help="how many of each stack run side by side")
+    options = parser.parse_args()
+    if not (NEWEST / "usr/sbin/pacemakerd").exists():
+        sys.exit(f"{NEWEST} has no Pacemaker: run tests/originals.sh")
+    seeds, cache = range(options.first, options.first + options.count), options.cache
     files = {s: pathlib.Path(cache, f"{s}.json") for s in seeds} if cache else {}
     results = {"buoy": {}, "pacemaker": {s: json.loads(f.read_text()) for s, f in files.items() if f.exists()}}
-    runs = {stack: subprocess.Popen([sys.executable, "-B", __file__, stack, *missing], stdout=subprocess.PIPE)
-            for stack, known in results.items() if (missing := [str(s) for s in seeds if s not in known])}
+    runs, step = {}, options.pairs
+    for stack, known in results.items():
+        missing = [s for s in seeds if s not in known]
+        for share in filter(None, (missing[i::step] for i in range(step))):
+            run = subprocess.Popen([sys.executable, "-B", __file__, stack, *map(str, share)], stdout=subprocess.PIPE)
+            runs |= {(stack, seed): run for seed in share}
     causes = collections.defaultdict(dict)
     for seed in seeds:
         for stack, known in results.items():
             if seed not in known:
-                known[seed] = json.loads(runs[stack].stdout.readline() or sys.exit(f"{stack} ended at {seed}"))[1]
+                line = runs[stack, seed].stdout.readline()
+                known[seed] = json.loads(line or sys.exit(f"{stack} ended at {seed}"))[1]
         if cache:
             files[seed].write_text(json.dumps(results["pacemaker"][seed]))
         for cause, example in differences(results["pacemaker"][seed], results["buoy"][seed]):
@@ -218,13 +287,11 @@ def main(first, count, cache=None):
             print(f"  seed {seed}, {example}")
     total = sum(len(lines) for steps in results["buoy"].values() for _, lines in steps)
     print(f"{len(seeds)} scenarios, {total} calls, {len(set().union(*causes.values()))} scenarios differ")
-    return 1 if causes else 0
+    return 1 if causes.keys() - EXPLAINED else 0
 
 
 if __name__ == "__main__":
-    if len(sys.argv) < 3:
-        sys.exit(__doc__)
-    if sys.argv[1] in ("buoy", "pacemaker"):
+    if sys.argv[1:2] in (["buoy"], ["pacemaker"]):
         record_all(sys.argv[1], [int(s) for s in sys.argv[2:]])
     else:
-        sys.exit(main(*sys.argv[1:]))
+        sys.exit(main())

@@ -37,7 +37,8 @@ def told(node, roles):
 
 
 def stop(process):
-    process.terminate()
+    """The process is nsenter, and the program its child."""
+    sh(f"kill $(cat /proc/{process.pid}/task/{process.pid}/children)")
     process.wait()
 
 

@@ -36,6 +36,9 @@ quorum {
   provider: corosync_votequorum
   two_node: 1
 }
+system {
+  sched_rr: no
+}
 """
 
 # Pacemaker must not hold actions back because the test machine is busy.
@@ -52,12 +55,12 @@ def sh(script):
     subprocess.run(["sh", "-ec", script], check=True)
 
 
-def until(what, condition, seconds=90):
+def until(what, condition, seconds=90, pause=0.2):
     end = time.monotonic() + seconds
     while not (result := condition()):
         if time.monotonic() > end:
             raise TimeoutError(f"not within {seconds} s: {what}")
-        time.sleep(0.2)
+        time.sleep(pause)
     return result
 
 
@@ -86,20 +89,33 @@ class Pair:
             self.boot(node)
 
     def boot(self, node):
-        anchor = subprocess.Popen(["unshare", "-mnui", "sh", "-ec", f"""
+        anchor = subprocess.Popen(["unshare", "-mnuipf", "--kill-child", "--mount-proc", "sh", "-ec", f"""
             for d in /run /dev/shm /var/log /var/lib/pacemaker /var/lib/corosync; do mount -t tmpfs t $d; done
-            mkdir /run/resource-agents /var/log/corosync
+            mkdir /run/resource-agents /var/log/corosync; mount -t sysfs s /sys
             install -d -o hacluster -g haclient /var/log/pacemaker /var/lib/pacemaker/cib /var/lib/pacemaker/pengine
-            hostname {node}; echo; exec sleep infinity"""], stdout=subprocess.PIPE)
+            hostname {node}; echo; sleep infinity & wait"""], stdout=subprocess.PIPE)
         anchor.stdout.readline()
         self.anchors[node] = anchor
         sh(f"ip link add {node} type veth peer name eth0 netns {anchor.pid}; ip link set {node} master lan up")
         self.run(node, "sh", "-ec",
                  f"ip link set lo up; ip link set eth0 up; ip addr add 192.0.2.1{node[1]}/24 dev eth0")
 
+    def use_programs_of(self, root):
+        for node in NODES:
+            self.run(node, "sh", "-ec", f"""mount --bind -r {root}/etc/ld.so.cache /etc/ld.so.cache
+                mount --bind -r {root}/usr /usr; mount --bind {SHARED}/ocf /usr/lib/ocf/resource.d""")
+
+    def cut_power(self, node):
+        """Buoy's stored state stays for the next boot."""
+        sh(f"ip link del {node}")
+        anchor = self.anchors.pop(node)
+        anchor.kill()
+        anchor.wait()
+
     def command(self, node, *words):
-        return ["nsenter", "-t", str(self.anchors[node].pid), "-m", "-n", "-u", "-i", "env", "-i", "LC_ALL=C",
-                "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "BUOY_STATE=/var/lib/pacemaker/buoy", *words]
+        pid = self.anchors[node].pid
+        return ["nsenter", "-t", str(pid), "-m", "-n", "-u", "-i", f"--pid=/proc/{pid}/ns/pid_for_children", "env",
+                "-i", "LC_ALL=C", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", f"BUOY_STATE={SHARED}/{node}.state", *words]
 
     def run(self, node, *words, text=None, check=True):
         done = subprocess.run(self.command(node, *words), input=text, capture_output=True, text=True, timeout=120,
@@ -150,4 +166,5 @@ class Pair:
 
     def logs(self):
         return "\n".join(f"--- {n}\n" + self.run(
-            n, "sh", "-c", f"tail -qn 40 {SHARED}/{n}.log /var/log/pacemaker/*.log", check=False) for n in NODES)
+            n, "sh", "-c", f"tail -qn 40 {SHARED}/{n}.log /var/log/pacemaker/*.log", check=False)
+            for n in self.anchors)
