@@ -57,7 +57,7 @@ public sealed partial class ManualTests
     public void Commands_OfTheManual_AreRunByATest()
     {
         string tests = Path.Combine(SharedData.Repository, "tests");
-        string scripts = string.Join('\n', Directory.GetFiles(Path.Combine(tests, "boot"), "*.sh")
+        string scripts = string.Join('\n', Directory.GetFiles(Path.Combine(tests, "boot"))
             .SelectMany(File.ReadLines).Where(l => !l.StartsWith('#')));
         var commands = Pages.Select(p => File.ReadAllText(Path.Combine(SharedData.Repository, "docs", p + ".md")))
             .Select(text => Regex.Replace(text, "(?s)<!-- generated: commands.*?<!-- end", ""))

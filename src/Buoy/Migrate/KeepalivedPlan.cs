@@ -36,7 +36,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         ClusterCrm = resources.Text;
         Advice = "Start Buoy on the active node after keepalived has stopped on the others, then stop it there too "
             + "(docs/migrate.md)." + (resources.HasBalancer
-                ? "\nThe cluster runs the balancer: systemctl disable --now haproxy" : "");
+                ? "\nThe cluster runs the balancer, so systemd must not: systemctl mask buoy-balancer" : "");
 
         _left.AddRange(nodes.Where(static n => n.Address is null).Select(static n => (0,
             $"the address of {(n.File is null ? "the other machine" : "this machine")} ({n.Name}) is not in the file: "

@@ -1,0 +1,119 @@
+#!/usr/bin/env python3
+"""Each of Buoy's packages beside each set of the programs that it can replace, on a booted machine.
+
+The steps: install, the way back, replace again, replace by another of Buoy's packages, purge what was replaced, remove
+and purge. With --older, the first installation is that release's, and an upgrade follows.
+"""
+import functools
+import itertools
+import shutil
+import sys
+from pathlib import Path
+
+from debian import arguments, booted, machines, on, run_all, wait
+
+CLUSTER = {"corosync", "pacemaker", "crmsh"}
+REPLACES = {"buoy": CLUSTER | {"haproxy"}, "buoy-balancer": {"haproxy"}, "buoy-cluster": CLUSTER}
+# Debian's pacemaker depends on corosync, so these are all sets that apt can install.
+SETS = [{*a, *b, *c} for a, b, c in itertools.product(
+    [[], ["haproxy"]], [[], ["corosync"], ["corosync", "pacemaker"]], [[], ["crmsh"]])]
+HAPROXY_CFG = "defaults\n mode http\nfrontend f\n bind 127.0.0.1:80\n http-request return status 200\n"
+COROSYNC_CONF = """totem {\n version: 2\n cluster_name: mine\n}\nquorum {\n provider: corosync_votequorum\n}
+nodelist {\n node {\n  name: hapx-node01\n  nodeid: 1\n  ring0_addr: 192.168.4.11\n }\n}\n"""
+ANSWERS = """python3 -Sc 'import socket as s; c = s.create_connection(("127.0.0.1", 80))
+c.send(b"GET / HTTP/1.0\\r\\n\\r\\n"); assert b" 200 " in c.recv(99)'"""
+
+
+class Machine:
+    def __init__(self, m, real):
+        self.m, self.real = m, real
+
+    def installed(self):
+        lines = on(self.m, "dpkg-query -Wf '${db:Status-Status} ${Package}\\n'").splitlines()
+        return {name for state, name in map(str.split, lines) if state == "installed"} & {*REPLACES, *REPLACES["buoy"]}
+
+    def apt(self, words, expected):
+        on(self.m, f"apt {words}", 'test -z "$(dpkg --audit)"')
+        if (found := self.installed()) != expected:
+            raise machines.LabError(f"after apt {words}: found {sorted(found)}, expected {sorted(expected)}")
+
+    def install(self, package, directory="."):
+        self.apt(f"install {directory}/{package}_*.deb", self.installed() - REPLACES[package] - {*REPLACES} | {package})
+
+    def has_the_users_files(self):
+        on(self.m, "md5sum -c sums")
+
+    def serves(self, package):
+        """By the replaced programs' names. The cluster has its stored resource."""
+        self.has_the_users_files()
+        on(self.m, f'test -z "$(dpkg --verify {package} | grep -v " c /etc")"')
+        if package != "buoy-cluster" or "haproxy" in self.installed():
+            on(self.m, "systemctl start haproxy", "systemctl reload haproxy", "test -S /run/haproxy-master.sock")
+            wait(self.m, ANSWERS, 30)
+        if package != "buoy-balancer":
+            on(self.m, "systemctl start corosync pacemaker")
+            wait(self.m, "crm status | grep 'kept.*Started'", 60)
+        elif "pacemaker" in self.real:
+            on(self.m, "systemctl is-active corosync pacemaker")
+
+
+def cell(package, real, options):
+    with booted(1, options.packages) as lab:
+        m, names = lab.machines[0], " ".join(real)
+        machine = Machine(m, real)
+        machine.apt(f"install {names}", real)
+        m.write("/etc/haproxy/haproxy.cfg", HAPROXY_CFG)
+        m.write("/etc/corosync/corosync.conf", COROSYNC_CONF)
+        on(m, "md5sum /etc/haproxy/haproxy.cfg /etc/corosync/corosync.conf >sums")
+        if options.older:
+            (m.root / "root/older").mkdir()
+            shutil.copy(next(options.older.glob(f"{package}_*.deb")), m.root / "root/older")
+
+        # Release 0.1.0 of the balancer cannot be installed beside crmsh.
+        upgrades = options.older and not (package == "buoy-balancer" and "crmsh" in real)
+        machine.install(package, "./older" if upgrades else ".")
+        if package != "buoy-cluster":
+            on(m, "systemctl enable --now buoy-balancer")
+        if package != "buoy-balancer":
+            on(m, "systemctl enable --now buoy", "crm configure property stonith-enabled=no",
+               "crm configure primitive kept ocf:pacemaker:Dummy")
+        if upgrades:
+            machine.install(package)
+            on(m, "systemctl is-active " + ("buoy-balancer" if package == "buoy-balancer" else "buoy"))
+        machine.serves(package)
+
+        if real & REPLACES[package]:
+            machine.apt(f"install {names}", real)
+            machine.has_the_users_files()
+            on(m, f'test -z "$(dpkg --verify {names} | grep -v " c /etc")"',
+               "test -z \"$(dpkg-divert --list '/etc/*')\"")
+            for unit in sorted(real - {"crmsh"}):
+                on(m, f"systemctl start {unit}", f"systemctl cat {unit} | grep ExecStart=/usr/sbin/{unit}")
+            machine.install(package)
+            machine.serves(package)
+
+        successor = "buoy-cluster" if package == "buoy" else "buoy"
+        machine.install(successor)
+        if package == "buoy-balancer":
+            on(m, "systemctl enable --now buoy", "crm configure property stonith-enabled=no",
+               "crm configure primitive kept ocf:pacemaker:Dummy")
+        left = machine.installed()
+        machine.apt(f"purge {package} {' '.join(real & REPLACES[successor])}", left)
+        on(m, "systemd-sysusers && systemd-tmpfiles --create buoy.conf", "systemctl is-enabled buoy", "apt autoremove")
+        machine.serves(successor)
+
+        machine.apt(f"remove {successor}", left - {successor})
+        on(m, "test -s /var/lib/buoy/cib/cib.xml", "! ls -l /proc/[0-9]*/exe | grep buoy")
+        machine.apt(f"purge {successor}", left - {successor})
+        machine.has_the_users_files()
+        on(m, "test ! -e /var/lib/buoy", "! find /usr /etc/systemd -iname '*buoy*' -o -lname '*buoy*' | grep .")
+        return "passed" + (", with an upgrade" if upgrades else "")
+
+
+if __name__ == "__main__":
+    parser = arguments(__doc__)
+    parser.add_argument("--older", type=Path, help="a directory with the packages of an earlier release")
+    given = parser.parse_intermixed_args()
+    cells = {"+".join([package, *sorted(real)]): functools.partial(cell, package, real, given)
+             for real in SETS for package in REPLACES}
+    sys.exit(run_all(cells, given))
