@@ -131,8 +131,8 @@ public sealed class MigrateTests
 
     [Theory]
     [InlineData("", "c", "not_defined c or c eq 0")]
-    [InlineData("weight 2", "c", "not_defined c rule 200: c eq 1")]
-    [InlineData("weight 2", "c weight -20", "not_defined c rule -2000: c eq 0")]
+    [InlineData("weight 2", "c", "not_defined c\nlocation web-c-weight web rule 200: c eq 1")]
+    [InlineData("weight 2", "c weight -20", "not_defined c\nlocation web-c-weight web rule -2000: c eq 0")]
     [InlineData("weight 0 reverse", "c", "not_defined c or c eq 1")]
     public void Weight_BecomesARule(string defined, string tracked, string rule)
     {

@@ -129,9 +129,13 @@ internal sealed class KeepalivedResources
     private void Rule(string unit, TrackedCheck check)
     {
         string head = $"location {_crm.Id($"{unit}-{check.Id}")} {unit} rule -inf: not_defined {check.Id}";
-        _crm.Add(check.Weight == 0 ? $"{head} or {check.Id} eq {(check.IsReversed ? 1 : 0)}"
-            : $"{head} rule {check.Weight * Step * (check.IsReversed ? -1 : 1)}: {check.Id} eq "
-                + (check.Weight > 0 ? 1 : 0));
+        _crm.Add(check.Weight == 0 ? $"{head} or {check.Id} eq {(check.IsReversed ? 1 : 0)}" : head);
+        if (check.Weight != 0)
+        {
+            // Only the first rule of a constraint counts.
+            _crm.Add($"location {_crm.Id($"{unit}-{check.Id}-weight")} {unit} rule "
+                + $"{check.Weight * Step * (check.IsReversed ? -1 : 1)}: {check.Id} eq {(check.Weight > 0 ? 1 : 0)}");
+        }
     }
 
     /// <summary>Each node's priority, and whether the highest takes the floating IP back.</summary>
