@@ -10,7 +10,7 @@ public sealed class EarlyPolicyTests
 
     [Theory]
     [InlineData(Colocation, "", "false", null)]
-    [InlineData(Colocation, "", "true", "fencing is on: nothing is taken from a node that may live")]
+    [InlineData(Colocation, "", "true", "fencing is on: a failover waits until the lost node is fenced")]
     [InlineData("", "", "false", "no balancer is tied to it")]
     [InlineData(Colocation + "<rsc_order id='o' first='vip' then='db'/>", "", "false",
         "db is tied to it, and may write")]
@@ -66,6 +66,20 @@ public sealed class EarlyPolicyTests
         Assert.Equal(new("lb", true, expected, null), EarlyPolicy.PlanOf(cib, "vip", 3000, hasWitness: false));
     }
 
+    /// <summary>The agents get their group's parameters, so the policy must see them too.</summary>
+    [Theory]
+    [InlineData("vip", "early_takeover", "false", "its parameter early_takeover is false")]
+    [InlineData("lb", "binpath", "/usr/sbin/haproxy", "lb is tied to it, and may write")]
+    public void Parameters_OfAGroup_CountForItsMembers(string id, string name, string value, string expected)
+    {
+        var cib = Cib(Colocation, "", "false");
+        var member = cib.Descendants("primitive").Single(p => (string?)p.Attribute("id") == id);
+        member.Descendants("nvpair").Where(p => (string?)p.Attribute("name") == name).Remove();
+        member.ReplaceWith(new XElement("group", new XAttribute("id", "g"), member,
+            XElement.Parse($"<instance_attributes><nvpair name='{name}' value='{value}'/></instance_attributes>")));
+        Assert.Equal(expected, EarlyPolicy.PlanOf(cib, "vip", 3000, hasWitness: false).NoEarly);
+    }
+
     /// <summary>Clients of a demoted database must connect again.</summary>
     [Theory]
     [InlineData(Colocation, true)]
@@ -88,7 +102,7 @@ public sealed class EarlyPolicyTests
     [Theory]
     [InlineData("one", "it runs here")]
     [InlineData("two", null)]
-    [InlineData("three", "this node would not be the next one")]
+    [InlineData("three", "it is not the failover target (standby, a ban, or another node is preferred)")]
     public void Node_MayOnlyWhereTheSchedulerWouldStartBoth(string node, string? expected)
     {
         var choice = EarlyPolicy.Of(Cib(Colocation, "", "false"), node, new ClusterScheduler(),
@@ -101,7 +115,7 @@ public sealed class EarlyPolicyTests
     {
         var choice = EarlyPolicy.Of(Cib(Colocation, "", "false"), "two", new ClusterScheduler(),
             DateTimeOffset.UnixEpoch.AddDays(20_000), static _ => false).Single();
-        Assert.Equal("this node would not be the next one", choice.Denied);
+        Assert.Equal("it is not the failover target (standby, a ban, or another node is preferred)", choice.Denied);
     }
 
     [Theory]

@@ -15,18 +15,20 @@ public sealed class BootTests
     [Theory]
     [InlineData("tutorial")]
     [InlineData("operate")]
+    [InlineData("operate", "init")]
     [InlineData("balancer")]
     [InlineData("upgrade")]
     [InlineData("mistakes")]
     [InlineData("manual")]
+    [InlineData("manual", "init")]
     [InlineData("third")]
     [InlineData("originals")]
     [InlineData("archive")]
     [InlineData("pod")]
     [InlineData("init")]
     [InlineData("cloud")]
-    public void Machines_ThatInstallThePackage_ServeTheAddressThroughReboots(string way) =>
-        WithPackage(package => [Script("run.sh"), package, way]);
+    public void Machines_ThatInstallThePackage_ServeTheAddressThroughReboots(string way, string kind = "files") =>
+        WithPackage(package => [Script("run.sh"), package, way, kind]);
 
     /// <summary>To Buoy and back under load; each package beside each set of Debian's; pcs.</summary>
     [Theory]

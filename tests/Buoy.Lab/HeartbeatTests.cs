@@ -32,10 +32,11 @@ public sealed class HeartbeatTests
         using var c = LabCluster.Bare(LabCluster.WithToken(Token));
         c.StartDaemons();
         c.AwaitAllOnline("one view");
-        c.WaitFor(() => c.Logs().Split("vouches for this daemon").Length == 3, "both have a heartbeat process");
+        c.WaitFor(
+            () => c.Logs().Split("sends heartbeats for this daemon").Length == 3, "both have a heartbeat process");
         string ring = Ring(c);
         var loads = c.World.Nodes.Select(n => LabProcess.Start(
-            [.. c.World.NodePrefix(n), c.Program, "lab", "ringload", "ring", "2", "64000", "4",
+            [.. c.World.NodePrefix(n), LabTools.Self, "ringload", "ring", "2", "64000", "4",
                 "/run/buoy/cluster.pid"],
             redirectInput: true)).ToList();
         for (int i = 0; i < Stops; i++)
