@@ -14,7 +14,7 @@ DAEMON, BALANCER_PROCESS = r"buoy cluster", r"haproxy\.cfg"
 class Faults:
     def __init__(self, cluster, dice=None):
         self.cluster, self.configuration, self.dice = cluster, cluster.configuration, dice
-        self.refused, self.tables = [], itertools.count()
+        self.refused, self.undone, self.tables = [], [], itertools.count()
 
     def do(self, m, command):
         status, output = m.run(command, 90)
@@ -26,6 +26,16 @@ class Faults:
         machines = sorted(self.cluster.machines, key=lambda m: m is not first)
         if not until(40, lambda: any(m.run(command, 20)[0] == 0 for m in machines), 0.5):
             self.refused.append(f"no node took: {command}")
+
+    def undo(self, command):
+        self.undone.append(command)
+        self.anywhere(command)
+
+    def undo_again(self):
+        """A node that started alone may have had an older configuration, in which there was nothing to undo."""
+        if self.undone and until(30, lambda: all(map(self.cluster.sees_all, self.cluster.machines)), 0.5):
+            for command in self.undone:
+                self.anywhere(command)
 
     def signal(self, m, pattern, name):
         pids = [str(pid) for pid, line in m.processes().items() if re.search(pattern, line)]
@@ -58,13 +68,13 @@ class Faults:
         self.anywhere(f"crm node standby {m.name}")
         if seconds is not None:
             time.sleep(seconds)
-            self.anywhere(f"crm node online {m.name}")
+            self.undo(f"crm node online {m.name}")
 
     def move(self, m, seconds):
         self.do(m, f"crm resource move {self.configuration.movable} {self.cluster.next_to(m).name}")
         if seconds is not None:
             time.sleep(seconds)
-            self.anywhere(f"crm resource clear {self.configuration.movable}")
+            self.undo(f"crm resource clear {self.configuration.movable}")
 
     def poweroff(self, m, seconds):
         def is_off():
@@ -118,7 +128,7 @@ class Faults:
     def maintenance(self, _, seconds):
         self.anywhere("crm configure property maintenance-mode=true")
         time.sleep(seconds)
-        self.anywhere("crm configure property maintenance-mode=false")
+        self.undo("crm configure property maintenance-mode=false")
 
     def extra_ip(self, m, seconds):
         """One more floating IP comes and goes. No client uses it."""

@@ -82,7 +82,9 @@ class Nemesis:
             return [f"{c['protocol']} {c['kind']} at {c['ended'] - began:.1f} s: {c['why']}" for c in connections]
 
         over = [c for c in seen["connections"] if c["opened"] and c["why"]]
-        promised = [c for c in over if scenarios.is_promised(c["opened"], self.protects(c["protocol"]), steps)]
+        needs_quorum = self.configuration.nodes > 2 or bool(self.configuration.arbiter)
+        promised = [c for c in over
+                    if scenarios.is_promised(c["opened"], self.protects(c["protocol"]), steps, needs_quorum)]
         return {
             "connections ended": describe(promised),
             "clients left hanging": describe(c for c in over if c["why"] == "hangs" and c not in promised),
@@ -137,6 +139,8 @@ class Nemesis:
         time.sleep(2.5)
         faults, began = Faults(cluster, random.Random(scenario)), now()
         steps, stalls = watched(lambda: self.inflict(scenarios.parse(scenario, len(cluster.machines)), faults))
+        if scenarios.too_few_nodes(steps):
+            faults.undo_again()
         stuck = cluster.settle(RECOVERY)
         seen = cluster.client.ask(f"end {LAST_BYTES}")
         seen["stalls"] += stalls

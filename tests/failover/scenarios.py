@@ -10,6 +10,7 @@ UNPLANNED = dict(reboot=3, poweroff=2, powercut=8, kill_daemon=4, kill_balancer=
                  freeze=2, unplug=4, drop_all=4, drop_in=2, drop_out=2, drop_some=1)
 BOOTS = {"reboot", "poweroff", "powercut"}
 NETWORK = {"unplug", "drop_all", "drop_in", "drop_out", "drop_some"}
+CUT_OFF = NETWORK - {"drop_some"}
 ABSENT = {"standby", "restart", "stop", "reinstall", "bad_edit", "kill_daemon", "pause_daemon", "freeze", *BOOTS}
 # How long after its fault a node may still be unable to serve.
 BOOT_TIME, START_TIME = 8, 1
@@ -48,9 +49,12 @@ def parse(scenario, nodes):
     return steps
 
 
-def too_few_nodes(steps):
-    """Whether at some moment two nodes were absent, so that none, or no majority, could serve."""
-    absent = [step for step in steps if step.fault in ABSENT]
+def too_few_nodes(steps, needs_quorum=False):
+    """
+    Whether at some moment two nodes were absent, so that none, or no majority, could serve.
+    Where quorum is needed, a node that is cut off stops its resources, and so is absent too.
+    """
+    absent = [step for step in steps if step.fault in ABSENT or (needs_quorum and step.fault in CUT_OFF)]
     return any(len({other.node for other in absent if other.began <= step.began <= other.ended
                     + (BOOT_TIME if other.fault in BOOTS else START_TIME)}) > 1 for step in absent)
 
@@ -59,10 +63,10 @@ def is_planned(steps):
     return all(step.fault in PLANNED for step in steps) and not too_few_nodes(steps)
 
 
-def is_promised(opened, is_protected, steps):
+def is_promised(opened, is_protected, steps, needs_quorum=False):
     """Whether the manual says that a connection survives these faults. It errs on the side of no."""
     faults, unplanned = {step.fault for step in steps}, [step for step in steps if step.fault in UNPLANNED]
-    if too_few_nodes(steps):
+    if too_few_nodes(steps, needs_quorum):
         return False
     if not unplanned:
         # A daemon that restarts in maintenance mode closes the draining connections.

@@ -144,6 +144,10 @@ class Scenarios(unittest.TestCase):
                 ("powercut A 1", True, True), ("powercut A 1", False, False)]:
             self.assertEqual(wanted, scenarios.is_promised(BEGAN - 2, is_protected, self.played(scenario)), scenario)
 
+    def test_two_nodes_that_are_cut_off_keep_connections_only_without_quorum(self):
+        steps = self.played("drop_all A 5; drop_all B 5")
+        self.assertEqual([True, False], [scenarios.is_promised(BEGAN - 2, True, steps, q) for q in (False, True)])
+
 
 class Bytes(unittest.IsolatedAsyncioTestCase):
     async def test_one_wrong_bit_shows(self):
