@@ -66,6 +66,7 @@ public sealed class AgentExecutor : IAgentExecutor
             }
         };
         _ipAddress.NetworkChanged = _failures.Look;
+        _options.Addresses?.MembersChanged += _failures.LookAtOnce;
         _ipAddress.Refused = resource =>
         {
             if (_ipAddress.InUse(resource) is { } conflict)

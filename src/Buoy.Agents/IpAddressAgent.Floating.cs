@@ -40,7 +40,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
 
         _node.Clock = new LoopClock(loop);
         _node.Changed += TellArrivals;
-        _node.MembersChanged += () => NetworkChanged();
+        _node.Deleted += id => _known.Remove(id);
         EndLeftRoutes();
         foreach (var link in Stack.Links().Where(static l => l.Mac.Length == LinkAddress.Bytes))
         {

@@ -95,6 +95,20 @@ internal sealed class TransientFailures(Func<long> clock, Action<long, Action> l
         }
     }
 
+    /// <summary>
+    /// The membership has changed. A node that was refused while it was cut off must be a successor at once, or a stop
+    /// of the active node would end all connections. Views are too rare to make a loop of tries.
+    /// </summary>
+    public void LookAtOnce()
+    {
+        foreach (var entry in _entries.Values.Where(static e => !e.Failure.IsGuess))
+        {
+            entry.NotBefore = long.MinValue;
+        }
+
+        Look();
+    }
+
     /// <inheritdoc/>
     public void Dispose() => _entries.Clear();
 

@@ -35,14 +35,17 @@ public sealed class SocketTable : IDisposable
 
     private const int RequestBytes = 56, MessageBytes = 72;
     private const int Established = 1, SynReceived = 3, FinWait1 = 4, Close = 7, CloseWait = 8, LastAck = 9;
-    private const int Listen = 10;
+    private const int TimeWait = 6, Listen = 10;
     private readonly NetlinkSocket _socket = NetlinkSocket.OpenSocketDiagnosis();
     private readonly byte[] _buffer = new byte[64 * 1024];
     private uint _sequence;
 
     private delegate void Visitor(int state, ReadOnlySpan<byte> socket);
 
-    /// <summary>Connections whose own end is the address.</summary>
+    /// <summary>
+    /// Connections whose own end is the address. Those in TIME-WAIT are left out: the client may have used its port
+    /// again on another node since, and this socket would swallow the packets.
+    /// </summary>
     public SocketFlows Flows(IPAddress address)
     {
         var flows = new List<FlowKey>();
@@ -51,7 +54,7 @@ public sealed class SocketTable : IDisposable
         byte[] own = address.GetAddressBytes();
         foreach (byte family in own.Length == 4 ? (byte[])[FamilyIPv4, FamilyIPv6] : [FamilyIPv6])
         {
-            Dump(family, ~((1u << Listen) | (1u << Close)), own, (state, s) =>
+            Dump(family, ~((1u << Listen) | (1u << Close) | (1u << TimeWait)), own, (state, s) =>
             {
                 var client = family == FamilyIPv4 ? s.Slice(24, 4) : own.Length == 4 ? s.Slice(36, 4) : s.Slice(24, 16);
                 flows.Add(FlowKey.Of(client, Port(s, 6), Port(s, 4)));

@@ -96,6 +96,24 @@ public sealed class AddressHostTests
     });
 
     [Fact]
+    public void Connection_InTimeWait_IsNotThisNodesAnyMore() => Run(Vip, t =>
+    {
+        NetNamespace.Ip("link set lo up");
+        t.Take();
+        using var listener = new System.Net.Sockets.TcpListener(Vip, 8443);
+        listener.Start();
+        using var client = new System.Net.Sockets.TcpClient("10.9.0.20", 8443);
+        var accepted = listener.AcceptSocket();
+        Assert.Contains(t.Kernel.Connections().All, static f => f.Port == 8443);
+        accepted.Shutdown(System.Net.Sockets.SocketShutdown.Send);
+        Assert.Equal(-1, client.GetStream().ReadByte());
+        client.Client.Shutdown(System.Net.Sockets.SocketShutdown.Send);
+        Assert.Equal(0, accepted.Receive(new byte[1]));
+        accepted.Dispose();
+        Assert.DoesNotContain(t.Kernel.Connections().All, static f => f.Port == 8443);
+    });
+
+    [Fact]
     public void KernelWatch_TellsOfRemovedRulesAndRoutes_NotOfRenewals() => Run(Vip, t =>
     {
         int told = 0;

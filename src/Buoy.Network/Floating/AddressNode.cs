@@ -44,6 +44,9 @@ public sealed partial class AddressNode
     /// <summary><see cref="Members"/> has changed: a node that refused a start may be in the view now.</summary>
     public event Action? MembersChanged;
 
+    /// <summary>A floating IP's resource is deleted, and its host with it.</summary>
+    public event Action<string>? Deleted;
+
     /// <summary>Id of this node.</summary>
     public uint Node { get; set; }
 
@@ -245,6 +248,7 @@ public sealed partial class AddressNode
                 Clients?.Save(deleted, null, []);
                 _hosts.Remove(deleted);
                 _all = [.. _hosts.Values];
+                Deleted?.Invoke(deleted);
             }
         }
 

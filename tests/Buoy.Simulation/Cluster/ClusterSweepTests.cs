@@ -37,6 +37,7 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
     [InlineData(1006214)] // A standby balancer stays while the cluster is late to start it.
     [InlineData(3003039)] // A third node probes for an address that was taken back just now.
     [InlineData(3004062)] // A restart in place does not give the address to a node whose stop is on its way.
+    [InlineData(5000068)] // A node that was refused again and again is a successor as soon as it is in the view.
     [InlineData(5002102)] // A passive node resets its former clients without heartbeats too.
     public void Story_ThatIsRare_KeepsEveryInvariant(int seed) =>
         Assert.Null(ClusterStory.Run(seed, ClusterCommand.Setup(seed)).Failure);

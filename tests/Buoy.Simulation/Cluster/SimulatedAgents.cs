@@ -29,7 +29,7 @@ internal sealed class SimulatedAgents
                 daemon.Feed(new FailureOver(resource, known));
             }
         });
-        daemon.Context.MembersChanged += _failures.Look;
+        daemon.Context.MembersChanged += _failures.LookAtOnce;
         daemon.Context.IsBusy = () => _operations.IsBusy;
         daemon.Context.BalancerObstacle = _ => Machine.Listens ? null : "its balancer is not ready";
         foreach (var run in Machine.Agents.Where(_ => !daemon.Has(ClusterMutation.ForgetsLeftovers)))
