@@ -139,7 +139,8 @@ class Cluster:
         directory.mkdir(parents=True, exist_ok=True)
         (directory / "hosts.log").write_text((self.lab.directory / "hosts.log").read_text())
         for m in self.machines:
-            state = m.run("crm status; buoy drain; ps -eo pid,stat,args; ip -br addr; nft -t list ruleset", 20)[1]
+            state = m.run("crm status; buoy drain; ps -eo pid,stat,args; ip -br addr; ss -tno; nft -t list ruleset",
+                          20)[1]
             logs = sh(f"cat {m.directory}/console; journalctl -q -m -o short-precise --root={m.root}", check=False)
             (directory / f"{m.name}.log").write_text(state + logs)
 
