@@ -2,6 +2,7 @@
 import argparse
 import dataclasses
 import fnmatch
+import itertools
 import json
 import shutil
 import sys
@@ -125,8 +126,8 @@ class Matrix:
     def run(self, names):
         queue = [dict(name=name, voids=0, passes=0) for name in names]
         with ThreadPoolExecutor(self.jobs) as pool:
-            while batch := queue[:self.jobs]:
-                del queue[:self.jobs]
+            while batch := self.next_batch(queue):
+                del queue[:len(batch)]
                 cells = [Cell(each["name"], self.images) for each in batch]
                 for step in "boot", "prepare":
                     list(pool.map(lambda cell: cell.attempt(step), cells))
@@ -137,6 +138,12 @@ class Matrix:
                 verdicts = [self.judge(cell, each) for cell, each in zip(cells, batch)]
                 queue += [each for each, verdict in zip(batch, verdicts) if not verdict]
                 list(pool.map(lambda cell, verdict: cell.close(self.keep_logs or verdict == "red"), cells, verdicts))
+
+    def next_batch(self, queue):
+        """A cell with several addresses or protocols counts twice: six of them would saturate two CPUs."""
+        configurations = [CONFIGURATIONS[each["name"].split("/")[0]] for each in queue]
+        loads = itertools.accumulate(min(2, len(c.addresses) * len(c.protocols)) for c in configurations)
+        return queue[:max(1, sum(load <= self.jobs for load in loads))]
 
     def judge(self, cell, tries):
         """"green", "red", or None if the cell must run again."""
