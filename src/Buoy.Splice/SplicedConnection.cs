@@ -15,6 +15,9 @@ internal sealed class SplicedConnection(int place, SpliceRecord record, long now
     /// <summary>Its packets come here: this node tells the others when it ends, and ends it when it is idle.</summary>
     public bool IsOurs { get; set; }
 
+    /// <summary>Some of its packets may have passed another node.</summary>
+    public bool IsInherited { get; set; }
+
     /// <summary>Since when this node would have seen its packets: silence counts from then at the earliest.</summary>
     public long Since { get; set; } = now;
 

@@ -69,7 +69,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     {
         _byPlace[c.Place] = c;
         _all++;
-        c.IsOurs = _held.Contains(c.Record.Front.Address);
+        (c.IsOurs, c.IsInherited) = (_held.Contains(c.Record.Front.Address), claim is null);
         _ours += c.IsOurs ? 1 : 0;
         Own(c, claim);
         if (end is { } cause)
@@ -177,7 +177,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         var taken = _byPlace.Values.Where(c => !c.IsOurs && c.Record.Front.Address == front).ToList();
         foreach (var c in taken)
         {
-            (c.IsOurs, c.Since, c.AskedAt) = (true, now, now);
+            (c.IsOurs, c.IsInherited, c.Since, c.AskedAt) = (true, true, now, now);
             if (c.IsOpen)
             {
                 // Its packets went elsewhere. That was no silence, and what was seen of it here is old.
@@ -334,8 +334,8 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         {
             Finish(c, SpliceCause.Ended, now);
 
-            // The last segments may have been lost, and be repeated.
-            bool delivered = k.Client.HasAllOf(k.Server) && k.Server.HasAllOf(k.Client);
+            // The last segments may have been lost, and be repeated. They go to the node that has the address.
+            bool delivered = !c.IsOurs || (k.Client.HasAllOf(k.Server) && k.Server.HasAllOf(k.Client));
             if (k.Client.Has(SideFlags.OpenedAnew)
                 || now - Math.Max(c.OverSince!.Value, k.MovedAt) >= (delivered ? LingerMs : LongestLingerMs))
             {
@@ -373,10 +373,13 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         bool placed = (k.Client.Flags & k.Server.Flags & SideFlags.Placed) != 0;
         bool rests = now - k.MovedAt >= RestMs;
 
+        // The other FIN may have passed another node. Then a peer has forgotten the connection, and resets a probe.
+        bool mayBeOver = c.IsInherited && ((k.Client.Flags | k.Server.Flags) & SideFlags.SaidEnd) != 0;
+
         // Each time after as long again as it has waited so far.
         bool again = now - c.AskedAt >= Math.Max(RestMs, c.AskedAt - Math.Max(c.Since, k.MovedAt));
         bool stuck = again && (!placed
-            || (rests && (Timeouts.Holds(k.Client, k.Server) || Timeouts.Holds(k.Server, k.Client))));
+            || (rests && (mayBeOver || Timeouts.Holds(k.Client, k.Server) || Timeouts.Holds(k.Server, k.Client))));
         if (stuck)
         {
             // The route to a peer may have changed, or what is known of the peers is out of date.

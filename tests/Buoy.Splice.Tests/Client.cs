@@ -26,6 +26,8 @@ internal sealed class Client(Socket socket) : IDisposable
         Assert.True(got.AsSpan().SequenceEqual(sent), "other bytes came back");
     }
 
+    public void SendEnd() => socket.Shutdown(SocketShutdown.Send);
+
     public void ReadEnd() => Assert.Equal(0, socket.Receive(new byte[10]));
 
     public void Dispose() => socket.Dispose();

@@ -99,6 +99,53 @@ public sealed class OwnershipTests
     });
 
     [Fact]
+    public void Connection_WhoseTwoFinsPassDifferentNodes_Ends() => Segment.Run(() =>
+    {
+        using var first = new SplicedNode(11);
+        using var second = new SplicedNode(12);
+        using var world = new World();
+        first.Take();
+        using var client = world.Talk(1)[0];
+        Until(() => first.Records.Count == 1);
+        second.Keep(first.Records.Values);
+        world.MayClose.Reset();
+        client.SendEnd();
+        Until(() => world.Served == 1);
+        first.Die();
+        second.Take();
+        world.ForgetNeighbours();
+        world.MayClose.Set();
+        client.ReadEnd();
+        Until(() => !second.Ends.IsEmpty);
+    });
+
+    /// <summary>The last ACKs go to the node that has the address, so a passive one would wait for them in vain.
+    /// </summary>
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 1)]
+    public void ClosedConnection_WaitsForItsLastAck_OnlyOnTheActiveNode(bool isActive, int left) => Segment.Run(() =>
+    {
+        using var host = new SegmentHost(11);
+        using var kernel = host.Do(() => SpliceKernel.Open([]));
+        using var injector = new Injector(kernel);
+        var connections = new SplicedConnections(kernel, new SpliceTable(kernel), injector, new Nobody());
+        Assert.True(connections.Put(Record(1), default, now: 0));
+        int place = Assert.Single(connections.Take(Record(1).Front.Address, now: 0)).Place;
+        kernel[place].Client.Flags |= SideFlags.Placed | SideFlags.SaidEnd;
+        kernel[place].Server.Flags |= SideFlags.Placed | SideFlags.SaidEnd;
+        kernel[place].Server.Sequence += 1;
+        connections.LookAround(0);
+        if (!isActive)
+        {
+            connections.Give(Record(1).Front.Address);
+        }
+
+        connections.LookAround(3000);
+        Assert.Equal(left, connections.Count.All);
+    });
+
+    [Fact]
     public void PlannedMove_TakesAlsoWhatIsHandedOverMeanwhile_AndAllBytesAreCounted() => Segment.Run(() =>
     {
         using var node = new SplicedNode(11);

@@ -14,6 +14,9 @@ internal sealed class World : IDisposable
     /// <summary>Connections whose client has ended them properly.</summary>
     public int Served => Volatile.Read(ref _served);
 
+    /// <summary>Reset: the server keeps its half open after a client's FIN.</summary>
+    public ManualResetEventSlim MayClose { get; } = new(true);
+
     public World()
     {
         _listener = _server.Do(() =>
@@ -62,6 +65,7 @@ internal sealed class World : IDisposable
 
     public void Dispose()
     {
+        MayClose.Set();
         _listener.Dispose();
         _clients.Dispose();
         _server.Dispose();
@@ -101,6 +105,7 @@ internal sealed class World : IDisposable
                 }
 
                 _ = Interlocked.Increment(ref _served);
+                MayClose.Wait();
             }
             catch (SocketException)
             {
