@@ -138,7 +138,6 @@ internal sealed partial class IpAddressAgent : IAddressAgent
     {
         string id = request.ResourceId;
         var host = Configure(id, p, link, prefix);
-        _leftRules.Remove(id);
         var waiting = new Waiting(end) { GivenUp = () => host.Stop(new StopAsked(Moves: false)) };
         waiting.Timeout = loop.Schedule(request.TimeoutMs, () =>
             waiting.GiveUp(ProgramRunner.TimedOut(request.TimeoutMs)));
@@ -146,9 +145,16 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         {
             if (refused is null)
             {
+                _leftRules.Remove(id);
                 Hold(id, p);
                 waiting.End(new Outcome(Ocf.Ok));
                 return;
+            }
+
+            // Where another node is known to serve, the host refuses before it has made the rules its own.
+            if (Same(p).Count == 0)
+            {
+                LiftLeftRules(id, p);
             }
 
             Refused(id);

@@ -134,6 +134,26 @@ public sealed class AddressGuardTests
         bench.Loop.Until(() => session.Resources().Count == 0);
     });
 
+    [Fact]
+    public void Monitor_FindsAKilledDaemonsAddressWhileAnotherNodeServes_RemovesItsRulesToo() =>
+        InNamespace((bench, session) =>
+    {
+        using (var killed = NftSession.Open(out _, own: false)!)
+        {
+            _ = new KernelLease(killed, "r", Vip);
+        }
+
+        NetNamespace.Ip("addr add 10.9.0.20/24 dev v0");
+        var node = bench.Options.Addresses!;
+        var serves = new AddressStatus { Role = AddressRole.Active, IsStarted = true, Answers = true, Epoch = 1 };
+        node.SetNodes([node.Node, 2], []);
+        node.Hear(2, [AddressNode.StatusMark, 1, .. new byte[Heartbeats.KeyBytes]]);
+        node.Hear(2, [AddressNode.StatusMark, 2, .. new StatusMessage("r", 1, serves, AddressDetails.None).Write()]);
+        Assert.Equal(7, Run(bench, "monitor", ("ip", "10.9.0.20"), ("nic", "v0")).Rc);
+        Assert.DoesNotContain("10.9.0.20/", NetNamespace.Ip("-o addr show dev v0"));
+        Assert.Empty(session.Resources());
+    });
+
     private static void InNamespace(Action<Bench, NftSession> body) => NetNamespace.Run(() =>
     {
         using var session = NftSession.Open(out string? why);
