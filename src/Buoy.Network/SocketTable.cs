@@ -36,6 +36,9 @@ public sealed class SocketTable : IDisposable
     private const int RequestBytes = 56, MessageBytes = 72;
     private const int Established = 1, SynReceived = 3, FinWait1 = 4, Close = 7, CloseWait = 8, LastAck = 9;
     private const int TimeWait = 6, Listen = 10;
+
+    /// <summary>Linux repeats a SYN-ACK after 1, 3 and 7 s, and gives up after a minute.</summary>
+    private const int MostSynAcks = 3;
     private readonly NetlinkSocket _socket = NetlinkSocket.OpenSocketDiagnosis();
     private readonly byte[] _buffer = new byte[64 * 1024];
     private uint _sequence;
@@ -59,8 +62,8 @@ public sealed class SocketTable : IDisposable
                 var client = family == FamilyIPv4 ? s.Slice(24, 4) : own.Length == 4 ? s.Slice(36, 4) : s.Slice(24, 16);
                 flows.Add(FlowKey.Of(client, Port(s, 6), Port(s, 4)));
                 // One that this node has closed is over once the other end has all that was sent: what is left then is
-                // the FIN.
-                bool over = state is not (Established or SynReceived or CloseWait)
+                // the FIN. A client that ignores its SYN-ACK has repeated its SYN to another node, or has gone.
+                bool over = state == SynReceived ? s[3] >= MostSynAcks : state is not (Established or CloseWait)
                     && BinaryPrimitives.ReadUInt32LittleEndian(s[60..]) <= 1;
                 alive += over ? 0 : 1;
                 if (!over && clients.Count < MostClients)

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.Floating;
@@ -100,17 +101,62 @@ public sealed class AddressHostTests
     {
         NetNamespace.Ip("link set lo up");
         t.Take();
-        using var listener = new System.Net.Sockets.TcpListener(Vip, 8443);
+        using var listener = new TcpListener(Vip, 8443);
         listener.Start();
-        using var client = new System.Net.Sockets.TcpClient("10.9.0.20", 8443);
+        using var client = new TcpClient("10.9.0.20", 8443);
         var accepted = listener.AcceptSocket();
         Assert.Contains(t.Kernel.Connections().All, static f => f.Port == 8443);
-        accepted.Shutdown(System.Net.Sockets.SocketShutdown.Send);
+        accepted.Shutdown(SocketShutdown.Send);
         Assert.Equal(-1, client.GetStream().ReadByte());
-        client.Client.Shutdown(System.Net.Sockets.SocketShutdown.Send);
+        client.Client.Shutdown(SocketShutdown.Send);
         Assert.Equal(0, accepted.Receive(new byte[1]));
         accepted.Dispose();
         Assert.DoesNotContain(t.Kernel.Connections().All, static f => f.Port == 8443);
+    });
+
+    [Fact]
+    public void HalfOpenConnection_WhoseClientIgnoresItsSynAcks_KeepsNoDrainGoing() => Run(Vip, t =>
+    {
+        const int LeastTtl = 21;
+        t.Take();
+        using var listener = new TcpListener(Vip, 8443);
+        listener.Start();
+        using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        client.SetRawSocketOption(0, LeastTtl, BitConverter.GetBytes(255));
+        client.Bind(new IPEndPoint(IPAddress.Parse("10.9.0.2"), 0));
+        _ = client.ConnectAsync(Vip, 8443);
+        SocketFlows flows = default;
+        Assert.True(SpinWait.SpinUntil(() => t.Kernel.Connections().All.Count == 1, 30_000));
+        Assert.True(SpinWait.SpinUntil(() => (flows = t.Kernel.Connections()).Alive == 0, 120_000));
+        Assert.Single(flows.All);
+    });
+
+    [Fact]
+    public void DaemonThatEndsInADrain_SendsItsFinsBeforeTheRouteGoes() => Run(Vip, t =>
+    {
+        t.Take();
+        using var listener = new TcpListener(Vip, 8443);
+        listener.Start();
+        using var client = new TcpClient(new IPEndPoint(IPAddress.Parse("10.9.0.2"), 0)) { ReceiveTimeout = 30_000 };
+        client.Connect(Vip, 8443);
+        using var accepted = listener.AcceptSocket();
+        t.Host.Stop(new StopAsked(Moves: true));
+        t.Request();
+        t.Host.Remove();
+        Assert.Equal(-1, client.GetStream().ReadByte());
+    });
+
+    [Fact]
+    public void DeletedResource_LeavesNoRulesBehind() => Run(Vip, t =>
+    {
+        t.Node.SetPlans(new Dictionary<string, AddressPlan> { ["vip"] = new(null, true, "no", null) });
+        t.Take();
+        t.Host.Stop(new StopAsked(Moves: true));
+        t.Request();
+        Assert.Equal(["vip"], t.Session.Resources());
+        t.Node.SetPlans(new Dictionary<string, AddressPlan>());
+        Assert.Empty(t.Session.Resources());
+        Assert.DoesNotContain("10.9.0.20", NetNamespace.Ip("route show table all"), StringComparison.Ordinal);
     });
 
     [Fact]
@@ -186,6 +232,8 @@ public sealed class AddressHostTests
         public NftSession Session { get; }
 
         public LinuxAddressKernel Kernel { get; }
+
+        public AddressNode Node => _node;
 
         public AddressHost Host { get; }
 

@@ -38,7 +38,8 @@ public sealed class ClientLedger
     public void Restart() => _anew = true;
 
     /// <summary>Takes this node's open connections, and returns what the others must be told.</summary>
-    public IReadOnlyList<HandoverWord> Look(IReadOnlyCollection<FlowKey> open)
+    /// <param name="youngToo">Also those that were not open at the last look.</param>
+    public IReadOnlyList<HandoverWord> Look(IReadOnlyCollection<FlowKey> open, bool youngToo = false)
     {
         var words = new List<HandoverWord>();
         var now = new HashSet<FlowKey>(open);
@@ -49,8 +50,8 @@ public sealed class ClientLedger
 
         FlowKey[] gone = [.. _told.Where(f => !now.Contains(f)).Take(AtOnce)];
         _told.ExceptWith(gone);
-        FlowKey[] more =
-            [.. now.Where(f => _seen.Contains(f) && !_told.Contains(f)).Take(Math.Min(AtOnce, Most - _told.Count))];
+        FlowKey[] more = [.. now.Where(f => (youngToo || _seen.Contains(f)) && !_told.Contains(f))
+            .Take(Math.Min(AtOnce, Most - _told.Count))];
         _told.UnionWith(more);
         _seen = now;
         if (more.Length > 0 || _anew)

@@ -15,6 +15,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     private readonly LostClients _lost = new();
     private HashSet<FlowKey> _stored = [];
     private long _ledgerAt, _checkAt, _checksSince;
+    private (bool IsOffering, bool Drains) _leaving;
 
     /// <summary>When <see cref="ResetLost"/> has something to do.</summary>
     public long NextAt => _lost.NextAt;
@@ -50,14 +51,17 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
                 () => InBatches(kernel, [.. kernel.Established()], kernel.ProbeClients, () => m.Drains));
         }
 
-        if (now < _ledgerAt)
+        // A node that gives the address away may be shutting down, and then has no time for two looks.
+        bool begins = (m.IsOffering || m.Drains) && _leaving != (m.IsOffering, m.Drains);
+        _leaving = (m.IsOffering, m.Drains);
+        if (now < _ledgerAt && !begins)
         {
             return;
         }
 
         if (m.Role == AddressRole.Active || m.Drains)
         {
-            host.Try("connections", () => Tell(kernel));
+            host.Try("connections", () => Tell(kernel, youngToo: begins || m.Drains));
         }
 
         HashSet<FlowKey> known = [.. _ledger.Lasting, .. _lost.All, .. spliced?.Known(kernel.Address) ?? [],
@@ -100,9 +104,9 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         return taken;
     }
 
-    private void Tell(IAddressKernel kernel)
+    private void Tell(IAddressKernel kernel, bool youngToo)
     {
-        foreach (var word in _ledger.Look(kernel.Established()).Where(_ => node.SendsClients))
+        foreach (var word in _ledger.Look(kernel.Established(), youngToo).Where(_ => node.SendsClients))
         {
             host.Say(word);
         }

@@ -17,7 +17,9 @@ public sealed class IdleConnections(EventLoop loop, SocketTable sockets)
     /// </summary>
     public const int QuietMs = 1000;
 
+    private const int AwaitMs = 500;
     private bool _busy;
+    private Task<IdleSocket[]>? _closingAll;
 
     /// <summary>
     /// Closes those that carry nothing now, unless the last call is still being carried out; or all.
@@ -31,13 +33,28 @@ public sealed class IdleConnections(EventLoop loop, SocketTable sockets)
 
         _busy = true;
         var inodes = idle.Select(static i => i.Inode).ToHashSet();
-        ThreadPool.UnsafeQueueUserWorkItem(
-            _ =>
-            {
-                var done = SocketOfProcess.ShutDown(inodes);
-                loop.Post(() => Reset(idle.Where(i => !done.Contains(i.Inode))));
-            },
-            null);
+        var closing = Task.Run(() =>
+        {
+            var done = SocketOfProcess.ShutDown(inodes);
+            IdleSocket[] left = [.. idle.Where(i => !done.Contains(i.Inode))];
+            loop.Post(() => Reset(left));
+            return left;
+        });
+        _closingAll = onlyIdle ? _closingAll : closing;
+    }
+
+    /// <summary>
+    /// Returns when a call that closes all has sent its FINs, or after half a second. They need the address's route.
+    /// </summary>
+    public void AwaitAll()
+    {
+        if (_closingAll is { } closing && Task.WaitAny([closing], AwaitMs) == 0 && closing.IsCompletedSuccessfully)
+        {
+            // The loop of a daemon that ends does not turn again.
+            Reset(closing.Result);
+        }
+
+        _closingAll = null;
     }
 
     /// <summary>Where another process's socket cannot be had (an old kernel, a container), a reset ends it.</summary>

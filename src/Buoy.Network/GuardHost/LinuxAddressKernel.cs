@@ -115,6 +115,7 @@ public sealed class LinuxAddressKernel : IAddressKernel
     public void Close()
     {
         CloseSockets();
+        _idle.AwaitAll();
 
         // The kernel answers for every address that a route calls local, and only the rules keep it silent.
         _options.Stack.EndLocal(Address);

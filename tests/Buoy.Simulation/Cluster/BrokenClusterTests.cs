@@ -8,8 +8,9 @@ namespace Buoy.Simulation.Cluster;
 /// </summary>
 public sealed class BrokenClusterTests
 {
+    /// <param name="Seeds">More than one where the harm needs a race, which any new message shifts.</param>
     internal sealed record Case(string Violation, ClusterSetup Sound, Func<ClusterSetup, ClusterSetup> Break,
-        Action<ClusterWorld> Story, int Seed = 1);
+        Action<ClusterWorld> Story, int Seed = 1, int Seeds = 1);
 
     /// <summary>A right that lasts well beyond the probes before a takeover.</summary>
     private static readonly ClusterSetup SlowWitnessed = ClusterSetup.Witnessed with { TokenMs = 700 };
@@ -68,7 +69,7 @@ public sealed class BrokenClusterTests
             }),
         ["a view's quorum holds until the next view"] = new("C7", ClusterSetup.ThreeNodes,
             static s => s with { Mutation = ClusterMutation.TrustsItsView },
-            TakeoverStoryTests.TearTheRing, Seed: 7),
+            TakeoverStoryTests.TearTheRing, Seeds: 30),
         ["a new daemon does not wait for its former one's agents"] = new("C8", ClusterSetup.TwoNodes,
             static s => s with { Mutation = ClusterMutation.ForgetsLeftovers }, static w =>
             {
@@ -123,9 +124,12 @@ public sealed class BrokenClusterTests
     public void Rule_LeftOut_IsNoticed(string name)
     {
         var c = Cases[name];
-        Assert.Empty(ClusterStory.Run(c.Sound, c.Story, c.Seed));
-        Assert.Contains(ClusterStory.Run(c.Break(c.Sound), c.Story, c.Seed),
-            v => v.StartsWith(c.Violation, StringComparison.Ordinal));
+        Assert.Contains(Enumerable.Range(c.Seed, c.Seeds), seed =>
+        {
+            Assert.Empty(ClusterStory.Run(c.Sound, c.Story, seed));
+            return ClusterStory.Run(c.Break(c.Sound), c.Story, seed)
+                .Any(v => v.StartsWith(c.Violation, StringComparison.Ordinal));
+        });
     }
 
     /// <summary>

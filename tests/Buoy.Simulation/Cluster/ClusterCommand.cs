@@ -56,8 +56,8 @@ internal static class ClusterCommand
             string? by = Enumerable.Range(from, seeds)
                 .Where(s => Shows(ClusterStory.Run(s, c.Break(c.Sound)).World.Watch.Violations)
                     && ClusterStory.Run(s, c.Sound).Failure is null).Select(static s => $"seed {s}").FirstOrDefault()
-                ?? (Shows(ClusterStory.Run(c.Break(c.Sound), c.Story, c.Seed))
-                    ? $"its own story with seed {c.Seed}, and none of {seeds} drawn ones" : null);
+                ?? Enumerable.Range(c.Seed, c.Seeds).Where(s => Shows(ClusterStory.Run(c.Break(c.Sound), c.Story, s)))
+                    .Select(s => $"its own story with seed {s}, and none of {seeds} drawn ones").FirstOrDefault();
             missed += by is null ? 1 : 0;
             Console.WriteLine($"{name}: {(by is null ? "NOT CAUGHT" : $"{c.Violation}, {by}")}");
         }

@@ -49,6 +49,28 @@ public sealed class TakeoverStoryTests
             SleepShorter(world, first, static () => { });
         }));
 
+    /// <summary>A machine that shuts down may be gone before a second look at its sockets.</summary>
+    [Fact]
+    public void Node_ThatGivesTheAddressAway_TellsItsYoungestClientsToo() =>
+        Assert.Empty(ClusterStory.Run(ClusterSetup.TwoNodes, static world =>
+        {
+            var first = Owner(world);
+            var second = world.Machines.Single(m => m != first);
+            world.Segment.BeginClients();
+            world.Run(3000);
+            world.Operator.Move(first, second);
+            for (int ms = 0; ms < 3000 && first.Speaks(ClusterSetup.Address1); ms += 10)
+            {
+                world.Run(10);
+            }
+
+            var open = first.Kernel.Established();
+            world.Run(60);
+            Assert.NotEmpty(open);
+            Assert.Empty(open.Intersect(first.Kernel.Established())
+                .Except(second.Daemon!.Context.Find(ClusterSetup.Address1)!.Peers.Single().Clients));
+        }));
+
     /// <summary>Two round trips fit into the right, but not with the time that a question waits for its turn.</summary>
     [Fact]
     public void Node_AloneWithADistantLease_IsNeverSilent() =>
