@@ -32,23 +32,26 @@ class Faults:
         self.anywhere(command)
 
     def undo_again(self):
-        """A node that started alone may have had an older configuration, in which there was nothing to undo."""
+        """A node that was alone may have had an older configuration, in which there was nothing to undo."""
         if self.undone and until(30, lambda: all(map(self.cluster.sees_all, self.cluster.machines)), 0.5):
             for command in self.undone:
                 self.anywhere(command)
 
     def signal(self, m, pattern, name):
-        pids = [str(pid) for pid, line in m.processes().items() if re.search(pattern, line)]
+        pids = " ".join(str(pid) for pid, line in m.processes().items() if re.search(pattern, line))
         if pids:
             # HAProxy's worker can be gone as soon as its master is.
-            self.do(m, f"for p in {' '.join(pids)}; do kill -{name} $p || [ ! -e /proc/$p ] || exit; done")
+            self.do(m, f"for p in {pids}; do kill -{name} $p || [ ! -e /proc/$p ] || exit; done")
         else:
             self.refused.append(f"{m.name}: no process matches '{pattern}'")
+        return pids
 
     def pause(self, m, pattern, seconds):
-        self.signal(m, pattern, "STOP")
+        pids = self.signal(m, pattern, "STOP")
         time.sleep(seconds)
-        self.signal(m, pattern, "CONT")
+        if pids:
+            # One that was being started has another command line by now.
+            m.run(f"kill -CONT {pids}")
 
     def drop(self, m, seconds, *directions, share=""):
         """Loses packets at the switch. The node keeps its carrier."""

@@ -221,11 +221,17 @@ class Machine:
         """Exit status and output of a shell command. 255: the machine is off; 124: the time is up."""
         if not (first := self.init()):
             return 255, "the machine is off"
-        done = subprocess.run(
+        process = subprocess.Popen(
             ["nsenter", "-t", str(first), "-m", "-u", "-i", "-n", "-p", "env", "-i", *ENVIRONMENT,
              "timeout", str(timeout), "sh", "-c", "cd; " + command],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
-        return done.returncode, done.stdout
+        while True:
+            try:
+                output = process.communicate(timeout=1)[0]
+                return process.returncode, output
+            except subprocess.TimeoutExpired:
+                # A machine that shuts down stops all its processes for a moment, and nsenter stops with its child.
+                process.send_signal(signal.SIGCONT)
 
     def require(self, command):
         status, output = self.run(command)

@@ -21,7 +21,6 @@ RESULTS = REPOSITORY / "out/nemesis"
 RECOVERY = 45
 # TCP's back-off after ten seconds without a network is lateness, not loss.
 LAST_BYTES = 15
-TWO_OWNERS = 0.25
 VOID_RUNS = 3
 
 
@@ -89,7 +88,8 @@ class Nemesis:
             "connections ended": describe(promised),
             "clients left hanging": describe(c for c in over if c["why"] == "hangs" and c not in promised),
             "wrong bytes": figures.wrong_bytes,
-            "two owners": figures.two_owners > TWO_OWNERS and f"for {figures.two_owners:.2f} s",
+            "two owners": figures.two_owners > scenarios.longest_two_owners(steps)
+            and f"for {figures.two_owners:.2f} s",
             "requests failed": scenarios.is_planned(steps) and figures.failed,
         }
 
@@ -139,7 +139,7 @@ class Nemesis:
         time.sleep(2.5)
         faults, began = Faults(cluster, random.Random(scenario)), now()
         steps, stalls = watched(lambda: self.inflict(scenarios.parse(scenario, len(cluster.machines)), faults))
-        if scenarios.too_few_nodes(steps):
+        if scenarios.may_lose_changes(steps):
             faults.undo_again()
         stuck = cluster.settle(RECOVERY)
         seen = cluster.client.ask(f"end {LAST_BYTES}")

@@ -14,6 +14,8 @@ CUT_OFF = NETWORK - {"drop_some"}
 ABSENT = {"standby", "restart", "stop", "reinstall", "bad_edit", "kill_daemon", "pause_daemon", "freeze", *BOOTS}
 # How long after its fault a node may still be unable to serve.
 BOOT_TIME, START_TIME = 8, 1
+STALLS = {"kill_daemon", "pause_daemon", "freeze"}
+TWO_OWNERS, LEASE = 0.25, 1
 
 
 @dataclass
@@ -52,11 +54,24 @@ def parse(scenario, nodes):
 def too_few_nodes(steps, needs_quorum=False):
     """
     Whether at some moment two nodes were absent, so that none, or no majority, could serve.
-    Where quorum is needed, a node that is cut off stops its resources, and so is absent too.
+    A node that is cut off cannot take over from an absent one. Where quorum is needed, it stops its own resources too.
     """
-    absent = [step for step in steps if step.fault in ABSENT or (needs_quorum and step.fault in CUT_OFF)]
-    return any(len({other.node for other in absent if other.began <= step.began <= other.ended
-                    + (BOOT_TIME if other.fault in BOOTS else START_TIME)}) > 1 for step in absent)
+    away = [step for step in steps if step.fault in ABSENT | CUT_OFF]
+    return any(one.node != other.node and other.began <= one.began <= other.ended
+               + (BOOT_TIME if other.fault in BOOTS else START_TIME)
+               and (needs_quorum or one.fault in ABSENT or other.fault in ABSENT) for one in away for other in away)
+
+
+def may_lose_changes(steps):
+    """Whether a change of the configuration may have gone to a node whose configuration did not prevail."""
+    return too_few_nodes(steps) or any(step.fault in CUT_OFF for step in steps)
+
+
+def longest_two_owners(steps):
+    """In seconds. A daemon that stalls when a split brain ends cannot yield, so its lease must run out."""
+    stalls = any(cut.fault in CUT_OFF and step.fault in STALLS and step.began <= cut.ended + TWO_OWNERS
+                 and cut.ended <= step.ended + LEASE for cut in steps for step in steps)
+    return TWO_OWNERS + LEASE * stalls
 
 
 def is_planned(steps):

@@ -148,6 +148,14 @@ class Scenarios(unittest.TestCase):
         steps = self.played("drop_all A 5; drop_all B 5")
         self.assertEqual([True, False], [scenarios.is_promised(BEGAN - 2, True, steps, q) for q in (False, True)])
 
+    def test_a_node_that_is_cut_off_cannot_take_over_from_a_stopped_one(self):
+        self.assertEqual([True, False], [scenarios.too_few_nodes(self.played(f"unplug A 5; stop {node} 1"))
+                                         for node in "BA"])
+
+    def test_two_owners_last_for_a_lease_only_if_a_daemon_stalls_as_they_meet(self):
+        self.assertEqual([1.25, 0.25, 0.25], [scenarios.longest_two_owners(self.played(scenario)) for scenario in (
+            "unplug A 2; freeze B 5", "unplug A 5; freeze B 1", "freeze B 5")])
+
 
 class Bytes(unittest.IsolatedAsyncioTestCase):
     async def test_one_wrong_bit_shows(self):
