@@ -41,8 +41,8 @@ internal sealed class GuardStanding
         _awake = new AwakeGauge(node.Clock.Now, guard.LeaseMs);
 
         // What waited in the sockets while this daemon stalled is old news. So is a stop from before this view: its
-        // node may have served on until its daemon was killed.
-        node.WasReleased = resource => _awake.IsAwake(node.Clock.Now)
+        // node may have served on until its daemon was killed. A node outside the view may answer whatever was stopped.
+        node.WasReleased = resource => _awake.IsAwake(node.Clock.Now) && node.Members.Values.All(static m => m.InView)
             && controller.WasReleased(
                 resource, node.Clock.Now, (int)Math.Min(guard.ReleasedWithinMs, node.Clock.Now - _viewAt - 1));
     }

@@ -39,6 +39,8 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
     [InlineData(3004062)] // A restart in place does not give the address to a node whose stop is on its way.
     [InlineData(5000068)] // A node that was refused again and again is a successor as soon as it is in the view.
     [InlineData(5002102)] // A passive node resets its former clients without heartbeats too.
+    [InlineData(9000976)] // A balancer that is restarted for the address's start keeps an early takeover's clients.
+    [InlineData(9001463)] // A start just after a stop probes while a node is missing.
     public void Story_ThatIsRare_KeepsEveryInvariant(int seed) =>
         Assert.Null(ClusterStory.Run(seed, ClusterCommand.Setup(seed)).Failure);
 

@@ -98,9 +98,10 @@ internal sealed class TransitionRun
             return to;
         }
 
-        // After a split brain the address is started where this balancer has served all along, which restarts it.
-        if (Actions("start").Any(a => a.Resource == stop.Resource && a.Node == stop.Node) && Actions("stop")
-            .Any(a => a.Resource!.Type == "IPaddr2" && a.Node != stop.Node && TargetOf(a) == stop.Node))
+        // After a split brain or an early takeover the address is started where this balancer serves it already,
+        // which restarts the balancer.
+        if (Actions("start").Any(a => a.Resource == stop.Resource && a.Node == stop.Node)
+            && Actions("start").Any(a => a.Resource!.Type == "IPaddr2" && a.Node == stop.Node && !IsRestart(a)))
         {
             return stop.Node;
         }
@@ -121,6 +122,9 @@ internal sealed class TransitionRun
             && Actions("stop").Any(a => a.Resource == stop.Resource && a.Node != stop.Node);
         return (starts.Find(a => a.Node != stop.Node) ?? (ranTwice ? starts.FirstOrDefault() : null))?.Node;
     }
+
+    private bool IsRestart(GraphAction start) =>
+        Actions("stop").Where(a => a.Resource == start.Resource).ToList() is [var stop] && stop.Node == start.Node;
 
     private IEnumerable<GraphAction> Actions(string task) =>
         _transition.Synapses.Select(static s => s.Action).Where(a => a.Task == task && a.Resource is not null);
