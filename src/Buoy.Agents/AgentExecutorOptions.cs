@@ -82,6 +82,9 @@ public sealed record AgentExecutorOptions
     /// <summary>What the splicing of connections is told; null: they stay with the balancer.</summary>
     public SpliceContext? Splice { get; init; }
 
+    /// <summary>What the built-in balancers share with the other nodes; null: nothing.</summary>
+    public BalancerContext? Balancers { get; init; }
+
     /// <summary>Gets the lines that agents write, on the loop; at most 1000 of one operation.</summary>
     public Action<AgentLogLine> Log { get; init; } = static _ => { };
 }

@@ -16,7 +16,8 @@ internal sealed class OperationStep : IRunningOperation
 /// <param name="IsStandby">The resource is not started here.</param>
 /// <param name="Inherits">It fetches the listening sockets from the process before it.</param>
 /// <param name="Listeners">Sockets in which clients wait for it already.</param>
-internal readonly record struct LaunchTerms(bool IsStandby, bool Inherits, IReadOnlyList<int> Listeners);
+/// <param name="Replica">Its socket to the runtime state; null: none.</param>
+internal readonly record struct LaunchTerms(bool IsStandby, bool Inherits, IReadOnlyList<int> Listeners, int? Replica);
 
 /// <summary>Starts balancer processes, finds those of a previous daemon, and keeps the files that name them.</summary>
 /// <param name="reloadAsked">A balancer was sent SIGUSR2; gets the name of its request file.</param>
@@ -25,6 +26,9 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
 {
     /// <summary>A balancer notes a SIGUSR2 in a file: a daemon that was not there finds it later.</summary>
     public const string RequestEnd = ".reload";
+
+    /// <summary>A balancer lists the files that it has read.</summary>
+    public const string LoadedEnd = ".loaded";
 
     /// <summary>
     /// HAProxy tells nobody when it listens, so it is looked for. One without a TCP listener counts as started after a
@@ -188,11 +192,12 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         if (p.BinPath is { } program)
         {
             return BalancerProcess.Start(loop, program, [.. p.FileArguments(), "-db", "-p", p.PidFile], environment,
-                null, null, null, [], options.HeartbeatLimitMs, Log);
+                null, null, null, null, [], options.HeartbeatLimitMs, Log);
         }
 
         // The next process fetches the listening sockets from this socket of the runtime API.
         string socket = environment["BUOY_BALANCER_SOCKET"] = PathOf(resource, ".sock");
+        environment[NamedFiles.ListVariable] = PathOf(resource, LoadedEnd);
         environment["BUOY_STANDBY"] = terms.IsStandby ? "1" : "0";
         environment["BUOY_FLOATING_IPS"] = string.Join(',',
             options.Addresses?.Hosts.Select(static h => h.Kernel?.Address).OfType<System.Net.IPAddress>() ?? []);
@@ -204,7 +209,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
             loop, options.BalancerCommand[0],
             [.. FirstArguments, .. p.FileArguments(), "-db", .. terms.Inherits ? (string[])["-x", socket] : []],
             environment, options.BalancerName, requests.DangerousGetHandle().ToInt32(), options.Splice?.Connect(),
-            terms.Listeners, options.HeartbeatLimitMs, Log);
+            terms.Replica, terms.Listeners, options.HeartbeatLimitMs, Log);
     }
 
     private void OnRequest(string path)

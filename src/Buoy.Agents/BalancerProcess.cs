@@ -74,12 +74,13 @@ internal sealed class BalancerProcess : IDisposable
     /// <summary>Starts a balancer with pipes for readiness and heartbeat (ours), or without (a real HAProxy).</summary>
     /// <param name="name">Its argv[0]; null: the path.</param>
     /// <param name="splices">Its end of the splicer's channel, closed here when the child has it; null: none.</param>
+    /// <param name="replica">Its socket to <see cref="BalancerLinks"/>; null: none.</param>
     /// <param name="listeners">Listening sockets that it is to take over.</param>
     /// <param name="requests">Where ours passes on a SIGUSR2; null: it is a real HAProxy.</param>
     public static BalancerProcess Start(
         EventLoop loop, string path, IReadOnlyList<string> arguments, Dictionary<string, string> environment,
             string? name,
-        int? requests, int? splices, IReadOnlyList<int> listeners, int limitMs, Action<string> log)
+        int? requests, int? splices, int? replica, IReadOnlyList<int> listeners, int limitMs, Action<string> log)
     {
         bool ours = requests is not null;
         var output = SpawnPipe.Create();
@@ -100,6 +101,12 @@ internal sealed class BalancerProcess : IDisposable
         {
             environment["BUOY_SPLICE_FD"] = Next();
             given.Add(channel);
+        }
+
+        if (replica is { } state)
+        {
+            environment["BUOY_REPLICA_FD"] = Next();
+            given.Add(state);
         }
 
         if (listeners.Count > 0)

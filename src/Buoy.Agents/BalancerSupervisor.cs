@@ -40,14 +40,24 @@ internal sealed class BalancerSupervisor(
     private int _retryMs = FirstRetryMs;
     private bool _isLeft, _isDisposed;
 
+    /// <summary>Since the current process began, its files have changed or another node has reloaded.</summary>
+    private bool _isOutdated;
+    private BalancerLinks? _links;
+
     /// <summary>The process of the resource; null: it is not started here, or has died.</summary>
     public BalancerProcess? Started { get => field == _current ? field : null; private set; }
 
     /// <summary>Why no balancer listens here; null: one does.</summary>
-    public string? Obstacle => _current is { HangsForMs: null } ? null
+    public string? Obstacle => _current is { HangsForMs: null }
+        ? _links?.IsCatchingUp == true ? $"its balancer {resource} is catching up with the runtime state" : null
         : _problem is null ? $"its balancer {resource} is not ready" : $"its balancer {resource} fails: {_problem}";
 
     private BalancerNeed Need => options.Addresses?.NeedOf(resource) ?? BalancerNeed.None;
+
+    /// <summary>New clients come to this node. Without a floating IP that is where the resource is started.</summary>
+    private bool IsActive => options.Addresses is { } node
+        && node.Hosts.Where(h => (node.BalancerOf(h.Resource) ?? resource) == resource).ToList() is [_, ..] hosts
+            ? hosts.Exists(static h => h.Answers) : Started is not null;
 
     private string WorkersFile => launcher.PathOf(resource, ".workers");
 
@@ -56,10 +66,16 @@ internal sealed class BalancerSupervisor(
     {
         bool isFirst = _known is null;
         _known = (request, p);
+        _links ??= options.Balancers is not { } shared ? null
+            : new(loop, shared.Hub, BalancerContext.NameOf(resource), launcher.PathOf(resource, ".sock"))
+            {
+                Reloaded = Renew, Changed = () => options.Addresses?.Turn(),
+            };
         if (Started is null && launcher.Adopt(p, [p.PidFile]) is [var found] && Keep(found))
         {
             options.Log(new AgentLogLine(resource, "monitor", false, $"took over balancer process {found.Pid}"));
             Become(found, "");
+            _links?.Adopt();
             Started = found;
             launcher.WatchRequests(resource);
         }
@@ -72,6 +88,7 @@ internal sealed class BalancerSupervisor(
             if (_current is null && BalancerLauncher.Listens(left.Pid))
             {
                 Become(left, "");
+                _links?.Adopt();
             }
             else
             {
@@ -101,13 +118,13 @@ internal sealed class BalancerSupervisor(
         var step = new OperationStep();
         AfterLaunch(step, end, () =>
         {
-            if (!anew && _current is { HangsForMs: null } && _files.Length > 0 && _files == Files(p))
+            if (!anew && !_isOutdated && _current is { HangsForMs: null } && _files.Length > 0 && _files == Files(p))
             {
                 Done(new Outcome(Ocf.Ok));
             }
             else
             {
-                Launch(request, p, isStandby: false, step, Done);
+                Launch(request, p, isStandby: false, isReload: anew, step, Done);
             }
         });
         return step;
@@ -125,10 +142,10 @@ internal sealed class BalancerSupervisor(
         }
     }
 
-    /// <summary>The files have changed while the resource is not started here: a standby follows them.</summary>
+    /// <summary>The files have changed. A standby follows them; a started process keeps what it has.</summary>
     public void Renew()
     {
-        (_files, _retryAt, _retryMs) = ("", 0, FirstRetryMs);
+        (_isOutdated, _retryAt, _retryMs) = (true, 0, FirstRetryMs);
         Follow();
     }
 
@@ -184,6 +201,7 @@ internal sealed class BalancerSupervisor(
         }
 
         _current?.SetServing(Started is not null || options.Addresses?.IsReached(resource) == true);
+        _links?.SetLeading(IsActive);
         _timer?.Cancel();
         if (Started is not null || _launching is not null)
         {
@@ -194,10 +212,11 @@ internal sealed class BalancerSupervisor(
         _neededAt = need == BalancerNeed.None ? _neededAt : now;
 
         // A soft stop closes idle connections and may have a deadline, so a process that drains is not renewed.
-        bool isUnfit = _current is not { HangsForMs: null } || (_files.Length == 0 && need == BalancerNeed.Standby);
+        bool isUnfit = _current is not { HangsForMs: null }
+            || ((_isOutdated || _files.Length == 0) && need == BalancerNeed.Standby);
         if (need.HasFlag(BalancerNeed.Standby) && isUnfit && p.BinPath is null && now >= _retryAt)
         {
-            Launch(request, p, isStandby: true, new OperationStep(), OnStandbyLaunched);
+            Launch(request, p, isStandby: true, isReload: false, new OperationStep(), OnStandbyLaunched);
         }
         else if (need == BalancerNeed.None && _current is { } unneeded && now - _neededAt >= options.KeptLookMs)
         {
@@ -217,6 +236,7 @@ internal sealed class BalancerSupervisor(
     public void Dispose()
     {
         _isDisposed = true;
+        _links?.Dispose();
         _timer?.Cancel();
         CloseListeners(0);
         bool ends = Started is null && !_isLeft;
@@ -267,15 +287,23 @@ internal sealed class BalancerSupervisor(
     }
 
     private void Launch(
-        AgentRequest request, HaproxyParameters p, bool isStandby, OperationStep step, Action<Outcome> end)
+        AgentRequest request, HaproxyParameters p, bool isStandby, bool isReload, OperationStep step,
+        Action<Outcome> end)
     {
         string files = Files(p);
         bool inherits = _current is { HangsForMs: null };
-        _launching = launcher.Launch(request, p, new(isStandby, inherits, inherits ? [] : _listeners), step, outcome =>
+        bool wasOutdated = _isOutdated;
+        _isOutdated = false;
+        var terms = new LaunchTerms(
+            isStandby, inherits, inherits ? [] : _listeners, p.BinPath is null ? _links?.Open(isReload) : null);
+        _launching = launcher.Launch(request, p, terms, step, outcome =>
         {
             var process = _launching;
             _launching = null;
-            if (outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done })
+            bool well = outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done };
+            _isOutdated |= wasOutdated && !well;
+            _links?.EndLaunch(well);
+            if (well)
             {
                 bool wasStarted = Started is not null;
                 Become(process!, files);
@@ -293,6 +321,10 @@ internal sealed class BalancerSupervisor(
             loop.Post(Follow);
             options.Addresses?.Turn();
         });
+        if (terms.Replica is { } given)
+        {
+            ProcessControl.Close(given);
+        }
     }
 
     /// <summary>A process listens, and takes the place of the current one.</summary>

@@ -23,6 +23,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable
         (_loop, _options, _report) = (loop, options, report);
         _launcher = new BalancerLauncher(loop, options, OnReloadAsked);
         Readiness = new HaproxyAgentReadiness(loop, (request, p, end) => Check(request, p, end, quiet: true));
+        _options.Balancers?.Outdated = resource => SupervisorOf(resource).Renew();
         if (_options.Addresses is { } node)
         {
             node.BalancerFault = () => Fault;
@@ -69,6 +70,9 @@ internal sealed class HaproxyAgent : IAgent, IDisposable
         var supervisor = SupervisorOf(request.ResourceId);
         supervisor.Know(request, p);
         Readiness.Know(request, p);
+        _options.Balancers?.Know(request.ResourceId, p.BinPath is not null ? null : new BalancerSetup(
+            request.ResourceId, _options.BalancerCommand, p.FileArguments(),
+            _launcher.PathOf(request.ResourceId, BalancerLauncher.LoadedEnd)));
         switch (request.Task)
         {
             case "start":

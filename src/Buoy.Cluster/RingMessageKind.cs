@@ -33,6 +33,9 @@ internal enum RingMessageKind : byte
     /// <summary>ACME accounts, orders and certificates.</summary>
     Acme = 12,
 
+    /// <summary>The balancers' runtime state, their files, and the history of failovers.</summary>
+    Replica = 13,
+
     /// <summary>The controller's messages, which are JSON objects.</summary>
     Controller = (byte)'{',
 }

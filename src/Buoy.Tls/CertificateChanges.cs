@@ -69,6 +69,26 @@ public sealed class CertificateChanges(CertificateStore store)
         return null;
     }
 
+    /// <summary>Prepares a certificate as another node has committed it.</summary>
+    public void Prepare(string path, CertificateTexts texts) =>
+        Pending = new PendingCertificate(path, texts, store.Read(texts, path, path, out string? problem), problem);
+
+    /// <summary>Runs another node's transaction, and leaves this node's as they are.</summary>
+    public T Aside<T>(Func<T> transaction)
+    {
+        var own = (Pending, PendingAuthorities);
+        (Pending, PendingAuthorities) = (null, null);
+        try
+        {
+            return transaction();
+        }
+        finally
+        {
+            Abort();
+            (Pending, PendingAuthorities) = own;
+        }
+    }
+
     private static bool HasKey(ReadOnlySpan<byte> pem) => pem.IndexOf("PRIVATE KEY-----"u8) >= 0;
 
     /// <summary>The prepared certificate is the file's from here on; contexts that are made now have it.</summary>

@@ -1,3 +1,5 @@
+using Buoy.Linux;
+
 namespace Buoy.Tls;
 
 /// <summary>
@@ -43,14 +45,14 @@ public sealed class CertificateStore
     {
         first = 1;
         string[] files = [path];
-        if (Directory.Exists(path))
+        if (NamedFiles.IsDirectory(path))
         {
-            files = [.. Directory.GetFiles(path).Where(f => !Path.GetFileName(f).StartsWith('.')
+            files = [.. NamedFiles.GetFiles(path).Where(f => !Path.GetFileName(f).StartsWith('.')
                 && !Extras.Any(e => f.EndsWith(e, StringComparison.Ordinal))).Order(StringComparer.Ordinal)];
         }
-        else if (!File.Exists(path) && !_certificates.ContainsKey(path) && Beside.Contains("bundle"))
+        else if (!NamedFiles.Exists(path) && !_certificates.ContainsKey(path) && Beside.Contains("bundle"))
         {
-            string[] bundle = [.. Kinds.Select(k => path + k).Where(File.Exists)];
+            string[] bundle = [.. Kinds.Select(k => path + k).Where(NamedFiles.Exists)];
             files = bundle.Length > 0 ? bundle : files;
             first = files.Length;
         }
@@ -89,7 +91,7 @@ public sealed class CertificateStore
             return known;
         }
 
-        if (!File.Exists(path))
+        if (!NamedFiles.Exists(path))
         {
             problem = $"unable to stat SSL certificate from file '{path}' : No such file or directory.";
             return null;
@@ -97,7 +99,7 @@ public sealed class CertificateStore
 
         byte[]? pem = ReadFile(path);
         string key = others.TryGetValue(".key", out string? given) ? given : NameBeside(path, ".key");
-        if (others.Values.FirstOrDefault(static f => !File.Exists(f)) is { } missing)
+        if (others.Values.FirstOrDefault(static f => !NamedFiles.Exists(f)) is { } missing)
         {
             problem = $"unable to load '{missing}' : No such file or directory.";
             return null;
@@ -118,7 +120,7 @@ public sealed class CertificateStore
         return certificate is null ? null : _certificates[name] = certificate;
 
         byte[]? Extra(string ending) => others.TryGetValue(ending, out string? file) ? ReadFile(file)
-            : Beside.Contains(ending[1..]) && NameBeside(path, ending) is var usual && File.Exists(usual)
+            : Beside.Contains(ending[1..]) && NameBeside(path, ending) is var usual && NamedFiles.Exists(usual)
             ? ReadFile(usual) : null;
     }
 
@@ -207,7 +209,7 @@ public sealed class CertificateStore
 
         _chains ??=
         [
-            .. from file in Directory.GetFiles(ChainFolder).Order(StringComparer.Ordinal)
+            .. from file in NamedFiles.GetFiles(ChainFolder).Order(StringComparer.Ordinal)
             let pem = ReadFile(file)
             where pem is not null
             select (TlsCertificate.FirstSubject(pem), file, pem),
@@ -219,7 +221,7 @@ public sealed class CertificateStore
     {
         try
         {
-            return File.ReadAllBytes(path);
+            return NamedFiles.ReadAllBytes(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,3 +1,5 @@
+using Buoy.Linux;
+
 namespace Buoy.Tls;
 
 /// <summary>Files of certificates and revocation lists.</summary>
@@ -16,16 +18,16 @@ public static class PemFiles
         bool system = path == SystemAuthorities;
         foreach (string place in system ? Places : [path])
         {
-            bool folder = Directory.Exists(place);
+            bool folder = NamedFiles.IsDirectory(place);
 
             // A folder of the system names its certificates several times, by links.
             var files = folder
-                ? Directory.GetFiles(place).Order(StringComparer.Ordinal)
-                    .DistinctBy(f => File.ResolveLinkTarget(f, returnFinalTarget: true)?.FullName ?? f)
+                ? (system ? Directory.GetFiles(place) : NamedFiles.GetFiles(place)).Order(StringComparer.Ordinal)
+                    .DistinctBy(f => (Path.Exists(f) ? File.ResolveLinkTarget(f, true)?.FullName : null) ?? f)
                 : (IEnumerable<string>)[place];
             foreach (string file in files)
             {
-                string? wrong = Read(file, texts);
+                string? wrong = Read(file, texts, system);
                 problem = folder || system ? problem : wrong ?? problem;
             }
         }
@@ -41,11 +43,11 @@ public static class PemFiles
     ];
 
     /// <summary>What is wrong with the file; null = nothing.</summary>
-    private static string? Read(string file, List<byte[]> texts)
+    private static string? Read(string file, List<byte[]> texts, bool system)
     {
         try
         {
-            byte[] text = File.ReadAllBytes(file);
+            byte[] text = system ? File.ReadAllBytes(file) : NamedFiles.ReadAllBytes(file);
             if (text.AsSpan().IndexOf("-----BEGIN "u8) >= 0)
             {
                 texts.Add(text);

@@ -24,7 +24,7 @@ public sealed partial class BalancerFloorTests
         ["Rules.Actions", "Rules.Fetches"],
         ["Loading", "Loading.CheckParsers", "Loading.RuleParsers", "Loading.TlsParsers"],
         ["Engine", "Engine.Balance", "Engine.Tls"],
-        ["Control", "Control.Cli", "Stats", "Metrics"],
+        ["Control", "Control.Cli", "Control.Replication", "Stats", "Metrics"],
         ["Host", "Host.Master"],
     ];
 

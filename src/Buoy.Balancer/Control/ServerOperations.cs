@@ -81,22 +81,24 @@ public sealed partial class ServerOperations(
     }
 
     /// <summary><c>set server … health</c>.</summary>
-    public void Force(ServerRuntime s, OperationalState wanted, long now)
+    public void Force(ServerRuntime s, OperationalState wanted, long now, string reason = ", changed from CLI")
     {
         bool stopping = IsStopping(s);
-        Apply(s, s.Health.Force(wanted, now), ", changed from CLI", now, stopping);
+        Apply(s, s.Health.Force(wanted, now), reason, now, stopping);
     }
 
-    /// <summary>Servers of backends that have none left count as up until their next check.</summary>
+    /// <summary>
+    /// Servers of backends that have none left count as up until their next check, unless the active node found them
+    /// down too.
+    /// </summary>
     public void TrustAnew(long now)
     {
         foreach (var s in servers.GroupBy(static s => s.Backend).Where(static b => b.Key.Active + b.Key.Backups == 0)
             .SelectMany(static b => b).Where(static s => s is { CheckEnabled: true, Tracked: null }
-                && !s.Health.InMaintenance).ToList())
+                && !s.Health.InMaintenance && s.SharedState != OperationalState.Stopped).ToList())
         {
-            bool stopping = IsStopping(s);
-            Apply(s, s.Health.Force(OperationalState.Running, now), ", not checked since this balancer serves", now,
-                stopping);
+            Force(s, OperationalState.Running, now, ", not checked since this balancer serves");
+            s.Health.Weaken(last: true);
         }
     }
 

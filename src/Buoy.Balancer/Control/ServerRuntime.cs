@@ -73,6 +73,9 @@ public sealed class ServerRuntime(ServerConfig config, ProxyRuntime backend, IPA
     /// <summary>Checks are not switched off by <c>disable health</c>.</summary>
     public bool CheckEnabled { get; set; } = config.Check;
 
+    /// <summary>What the cluster's active node last reported of its health.</summary>
+    public OperationalState SharedState { get; set; } = OperationalState.Running;
+
     /// <summary>A check is under way.</summary>
     public bool CheckRunning { get; set; }
 

@@ -20,8 +20,12 @@ public sealed class BalancerParts : IBalancerParts
     /// <summary>The control plane as the process wants it: what cannot be opened is an exception.</summary>
     private sealed class Control : IControlPlane
     {
+        /// <summary>Clients wait so long at most for the runtime state; then it arrives beside them.</summary>
+        private const int CatchUpMs = 2000;
+
         private readonly ControlPlane _plane;
         private readonly Stats.ClusterPanel? _cluster = ClusterSocket.OpenPanel();
+        private bool _isWorker;
 
         public Control(BalancerState state)
         {
@@ -42,13 +46,36 @@ public sealed class BalancerParts : IBalancerParts
             }
         }
 
-        public void Start(IDataPlane dataPlane) => _plane.Start(dataPlane);
+        public void Start(IDataPlane dataPlane)
+        {
+            // A master's workers would share one socket. The daemon connects to such a worker itself.
+            if (!_isWorker && ClusterSocket.OpenReplica() is { } fd)
+            {
+                _plane.Post(() => _plane.Cli.Replicate(fd));
+            }
 
-        public void AttachMaster(int channel, Action gone) => _plane.AttachMaster(channel, gone);
+            _plane.Start(dataPlane);
+        }
+
+        public void AttachMaster(int channel, Action gone)
+        {
+            _isWorker = true;
+            _plane.AttachMaster(channel, gone);
+        }
 
         public void BeginServing() => _plane.BeginServing();
 
-        public void WhenNamed(int limitMs, Action done) => _plane.WhenNamed(limitMs, done);
+        public void WhenNamed(int limitMs, Action done) => _plane.WhenNamed(limitMs, () => _plane.Post(() =>
+        {
+            if (_plane.Cli.Replica is { } replica)
+            {
+                replica.WhenCaughtUp(CatchUpMs, done);
+            }
+            else
+            {
+                done();
+            }
+        }));
 
         public void Stopping() => _plane.Stopping();
 

@@ -128,7 +128,7 @@ public static class BalancerProgram
         Messages messages, TextWriter output)
     {
         messages.ProcessId = role?.Master ?? messages.ProcessId;
-        var loaded = ConfigurationLoader.Load(
+        var loaded = ListedLoad.Run(
             line.Files,
             new LoadOptions
             {

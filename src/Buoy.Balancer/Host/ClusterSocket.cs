@@ -37,6 +37,11 @@ internal static class ClusterSocket
         && Path.GetDirectoryName(Environment.GetEnvironmentVariable(Socket)) is { } folder
             ? Stats.ClusterPanel.Open(folder) : null;
 
+    /// <summary>The socket on which the daemon replicates the runtime state; null: there is none.</summary>
+    public static int? OpenReplica() =>
+        int.TryParse(Environment.GetEnvironmentVariable("BUOY_REPLICA_FD"), CultureInfo.InvariantCulture, out int fd)
+        && DescriptorPassing.SetInheritable(fd, false) ? fd : null;
+
     /// <summary>SIGUSR2 came to a process that is no master.</summary>
     public static void AskForReload(Messages messages)
     {

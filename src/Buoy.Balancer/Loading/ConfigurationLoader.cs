@@ -51,12 +51,13 @@ public sealed class ConfigurationLoader
         var files = new List<string>();
         foreach (string path in paths)
         {
-            if (Directory.Exists(path))
+            if (NamedFiles.IsDirectory(path))
             {
-                files.AddRange(Directory.GetFiles(path, "*.cfg").Where(f => Path.GetFileName(f)[0] != '.')
+                files.AddRange(NamedFiles.GetFiles(path)
+                    .Where(f => f.EndsWith(".cfg", StringComparison.Ordinal) && Path.GetFileName(f)[0] != '.')
                     .Order(StringComparer.Ordinal));
             }
-            else if (File.Exists(path) || path == "/dev/null")
+            else if (NamedFiles.Exists(path) || path == "/dev/null")
             {
                 files.Add(path);
             }
@@ -76,7 +77,7 @@ public sealed class ConfigurationLoader
             int before = _context.Alerts;
             try
             {
-                reader.Read(file, File.ReadAllBytes(file));
+                reader.Read(file, NamedFiles.ReadAllBytes(file));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

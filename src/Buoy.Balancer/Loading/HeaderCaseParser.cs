@@ -1,4 +1,5 @@
 using Buoy.Balancer.Language;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Loading;
 
@@ -53,7 +54,7 @@ internal sealed class HeaderCaseParser(LoadingContext context)
         string[] lines;
         try
         {
-            lines = System.IO.File.ReadAllLines(context.FilePath(_file), System.Text.Encoding.Latin1);
+            lines = NamedFiles.ReadAllLines(context.FilePath(_file), System.Text.Encoding.Latin1);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

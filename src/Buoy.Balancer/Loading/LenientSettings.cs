@@ -3,6 +3,7 @@ using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.StickTables;
+using Buoy.Linux;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Loading;
@@ -87,7 +88,7 @@ internal static class LenientSettings
     {
         try
         {
-            byte[] pem = File.ReadAllBytes(context.FilePath(context[1]));
+            byte[] pem = NamedFiles.ReadAllBytes(context.FilePath(context[1]));
             return TlsLibrary.Problem is null && DhParameters.AreIn(pem)
                 ? global with { DhParameters = Encoding.Latin1.GetString(pem) }
                 : Ignore(context, global, TlsLibrary.Problem ?? $"'{context[1]}' has no DH parameters in PEM");

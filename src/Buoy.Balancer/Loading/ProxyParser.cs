@@ -3,6 +3,7 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.CheckParsers;
 using Buoy.Balancer.Loading.RuleParsers;
 using Buoy.Balancer.Logging;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Loading;
 
@@ -620,7 +621,7 @@ internal sealed class ProxyParser(
         byte[] content;
         try
         {
-            content = File.ReadAllBytes(context.FilePath(path));
+            content = NamedFiles.ReadAllBytes(context.FilePath(path));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

@@ -88,11 +88,11 @@ internal sealed class PeerSession
     }
 
     /// <summary>Tells one entry that changed.</summary>
-    public void Push(StickTable table, StickEntry e, long now)
+    public void Push(StickTable table, StickEntry e, long now, bool timed = false)
     {
         if (_tables.Find(t => t.Table == table) is { } t)
         {
-            Push(t, e, now, timed: false);
+            Push(t, e, now, timed);
         }
     }
 

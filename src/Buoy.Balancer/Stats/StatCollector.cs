@@ -51,9 +51,10 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
     /// <summary>All rows, in HAProxy's order: frontend, servers, backend of each proxy.</summary>
     /// <param name="now">ms.</param>
     /// <param name="details">Addresses, cookies and algorithms too: for operators and <c>show-legends</c>.</param>
-    public IEnumerable<StatRow> Rows(long now, bool details)
+    /// <param name="only">Null: all proxies.</param>
+    public IEnumerable<StatRow> Rows(long now, bool details, ProxyRuntime? only = null)
     {
-        foreach (var p in proxies.Where(p => !p.Config.Disabled))
+        foreach (var p in (only is null ? proxies : [only]).Where(p => !p.Config.Disabled))
         {
             if (p.Config.HasFrontend)
             {

@@ -48,7 +48,10 @@ public sealed class StatsService : ILocalService
         }
 
         var (bytes, close) = request.Service is null ? Response(request) : _metrics.Respond(request);
-        reply(bytes, close);
+        if (request.Method != "POST" || _plane.Cli.Replica?.Confirm(() => reply(bytes, close)) != true)
+        {
+            reply(bytes, close);
+        }
     }));
 
     /// <summary>A page that <c>stats scope</c> limits to some proxies does not show the cluster either.</summary>
@@ -110,7 +113,7 @@ public sealed class StatsService : ILocalService
     private string Body(ProxyConfig proxy, StatsConfig stats, Request wanted, bool admin)
     {
         long now = EventLoop.Now;
-        var rows = _plane.Statistics.Rows(now, stats.ShowLegends).Where(r => InScope(r, proxy, stats, wanted)).ToList();
+        var rows = _plane.Cli.Rows(now, stats.ShowLegends).Where(r => InScope(r, proxy, stats, wanted)).ToList();
         var s = new StringBuilder();
         switch (wanted.Format)
         {

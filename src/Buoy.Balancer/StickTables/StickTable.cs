@@ -256,21 +256,37 @@ internal sealed class StickTable
     /// <summary>Copies of the entries that live, in the order of their keys.</summary>
     public IReadOnlyList<StickEntry> Snapshot(long now)
     {
-        var all = new List<StickEntry>();
+        List<StickEntry> all = [.. Walk(() => now)];
+        all.Sort((a, b) => a.Key.AsSpan().SequenceCompareTo(b.Key));
+        return all;
+    }
+
+    /// <summary>Copies of the entries that live, each made when its turn comes.</summary>
+    public IEnumerable<StickEntry> Walk(Func<long> now)
+    {
         foreach (var stripe in _stripes)
         {
+            StickEntry[] entries;
             lock (stripe)
             {
-                Expire(stripe, now);
-                foreach (var e in stripe.Entries.Values)
+                Expire(stripe, now());
+                entries = [.. stripe.Entries.Values];
+            }
+
+            foreach (var e in entries)
+            {
+                StickEntry? copy;
+                lock (stripe)
                 {
-                    all.Add(e.Copy());
+                    copy = stripe.Find(e.Key, out var present) ? present.Copy() : null;
+                }
+
+                if (copy is not null)
+                {
+                    yield return copy;
                 }
             }
         }
-
-        all.Sort((a, b) => a.Key.AsSpan().SequenceCompareTo(b.Key));
-        return all;
     }
 
     private StickStripe StripeOf(ReadOnlySpan<byte> key) => _stripes[StickStripe.HashOf(key) % StripeCount];

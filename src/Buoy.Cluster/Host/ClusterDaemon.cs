@@ -58,6 +58,9 @@ public sealed record ClusterDaemonOptions
     /// <summary>What the executor's agents say of connections that the kernel can pass on; null: none are.</summary>
     public SpliceContext? Splice { get; init; }
 
+    /// <summary>What the executor's balancers share with the other nodes; null: nothing is replicated.</summary>
+    public BalancerContext? Balancers { get; init; }
+
     /// <summary>Ends the machine when this daemon does not; null: it has none.</summary>
     public Watchdog? Watchdog { get; init; }
 
@@ -101,6 +104,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
     private readonly SleepGauge _sleep = new(EventLoop.Now);
     private readonly ReloadHost _reload;
     private readonly AcmeHost _acme;
+    private readonly ReplicaHost? _replica;
     private readonly CibWriter _writer;
     private WatchdogKeeper? _watchdog;
     private readonly EventQueue<ControllerEvent> _events;
@@ -179,6 +183,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         _reload = new ReloadHost(loop, engine, executor, _controller.Knows, SendBehind,
             (id, response) => _control.Answer(id, response));
         _acme = new AcmeHost(loop, engine, options, SendBehind);
+        _replica = options.Balancers is null ? null : new ReplicaHost(loop, engine, options.Balancers.Hub, SendBehind);
         // An attribute of the node: all see it before a failover, in crm status and by alerts.
         executor.ReadinessChanged += (resource, problem) =>
         {
@@ -291,6 +296,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         _guard?.OnView(view);
         _reload.OnView(view);
         _acme.OnView(view);
+        _replica?.OnView(view);
         _splice?.OnView(view);
         long now = EventLoop.Now;
         Feed(new ViewInstalled(view, _engine.Status.ExpectedVotes, _sleep.SleptMs(now, _controller.SleepsCountFrom),
@@ -330,6 +336,10 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         else if (AcmeHost.Owns(payload))
         {
             _acme.OnMessage(payload);
+        }
+        else if (ReplicaHost.Owns(payload))
+        {
+            _replica?.OnMessage(sender, payload);
         }
         else if (SpliceHost.Owns(payload))
         {

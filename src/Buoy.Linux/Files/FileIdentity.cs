@@ -18,6 +18,16 @@ internal readonly unsafe partial record struct FileIdentity(ulong Device, ulong 
     /// <summary>Null: the descriptor is not open.</summary>
     public static FileIdentity? Of(int fd) => Ask(fd, "", EmptyPath);
 
+    /// <summary>Changes with a file's content or mode, and with the entries of a directory. 0: there is none.</summary>
+    public static ulong VersionOf(string path)
+    {
+        const int WantBasics = 0x7ff, SizeAt = 5, ChangedAt = 12;
+        ulong* answer = stackalloc ulong[Size];
+        return statx(WorkingFolder, path, 0, WantBasics, answer) != 0 ? 0
+            : (answer[ChangedAt] * 1_000_000_000) + (uint)answer[ChangedAt + 1] + (answer[InodeAt] << 32)
+                + (answer[SizeAt] << 16);
+    }
+
     private static FileIdentity? Ask(int fd, string path, int flags)
     {
         ulong* answer = stackalloc ulong[Size];

@@ -103,6 +103,7 @@ internal static class ClusterCommand
         string? fatal = null;
         var addresses = new Network.Floating.AddressNode();
         var splice = new SpliceContext { Variable = SpliceVariable(logger) };
+        var balancers = new BalancerContext();
         Watchdog? watchdog = null;
         Web.OverviewPublisher? overview = null;
         try
@@ -122,6 +123,7 @@ internal static class ClusterCommand
                     },
                     Addresses = addresses,
                     Splice = splice,
+                    Balancers = balancers,
                     RunFolderMade = () =>
                     {
                         _ = ToolLinks.Lay(logger);
@@ -160,6 +162,7 @@ internal static class ClusterCommand
                     BalancerPidFile = "/run/haproxy.pid",
                     Addresses = addresses,
                     Splice = splice,
+                    Balancers = balancers,
                     Log = line => RingLog.Agent(
                         logger, line.IsError ? LogLevel.Warning : LogLevel.Information, line.ResourceId, line.Task,
                         line.Text),

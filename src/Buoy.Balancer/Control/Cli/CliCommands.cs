@@ -122,7 +122,8 @@ public static class CliCommands
             (c, w) => CliMaps.Add(c, w, map: false)),
         New("add map", "add map [@<ver>] <map> <key> <val>", "add a map entry (payload supported instead of key/val)",
             CliLevel.Admin, (c, w) => CliMaps.Add(c, w, map: true)),
-        New("add server", "add server <bk>/<srv>", "create a new server", CliLevel.Admin, CliDynamic.Add),
+        New("add server", "add server <bk>/<srv>", "create a new server", CliLevel.Admin,
+            (c, w) => CliDynamic.Add(c, w)),
         New("del server", "del server <bk>/<srv>", "remove a dynamically added server", CliLevel.Admin,
             CliDynamic.Delete),
         New("clear acl", "clear acl [@<ver>] <acl>", "clear the contents of this acl", CliLevel.Admin,
@@ -280,7 +281,12 @@ public static class CliCommands
     private static string[] Always => ["help", "prompt", "quit"];
 
     /// <summary>Runs one command.</summary>
-    public static CliReply Run(CliContext context, string[] words)
+    public static CliReply Run(CliContext context, string[] words) => Run(context, words, context.Plane.Cli.Replica);
+
+    /// <summary>Runs a command that the other nodes know of already.</summary>
+    internal static CliReply RunHere(CliContext context, string[] words) => Run(context, words, null);
+
+    private static CliReply Run(CliContext context, string[] words, Replication.RuntimeReplica? replica)
     {
         var found =
             All.FirstOrDefault(
@@ -297,7 +303,7 @@ public static class CliCommands
 
         try
         {
-            return found.Run(context, words);
+            return replica?.Run(context, words, found.Run) ?? found.Run(context, words);
         }
         catch (Exception e)
         {

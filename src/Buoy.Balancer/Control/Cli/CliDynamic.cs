@@ -15,7 +15,8 @@ internal static class CliDynamic
     private const int Error = 3, Note = 6;
 
     /// <summary>add server BACKEND/SERVER ADDRESS [ARGUMENTS]: in maintenance at first, its checks off.</summary>
-    public static CliReply Add(CliContext c, string[] words)
+    /// <param name="id">The one that it got on another node; 0: none.</param>
+    public static CliReply Add(CliContext c, string[] words, int id = 0)
     {
         string full = At(words, 2);
         int slash = full.IndexOf('/');
@@ -43,7 +44,7 @@ internal static class CliDynamic
                 return CliReply.Error("Already exists a server with the same name in backend.");
             }
 
-            server = server with { Id = server.Id > 0 ? server.Id : FreeId(backend) };
+            server = server with { Id = id > 0 ? id : server.Id > 0 ? server.Id : FreeId(backend) };
             if (server.Track is { } track && TrackProblem(c, backend, track) is { } problem)
             {
                 return CliReply.Error(problem);

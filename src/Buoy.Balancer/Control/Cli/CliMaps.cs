@@ -243,7 +243,7 @@ internal static class CliMaps
     }
 
     /// <summary><c>#0x…</c> as shown.</summary>
-    private static long? Number(string word) =>
+    internal static long? Number(string word) =>
         long.TryParse(word.Replace("#0x", "", StringComparison.Ordinal), NumberStyles.AllowHexSpecifier,
             CultureInfo.InvariantCulture, out long id) ? id : null;
 

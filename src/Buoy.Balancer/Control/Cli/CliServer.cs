@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Control.Replication;
 using Buoy.Balancer.Language;
 using Buoy.Linux;
 
@@ -29,6 +30,9 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
     private const int RestAfterFailure = 100;
 
     private sealed record Listener(int Fd, StatsSocketConfig Config, string? Path);
+
+    /// <summary>Shares what commands change with the other nodes; null: no cluster runs this balancer.</summary>
+    internal RuntimeReplica? Replica { get; private set; }
 
     /// <summary>Sessions since the start.</summary>
     public long Taken { get; private set; }
@@ -84,6 +88,7 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
     {
         // The path stays: a successor may already have put its own socket there.
         StopListening();
+        Replica?.Dispose();
         foreach (var s in _sessions.ToArray())
         {
             s.Close();
@@ -116,12 +121,25 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
     }
 
     /// <summary>Runs one command with all rights, for other ways in: the statistics page.</summary>
-    public CliReply Run(string[] words) =>
-        CliCommands.Run(new CliContext(plane, new CliSession(loop, plane, -1, CliLevel.Admin)), words);
+    public CliReply Run(string[] words) => CliCommands.Run(Context(), words);
 
-    private void Start(int fd, CliLevel level, bool exposed, string severity = "none")
+    /// <summary>For a command that comes from no socket.</summary>
+    internal CliContext Context(string? payload = null) =>
+        new(plane, new CliSession(loop, plane, -1, CliLevel.Admin) { Payload = payload, Experimental = true });
+
+    /// <summary>Takes a socket to the cluster daemon.</summary>
+    internal void Replicate(int fd) => (Replica ??= new RuntimeReplica(loop, plane)).Attach(fd);
+
+    /// <summary>The rows of the statistics, with what was counted before a failover.</summary>
+    internal IEnumerable<Stats.StatRow> Rows(long now, bool details) =>
+        plane.Statistics.Rows(now, details).Select(row => Replica?.Totals.Complete(row) ?? row);
+
+    private void Start(int fd, CliLevel level, bool exposed, string severity = "none", bool isClusters = false)
     {
-        var s = new CliSession(loop, plane, fd, level) { Exposed = exposed, SeverityOutput = severity };
+        var s = new CliSession(loop, plane, fd, level)
+        {
+            Exposed = exposed, SeverityOutput = severity, IsClusters = isClusters,
+        };
         _sessions.Add(s);
         Taken++;
         s.Begin();
@@ -173,7 +191,8 @@ public sealed class CliServer(EventLoop loop, ControlPlane plane) : IDisposable
                 return;
             }
 
-            Start(fd, CliListener.LevelOf(l.Config), l.Config.ExposeListeners, l.Config.SeverityOutput);
+            Start(fd, CliListener.LevelOf(l.Config), l.Config.ExposeListeners, l.Config.SeverityOutput,
+                isClusters: l.Config.Address == plane.State.Config.ClusterSocket);
         }
 
         Pause();

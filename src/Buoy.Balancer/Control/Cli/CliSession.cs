@@ -35,6 +35,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     private bool _closing;
     private bool _closed;
     private bool _writing;
+    private bool _isHeld;
     private EventLoop.LoopTimer? _idle;
     private LogRing? _followed;
     private long _next;
@@ -60,8 +61,11 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     /// <summary>May it fetch the listening sockets? (<c>expose-fd listeners</c>)</summary>
     public bool Exposed { get; init; }
 
+    /// <summary>It came through the socket that is the cluster daemon's.</summary>
+    internal bool IsClusters { get; init; }
+
     /// <summary>The lines that followed the command being run; null = none.</summary>
-    public string? Payload { get; private set; }
+    public string? Payload { get; internal set; }
 
     /// <summary>Starts to read.</summary>
     public void Begin()
@@ -125,18 +129,24 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
     {
         if (!_closed)
         {
-            _closed = true;
-            _idle?.Cancel();
-            _wait?.Cancel();
-            if (_followed is not null)
-            {
-                _followed.Written -= OnWritten;
-            }
-
-            loop.Remove(fd); // nothing where it waits for the shards
+            Leave();
             ControlSocket.Close(fd);
-            plane.Cli.Closed(this);
         }
+    }
+
+    /// <summary>Ends the session, and leaves its socket open.</summary>
+    private void Leave()
+    {
+        _closed = true;
+        _idle?.Cancel();
+        _wait?.Cancel();
+        if (_followed is not null)
+        {
+            _followed.Written -= OnWritten;
+        }
+
+        loop.Remove(fd); // nothing where it waits for the shards
+        plane.Cli.Closed(this);
     }
 
     private void Touch()
@@ -274,6 +284,13 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
                 return;
             }
 
+            if (line == "_replicate" && IsClusters)
+            {
+                Leave();
+                plane.Cli.Replicate(fd);
+                return;
+            }
+
             if (line == "_getsocks")
             {
                 if (Exposed)
@@ -301,7 +318,25 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         _output = _sent < _output.Length ? [.. _output.AsSpan(_sent), .. Bytes(answer)] : Bytes(answer);
         _sent = 0;
         Touch();
+
+        // A script that puts a server in maintenance and then stops it relies on the other node knowing.
+        if (plane.Cli.Replica?.Confirm(OnConfirmed) == true)
+        {
+            _isHeld = true;
+            loop.Remove(fd);
+        }
+
         Write();
+    }
+
+    private void OnConfirmed()
+    {
+        if (!_closed && _isHeld)
+        {
+            _isHeld = false;
+            loop.Add(fd, _writing ? PollEvents.Writable : PollEvents.Readable, OnReady);
+            Write();
+        }
     }
 
     private void Run(string[] words, StringBuilder answer)
@@ -349,6 +384,11 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
 
     private void Write()
     {
+        if (_isHeld)
+        {
+            return;
+        }
+
         while (_sent < _output.Length)
         {
             int n = ControlSocket.Send(fd, _output.AsSpan(_sent));

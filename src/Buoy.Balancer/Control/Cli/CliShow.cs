@@ -83,7 +83,7 @@ internal static class CliShow
         bool up = rest.Contains("up"), noMaintenance = rest.Contains("no-maint"), json =
             rest.Contains("json"), typed = rest.Contains("typed");
         var s = new StringBuilder(json ? "[" : typed ? "" : StatFormats.CsvHeader());
-        foreach (var r in c.Plane.Statistics.Rows(EventLoop.Now, c.Session.Granted >= CliLevel.Operator))
+        foreach (var r in c.Plane.Cli.Rows(EventLoop.Now, c.Session.Granted >= CliLevel.Operator))
         {
             int bit =
                 r.Type switch { StatObject.Frontend => 1, StatObject.Backend => 2, StatObject.Listener => 8, _ => 4 };

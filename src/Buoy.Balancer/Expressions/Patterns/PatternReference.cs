@@ -241,6 +241,42 @@ internal sealed class PatternReference(string file, SourcePlace place)
         }
     }
 
+    /// <summary>Gives out the numbers up to this one, as another node has.</summary>
+    public void Prepare(uint number)
+    {
+        lock (_lock)
+        {
+            NextGeneration = Math.Max(NextGeneration, number);
+        }
+    }
+
+    /// <summary>The version in force, and those that are being filled.</summary>
+    public IReadOnlyList<uint> Versions()
+    {
+        lock (_lock)
+        {
+            return [.. _generations.Keys.Append(_current.Number).Distinct().Order()];
+        }
+    }
+
+    /// <summary>An element in force: its pattern, and its place among those with the same. Null: none.</summary>
+    public (string Pattern, int Nth)? Locate(long id)
+    {
+        lock (_lock)
+        {
+            return ById(id) is [var e] && InForce(e.Pattern).IndexOf(e) is >= 0 and var nth ? (e.Pattern, nth) : null;
+        }
+    }
+
+    /// <summary>The reverse of <see cref="Locate"/>.</summary>
+    public long? IdOf(string pattern, int nth)
+    {
+        lock (_lock)
+        {
+            return InForce(pattern).ElementAtOrDefault(nth)?.Order;
+        }
+    }
+
     /// <summary>Puts a version in force and drops the older ones; false = no such version was prepared.</summary>
     public bool Commit(uint number)
     {

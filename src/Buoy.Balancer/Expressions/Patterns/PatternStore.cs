@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Buoy.Balancer.Language;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Expressions.Patterns;
 
@@ -110,13 +111,13 @@ internal sealed class PatternStore
         string kind = at == 4 ? file[..4] : file.StartsWith("opt@", StringComparison.Ordinal) ? "opt" : "";
         error = $"failed to open pattern file <{file}>";
         string path = Language.ByteText.ToSystem(kind is "virt" or "file" or "opt" ? file[(at + 1)..] : file);
-        if (kind == "virt" || (kind == "opt" && !File.Exists(path)))
+        if (kind == "virt" || (kind == "opt" && !NamedFiles.Exists(path)))
         {
             error = "";
             return [];
         }
 
-        if (Directory.Exists(path))
+        if (NamedFiles.IsDirectory(path))
         {
             error = $"error encountered while reading  <{file}> : Is a directory";
             return null;
@@ -124,7 +125,7 @@ internal sealed class PatternStore
 
         try
         {
-            byte[] content = File.ReadAllBytes(path);
+            byte[] content = NamedFiles.ReadAllBytes(path);
             error = "";
             return content;
         }

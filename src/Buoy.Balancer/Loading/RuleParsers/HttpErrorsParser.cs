@@ -1,5 +1,6 @@
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Loading.RuleParsers;
 
@@ -50,7 +51,7 @@ internal sealed class HttpErrorsParser
 
         try
         {
-            byte[] content = File.ReadAllBytes(_context.FilePath(path));
+            byte[] content = NamedFiles.ReadAllBytes(_context.FilePath(path));
             if (Buoy.Http.ErrorFile.Problem(content) is { } problem)
             {
                 _context.Alert($"errorfile : '{path}': {problem}");

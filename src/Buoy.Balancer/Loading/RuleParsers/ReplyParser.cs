@@ -2,6 +2,7 @@ using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.Rules.Actions;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Loading.RuleParsers;
 
@@ -165,7 +166,7 @@ internal static class ReplyParser
         byte[] content;
         try
         {
-            content = System.IO.File.ReadAllBytes(r.Section.Context.FilePath(path));
+            content = NamedFiles.ReadAllBytes(r.Section.Context.FilePath(path));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {

@@ -2,6 +2,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.CheckParsers;
+using Buoy.Linux;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Loading.TlsParsers;
@@ -84,7 +85,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
                 + "'ca-sign-file').");
         }
 
-        return (File.Exists(path) ? CertificateForge.Read(File.ReadAllBytes(path), tls.SigningPassword) : null)
+        return (NamedFiles.Exists(path) ? CertificateForge.Read(NamedFiles.ReadAllBytes(path), tls.SigningPassword) : null)
             ?? throw new ConfigurationException(
                 $"cannot enable certificate generation {where}: '{path}' must have a certificate and its key, in PEM.");
     }

@@ -1,3 +1,5 @@
+using Buoy.Linux;
+
 namespace Buoy.Balancer.Loading.TlsParsers;
 
 /// <summary>
@@ -25,7 +27,7 @@ internal static class CertificateFiles
                 return null;
             case "issuers-chain-path":
                 string folder = context.FilePath(context[1]);
-                if (!Directory.Exists(folder))
+                if (!NamedFiles.IsDirectory(folder))
                 {
                     return $"global statement '{k}' expects a directory path as an argument.";
                 }

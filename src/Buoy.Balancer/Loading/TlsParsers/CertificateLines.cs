@@ -1,5 +1,6 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
+using Buoy.Linux;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Loading.TlsParsers;
@@ -46,7 +47,7 @@ internal static class CertificateLines
     /// <summary>A directory is a list of its files, so that the runtime API can add to it.</summary>
     private static IEnumerable<NamedCertificates> Files(LoadingContext context, string path)
     {
-        if (!Directory.Exists(path))
+        if (!NamedFiles.IsDirectory(path))
         {
             return [Find(context, path)];
         }
@@ -64,7 +65,7 @@ internal static class CertificateLines
         string text;
         try
         {
-            text = ByteText.Of(File.ReadAllBytes(path));
+            text = ByteText.Of(NamedFiles.ReadAllBytes(path));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -112,7 +113,7 @@ internal static class CertificateLines
         }
 
         string path = context.CertificateName(words[0]);
-        if (Directory.Exists(path))
+        if (NamedFiles.IsDirectory(path))
         {
             throw new ConfigurationException($"{head}'{path}' is a folder, and a list names files");
         }

@@ -1,5 +1,6 @@
 using Buoy.Balancer.Acme;
 using Buoy.Balancer.Language;
+using Buoy.Linux;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Loading.TlsParsers;
@@ -128,7 +129,7 @@ internal sealed class CertificateLoad
         }
 
         context.Ordered.Add((new AcmeCertificate(name, _acme!, _domains) { File = path }, context.Place));
-        if (!System.IO.File.Exists(path))
+        if (!NamedFiles.Exists(path))
         {
             context.Certificates.Add(name, new CertificateTexts(CertificateOrders.Temporary(_domains)));
         }

@@ -1,4 +1,5 @@
 using Buoy.Balancer.Language;
+using Buoy.Linux;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Loading.TlsParsers;
@@ -22,7 +23,7 @@ internal sealed class TicketFiles
         string[] lines;
         try
         {
-            lines = File.ReadAllLines(path);
+            lines = NamedFiles.ReadAllLines(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

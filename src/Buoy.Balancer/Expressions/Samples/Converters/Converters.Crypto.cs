@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Language;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
@@ -68,12 +69,12 @@ internal static unsafe class CryptoConverters
         string path = Language.ByteText.ToSystem(text);
         try
         {
-            if (path.Length == 0 || !File.Exists(path))
+            if (path.Length == 0 || !NamedFiles.Exists(path))
             {
                 return null;
             }
 
-            string pem = File.ReadAllText(path);
+            string pem = NamedFiles.ReadAllText(path);
             if (!pem.Contains("BEGIN PUBLIC KEY", StringComparison.Ordinal))
             {
                 return null; // the original takes no certificate either, whatever the manual says

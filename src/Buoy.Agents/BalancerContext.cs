@@ -1,0 +1,36 @@
+using Buoy.Replication;
+
+namespace Buoy.Agents;
+
+/// <summary>What the built-in balancer's agent and the daemon's replication share. All on the loop.</summary>
+public sealed class BalancerContext
+{
+    private readonly SortedDictionary<string, BalancerSetup> _setups = new(StringComparer.Ordinal);
+
+    public ReplicaHub Hub { get; } = new(Random.Shared.Next());
+
+    /// <summary>The resources of the built-in balancer that this node has been asked about.</summary>
+    public IReadOnlyCollection<BalancerSetup> Setups => _setups.Values;
+
+    /// <summary>Says that a resource's process has read files that have changed since.</summary>
+    public Action<string> Outdated { get; set; } = static _ => { };
+
+    /// <summary>The instances of a clone share one journal and one set of files.</summary>
+    public static string NameOf(string resource) => resource.Split(':')[0];
+
+    internal void Know(string resource, BalancerSetup? setup)
+    {
+        _setups.Remove(resource);
+        _ = setup is not null && _setups.TryAdd(resource, setup);
+    }
+}
+
+/// <summary>How a resource's balancer is run on this node.</summary>
+/// <param name="Command">The program and its first arguments.</param>
+/// <param name="Arguments"><c>-f FILE</c> and what follows it.</param>
+/// <param name="LoadedList">Where each process notes the files that it has read.</param>
+public sealed record BalancerSetup(
+    string Resource, IReadOnlyList<string> Command, IReadOnlyList<string> Arguments, string LoadedList)
+{
+    public string Name => BalancerContext.NameOf(Resource);
+}

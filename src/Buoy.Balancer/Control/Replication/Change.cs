@@ -1,0 +1,58 @@
+using System.IO.Hashing;
+using System.Text;
+using Buoy.Balancer.Language;
+
+namespace Buoy.Balancer.Control.Replication;
+
+/// <summary>A change of runtime state, in a form that means the same to every balancer of the cluster.</summary>
+/// <param name="Key">What it is about. It replaces the earlier changes at and below that key.</param>
+/// <param name="Words">A command of the runtime API, or one that begins with an underscore and only travels.</param>
+internal sealed record Change(string Key, string[] Words)
+{
+    /// <summary>Limits what it replaces: see <see cref="Buoy.Replication.Frame.Until"/>.</summary>
+    public string Until { get; init; } = "";
+
+    /// <summary>It replaces nothing, and running it twice is not the same as once.</summary>
+    public bool Appends { get; init; }
+
+    public bool IsSecret { get; init; }
+
+    public string? Payload { get; init; }
+
+    /// <summary>Identifies the command as it was typed; 0: nobody typed it.</summary>
+    public ulong Typed { get; init; }
+
+    /// <summary>The response that it got.</summary>
+    public string Response { get; init; } = "";
+
+    public static ulong DigestOf(string[] words, string? payload) =>
+        XxHash3.HashToUInt64(ByteText.Bytes($"{string.Join('\n', words)}\n{payload}"));
+
+    public byte[] ToBytes()
+    {
+        using var bytes = new MemoryStream();
+        using var w = new BinaryWriter(bytes, Encoding.Latin1);
+        w.Write(Typed);
+        w.Write(Appends);
+        w.Write(Response);
+        w.Write(Payload ?? "");
+        Array.ForEach(Words, w.Write);
+        return bytes.ToArray();
+    }
+
+    public static Change Read(string key, ReadOnlyMemory<byte> body)
+    {
+        using var r = new BinaryReader(new MemoryStream(body.ToArray()), Encoding.Latin1);
+        var (typed, appends, response, payload) = (r.ReadUInt64(), r.ReadBoolean(), r.ReadString(), r.ReadString());
+        List<string> words = [];
+        while (r.BaseStream.Position < body.Length)
+        {
+            words.Add(r.ReadString());
+        }
+
+        return new Change(key, [.. words])
+        {
+            Typed = typed, Appends = appends, Response = response, Payload = payload.Length > 0 ? payload : null,
+        };
+    }
+}

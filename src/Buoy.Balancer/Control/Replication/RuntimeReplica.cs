@@ -1,0 +1,355 @@
+using Buoy.Balancer.Control.Cli;
+using Buoy.Balancer.Language;
+using Buoy.Linux;
+using Buoy.Replication;
+
+namespace Buoy.Balancer.Control.Replication;
+
+/// <summary>
+/// Makes the balancers of a cluster behave like one process (pair.md, "Runtime state"). Each command that changes
+/// something becomes an entry of the journal, and the entries of other processes are run here. Control thread only.
+/// </summary>
+internal sealed class RuntimeReplica : IDisposable
+{
+    /// <summary>A response waits so long for the other nodes at most.</summary>
+    private const int ConfirmMs = 100;
+
+    private const int TickMs = 1000, Error = 3, Note = 6;
+
+    /// <summary>Periodic reports pause while the daemon has so many bytes to read.</summary>
+    private const int BusyBytes = 1 << 20;
+
+    private const string TablesEvent = "tables", TeachEvent = "teach", CommandEvent = "command";
+
+    private readonly EventLoop _loop;
+    private readonly ControlPlane _plane;
+    private readonly Journal _journal = new(Random.Shared.Next());
+    private readonly ServerChanges _servers;
+    private readonly ListChanges _lists;
+    private readonly TlsChanges _tls;
+    private readonly SharedTables _tables;
+    private readonly Twins _twins;
+    private readonly Dictionary<long, Action> _syncs = [];
+    private FrameLink? _link;
+    private Action? _caughtUp;
+    private long _lastSync, _leadsSince;
+    private bool _leads, _hasLed, _isCaughtUp, _isUnconfirmed, _hasWarned;
+
+    public RuntimeReplica(EventLoop loop, ControlPlane plane)
+    {
+        (_loop, _plane) = (loop, plane);
+        _servers = new ServerChanges(plane);
+        _lists = new ListChanges(plane.State.Config.Patterns);
+        _tls = new TlsChanges(plane.State.Config, _journal);
+        _twins = new Twins(_journal);
+        Totals = new SharedTotals(plane);
+        _tables = new SharedTables(loop, plane.State.Tables, (batch, arrived) =>
+        {
+            _link?.Send(new Frame(FrameKind.Event, TablesEvent, Body: batch));
+            Sync(arrived);
+        });
+        loop.Post(Tick);
+    }
+
+    public SharedTotals Totals { get; }
+
+    /// <summary>Takes a socket to the daemon: the one that started this process, or a later one.</summary>
+    public void Attach(int fd)
+    {
+        _link?.Dispose();
+        EndSyncs();
+        _link = new FrameLink(_loop, fd, OnFrame) { Ended = EndSyncs };
+        _link.Send(new Frame(FrameKind.Hello));
+        foreach (var entry in _journal.Entries)
+        {
+            _link.Send(entry);
+        }
+    }
+
+    /// <summary>Calls back when the daemon's journal has been run, at the latest after the limit.</summary>
+    public void WhenCaughtUp(int limitMs, Action done)
+    {
+        _caughtUp = done;
+        _loop.Schedule(_isCaughtUp || _link is not { IsOpen: true } ? 0 : limitMs, EndWait);
+    }
+
+    /// <summary>Runs a command of this node's user, and shares what it has changed.</summary>
+    public CliReply Run(CliContext c, string[] words, Func<CliContext, string[], CliReply> run)
+    {
+        if (words is not ["add" or "del" or "set" or "clear" or "new" or "commit" or "prepare" or "enable" or "disable"
+            or "shutdown", ..])
+        {
+            return run(c, words);
+        }
+
+        string? payload = c.Session.Payload;
+        ulong typed = Change.DigestOf(words, payload);
+        var twin = _twins.Take(typed, EventLoop.Now);
+        var earlier = new CliReply(twin?.Response ?? "", twin?.Response.Length > 0 ? Note : null);
+        if (twin is not null && _twins.IsAdded(twin))
+        {
+            return earlier;
+        }
+
+        var describe = ServerChanges.Describe(c, words) ?? _lists.Describe(words, payload)
+            ?? _tls.Describe(words, payload) ?? DescribeSetting(words);
+        var reply = run(c, words);
+
+        // A payload is added up to its first wrong line, here and on the other nodes.
+        bool failed = reply.Severity == Error;
+        if (failed && (words is not ["add", "map", ..] || payload is null))
+        {
+            return twin is not null && _twins.Stands(twin) ? earlier : reply;
+        }
+
+        if (describe?.Invoke() is { } change)
+        {
+            Publish(change with { Typed = failed ? 0 : typed, Response = reply.Text });
+            PublishAll(_leads ? [.. _servers.Health(change.Key), .. _lists.Compacted()] : []);
+        }
+        else if (words is ["clear", "table" or "counters", ..])
+        {
+            ClearTotals(words);
+            _link?.Send(new Frame(FrameKind.Event, CommandEvent, Body: new Change("", words).ToBytes()));
+        }
+
+        _isUnconfirmed |= describe is not null || words[0] == "clear";
+        return reply;
+    }
+
+    /// <summary>
+    /// False: no command has changed anything since the last call. Else <paramref name="done"/> is called when the
+    /// other nodes have the changes, at the latest after <see cref="ConfirmMs"/>.
+    /// </summary>
+    public bool Confirm(Action done)
+    {
+        if (!_isUnconfirmed || _link is not { IsOpen: true })
+        {
+            return false;
+        }
+
+        _isUnconfirmed = false;
+        long sync = _lastSync + 1;
+        var limit = _loop.Schedule(ConfirmMs, () => EndSync(sync));
+        Sync(() =>
+        {
+            limit.Cancel();
+            done();
+        });
+        return true;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _link?.Dispose();
+
+    private static Func<Change>? DescribeSetting(string[] words) => words switch
+    {
+        ["set", "maxconn", "global", ..] => Setting(words, "maxconn"),
+        ["set", "maxconn", "frontend", var name, ..] => Setting(words, "frontend", name, "maxconn"),
+        ["enable" or "disable", "frontend", var name, ..] => Setting(words, "frontend", name, "paused"),
+        ["shutdown", "frontend", var name, ..] => Setting(words, "frontend", name, "stopped"),
+        ["set", "rate-limit", var what, ..] => Setting(words, "rate-limit", what),
+        ["set", "var", var name, ..] => Setting(words, "var", name),
+        [_, "dynamic-cookie" or "dynamic-cookie-key", "backend", var name, ..] => Setting(words, words[1], name),
+        _ => null,
+    };
+
+    private static Func<Change> Setting(string[] words, params string[] key) => () => new(Journal.KeyOf(key), words);
+
+    private void PublishAll(IEnumerable<Change> changes) => changes.ToList().ForEach(Publish);
+
+    private void Publish(Change change)
+    {
+        long stamp = _journal.NextStamp(DateTimeOffset.UtcNow);
+        string key = change.Appends ? change.Key + Journal.KeyOf($"{stamp:x}") : change.Key;
+        var entry = new Frame(FrameKind.Entry, key, stamp, change.ToBytes())
+        {
+            Until = change.Until, IsSecret = change.IsSecret,
+        };
+
+        // What replaces other entries is taken in any case: it may make room.
+        if (entry.Size > Journal.MaxBytes || (_journal.IsFull && !_journal.Below(key).Any()))
+        {
+            WarnFull();
+            return;
+        }
+
+        _ = _journal.Take(entry);
+        Noted(change with { Key = key });
+        _link?.Send(entry);
+    }
+
+    private void WarnFull()
+    {
+        if (!_hasWarned)
+        {
+            _hasWarned = true;
+            var mark = new Frame(FrameKind.Entry, Journal.OverflowKey, _journal.NextStamp(DateTimeOffset.UtcNow));
+            _ = _journal.Take(mark);
+            _link?.Send(mark);
+            _plane.State.Console?.Invoke(Severity.Alert, $"The runtime state exceeds {Journal.MaxEntries} changes or "
+                + $"{Journal.MaxBytes >> 20} MiB: further changes are not replicated. Put them in files and reload.");
+        }
+    }
+
+    private void Noted(Change change)
+    {
+        _lists.Count(change);
+        if (change.Words is ["_server", _, var name, ..])
+        {
+            Totals.Forget(name);
+        }
+    }
+
+    private void ClearTotals(string[] words)
+    {
+        if (words is ["clear", "counters", .. var rest])
+        {
+            Totals.Clear(all: rest is ["all", ..]);
+        }
+    }
+
+    private void OnFrame(Frame frame)
+    {
+        switch (frame)
+        {
+            case { Kind: FrameKind.Entry } when _journal.Take(frame):
+                Replay(frame);
+                foreach (var later in frame.Key.Length > 0 ? _journal.Overtaken(frame) : [])
+                {
+                    Replay(later);
+                }
+
+                break;
+            case { Kind: FrameKind.Event, Key: TablesEvent }:
+                _tables.Learn(frame.Body.Span);
+                break;
+            case { Kind: FrameKind.Event, Key: TeachEvent } when _leads || frame.Stamp == 1:
+                _tables.Teach();
+                break;
+            case { Kind: FrameKind.Event, Key: CommandEvent }:
+                string[] words = Change.Read("", frame.Body).Words;
+                ClearTotals(words);
+                _ = CliCommands.RunHere(_plane.Cli.Context(), words);
+                break;
+            case { Kind: FrameKind.Sync }:
+                OnCaughtUp(isReload: frame.Stamp == 1);
+                break;
+            case { Kind: FrameKind.Synced }:
+                EndSync(frame.Stamp);
+                break;
+            case { Kind: FrameKind.Role }:
+                SetLeading(frame.Stamp == 1);
+                break;
+        }
+    }
+
+    private void Replay(Frame entry)
+    {
+        if (entry.Body.IsEmpty)
+        {
+            return;
+        }
+
+        var change = Change.Read(entry.Key, entry.Body);
+        string[] words = change.Words;
+        var c = _plane.Cli.Context(change.Payload);
+        _lists.Prepare(words);
+        var reply = words[0] switch
+        {
+            "_server" => ServerChanges.Put(c, words),
+            "_health" => ServerChanges.Learn(c, words, _leads),
+            "_prepare" => CliReply.Done,
+            "_element" => _lists.Edit(words),
+            "_content" => _lists.Fill(words),
+            "_cert" or "_authorities" => _tls.Commit(c, words),
+            "_tickets" => _tls.TakeTickets(words, (Journal.StampOf(DateTimeOffset.UtcNow) - entry.Stamp) / 1_000_000),
+            "_totals" => Totals.Take(words, isLate: _leads && EventLoop.Now - _leadsSince < TickMs),
+            _ => CliCommands.RunHere(c, words),
+        };
+        _plane.Flush();
+        Noted(change);
+        if (change.Typed != 0 && _isCaughtUp)
+        {
+            _twins.Add(entry, change, EventLoop.Now);
+        }
+
+        // These fail harmlessly where the entry that they reverse has been replaced.
+        if (reply.Severity == Error && words[0] is not ("del" or "new") && words is not [_, "frontend", ..])
+        {
+            string subject = entry.Key.Replace(Journal.Separator, ' ').TrimEnd();
+            _plane.State.Console?.Invoke(Severity.Warning, $"A runtime change of the cluster does not fit this node's "
+                + $"configuration: {subject}: {reply.Text.ReplaceLineEndings(" ").TrimEnd()}");
+        }
+    }
+
+    /// <summary>The daemon has sent all that it knows: at the start, and when nodes have met.</summary>
+    private void OnCaughtUp(bool isReload)
+    {
+        _link?.Send(new Frame(FrameKind.Synced));
+        _tables.Share();
+        if (!_tables.IsEmpty && !isReload && !_leads)
+        {
+            // Only the active node teaches a passive one. A balancer that replaces a dead one learns from any.
+            bool fromAny = !_isCaughtUp && !_plane.State.StandsBy;
+            _link?.Send(new Frame(FrameKind.Event, TeachEvent, fromAny ? 1 : 0));
+        }
+
+        _isCaughtUp = true;
+        EndWait();
+    }
+
+    private void EndWait()
+    {
+        var done = _caughtUp;
+        _caughtUp = null;
+        done?.Invoke();
+    }
+
+    private void SetLeading(bool leads)
+    {
+        if (leads == _leads)
+        {
+            return;
+        }
+
+        _twins.Clear();
+        if (!leads)
+        {
+            PublishAll(Totals.Changes());
+            _leads = false;
+            return;
+        }
+
+        Totals.Continue();
+        PublishAll([.. _hasLed ? [] : _servers.Restored(_journal), .. _tls.Tickets()]);
+        (_leads, _hasLed, _leadsSince) = (true, true, EventLoop.Now);
+    }
+
+    private void Tick()
+    {
+        _loop.Schedule(TickMs, Tick);
+        _tables.Limit();
+        if (_leads && _link is { IsOpen: true, Backlog: < BusyBytes })
+        {
+            PublishAll([.. _servers.Health(null), .. _tls.Tickets(), .. _lists.Compacted()]);
+            PublishAll(EventLoop.Now - _leadsSince < TickMs ? [] : Totals.Changes());
+        }
+    }
+
+    private void Sync(Action done)
+    {
+        _syncs[++_lastSync] = done;
+        _link?.Send(new Frame(FrameKind.Sync, Stamp: _lastSync));
+    }
+
+    private void EndSync(long sync)
+    {
+        if (_syncs.Remove(sync, out var done))
+        {
+            done();
+        }
+    }
+
+    private void EndSyncs() => _syncs.Keys.ToList().ForEach(EndSync);
+}

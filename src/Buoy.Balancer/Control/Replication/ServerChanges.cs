@@ -1,0 +1,115 @@
+using System.Globalization;
+using Buoy.Balancer.Control.Cli;
+using Buoy.Balancer.Health;
+using Buoy.Linux;
+using Buoy.Replication;
+
+namespace Buoy.Balancer.Control.Replication;
+
+/// <summary>Servers in the journal: what operators set, and the health that the active node sees.</summary>
+internal sealed class ServerChanges(ControlPlane plane)
+{
+    /// <summary>Null: the command changes no server. Asked before the command runs.</summary>
+    public static Func<Change>? Describe(CliContext c, string[] words) => words switch
+    {
+        ["add", "server", var name, .. var rest] => () => Added(Find(c, name)!, rest),
+        ["del", "server", var name, ..] => Of(c, name, s => new(KeyOf(s), ["_server", "0", s.FullName])),
+        ["disable" or "enable", "server", var name, ..] =>
+            Describe(c, ["set", "server", name, "state", words[0] == "enable" ? "ready" : "maint"]),
+        ["set", "weight", var name, var value, ..] => Describe(c, ["set", "server", name, "weight", value]),
+
+        // An address without a port leaves the port that an earlier command has set.
+        ["set", "server", var name, var what, .. var rest] => Of(c, name, s => new(
+            KeyOf(s, rest is [_, "port", ..] ? what + " port" : what), ["set", "server", s.FullName, what, .. rest])),
+        ["set", "maxconn", "server", var name, var value, ..] =>
+            Of(c, name, s => new(KeyOf(s, "maxconn"), [.. words[..3], s.FullName, value])),
+        ["disable" or "enable", "health" or "agent", var name, ..] =>
+            Of(c, name, s => new(KeyOf(s, words[1] + " checks"), [.. words[..2], s.FullName])),
+        _ => null,
+    };
+
+    /// <summary>Runs <c>_server ID NAME [ARGUMENTS]</c>: the server is this one, or with ID 0 there is none.</summary>
+    public static CliReply Put(CliContext c, string[] words)
+    {
+        if (Find(c, words[2]) is { Config.Pinned: false } old)
+        {
+            // Whether it may be deleted was decided where the command was given.
+            c.Plane.Operations.Maintain(old, EventLoop.Now);
+            c.Plane.DeleteServer(old);
+        }
+
+        return words[1] == "0" ? CliReply.Done
+            : CliDynamic.Add(c, words, int.Parse(words[1], CultureInfo.InvariantCulture));
+    }
+
+    /// <summary>Runs <c>_health NAME STATE</c>. A balancer believes its own checks more.</summary>
+    public static CliReply Learn(CliContext c, string[] words, bool leads)
+    {
+        if (Find(c, words[1]) is { } s && Enum.TryParse(words[2], out OperationalState state))
+        {
+            s.SharedState = state;
+            if (!leads && StateOf(s) is { } own && own != state
+                && (!s.CheckEnabled || s.CheckResult == CheckResult.Unknown))
+            {
+                c.Plane.Operations.Force(s, state, EventLoop.Now, ", as the active node reported");
+            }
+        }
+
+        return CliReply.Done;
+    }
+
+    /// <summary>The health of the servers for which the journal may say something else.</summary>
+    /// <param name="subject">A key whose server was just changed; null: all servers are looked at.</param>
+    public IEnumerable<Change> Health(string? subject)
+    {
+        foreach (var s in subject is null ? plane.Servers : Named(subject))
+        {
+            if (StateOf(s) is { } state && (state != s.SharedState || subject is not null))
+            {
+                s.SharedState = state;
+                yield return new Change(KeyOf(s, "health"), ["_health", s.FullName, state.ToString()]);
+            }
+        }
+    }
+
+    /// <summary>What a server state file has set. The other nodes do not have that file.</summary>
+    public IEnumerable<Change> Restored(Journal journal)
+    {
+        var saved = plane.State.Config.SavedServers;
+        foreach (var s in plane.Servers.Where(s => saved.ContainsKey((s.Backend.Config.Name, s.Config.Name))))
+        {
+            string state = s.Health.Admin.HasFlag(AdminFlags.ForcedMaintenance) ? "maint"
+                : s.Health.Admin.HasFlag(AdminFlags.ForcedDrain) ? "drain" : "ready";
+            (string Key, string[] Words, bool Differs)[] values =
+            [
+                ("state", ["state", state], state != (s.Config.Disabled ? "maint" : "ready")),
+                ("weight", ["weight", $"{s.UserWeight}"], s.UserWeight != s.Config.Weight),
+                ("addr port", ["addr", $"{s.Address}", "port", $"{s.Port}"], s is { Fqdn: null, Address: not null }
+                    && (s.Port != s.Config.Port || !s.Address.Equals(s.Config.Address))),
+            ];
+            foreach (var value in values.Where(v => v.Differs && journal[KeyOf(s, v.Key)] is null))
+            {
+                yield return new Change(KeyOf(s, value.Key), ["set", "server", s.FullName, .. value.Words]);
+            }
+        }
+    }
+
+    private static Change Added(ServerRuntime s, string[] arguments) =>
+        new(KeyOf(s), ["_server", $"{s.Config.Id}", s.FullName, .. arguments]);
+
+    private IEnumerable<ServerRuntime> Named(string key) => key.Split(Journal.Separator) is ["server", var name, ..]
+        && Find(plane.Cli.Context(), name) is { } s ? [s] : [];
+
+    /// <summary>Null: it follows from maintenance or from a tracked server.</summary>
+    private static OperationalState? StateOf(ServerRuntime s) => s.Health.InMaintenance || s.Tracked is not null ? null
+        : s.Health.State == OperationalState.Starting ? OperationalState.Running : s.Health.State;
+
+    private static Func<Change>? Of(CliContext c, string name, Func<ServerRuntime, Change> make) =>
+        Find(c, name) is { } s ? () => make(s) : null;
+
+    private static ServerRuntime? Find(CliContext c, string name) =>
+        CliSet.FindServer(c, name, out var s, out _) ? s : null;
+
+    private static string KeyOf(ServerRuntime s, params ReadOnlySpan<string> more) =>
+        Journal.KeyOf(["server", s.FullName, .. more]);
+}

@@ -1,0 +1,131 @@
+using System.Globalization;
+using Buoy.Balancer.Control.Cli;
+using Buoy.Balancer.State;
+using Buoy.Balancer.Stats;
+using Buoy.Linux;
+using Buoy.Replication;
+
+namespace Buoy.Balancer.Control.Replication;
+
+/// <summary>
+/// The totals of the statistics page go on where the previous active node left them. Prometheus gets each process's own
+/// counters: it knows resets, and would count twice.
+/// </summary>
+internal sealed class SharedTotals(ControlPlane plane)
+{
+    private static readonly string[] Maxima = ["smax", "qmax", "rate_max", "req_rate_max", "conn_rate_max"];
+
+    private static readonly string[] Fields =
+    [
+        .. Maxima, "stot", "lbtot", "bin", "bout", "dreq", "dresp", "dcon", "dses", "ereq", "econ", "eresp", "wretr",
+        "wredis", "wrew", "req_tot", "conn_tot", "intercepted", "cli_abrt", "srv_abrt", "connect", "reuse", "hrsp_1xx",
+        "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "hrsp_other", "comp_in", "comp_out", "comp_byp", "comp_rsp",
+        "cache_lookups", "cache_hits",
+    ];
+
+    /// <summary>By row: what the active node showed last, and what this process adds to its own counts.</summary>
+    private readonly Dictionary<string, long[]> _last = [], _added = [];
+    private readonly Dictionary<int, long> _activity = [];
+
+    /// <summary>Adds what other processes have counted.</summary>
+    public StatRow Complete(StatRow row)
+    {
+        if (_added.Count > 0 && _added.TryGetValue(NameOf(row), out long[]? added))
+        {
+            long[] own = ValuesOf(row);
+            for (int i = 0; i < Fields.Length; i++)
+            {
+                if (added[i] != 0 && !string.IsNullOrEmpty(row[Fields[i]]))
+                {
+                    row.Set(Fields[i], i < Maxima.Length ? Math.Max(own[i], added[i]) : own[i] + added[i]);
+                }
+            }
+        }
+
+        return row;
+    }
+
+    /// <summary>This node becomes the active one.</summary>
+    public void Continue()
+    {
+        foreach (var row in _last.Count > 0 ? plane.Statistics.Rows(EventLoop.Now, details: false) : [])
+        {
+            if (_last.TryGetValue(NameOf(row), out long[]? last))
+            {
+                _added[NameOf(row)] = [.. ValuesOf(row).Select((own, i) => last[i] - (i < Maxima.Length ? 0 : own))];
+            }
+        }
+    }
+
+    /// <summary>One change for each proxy that has had traffic since the last call.</summary>
+    public IEnumerable<Change> Changes()
+    {
+        var c = plane.State.Counters;
+        foreach (var p in plane.Proxies)
+        {
+            int index = p.Config.Index;
+            long activity = Activity(c.Frontend(index)) + Activity(c.Backend(index));
+            if (activity == _activity.GetValueOrDefault(index))
+            {
+                continue;
+            }
+
+            _activity[index] = activity;
+            List<string> words = ["_totals"];
+            foreach (var row in plane.Statistics.Rows(EventLoop.Now, details: false, only: p).Select(Complete))
+            {
+                long[] values = _last[NameOf(row)] = ValuesOf(row);
+                words.AddRange(values.Any(static v => v != 0) ? [NameOf(row), string.Join(',', values)] : []);
+            }
+
+            yield return new Change(Journal.KeyOf("totals", $"{p.Config.Kind} {p.Config.Name}"), [.. words]);
+        }
+
+        long Activity(int e) => c.Sum(e, Counter.ConnectionsTotal) + c.Sum(e, Counter.SessionsTotal)
+            + c.Sum(e, Counter.BytesIn) + c.Sum(e, Counter.BytesOut);
+    }
+
+    /// <summary>Runs <c>_totals [ROW VALUES]...</c>.</summary>
+    /// <param name="isLate">They are the last counts of the node that this one has just followed.</param>
+    public CliReply Take(string[] words, bool isLate)
+    {
+        for (int at = 1; at + 1 < words.Length; at += 2)
+        {
+            long[] values = [.. words[at + 1].Split(',').Select(Number)];
+            Array.Resize(ref values, Fields.Length);
+            if (isLate)
+            {
+                long[] before = _last.GetValueOrDefault(words[at]) ?? new long[Fields.Length];
+                long[] added = _added.GetValueOrDefault(words[at]) ?? new long[Fields.Length];
+                _added[words[at]] = [.. values.Select((v, i) => added[i] + Math.Max(0, v - before[i]))];
+            }
+
+            _last[words[at]] = values;
+        }
+
+        return CliReply.Done;
+    }
+
+    /// <summary><c>clear counters</c>: the maxima, or all.</summary>
+    public void Clear(bool all)
+    {
+        _activity.Clear();
+        foreach (long[] values in _added.Values.Concat(_last.Values))
+        {
+            Array.Clear(values, 0, all ? values.Length : Maxima.Length);
+        }
+    }
+
+    /// <summary>A server that is added under the name of a deleted one starts from zero.</summary>
+    public void Forget(string server)
+    {
+        _last.Remove($"{StatObject.Server} {server}");
+        _added.Remove($"{StatObject.Server} {server}");
+    }
+
+    private static string NameOf(StatRow row) => $"{row.Type} {row["pxname"]}/{row["svname"]}";
+
+    private static long[] ValuesOf(StatRow row) => [.. Fields.Select(f => Number(row[f]))];
+
+    private static long Number(string? text) => long.TryParse(text, CultureInfo.InvariantCulture, out long n) ? n : 0;
+}

@@ -1,0 +1,60 @@
+using Buoy.Replication;
+
+namespace Buoy.Balancer.Control.Replication;
+
+/// <summary>
+/// Commands that another node has just run. Tools written for two HAProxy processes send each command to both nodes:
+/// the second must neither add a line again nor fail because the first has done its work.
+/// </summary>
+internal sealed class Twins(Journal journal)
+{
+    private const long KeptMs = 600_000;
+
+    private readonly Dictionary<ulong, Queue<Twin>> _byCommand = [];
+    private readonly Queue<Twin> _byAge = [];
+
+    public void Add(Frame entry, Change change, long now)
+    {
+        while (_byAge.TryPeek(out var oldest) && (oldest.Until < now || _byAge.Count >= Journal.MaxEntries))
+        {
+            _byAge.Dequeue();
+            if (_byCommand.TryGetValue(oldest.Typed, out var same) && ReferenceEquals(same.Peek(), oldest))
+            {
+                _ = Take(oldest.Typed, now);
+            }
+        }
+
+        var twin = new Twin(change.Typed, entry.Key, entry.Stamp, change.Appends, change.Response, now + KeptMs);
+        _byAge.Enqueue(twin);
+        _byCommand.TryAdd(twin.Typed, []);
+        _byCommand[twin.Typed].Enqueue(twin);
+    }
+
+    /// <summary>The same command of another node, each once; null: there is none.</summary>
+    public Twin? Take(ulong typed, long now)
+    {
+        if (!_byCommand.TryGetValue(typed, out var same))
+        {
+            return null;
+        }
+
+        var twin = same.Dequeue();
+        _ = same.Count == 0 && _byCommand.Remove(typed);
+        return twin.Until < now ? null : twin;
+    }
+
+    /// <summary>What it has added is still there, so the command is not run again.</summary>
+    public bool IsAdded(Twin twin) => twin.Appends && journal[twin.Key]?.Stamp == twin.Stamp;
+
+    /// <summary>Nothing has reversed it, so its response is true also where the command fails now.</summary>
+    public bool Stands(Twin twin) => journal[twin.Key] is not { } entry || entry.Stamp == twin.Stamp;
+
+    /// <summary>After a move, a repeated command is somebody's who only talks to the active node.</summary>
+    public void Clear()
+    {
+        _byCommand.Clear();
+        _byAge.Clear();
+    }
+
+    internal sealed record Twin(ulong Typed, string Key, long Stamp, bool Appends, string Response, long Until);
+}

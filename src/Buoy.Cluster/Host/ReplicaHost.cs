@@ -1,0 +1,71 @@
+using Buoy.Linux;
+using Buoy.Membership;
+using Buoy.Replication;
+
+namespace Buoy.Cluster.Host;
+
+/// <summary>Carries the chunks of a <see cref="ReplicaHub"/> through the ring, one at a time.</summary>
+internal sealed class ReplicaHost
+{
+    private const byte Mark = (byte)RingMessageKind.Replica;
+
+    /// <summary>After a full chunk. It bounds the share of the daemon's time that replication takes.</summary>
+    private const int PauseMs = 2;
+
+    private readonly EventLoop _loop;
+    private readonly IClusterEngine _engine;
+    private readonly ReplicaHub _hub;
+    private readonly Action<byte[]> _send;
+    private readonly byte[] _chunk = new byte[ReplicaHub.ChunkSize];
+    private EventLoop.LoopTimer? _timer;
+    private bool _isUnderWay;
+
+    /// <param name="send">Into the total order.</param>
+    public ReplicaHost(EventLoop loop, IClusterEngine engine, ReplicaHub hub, Action<byte[]> send)
+    {
+        (_loop, _engine, _hub, _send) = (loop, engine, hub, send);
+        _chunk[0] = Mark;
+        hub.Self = engine.LocalNodeId;
+        hub.HasOutput = () => Plan(0);
+    }
+
+    /// <summary>Whether a message of the total order is one of these.</summary>
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
+
+    public void OnView(ClusterView view)
+    {
+        _isUnderWay = false;
+        _hub.OnView([.. view.Members.Select(static m => m.NodeId)]);
+    }
+
+    public void OnMessage(uint sender, ReadOnlySpan<byte> message)
+    {
+        // A reload of corosync.conf can give the ring a cipher.
+        _hub.IsEncrypted = _engine.IsEncrypted;
+        if (sender != _hub.Self)
+        {
+            _hub.OnChunk(sender, message[1..]);
+            return;
+        }
+
+        _isUnderWay = false;
+        Plan(message.Length == _chunk.Length ? PauseMs : 0);
+    }
+
+    private void Plan(int ms)
+    {
+        if (!_isUnderWay && _timer is not { Pending: true })
+        {
+            _timer = _loop.Schedule(ms, Send);
+        }
+    }
+
+    private void Send()
+    {
+        if (_hub.NextChunk(_chunk.AsSpan(1)) is > 0 and var length)
+        {
+            _isUnderWay = true;
+            _send(_chunk[..(1 + length)]);
+        }
+    }
+}

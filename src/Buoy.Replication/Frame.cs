@@ -1,0 +1,84 @@
+using System.Text;
+
+namespace Buoy.Replication;
+
+/// <summary>What a <see cref="Frame"/> is. Released values never change; unknown ones are skipped.</summary>
+public enum FrameKind : byte
+{
+    /// <summary>An entry of a <see cref="Journal"/>.</summary>
+    Entry = 1,
+
+    /// <summary>For those who listen now; nobody keeps it.</summary>
+    Event = 2,
+
+    /// <summary>Asks for <see cref="Synced"/> with the same stamp, once everything before it has arrived.</summary>
+    Sync = 3,
+
+    Synced = 4,
+
+    /// <summary>A daemon takes part in this view.</summary>
+    Hello = 5,
+
+    /// <summary>A daemon has sent all its entries.</summary>
+    Complete = 6,
+
+    /// <summary>To a balancer: its node is the active one (stamp 1), or is not.</summary>
+    Role = 7,
+}
+
+/// <summary>The unit of replication, between a balancer and its daemon and between daemons.</summary>
+/// <param name="Key">Parts that each end in <see cref="Journal.Separator"/>.</param>
+/// <param name="Stamp">Nanoseconds since 1970 for an entry; no two entries have the same.</param>
+public sealed record Frame(FrameKind Kind, string Key = "", long Stamp = 0, ReadOnlyMemory<byte> Body = default)
+{
+    /// <summary>The largest frame, in bytes.</summary>
+    public const int MaxLength = 80 << 20;
+
+    /// <summary>Whose journal: a balancer resource's, or with an empty name the cluster's.</summary>
+    public string Scope { get; init; } = "";
+
+    /// <summary>An entry replaces only keys that sort before this one; empty: all that begin with its key.</summary>
+    public string Until { get; init; } = "";
+
+    /// <summary>It holds a private key, and passes only an encrypted ring.</summary>
+    public bool IsSecret { get; init; }
+
+    /// <summary>About what it takes in memory.</summary>
+    public int Size => Body.Length + (2 * Key.Length) + 128;
+
+    /// <summary>What stands before <see cref="Body"/> on the wire. It begins with the length of the rest.</summary>
+    public byte[] Header()
+    {
+        using var bytes = new MemoryStream();
+        using var w = new BinaryWriter(bytes, Encoding.UTF8);
+        w.Write(0);
+        w.Write((byte)Kind);
+        w.Write(IsSecret);
+        w.Write(Stamp);
+        w.Write(Scope);
+        w.Write(Key);
+        w.Write(Until);
+        bytes.Position = 0;
+        w.Write((int)bytes.Length - sizeof(int) + Body.Length);
+        return bytes.ToArray();
+    }
+
+    /// <summary>The frame in the bytes behind its length; null: they are none.</summary>
+    internal static Frame? Read(byte[] bytes)
+    {
+        using var r = new BinaryReader(new MemoryStream(bytes), Encoding.UTF8);
+        try
+        {
+            var (kind, secret, stamp) = ((FrameKind)r.ReadByte(), r.ReadBoolean(), r.ReadInt64());
+            var (scope, key, until) = (r.ReadString(), r.ReadString(), r.ReadString());
+            return new Frame(kind, key, stamp, bytes.AsMemory((int)r.BaseStream.Position))
+            {
+                Scope = scope, Until = until, IsSecret = secret,
+            };
+        }
+        catch (Exception e) when (e is IOException or FormatException)
+        {
+            return null;
+        }
+    }
+}

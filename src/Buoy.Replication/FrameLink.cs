@@ -1,0 +1,107 @@
+using Buoy.Linux;
+
+namespace Buoy.Replication;
+
+/// <summary>A stream socket between a balancer and its daemon. Neither side ever blocks on it.</summary>
+public sealed class FrameLink : IDisposable
+{
+    private const int BufferSize = 32 << 10;
+
+    /// <summary>The other side has stopped reading if this much waits for it.</summary>
+    private const long MaxBacklog = 4L * Journal.MaxBytes;
+
+    private readonly EventLoop _loop;
+    private readonly Action<Frame> _came;
+    private readonly FrameWriter _writer = new();
+    private readonly FrameReader _reader = new();
+    private readonly byte[] _buffer = new byte[BufferSize];
+    private ReadOnlyMemory<byte> _unsent;
+    private bool _writes;
+    private int _fd;
+
+    /// <param name="fd">The link closes it.</param>
+    public FrameLink(EventLoop loop, int fd, Action<Frame> came)
+    {
+        (_loop, _fd, _came) = (loop, fd, came);
+        _ = ProcessControl.MakeNonBlocking(fd);
+        loop.Add(fd, PollEvents.Readable, _ => OnReady());
+    }
+
+    /// <summary>The other side has gone.</summary>
+    public Action? Ended { get; set; }
+
+    public bool IsOpen => _fd >= 0;
+
+    /// <summary>About how many bytes wait to be sent.</summary>
+    public long Backlog => _writer.Backlog;
+
+    /// <summary>Sent in the loop's next turn, together with what follows it until then.</summary>
+    public void Send(Frame frame)
+    {
+        if (IsOpen && Backlog > MaxBacklog)
+        {
+            End();
+        }
+        else if (IsOpen)
+        {
+            _writer.Add(frame);
+            SetWriting(true);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        if (IsOpen)
+        {
+            _loop.Remove(_fd);
+            ControlSocket.Close(_fd);
+            _fd = -1;
+        }
+    }
+
+    /// <summary>One buffer each way per turn: a large journal must not hold up the loop's other work.</summary>
+    private void OnReady()
+    {
+        _unsent = _unsent.IsEmpty ? _buffer.AsMemory(0, _writer.Fill(_buffer)) : _unsent;
+        if (!_unsent.IsEmpty)
+        {
+            // A failure shows when the socket is read.
+            _unsent = _unsent[Math.Max(0, ControlSocket.Send(_fd, _unsent.Span))..];
+        }
+
+        SetWriting(!_unsent.IsEmpty || !_writer.IsEmpty);
+        Span<byte> input = stackalloc byte[BufferSize];
+        int n = ControlSocket.Receive(_fd, input);
+        if (n != -ControlSocket.EAgain && (n <= 0 || !_reader.Take(input[..n], Deliver)))
+        {
+            End();
+        }
+    }
+
+    private void Deliver(Frame frame)
+    {
+        if (IsOpen)
+        {
+            _came(frame);
+        }
+    }
+
+    private void SetWriting(bool writes)
+    {
+        if (writes != _writes)
+        {
+            _writes = writes;
+            _loop.Modify(_fd, PollEvents.Readable | (writes ? PollEvents.Writable : 0));
+        }
+    }
+
+    private void End()
+    {
+        if (IsOpen)
+        {
+            Dispose();
+            Ended?.Invoke();
+        }
+    }
+}

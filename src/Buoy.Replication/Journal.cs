@@ -1,0 +1,91 @@
+namespace Buoy.Replication;
+
+/// <summary>
+/// Changes in the order of their stamps. Keys form a tree, and an entry replaces the older ones at and below its key:
+/// a deleted server takes its weight with it, and a reload, whose key is empty, everything. Replicas that have taken
+/// the same entries are equal, in whatever order those came. Pure.
+/// </summary>
+/// <param name="salt">Keeps this replica's stamps apart from those of others.</param>
+public sealed class Journal(int salt)
+{
+    /// <summary>Ends each part of a key. No word of a command contains it.</summary>
+    public const char Separator = '\n';
+
+    /// <summary>Limits for whoever adds entries. The daemon's pauses for garbage collection grow with them.</summary>
+    public const int MaxEntries = 100_000, MaxBytes = 64 << 20;
+
+    /// <summary>The key of an empty entry which says that changes were left out.</summary>
+    public const string OverflowKey = "overflow\n";
+
+    private const int SaltBits = 12;
+
+    private readonly SortedSet<Frame> _byKey =
+        new(Comparer<Frame>.Create(static (a, b) => string.CompareOrdinal(a.Key, b.Key)));
+
+    private readonly SortedSet<Frame> _byStamp = new(Comparer<Frame>.Create(static (a, b) =>
+        a.Stamp != b.Stamp ? a.Stamp.CompareTo(b.Stamp) : string.CompareOrdinal(a.Key, b.Key)));
+
+    private long _clock, _bytes;
+
+    /// <summary>Oldest first.</summary>
+    public IReadOnlyCollection<Frame> Entries => _byStamp;
+
+    public bool IsFull => _byStamp.Count >= MaxEntries || _bytes >= MaxBytes;
+
+    public Frame? this[string key] => _byKey.TryGetValue(Probe(key), out var entry) ? entry : null;
+
+    public static string KeyOf(params ReadOnlySpan<string> parts) => string.Join(Separator, parts) + Separator;
+
+    public static long StampOf(DateTimeOffset time) => (time - DateTimeOffset.UnixEpoch).Ticks * 100;
+
+    /// <summary>A stamp that is later than all that this replica has seen, whatever the clocks say.</summary>
+    public long NextStamp(DateTimeOffset now) => _clock =
+        (((Math.Max(_clock, StampOf(now)) >> SaltBits) + 1) << SaltBits) + (salt & ((1 << SaltBits) - 1));
+
+    /// <summary>The entries at and below a key.</summary>
+    public IEnumerable<Frame> Below(string key) => _byKey.GetViewBetween(Probe(key), Probe(key + char.MaxValue));
+
+    /// <summary>False: it is known, or a later entry has replaced it.</summary>
+    public bool Take(Frame entry)
+    {
+        _clock = Math.Max(_clock, entry.Stamp);
+        for (int end = 0; end <= entry.Key.Length; end++)
+        {
+            if ((end == 0 || entry.Key[end - 1] == Separator) && this[entry.Key[..end]] is { } above
+                && above.Stamp >= entry.Stamp && Reaches(above, entry))
+            {
+                return false;
+            }
+        }
+
+        if (entry.Key.Length == 0 && !(_byStamp.Max?.Stamp > entry.Stamp))
+        {
+            // The usual reload: no walk through a large journal.
+            _byKey.Clear();
+            _byStamp.Clear();
+            _bytes = 0;
+        }
+
+        foreach (var old in Below(entry.Key).Where(e => e.Stamp < entry.Stamp && Reaches(entry, e)).ToList())
+        {
+            _byKey.Remove(old);
+            _byStamp.Remove(old);
+            _bytes -= old.Size;
+        }
+
+        _byKey.Add(entry);
+        _byStamp.Add(entry);
+        _bytes += entry.Size;
+        return true;
+    }
+
+    /// <summary>Later entries that came before this one, and whose effect it would undo. Oldest first.</summary>
+    public IReadOnlyList<Frame> Overtaken(Frame entry) => _byStamp.Max?.Stamp > entry.Stamp
+        ? [.. Below(entry.Key).Where(e => e.Stamp > entry.Stamp && Reaches(entry, e)).OrderBy(static e => e.Stamp)]
+        : [];
+
+    private static bool Reaches(Frame above, Frame below) =>
+        above.Until.Length == 0 || string.CompareOrdinal(below.Key, above.Until) < 0;
+
+    private static Frame Probe(string key) => new(FrameKind.Entry, key);
+}
