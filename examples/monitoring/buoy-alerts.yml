@@ -31,6 +31,20 @@ groups:
         annotations:
           summary: "{{ $labels.node }} could not take over now"
           description: "Losing the other node would stop the service. crm status names the reason."
+      - alert: BuoyFilesDiffer
+        expr: max by (node, file) (buoy_file_differs) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.file }} differs on {{ $labels.node }}"
+          description: "A failover would change the service. buoy diff shows how, and buoy apply makes the nodes equal."
+      - alert: BuoyNotReplicated
+        expr: max by (node, kind) (buoy_replication_problem) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} does not share the balancer's state ({{ $labels.kind }})"
+          description: "A failover would change the service. crm status names the reason."
       - alert: BuoyNoQuorum
         expr: buoy_quorate == 0
         for: 30s

@@ -33,4 +33,10 @@ public sealed record BalancerSetup(
     string Resource, IReadOnlyList<string> Command, IReadOnlyList<string> Arguments, string LoadedList)
 {
     public string Name => BalancerContext.NameOf(Resource);
+
+    /// <summary>The environment that each balancer starts with, as NAME=VALUE.</summary>
+    public static IReadOnlyList<string> Variables => AgentEnvironment.Lines(AgentEnvironment.Inherited());
+
+    /// <summary>Why a check has failed, from what it wrote.</summary>
+    public static string Reason(string output) => BalancerWords.Reason(output.Split('\n'));
 }

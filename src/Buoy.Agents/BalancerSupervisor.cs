@@ -69,7 +69,7 @@ internal sealed class BalancerSupervisor(
         _links ??= options.Balancers is not { } shared ? null
             : new(loop, shared.Hub, BalancerContext.NameOf(resource), launcher.PathOf(resource, ".sock"))
             {
-                Reloaded = Renew, Changed = () => options.Addresses?.Turn(),
+                Reloaded = Renew, Changed = () => loop.Post(() => options.Addresses?.Turn()),
             };
         if (Started is null && launcher.Adopt(p, [p.PidFile]) is [var found] && Keep(found))
         {

@@ -158,6 +158,12 @@ public sealed record MembershipReport
     /// <summary>One for each floating IP that has a standby. Null: the daemon is older.</summary>
     public IReadOnlyList<TakeoverReport>? Takeovers { get; init; }
 
+    /// <summary>Null: no built-in balancer is configured, or the daemon is older.</summary>
+    public SharingReport? Sharing { get; init; }
+
+    /// <summary>By floating IP's resource, the node that answers for it. The CIB learns of a takeover later.</summary>
+    public IReadOnlyDictionary<string, string>? Serving { get; init; }
+
     /// <summary>What corosync-qdevice-tool prints; null: there is no quorum device.</summary>
     public DeviceReport? Device { get; init; }
 

@@ -18,7 +18,7 @@ public sealed partial class ManualTests
     [
         "tutorial", "concepts", "comparison", "install", "migrate", "operate", "status", "maintenance", "failover",
         "protection", "witness", "fencing", "tls", "monitoring", "console", "troubleshoot", "security", "ring",
-        "settings", "reference",
+        "settings", "pair", "reference",
     ];
 
     /// <summary>Commands that a test of the lab runs instead: its file, and words of it that show this.</summary>
@@ -28,6 +28,11 @@ public sealed partial class ManualTests
         ["./buoy package --arch amd64"] = ("PackageTests.cs", "\"amd64\""),
         ["./buoy package --arch arm64"] = ("PackageTests.cs", "\"arm64\""),
         ["corosync-quorumtool -e 1"] = ("../switch/lone_node.py", "\"corosync-quorumtool\", \"-e\", \"1\""),
+        ["buoy diff"] = ("../pair/files.py", "buoy(\"diff\""),
+        ["buoy apply"] = ("../pair/files.py", "buoy(\"apply\")"),
+        ["buoy apply --undo"] = ("../pair/files.py", "\"apply\", \"--undo\""),
+        ["crm cluster diff FILE"] = ("../pair/files.py", "\"cluster\", \"diff\""),
+        ["crm cluster copy FILE"] = ("../pair/files.py", "\"cluster\", \"copy\""),
         ["buoy balancer"] = ("../boot/emulated.sh", "balancer -db -f"),
         ["buoy cluster --engine corosync"] =
             ("Compatibility/CorosyncEngineTests.cs", "cluster --engine corosync </dev/null"),

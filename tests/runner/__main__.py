@@ -31,6 +31,7 @@ tiers of --long (their packages: .ci/run --long):
             --long network --help
   kernels   connection protection on Debian's kernels under qemu; see
             --long kernels --help
+  pair      runtime state and files follow the floating IP; see --long pair --help
 
 A test that passes its time limit fails, and the others go on. A skip fails
 unless tests/runner/allowed-skips.txt allows it on this machine. In realtime and

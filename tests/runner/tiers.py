@@ -18,7 +18,7 @@ from report import Result
 
 LONG = ["realtime", "compare", "soak"]
 # The tiers that are programs of their own, and their directories.
-SCRIPTS = {"promise": "failover", "nemesis": "failover", "network": "network", "kernels": "kernels"}
+SCRIPTS = {"promise": "failover", "nemesis": "failover", "network": "network", "kernels": "kernels", "pair": "pair"}
 SCRIPT_SECONDS = 4 * 3600
 
 # Seconds for a test and for a program.

@@ -3,6 +3,9 @@ namespace Buoy.Balancer.Health;
 /// <summary>States that come from outside.</summary>
 public sealed partial class ServerHealth
 {
+    /// <summary>Goes on with the counter of another balancer that has the same state.</summary>
+    public void Continue(int health) => Health = Math.Clamp(health, 0, Full);
+
     /// <summary>The state that a predecessor saved, in place of the first one.</summary>
     /// <param name="enabled">The maintenance of the configuration had been ended.</param>
     /// <param name="health">The counter; null = it stays.</param>

@@ -11,28 +11,34 @@ namespace Buoy.Balancer.Stats;
 internal static class StatsPage
 {
     private const string Style = """
-        :root{color-scheme:light dark;--line:#8884;--head:#e8eef7;--ok:#17733a;--bad:#b3261e;--warn:#8a5a00;--dim:#666}
-        @media(prefers-color-scheme:dark){:root{--head:#20304a;--ok:#5fd38a;--bad:#ff8a80;--warn:#ffd166;--dim:#999}}
-        body{font:14px/1.4 system-ui,sans-serif;margin:1rem;overflow-wrap:anywhere}
-        h1{font-size:1.35rem;margin:0 0 .4rem}
-        h2{font-size:1.05rem;margin:1.4rem 0 .35rem}
-        .facts{display:flex;flex-wrap:wrap;gap:.2rem 1.6rem;color:var(--dim)}
-        .facts b{color:CanvasText;font-weight:600}nav{margin:.5rem 0}nav a{margin-right:1rem;display:inline-block}
-        .wrap{overflow-x:auto}
-        table{border-collapse:collapse;font-variant-numeric:tabular-nums;font-size:11px;min-width:100%}
-        th,td{border:1px solid var(--line);padding:.16rem .2rem;text-align:right;white-space:nowrap}
-        th{background:var(--head);font-weight:600;text-align:center}td:first-child,td.s{text-align:left}
-        td:first-child{position:sticky;left:0;background:Canvas}td[title]{text-decoration:underline dotted var(--dim)}
-        tr.up td:first-child{border-left:4px solid var(--ok)}tr.down td:first-child{border-left:4px solid var(--bad)}
-        tr.half td:first-child{border-left:4px solid var(--warn)}tr.off td:first-child{border-left:4px solid var(--dim)}
-        tr.off{color:var(--dim)}tr.total td{font-weight:600;background:#8881}
-        .up .s{color:var(--ok)}.down .s{color:var(--bad)}
-        .half .s{color:var(--warn)}footer{margin-top:1.2rem;color:var(--dim);font-size:12px}
-        @media(max-width:1200px){td:first-child::after{content:var(--state);display:block;color:var(--dim)}}
+        :root{color-scheme:light dark;--page:#f3f5f8;--accent:#1f62c4;--card:#fff;--edge:#d5dbe3;--ink:#1a2230;
+        --soft:#566173;--good:#17733a;--warning:#8a5a00;--critical:#b3261e}
+        @media(prefers-color-scheme:dark){:root{--page:#10141b;--accent:#7db2ff;--card:#1a202b;--edge:#333d4d;
+        --ink:#e6eaf0;--soft:#a2adbd;--good:#5fd38a;--warning:#ffd166;--critical:#ff8a80}}
+        body{font:14px/1.45 system-ui,sans-serif;margin:1rem;overflow-wrap:anywhere;color:var(--ink);
+        background:var(--page)}a{color:var(--accent)}h1{font-size:22px;margin:0 0 .4rem}
+        h2{font-size:16px;margin:1.2rem 0 .35rem}
+        .facts{display:flex;flex-wrap:wrap;gap:.2rem 1.6rem;color:var(--soft)}
+        .facts b{color:var(--ink);font-weight:600}nav{margin:.5rem 0}nav a{margin-right:1rem;display:inline-block}
+        .wrap{overflow-x:auto;border:1px solid var(--edge);border-radius:8px;background:var(--card)}
+        table{border-collapse:collapse;border-style:hidden solid;border-color:#0000;border-width:0;
+        font-variant-numeric:tabular-nums;font-size:11px;min-width:100%}
+        th,td{border:solid var(--edge);border-width:1px 0 0;padding:.3rem .22rem;text-align:right;white-space:nowrap}
+        th{color:var(--soft);font-weight:600}th[colspan]{text-align:center;border-left-width:1px}
+        td:first-child,td.s{text-align:left}td:first-child{position:sticky;left:0;background:var(--card)}
+        td[title]{text-decoration:underline dotted var(--soft)}
+        tr.up td:first-child{border-left:4px solid var(--good)}
+        tr.down td:first-child{border-left:4px solid var(--critical)}
+        tr.half td:first-child{border-left:4px solid var(--warning)}
+        tr.off td:first-child{border-left:4px solid var(--soft)}
+        tr.off{color:var(--soft)}tr.total td{font-weight:600;background:#8881}
+        .up .s{color:var(--good)}.down .s{color:var(--critical)}
+        .half .s{color:var(--warning)}footer{margin-top:1.2rem;color:var(--soft);font-size:12px}
+        @media(max-width:1200px){td:first-child::after{content:var(--state);display:block;color:var(--soft)}}
         @media(min-width:1201px){td+td{white-space:normal;overflow-wrap:normal}tr+tr th{font-weight:400}}
         .up{--state:"up"}.down{--state:"down"}.half{--state:"limited"}
-        #buoy-cluster.old{opacity:.5;filter:grayscale(1)}#buoy-cluster>b{color:var(--bad)}
-        #buoy-tip{position:fixed;inset:auto 0 0;padding:.6rem 1rem;background:var(--head);white-space:pre-line}
+        #buoy-cluster.old{opacity:.5;filter:grayscale(1)}#buoy-cluster>b{color:var(--critical)}
+        #buoy-tip{position:fixed;inset:auto 0 0;padding:.6rem 1rem;background:var(--card);white-space:pre-line}
         """;
 
     /// <summary>A refresh would put tables that are wider than the window back to their beginning.</summary>

@@ -116,6 +116,9 @@ public sealed class ClusterController
     /// <summary>What this daemon has seen since it started.</summary>
     public IEnumerable<KeyValuePair<string, long>> Counters => _parts.Failovers.Counters;
 
+    /// <summary>The latest failover that this node has seen to its end.</summary>
+    public Control.FailoverRecord? LastFailover => _parts.Failovers.Last;
+
     /// <summary>Whether a failover is under way, or was just now.</summary>
     public bool IsRecording(long nowMs) => _parts.Failovers.IsRecording(nowMs);
 

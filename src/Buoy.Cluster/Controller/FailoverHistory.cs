@@ -31,6 +31,8 @@ internal sealed class FailoverHistory(ControllerDesk desk)
         new("cluster.failover-ms", (long)_failoverMs),
     ];
 
+    public FailoverRecord? Last => _records.Count > 0 ? _records[^1] : null;
+
     /// <summary>Whether a failover is under way, or was just now.</summary>
     public bool IsRecording(long nowMs) => _open is not null || nowMs < _closed?.Until;
 

@@ -5,6 +5,7 @@ using Buoy.Agents;
 using Buoy.Cib.Persistence;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Alerts;
+using Buoy.Cluster.Sharing;
 using Buoy.Cluster.Witness;
 using Buoy.Control;
 using Buoy.Linux;
@@ -61,6 +62,9 @@ public sealed record ClusterDaemonOptions
     /// <summary>What the executor's balancers share with the other nodes; null: nothing is replicated.</summary>
     public BalancerContext? Balancers { get; init; }
 
+    /// <summary>Files and directories, besides those of the balancers, that other nodes may have written.</summary>
+    public IReadOnlyList<string> Writable { get; init; } = [];
+
     /// <summary>Ends the machine when this daemon does not; null: it has none.</summary>
     public Watchdog? Watchdog { get; init; }
 
@@ -105,6 +109,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
     private readonly ReloadHost _reload;
     private readonly AcmeHost _acme;
     private readonly ReplicaHost? _replica;
+    private readonly SharingHost? _sharing;
     private readonly CibWriter _writer;
     private WatchdogKeeper? _watchdog;
     private readonly EventQueue<ControllerEvent> _events;
@@ -163,6 +168,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
 
             _guard?.OnTurn();
             _splice?.OnTurn();
+            _sharing?.OnTurn();
         });
         _writer = new CibWriter(store, loop, (sequence, error) => Feed(new CibPersisted(sequence, error)),
             () => Log.Controller(_log, LogTopic.Configuration, "the disk has room again: the CIB is written"));
@@ -184,6 +190,8 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             (id, response) => _control.Answer(id, response));
         _acme = new AcmeHost(loop, engine, options, SendBehind);
         _replica = options.Balancers is null ? null : new ReplicaHost(loop, engine, options.Balancers.Hub, SendBehind);
+        _sharing = options.Balancers is null ? null
+            : new SharingHost(loop, engine, executor, _controller, options, id => NameOf(id, null));
         // An attribute of the node: all see it before a failover, in crm status and by alerts.
         executor.ReadinessChanged += (resource, problem) =>
         {
@@ -297,6 +305,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         _reload.OnView(view);
         _acme.OnView(view);
         _replica?.OnView(view);
+        _sharing?.OnView(view);
         _splice?.OnView(view);
         long now = EventLoop.Now;
         Feed(new ViewInstalled(view, _engine.Status.ExpectedVotes, _sleep.SleptMs(now, _controller.SleepsCountFrom),
@@ -370,6 +379,7 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         _folder.Dispose();
         _control.Dispose();
         _acme.Dispose();
+        _sharing?.Dispose();
         _services.Dispose();
         _guard?.Dispose();
         _witness.Dispose();
@@ -559,6 +569,11 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             case var _ when _services.Handle(r) is { } answer:
                 _control.Answer(id, answer);
                 break;
+            case var _ when _sharing?.Handle(r, response => _control.Answer(id, response)) == true:
+                break;
+            case ControlCommand.History when _sharing is not null:
+                _control.Answer(id, new ControlResponse(ControlStatus.Ok, _sharing.History.Json));
+                break;
             case ControlCommand.Drain:
                 _control.Answer(id, Drain(r));
                 break;
@@ -682,6 +697,10 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
             Takeovers = _options.Addresses is not { } floating ? null : [.. floating.Outlooks().Select(o =>
                 new TakeoverReport(o.Resource, NameOf(o.Node, null), o.Outlook.Ms, o.Outlook.Obstacle,
                     floating.Plans.GetValueOrDefault(o.Resource).NoEarly is not null))],
+            Sharing = _sharing?.Report(),
+            Serving = _options.Addresses?.Hosts.Select(h => (h.Resource, Node: _options.Addresses.ServerOf(h.Resource)))
+                .Where(static a => a.Node is not null)
+                .ToDictionary(static a => a.Resource, a => NameOf(a.Node!.Value, null)),
             Device = s.Device is var (brief, full) ? new DeviceReport(brief, full) : null,
             Witness = _witness.Report(id => NameOf(id, null)),
         };

@@ -109,6 +109,9 @@ internal static partial class Log
     [LoggerMessage(220, LogLevel.Warning, "acme: {Text}")]
     public static partial void Acme(ILogger log, string text);
 
+    [LoggerMessage(230, LogLevel.Warning, "files: {Text}")]
+    public static partial void Sharing(ILogger log, string text);
+
     [LoggerMessage(209, LogLevel.Warning, "alert agent {Path} ended with {Status}: {Reason}")]
     public static partial void Alert(ILogger log, string path, int status, string reason);
 

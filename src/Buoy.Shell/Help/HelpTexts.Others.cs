@@ -217,6 +217,12 @@ internal static partial class HelpTexts
         restart
           Stops the cluster on this node and starts it again.
           > restart
+        copy FILE [NODE …]
+          Writes a file on the other nodes, where buoy apply may write. No ssh is used.
+          > copy /etc/haproxy/deny.list
+        diff [--checksum] FILE [NODE …]
+          Shows how a file differs on the other nodes.
+          > diff /etc/haproxy/haproxy.cfg
         enable
           Lets the cluster start with the machine.
           > enable

@@ -61,9 +61,34 @@ internal sealed class ClusterLevel(Crm crm) : Level(crm)
                 return Service(command);
             case "witness":
                 return new WitnessCommand(Crm).Run(a);
+            case "copy" or "diff":
+                return Files(command, a);
             default:
                 return NotSupported(command);
         }
+    }
+
+    /// <summary><c>copy FILE [NODE ...]</c>, <c>diff [--checksum] FILE [NODE ...]</c>; no ssh is needed.</summary>
+    private bool Files(string command, IReadOnlyList<string> a)
+    {
+        bool namesOnly = command == "diff" && a.Contains("--checksum");
+        if (a.Where(w => !namesOnly || w != "--checksum").ToArray() is not [{ Length: > 0 } file, .. var nodes])
+        {
+            return Usage(command, "file [node ...]", 0);
+        }
+
+        var what = new FileRequest { File = Path.GetFullPath(file), Nodes = nodes.Length > 0 ? nodes : null };
+        var files = new SharedFiles(Crm.Connection, Crm.Output);
+        if (command == "copy")
+        {
+            files.Copy(what);
+        }
+        else
+        {
+            _ = files.Diff(what, namesOnly);
+        }
+
+        return true;
     }
 
     /// <summary>Through the service manager, which owns the daemon.</summary>

@@ -82,6 +82,12 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         CannotContinue = Gauge("buoy_node_cannot_continue_connections",
             "1 for each online node that could not continue protected connections, with what it lacks.", "node",
             "lack"),
+        FileDiffers = Gauge("buoy_file_differs",
+            "1 for each file of a balancer's configuration that is not as on the active node.", "resource", "node",
+            "file"),
+        Unreplicated = Gauge("buoy_replication_problem",
+            "1 where a node lacks the applied files (apply), or runtime state is not replicated (overflow, secrets).",
+            "resource", "node", "kind"),
         Fenced = Gauge("buoy_fencing_timestamp_seconds",
             "When a fencing ended, or began where it is pending; the last one of each kind.",
             "node", "action", "state"),
@@ -144,6 +150,16 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
 
     private void Nodes(MetricText to, StatusView view)
     {
+        foreach (var f in SharingSection.Files(facts.Membership, view))
+        {
+            to.Add(FileDiffers, 1, f.Resource, f.Node, f.File);
+        }
+
+        foreach (var p in facts.Membership.Sharing?.Problems ?? [])
+        {
+            to.Add(Unreplicated, 1, p.Resource, p.Node, p.Kind);
+        }
+
         var unready = ReadinessSection.NotReady(facts.Cib).Select(static n => n.Node)
             .Concat(Failures().Where(static f => double.IsPositiveInfinity(f.Count)).Select(static f => f.Node))
             .ToHashSet();

@@ -45,13 +45,25 @@ public sealed class ClusterOverview
     public Finding LastEvent => Facts.Failovers is [.., var last]
         ? new(Health.Neutral, $"{Span(Now - last.At)} ago",
             $"{last.At.ToLocalTime():HH:mm:ss}: {last.Cause}. {Outcome(last)}")
-        : new(Health.Neutral, "None", "Nothing has moved since this node's daemon started.");
+        : new(Health.Neutral, "None", "Nothing has moved yet.");
 
     public IEnumerable<Finding> Drains => Facts.Drains.Select(d => new Finding(
         Health.Warning, $"{d.Connections} connection{(d.Connections == 1 ? "" : "s")}",
         $"Keep {d.Node} running: it drains connections of {AddressOf(d.Resource)} for up to "
             + $"{Span(TimeSpan.FromMilliseconds(d.LeftMs))}."))
         .DefaultIfEmpty(new(Health.Neutral, "Nothing", "No node reports draining connections."));
+
+    /// <summary>Whether every online node would serve the same; null: no built-in balancer is configured.</summary>
+    public Finding? Files => Facts.Membership.Sharing switch
+    {
+        null => null,
+        { Differences: { Count: > 0 and var n } } => new(
+            Health.Warning, n == 1 ? "1 file differs" : $"{n} files differ", "A failover would change the service."),
+        { Problems.Count: > 0 } => new(Health.Warning, "Not in step", "A failover would change the service."),
+        { Nodes: { Count: > 1 } nodes, Files: var n } =>
+            new(Health.Good, "In step", $"{n} file{(n == 1 ? "" : "s")}, the same on {string.Join(" and ", nodes)}."),
+        _ => new(Health.Neutral, "Not compared", "No other node reports its files."),
+    };
 
     /// <summary>From the first sign until the cluster was at rest, ms.</summary>
     public static double Duration(FailoverRecord record) =>
@@ -83,8 +95,14 @@ public sealed class ClusterOverview
     private Finding Holder(ResourceView r)
     {
         string address = AddressOf(r.Id), nodes = string.Join(" and ", r.On.Select(static o => o.Node.Name));
+        string? serving = Facts.Membership.Serving?.GetValueOrDefault(r.Id);
         return r.On switch
         {
+            // After a takeover the CIB names the previous node until the token is lost.
+            [var only] when serving is not null && serving != only.Node.Name =>
+                new(Health.Good, serving, $"has taken {address} over from {only.Node.Name}"),
+            [] when serving is not null && !r.Disabled && !Facts.Drains.Any(d => d.Resource == r.Id && d.Answers) =>
+                new(Health.Good, serving, $"holds {address}"),
             [{ Node.Online: false }] => new(Health.Critical, "Unknown", $"{address} was on {nodes}, which is lost."),
             [_] when r.Failed => new(Health.Critical, "Failed", $"{address} has failed on {nodes}."),
             [_] => new(Health.Good, nodes, $"holds {address}"),
@@ -138,6 +156,11 @@ public sealed class ClusterOverview
             new Finding(Health.Warning, $"{n.Node} could not start {n.Resource} now", "") { Quote = n.Reason }),
         .. ProtectionSection.Lacks(Facts.Membership).Select(static l => new Finding(Health.Warning,
             $"{l.Node} cannot continue connections", "New connections are not protected.") { Quote = l.Lack }),
+        .. SharingSection.Files(Facts.Membership, View).GroupBy(static f => f.Node).Select(static g =>
+            new Finding(Health.Warning, $"Files differ on {g.Key}", "buoy diff shows how.")
+            { Quote = string.Join(", ", g.Select(static f => f.File)) }),
+        .. (Facts.Membership.Sharing?.Problems ?? []).Select(static p =>
+            new Finding(Health.Warning, $"{p.Resource} is not in step", "") { Quote = $"{p.Node} {p.Text}" }),
         .. TakeoverSection.Delayed(Facts.Membership).Select(t => new Finding(Health.Warning,
             $"A failover of {AddressOf(t.Resource)} would be slow", $"{TakeoverSection.Wait(t)}.")
             { Quote = t.Obstacle }),

@@ -26,21 +26,40 @@ public static class BalancerState
     public static IReadOnlyList<ServerRow> Ask(CibDocument cib) => [.. AskAll(cib).Where(r => r.IsServer)];
 
     /// <summary>The same with frontends and backends.</summary>
-    public static IReadOnlyList<ServerRow> AskAll(CibDocument cib)
+    public static IReadOnlyList<ServerRow> AskAll(CibDocument cib) =>
+        Sockets(cib).Select(static s => Call(s, "show stat")).FirstOrDefault(static t => t is not null) is { } text
+            ? AllRows(text) : [];
+
+    /// <summary>Sets a server's state: ready, drain or maint. Null: done; else why not.</summary>
+    public static string? SetState(CibDocument cib, ServerRow server, string state)
+    {
+        string problem = "the balancer does not respond";
+        foreach (string socket in Sockets(cib))
+        {
+            problem = Call(socket, $"set server {server.Proxy}/{server.Name} state {state}")?.Trim() ?? problem;
+            if (problem.Length == 0)
+            {
+                return null;
+            }
+        }
+
+        return problem;
+    }
+
+    private static IEnumerable<string> Sockets(CibDocument cib)
     {
         foreach (XElement p in (cib.Section("resources")?.Descendants("primitive") ?? [])
             .Where(p => (string?)p.Attribute("type") == "haproxy"))
         {
             string file = ResourceQueries.Effective(cib, p, "param", "conffile") ?? "/etc/haproxy/haproxy.cfg";
-            // The socket that the daemon gives each of its balancers is for root alone.
-            string own = Path.Combine(Control.ControlPaths.RunFolder, $"balancer-{(string?)p.Attribute("id")}.sock");
-            if (((SocketOf(file) is { } socket ? Call(socket) : null) ?? Call(own)) is { } text)
+            if (SocketOf(file) is { } socket)
             {
-                return AllRows(text);
+                yield return socket;
             }
-        }
 
-        return [];
+            // The socket that the daemon gives each of its balancers is for root alone.
+            yield return Path.Combine(Control.ControlPaths.RunFolder, $"balancer-{(string?)p.Attribute("id")}.sock");
+        }
     }
 
     private static string? SocketOf(string file)
@@ -56,14 +75,14 @@ public static class BalancerState
         }
     }
 
-    private static string? Call(string path)
+    private static string? Call(string path, string command)
     {
         using var s = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         s.ReceiveTimeout = s.SendTimeout = LimitMs;
         try
         {
             s.Connect(new UnixDomainSocketEndPoint(path));
-            s.Send("show stat\n"u8);
+            s.Send(Encoding.UTF8.GetBytes(command + "\n"));
             var text = new StringBuilder();
             byte[] buffer = new byte[65536];
             for (int n; (n = s.Receive(buffer)) > 0;)

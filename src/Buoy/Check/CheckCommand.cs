@@ -73,6 +73,16 @@ internal static class CheckCommand
             unready.ForEach(l => output.WriteLine($"  {l}"));
         }
 
+        var differing = folder is null && cib is not null
+            ? Buoy.Shell.Status.SharingSection.Lines(daemon, new Buoy.Shell.Status.StatusView(cib, DateTimeOffset.Now))
+            : [];
+        if (differing.Count > 0)
+        {
+            output.WriteLine();
+            output.WriteLine("The nodes differ (buoy diff shows how; buoy apply makes their files the same)");
+            differing.ForEach(l => output.WriteLine($"  {l}"));
+        }
+
         return unready.Count > 0 || balancer is null || ring is null || (folder is not null && cib is null) ? 1 : 0;
     }
 

@@ -23,6 +23,9 @@ internal static class ClusterCommand
     /// <summary>More folders of fence agents, parted by colons, before /usr/sbin.</summary>
     private static readonly string FenceFolders = Environment.GetEnvironmentVariable("BUOY_FENCE_AGENTS") ?? "";
 
+    /// <summary>Where <c>buoy apply</c> may write besides haproxy.cfg's directory, parted by colons.</summary>
+    private static readonly string ApplyFolders = Environment.GetEnvironmentVariable("BUOY_APPLY_DIRS") ?? "";
+
     /// <summary>Runs the daemon; 0 after an orderly stop, 1 where it cannot start.</summary>
     public static int Run(string[] args)
     {
@@ -124,6 +127,7 @@ internal static class ClusterCommand
                     Addresses = addresses,
                     Splice = splice,
                     Balancers = balancers,
+                    Writable = [Path.GetFullPath(path), .. ApplyFolders.Split(':').Where(Path.IsPathRooted)],
                     RunFolderMade = () =>
                     {
                         _ = ToolLinks.Lay(logger);

@@ -85,6 +85,10 @@ internal static class Commands
                 return Web.OverviewPublisher.Write();
             case "reload":
                 return ReloadCommand.Run(args);
+            case "apply":
+                return ApplyCommand.Apply(args);
+            case "diff":
+                return ApplyCommand.Diff(args);
             case DrainCommand.KeeperWord:
                 return Agents.DrainKeeper.Run(args);
             case DrainScope.Word:

@@ -20,6 +20,8 @@ internal sealed record Word(string Usage, string Summary)
         new("drain [--now]", "list or close connections that drain after a planned move"),
         new("metrics", "print the cluster's metrics for Prometheus"),
         new("reload", "load a changed haproxy.cfg without closing connections"),
+        new("diff", "show how the other nodes' haproxy.cfg and its files differ"),
+        new("apply [--undo]", "validate and load this node's haproxy.cfg and its files on all nodes"),
         new("explain RESOURCE", "explain where a resource runs, and what would move or block it"),
         new("init [--address IP]", "make this machine the first node of a cluster, and invite the next"),
         new("invite", "print a one-time code for one more node"),

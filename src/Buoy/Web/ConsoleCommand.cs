@@ -22,7 +22,7 @@ internal static class ConsoleCommand
         };
         var actions = new Option<bool>("--allow-actions")
         {
-            Description = "offer standby, online and cleanup; needs a password",
+            Description = "offer buttons for nodes, resources and servers; needs a password",
         };
         var root = new Command("console", "Serves the cluster's state as a web page, read-only by default. With "
             + $"{PasswordVariable} in the environment it asks for that password, with any user name.")

@@ -31,11 +31,11 @@ internal sealed class ConsolePage(ClusterOverview overview, TrafficSection traff
             {(ring.Witness is { } w ? $"Witness {w.Host}: {WitnessSection.Line(w, ring)}." : "")}</p></section>
             <section id="resources"><h2>Resources</h2><table>{overview.Resources.Select(Resource)}</table>
             {Note(overview.Resources.Count == 0, "No resource is configured: crm configure adds them.")}</section>
-            {traffic.Section(overview)}
-            </div><section id="timeline"><h2>Failovers and moves</h2>
+            {traffic.Section(overview, actions)}
+            </div><div>{Protection(ring)}<section id="timeline"><h2>Failovers and moves</h2>
             {overview.Facts.Failovers.Reverse().Select(Failover)}
-            <p class="note">This is what the daemon of {ring.NodeName} has seen since it started.
-            A duration ends when the cluster is idle; it is not the outage.</p></section></div>
+            <p class="note">The outage is the time in which no node answered clients.
+            The steps go on until the cluster is idle.</p></section></div></div>
             """);
     }
 
@@ -43,6 +43,19 @@ internal sealed class ConsolePage(ClusterOverview overview, TrafficSection traff
         <header><h1>{cluster}</h1><b id="verdict" class="mark {health}">{verdict}</b>
         <span>as seen by {node} at {DateTimeOffset.Now:HH:mm:ss 'UTC'zzz}</span></header>
         """);
+
+    private static Html Protection(MembershipReport ring)
+    {
+        var rows = (ring.Protection ?? []).Select(p => Row(p.Address, $"on {p.Node}",
+            p.Protected == p.Open ? Health.Good : Health.Neutral, $"{p.Protected} of {p.Open} protected",
+            string.Join("; ", ProtectionSection.Reasons(ring, p).Select(ProtectionSection.Line)), default));
+        return Html.Of($"""
+            <section id="protection"><h2>Protected connections</h2><table>{rows}</table>
+            {(ring.ProtectionDetails?.Lacks ?? []).Select(static l => Note(true, ProtectionSection.Line(l) + "."))}
+            {Note(true, ring.Protection is null ? "Protection is off: connections end with their node."
+                : ring.Protection.Count == 0 ? "No connection is open." : "These go on if their node fails.")}</section>
+            """);
+    }
 
     private static Html Note(bool shown, string text) => shown ? Html.Of($"<p class=\"note\">{text}</p>") : default;
 
@@ -75,7 +88,10 @@ internal sealed class ConsolePage(ClusterOverview overview, TrafficSection traff
             <td><b class="mark {health}">{state}</b><small>{detail}</small></td><td>{last}</td></tr>
             """);
 
-    private Html Button(string label, string action, string name, string question) => !actions ? default : Html.Of(
+    private Html Button(string label, string action, string name, string question) =>
+        actions ? ActionButton(label, action, name, question) : default;
+
+    public static Html ActionButton(string label, string action, string name, string question) => Html.Of(
         $"<button data-action=\"{action}/{Uri.EscapeDataString(name)}\" data-ask=\"{question}\">{label}</button>");
 
     private Html Failover(FailoverRecord record, int age)
@@ -86,7 +102,8 @@ internal sealed class ConsolePage(ClusterOverview overview, TrafficSection traff
             <details id="at-{record.At.UtcTicks}"{(age == 0 ? " open" : "")}><summary>
             <time>{record.At.ToLocalTime():MMM d HH:mm:ss}</time>
             <span>{record.Cause}<small>{overview.Outcome(record)}</small></span>
-            <b>{ClusterOverview.Milliseconds(ClusterOverview.Duration(record))}</b></summary>
+            <b>{(record.OutageMs is { } outage ? $"outage {ClusterOverview.Milliseconds(outage)}" : "")}
+            <small>idle after {ClusterOverview.Milliseconds(ClusterOverview.Duration(record))}</small></b></summary>
             <ol>{steps.Select((s, i) => Step(s, i == 0 ? 0 : steps[i - 1].Milliseconds))}</ol></details>
             """);
 

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Buoy.Cib;
 using Buoy.Shell;
+using Buoy.Shell.Top;
 
 namespace Buoy.Web;
 
@@ -67,13 +68,23 @@ internal sealed class ConsoleSite(string? password, bool actions)
         try
         {
             var overview = OverviewPanel.Ask();
+            if (words is ["server", "ready" or "drain" or "maint", var proxy, var name]
+                && BalancerState.Ask(overview.Facts.Cib).FirstOrDefault(s => s.Proxy == proxy && s.Name == name)
+                    is { } server)
+            {
+                string? problem = BalancerState.SetState(overview.Facts.Cib, server, words[1]);
+                Console.WriteLine($"set server {proxy}/{name} state {words[1]}: {problem ?? "done"}");
+                _freshUntil = 0;
+                return problem is null ? new("200 OK", "") : new("409 Conflict", problem + "\n");
+            }
+
             bool known = words switch
             {
                 ["node", "standby" or "online", var node] => overview.View.Nodes.Any(n => n.Name == node),
                 ["resource", "cleanup", var id] => overview.Resources.Any(r => r.Id == id),
                 _ => false,
             };
-            return known ? Run(words) : new("404 Not Found", "there is no such action, node or resource\n");
+            return known ? Run(words) : new("404 Not Found", "there is no such action, node, resource or server\n");
         }
         catch (CibException e)
         {

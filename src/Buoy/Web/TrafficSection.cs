@@ -1,5 +1,4 @@
 using Buoy.Shell.Overview;
-using Buoy.Shell.Status;
 using Buoy.Shell.Top;
 
 namespace Buoy.Web;
@@ -9,8 +8,15 @@ internal sealed class TrafficSection
 {
     private const int WindowMs = 120_000, GapMs = 5000;
 
+    private static readonly (string Word, string Label, string Effect)[] States =
+    [
+        ("ready", "Ready", "It gets new clients."), ("drain", "Drain", "It keeps its clients and gets no new ones."),
+        ("maint", "Maintenance", "It gets no traffic and no checks."),
+    ];
+
     private readonly List<Reading> _readings = [];
     private IReadOnlyList<ServerRow> _rows = [];
+    private bool _isActive;
 
     private sealed record Reading(long At, long Open, long Rate);
 
@@ -24,29 +30,33 @@ internal sealed class TrafficSection
 
     public void Sample(ClusterOverview overview)
     {
-        _rows = Places(overview).Contains(overview.Facts.Membership.NodeName)
-            ? BalancerState.AskAll(overview.Facts.Cib) : [];
+        // A passive node's balancer has the same servers in the same states, but no clients.
+        _isActive = Places(overview).Contains(overview.Facts.Membership.NodeName);
+        _rows = Places(overview).Count > 0 ? BalancerState.AskAll(overview.Facts.Cib) : [];
         long now = Environment.TickCount64;
         _readings.RemoveAll(r => r.At < now - WindowMs);
-        if (_rows.Count > 0)
+        if (_rows.Count > 0 && _isActive)
         {
             var frontends = _rows.Where(static r => r.Name == "FRONTEND").ToList();
             _readings.Add(new(now, frontends.Sum(static f => f.Sessions), frontends.Sum(static f => f.Rate)));
         }
     }
 
-    public Html Section(ClusterOverview overview)
+    /// <param name="actions">Servers get buttons.</param>
+    public Html Section(ClusterOverview overview, bool actions)
     {
-        var ring = overview.Facts.Membership;
-        var protection = (ring.Protection ?? []).SelectMany(p => ProtectionSection.Reasons(ring, p)
-            .Select(ProtectionSection.Line)
-            .Prepend($"{p.Protected} of {p.Open} connections to {p.Address} would outlive {p.Node}"))
-            .Select(static line => Html.Of($"<p class=\"note\">{line}.</p>"));
-        var content = _rows.Count == 0 ? Html.Of($"<p class=\"note\">{Absence(overview)}</p>") : Html.Of($"""
+        var figures = _rows.Count == 0 || !_isActive ? Html.Of($"<p class=\"note\">{Absence(overview)}</p>")
+            : Html.Of($"""
             <div class="figures">{Figure("Open sessions", static r => r.Open)}
-            {Figure("New per second", static r => r.Rate)}</div><table>{Servers.Select(Server)}</table>
+            {Figure("New per second", static r => r.Rate)}</div>
             """);
-        return Html.Of($"<section id=\"traffic\"><h2>Traffic</h2>{content}{protection}</section>");
+        return Html.Of($"""
+            <section id="traffic"><h2>Traffic</h2>{figures}
+            {Servers.GroupBy(static s => s.Proxy).Select(backend => Html.Of($"""
+                <h3>{backend.Key} <span>{backend.Count(IsUp)} of {backend.Count()} up</span></h3>
+                <table class="servers">{backend.Select(s => Server(s, actions))}</table>
+                """))}</section>
+            """);
     }
 
     private static List<string> Places(ClusterOverview overview) =>
@@ -58,7 +68,7 @@ internal sealed class TrafficSection
         [] => "The cluster runs no balancer.",
         var nodes when nodes.Contains(overview.Facts.Membership.NodeName) =>
             "The balancer's figures cannot be read: haproxy.cfg needs a stats socket that this console's user may use.",
-        var nodes => $"The balancer runs on {nodes[0]}. That node's console has its figures and its servers' state.",
+        var nodes => $"The balancer runs on {nodes[0]}. That node's console has its figures.",
     };
 
     private static bool IsUp(ServerRow s) => HealthOf(s) == Health.Good;
@@ -67,8 +77,14 @@ internal sealed class TrafficSection
         s.State.StartsWith("UP", StringComparison.Ordinal) || s.State == "no check" ? Health.Good
         : s.State.StartsWith("DOWN", StringComparison.Ordinal) ? Health.Critical : Health.Warning;
 
-    private static Html Server(ServerRow s) => ConsolePage.Row(
-        s.Name, s.Proxy, HealthOf(s), s.State, s.Check, Html.Of($"{s.Sessions} open<small>{s.Rate} new/s</small>"));
+    private Html Server(ServerRow s, bool actions) => ConsolePage.Row(
+        s.Name, _isActive ? $"{s.Sessions} open, {s.Rate} new/s" : "", HealthOf(s), s.State, s.Check,
+        !actions ? default : Html.Of($"{States.Where(state => state.Word != StateOf(s)).Select(state =>
+            ConsolePage.ActionButton(state.Label, $"server/{state.Word}/{Uri.EscapeDataString(s.Proxy)}", s.Name,
+                $"Set {s.Proxy}/{s.Name} to {state.Label.ToLowerInvariant()} on all nodes? {state.Effect}"))}"));
+
+    private static string StateOf(ServerRow s) => s.State.StartsWith("MAINT", StringComparison.Ordinal) ? "maint"
+        : s.State.StartsWith("DRAIN", StringComparison.Ordinal) ? "drain" : "ready";
 
     private Html Figure(string title, Func<Reading, long> value)
     {

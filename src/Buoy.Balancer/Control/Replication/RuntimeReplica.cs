@@ -6,7 +6,7 @@ using Buoy.Replication;
 namespace Buoy.Balancer.Control.Replication;
 
 /// <summary>
-/// Makes the balancers of a cluster behave like one process (pair.md, "Runtime state"). Each command that changes
+/// Makes the balancers of a cluster behave like one process (design/pair.md). Each command that changes
 /// something becomes an entry of the journal, and the entries of other processes are run here. Control thread only.
 /// </summary>
 internal sealed class RuntimeReplica : IDisposable
@@ -105,7 +105,7 @@ internal sealed class RuntimeReplica : IDisposable
         if (describe?.Invoke() is { } change)
         {
             Publish(change with { Typed = failed ? 0 : typed, Response = reply.Text });
-            PublishAll(_leads ? [.. _servers.Health(change.Key), .. _lists.Compacted()] : []);
+            PublishAll([.. _servers.Health(change.Key, _leads), .. _leads ? _lists.Compacted() : []]);
         }
         else if (words is ["clear", "table" or "counters", ..])
         {

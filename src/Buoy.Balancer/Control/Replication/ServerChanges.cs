@@ -42,16 +42,21 @@ internal sealed class ServerChanges(ControlPlane plane)
             : CliDynamic.Add(c, words, int.Parse(words[1], CultureInfo.InvariantCulture));
     }
 
-    /// <summary>Runs <c>_health NAME STATE</c>. A balancer believes its own checks more.</summary>
+    /// <summary>Runs <c>_health NAME STATE COUNTER</c>. A balancer believes its own checks more.</summary>
     public static CliReply Learn(CliContext c, string[] words, bool leads)
     {
         if (Find(c, words[1]) is { } s && Enum.TryParse(words[2], out OperationalState state))
         {
             s.SharedState = state;
-            if (!leads && StateOf(s) is { } own && own != state
-                && (!s.CheckEnabled || s.CheckResult == CheckResult.Unknown))
+            if (StateOf(s) is { } own
+                && (IsUnchecked(s) || (!leads && (!s.CheckEnabled || s.CheckResult == CheckResult.Unknown))))
             {
-                c.Plane.Operations.Force(s, state, EventLoop.Now, ", as the active node reported");
+                if (own != state)
+                {
+                    c.Plane.Operations.Force(s, state, EventLoop.Now, ", as another balancer reported");
+                }
+
+                s.Health.Continue(int.Parse(words[3], CultureInfo.InvariantCulture));
             }
         }
 
@@ -60,14 +65,15 @@ internal sealed class ServerChanges(ControlPlane plane)
 
     /// <summary>The health of the servers for which the journal may say something else.</summary>
     /// <param name="subject">A key whose server was just changed; null: all servers are looked at.</param>
-    public IEnumerable<Change> Health(string? subject)
+    /// <param name="leads">Else only unchecked servers count: their health follows from commands alone.</param>
+    public IEnumerable<Change> Health(string? subject, bool leads = true)
     {
-        foreach (var s in subject is null ? plane.Servers : Named(subject))
+        foreach (var s in (subject is null ? plane.Servers : Named(subject)).Where(s => leads || IsUnchecked(s)))
         {
             if (StateOf(s) is { } state && (state != s.SharedState || subject is not null))
             {
                 s.SharedState = state;
-                yield return new Change(KeyOf(s, "health"), ["_health", s.FullName, state.ToString()]);
+                yield return new Change(KeyOf(s, "health"), ["_health", s.FullName, $"{state}", $"{s.Health.Health}"]);
             }
         }
     }
@@ -99,6 +105,8 @@ internal sealed class ServerChanges(ControlPlane plane)
 
     private IEnumerable<ServerRuntime> Named(string key) => key.Split(Journal.Separator) is ["server", var name, ..]
         && Find(plane.Cli.Context(), name) is { } s ? [s] : [];
+
+    private static bool IsUnchecked(ServerRuntime s) => s is { CheckEnabled: false, Agent: null };
 
     /// <summary>Null: it follows from maintenance or from a tracked server.</summary>
     private static OperationalState? StateOf(ServerRuntime s) => s.Health.InMaintenance || s.Tracked is not null ? null

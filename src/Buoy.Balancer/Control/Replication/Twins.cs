@@ -20,7 +20,8 @@ internal sealed class Twins(Journal journal)
             _byAge.Dequeue();
             if (_byCommand.TryGetValue(oldest.Typed, out var same) && ReferenceEquals(same.Peek(), oldest))
             {
-                _ = Take(oldest.Typed, now);
+                same.Dequeue();
+                _ = same.Count == 0 && _byCommand.Remove(oldest.Typed);
             }
         }
 
@@ -38,7 +39,13 @@ internal sealed class Twins(Journal journal)
             return null;
         }
 
+        // A line that was added, deleted and added again is there once.
         var twin = same.Dequeue();
+        while (twin.Appends && !IsAdded(twin) && same.Count > 0)
+        {
+            twin = same.Dequeue();
+        }
+
         _ = same.Count == 0 && _byCommand.Remove(typed);
         return twin.Until < now ? null : twin;
     }

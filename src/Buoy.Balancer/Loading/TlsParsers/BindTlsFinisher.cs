@@ -85,7 +85,8 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
                 + "'ca-sign-file').");
         }
 
-        return (NamedFiles.Exists(path) ? CertificateForge.Read(NamedFiles.ReadAllBytes(path), tls.SigningPassword) : null)
+        return (NamedFiles.Exists(path)
+                ? CertificateForge.Read(NamedFiles.ReadAllBytes(path), tls.SigningPassword) : null)
             ?? throw new ConfigurationException(
                 $"cannot enable certificate generation {where}: '{path}' must have a certificate and its key, in PEM.");
     }

@@ -1,0 +1,86 @@
+using Buoy.Linux;
+using Buoy.Replication;
+
+namespace Buoy.Cluster.Sharing;
+
+/// <summary>What the daemons share among themselves. All but the digests of files outlives them, in one file.</summary>
+internal sealed class ClusterJournal
+{
+    /// <summary>The first parts of keys.</summary>
+    public const string Applied = "applied", Result = "result", History = "history", Digests = "digests";
+
+    private readonly ReplicaHub _hub;
+    private readonly Journal _journal;
+
+    public ClusterJournal(ReplicaHub hub, FileWorker worker, string path, Action<string> warn)
+    {
+        (_hub, _journal) = (hub, hub[ReplicaHub.ClusterScope]);
+        if (Load(path, _journal) is { } problem)
+        {
+            warn(problem);
+        }
+
+        hub.Received += (_, frame) =>
+        {
+            if (frame is { Kind: FrameKind.Entry, Scope: ReplicaHub.ClusterScope })
+            {
+                if (IsStored(frame))
+                {
+                    Frame[] entries = [.. _journal.Entries.Where(IsStored)];
+                    worker.Run(() => Save(path, entries), static _ => { }, e => warn($"cannot write {path}: {e}"));
+                }
+
+                Changed?.Invoke(frame.Key.Split(Journal.Separator)[0]);
+            }
+        };
+    }
+
+    /// <summary>Gets the first part of the key.</summary>
+    public event Action<string>? Changed;
+
+    private static ReadOnlySpan<byte> Format => "buoy journal 1\n"u8;
+
+    public Frame? Find(params ReadOnlySpan<string> key) => _journal[Journal.KeyOf(key)];
+
+    public IEnumerable<Frame> All(string kind) => _journal.Below(Journal.KeyOf(kind));
+
+    /// <returns>The entry's stamp.</returns>
+    public long Put(byte[] body, params ReadOnlySpan<string> key)
+    {
+        var entry = new Frame(FrameKind.Entry, Journal.KeyOf(key), _journal.NextStamp(DateTimeOffset.UtcNow), body);
+        _hub.Publish(entry);
+        return entry.Stamp;
+    }
+
+    private static bool IsStored(Frame entry) =>
+        !entry.Key.StartsWith(Journal.KeyOf(Digests), StringComparison.Ordinal);
+
+    private static string? Load(string path, Journal into)
+    {
+        try
+        {
+            return !File.Exists(path) || (File.ReadAllBytes(path) is var bytes && bytes.AsSpan().StartsWith(Format)
+                && new FrameReader().Take(bytes.AsSpan(Format.Length), entry => into.Take(entry)))
+                ? null : $"{path} is damaged or of a later release; the other nodes have its content";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return e.Message;
+        }
+    }
+
+    private static bool Save(string path, Frame[] entries)
+    {
+        AtomicFile.Write(path, file =>
+        {
+            file.Write(Format);
+            foreach (var entry in entries)
+            {
+                file.Write(entry.Header());
+                file.Write(entry.Body.Span);
+            }
+        }, AtomicFile.OwnerOnly, flush: true);
+        FolderSync.Sync(Path.GetDirectoryName(path)!);
+        return true;
+    }
+}

@@ -1,0 +1,105 @@
+using Buoy.Agents;
+using Buoy.Control;
+using Buoy.Replication;
+
+namespace Buoy.Cluster.Sharing;
+
+/// <summary>Publishes the digests of this node's files, and compares them with those of the other nodes.</summary>
+internal sealed class FileComparison
+{
+    /// <summary>Of one resource. More would only lengthen each <c>crm status</c>.</summary>
+    private const int MaxDifferences = 50;
+
+    private readonly BalancerContext _context;
+    private readonly ClusterJournal _journal;
+    private readonly FileWorker _worker;
+    private readonly FileTools _tools;
+    private readonly Action<string> _warn;
+    private readonly Dictionary<string, FileSurvey> _surveys = [];
+    private readonly HashSet<string> _looking = [];
+    private string? _warned;
+
+    public FileComparison(
+        BalancerContext context, ClusterJournal journal, FileWorker worker, FileTools tools, Action<string> warn)
+    {
+        (_context, _journal, _worker, _tools, _warn) = (context, journal, worker, tools, warn);
+        context.Hub.Changed += Compare;
+        journal.Changed += kind =>
+        {
+            if (kind == ClusterJournal.Digests)
+            {
+                Compare();
+            }
+        };
+    }
+
+    /// <summary>By resource, of the nodes that are online.</summary>
+    public IReadOnlyDictionary<string, Compared> Results { get; private set; } = new Dictionary<string, Compared>();
+
+    /// <summary>Once a second.</summary>
+    public void Look(BalancerSetup setup)
+    {
+        if (!_looking.Add(setup.Resource))
+        {
+            return;
+        }
+
+        if (!_surveys.TryGetValue(setup.Resource, out var survey)
+            || !survey.Setup.Arguments.SequenceEqual(setup.Arguments))
+        {
+            survey = _surveys[setup.Resource] = new FileSurvey(setup, _tools);
+        }
+
+        _worker.Run(survey.Look, seen =>
+        {
+            _looking.Remove(setup.Resource);
+            if (seen.Digests is { } digests)
+            {
+                _journal.Put(digests, ClusterJournal.Digests, setup.Name, $"{_context.Hub.Self}");
+            }
+
+            if (seen.IsOutdated)
+            {
+                _context.Outdated(setup.Resource);
+            }
+        }, error =>
+        {
+            _looking.Remove(setup.Resource);
+            _surveys.Remove(setup.Resource);
+            if (error != _warned)
+            {
+                _warn($"cannot follow the files of {setup.Resource}: {_warned = error}");
+            }
+        });
+    }
+
+    private void Compare()
+    {
+        var hub = _context.Hub;
+        var entries = (from entry in _journal.All(ClusterJournal.Digests)
+                       let key = entry.Key.Split(Journal.Separator)
+                       let node = key.Length > 2 && uint.TryParse(key[2], out uint id) ? id : 0
+                       where node == hub.Self || hub.Peers.Contains(node)
+                       select (Resource: key[1], Node: node, entry.Body)).ToList();
+        _worker.Run(() => entries.GroupBy(static e => e.Resource).ToDictionary(static g => g.Key, static g => Compare(
+                g.ToDictionary(static e => e.Node, static e => FileSet.Read(e.Body.ToArray()).Items
+                    .ToDictionary(static i => i.Path, static i => i.Digest)))),
+            results => Results = results, error => _warn($"cannot compare the nodes' files: {error}"));
+    }
+
+    private static Compared Compare(Dictionary<uint, Dictionary<string, string>> nodes)
+    {
+        var paths = nodes.Values.SelectMany(static n => n.Keys).Distinct().Order(StringComparer.Ordinal).ToList();
+        return new Compared([.. nodes.Keys], paths.Count, [.. paths
+            .Select(path => (path, nodes.ToDictionary(static n => n.Key, n => n.Value.GetValueOrDefault(path, ""))))
+            .Where(static file => file.Item2.Values.Distinct().Count() > 1).Take(MaxDifferences)]);
+    }
+
+    internal sealed record Compared(
+        IReadOnlyList<uint> Nodes, int Files,
+        IReadOnlyList<(string File, Dictionary<uint, string> Digests)> Differences)
+    {
+        public IEnumerable<FileDifference> Report(string resource, Func<uint, string> nameOf) => Differences.Select(d =>
+            new FileDifference(resource, d.File, d.Digests.ToDictionary(n => nameOf(n.Key), static n => n.Value)));
+    }
+}

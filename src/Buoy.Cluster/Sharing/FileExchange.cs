@@ -1,0 +1,131 @@
+using System.Text.Json;
+using Buoy.Control;
+using Buoy.Linux;
+using Buoy.Replication;
+
+namespace Buoy.Cluster.Sharing;
+
+/// <summary>Requests to all nodes, this one included, and the versions of files that they need.</summary>
+internal sealed class FileExchange
+{
+    /// <summary>Longer than a node takes: a transfer and two checks.</summary>
+    public const int PatienceMs = 90_000;
+
+    private const string Fetch = "files-fetch", Response = "files-response", Content = "files-content";
+
+    private readonly EventLoop _loop;
+    private readonly ReplicaHub _hub;
+    private readonly FileWorker _worker;
+    private readonly FileStore _store;
+    private readonly Func<uint, string> _nameOf;
+    private readonly Dictionary<long, Asked> _open = [];
+    private string? _unsaved;
+
+    public FileExchange(EventLoop loop, ReplicaHub hub, FileWorker worker, FileStore store, Func<uint, string> nameOf)
+    {
+        (_loop, _hub, _worker, _store, _nameOf) = (loop, hub, worker, store, nameOf);
+        hub.Received += OnReceived;
+    }
+
+    /// <summary>This node's part of a request.</summary>
+    public required Action<string, FileRequest, Action<FileResponse>> Serve { get; init; }
+
+    private string Self => _nameOf(_hub.Self);
+
+    public void Ask(string command, FileRequest request, Action<List<FileResponse>> done)
+    {
+        long id = _hub[ReplicaHub.ClusterScope].NextStamp(DateTimeOffset.UtcNow);
+        var limit = _loop.Schedule(PatienceMs, () => End(id, "it does not respond"));
+        _open[id] = new Asked([.. _hub.Peers, _hub.Self], [], responses =>
+        {
+            limit.Cancel();
+            done(responses);
+        });
+        _hub.Publish(new Frame(
+            FrameKind.Event, command, id, JsonSerializer.SerializeToUtf8Bytes(request, FileJson.Default.FileRequest)));
+    }
+
+    /// <summary>Calls back when the store has a version, or with the reason why it has not.</summary>
+    public void Need(string version, Action<string?> done) => _worker.Run(() => _store.Has(version), has =>
+    {
+        if (has)
+        {
+            done(null);
+            return;
+        }
+
+        _unsaved = null;
+        Ask(Fetch, new FileRequest(Version: version), responses => _worker.Run(() => _store.Has(version),
+            came => done(came ? null : _unsaved ?? responses.Find(static r => r.Error is not null)?.Error
+                ?? "no online node has that version of the files"), done));
+    }, done);
+
+    /// <summary>What was under way is lost: each node's stream begins anew.</summary>
+    public void OnView() => _open.Keys.ToList().ForEach(id => End(id, "the cluster's membership has changed"));
+
+    private void OnReceived(uint node, Frame frame)
+    {
+        if (frame is not { Kind: FrameKind.Event, Scope: ReplicaHub.ClusterScope })
+        {
+            return;
+        }
+
+        if (frame.Key == Content)
+        {
+            _worker.Run(() => _store.Save(frame.Body), static _ => { }, error => _unsaved = error);
+        }
+        else if (frame.Key == Response)
+        {
+            if (_open.TryGetValue(frame.Stamp, out var asked) && asked.Missing.Remove(node))
+            {
+                asked.Responses.AddRange(SharingJson.Read(frame, FileJson.Default.ListFileResponse) ?? []);
+                _ = asked.Missing.Count == 0 && End(frame.Stamp, "");
+            }
+        }
+        else if (SharingJson.Read(frame, FileJson.Default.FileRequest) is { } request)
+        {
+            if (frame.Key == Fetch)
+            {
+                Send(request.Version ?? "", error => Respond(frame, [new FileResponse(Self, error)]));
+            }
+            else if (request.Nodes?.Contains(Self) == false)
+            {
+                Respond(frame, []);
+            }
+            else
+            {
+                Serve(frame.Key, request, response => Respond(frame, [response]));
+            }
+        }
+    }
+
+    private void Send(string version, Action<string?> done) => _worker.Run(
+        () => _store.Has(version) && _store.Load(version) is var bytes
+            ? new Frame(FrameKind.Event, Content, Body: bytes) { IsSecret = FileSet.Read(bytes).HasKeys } : null,
+        frame =>
+        {
+            bool isHeld = frame is { IsSecret: true } && !_hub.IsEncrypted;
+            if (frame is not null && !isHeld)
+            {
+                _hub.Publish(frame);
+            }
+
+            done(isHeld ? "the files hold keys, and the ring is not encrypted" : null);
+        }, done);
+
+    private void Respond(Frame to, List<FileResponse> responses) => _hub.Publish(new Frame(FrameKind.Event, Response,
+        to.Stamp, JsonSerializer.SerializeToUtf8Bytes(responses, FileJson.Default.ListFileResponse)));
+
+    private bool End(long id, string why)
+    {
+        if (_open.Remove(id, out var asked))
+        {
+            asked.Done([.. asked.Responses.Concat(asked.Missing.Select(n => new FileResponse(_nameOf(n), why)))
+                .OrderBy(static r => r.Node, StringComparer.Ordinal)]);
+        }
+
+        return asked is not null;
+    }
+
+    private sealed record Asked(HashSet<uint> Missing, List<FileResponse> Responses, Action<List<FileResponse>> Done);
+}

@@ -1,0 +1,125 @@
+using System.Buffers.Text;
+using System.Security.Cryptography;
+
+namespace Buoy.Cluster.Sharing;
+
+/// <summary>What is at a path that a configuration names.</summary>
+internal enum FileKind : byte
+{
+    File,
+    Directory,
+
+    /// <summary>It was looked for, as the .key beside a certificate is, and is not there.</summary>
+    Absent,
+}
+
+/// <param name="Digest">SHA-256 of a file; else empty.</param>
+/// <param name="IsSecret">It holds a private key or ticket keys.</param>
+/// <param name="Content">Null: it was left out.</param>
+internal sealed record FileItem(
+    string Path, FileKind Kind, string Digest = "", UnixFileMode Mode = 0, bool IsSecret = false,
+    byte[]? Content = null)
+{
+    /// <summary>Its digest and mode, without its content.</summary>
+    public static FileItem Of(string path)
+    {
+        if (Directory.Exists(path) || !File.Exists(path))
+        {
+            return new FileItem(path, Directory.Exists(path) ? FileKind.Directory : FileKind.Absent);
+        }
+
+        // Devices and pipes have no length, and no end either.
+        var target = File.ResolveLinkTarget(path, returnFinalTarget: true) as FileInfo ?? new FileInfo(path);
+        using var file = target is { Exists: true, Length: > 0 } ? File.OpenRead(path) : Stream.Null;
+        return !target.Exists ? new FileItem(path, FileKind.Absent)
+            : new FileItem(path, FileKind.File, Convert.ToHexStringLower(SHA256.HashData(file)), target.UnixFileMode);
+    }
+
+    public static bool HoldsKeys(ReadOnlySpan<byte> content) => content.IndexOf("PRIVATE KEY"u8) >= 0
+        || (content.IndexOf((byte)'\n') is > 0 and var end
+            && Base64.IsValid(content[..end], out int bytes) && bytes is 48 or 80);
+}
+
+/// <summary>One version of a balancer's files, as it is stored and sent.</summary>
+internal sealed record FileSet(IReadOnlyList<FileItem> Items)
+{
+    /// <summary>Limits of a version that is sent to other nodes.</summary>
+    public const int MaxBytes = 32 << 20, MaxFiles = 10_000;
+
+    private const int Format = 1;
+    private const UnixFileMode Permissions = (UnixFileMode)0x1ff;
+
+    public bool HasKeys => Items.Any(static i => i is { IsSecret: true, Content: not null });
+
+    /// <summary>Reads the files. Throws <see cref="IOException"/>, at once if they exceed a limit.</summary>
+    public static FileSet Pack(IReadOnlyCollection<string> paths, bool withKeys)
+    {
+        var sizes = paths.Where(File.Exists).Select(static path => (Path: path, Bytes:
+            File.ResolveLinkTarget(path, returnFinalTarget: true) is FileInfo target
+                ? target.Exists ? target.Length : 0 : new FileInfo(path).Length)).ToList();
+        if (sizes.Count > MaxFiles || sizes.Sum(static s => s.Bytes) > MaxBytes)
+        {
+            throw new IOException($"{sizes.Count} files with {sizes.Sum(static s => s.Bytes) >> 20} MiB, the largest "
+                + $"{sizes.MaxBy(static s => s.Bytes).Path}; "
+                + $"expected at most {MaxFiles} files and {MaxBytes >> 20} MiB");
+        }
+
+        var filled = sizes.Where(static s => s.Bytes > 0).Select(static s => s.Path).ToHashSet();
+        return new FileSet([.. paths.Select(FileItem.Of).Select(item =>
+        {
+            if (item.Kind != FileKind.File)
+            {
+                return item;
+            }
+
+            byte[] content = filled.Contains(item.Path) ? File.ReadAllBytes(item.Path) : [];
+            bool isSecret = FileItem.HoldsKeys(content);
+            return item with
+            {
+                Digest = Convert.ToHexStringLower(SHA256.HashData(content)), IsSecret = isSecret,
+                Content = isSecret && !withKeys ? null : content,
+            };
+        })]);
+    }
+
+    /// <summary>Throws <see cref="IOException"/> unless each path is absolute and leads nowhere else.</summary>
+    public static FileSet Read(byte[] bytes)
+    {
+        using var r = new BinaryReader(new MemoryStream(bytes));
+        if (r.ReadInt32() is not Format and var format)
+        {
+            throw new IOException($"the files are in format {format}, expected {Format}");
+        }
+
+        List<FileItem> items = [];
+        while (r.BaseStream.Position < bytes.Length)
+        {
+            var item = new FileItem(r.ReadString(), (FileKind)r.ReadByte(), r.ReadString(),
+                (UnixFileMode)r.ReadInt32() & Permissions, r.ReadBoolean(),
+                r.ReadInt32() is >= 0 and <= MaxBytes and var length ? r.ReadBytes(length) : null);
+            items.Add(item.Path.StartsWith('/') && !item.Path.Contains('\0') && Path.GetFullPath(item.Path) == item.Path
+                ? item : throw new IOException($"the path is '{item.Path}', expected an absolute one without '..'"));
+        }
+
+        return new FileSet(items);
+    }
+
+    public byte[] ToBytes()
+    {
+        using var bytes = new MemoryStream();
+        using var w = new BinaryWriter(bytes);
+        w.Write(Format);
+        foreach (var item in Items)
+        {
+            w.Write(item.Path);
+            w.Write((byte)item.Kind);
+            w.Write(item.Digest);
+            w.Write((int)item.Mode);
+            w.Write(item.IsSecret);
+            w.Write(item.Content?.Length ?? -1);
+            w.Write(item.Content ?? []);
+        }
+
+        return bytes.ToArray();
+    }
+}

@@ -1,0 +1,65 @@
+using System.Security.Cryptography;
+using Buoy.Linux;
+
+namespace Buoy.Cluster.Sharing;
+
+/// <summary>Versions of files on this node's disk, each under its digest. For root only: they may hold keys.</summary>
+internal sealed class FileStore(string folder)
+{
+    /// <summary>A version that nothing names stays so long: an apply may be under way.</summary>
+    private static readonly TimeSpan Grace = TimeSpan.FromMinutes(5);
+
+    /// <summary>Where a version is laid out for a check.</summary>
+    public string Staging => Path.Combine(folder, "staging");
+
+    public bool Has(string version) => File.Exists(PathOf(version));
+
+    /// <returns>Its version.</returns>
+    public string Save(ReadOnlyMemory<byte> bytes)
+    {
+        string version = Convert.ToHexStringLower(SHA256.HashData(bytes.Span));
+        Directory.CreateDirectory(folder, AtomicFile.OwnerOnly | UnixFileMode.UserExecute);
+        if (Has(version))
+        {
+            File.SetLastWriteTimeUtc(PathOf(version), DateTime.UtcNow);
+            return version;
+        }
+
+        try
+        {
+            AtomicFile.Write(PathOf(version), file => file.Write(bytes.Span), AtomicFile.OwnerOnly, flush: true);
+        }
+        finally
+        {
+            // A full disk gets its room back.
+            File.Delete(PathOf(version) + ".new");
+        }
+
+        FolderSync.Sync(folder);
+        return version;
+    }
+
+    public byte[] Load(string version)
+    {
+        byte[] bytes = File.ReadAllBytes(PathOf(version));
+        if (Convert.ToHexStringLower(SHA256.HashData(bytes)) != version)
+        {
+            File.Delete(PathOf(version));
+            throw new IOException($"{PathOf(version)} was damaged and is removed; try again");
+        }
+
+        return bytes;
+    }
+
+    /// <returns>How many were removed.</returns>
+    public int Prune(IReadOnlySet<string?> kept)
+    {
+        string[] unused = Array.FindAll(Directory.Exists(folder) ? Directory.GetFiles(folder) : [],
+            file => !kept.Contains(Path.GetFileName(file)) && DateTime.UtcNow - File.GetLastWriteTimeUtc(file) > Grace);
+        Array.ForEach(unused, File.Delete);
+        return unused.Length;
+    }
+
+    private string PathOf(string version) => version.Length == 64 && version.All(char.IsAsciiHexDigitLower)
+        ? Path.Combine(folder, version) : throw new IOException($"the version is '{version}', expected a SHA-256");
+}

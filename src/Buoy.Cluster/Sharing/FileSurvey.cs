@@ -1,0 +1,61 @@
+using Buoy.Agents;
+using Buoy.Linux;
+
+namespace Buoy.Cluster.Sharing;
+
+/// <summary>
+/// Follows the files that one resource's configuration names. It asks the file system once a second: that also sees
+/// a link's new target and a file on another machine's disk. For <see cref="FileWorker"/>'s thread.
+/// </summary>
+internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
+{
+    /// <summary>A balancer that starts lists its files sooner than a check would.</summary>
+    private const int FirstCheckMs = 2000;
+
+    /// <summary>The pause after a check, in times its duration: files may change all the time.</summary>
+    private const int RestFactor = 4;
+
+    private FileList? _present, _loaded, _loadedList;
+    private (FileList? Present, FileList? Loaded) _reported;
+    private long _notBefore = EventLoop.Now + FirstCheckMs;
+    private bool _isValid;
+
+    public BalancerSetup Setup => setup;
+
+    /// <returns>A <see cref="FileSet"/> of digests if files have changed, and whether they are not loaded.</returns>
+    public (byte[]? Digests, bool IsOutdated) Look()
+    {
+        if (_loadedList?.IsCurrent != true)
+        {
+            _loadedList = new FileList();
+            _loadedList.Add(setup.LoadedList);
+            _loaded = FileList.Read(setup.LoadedList);
+        }
+
+        FileSet? changed = null;
+        if (_present?.IsCurrent != true)
+        {
+            if (_present is null && _loaded?.IsCurrent == true
+                && _loaded.Paths.Contains(Path.TrimEndingDirectorySeparator(setup.Arguments[1])))
+            {
+                (_present, _isValid) = (_loaded, true);
+            }
+            else if (EventLoop.Now is var began && began >= _notBefore)
+            {
+                _notBefore = began + FirstCheckMs;
+                (_present, string? problem) = tools.Check(setup);
+                (_isValid, _notBefore) = (problem is null, EventLoop.Now + (RestFactor * (EventLoop.Now - began)));
+            }
+            else
+            {
+                return default;
+            }
+
+            changed = new FileSet([.. _present.Paths.Select(FileItem.Of).Where(static i => i.Kind == FileKind.File)]);
+        }
+
+        bool isNews = _reported != (_present, _loaded);
+        _reported = (_present, _loaded);
+        return (changed?.ToBytes(), isNews && _isValid && _loaded is not null && !_present.IsSame(_loaded));
+    }
+}

@@ -1,0 +1,69 @@
+using System.Collections.Concurrent;
+using Buoy.Linux;
+
+namespace Buoy.Cluster.Sharing;
+
+/// <summary>
+/// The thread on which files are read, hashed, checked and written, one job after the other. The daemon's loop renews
+/// leases and must never wait for a disk.
+/// </summary>
+internal sealed class FileWorker : IDisposable
+{
+    /// <summary>At the daemon's end: time for the journal to be written, but not for a long check.</summary>
+    private const int EndMs = 2000;
+
+    private readonly BlockingCollection<Action> _jobs = [];
+    private readonly Lock _posting = new();
+    private readonly EventLoop _loop;
+    private readonly Thread _thread;
+
+    public FileWorker(EventLoop loop)
+    {
+        _loop = loop;
+        _thread = new Thread(() =>
+        {
+            foreach (var job in _jobs.GetConsumingEnumerable())
+            {
+                job();
+            }
+        }) { Name = "buoy-files", IsBackground = true };
+        _thread.Start();
+    }
+
+    /// <summary>Both callbacks run on the loop.</summary>
+    public void Run<T>(Func<T> work, Action<T> done, Action<string> failed) => _jobs.Add(() =>
+    {
+        try
+        {
+            var result = work();
+            Post(() => done(result));
+        }
+        catch (Exception e)
+        {
+            // Whatever a file or another node's message holds, it must not end the daemon.
+            Post(() => failed(e.Message));
+        }
+    });
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        lock (_posting)
+        {
+            _jobs.CompleteAdding();
+        }
+
+        _ = _thread.Join(EndMs);
+    }
+
+    private void Post(Action action)
+    {
+        lock (_posting)
+        {
+            if (!_jobs.IsAddingCompleted)
+            {
+                _loop.Post(action);
+            }
+        }
+    }
+}

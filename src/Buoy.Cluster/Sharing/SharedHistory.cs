@@ -1,0 +1,59 @@
+using System.Text.Json;
+using Buoy.Control;
+
+namespace Buoy.Cluster.Sharing;
+
+/// <summary>
+/// One history of failovers for all nodes. Each node records each failover with its own clock, so only one node's
+/// record counts: that of the node which has been a member longest.
+/// </summary>
+internal sealed class SharedHistory
+{
+    private const int MaxRecords = 64;
+
+    private readonly ClusterJournal _journal;
+    private readonly string _self;
+    private readonly List<FailoverRecord> _authored = [];
+    private FailoverRecord? _last;
+    private int _lastSteps;
+    private string? _json;
+
+    public SharedHistory(ClusterJournal journal, uint self)
+    {
+        (_journal, _self) = (journal, $"{self}");
+        journal.Changed += kind => _json = kind == ClusterJournal.History ? null : _json;
+    }
+
+    /// <summary>Oldest first.</summary>
+    public string Json => _json ??= JsonSerializer.Serialize(
+        Newest(_journal.All(ClusterJournal.History).SelectMany(Records)), ControlJson.Default.ListFailoverRecord);
+
+    /// <param name="last">This node's latest record. Steps may still be added to it.</param>
+    public void Note(FailoverRecord? last, Func<bool> isAuthor)
+    {
+        if (last is null || (ReferenceEquals(last, _last) && last.Steps.Count == _lastSteps))
+        {
+            return;
+        }
+
+        if (!ReferenceEquals(last, _last) && isAuthor())
+        {
+            _authored.Add(last);
+            _authored.RemoveRange(0, Math.Max(0, _authored.Count - MaxRecords));
+        }
+
+        (_last, _lastSteps) = (last, last.Steps.Count);
+        if (_authored is [.., var newest] && ReferenceEquals(newest, last))
+        {
+            var all = Newest(_authored.Concat(Records(_journal.Find(ClusterJournal.History, _self))));
+            _journal.Put(JsonSerializer.SerializeToUtf8Bytes(all, ControlJson.Default.ListFailoverRecord),
+                ClusterJournal.History, _self);
+        }
+    }
+
+    private static List<FailoverRecord> Records(Replication.Frame? entry) =>
+        SharingJson.Read(entry, ControlJson.Default.ListFailoverRecord) ?? [];
+
+    private static List<FailoverRecord> Newest(IEnumerable<FailoverRecord> records) =>
+        [.. records.DistinctBy(static r => (r.At, r.Cause)).OrderBy(static r => r.At).TakeLast(MaxRecords)];
+}

@@ -1,0 +1,262 @@
+using System.Text.Json;
+using Buoy.Agents;
+using Buoy.Cluster.Controller;
+using Buoy.Cluster.Host;
+using Buoy.Control;
+using Buoy.Linux;
+using Buoy.Membership;
+using Buoy.Replication;
+
+namespace Buoy.Cluster.Sharing;
+
+/// <summary>
+/// The daemon's part in making the nodes one load balancer (design/pair.md): it compares their files, serves the
+/// steps of <c>buoy apply</c>, and keeps the history of failovers.
+/// </summary>
+internal sealed class SharingHost : IDisposable
+{
+    private const int LookMs = 1000, PruneMs = 60_000, ResultLookMs = 20;
+
+    private readonly EventLoop _loop;
+    private readonly IClusterEngine _engine;
+    private readonly ClusterController _controller;
+    private readonly ClusterDaemonOptions _options;
+    private readonly BalancerContext _context;
+    private readonly ReplicaHub _hub;
+    private readonly Func<uint, string> _nameOf;
+    private readonly FileWorker _worker;
+    private readonly FileStore _store;
+    private readonly FileTools _tools;
+    private readonly ClusterJournal _journal;
+    private readonly FileExchange _exchange;
+    private readonly FileComparison _comparison;
+    private readonly FileRollout _rollout;
+    private IReadOnlyList<ViewMember> _members = [];
+
+    public SharingHost(
+        EventLoop loop, IClusterEngine engine, IAgentExecutor executor, ClusterController controller,
+        ClusterDaemonOptions options, Func<uint, string> nameOf)
+    {
+        (_loop, _engine, _controller, _options, _nameOf) = (loop, engine, controller, options, nameOf);
+        (_context, _hub) = (options.Balancers!, options.Balancers!.Hub);
+        string folder = Path.GetFullPath(Path.Combine(options.StateFolder, ".."));
+        void Warn(string text) => Log.Sharing(options.Logger, text);
+        _worker = new FileWorker(loop);
+        _store = new FileStore(Path.Combine(folder, "files"));
+        _tools = new FileTools(options.RunFolder);
+        _journal = new ClusterJournal(_hub, _worker, Path.Combine(folder, "journal"), Warn);
+        _exchange = new FileExchange(loop, _hub, _worker, _store, nameOf) { Serve = Serve };
+        _comparison = new FileComparison(_context, _journal, _worker, _tools, Warn);
+        _rollout = new FileRollout(_hub, _journal, _exchange, _worker, executor, Open);
+        History = new SharedHistory(_journal, engine.LocalNodeId);
+        _journal.Changed += kind => (kind == ClusterJournal.Applied ? Setups : []).ForEach(_rollout.Follow);
+        Look();
+        Prune();
+    }
+
+    public SharedHistory History { get; }
+
+    /// <summary>The agent remembers a resource that has been deleted.</summary>
+    private List<BalancerSetup> Setups => [.. _context.Setups.DistinctBy(static s => s.Name).Where(s =>
+        _controller.Cib.Element("configuration")?.Element("resources")?.Descendants("primitive")
+            .Any(p => (string?)p.Attribute("id") == s.Name) == true)];
+
+    private IEnumerable<uint> Nodes => _hub.Peers.Append(_hub.Self).Order();
+
+    private string Self => _engine.LocalNodeName;
+
+    public void OnView(ClusterView view)
+    {
+        _members = view.Members;
+        _exchange.OnView();
+    }
+
+    /// <summary>After each turn of the controller.</summary>
+    public void OnTurn() => History.Note(_controller.LastFailover, IsOldest);
+
+    /// <summary>Null: no built-in balancer is configured.</summary>
+    public SharingReport? Report()
+    {
+        var compared = Setups.Select(s => (s.Name, Files: _comparison.Results.GetValueOrDefault(s.Name))).ToList();
+        return compared.Count == 0 ? null : new SharingReport(
+            [.. Nodes.Where(n => compared.All(c => c.Files?.Nodes.Contains(n) == true)).Select(_nameOf)],
+            compared.Sum(static c => c.Files?.Files ?? 0),
+            [.. compared.SelectMany(c => c.Files?.Report(c.Name, _nameOf) ?? [])],
+            [.. compared.SelectMany(c => Problems(c.Name, c.Files?.Differences.Count > 0))]);
+    }
+
+    /// <summary>False: it is no request about files.</summary>
+    public bool Handle(ControlRequest r, Action<ControlResponse> answer)
+    {
+        if (r.Command is not (FileCommand.Pack or FileCommand.Previous or FileCommand.Compare or FileCommand.Stage
+            or FileCommand.Commit or FileCommand.Copy))
+        {
+            return false;
+        }
+
+        var request = SharingJson.Read(
+            new Frame(FrameKind.Event, Body: System.Text.Encoding.UTF8.GetBytes(r.Body ?? "")),
+            FileJson.Default.FileRequest);
+        var setups = Setups.FindAll(s => s.Name == (request?.Resource ?? s.Name));
+        string? refusal = request is null ? "the request has no body"
+            : request.File is null && setups.Count != 1 ? Unknown(request.Resource)
+            : request.Nodes?.Except(Nodes.Select(_nameOf)).FirstOrDefault() is { } absent ? $"{absent} is not online"
+            : _members.FirstOrDefault(m => !Nodes.Contains(m.NodeId)) is { } old
+                ? $"{_nameOf(old.NodeId)} runs an older release, or has only just joined"
+            : null;
+        if (refusal is not null)
+        {
+            answer(new ControlResponse(ControlStatus.Error, "", refusal));
+            return true;
+        }
+
+        Run(r.Command, request!, request!.File is null ? setups[0] : null, responses => answer(new ControlResponse(
+            ControlStatus.Ok, JsonSerializer.Serialize(responses, FileJson.Default.ListFileResponse))));
+        return true;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => _worker.Dispose();
+
+    private bool IsOldest() => _members.Where(m => Nodes.Contains(m.NodeId))
+        .OrderBy(static m => (m.Joined, m.NodeId)).FirstOrDefault()?.NodeId == _hub.Self;
+
+    private string Unknown(string? resource) => Setups.Count == 0 ? "the cluster runs no built-in balancer"
+        : $"the resource is {(resource is null ? "not named" : $"'{resource}'")}, expected one of: "
+            + string.Join(", ", Setups.Select(static s => s.Name));
+
+    private IEnumerable<SharingProblem> Problems(string name, bool filesDiffer)
+    {
+        foreach (uint node in Nodes)
+        {
+            if (_rollout.ProblemOf(name, node, filesDiffer) is { } problem)
+            {
+                yield return new SharingProblem(name, _nameOf(node), "apply", problem);
+            }
+        }
+
+        if (_hub[name][Journal.OverflowKey] is not null)
+        {
+            yield return new SharingProblem(name, Self, "overflow",
+                "has more runtime changes than are replicated: put them in files and reload");
+        }
+
+        if (!_engine.IsEncrypted && _hub.Peers.Count > 0
+            && _hub[name].Below(Journal.KeyOf("cert")).Any(e => e.IsSecret))
+        {
+            yield return new SharingProblem(name, Self, "secrets",
+                "keeps a committed certificate to itself: set crypto_cipher in corosync.conf");
+        }
+    }
+
+    private void Run(string command, FileRequest request, BalancerSetup? setup, Action<List<FileResponse>> done)
+    {
+        var own = new FileResponse(Self) { Resource = setup?.Name };
+        switch (command)
+        {
+            case FileCommand.Pack:
+                bool withKeys = request.WithKeys && _engine.IsEncrypted;
+                _worker.Run(() => _store.Save(FileSet.Pack(Named(setup, request), withKeys).ToBytes()),
+                    version => done([own with { Version = version }]), error => done([own with { Error = error }]));
+                break;
+            case FileCommand.Previous:
+                done([setup is not null && _rollout.Applied(setup.Name)?.Previous is { } previous
+                    ? own with { Version = previous } : own with { Error = "no earlier version is known" }]);
+                break;
+            case FileCommand.Commit when setup is not null:
+                Commit(setup.Name, request, done);
+                break;
+            default:
+                _exchange.Ask(command, request with { Resource = setup?.Name }, done);
+                break;
+        }
+    }
+
+    /// <summary>The worker's. A configuration with errors names only some of its files.</summary>
+    private IReadOnlyCollection<string> Named(BalancerSetup? setup, FileRequest request) => setup is null
+        ? File.Exists(request.File) ? [request.File] : throw new IOException($"{request.File}: no such file")
+        : _tools.Check(setup) is var (files, problem) && (problem is null || !request.WithKeys) ? files.Paths
+        : throw new IOException(problem);
+
+    private void Commit(string name, FileRequest request, Action<List<FileResponse>> done)
+    {
+        var before = _rollout.Applied(name);
+        var applied = new AppliedFiles(request.Version ?? "",
+            request.Previous ?? (before?.Version == request.Version ? before?.Previous : before?.Version),
+            [.. _engine.ConfiguredNodes.Select(static n => n.NodeId).Union(Nodes)]);
+        long stamp = _journal.Put(JsonSerializer.SerializeToUtf8Bytes(applied, SharingJson.Default.AppliedFiles),
+            ClusterJournal.Applied, name);
+        long limit = EventLoop.Now + FileExchange.PatienceMs;
+        Await();
+
+        void Await()
+        {
+            bool isReplaced = _journal.Find(ClusterJournal.Applied, name)?.Stamp != stamp;
+            if (!isReplaced && EventLoop.Now < limit && Nodes.Any(n => _rollout.ResultOf(name, n) is null))
+            {
+                _loop.Schedule(ResultLookMs, Await);
+                return;
+            }
+
+            done(isReplaced ? [] : [.. Nodes.Select(n => new FileResponse(
+                _nameOf(n), _rollout.ResultOf(name, n) is { } result ? result.Error : "it does not respond"))]);
+        }
+    }
+
+    private void Serve(string command, FileRequest request, Action<FileResponse> respond)
+    {
+        var setup = Setups.Find(s => s.Name == request.Resource);
+        var response = new FileResponse(Self);
+        bool withKeys = _engine.IsEncrypted;
+        if (request.Resource is not null && setup is null)
+        {
+            respond(response with { Error = $"it has no built-in balancer '{request.Resource}'" });
+            return;
+        }
+
+        _exchange.Need(request.Version ?? "", lack =>
+        {
+            var open = Open(request.Version ?? "", setup);
+            _worker.Run(() =>
+            {
+                var installer = lack is null ? open() : throw new IOException(lack);
+                response = response with { Difference = installer.Difference(response.Node) };
+                if (command == FileCommand.Stage)
+                {
+                    installer.Rehearse();
+                    return installer.Changes.Count == 0 ? response
+                        : response with { Version = _store.Save(FileSet.Pack(installer.Own, withKeys).ToBytes()) };
+                }
+
+                _ = command == FileCommand.Copy ? installer.Install() : 0;
+                return response;
+            }, respond, error => respond(response with { Error = error }));
+        });
+    }
+
+    private Func<FileInstaller> Open(string version, BalancerSetup? setup)
+    {
+        var setups = Setups;
+        return () => new FileInstaller(FileSet.Read(_store.Load(version)), setup,
+            [.. setups.SelectMany(FileInstaller.DirectoriesOf).Union(_options.Writable)], _store, _tools);
+    }
+
+    private void Look()
+    {
+        _loop.ScheduleAligned(LookMs, Look);
+        foreach (var setup in Setups)
+        {
+            _comparison.Look(setup);
+            _rollout.Follow(setup);
+        }
+    }
+
+    private void Prune()
+    {
+        _loop.ScheduleAligned(PruneMs, Prune);
+        var kept = _journal.All(ClusterJournal.Applied)
+            .Select(static e => SharingJson.Read(e, SharingJson.Default.AppliedFiles))
+            .SelectMany(static a => (string?[])[a?.Version, a?.Previous]).ToHashSet();
+        _worker.Run(() => _store.Prune(kept), static _ => { }, error => Log.Sharing(_options.Logger, error));
+    }
+}

@@ -1,0 +1,36 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Buoy.Replication;
+
+namespace Buoy.Cluster.Sharing;
+
+/// <summary>The version of a resource's files that was applied last.</summary>
+/// <param name="Previous">What an undo returns to; null: nothing.</param>
+/// <param name="Nodes">Those that the cluster had then. A node that is added later keeps its files.</param>
+internal sealed record AppliedFiles(string Version, string? Previous, IReadOnlyList<uint> Nodes);
+
+/// <summary>What a node has made of <see cref="AppliedFiles"/>.</summary>
+/// <param name="Applied">The stamp of that entry.</param>
+/// <param name="IsInstalled">The files are in place, also if they could not be loaded.</param>
+internal sealed record InstallResult(long Applied, bool IsInstalled, string? Error);
+
+/// <summary>JSON of the entries in the cluster's journal.</summary>
+[JsonSerializable(typeof(AppliedFiles))]
+[JsonSerializable(typeof(InstallResult))]
+internal sealed partial class SharingJson : JsonSerializerContext
+{
+    /// <summary>Null: there is no entry, or it is of a later release.</summary>
+    public static T? Read<T>(Frame? entry, JsonTypeInfo<T> type)
+        where T : class
+    {
+        try
+        {
+            return entry is null ? null : JsonSerializer.Deserialize(entry.Body.Span, type);
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+}

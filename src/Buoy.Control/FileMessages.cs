@@ -1,0 +1,77 @@
+using System.Text.Json.Serialization;
+
+namespace Buoy.Control;
+
+/// <summary>
+/// The daemon's commands for the files that a balancer's configuration names. Body: JSON <see cref="FileRequest"/>.
+/// Output: JSON list of <see cref="FileResponse"/>, one for each node that was asked.
+/// </summary>
+public static class FileCommand
+{
+    /// <summary>This node makes a version of a resource's files, or of one file.</summary>
+    public const string Pack = "files-pack";
+
+    /// <summary>This node names the version before the last one that was applied.</summary>
+    public const string Previous = "files-previous";
+
+    /// <summary>Each node says how its files differ from a version.</summary>
+    public const string Compare = "files-compare";
+
+    /// <summary>Each node also checks that it could install and load the version. Nothing changes.</summary>
+    public const string Stage = "files-stage";
+
+    /// <summary>The version becomes the cluster's. Each node installs and loads it, an absent one later.</summary>
+    public const string Commit = "files-commit";
+
+    /// <summary>Each node installs the version, and loads nothing.</summary>
+    public const string Copy = "files-copy";
+}
+
+/// <param name="Resource">A balancer resource; null: the only one, or none for a single file.</param>
+/// <param name="Version">Identifies a set of files.</param>
+public sealed record FileRequest(string? Resource = null, string? Version = null)
+{
+    /// <summary>The one file that is to be packed.</summary>
+    public string? File { get; init; }
+
+    /// <summary>The version that an undo returns to.</summary>
+    public string? Previous { get; init; }
+
+    /// <summary>Null: all.</summary>
+    public IReadOnlyList<string>? Nodes { get; init; }
+
+    /// <summary>Private keys are packed too, if the ring is encrypted.</summary>
+    public bool WithKeys { get; init; }
+}
+
+/// <param name="Error">Null: it went well.</param>
+public sealed record FileResponse(string Node, string? Error = null)
+{
+    public string? Resource { get; init; }
+
+    /// <summary>What was packed; after a stage, the node's present files if they differ.</summary>
+    public string? Version { get; init; }
+
+    /// <summary>For people; empty: the files are the same.</summary>
+    public string Difference { get; init; } = "";
+}
+
+/// <summary>Whether the nodes would serve the same.</summary>
+/// <param name="Nodes">Those whose files were compared.</param>
+/// <param name="Files">How many files this node's configurations name.</param>
+public sealed record SharingReport(
+    IReadOnlyList<string> Nodes, int Files, IReadOnlyList<FileDifference> Differences,
+    IReadOnlyList<SharingProblem> Problems);
+
+/// <summary>A file that is not the same on all nodes.</summary>
+/// <param name="Digests">By node; empty where the node has no such file, or its configuration does not name it.</param>
+public sealed record FileDifference(string Resource, string File, IReadOnlyDictionary<string, string> Digests);
+
+/// <param name="Kind">A label for metrics: apply, overflow, secrets.</param>
+public sealed record SharingProblem(string Resource, string Node, string Kind, string Text);
+
+/// <summary>Source-generated JSON of <see cref="FileCommand"/>.</summary>
+[JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(FileRequest))]
+[JsonSerializable(typeof(List<FileResponse>))]
+public sealed partial class FileJson : JsonSerializerContext;

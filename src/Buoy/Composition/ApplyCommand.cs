@@ -1,0 +1,63 @@
+using System.CommandLine;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Shell.Cluster;
+
+namespace Buoy.Composition;
+
+/// <summary><c>buoy apply</c> and <c>buoy diff</c>: haproxy.cfg and the files that it names, on all nodes.</summary>
+internal static class ApplyCommand
+{
+    /// <summary>As diff(1): 1 is a difference, and this is trouble.</summary>
+    private const int DiffFailed = 2;
+
+    public static int Apply(string[] args)
+    {
+        var resource = Resource();
+        var undo = new Option<bool>("--undo") { Description = "return to the files before the last apply" };
+        var root = new Command("apply", "Makes this node's haproxy.cfg, and the files that it names, those of all "
+            + "nodes. It shows the difference, validates on every node, and loads everywhere or nowhere. No "
+            + "connection ends.")
+        {
+            resource, undo,
+        };
+        root.SetAction(p => Run("apply", ControlStatus.Error, files =>
+        {
+            files.Apply(p.GetValue(resource), p.GetValue(undo));
+            return true;
+        }));
+        return BuoyWord.Parse(root, args).Invoke();
+    }
+
+    public static int Diff(string[] args)
+    {
+        var resource = Resource();
+        var root = new Command("diff", "Shows what buoy apply would change on the other nodes. The exit status is 0 "
+            + "if nothing, 1 if the files differ, and 2 if they cannot be compared.")
+        {
+            resource,
+        };
+        root.SetAction(p => Run("diff", DiffFailed, files => files.Diff(new FileRequest(p.GetValue(resource)))));
+        return BuoyWord.Parse(root, args).Invoke();
+    }
+
+    private static Argument<string?> Resource() => new("resource")
+    {
+        Description = "haproxy resource (default: the only one)", DefaultValueFactory = static _ => null,
+    };
+
+    private static int Run(string word, int failed, Func<SharedFiles, bool> work)
+    {
+        using var connection = new ControlConnection(null);
+        try
+        {
+            return work(new SharedFiles(connection, Console.Out)) ? 0 : 1;
+        }
+        catch (CibException e)
+        {
+            string why = e.Status == ControlStatus.NotConnected ? ControlClient.Absence() ?? e.Message : e.Message;
+            Array.ForEach(why.Split('\n'), line => Console.Error.WriteLine($"buoy {word}: {line}"));
+            return failed;
+        }
+    }
+}

@@ -1,0 +1,189 @@
+"""buoy diff and buoy apply, also with crashes, a full disk and files that are valid on one node only."""
+import http.client
+import itertools
+import os
+import subprocess
+import threading
+import time
+
+from nodes import HEAD, PROGRAM, VIP, certificate, get, sh, until
+
+SITE = HEAD + """frontend f
+  bind :8080
+  bind :8443 ssl crt /mnt/etc/certs
+  http-request return status 200 content-type text/plain lf-string "VERSION %[str(k),map(/mnt/etc/v.map)]"
+"""
+
+
+def site():
+    return {"haproxy.cfg": SITE.replace("VERSION", "0"), "v.map": "k 0\n", "certs/a.pem": certificate("a")}
+
+
+def edit(node, version, more=""):
+    node.write("v.map", f"k {version}\n")
+    node.write("haproxy.cfg", SITE.replace("VERSION", str(version)) + more)
+
+
+def serves(node):
+    """The version that a node's balancer has loaded; both files must be of it."""
+    first, second = get(8080, host=node.address)[1].split()
+    return int(first) if first == second else None
+
+
+def complaint(node):
+    return node.buoy("crm", "status").partition("Nodes Differ:")[2].strip()
+
+
+def all_serve(pair, version):
+    until(lambda: f"all serve {version}: {[serves(n) for n in pair.nodes]} {complaint(pair.active)}",
+          lambda: all(serves(n) == version and n.read("v.map") == f"k {version}\n" and not complaint(n)
+                      for n in pair.nodes))
+
+
+def differences(start, _):
+    pair = start(site())
+    a, b = pair.active, pair.passive
+    assert "The files are the same on n1 and n2" in a.buoy("diff")
+    b.write("v.map", "k other\n")
+    line = f"haproxy: /mnt/etc/v.map on {b.name} differs from {a.name}'s"
+    for node in pair.nodes:
+        until("crm status names it", lambda: line in complaint(node))
+        assert line in node.buoy("check", status=None)
+        labels = f'resource="haproxy",node="{b.name}",file="/mnt/etc/v.map"'
+        assert f"buoy_file_differs{{{labels}}} 1" in node.buoy("metrics")
+    assert "-k other\n+k 0\n" in a.buoy("diff", status=1)
+    assert "-k other\n+k 0\n" in a.buoy("crm", "cluster", "diff", "/mnt/etc/v.map")
+    assert b.read("v.map") == "k other\n"
+    a.buoy("crm", "cluster", "copy", "/mnt/etc/v.map")
+    all_serve(pair, 0)
+
+
+def apply_and_undo(start, _):
+    pair = start(site())
+    a, b = pair.active, pair.passive
+    held = http.client.HTTPConnection(VIP, 8080, timeout=3)
+    held.connect()
+    edit(b, 1)
+    b.write("certs/b.pem", certificate("b"), 0o600)
+    (b.disk / "etc/certs/a.pem").unlink()
+    said = b.buoy("apply")
+    assert "-k 0\n+k 1\n" in said and "PRIVATE" not in said, said
+    assert serves(a) == 1
+    all_serve(pair, 1)
+    assert os.listdir(a.disk / "etc/certs") == ["b.pem"]
+    assert (a.disk / "etc/certs/b.pem").stat().st_mode & 0o777 == 0o600
+    held.request("GET", "/")
+    assert held.getresponse().read() == b"0 0"
+    b.buoy("apply", "--undo")
+    all_serve(pair, 0)
+    assert all(os.listdir(n.disk / "etc/certs") == ["a.pem"] for n in pair.nodes)
+
+    pair.crash(b)
+    until("the loss is noticed", lambda: pair.members(a) == 1)
+    edit(a, 2)
+    assert f"{b.name} is offline and gets them when it returns" in a.buoy("apply")
+    pair.revive(b)
+    all_serve(pair, 2)
+
+    # An apply counts once: a later edit outlives a restart.
+    b.write("v.map", "k mine\n")
+    pair.revive(pair.crash(b))
+    until("the edit is reported", lambda: "v.map" in complaint(a))
+    assert b.read("v.map") == "k mine\n"
+
+
+def refusals(start, _):
+    """After each, the other node has its files and the active balancer is the same process."""
+    pair = start(site())
+    a, b = pair.active, pair.passive
+    process, names = a.balancer(), sorted(os.listdir(b.disk / "etc"))
+
+    def refused(words, command=("apply",)):
+        began = time.monotonic()
+        said = a.buoy(*command, status=1)
+        print(f"  {time.monotonic() - began:.2f} s: {next((x for x in said.splitlines() if words in x), said)}")
+        assert words in said
+        assert (a.balancer(), b.read("v.map"), sorted(os.listdir(b.disk / "etc"))) == (process, "k 0\n", names)
+
+    refused("no earlier version", ("apply", "--undo"))
+    edit(a, 1, "nonsense\n")
+    refused("unknown keyword 'nonsense'")
+    edit(a, 1, '.if streq("$HAPROXY_LOCALPEER",%s)\nnonsense\n.endif\n' % b.name)
+    refused(f"{b.name}: config : parsing")
+    edit(a, 1, "listen more\n  bind :8099\n")
+    b.spawn("python3", "-m", "http.server", "8099", "-d", "/run")
+    until("the port is taken", lambda: get(8099, host=b.address))
+    refused("Address already in use")
+    (a.disk / "outside").write_text("/x\n")
+    edit(a, 1, "  acl x path -f /mnt/outside\n")
+    refused("/mnt/outside differs, but is outside")
+    refused("is outside", ("crm", "cluster", "copy", "/mnt/outside"))
+    (b.disk / "etc/certs/.out").symlink_to("/mnt")
+    a.write("certs/.out/outside", "/x\n")
+    edit(a, 1, "  acl x path -f /mnt/etc/certs/.out/outside\n")
+    refused("is outside")
+    assert not (b.disk / "outside").exists()
+    a.write("large", ("#" * 1023 + "\n") * 33 * 1024)
+    edit(a, 1, "  acl x path -f /mnt/etc/large\n")
+    refused("expected at most 10000 files and 32 MiB")
+    edit(a, 1)
+    for node, part in itertools.product(pair.nodes, ("state", "etc")):
+        if (node, part) != (a, "etc"):
+            full = node.disk / part / "certs" / ".full" if part == "etc" else node.disk / part / "full"
+            sh(f"mount -o remount,size=50m {node.disk / part}; cat /dev/zero >{full} 2>/dev/null; true")
+            a.write("v.map", f"k 1\n# {node.name} {part}\n")
+            refused("No space left")
+            full.unlink()
+    until("the difference is reported", lambda: "v.map" in complaint(b))
+    edit(a, 1)
+    a.buoy("apply")
+    all_serve(pair, 1)
+
+
+def load_fails(start, _):
+    """A check does not bind an address that the machine lacks, so only the load finds it."""
+    pair = start(site())
+    edit(pair.passive, 1, "listen more\n  bind 192.0.2.1:8099\n")
+    assert "all nodes are back on the previous files" in pair.passive.buoy("apply", status=1)
+    all_serve(pair, 0)
+
+
+def crashes(start, options):
+    """Either node loses its power after each step of an apply, and at moments spread over its commit."""
+    pair, versions = start(site()), itertools.count(1)
+    moments = ["packed", "staged", *(i * options.commit_ms / 3 for i in range(4))]
+    for moment, from_active, origin_dies in itertools.product(moments, (True, False), (True, False)):
+        origin, version = pair.active if from_active else pair.passive, next(versions)
+        victim, before = origin if origin_dies else pair.other(origin), serves(origin)
+        edit(origin, version)
+        request = {"Version": origin.call("files-pack", {"WithKeys": True})[0]["Version"]}
+        if moment != "packed":
+            assert not any(r.get("Error") for r in origin.call("files-stage", request))
+        if not isinstance(moment, str):
+            threading.Thread(target=commit, args=(origin, request), daemon=True).start()
+            time.sleep(moment / 1000)
+        pair.revive(pair.crash(victim))
+
+        def outcome():
+            if all(serves(n) == version and not complaint(n) for n in pair.nodes):
+                return "both run the new files"
+            reported = all("differs" in complaint(n) for n in pair.nodes)
+            return reported and pair.other(origin).read("v.map") == f"k {before}\n" and "both report the difference"
+        result = until(lambda: f"{[serves(n) for n in pair.nodes]} {complaint(pair.active)}", outcome)
+        print(f"  {moment if isinstance(moment, str) else f'{moment:.0f} ms into the commit'}, from the "
+              f"{'active' if from_active else 'passive'} node, {'it' if origin_dies else 'the other'} crashes:",
+              result, flush=True)
+        until("an apply goes through", lambda: subprocess.run(origin.inside(PROGRAM, "apply"),
+                                                              capture_output=True).returncode == 0)
+        all_serve(pair, version)
+        pair.settle()
+
+
+def commit(node, request):
+    try:
+        node.call("files-commit", request)
+    except OSError:
+        pass  # It has lost its power.
+
+
+CASES = [differences, apply_and_undo, refusals, load_fails, crashes]

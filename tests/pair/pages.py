@@ -1,0 +1,109 @@
+"""The statistics page over a power cut, and the console's buttons. Chromium leaves screenshots of both."""
+import base64
+import csv
+import http.client
+import re
+import subprocess
+import time
+from pathlib import Path
+
+from nodes import HEAD, HERE, PROGRAM, VIP, get, until
+
+SITE = HEAD + f"""frontend web
+  bind :8080
+  default_backend app
+backend app
+  balance roundrobin
+  server app1 {HERE}:7001 check inter 500
+  server app2 {HERE}:7002 check inter 500
+  server app3 {HERE}:7003 check inter 500
+  server app4 {HERE}:7999 check inter 500
+listen database
+  mode tcp
+  bind :5432
+  server primary {HERE}:7004 check inter 500
+listen stats
+  bind :8404
+  stats enable
+  stats uri /
+  stats show-node
+  stats admin if TRUE
+"""
+
+# What a process measures itself: ages, times, and the present rates and connections.
+OWN = re.compile(r"last(chg|sess)|downtime|check_duration|[qcrt]time(_max)?|.*rate|.*_cur|srv_i.*|need_conn_est|h1_.*")
+
+
+def screenshot(url, path, size="1440,1000", *more):
+    Path(path).parent.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["chromium", "--headless", "--no-sandbox", "--disable-gpu", "--no-proxy-server", "--hide-scrollbars",
+                    "--user-data-dir=/run/browser", "--disable-background-networking", "--virtual-time-budget=1500",
+                    f"--window-size={size}", f"--screenshot={path}", *more, url],
+                   capture_output=True, check=True, timeout=120, env={"HOME": "/run", "PATH": "/usr/bin:/bin"})
+
+
+def table():
+    rows = csv.DictReader(get(8404, "/;csv")[1].removeprefix("# ").splitlines())
+    return {(r["pxname"], r["svname"], name): value for r in rows for name, value in r.items()
+            if r["pxname"] != "stats"}
+
+
+def statistics_page(start, options):
+    pair = start({"haproxy.cfg": SITE}, token=3000)
+    pair.active.ask("set server app/app2 weight 3; set server app/app3 state drain")
+    until("app4 is down", lambda: table()["app", "app4", "status"] == "DOWN")
+    for _ in range(200):
+        get(8080)
+    screenshot(f"http://{VIP}:8404/", f"{options.out}/statistics-before.png")
+    time.sleep(2)
+    before, lost = table(), pair.active
+    lost.power_off()
+    began = time.monotonic()
+    cards = until("the page is back", lambda: get(8404, "/;cluster")[1])
+    named = re.search(r'data-card="address".*?<b[^>]*>(\w+)', cards, re.S)[1]
+    print(f"  {time.monotonic() - began:.1f} s after the power cut the card names {named}")
+    assert named == pair.other(lost).name
+    after = table()
+    screenshot(f"http://{VIP}:8404/", f"{options.out}/statistics-after.png")
+    differing = {key: (value, after[key]) for key, value in before.items() if after[key] != value}
+    print(f"  {len(differing)} of {len(before)} cells differ:", ", ".join(sorted({name for _, _, name in differing})))
+    assert not (wrong := {key: values for key, values in differing.items() if not OWN.fullmatch(key[2])}), wrong
+    assert after["web", "FRONTEND", "req_tot"] == "200"
+
+
+def console(start, options):
+    pair = start({"haproxy.cfg": SITE})
+    pair.move()
+    pair.revive(pair.crash())
+    for node in pair.nodes:
+        node.spawn("env", "BUOY_CONSOLE_PASSWORD=secret", PROGRAM, "console", "--listen", "0.0.0.0:9665",
+                   "--allow-actions")
+    headers = {"Authorization": "Basic " + base64.b64encode(b"u:secret").decode(), "X-Requested-With": "test"}
+
+    def page(node):
+        return get(9665, "/state", node.address, headers=headers)[1]
+
+    def press(node, action):
+        until("the button is there", lambda: f'data-action="{action}"' in page(node))
+        c = http.client.HTTPConnection(node.address, 9665, timeout=30)
+        c.request("POST", "/" + action, headers=headers)
+        assert c.getresponse().status == 200
+
+    press(pair.passive, "server/maint/app/app2")
+    press(pair.active, "server/drain/app/app3")
+    until("both are in effect", lambda: [table()["app", s, "status"] for s in ("app2", "app3")] == ["MAINT", "DRAIN"])
+    held = [http.client.HTTPConnection(VIP, port) for port in (8080, 5432, 5432, 5432)]
+    for connection in held:
+        connection.request("GET", "/")
+    until("the console has it all", lambda: all(
+        words in page(pair.active) for words in ("In step", "outage", "3 of 4 protected", "1 unprotected")))
+    url = f"http://u:secret@{pair.active.address}:9665/"
+    screenshot(url, f"{options.out}/console.png", "1440,1150")
+    pair.passive.write("haproxy.cfg", SITE + "# edited\n")
+    until("the difference is shown", lambda: f"Files differ on {pair.passive.name}" in page(pair.active))
+    screenshot(url, f"{options.out}/console-narrow-dark.png", "500,1900", "--force-dark-mode")
+    press(pair.active, "server/ready/app/app2")
+    until("it is ready on both", lambda: "MAINT" not in pair.passive.ask("show stat"))
+
+
+CASES = [statistics_page, console]

@@ -1,0 +1,167 @@
+"""Random runtime commands and faults on a pair, and the same commands on one HAProxy that never dies."""
+import collections
+import itertools
+import random
+import re
+import ssl
+import time
+
+from nodes import HEAD, HERE, ROOT, SERVER_PORTS, VIP, Node, certificate, get, until
+
+MAP, ACL, PEM = "/mnt/etc/keys.map", "/mnt/etc/deny.list", "/mnt/etc/site.pem"
+CONFIGURATION = HEAD + f"""frontend f
+  bind :8443 ssl crt {PEM}
+  http-request deny if {{ req.hdr(x-key) -f {ACL} }}
+  http-request set-header x-value %[req.hdr(x-key),map({MAP},none)]
+  default_backend b
+backend b
+  balance first
+  server s1 {HERE}:7001 maxconn 100
+  server s2 {HERE}:7002 maxconn 100
+  server s3 {HERE}:7003 maxconn 100 disabled
+"""
+KEYS = ["a", "b", "c", "d"]
+STEPS = 25
+FAULTS = {"reload": 1, "move": 3, "crash": 2, "crash-passive": 1, "kill-balancer": 3, "kill-daemon": 1}
+FAULT_SHARE = 0.12
+AGE_COLUMN = 9
+
+
+class Comparison:
+    def __init__(self, start):
+        self.certificates = [certificate(f"c{i}") for i in range(3)]
+        files = {"haproxy.cfg": CONFIGURATION, "keys.map": "a 1\nb 2\n", "deny.list": "d\n",
+                 "site.pem": certificate("first")}
+        self.pair, self.single, self.process = start(files), Node(3, files), None
+        self.single.boot()
+        self.unique = itertools.count()
+        self.counts = collections.Counter()
+
+    def reload(self):
+        if self.process:
+            self.single.kill("/run/pid")
+            self.process.wait()
+        self.process = self.single.spawn("sh", "-c", 'echo $$ >/run/pid; exec "$0" -db -f /mnt/etc/haproxy.cfg',
+                                         str(ROOT / "tests" / "newest.sh"))
+        until("HAProxy serves", lambda: get(8443, host=self.single.address, tls=True) and self.single.ask("show info"))
+        before = self.pair.passive.balancer()
+        self.pair.active.buoy("reload")
+        until("the passive balancer follows the reload", lambda: self.pair.passive.balancer() != before)
+        self.pair.settle()
+
+    def commands(self, r):
+        """Commands that a tool might send to both nodes, or a function that needs the responses of one."""
+        server, key, n = f"b/s{r.randint(1, 5)}", r.choice(KEYS), next(self.unique)
+        port, pem, nth = r.choice(SERVER_PORTS), r.choice(self.certificates), r.randrange(9)
+
+        def replace(ask):
+            version = ask(f"prepare map {MAP}").split()[-1]
+            ask(f"add map @{version} {MAP} <<\n{key} p{n}\nc q{n}\n")
+            ask(f"commit map @{version} {MAP}")
+
+        def by_number(ask):
+            if lines := ask(f"show map {MAP}").splitlines():
+                number = lines[nth % len(lines)].split()[0]
+                ask(f"del map {MAP} #{number}" if n % 2 else f"set map {MAP} #{number} e{n}")
+
+        return r.choice([
+            [f"set server {server} state {r.choice(['ready', 'drain', 'maint'])}"],
+            [f"{r.choice(['enable', 'disable'])} server {server}"],
+            [f"set server {server} weight {r.choice(['0', '7', '50%', '200%', '256'])}"],
+            [f"set server {server} addr {HERE} port {port}"],
+            [f"set server {server} health {r.choice(['up', 'down'])}"],
+            [f"add server {server} {HERE}:{port} maxconn 100 weight 3", f"set server {server} state ready"],
+            [f"set server {server} state maint", f"del server {server}"],
+            [f"add map {MAP} {key} v{n}"], [f"set map {MAP} {key} w{n}"], [f"del map {MAP} {key}"],
+            [f"clear map {MAP}", f"add map {MAP} <<\n{key} x{n}\nb y{n}\n"],
+            [f"add acl {ACL} {key}"], [f"del acl {ACL} {key}"], [f"clear acl {ACL}"],
+            [f"set ssl cert {PEM} <<\n{pem}", f"commit ssl cert {PEM}"],
+            replace, by_number])
+
+    @staticmethod
+    def state(node):
+        servers = [line.split() for line in node.ask("show servers state").splitlines()[2:]]
+        return {
+            # HAProxy lists added servers in another order.
+            "servers": sorted(" ".join(s[:AGE_COLUMN] + s[AGE_COLUMN + 1:]) for s in servers),
+            "map": re.sub(r"(?m)^0x\w+ ", "", node.ask(f"show map {MAP}")),
+            "acl": re.sub(r"(?m)^0x\w+ ", "", node.ask(f"show acl {ACL}")),
+            # Buoy prints this as HAProxy 2.6 does, without the lines that name the certificate's parts.
+            "certificate": re.sub(r"(?m)^\w+ filename: .*\n", "", node.ask(f"show ssl cert {PEM}")),
+        }
+
+    @staticmethod
+    def served(host, key):
+        status, body, shown = get(8443, host=host, tls=True, headers={"x-key": key})
+        return status, body if status == 200 else "", ssl.DER_cert_to_PEM_cert(shown)
+
+    def compare(self, r, nodes):
+        expected, key = self.state(self.single), r.choice(KEYS)
+        for node in nodes:
+            def differences():
+                return {k: (v, expected[k]) for k, v in self.state(node).items() if v != expected[k]}
+            self.counts["comparisons"] += 1
+            if differences():
+                # A response waits 100 ms for the other node at most.
+                assert node is not self.last_asked, f"{node.name}, HAProxy: {differences()}"
+                self.counts["equal only after a wait"] += 1
+                until(lambda: f"{node.name}, HAProxy: {differences()}", lambda: not differences(), 5)
+        ours, theirs = self.served(VIP, key), self.served(self.single.address, key)
+        assert ours == theirs, f"a client gets {ours}, and from HAProxy {theirs}"
+
+    def fault(self, r, name):
+        pair = self.pair
+        self.last_asked = None
+        if name.startswith("crash"):
+            lost = pair.crash(pair.passive if name == "crash-passive" else None)
+            self.last_asked = pair.active
+            self.compare(r, [pair.active])
+            for _ in range(2):
+                self.operate(r, [pair.active])
+            pair.revive(lost)
+        else:
+            {"reload": self.reload, "move": pair.move, "kill-balancer": pair.kill_balancer,
+             "kill-daemon": lambda: pair.kill_daemon(r.choice(pair.nodes))}[name]()
+        self.last_asked = pair.active
+        self.compare(r, pair.nodes)
+
+    def operate(self, r, online):
+        commands, active = self.commands(r), self.pair.active
+        targets = r.choice([[active], [active], [r.choice(online)], r.sample(online, len(online))])
+        self.story.append(f"{[t.name for t in targets]} {commands.__name__ if callable(commands) else commands}"[:150])
+        if callable(commands):
+            targets = targets[:1]
+            commands(self.single.ask)
+            commands(targets[0].ask)
+        else:
+            # The same line, added on one node and then on the other, counts once.
+            targets = [active] if len(targets) == 1 and commands[0].startswith("add acl") else targets
+            for node in [self.single, *targets]:
+                for command in commands:
+                    node.ask(command)
+        self.counts["operations"] += 1
+        self.last_asked = targets[-1]
+        self.compare(r, online)
+
+    def run(self, seed):
+        r, self.story = random.Random(seed), []
+        try:
+            self.reload()
+            for _ in range(STEPS):
+                if r.random() < FAULT_SHARE:
+                    name = r.choices(list(FAULTS), list(FAULTS.values()))[0]
+                    self.story.append(name)
+                    self.counts[name] += 1
+                    self.fault(r, name)
+                else:
+                    self.operate(r, self.pair.nodes)
+        except AssertionError as e:
+            raise AssertionError(f"seed {seed}:\n  " + "\n  ".join(self.story) + f"\n{e}") from e
+
+
+def seeded(start, options):
+    comparison, began = Comparison(start), time.monotonic()
+    for seed in range(options.first, options.first + options.seeds):
+        comparison.run(seed)
+        print(f"seed {seed} is equal after {time.monotonic() - began:.0f} s", flush=True)
+    print(f"{options.seeds} seeds:", ", ".join(f"{n} {what}" for what, n in sorted(comparison.counts.items())))
