@@ -97,7 +97,9 @@ def tools_for_two_nodes(start, _):
             ["new ssl cert added.pem", f"set ssl cert added.pem <<\n{pem}", "commit ssl cert added.pem",
              "add ssl crt-list /mnt/etc/sites.list added.pem"],
             ["new ssl ca-file ca.pem", f"set ssl ca-file ca.pem <<\n{pem}", "commit ssl ca-file ca.pem"]):
-        first, second = ([node.ask(command) for command in script] for node in (pair.active, pair.passive))
+        # A commit prints a dot for each user of the certificate, and the second node has one already.
+        first, second = ([node.ask(command).replace(".\n", "\n") for command in script]
+                         for node in (pair.active, pair.passive))
         assert first == second, (first, second)
     views = ["show ssl crt-list /mnt/etc/sites.list", "show ssl cert added.pem", "show ssl ca-file ca.pem"]
     expected = [pair.active.ask(view) for view in views]
