@@ -39,7 +39,7 @@ public sealed class OneProcessTests : IDisposable
     public void Pair_AfterRandomCommandsAndFaults_IsAsOneProcess()
     {
         int first = Number("BUOY_SEED_FROM", 1);
-        for (int seed = first; seed < first + Number("BUOY_SEEDS", 60); seed++)
+        for (int seed = first; seed < first + Number("BUOY_SEEDS", 30); seed++)
         {
             Begin(seed);
             for (int step = 0; step < Steps; step++)

@@ -30,8 +30,8 @@ listen stats
   stats admin if TRUE
 """
 
-# What a process measures itself: ages, times, and the present rates and connections.
-OWN = re.compile(r"last(chg|sess)|downtime|check_duration|[qcrt]time(_max)?|.*rate|.*_cur|srv_i.*|need_conn_est|h1_.*")
+# What a process measures itself: ages, average times, and the present rates and connections.
+OWN = re.compile(r"last(chg|sess)|downtime|check_duration|[qcrt]time|.*rate|.*_cur|srv_i.*|need_conn_est")
 
 
 def screenshot(url, path, size="1440,1000", *more):
@@ -68,7 +68,7 @@ def statistics_page(start, options):
     differing = {key: (value, after[key]) for key, value in before.items() if after[key] != value}
     print(f"  {len(differing)} of {len(before)} cells differ:", ", ".join(sorted({name for _, _, name in differing})))
     assert not (wrong := {key: values for key, values in differing.items() if not OWN.fullmatch(key[2])}), wrong
-    assert after["web", "FRONTEND", "req_tot"] == "200"
+    assert after["web", "FRONTEND", "req_tot"] == "200" and 0 < int(after["app", "app1", "lastsess"]) < 200
 
 
 def console(start, options):
@@ -95,8 +95,8 @@ def console(start, options):
     held = [http.client.HTTPConnection(VIP, port) for port in (8080, 5432, 5432, 5432)]
     for connection in held:
         connection.request("GET", "/")
-    until("the console has it all", lambda: all(
-        words in page(pair.active) for words in ("In step", "outage", "3 of 4 protected", "1 unprotected")))
+    until(lambda: re.sub("<[^>]*>", " ", page(pair.active)), lambda: all(
+        words in page(pair.active) for words in ("In step", "outage", "3 of 4 protected", "1 unprotected")), 15)
     url = f"http://u:secret@{pair.active.address}:9665/"
     screenshot(url, f"{options.out}/console.png", "1440,1150")
     pair.passive.write("haproxy.cfg", SITE + "# edited\n")

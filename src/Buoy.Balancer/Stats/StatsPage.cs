@@ -26,7 +26,9 @@ internal static class StatsPage
         th,td{border:solid var(--edge);border-width:1px 0 0;padding:.3rem .22rem;text-align:right;white-space:nowrap}
         th{color:var(--soft);font-weight:600}th[colspan]{text-align:center;border-left-width:1px}
         td:first-child,td.s{text-align:left}td:first-child{position:sticky;left:0;background:var(--card)}
-        td[title]{text-decoration:underline dotted var(--soft)}
+        td[title]{text-decoration:underline dotted var(--soft)}td.s{padding-left:.5rem}
+        select,input[type=submit]{margin:.5rem .2rem 0;padding:4px 8px;border:1px solid var(--edge);border-radius:6px;
+        font:inherit;color:var(--accent);background:var(--card)}
         tr.up td:first-child{border-left:4px solid var(--good)}
         tr.down td:first-child{border-left:4px solid var(--critical)}
         tr.half td:first-child{border-left:4px solid var(--warning)}

@@ -18,8 +18,11 @@ public sealed class ClusterOverview
         var addresses = Resources.Where(IsAddress).ToList();
         Addresses = [.. addresses.Select(Holder)
             .DefaultIfEmpty(new(Health.Neutral, "None", "No IPaddr2 resource is configured."))];
-        Takeover = [.. addresses.SelectMany(static a => a.On).Where(static o => o.Node.Online)
-            .Select(static o => o.Node.Name).Distinct().Select(new TakeoverForecast(facts, View, now).Without)
+        Takeover = [.. addresses.Where(a => Unconfirmed(a) is null).SelectMany(static a => a.On)
+            .Where(static o => o.Node.Online).Select(static o => o.Node.Name).Distinct()
+            .Select(new TakeoverForecast(facts, View, now).Without)
+            .Concat(addresses.Select(Unconfirmed).OfType<string>().Distinct().Select(static node =>
+                new Finding(Health.Warning, "Under way", $"{node} serves; the cluster has yet to confirm it.")))
             .DefaultIfEmpty(new(Health.Neutral, "Nothing to take over", "No online node holds an address."))];
         Problems = [.. RingProblems().Concat(ResourceProblems()).OrderByDescending(static p => p.Health)];
     }
@@ -92,17 +95,17 @@ public sealed class ClusterOverview
     private string AddressOf(string resource) => (CibEdits.Resource(Facts.Cib, resource) is { } e
         ? ResourceQueries.Effective(Facts.Cib, e, "param", "ip") : null) ?? resource;
 
+    /// <summary>The node that answers, while the CIB names another or none: that lasts until the token.</summary>
+    private string? Unconfirmed(ResourceView r) => Facts.Membership.Serving?.GetValueOrDefault(r.Id) is { } serving
+        && r is { On.Count: < 2, Disabled: false } && r.On.All(o => o.Node.Name != serving)
+        && !Facts.Drains.Any(d => d.Resource == r.Id && d.Answers) ? serving : null;
+
     private Finding Holder(ResourceView r)
     {
         string address = AddressOf(r.Id), nodes = string.Join(" and ", r.On.Select(static o => o.Node.Name));
-        string? serving = Facts.Membership.Serving?.GetValueOrDefault(r.Id);
         return r.On switch
         {
-            // After a takeover the CIB names the previous node until the token is lost.
-            [var only] when serving is not null && serving != only.Node.Name =>
-                new(Health.Good, serving, $"has taken {address} over from {only.Node.Name}"),
-            [] when serving is not null && !r.Disabled && !Facts.Drains.Any(d => d.Resource == r.Id && d.Answers) =>
-                new(Health.Good, serving, $"holds {address}"),
+            _ when Unconfirmed(r) is { } serving => new(Health.Good, serving, $"holds {address}"),
             [{ Node.Online: false }] => new(Health.Critical, "Unknown", $"{address} was on {nodes}, which is lost."),
             [_] when r.Failed => new(Health.Critical, "Failed", $"{address} has failed on {nodes}."),
             [_] => new(Health.Good, nodes, $"holds {address}"),

@@ -13,19 +13,29 @@ namespace Buoy.Balancer.Control.Replication;
 /// </summary>
 internal sealed class SharedTotals(ControlPlane plane)
 {
-    private static readonly string[] Maxima = ["smax", "qmax", "rate_max", "req_rate_max", "conn_rate_max"];
+    /// <summary>An age in a row. Here it is a time, of which the later counts.</summary>
+    private const string LastSession = "lastsess";
+
+    private static readonly string[] Maxima =
+    [
+        "smax", "qmax", "rate_max", "req_rate_max", "conn_rate_max", "qtime_max", "ctime_max", "rtime_max", "ttime_max",
+        LastSession,
+    ];
 
     private static readonly string[] Fields =
     [
         .. Maxima, "stot", "lbtot", "bin", "bout", "dreq", "dresp", "dcon", "dses", "ereq", "econ", "eresp", "wretr",
         "wredis", "wrew", "req_tot", "conn_tot", "intercepted", "cli_abrt", "srv_abrt", "connect", "reuse", "hrsp_1xx",
         "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "hrsp_other", "comp_in", "comp_out", "comp_byp", "comp_rsp",
-        "cache_lookups", "cache_hits",
+        "cache_lookups", "cache_hits", "ssl_sess", "ssl_reused_sess", "ssl_failed_handshake", "h1_total_connections",
+        "h1_total_streams", "h1_bytes_in", "h1_bytes_out", "h2_total_connections", "h2_backend_total_streams",
     ];
 
     /// <summary>By row: what the active node showed last, and what this process adds to its own counts.</summary>
     private readonly Dictionary<string, long[]> _last = [], _added = [];
     private readonly Dictionary<int, long> _activity = [];
+
+    private static long Second => DateTimeOffset.UtcNow.ToUnixTimeSeconds();
 
     /// <summary>Adds what other processes have counted.</summary>
     public StatRow Complete(StatRow row)
@@ -37,7 +47,8 @@ internal sealed class SharedTotals(ControlPlane plane)
             {
                 if (added[i] != 0 && !string.IsNullOrEmpty(row[Fields[i]]))
                 {
-                    row.Set(Fields[i], i < Maxima.Length ? Math.Max(own[i], added[i]) : own[i] + added[i]);
+                    long value = i < Maxima.Length ? Math.Max(own[i], added[i]) : own[i] + added[i];
+                    row.Set(Fields[i], Fields[i] == LastSession ? Math.Max(0, Second - value) : value);
                 }
             }
         }
@@ -125,7 +136,8 @@ internal sealed class SharedTotals(ControlPlane plane)
 
     private static string NameOf(StatRow row) => $"{row.Type} {row["pxname"]}/{row["svname"]}";
 
-    private static long[] ValuesOf(StatRow row) => [.. Fields.Select(f => Number(row[f]))];
+    private static long[] ValuesOf(StatRow row) => [.. Fields.Select(f =>
+        f != LastSession ? Number(row[f]) : row[f] is null or "" or "-1" ? 0 : Second - Number(row[f]))];
 
     private static long Number(string? text) => long.TryParse(text, CultureInfo.InvariantCulture, out long n) ? n : 0;
 }
