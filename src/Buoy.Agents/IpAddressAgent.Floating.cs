@@ -48,6 +48,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         }
 
         _monitor!.LinkChanged += OnLinkChanged;
+        _monitor.AddressChanged += RemoveSecondOwner;
     }
 
     /// <summary>
@@ -256,6 +257,40 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             host.Repair();
             options.Log(new AgentLogLine(id, "guard", true,
                 $"{p.Address} was removed from its interface, perhaps by a network manager: it is put back"));
+        }
+    }
+
+    /// <summary>
+    /// Another program, such as a keepalived that still runs, has added an address that another node serves. A passive
+    /// node has no rules that keep it silent, so both would answer.
+    /// </summary>
+    private void RemoveSecondOwner(AddressInfo added, bool gone)
+    {
+        if (gone || _held.Values.Any(h => h.Parameters.Address.Equals(added.Address)))
+        {
+            return;
+        }
+
+        foreach (var host in _node!.Hosts.Where(h =>
+            h is { IsOpen: false, Machine.IsStarted: false, Kernel: LinuxAddressKernel kernel }
+            && kernel.Link.Index == added.Interface && kernel.Address.Equals(added.Address)
+            && h.Peers.Any(static p => p is { IsInView: true, Status.Answers: true })))
+        {
+            string result = "it is removed";
+            try
+            {
+                if (!Stack.Delete(added))
+                {
+                    return;
+                }
+            }
+            catch (LinuxException e)
+            {
+                result = $"it cannot be removed: {e.Message}";
+            }
+
+            options.Log(new AgentLogLine(host.Resource, "guard", true, $"another program, perhaps keepalived, added "
+                + $"{added.Address} here while another node serves it: {result}"));
         }
     }
 

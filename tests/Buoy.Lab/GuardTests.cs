@@ -46,6 +46,18 @@ public sealed class GuardTests
         Assert.Equal(other, c.Holder());
     }
 
+    /// <summary>As a keepalived does that was left running.</summary>
+    [Fact]
+    public void Address_AddedOnThePassiveNodeByAnotherProgram_IsRemoved()
+    {
+        using var c = LabCluster.Running();
+        string active = c.Holder(), other = c.Other(active);
+        var net = c.World.Network;
+        c.World.InNode(other, ["ip", "address", "add", $"{net.Vip}/32", "dev", net.Nic]).Require("add");
+        c.WaitFor(() => c.Log(other).Contains("perhaps keepalived", StringComparison.Ordinal), "the log says why");
+        Assert.Equal([active], c.World.Holders());
+    }
+
     [Theory]
     [InlineData("STOP", 3000)]
     [InlineData("STOP", 300)]
