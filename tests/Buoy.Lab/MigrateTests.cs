@@ -105,10 +105,20 @@ public sealed class MigrateTests
     public void Balancer_IsAResource_OnlyWhereTheClusterKnowsWhatNeedsIt(string script, bool hasCfg, string? tie)
     {
         string text = script == "" ? Instance() : Script($"script \"{script}\"") + Instance("track_script { c }");
-        string crm = MigrateCommand.Plan([("a", text)], [], hasCfg).ClusterCrm;
+        string crm = MigrateCommand.Plan([("a", text)], [], new(hasCfg)).ClusterCrm;
         Assert.Equal(tie is not null, crm.Contains("ocf:heartbeat:haproxy", StringComparison.Ordinal));
         Assert.Contains(tie ?? "", crm);
     }
+
+    [Theory]
+    [InlineData(null, "-S /run/master.sock", "")]
+    [InlineData("/srv/a.cfg", null, "conffile=/srv/a.cfg")]
+    [InlineData(null, "-f /srv/more -S /run/master.sock -L one", "extraconf=-f /srv/more -L one")]
+    public void Balancer_ReadsTheFilesOfHaproxysService(string? config, string? options, string parameters) =>
+        Assert.Equal(parameters, string.Join(' ',
+            OwnParsers.Read(MigrateCommand.Plan([("a", Instance())], [], new(true, config, options))).Root
+                .Descendants("primitive").Last().Descendants("nvpair")
+                .Select(static p => $"{p.Attribute("name")!.Value}={p.Attribute("value")!.Value}")));
 
     [Theory]
     [InlineData("haproxy")]
@@ -116,8 +126,8 @@ public sealed class MigrateTests
     [InlineData("meta")]
     [InlineData("\"a b/\u00e4\"")]
     public void Instance_OfAnyName_GivesAnAddressAndABalancer(string name) => Assert.Equal(["IPaddr2", "haproxy"],
-        OwnParsers.Read(MigrateCommand.Plan([("a", Instance(name: name))], [], true)).Root.Descendants("primitive")
-            .Select(static p => p.Attribute("type")!.Value));
+        OwnParsers.Read(MigrateCommand.Plan([("a", Instance(name: name))], [], new(true))).Root
+            .Descendants("primitive").Select(static p => p.Attribute("type")!.Value));
 
     [Theory]
     [InlineData("/bin/test \"a b\" = $HOME # ; op")]

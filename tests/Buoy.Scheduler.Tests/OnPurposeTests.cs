@@ -49,6 +49,14 @@ public sealed class OnPurposeTests
         s => s.Action.Key == "a_demote_0");
 
     [Theory]
+    [InlineData("primitive b", "primitive a op monitor/10s", "clone c a promotable=true")]
+    [InlineData("primitive a op monitor/10s", "clone c a promotable=true", "primitive b")]
+    public void Resource_AfterACloneThatRecoversUnpromoted_RestartsWhereverItIsListed(params string[] resources) =>
+        Assert.Contains(
+            Plan(["nodes n1", .. resources, "order c b", "on n1 a start monitor/10s=8", "on n1 b start"]),
+            s => s.Action.Key == "b_stop_0");
+
+    [Theory]
     [InlineData("n1")]
     [InlineData("n2")]
     public void Group_ThatFitsNowhere_KeepsItsNode(string node) =>

@@ -189,8 +189,10 @@ def pacemaker(site):
     on(first, "crm configure primitive later ocf:pacemaker:Dummy")
     with site.measured("back"):
         on(first, "crm configure property maintenance-mode=true", "cibadmin --query >cib.xml")
-        on(site.both, "apt install haproxy corosync pacemaker crmsh", "systemctl disable --now haproxy",
-           "systemctl enable --now corosync pacemaker")
+        active, passive = site.roles()
+        on(passive, "apt install haproxy", "systemctl disable --now haproxy")
+        on(active, "apt install haproxy", "systemctl start haproxy", "systemctl disable haproxy")
+        on(site.both, "apt install corosync pacemaker crmsh", "systemctl enable --now corosync pacemaker")
         wait(first, BOTH_ONLINE)
         on(first, "cibadmin --replace --scope configuration --xml-file cib.xml",
            "crm configure property maintenance-mode=false", "crm_resource --wait")

@@ -70,9 +70,9 @@ internal static partial class InstalledStack
                 .SelectMany(static e => AgentProblems(e).Select(p => $"{e.Name} '{e.Attribute("id")?.Value}': {p}")));
     }
 
-    /// <summary>Whether this machine has a haproxy.cfg that listens. Debian's own has no listener.</summary>
-    public static bool HasListener() =>
-        Lines(BalancerFiles()).Any(static l => l.TrimStart().StartsWith("bind", StringComparison.Ordinal));
+    public static HaproxyService Haproxy() => new(
+        Lines(BalancerFiles()).Any(static l => l.TrimStart().StartsWith("bind", StringComparison.Ordinal)),
+        Setting("CONFIG"), Setting("EXTRAOPTS"));
 
     private static IEnumerable<string> AgentProblems(XElement resource)
     {

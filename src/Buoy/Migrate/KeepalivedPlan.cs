@@ -23,16 +23,16 @@ internal sealed class KeepalivedPlan : IMigrationPlan
 
     /// <param name="files">Names and contents. The first file is carried over.</param>
     /// <param name="given">The machines of --node.</param>
-    /// <param name="hasHaproxyCfg">This machine has a haproxy.cfg with a listener.</param>
+    /// <param name="haproxy">This machine's.</param>
     public KeepalivedPlan(
         IReadOnlyList<(string Name, KeepalivedStatement Content)> files,
-        IReadOnlyList<(string Name, string Address)> given, bool hasHaproxyCfg)
+        IReadOnlyList<(string Name, string Address)> given, HaproxyService haproxy)
     {
         var file = files[0].Content;
         var nodes = KeepalivedNodes.Find([.. files.Select(static f => f.Content)], given);
         CorosyncConf = KeepalivedNodes.CorosyncConf(nodes);
         HaproxyCfg = KeepalivedServices.HaproxyCfg(file, nodes);
-        var resources = new KeepalivedResources(file, nodes, HaproxyCfg.Length > 0, hasHaproxyCfg);
+        var resources = new KeepalivedResources(file, nodes, HaproxyCfg.Length > 0, haproxy);
         ClusterCrm = resources.Text;
         Advice = "Start Buoy on the active node after keepalived has stopped on the others, then stop it there too "
             + "(docs/migrate.md)." + (resources.HasBalancer

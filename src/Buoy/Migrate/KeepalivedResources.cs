@@ -19,9 +19,9 @@ internal sealed class KeepalivedResources
     private readonly KeepalivedChecks _checks;
 
     /// <param name="balances">The file has virtual servers that the balancer takes over.</param>
-    /// <param name="hasHaproxyCfg">This machine has a haproxy.cfg with a listener.</param>
+    /// <param name="haproxy">This machine's.</param>
     public KeepalivedResources(
-        KeepalivedStatement file, IReadOnlyList<KeepalivedNode> nodes, bool balances, bool hasHaproxyCfg)
+        KeepalivedStatement file, IReadOnlyList<KeepalivedNode> nodes, bool balances, HaproxyService haproxy)
     {
         (_file, _nodes, _checks) = (file, nodes, new KeepalivedChecks(file, _crm));
         string balancer = _crm.Id("haproxy");
@@ -35,10 +35,10 @@ internal sealed class KeepalivedResources
         }
 
         // A script that we cannot read may ask systemd for HAProxy. Then HAProxy stays a service of each machine.
-        HasBalancer = balances || _checks.TracksHaproxy || (hasHaproxyCfg && !_checks.Any);
+        HasBalancer = balances || _checks.TracksHaproxy || (haproxy.HasListener && !_checks.Any);
         if (HasBalancer)
         {
-            Balancer(balancer, units);
+            Balancer(balancer, balances ? "" : haproxy.CrmParameters(), units);
         }
     }
 
@@ -50,9 +50,9 @@ internal sealed class KeepalivedResources
     public static string? FirstAddress(KeepalivedStatement instance) =>
         instance.Find(AddressLists)?.Inner.FirstOrDefault()?.Name;
 
-    private void Balancer(string id, List<string> units)
+    private void Balancer(string id, string parameters, List<string> units)
     {
-        _crm.Add($"primitive {id} ocf:heartbeat:haproxy op monitor interval=20s timeout=60s");
+        _crm.Add($"primitive {id} ocf:heartbeat:haproxy{parameters} op monitor interval=20s timeout=60s");
 
         // Floating IPs on different nodes need it everywhere, and so may a check.
         if (units.Count > 1 || _checks.Any)

@@ -54,7 +54,7 @@ internal static class MigrateCommand
                     + "--keep-haproxy takes no file");
             }
 
-            return writes ? Deliver(files[0], Plan(texts, nodes, InstalledStack.HasListener()), into)
+            return writes ? Deliver(files[0], Plan(texts, nodes, InstalledStack.Haproxy()), into)
                 : files.Length == 0 ? InstalledStack.Check(keepsHaproxy)
                 : texts.Max(static t => InstalledStack.Report(t.Name, InstalledStack.CibProblems(t.Text)));
         }
@@ -110,7 +110,7 @@ internal static class MigrateCommand
 
     /// <exception cref="FormatException">A file or a node is wrong.</exception>
     internal static IMigrationPlan Plan(
-        IReadOnlyList<(string Name, string Text)> files, string[] nodes, bool hasHaproxyCfg = false)
+        IReadOnlyList<(string Name, string Text)> files, string[] nodes, HaproxyService haproxy = default)
     {
         var seen = new HashSet<string>();
         List<(string, string)> given = [.. nodes.Select(node =>
@@ -119,7 +119,7 @@ internal static class MigrateCommand
                 : throw new FormatException($"--node is '{node}', expected NAME=ADDRESS, each of them once"))];
         if (!KubeVipManifest.IsOne(files[0].Text))
         {
-            return new KeepalivedPlan([.. files.Select(static (f, i) => (f.Name, Parse(f, i)))], given, hasHaproxyCfg);
+            return new KeepalivedPlan([.. files.Select(static (f, i) => (f.Name, Parse(f, i)))], given, haproxy);
         }
 
         return files.Count == 1 ? new KubeVipPlan(KubeVipManifest.Parse(files[0].Text), given)

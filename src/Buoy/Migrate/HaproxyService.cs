@@ -1,0 +1,17 @@
+namespace Buoy.Migrate;
+
+/// <summary>How haproxy.service runs on this machine.</summary>
+/// <param name="HasListener">Its files bind a port. Debian's own haproxy.cfg does not.</param>
+/// <param name="Config">CONFIG of /etc/default/haproxy.</param>
+/// <param name="ExtraOptions">EXTRAOPTS of that file.</param>
+internal readonly record struct HaproxyService(bool HasListener, string? Config = null, string? ExtraOptions = null)
+{
+    /// <summary>What ocf:heartbeat:haproxy needs to run the same files. It has no master, so -S is left out.</summary>
+    public string CrmParameters()
+    {
+        string[] words = (ExtraOptions ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        string extra = string.Join(' ', words.Where((word, i) => word != "-S" && (i == 0 || words[i - 1] != "-S")));
+        string pairs = CrmText.Pair("conffile", Config) + CrmText.Pair("extraconf", extra);
+        return pairs.Length == 0 ? "" : $" params{pairs}";
+    }
+}
