@@ -20,7 +20,7 @@ backend app
   server app4 {HERE}:7999 check inter 500
 listen database
   mode tcp
-  bind :5432
+  bind :6443
   server primary {HERE}:7004 check inter 500
 listen stats
   bind :8404
@@ -92,7 +92,7 @@ def console(start, options):
     press(pair.passive, "server/maint/app/app2")
     press(pair.active, "server/drain/app/app3")
     until("both are in effect", lambda: [table()["app", s, "status"] for s in ("app2", "app3")] == ["MAINT", "DRAIN"])
-    held = [http.client.HTTPConnection(VIP, port) for port in (8080, 5432, 5432, 5432)]
+    held = [http.client.HTTPConnection(VIP, port) for port in (8080, 6443, 6443, 6443)]
     for connection in held:
         connection.request("GET", "/")
     until(lambda: re.sub("<[^>]*>", " ", page(pair.active)), lambda: all(
