@@ -2,7 +2,7 @@ using Buoy.Lab;
 
 namespace Buoy.LabTests;
 
-/// <summary><c>buoy invite</c> and <c>buoy join</c> on two machines, and the listeners of a node without IPv6.</summary>
+/// <summary><c>buoy invite</c> and <c>buoy join</c> on two machines, and listeners without IPv6.</summary>
 public sealed class JoinTests : IDisposable
 {
     private const string Key = "/etc/corosync/authkey",
