@@ -66,7 +66,7 @@ public sealed class FileInstallerTests : IDisposable
     {
         var item = Assert.Single(FileSet.Read(Convert.FromHexString("01000000022F61000164A4090000000100000078")).Items);
         Assert.Equal(new FileItem("/a", FileKind.File, "d", (UnixFileMode)0b110_100_100), item with { Content = null });
-        Assert.Equal("x"u8, item.Content);
+        Assert.Equal("x"u8, item.Content!);
     }
 
     private string In(string name) => Path.Combine(_root, name);
