@@ -4,6 +4,7 @@ import functools
 import os
 import re
 import socket
+import subprocess
 from dataclasses import replace
 from pathlib import Path
 
@@ -37,6 +38,10 @@ def _has_ipv6():
         return False
 
 
+def _has_dhe():
+    return subprocess.run(["openssl", "ciphers", "DHE-RSA-AES128-GCM-SHA256"], capture_output=True).returncode == 0
+
+
 def _version(text):
     return [int(number) for number in re.findall(r"\d+", text)[:2]]
 
@@ -48,6 +53,7 @@ CONDITIONS = {
     "no-namespaces": lambda: not processes.can_isolate(),
     "no-io_uring": lambda: not _has_io_uring(),
     "no-ipv6": lambda: not _has_ipv6(),
+    "no-dhe": lambda: not _has_dhe(),
     "linux-before": lambda version: _version(os.uname().release) < _version(version),
     "unset": lambda variable: not os.environ.get(variable),
 }

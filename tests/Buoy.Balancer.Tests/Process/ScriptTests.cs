@@ -21,6 +21,7 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
     public void Ours(string script)
     {
         RequireTools();
+        RequireCiphers(script);
         string ours = VtcRuns.Ours();
         runs.Require($"ours {Files.IsRealTime(script)}", Files.InTierOf(script), script, s => AsHaproxy(s, ours));
     }
@@ -50,6 +51,7 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
     {
         static bool IsNew(string name) => Path.GetFileName(name).StartsWith("new_", StringComparison.Ordinal);
         RequireTools();
+        RequireCiphers(script);
         string haproxy = IsNew(script) ? NewestOriginal.Require() : SharedData.RequireProgram("haproxy");
         runs.Require(haproxy, Common.Where(s => IsNew(s) == IsNew(script)), script, s => Difference(s, haproxy));
     }
@@ -60,6 +62,21 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
         foreach (string needed in (string[])["unshare", "curl", "openssl", "socat", "python3", "prlimit", "setpriv"])
         {
             _ = SharedData.RequireProgram(needed);
+        }
+    }
+
+    /// <summary>Some systems' OpenSSL comes without DHE, and then the client cannot ask for it.</summary>
+    private static void RequireCiphers(string script)
+    {
+        if (script == "tls/new_dhe")
+        {
+            using var p = System.Diagnostics.Process.Start(
+                new ProcessStartInfo("openssl", ["ciphers", "DHE-RSA-AES128-GCM-SHA256"])
+                {
+                    RedirectStandardOutput = true, RedirectStandardError = true,
+                })!;
+            p.WaitForExit();
+            Assert.SkipUnless(p.ExitCode == 0, "this machine's OpenSSL has no DHE cipher suites");
         }
     }
 
