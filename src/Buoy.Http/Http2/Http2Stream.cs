@@ -22,6 +22,9 @@ public class Http2Stream
     /// <summary>Bytes that came and were not taken.</summary>
     public int Untaken { get; set; }
 
+    /// <summary>Since the last WINDOW_UPDATE there was a moment at which the server had taken all that came.</summary>
+    public bool HasCaughtUp { get; set; }
+
     /// <summary>Bytes that Content-Length still promises, -1 = it says nothing.</summary>
     public long Promised { get; set; } = -1;
 
@@ -63,6 +66,7 @@ public class Http2Stream
     {
         Id = 0;
         SendWindow = ReceiveWindow = Window = Taken = Untaken = 0;
+        HasCaughtUp = false;
         Promised = -1;
         Upgrade = WebSocketAccept = null;
         RemoteEnded = LocalEnded = IsHead = IsConnect = IsUpgrade = IsClosed = Waits = HasAnswer = IsSecure = false;

@@ -70,14 +70,17 @@ public sealed class ReceiveWindows
             return;
         }
 
+        // Over a long way a whole window comes at once. The server catches up at its end, not when an update is due.
+        stream.HasCaughtUp |= stream.Untaken == 0;
         stream.Taken += bytes;
         if (stream.Taken < stream.Window / 2)
         {
             return;
         }
 
-        int more = stream.Untaken > 0 ? 0
+        int more = !stream.HasCaughtUp ? 0
             : Math.Min(stream.Window, Math.Min(_spare, _limits.LargestWindow - stream.Window));
+        stream.HasCaughtUp = false;
         _spare -= more;
         stream.Window += more;
         stream.Taken += more;

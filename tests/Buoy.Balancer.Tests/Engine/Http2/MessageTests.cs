@@ -209,6 +209,32 @@ public sealed class MessageTests
         Assert.InRange(stream.Untaken + stream.ReceiveWindow, 0, stream.Window);
     }
 
+    [Theory]
+    [InlineData(1000)]
+    [InlineData(16000)]
+    [InlineData(65000)]
+    public void Window_OfAnUploadThatComesInBursts_Grows(int takenAtOnce)
+    {
+        var text = new FrameText();
+        var connection = Connect(text, "SETTINGS ACK", "HEADERS 1 post");
+        var stream = connection.Streams[0];
+        for (int roundTrip = 0; roundTrip < 9; roundTrip++)
+        {
+            while (stream.ReceiveWindow > 0)
+            {
+                ReadOnlySpan<byte> input = text.Write($"DATA 1 zeros={Math.Min(16384, stream.ReceiveWindow)}");
+                Assert.Equal(Http2EventKind.Data, connection.Next(ref input, 0).Kind);
+            }
+
+            while (stream.Untaken > 0)
+            {
+                connection.Take(stream, Math.Min(takenAtOnce, stream.Untaken));
+            }
+        }
+
+        Assert.Equal(1536 * 1024, stream.Window);
+    }
+
     [Fact]
     public void Client_ThatIsAskedToLeave_IsServedUntilItHasReadThat()
     {
