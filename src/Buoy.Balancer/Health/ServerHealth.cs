@@ -263,20 +263,13 @@ public sealed partial class ServerHealth(int rise, int fall, int slowStart, bool
     /// <summary>The runtime API's <c>set server … health</c>.</summary>
     public HealthEffect Force(OperationalState state, long now)
     {
+        Health = state == OperationalState.Stopped ? 0 : Full;
         if (InMaintenance
-                || (
-                    state == OperationalState.Running
-                        && State is not OperationalState.Stopped and not OperationalState.Stopping))
+            || (state == OperationalState.Running && State is OperationalState.Running or OperationalState.Starting))
         {
-            if (!InMaintenance)
-            {
-                Health = Full;
-            }
-
             return HealthEffect.None;
         }
 
-        Health = state == OperationalState.Stopped ? 0 : Full;
         AgentHealth = state == OperationalState.Running ? 1 : AgentHealth;
         return State == state ? HealthEffect.None
             : state == OperationalState.Running ? EnterUp(now)

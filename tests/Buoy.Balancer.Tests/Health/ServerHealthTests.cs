@@ -159,4 +159,16 @@ public sealed class ServerHealthTests
                 Assert.InRange(h.DownTime(now), 0, now);
             }
         });
+
+    [Theory]
+    [InlineData(OperationalState.Running, 4)]
+    [InlineData(OperationalState.Stopping, 4)]
+    [InlineData(OperationalState.Stopped, 0)]
+    public void ForcedHealth_InMaintenance_SetsOnlyTheCounter(OperationalState state, int counter)
+    {
+        var h = New(2, 3);
+        h.SetAdmin(AdminFlags.ForcedMaintenance, 1);
+        Assert.Equal(HealthEffect.None, h.Force(state, 2));
+        Assert.Equal((OperationalState.Stopped, counter), (h.State, h.Health));
+    }
 }

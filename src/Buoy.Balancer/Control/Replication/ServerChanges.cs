@@ -9,6 +9,8 @@ namespace Buoy.Balancer.Control.Replication;
 /// <summary>Servers in the journal: what operators set, and the health that the active node sees.</summary>
 internal sealed class ServerChanges(ControlPlane plane)
 {
+    private const string Maintenance = "Maintenance";
+
     /// <summary>Null: the command changes no server. Asked before the command runs.</summary>
     public static Func<Change>? Describe(CliContext c, string[] words) => words switch
     {
@@ -45,7 +47,13 @@ internal sealed class ServerChanges(ControlPlane plane)
     /// <summary>Runs <c>_health NAME STATE COUNTER</c>. A balancer believes its own checks more.</summary>
     public static CliReply Learn(CliContext c, string[] words, bool leads)
     {
-        if (Find(c, words[1]) is { } s && Enum.TryParse(words[2], out OperationalState state))
+        int counter = int.Parse(words[3], CultureInfo.InvariantCulture);
+        var s = Find(c, words[1]);
+        if (s is { Health.InMaintenance: true } && words[2] == Maintenance)
+        {
+            s.Health.Continue(counter);
+        }
+        else if (s is not null && Enum.TryParse(words[2], out OperationalState state))
         {
             s.SharedState = state;
             if (StateOf(s) is { } own
@@ -56,7 +64,7 @@ internal sealed class ServerChanges(ControlPlane plane)
                     c.Plane.Operations.Force(s, state, EventLoop.Now, ", as another balancer reported");
                 }
 
-                s.Health.Continue(int.Parse(words[3], CultureInfo.InvariantCulture));
+                s.Health.Continue(counter);
             }
         }
 
@@ -74,6 +82,11 @@ internal sealed class ServerChanges(ControlPlane plane)
             {
                 s.SharedState = state;
                 yield return new Change(KeyOf(s, "health"), ["_health", s.FullName, $"{state}", $"{s.Health.Health}"]);
+            }
+            else if (subject is not null && IsUnchecked(s) && s.Health.Admin.HasFlag(AdminFlags.ForcedMaintenance))
+            {
+                // The counter of an unchecked server outlasts the maintenance.
+                yield return new Change(KeyOf(s, "health"), ["_health", s.FullName, Maintenance, $"{s.Health.Health}"]);
             }
         }
     }
