@@ -361,8 +361,10 @@ internal sealed partial class IpAddressAgent : IAddressAgent
 
     private void DisposeHosts()
     {
+        var hosts = _node?.Hosts.Where(static h => h.Machine is not null).ToList() ?? [];
+        hosts.ForEach(static h => h.StoreClients());
         _disposed = true;
-        foreach (var host in _node?.Hosts.Where(static h => h.Machine is not null).ToList() ?? [])
+        foreach (var host in hosts)
         {
             var machine = host.Machine!;
             if (machine.Drains && _node!.EndsInOrder && options.KeeperCommand.Count > 0)

@@ -147,6 +147,21 @@ public sealed class AddressHostTests
     });
 
     [Fact]
+    public void DaemonThatEnds_StoresAlsoItsYoungestClients() => Run(Vip, t =>
+    {
+        t.Take();
+        using var listener = new TcpListener(Vip, 8443);
+        listener.Start();
+        using var client = new TcpClient(new IPEndPoint(IPAddress.Parse("10.9.0.2"), 5000));
+        client.Connect(Vip, 8443);
+        using var accepted = listener.AcceptSocket();
+        t.Protected.Add(FlowKey.Of([10, 9, 0, 2], 5001, 8443));
+        t.Host.StoreClients();
+        t.Host.Remove();
+        Assert.Equal([FlowKey.Of([10, 9, 0, 2], 5000, 8443), t.Protected[0]], t.Stored.ToHashSet());
+    });
+
+    [Fact]
     public void DeletedResource_LeavesNoRulesBehind() => Run(Vip, t =>
     {
         t.Node.SetPlans(new Dictionary<string, AddressPlan> { ["vip"] = new(null, true, "no", null) });
@@ -188,7 +203,7 @@ public sealed class AddressHostTests
         body(bench);
     });
 
-    private sealed class Bench : IDisposable, IAddressAgent
+    private sealed class Bench : IDisposable, IAddressAgent, IClientStore, ISplicedDrain
     {
         private readonly KernelWatch _watch;
         private readonly SocketTable _sockets = new();
@@ -216,7 +231,7 @@ public sealed class AddressHostTests
                 },
                 IsMember = static _ => false,
             });
-            _node = new AddressNode { Node = 1, Clock = new LoopClock(Loop) };
+            _node = new AddressNode { Node = 1, Clock = new LoopClock(Loop), Clients = this };
             _node.SetNodes([1, 2], []);
             Host = _node.Host("vip");
 
@@ -241,7 +256,26 @@ public sealed class AddressHostTests
 
         public List<byte[]> Announced { get; } = [];
 
-        public ISplicedDrain? Spliced => null;
+        public List<FlowKey> Protected { get; } = [];
+
+        public IReadOnlyCollection<FlowKey> Stored { get; private set; } = [];
+
+        public ISplicedDrain? Spliced => this;
+
+        public IReadOnlyList<FlowKey> Of(IPAddress address) => [];
+
+        public IReadOnlyCollection<FlowKey> Known(IPAddress address) => [];
+
+        public IEnumerable<FlowKey> Current(IPAddress address) => Protected;
+
+        public void Close(IPAddress address, bool onlyIdle)
+        {
+            // An early takeover's connections are not closed: another node may continue them.
+        }
+
+        public IReadOnlyCollection<FlowKey> Load(string resource, IPAddress address) => Stored;
+
+        public void Save(string resource, IPAddress? address, IReadOnlyCollection<FlowKey> flows) => Stored = flows;
 
         public void Take()
         {

@@ -53,6 +53,10 @@ internal sealed class SplicedDrain(Func<SpliceService?> service) : ISplicedDrain
     }
 
     /// <inheritdoc/>
+    public IEnumerable<FlowKey> Current(IPAddress address) =>
+        service()?.List(address).Records.Select(static r => Key(r.Client, r.Front)) ?? [];
+
+    /// <inheritdoc/>
     public void Close(IPAddress address, bool onlyIdle)
     {
         if (onlyIdle && _draining.Contains(address))

@@ -122,6 +122,15 @@ public sealed partial class AddressHost
         Turn();
     }
 
+    /// <summary>Before the daemon ends: no other node may be left that knows the youngest clients.</summary>
+    public void StoreClients()
+    {
+        if (_parts is { } p && _isOpen)
+        {
+            Try("connections", () => _clients.StoreAll(p.Kernel, p.Agent.Spliced));
+        }
+    }
+
     /// <summary>Ends what is served, and leaves nothing behind.</summary>
     public void Remove()
     {

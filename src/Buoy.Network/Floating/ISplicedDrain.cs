@@ -14,6 +14,9 @@ public interface ISplicedDrain
     /// <summary>The clients of all protected connections that this node has records of, as of the last call.</summary>
     IReadOnlyCollection<FlowKey> Known(IPAddress address);
 
+    /// <summary>The clients of those that pass through this node now.</summary>
+    IEnumerable<FlowKey> Current(IPAddress address);
+
     /// <summary>Closes them: all, or those that carry nothing at the moment.</summary>
     void Close(IPAddress address, bool onlyIdle);
 }

@@ -74,6 +74,14 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         _ledgerAt = now + Math.Max(ClientLedger.LookMs - AddressTimes.HeartbeatMs, CostPart * (Now - now));
     }
 
+    /// <summary>Stores also the connections that no look has seen yet.</summary>
+    public void StoreAll(IAddressKernel kernel, ISplicedDrain? spliced)
+    {
+        // Sockets first: a connection that becomes protected meanwhile is then in one of the lists.
+        _stored = [.. _stored, .. kernel.Established(), .. spliced?.Current(kernel.Address) ?? []];
+        node.Clients?.Save(host.Resource, kernel.Address, _stored);
+    }
+
     /// <summary>Sends the ACKs that are due. Returns how many clients this node has taken from lost nodes.</summary>
     public int ResetLost(AddressMachine m, IAddressKernel kernel)
     {

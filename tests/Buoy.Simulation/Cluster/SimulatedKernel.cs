@@ -98,6 +98,8 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplice
 
     IReadOnlyCollection<FlowKey> ISplicedDrain.Known(IPAddress address) => [.. Records.Select(Flow)];
 
+    IEnumerable<FlowKey> ISplicedDrain.Current(IPAddress address) => Records.Select(Flow);
+
     void ISplicedDrain.Close(IPAddress address, bool onlyIdle)
     {
     }
