@@ -169,7 +169,7 @@ internal sealed class BalancerProcess : IDisposable
         }
 
         // The process is held first and looked at then: its number cannot pass to another in between.
-        if (ProcessArguments.Of(pid) is [_, ..] line && Contains(line, arguments) && process.Signal(0))
+        if (ProcessArguments.Of(pid) is [_, ..] line && HasArguments(line, arguments) && process.Signal(0))
         {
             return new BalancerProcess(loop, process, limitMs, null);
         }
@@ -245,9 +245,14 @@ internal sealed class BalancerProcess : IDisposable
         }
     }
 
-    private static bool Contains(string[] line, IReadOnlyList<string> part) =>
-        Enumerable.Range(0, Math.Max(0, line.Length - part.Count + 1))
-            .Any(at => part.Select((p, i) => line[at + i] == p).All(static same => same));
+    /// <summary>A systemd unit names its pid file and master socket between the files. Those do not count.</summary>
+    internal static bool HasArguments(IReadOnlyList<string> line, IReadOnlyList<string> part)
+    {
+        return Counted(line).AsSpan().IndexOf(Counted(part)) >= 0;
+
+        static string[] Counted(IReadOnlyList<string> words) =>
+            [.. words.Where((word, i) => word is not ("-p" or "-S") && (i == 0 || words[i - 1] is not ("-p" or "-S")))];
+    }
 
     private void Watch(SpawnPipe pipe, Action<int> data)
     {
