@@ -114,6 +114,14 @@ public sealed class PackerTests
             }
 
             Assert.Equal(0x152UL, new RingSeqFile(folder, 7).Load());
+
+            // Corosync has read our text as its number, and has counted on.
+            File.WriteAllText(path, "5 9e3779");
+            Assert.Equal(100_000_000UL, new RingSeqFile(folder, 7).Load());
+            new RingSeqFile(folder, 7).Store(100_000_004);
+            Assert.Equal(100_000_004UL, new RingSeqFile(folder, 7).Load());
+            File.WriteAllBytes(path, new byte[8]);
+            Assert.Equal(0UL, new RingSeqFile(folder, 7).Load());
         }
         finally
         {

@@ -130,8 +130,10 @@ internal sealed class CorosyncViews(uint myId, uint myProcess, string myName)
             return null;
         }
 
+        // After our ring has run here, corosync's seq is so large that its high bits are lost (RingSeqFile).
+        ulong first = _ring.Seq << RoundBits;
         ulong round = _records.Values.Select(r => r.ViewedRing.Seq)
-            .Where(seq => seq >> RoundBits == _ring.Seq).Append(_ring.Seq << RoundBits).Max() + 1;
+            .Where(seq => seq >> RoundBits == first >> RoundBits).Append(first).Max() + 1;
         return Give(new RingId(round, _ring.Rep), [.. _records.Values]);
     }
 

@@ -64,9 +64,14 @@ public sealed class RingSeqFile(string folder, uint nodeId)
     /// The real corosync keeps its number in the same place: eight bytes, written over the beginning of whatever is
     /// there. A node that changes from one to the other goes on from the higher one.
     /// </summary>
-    private static ulong? OfCorosync(ReadOnlySpan<byte> bytes) =>
-        bytes.Length >= sizeof(ulong) && bytes[sizeof(ulong) - 1] == 0
-            && BinaryPrimitives.ReadUInt64LittleEndian(bytes) is > 0 and var seq ? seq : null;
+    private static ulong? OfCorosync(ReadOnlySpan<byte> bytes) => bytes switch
+    {
+        // It has taken eight characters of our text for its number, and has cut the file. Ours had fewer digits.
+        [_, _, _, _, _, _, _, not 0] => 100_000_000,
+        [_, _, _, _, _, _, _, 0, ..] when BinaryPrimitives.ReadUInt64LittleEndian(bytes) is var seq
+            && (seq > 0 || bytes.Length == sizeof(ulong)) => seq,
+        _ => null,
+    };
 
     private static string Line(ulong seq) =>
         $"{seq} {(unchecked(seq * 0x9E3779B97F4A7C15UL) ^ 0x62756F79UL).ToString("x16", CultureInfo.InvariantCulture)}";
