@@ -14,9 +14,9 @@ from debian import arguments, booted, machines, on, run_all, wait
 
 CLUSTER = {"corosync", "pacemaker", "crmsh"}
 REPLACES = {"buoy": CLUSTER | {"haproxy"}, "buoy-balancer": {"haproxy"}, "buoy-cluster": CLUSTER}
-# Debian's pacemaker depends on corosync, so these are all sets that apt can install.
-SETS = [{*a, *b, *c} for a, b, c in itertools.product(
-    [[], ["haproxy"]], [[], ["corosync"], ["corosync", "pacemaker"]], [[], ["crmsh"]])]
+# Debian's crmsh brings pacemaker, and that brings corosync. So these are all sets that apt can install here.
+SETS = [{*a, *b} for a, b in itertools.product(
+    [[], ["haproxy"]], [[], ["corosync"], ["corosync", "pacemaker"], CLUSTER])]
 HAPROXY_CFG = "defaults\n mode http\nfrontend f\n bind 127.0.0.1:80\n http-request return status 200\n"
 COROSYNC_CONF = """totem {\n version: 2\n cluster_name: mine\n}\nquorum {\n provider: corosync_votequorum\n}
 nodelist {\n node {\n  name: hapx-node01\n  nodeid: 1\n  ring0_addr: 192.168.4.11\n }\n}\n"""
