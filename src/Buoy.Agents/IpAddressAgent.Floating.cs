@@ -361,10 +361,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent
 
     private void DisposeHosts()
     {
-        var hosts = _node?.Hosts.Where(static h => h.Machine is not null).ToList() ?? [];
-        hosts.ForEach(static h => h.StoreClients());
         _disposed = true;
-        foreach (var host in hosts)
+        foreach (var host in _node?.Hosts.Where(static h => h.Machine is not null).ToList() ?? [])
         {
             var machine = host.Machine!;
             if (machine.Drains && _node!.EndsInOrder && options.KeeperCommand.Count > 0)

@@ -73,6 +73,11 @@ internal sealed class GuardHost : IDisposable
     {
         _disposed = true;
         _link.Dispose();
+        foreach (var host in _context.Hosts)
+        {
+            host.StoreClients();
+        }
+
         _clients.Dispose();
     }
 
