@@ -27,12 +27,22 @@ BATCH, FIRST_PORT = 100, 10_000
 HOP_BY_HOP = ("connection", "transfer-encoding")
 
 
-def command(line):
+def response_to(line):
     with socket.socket(socket.AF_UNIX) as api:
         api.connect("api")
         api.sendall(line.encode() + b"\n")
-        # Buoy keeps the words of its releases for an address that is the same.
-        return f"{line}: " + re.sub("no need to change the addr.*", "nothing changed", api.makefile().read().strip())
+        return api.makefile().read().strip()
+
+
+def command(line):
+    response = response_to(line)
+    # HAProxy responds before it has changed an address.
+    if moved := re.fullmatch(r"set server (\S+)/(\S+) addr (\S+)", line):
+        end = time.monotonic() + PATIENCE
+        while f" {moved[2]} {moved[3]} " not in response_to(f"show servers state {moved[1]}"):
+            assert time.monotonic() < end, f"{line}: {response}, but the address stays"
+    # Buoy keeps the words of its releases for an address that is the same.
+    return f"{line}: " + re.sub("no need to change the addr.*", "nothing changed", response)
 
 
 def api_listens():

@@ -13,10 +13,10 @@ internal readonly unsafe record struct Cacheability(bool Response, bool Cookies)
         || method.SequenceEqual("TRACE"u8);
 
     /// <param name="method">What <see cref="OfMethod"/> said of the request.</param>
-    public static Cacheability Of(HttpHead response, byte* data, bool method)
+    /// <param name="serverStatus">The status before rules changed it; 0: none ran. HAProxy goes by that one.</param>
+    public static Cacheability Of(HttpHead response, byte* data, bool method, int serverStatus)
     {
-        bool allowed = method
-            && response.Status is 200 or 203 or 204 or 206 or 300 or 301 or 404 or 405 or 410 or 414 or 501;
+        bool allowed = method && (OfStatus(response.Status) || OfStatus(serverStatus));
         bool cookies = true, described = false;
         bool? stale = null;
         for (int i = 0; i < response.Count; i++)
@@ -62,4 +62,7 @@ internal readonly unsafe record struct Cacheability(bool Response, bool Cookies)
         allowed &= stale is { } known ? !known : described;
         return new(allowed, allowed && cookies);
     }
+
+    private static bool OfStatus(int status) =>
+        status is 200 or 203 or 204 or 206 or 300 or 301 or 404 or 405 or 410 or 414 or 501;
 }

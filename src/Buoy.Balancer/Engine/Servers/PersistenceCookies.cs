@@ -325,7 +325,8 @@ internal sealed unsafe class PersistenceCookies
         }
     }
 
-    private Cacheability Cacheable(Stream* c) => Cacheability.Of(_head, _scratch, c->Has(StreamFlags.CacheableMethod));
+    private Cacheability Cacheable(Stream* c) =>
+        Cacheability.Of(_head, _scratch, c->Has(StreamFlags.CacheableMethod), _streams.Of(c)?.ServerStatus ?? 0);
 
     /// <summary>
     /// option checkcache: may caches on the way keep an answer that sets a cookie? Then it is not sent on. The answer's
