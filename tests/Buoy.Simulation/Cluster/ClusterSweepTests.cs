@@ -41,6 +41,7 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
     [InlineData(5002102)] // A passive node resets its former clients without heartbeats too.
     [InlineData(9000976)] // A balancer that is restarted for the address's start keeps an early takeover's clients.
     [InlineData(9001463)] // A start just after a stop probes while a node is missing.
+    [InlineData(12008938)] // A lease without an address is no second owner.
     public void Story_ThatIsRare_KeepsEveryInvariant(int seed) =>
         Assert.Null(ClusterStory.Run(seed, ClusterCommand.Setup(seed)).Failure);
 

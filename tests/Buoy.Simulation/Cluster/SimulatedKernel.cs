@@ -188,9 +188,17 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplice
         SetLease(0, openMs);
     }
 
-    public void SetAddress(bool isThere) => HasAddress = isThere;
+    public void SetAddress(bool isThere)
+    {
+        HasAddress = isThere;
+        NoteSpoken();
+    }
 
-    public void SetLocal(bool isLocal) => _isLocal = isLocal;
+    public void SetLocal(bool isLocal)
+    {
+        _isLocal = isLocal;
+        NoteSpoken();
+    }
 
     public void Forward(ForwardPlan? plan) => Plan = plan;
 
@@ -237,15 +245,21 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplice
     private void SetLease(long leaseMs, long openMs)
     {
         leaseMs = leaseMs > 0 && World.Setup.Mutation.HasFlag(ClusterMutation.EndlessLease) ? int.MaxValue : leaseMs;
-        bool spoke = Now < _leaseUntil;
         (_leaseUntil, _openUntil) = (Now + leaseMs, Now + openMs);
-        if (spoke)
+        NoteSpoken();
+    }
+
+    /// <summary>A killed daemon's lease answers nothing once the next daemon has removed the address.</summary>
+    private void NoteSpoken()
+    {
+        long until = HasAddress || _isLocal ? Math.Max(Now, _leaseUntil) : Now;
+        if (Spoken is [.., var last] && Now < last.To)
         {
-            Spoken[^1] = (Spoken[^1].From, _leaseUntil);
+            Spoken[^1] = (last.From, until);
         }
-        else if (leaseMs > 0)
+        else if (until > Now)
         {
-            Spoken.Add((Now, _leaseUntil));
+            Spoken.Add((Now, until));
         }
     }
 }
