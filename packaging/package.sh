@@ -43,6 +43,8 @@ deb() { # deb PACKAGE PART
   local name="$1" stage="$work/$1" file="$out/$1_${version}_$arch.deb" doc
   "$installer" install --prefix /usr --destdir "$stage" --part "$2" >/dev/null
   install -m 755 "$program" "$stage/usr/bin/buoy"
+  # postinst gives the units their further names, and says why.
+  find "$stage/usr/lib/systemd/system" -type l -delete
   doc="$stage/usr/share/doc/$name"
   [ "$name" = buoy ] || mv "$stage/usr/share/doc/buoy" "$doc"
   pages "$doc"; cp "$here/debian/copyright" "$doc/"

@@ -14,6 +14,7 @@ from debian import arguments, booted, machines, on, run_all, wait
 
 CLUSTER = {"corosync", "pacemaker", "crmsh"}
 REPLACES = {"buoy": CLUSTER | {"haproxy"}, "buoy-balancer": {"haproxy"}, "buoy-cluster": CLUSTER}
+UNITS = {"buoy": ["buoy", "buoy-balancer"], "buoy-balancer": ["buoy-balancer"], "buoy-cluster": ["buoy"]}
 # Debian's crmsh brings pacemaker, and that brings corosync. So these are all sets that apt can install here.
 SETS = [{*a, *b} for a, b in itertools.product(
     [[], ["haproxy"]], [[], ["corosync"], ["corosync", "pacemaker"], CLUSTER])]
@@ -79,7 +80,12 @@ def cell(package, real, options):
                "crm configure primitive kept ocf:pacemaker:Dummy")
         if upgrades:
             machine.install(package)
-            on(m, "systemctl is-active " + ("buoy-balancer" if package == "buoy-balancer" else "buoy"))
+            for unit in UNITS[package]:
+                on(m, f"systemctl is-active {unit}")
+            masters = int(package != "buoy-cluster")
+            wait(m, f"test $(ls -l /proc/[0-9]*/exe | grep -c 'buoy.* (deleted)') -le {masters}", 30)
+            if masters:
+                on(m, "systemctl stop buoy-balancer", f"dpkg-reconfigure {package}")
         machine.serves(package)
 
         if real & REPLACES[package]:

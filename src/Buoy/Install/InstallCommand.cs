@@ -73,6 +73,10 @@ internal static class InstallCommand
                 case ItemKind.Program:
                     CopyProgram(Environment.ProcessPath!, path);
                     break;
+                case ItemKind.Link when staging is null && MachineSetup.WouldRenameRunningUnit(path, item.Text):
+                    Console.WriteLine($"{item.Text} runs, so it does not get the name {Path.GetFileName(path)}. "
+                        + "For that, stop it and install again");
+                    break;
                 case ItemKind.Link:
                     good &= Link(path, item.Text, force);
                     break;

@@ -13,6 +13,14 @@ internal static class MachineSetup
             .Any(root => new FileInfo($"{root}/systemd/system/{name}") is { Exists: true, LinkTarget: null })),
     ];
 
+    /// <summary>
+    /// systemd can take a running unit that gets a further name for the inactive unit of that name. It then crashes
+    /// when the unit's process ends.
+    /// </summary>
+    public static bool WouldRenameRunningUnit(string link, string target) =>
+        target.EndsWith(".service", StringComparison.Ordinal) && new FileInfo(link).LinkTarget != target && HasSystemd
+        && LabProcess.Run(["systemctl", "--quiet", "is-active", target], null, 60_000).Status == 0;
+
     /// <summary>Sets up what is missing and says what; false: something could not be done.</summary>
     /// <param name="unitsChanged">systemd must read its units anew.</param>
     public static bool Run(bool unitsChanged)
