@@ -2,6 +2,7 @@
 import socket
 import ssl
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from nodes import HEAD, HERE, VIP, certificate, get, tls_context, until
 
@@ -110,6 +111,22 @@ def tools_for_two_nodes(start, _):
         assert node.ask("show acl /mnt/etc/deny.list").split()[1:] == ["/x"]
 
 
+def same_command_at_once(start, _):
+    """Both nodes run each command before they have the other's. A command that is repeated on one adds a line."""
+    pair = start({"haproxy.cfg": HEAD + "frontend f\n  bind :8080\n  http-request deny if { path,map(/mnt/etc/m) x }\n",
+                  "m": ""})
+    with ThreadPoolExecutor(2) as pool:
+        for i in range(200):
+            list(pool.map(lambda node: node.ask(f"add map /mnt/etc/m k{i} v"), pair.nodes))
+    for _ in range(2):
+        pair.active.ask("add map /mnt/etc/m twice v")
+    expected = [*(f"k{i}" for i in range(200)), "twice", "twice"]
+    for _ in range(2):
+        until("each line is there once",
+              lambda: all(n.ask("show map /mnt/etc/m").split()[1::3] == expected for n in pair.nodes), 5)
+        pair.revive(pair.crash())
+
+
 def many_changes(start, _):
     """More bans come and go than the journal has entries."""
     pair = start(site())
@@ -172,5 +189,5 @@ def history(start, _):
         assert node.call("history")[:len(before)] == before
 
 
-CASES = [passive_follows_files, tables, health_and_sessions, tools_for_two_nodes, many_changes, state_file,
-         master_worker, unencrypted_ring, history]
+CASES = [passive_follows_files, tables, health_and_sessions, tools_for_two_nodes, same_command_at_once, many_changes,
+         state_file, master_worker, unencrypted_ring, history]

@@ -161,7 +161,7 @@ internal sealed class RuntimeReplica : IDisposable
     private void Publish(Change change)
     {
         long stamp = _journal.NextStamp(DateTimeOffset.UtcNow);
-        string key = change.Appends ? change.Key + Journal.KeyOf($"{stamp:x}") : change.Key;
+        string key = change.Appends ? NextKey(change, stamp) : change.Key;
         var entry = new Frame(FrameKind.Entry, key, stamp, change.ToBytes())
         {
             Until = change.Until, IsSecret = change.IsSecret,
@@ -178,6 +178,11 @@ internal sealed class RuntimeReplica : IDisposable
         Noted(change with { Key = key });
         _link?.Send(entry);
     }
+
+    /// <summary>Two nodes that run the same command at the same time choose the same key, so it counts once.</summary>
+    private string NextKey(Change change, long stamp) => change.Typed == 0 ? change.Key + Journal.KeyOf($"{stamp:x}")
+        : Enumerable.Range(0, int.MaxValue).Select(n => change.Key + Journal.KeyOf($"{change.Typed:x}.{n}"))
+            .First(key => _journal[key] is null);
 
     private void WarnFull()
     {
@@ -213,6 +218,11 @@ internal sealed class RuntimeReplica : IDisposable
     {
         switch (frame)
         {
+            case { Kind: FrameKind.Entry } when _journal[frame.Key] is not null && !frame.Body.IsEmpty
+                && Change.Read(frame.Key, frame.Body).Appends:
+                // Its line is here already.
+                _ = _journal.Take(frame);
+                break;
             case { Kind: FrameKind.Entry } when _journal.Take(frame):
                 Replay(frame);
                 foreach (var later in frame.Key.Length > 0 ? _journal.Overtaken(frame) : [])
