@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -26,13 +27,19 @@ public sealed class LeaseApi : IDisposable
         }
 
         (_address, _quickest) = (address, address.Servers[0]);
+        var trust = Trust(authority);
         _http = new HttpClient(new SocketsHttpHandler
         {
             UseProxy = false,
             UseCookies = false,
             AllowAutoRedirect = false,
             ConnectTimeout = TimeSpan.FromSeconds(ConnectSeconds),
-            SslOptions = { CertificateChainPolicy = Trust(authority) },
+            SslOptions =
+            {
+                CertificateChainPolicy = trust,
+                RemoteCertificateValidationCallback = (_, _, chain, errors) => errors == SslPolicyErrors.None
+                    || (errors == SslPolicyErrors.RemoteCertificateChainErrors && IsAnchored(chain!, trust)),
+            },
         })
         {
             MaxResponseContentBufferSize = LongestAnswer,
@@ -127,7 +134,14 @@ public sealed class LeaseApi : IDisposable
         }
     }
 
-    private static X509ChainPolicy Trust(string authority)
+    /// <summary>As for kubectl, any certificate of the authority ends the chain, also an intermediate one.</summary>
+    internal static bool IsAnchored(X509Chain chain, X509ChainPolicy trust) =>
+        chain.ChainStatus.All(static s =>
+            s.Status is X509ChainStatusFlags.PartialChain or X509ChainStatusFlags.UntrustedRoot)
+        && chain.ChainElements.Any(e =>
+            trust.CustomTrustStore.Any(known => known.RawData.AsSpan().SequenceEqual(e.Certificate.RawData)));
+
+    internal static X509ChainPolicy Trust(string authority)
     {
         const string Expected = "expected the certificate of the cluster's authority: PEM, in Base64";
         var policy = new X509ChainPolicy
