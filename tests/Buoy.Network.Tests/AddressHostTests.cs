@@ -162,6 +162,17 @@ public sealed class AddressHostTests
     });
 
     [Fact]
+    public void EarlierRelease_ThatLeavesOnTheRequest_HasReleasedTheAddressAndDrains() => Run(Vip, t =>
+    {
+        t.Host.Hear(2, new HandoverWord(HandoverWordKind.Offer) { Alive = 1, LeftMs = 600_000 }, isLegacy: true);
+        t.Host.Start(static _ => { });
+        t.Loop.Until(() => t.Host.Machine!.Role == AddressRole.Requesting);
+        t.Node.SetNodes([1], [2]);
+        Assert.True(t.Host.PeerOf(2).Status.Drains);
+        t.Loop.Until(() => t.Host.Answers);
+    });
+
+    [Fact]
     public void DeletedResource_LeavesNoRulesBehind() => Run(Vip, t =>
     {
         t.Node.SetPlans(new Dictionary<string, AddressPlan> { ["vip"] = new(null, true, "no", null) });

@@ -37,6 +37,13 @@ public sealed partial class AddressHost
 
     internal void OnView(IReadOnlyCollection<uint> members, IReadOnlyCollection<uint> leftInOrder)
     {
+        // An earlier release that shuts down falls silent on the request, and can leave before it has said so.
+        if (Machine is { Role: AddressRole.Requesting, Giver: { IsLegacy: true } giver }
+            && leftInOrder.Contains(giver.Node))
+        {
+            Hear(giver.Node, new(HandoverWordKind.Muted) { Last = true, Alive = giver.Details.Connections }, true);
+        }
+
         foreach (var peer in _peers)
         {
             // A status that heartbeats repeat is current whatever the ring says.
