@@ -17,3 +17,5 @@ for n in "${nodes[@]}"; do
   inside "$n" "journalctl -b -u buoy --no-pager | grep -iE 'left-over|remains running|unclean|changed on disk'" && { say "frightening lines"; exit 1; }
 done
 unload
+# An upgrade does not turn protection on, and the power-off that follows needs it.
+[ -z "${BUOY_BOOT_FROM:-}" ] || on hapx-node01 "crm resource param virtual-ip-resource set protection auto"
