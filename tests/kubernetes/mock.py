@@ -1,10 +1,11 @@
-"""Two API servers (ports 6443 and 6444) with one Lease: mock.py FOLDER ADDRESS.
+"""Two API servers (ports 6443 and 6444) with one Lease: mock.py FOLDER ADDRESS [REFUSED-METHOD].
 
+PATCH is refused by default, and PUT by the Role of release 6d3d760d.
 FOLDER has server.crt and server.key, and gets secret.json. After a line on stdin the server that wrote last hangs.
 """
 import base64, http.server, json, socketserver, ssl, sys, threading
 
-folder, address = sys.argv[1:]
+folder, address, refused = [*sys.argv[1:], "PATCH"][:3]
 names = {"name": "buoy-witness", "namespace": "kube-system"}
 lease = {"metadata": {**names, "uid": "1", "resourceVersion": "1"}, "spec": {}}
 lock, wrote, hangs = threading.Lock(), None, None
@@ -26,7 +27,9 @@ class Api(http.server.BaseHTTPRequestHandler):
             return 401, {"message": "Unauthorized"}
         if self.path != "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/buoy-witness":
             return 403, {"message": "forbidden"}
-        new, version = merged(lease, patch), lease["metadata"]["resourceVersion"]
+        if self.command == refused:
+            return 403, {"message": "forbidden"}
+        new, version = patch if self.command == "PUT" else merged(lease, patch), lease["metadata"]["resourceVersion"]
         if new["metadata"]["resourceVersion"] != version:
             return 409, {"message": "the object has been modified"}
         if new != lease:
@@ -42,7 +45,7 @@ class Api(http.server.BaseHTTPRequestHandler):
         body = json.dumps(answer).encode()
         self.wfile.write(b"HTTP/1.1 %d -\r\nContent-Length: %d\r\n\r\n%s" % (status, len(body), body))
 
-    do_PATCH = do_GET
+    do_PATCH = do_PUT = do_GET
 
 
 class Server(socketserver.ThreadingTCPServer):

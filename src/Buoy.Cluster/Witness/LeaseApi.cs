@@ -9,13 +9,19 @@ using System.Text.Json.Nodes;
 
 namespace Buoy.Cluster.Witness;
 
-/// <summary>Reads and patches one Lease over HTTPS, as a service account.</summary>
+/// <summary>Reads and writes one Lease over HTTPS, as a service account.</summary>
 public sealed class LeaseApi : IDisposable
 {
     private const int LongestAnswer = 1 << 20, ConnectSeconds = 10;
     private readonly LeaseAddress _address;
     private readonly HttpClient _http;
     private Uri _quickest;
+
+    /// <summary>The last few versions that were seen: servers may respond out of order.</summary>
+    private JsonObject[] _seen = [];
+
+    /// <summary>The account may not update the Lease: the Role of release 6d3d760d names only get and patch.</summary>
+    private volatile bool _mustPatch;
 
     /// <param name="authority">Certificates of the cluster's authority: PEM, in Base64.</param>
     /// <exception cref="FormatException">The token or the authority is none.</exception>
@@ -86,24 +92,35 @@ public sealed class LeaseApi : IDisposable
         throw new IOException(string.Join("; ", problems));
     }
 
-    /// <summary>Asks one server.</summary>
+    /// <summary>
+    /// Asks one server. A write is a PUT of the whole Lease, because an overloaded API server keeps a queue free for
+    /// leader election, and a PATCH does not get into it.
+    /// </summary>
     /// <param name="patch">A merge patch; null: the Lease is read.</param>
     /// <returns>The Lease; null: it has another version than the patch names.</returns>
     /// <exception cref="IOException">There is no such answer.</exception>
     public async Task<JsonObject?> Ask(Uri server, string? patch, int timeoutMs)
     {
         using var limit = new CancellationTokenSource(timeoutMs);
+        string? whole = patch is null || _mustPatch ? null : Patched(patch);
         using var request = new HttpRequestMessage(
-            patch is null ? HttpMethod.Get : HttpMethod.Patch, new Uri(server, _address.Path));
-        request.Content = patch is null ? null
-            : new StringContent(patch, new MediaTypeHeaderValue("application/merge-patch+json"));
+            patch is null ? HttpMethod.Get : whole is null ? HttpMethod.Patch : HttpMethod.Put,
+            new Uri(server, _address.Path));
+        request.Content = patch is null ? null : new StringContent(whole ?? patch,
+            new MediaTypeHeaderValue(whole is null ? "application/merge-patch+json" : "application/json"));
         try
         {
             using var response = await _http.SendAsync(request, limit.Token);
             var body = Parse(await response.Content.ReadAsByteArrayAsync(limit.Token));
+            if (whole is not null && response.StatusCode == HttpStatusCode.Forbidden)
+            {
+                _mustPatch = true;
+                return await Ask(server, patch, timeoutMs);
+            }
+
             return response.StatusCode switch
             {
-                HttpStatusCode.OK when body is not null => body,
+                HttpStatusCode.OK when body is not null => Remember(body),
                 HttpStatusCode.Conflict when patch is not null => null,
                 var status => throw new IOException($"{server.Authority}: {(int)status} "
                     + (LeaseJson.Text(body, "message") ?? "and the response is not from an API server")),
@@ -121,6 +138,28 @@ public sealed class LeaseApi : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
+
+    private JsonObject Remember(JsonObject lease)
+    {
+        const int versions = 8;
+        lock (_http)
+        {
+            _seen = [(JsonObject)lease.DeepClone(), .. _seen.Take(versions - 1)];
+        }
+
+        return lease;
+    }
+
+    /// <summary>The version that a patch names, with the patch applied; null: that version is not at hand.</summary>
+    private string? Patched(string patch)
+    {
+        var changes = JsonNode.Parse(patch);
+        lock (_http)
+        {
+            return Array.Find(_seen, lease => LeaseJson.Version(lease) == LeaseJson.Version(changes)) is { } named
+                ? LeaseJson.Merge(named, changes)!.ToJsonString() : null;
+        }
+    }
 
     private static JsonObject? Parse(byte[] body)
     {

@@ -13,7 +13,7 @@ public static class LeaseJson
     /// <exception cref="FormatException">It is no Lease, or another program's.</exception>
     public static LeaseState Read(JsonObject lease)
     {
-        string version = Text(lease, "metadata", "resourceVersion")
+        string version = Version(lease)
             ?? throw new FormatException("the response has no resourceVersion, expected a Lease");
         uint holder = 0;
         if (Text(lease, "spec", "holderIdentity") is { Length: > 0 } name
@@ -52,6 +52,27 @@ public static class LeaseJson
             ? throw new FormatException($"the Lease belongs to the cluster {other}, and this is {cluster}: give each "
                 + $"its own, or remove the annotation {Cluster}")
             : Patch(Read(lease).Version, new JsonObject { [Cluster] = cluster });
+
+    /// <summary>The resourceVersion of a Lease or a patch; null: it has none.</summary>
+    public static string? Version(JsonNode? lease) => Text(lease, "metadata", "resourceVersion");
+
+    /// <summary>A copy with a merge patch applied (RFC 7386). Labels and others' annotations stay.</summary>
+    public static JsonNode? Merge(JsonNode? old, JsonNode? patch)
+    {
+        if (patch is not JsonObject changes)
+        {
+            return patch?.DeepClone();
+        }
+
+        var merged = old?.DeepClone() as JsonObject ?? [];
+        foreach (var (name, value) in changes)
+        {
+            merged[name] = Merge(merged[name], value);
+            _ = value is null && merged.Remove(name);
+        }
+
+        return merged;
+    }
 
     /// <summary>The text at a path; null: there is none.</summary>
     public static string? Text(JsonNode? node, params string[] path) =>

@@ -20,13 +20,16 @@ public sealed class LeaseTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [Fact]
+    /// <param name="refused">The Role of release 6d3d760d allows no PUT.</param>
+    [Theory]
+    [InlineData("PATCH")]
+    [InlineData("PUT")]
     [Long(Tier.RealTime)]
-    public void Lease_ThroughACutAHungServerAndACrash_LeavesOneOwner()
+    public void Lease_ThroughACutAHungServerAndACrash_LeavesOneOwner(string refused)
     {
         using var c = LabCluster.Running(LabCluster.WithToken(1000));
         string at = c.World.Network.Dns;
-        var servers = Start(c, at);
+        var servers = Start(c, at, refused);
         string secret = File.ReadAllText(Path.Combine(_folder, "secret.json"));
         LabResult Add(string json, params string[] to)
         {
@@ -112,7 +115,7 @@ public sealed class LeaseTests(ITestOutputHelper output) : IDisposable
         return request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
     }
 
-    private Process Start(LabCluster c, string address)
+    private Process Start(LabCluster c, string address, string refused)
     {
         using var own = Certificate(address);
         File.WriteAllText(Path.Combine(_folder, "server.crt"), own.ExportCertificatePem());
@@ -120,7 +123,7 @@ public sealed class LeaseTests(ITestOutputHelper output) : IDisposable
         string scripts = Path.Combine(SharedData.Repository, "tests", "kubernetes");
         var servers = c.World.StartInHost("dns-01", Environment.GetEnvironmentVariable("BUOY_KUBERNETES") is { } real
             ? ["bash", $"{scripts}/real.sh", _folder, address, real]
-            : [SharedData.RequireProgram("python3"), $"{scripts}/mock.py", _folder, address]);
+            : [SharedData.RequireProgram("python3"), $"{scripts}/mock.py", _folder, address, refused]);
         return servers.StandardOutput.ReadLine() == "ready" ? servers
             : throw new InvalidOperationException(servers.StandardError.ReadToEnd());
     }
