@@ -14,7 +14,8 @@ internal sealed record WebReply(string Status, string Body, string Type = "text/
 
 /// <summary>
 /// HTTP for the console and the metrics: one request without a body for each connection. Clients are read side by side,
-/// since browsers open connections that they never use; they are answered one at a time.
+/// since browsers open connections that they never use; they are answered one at a time. At most 64 are connected: for
+/// one more, the one that has been silent for longest is closed.
 /// </summary>
 internal sealed class WebServer : IDisposable
 {
@@ -25,6 +26,10 @@ internal sealed class WebServer : IDisposable
 
     private readonly Socket _listener;
     private readonly SemaphoreSlim _places = new(MostClients), _turn = new(1);
+
+    /// <summary>Clients whose request is not complete, the oldest first.</summary>
+    private readonly List<Socket> _silent = [];
+    private long _toldAt = long.MinValue / 2;
 
     /// <summary>Listens. Throws <see cref="SocketException"/> where it cannot.</summary>
     public WebServer(IPEndPoint at)
@@ -44,32 +49,69 @@ internal sealed class WebServer : IDisposable
         _listener.Listen();
     }
 
-    /// <summary>Serves until the process ends.</summary>
+    /// <summary>Serves until it is disposed.</summary>
     public void Run(Func<WebRequest, WebReply> answer)
     {
-        while (true)
+        while (!_listener.SafeHandle.IsClosed)
         {
-            _places.Wait();
             try
             {
-                _ = Serve(_listener.Accept(), answer);
+                var client = _listener.Accept();
+                if (!_places.Wait(0))
+                {
+                    CloseOldestSilent();
+                    _places.Wait();
+                }
+
+                _ = Serve(client, answer);
             }
-            catch (SocketException)
+            catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
                 // The client went away before it was accepted.
-                _places.Release();
             }
         }
     }
 
     public void Dispose() => _listener.Dispose();
 
+    private void CloseOldestSilent()
+    {
+        const int tellEveryMs = 60_000;
+        lock (_silent)
+        {
+            if (_silent.Count == 0)
+            {
+                return;
+            }
+
+            _silent[0].Dispose();
+            _silent.RemoveAt(0);
+        }
+
+        if (Environment.TickCount64 - _toldAt >= tellEveryMs)
+        {
+            _toldAt = Environment.TickCount64;
+            Console.Error.WriteLine($"buoy: {MostClients} clients are connected: silent ones are closed");
+        }
+    }
+
+    private void SetSilent(Socket client, bool isSilent)
+    {
+        lock (_silent)
+        {
+            _ = _silent.Remove(client);
+            _silent.AddRange(isSilent ? [client] : []);
+        }
+    }
+
     private async Task Serve(Socket client, Func<WebRequest, WebReply> answer)
     {
         try
         {
             using var stream = new NetworkStream(client, ownsSocket: true);
+            SetSilent(client, true);
             var request = await Read(stream);
+            SetSilent(client, false);
             var reply = request is null ? new("400 Bad Request", "expected a request of HTTP/1.1\n")
                 : await InTurn(request, answer);
             string head = $"HTTP/1.1 {reply.Status}\r\nContent-Type: {reply.Type}\r\n"
@@ -79,12 +121,13 @@ internal sealed class WebServer : IDisposable
             await stream.WriteAsync(
                 Encoding.UTF8.GetBytes(request?.Method == "HEAD" ? head : head + reply.Body), limit.Token);
         }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
+        catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
             // The client went away, or sent nothing.
         }
         finally
         {
+            SetSilent(client, false);
             _places.Release();
         }
     }
