@@ -16,6 +16,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     private HashSet<FlowKey> _stored = [];
     private long _ledgerAt, _checkAt, _checksSince;
     private (bool IsOffering, bool Drains) _leaving;
+    private bool _isUnchecked;
 
     /// <summary>When <see cref="ResetLost"/> has something to do.</summary>
     public long NextAt => _lost.NextAt;
@@ -38,17 +39,19 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     /// <summary>Reads, tells and stores the connections when that is due.</summary>
     public void Look(AddressMachine m, IAddressKernel kernel, ISplicedDrain? spliced)
     {
-        // Another node may have reset clients of this one. Their sockets would keep the drain until its limit.
+        // Another node may have reset clients of this one. Their sockets would keep the drain until its limit,
+        // or stay until they time out where the address comes back before the first check.
         long now = Now;
-        if (!m.Drains || !IsInTouch(m))
+        _isUnchecked = m.Drains || (_isUnchecked && m.Role != AddressRole.Passive);
+        if (!_isUnchecked || !IsInTouch(m))
         {
             (_checksSince, _checkAt) = (now, now + AddressTimes.LearnMs);
         }
         else if (now >= _checkAt)
         {
-            _checkAt = now + (now - _checksSince);
-            host.Try("connections",
-                () => InBatches(kernel, [.. kernel.Established()], kernel.ProbeClients, () => m.Drains));
+            (_checkAt, _isUnchecked) = (now + (now - _checksSince), m.Drains);
+            host.Try("connections", () => InBatches(kernel, [.. kernel.Established()], kernel.ProbeClients,
+                () => m.Drains || m.Role == AddressRole.Active));
         }
 
         // A node that gives the address away may be shutting down, and then has no time for two looks.
