@@ -74,7 +74,7 @@ public sealed class AgentExecutor : IAgentExecutor
                 _failures.Note(resource, conflict);
             }
         };
-        _haproxy.Readiness.Told = OnReadiness;
+        _haproxy.Readiness.Told = _ipAddress.ReadinessChanged = OnReadiness;
         _haproxy.ReloadAsked = resource => Reload(resource, static _ => { });
         _ipAddress.Begin();
         _check = new CheckAgent(loop, _options);

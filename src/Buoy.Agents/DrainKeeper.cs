@@ -3,6 +3,7 @@ using System.Net;
 using System.Runtime.InteropServices;
 using Buoy.Linux;
 using Buoy.Network;
+using Buoy.Network.Announcing;
 using Buoy.Network.GuardHost;
 
 namespace Buoy.Agents;
@@ -96,7 +97,8 @@ public static class DrainKeeper
             stack.KeepLocal(address, link);
             if (rules is not null && stack.Links().FirstOrDefault(l => l.Index == link) is { } present)
             {
-                new KernelForwarding(rules, sockets, args[1], address).KeepReturning(present);
+                new KernelForwarding(rules, sockets, args[1], address)
+                    .KeepReturning(present, Tunnel.Find(stack, args[1])?.Index);
             }
         });
         int alive;
@@ -133,6 +135,8 @@ public static class DrainKeeper
 
         stack.EndLocal(address);
         rules?.Lift(args[1]);
+        RouteAnnouncer.Remove(stack, address);
+        Tunnel.Remove(stack, rules, args[1]);
         File.Delete(PathOf(args[0], args[1]));
         DrainTerms.Delete(PathOf(args[0], args[1]));
         return 0;

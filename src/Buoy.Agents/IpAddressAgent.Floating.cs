@@ -1,4 +1,5 @@
 using System.Net;
+using Buoy.Agents.Announcing;
 using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.Floating;
@@ -21,6 +22,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
     private SocketTable? _sockets;
     private NftSession? _nft;
     private KernelWatch? _watch;
+    private Announcers? _announcers;
     private bool _opened, _disposed;
 
     /// <summary>A resource could not have its address, because somebody else has it.</summary>
@@ -40,7 +42,9 @@ internal sealed partial class IpAddressAgent : IAddressAgent
 
         _node.Clock = new LoopClock(loop);
         _node.Changed += TellArrivals;
+        _announcers = new Announcers(loop, options, _node, (id, problem) => ReadinessChanged(id, problem));
         _node.Deleted += id => _known.Remove(id);
+        _node.Deleted += _announcers.Forget;
         EndLeftRoutes();
         foreach (var link in Stack.Links().Where(static l => l.Mac.Length == LinkAddress.Bytes))
         {
@@ -84,6 +88,14 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         if (!_disposed)
         {
             (isOwn ? options.Splice?.Taken : options.Splice?.Given)?.Invoke(address);
+        }
+    }
+
+    void IAddressAgent.OnActive(IPAddress address, bool isActive)
+    {
+        if (!_disposed)
+        {
+            options.Splice?.Active(address, isActive);
         }
     }
 
@@ -194,10 +206,15 @@ internal sealed partial class IpAddressAgent : IAddressAgent
 
         // The guard has probed already.
         address = p.IsIPv4 ? address : address with { Flags = address.Flags | AddressFlags.NoDad };
+        var terms = _announcers!.TermsOf(id, p);
+        address = Announcers.Fit(address, terms);
         var settings = new AddressSettings(
-            new GuardParameters { Probes = p.GuardProbes }, p.DrainMs, p.DrainIdleMs, p.IsDrainAsked);
+            new GuardParameters { Probes = p.GuardProbes }, p.DrainMs, p.DrainIdleMs, p.IsDrainAsked)
+        {
+            Announce = terms.Kind!.Value, IsShared = terms.IsShared,
+        };
         var host = _node!.Host(id);
-        if (host.Kernel is LinuxAddressKernel there && there.Info == address
+        if (host.Kernel is LinuxAddressKernel there && there.Info == address && _announcers.Has(id, terms)
             && (host.IsOpen || host.Settings!.Guard == settings.Guard))
         {
             host.Settings = settings;
@@ -213,7 +230,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             _leftRules.Remove(id);
         }
 
-        host.Configure(new LinuxAddressKernel(loop, new AddressKernelOptions
+        host.Configure(new LinuxAddressKernel(loop, _announcers.WithAnnouncer(new AddressKernelOptions
         {
             Resource = id,
             Link = link,
@@ -227,7 +244,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
                 ? Announcement(id, now, present, now.ArpCount, may, packet) : null,
             IsMember = mac => _node.Members.ContainsKey(mac),
             OwnPorts = () => options.Splice?.Ports,
-        }), this, settings, drain);
+        }, terms)), this, settings, drain);
         return host;
     }
 
@@ -252,7 +269,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent
     /// <summary>A network manager removes addresses that it does not know. That is no reason to fail over.</summary>
     private void PutBack(string id, IpAddressParameters p)
     {
-        if (HostOf(id) is { Answers: true, Kernel.CanBeSilent: true } host && Same(p).Count == 0)
+        if (HostOf(id) is { Answers: true, Kernel.CanBeSilent: true, SharesInterface: false } host
+            && Same(p).Count == 0)
         {
             host.Repair();
             options.Log(new AgentLogLine(id, "guard", true,
@@ -272,7 +290,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         }
 
         foreach (var host in _node!.Hosts.Where(h =>
-            h is { IsOpen: false, Machine.IsStarted: false, Kernel: LinuxAddressKernel kernel }
+            h is { IsOpen: false, SharesInterface: false, Machine.IsStarted: false, Kernel: LinuxAddressKernel kernel }
             && kernel.Link.Index == added.Interface && kernel.Address.Equals(added.Address)
             && h.Peers.Any(static p => p is { IsInView: true, Status.Answers: true })))
         {
@@ -303,6 +321,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         {
             Stack.EndLocal(p.Address);
             _nft?.Lift(id);
+            _announcers!.End(Stack, _nft, id, p);
         }
     }
 
@@ -314,6 +333,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
     {
         try
         {
+            Announcers.EndLeft(Stack);
             var served = DrainKeeper.Addresses(options.StateDirectory);
             foreach (var address in Stack.KeptLocal().Where(a => !served.Contains(a)))
             {
@@ -386,6 +406,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             host.Abandon();
         }
 
+        _announcers?.Dispose();
         _sockets?.Dispose();
         _watch?.Dispose();
         _nft?.Dispose();

@@ -1,6 +1,7 @@
 using Buoy.Catalog;
 using Buoy.Linux;
 using Buoy.Network;
+using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Network.GuardHost;
 
@@ -85,6 +86,11 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     /// <summary>Called when the kernel reported a change of an interface or an address.</summary>
     public Action NetworkChanged { get; set; } = static () => { };
 
+    /// <summary>This node could not announce a resource's address, for this reason; null: it could again.</summary>
+    public Action<string, string?> ReadinessChanged { get; set; } = static (_, _) => { };
+
+    public FirstClients FirstClients => field ??= new FirstClients(loop, _node, _held.ContainsKey);
+
     private NetworkStack Stack
     {
         get
@@ -153,6 +159,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
         _held.Clear();
         DisposeHosts();
+        FirstClients.Dispose();
         foreach (var sender in _senders.Values)
         {
             sender.Dispose();
@@ -204,6 +211,13 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         {
             _known[request.ResourceId] = p;
             return StartGuarded(request, p, link, prefix, end);
+        }
+
+        if (p.Announce.IsBeyondSegment)
+        {
+            end(new Outcome(Ocf.Error, $"parameter announce needs a cluster and an Ethernet interface; {link.Name} "
+                + "would have the address"));
+            return null;
         }
 
         _known.Remove(request.ResourceId);
@@ -317,6 +331,11 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             removed |= Stack.Delete(address);
         }
 
+        if (host?.IsOpen != true)
+        {
+            _announcers?.End(Stack, _nft, request.ResourceId, p);
+        }
+
         if (removed && p is { FlushRoutes: true, IsIPv4: true })
         {
             File.WriteAllText(RouteFlush, "1");
@@ -348,7 +367,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             {
                 LiftLeftRules(id, p);
             }
-            else if (outcome.Rc == Ocf.Ok && _node.RunsElsewhere(id))
+            else if (outcome.Rc == Ocf.Ok && !p.Announce.IsShared && _node.RunsElsewhere(id))
             {
                 Same(p).ForEach(a => Stack.Delete(a));
                 LiftLeftRules(id, p);
@@ -398,8 +417,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         if (found.Count == 0)
         {
             // One that another node serves for the moment is asked for, and its host reports if that fails.
-            return new Outcome(
-                HostOf(id)?.Machine is { IsStarted: true, Role: not AddressRole.Active } ? Ocf.Ok : Ocf.NotRunning);
+            return new Outcome(HostOf(id) is { Machine.IsStarted: true }
+                and ({ Machine.Role: not AddressRole.Active } or { SharesInterface: true }) ? Ocf.Ok : Ocf.NotRunning);
         }
 
         var address = p.Nic is null ? found[0] : found.FirstOrDefault(a => a.Interface == wanted);
@@ -509,6 +528,13 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
 
         var route = Stack.ConnectedRoute(p.Address, link?.Index);
+        if (p.Announce.IsBeyondSegment && (route is null || p.Announce.Kind == AnnounceKind.Route)
+            && (link ??= Stack.Uplinks(p.Address.AddressFamily) is [var uplink, ..] ? uplink : null!) is not null)
+        {
+            prefix = p.PrefixLength ?? (byte)(p.IsIPv4 ? 32 : 128);
+            return null;
+        }
+
         if (route is null)
         {
             string missing = p.Nic is null ? "nic" : "cidr_netmask";
@@ -561,7 +587,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             var announcer = new Announcer(
                 loop, sender, link, p.Address, count, p.ArpIntervalMs,
                 text => options.Log(new AgentLogLine(resourceId, "start", true, text)), p.ArpRepliesOnly, may, packet);
-            loop.Post(() => NoteAnnounced(resourceId, p.Address));
+            loop.Post(() => FirstClients.NoteAnnounced(resourceId, p.Address));
             return announcer;
         }
         catch (LinuxException e)

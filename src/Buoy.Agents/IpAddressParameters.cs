@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using Buoy.Agents.Announcing;
 using Buoy.Catalog;
 using Buoy.Network;
 
@@ -68,6 +69,8 @@ internal sealed record IpAddressParameters
     /// </summary>
     public long DrainIdleMs { get; init; }
 
+    public required AnnounceTerms Announce { get; init; }
+
     /// <summary>Fails validate-all only. The daemon takes a wrong value for off; the address starts.</summary>
     public Outcome? WrongProtection { get; init; }
 
@@ -83,6 +86,7 @@ internal sealed record IpAddressParameters
         var address = ReadAddress(r);
         r.RefuseUnavailable();
         (string? nic, string? label) = ReadNic(r, address);
+        var announce = AnnounceTerms.Read(r, attributes.ContainsKey("CRM_meta_clone_max"));
         bool nodad = r.Flag("nodad");
         bool noPrefixRoute = r.Flag("noprefixroute");
         _ = r.Flag("arp_bg");
@@ -102,7 +106,10 @@ internal sealed record IpAddressParameters
         var result = new IpAddressParameters
         {
             Address = address ?? IPAddress.None,
-            Nic = nic,
+            Announce = announce,
+
+            // Recipes for BGP put the address on lo. Its packets come in at an uplink, and need the rules there.
+            Nic = announce.IsBeyondSegment && nic == "lo" ? null : nic,
             Label = label,
             PrefixLength = ReadPrefix(r, address),
             Broadcast = ReadBroadcast(r, address),

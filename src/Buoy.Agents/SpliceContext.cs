@@ -27,6 +27,9 @@ public sealed class SpliceContext
     /// <summary>It goes to another node.</summary>
     public Action<IPAddress> Given { get; set; } = static _ => { };
 
+    /// <summary>Its packets come here, or no more, whichever node owns its connections.</summary>
+    public Action<IPAddress, bool> Active { get; set; } = static (_, _) => { };
+
     /// <summary>The connections that stay here after <see cref="Given"/>.</summary>
     public Network.Floating.ISplicedDrain? Drain { get; set; }
 

@@ -37,7 +37,7 @@ public static class BuiltInAgents
                 "No route to the address's network is made with the address."),
             Text("preferred_lft", "forever", "Preferred lifetime",
                 "Seconds for which the address may be the source of new connections (RFC 4862 section 5.5.4); 0 = "
-                    + "never, or forever."),
+                    + "never, or forever. An IPv6 address that has a tunnel, or is not announced by ARP, always has 0."),
             Flag("nodad", false, "No duplicate address detection",
                 "IPv6: the address is used without duplicate address detection, which takes about a second."),
             Number("proto", 0, "Address protocol",
@@ -45,6 +45,18 @@ public static class BuiltInAgents
             Number("arp_count", 6, "Announcements after a start", "How many announcements follow a start; 0 = none."),
             Number("arp_interval", 200, "Announcement interval", "Milliseconds between announcements after the sixth."),
             Number("arp_count_refresh", 0, "Announcements of a monitor", "How many announcements each monitor sends."),
+            Text("announce", null, "How the network finds the active node",
+                "arp: by ARP or neighbour discovery. route: by a route in kernel table 198, which BIRD or FRR "
+                    + "announces; in a clone all nodes are active. command: by announce_command. probe: by probe_port. "
+                    + "agent: by another resource. The default is arp, or agent where a cloud's resource agent is tied "
+                    + "to the floating IP."),
+            Text("announce_command", null, "Program that moves the floating IP",
+                "For announce=command. It is run with the arguments prepare, claim or observe, and the address."),
+            Text("probe_port", null, "Port for the provider's health probe",
+                "For announce=probe. It accepts TCP connections on the active node only."),
+            Text("forward", null, "Way of packets to a draining node",
+                "segment: to its MAC address. tunnel: by VXLAN at UDP port 5416. The default is segment with "
+                    + "announce=arp, and tunnel otherwise."),
             Flag("guard", true, "Guard the floating IP against split brain",
                 "A node probes the network segment before it takes the floating IP, and answers ARP for it only while "
                     + "the cluster daemon renews a lease of one second. Off: neither, as with the IPaddr2 script."),

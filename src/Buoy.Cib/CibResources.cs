@@ -70,6 +70,14 @@ public sealed class CibPrimitive
     /// <summary>Only this kind of floating IP has a lease, early takeover and connection protection.</summary>
     public bool IsBuiltInFloatingIp => IsHeartbeat("IPaddr2");
 
+    /// <summary>A floating IP with a route, in a clone: all nodes are active.</summary>
+    public bool IsSharedFloatingIp => IsBuiltInFloatingIp && Element.Ancestors("clone").Any()
+        && "route".Equals(Value("announce"), StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Its agent tells a cloud provider where an address is.</summary>
+    public bool IsCloudAgent => Class == "ocf" && Type is "awsvip" or "awseip" or "aws-vpc-move-ip" or "azure-lb"
+        or "gcp-ilb" or "gcp-vpc-move-ip" or "gcp-vpc-move-route" or "gcp-vpc-move-vip" or "aliyun-vpc-move-ip";
+
     /// <summary>Its agent is the built-in one of the balancer, whichever program that starts.</summary>
     public bool IsBalancer => IsHeartbeat("haproxy");
 

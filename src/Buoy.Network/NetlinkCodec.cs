@@ -164,6 +164,18 @@ public static class NetlinkCodec
         return w.Finish();
     }
 
+    /// <summary>Adds a route to one address through an interface, or removes one of any metric.</summary>
+    /// <param name="link">0: it is removed.</param>
+    public static byte[] HostRoute(uint sequence, IPAddress address, int link, byte table, byte protocol, uint metric)
+    {
+        const byte linkScope = 253, anyScope = 255, unicast = 1;
+        byte[] bytes = address.GetAddressBytes();
+        var w = new NetlinkWriter(link == 0 ? DelRouteType : NewRouteType, Ack | (link == 0 ? 0 : Create | Exclusive),
+            sequence, [Family(address.AddressFamily), (byte)(bytes.Length * 8), 0, 0, table, protocol,
+                link == 0 ? anyScope : linkScope, unicast, 0, 0, 0, 0]).Attribute(1, bytes);
+        return (link == 0 ? w : w.Number(4, (uint)link).Number(6, metric)).Finish();
+    }
+
     /// <summary>Reads every whole message of a datagram, in order.</summary>
     public static void Read(ReadOnlySpan<byte> datagram, ICollection<NetlinkMessage> into)
     {
@@ -312,6 +324,7 @@ public static class NetlinkCodec
         return (local ?? address) is not { } own ? null : new AddressInfo(
             BinaryPrimitives.ReadInt32LittleEndian(body[4..]), own, body[1])
         {
+            Peer = own.Equals(address) ? null : address,
             Broadcast = broadcast,
             Label = label,
             Flags = (AddressFlags)flags,
@@ -372,7 +385,7 @@ public static class NetlinkCodec
         w.Body[3] = address.Scope;
         BinaryPrimitives.WriteInt32LittleEndian(w.Body[4..], address.Interface);
         w.Attribute(2, bytes);
-        w.Attribute(1, bytes);
+        w.Attribute(1, address.Peer?.GetAddressBytes() ?? bytes);
     }
 
     private static string Text(ReadOnlySpan<byte> value)

@@ -61,6 +61,9 @@ public sealed record AddressInfo(int Interface, IPAddress Address, byte PrefixLe
     /// <summary>IPv4 broadcast address, or none.</summary>
     public IPAddress? Broadcast { get; init; }
 
+    /// <summary>The other end of a point-to-point address, or none.</summary>
+    public IPAddress? Peer { get; init; }
+
     /// <summary>IPv4 label (<c>eth0:vip</c>), or none.</summary>
     public string? Label { get; init; }
 

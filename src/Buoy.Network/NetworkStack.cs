@@ -111,6 +111,45 @@ public sealed class NetworkStack : IDisposable
                 .Where(static m => m.Route is { Table: LocalTable, Kind: Local, Metric: KeptMetric })
                 .Select(static m => m.Route!.Destination).ToList())];
 
+    /// <summary>The routes of all tables.</summary>
+    public IReadOnlyList<RouteInfo> Routes() =>
+        [.. ((AddressFamily[])[AddressFamily.InterNetwork, AddressFamily.InterNetworkV6])
+            .SelectMany(f => Ask(NetlinkCodec.DumpRoutes(++_sequence, f), "RTM_GETROUTE")
+                .Select(static m => m.Route).OfType<RouteInfo>().ToList())];
+
+    /// <summary>Adds a route to one address, unless it is there.</summary>
+    public void AddHostRoute(IPAddress address, int link, byte table, byte protocol, uint metric) =>
+        Do(NetlinkCodec.HostRoute(++_sequence, address, link, table, protocol, metric), "RTM_NEWROUTE", 17);
+
+    /// <summary>Removes one of <see cref="AddHostRoute"/>; false: there is none.</summary>
+    public bool DeleteHostRoute(IPAddress address, byte table, byte protocol) =>
+        Run(NetlinkCodec.HostRoute(++_sequence, address, 0, table, protocol, 0), dump: false) switch
+        {
+            0 => true,
+
+            // No such route, no such table, or no IPv6.
+            2 or 3 or 95 or 97 => false,
+            var errno => throw new LinuxException("RTM_DELROUTE", errno),
+        };
+
+    /// <summary>
+    /// The Ethernet interfaces with addresses, through which clients behind a router may come. That of the default
+    /// route is the first.
+    /// </summary>
+    public IReadOnlyList<LinkInfo> Uplinks(AddressFamily family)
+    {
+        var addressed = Addresses().Where(static a => !a.Address.IsIPv6LinkLocal).Select(static a => a.Interface)
+            .ToHashSet();
+        int? first = Ask(NetlinkCodec.DumpRoutes(++_sequence, family), "RTM_GETROUTE").Select(static m => m.Route)
+            .Where(static r => r is { Table: MainTable, Kind: Unicast, PrefixLength: 0 })
+            .MinBy(static r => r!.Metric)?.Interface;
+        return [.. Links().Where(l => Announcer.Applies(l) && (addressed.Contains(l.Index) || l.Index == first))
+            .OrderBy(l => (l.Index != first, l.Index))];
+    }
+
+    /// <summary>Carries out a request that is made with its sequence number.</summary>
+    internal void Change(Func<uint, byte[]> request, string what) => Do(request(++_sequence), what, 0);
+
     /// <summary>Sets an interface administratively up.</summary>
     public void SetUp(int link) => Do(NetlinkCodec.SetLinkUp(++_sequence, link), "RTM_NEWLINK", 0);
 

@@ -110,12 +110,27 @@ public enum KernelState : uint
     Closing,
 }
 
+/// <summary>How a spliced connection's packets are treated.</summary>
+[Flags]
+public enum KernelManners : uint
+{
+    None = 0,
+
+    /// <summary>Only one end knows ECN.</summary>
+    StripsEcn = 1,
+
+    /// <summary>Its floating IP is on all nodes and its return address on another: the client's packets go there.
+    /// </summary>
+    Away = 2,
+}
+
 /// <summary>struct connection.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
 public struct KernelConnection
 {
     public KernelState State;
-    public uint Tag, IdleSeconds, StripsEcn;
+    public uint Tag, IdleSeconds;
+    public KernelManners Manners;
     public Side Client, Server;
 
     /// <summary>When either peer last made progress, ms of the monotonic clock.</summary>

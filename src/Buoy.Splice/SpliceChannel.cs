@@ -72,6 +72,7 @@ public sealed record SpliceMessage(SpliceWord Word, ulong Tag = 0)
         On,
         Auto,
         Node,
+        Shared,
     }
 
     /// <summary>What a <see cref="SpliceWord.Fronts"/> says.</summary>
@@ -79,7 +80,7 @@ public sealed record SpliceMessage(SpliceWord Word, ulong Tag = 0)
     {
         return new SpliceFronts([.. With(Use.On), .. With(Use.Auto)], Ports.First, Ports.Last)
         {
-            Auto = [.. With(Use.Auto)], Nodes = [.. With(Use.Node)], Paused = Flag,
+            Auto = [.. With(Use.Auto)], Nodes = [.. With(Use.Node)], Shared = [.. With(Use.Shared)], Paused = Flag,
         };
 
         IEnumerable<System.Net.IPAddress> With(Use use) =>
@@ -95,6 +96,7 @@ public sealed record SpliceMessage(SpliceWord Word, ulong Tag = 0)
             .. f.Addresses.Select(a =>
                 new SpliceEntry(WireAddress.Of(a), 0, (int)(f.Auto.Contains(a) ? Use.Auto : Use.On))),
             .. f.Nodes.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)Use.Node)),
+            .. f.Shared.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)Use.Shared)),
         ],
     };
 }

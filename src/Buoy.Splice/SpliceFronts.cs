@@ -17,6 +17,9 @@ public sealed record SpliceFronts(IReadOnlyList<IPAddress> Addresses, int FirstP
     /// <summary>Those of <see cref="Addresses"/> that have <c>protection=auto</c>.</summary>
     public IReadOnlyList<IPAddress> Auto { get; init; } = [];
 
+    /// <summary>Those of <see cref="Addresses"/> that all nodes have. Servers must answer to another one.</summary>
+    public IReadOnlyList<IPAddress> Shared { get; init; } = [];
+
     /// <summary>The nodes' own addresses. A node cannot continue a connection whose client or server it is.</summary>
     public IReadOnlyList<IPAddress> Nodes { get; init; } = [];
 

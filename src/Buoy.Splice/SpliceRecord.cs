@@ -35,6 +35,12 @@ public readonly record struct SpliceRecord(
     /// <summary>Whose FIN has been delivered.</summary>
     public (bool Client, bool Server) Ended { get; init; }
 
+    /// <summary>
+    /// The connection belongs to the node that has this floating IP. It differs from the client's only where that is on
+    /// all nodes.
+    /// </summary>
+    public WireAddress Home => Source.Address;
+
     /// <summary>What the client's packets look like, and what the server's do.</summary>
     public Flow FromClient => new(Client.Address, Front.Address, Client.PortWire, Front.PortWire);
 

@@ -120,12 +120,16 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         _splicer.Wake(Connections.Take(WireAddress.Of(front), MonotonicMs()));
         foreach (var (flow, record) in _unkept)
         {
-            _ = record.Front.Address == WireAddress.Of(front) && _unkept.Remove(flow);
+            _ = record.Home == WireAddress.Of(front) && _unkept.Remove(flow);
         }
     });
 
     /// <summary>Another node has it.</summary>
     public void Give(IPAddress front) => _splicer.Post(() => Connections.Give(WireAddress.Of(front)));
+
+    /// <inheritdoc cref="SplicedConnections.SetActive"/>
+    public void SetActive(IPAddress address, bool isActive) =>
+        _splicer.Post(() => Connections.SetActive(WireAddress.Of(address), isActive));
 
     /// <summary>Nobody has it: its connections are closed.</summary>
     /// <param name="certain">No other node can have taken it unseen.</param>
@@ -144,7 +148,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         {
             var all = Connections.Ours.Select(static c => (c.Record, c.Place))
                 .Concat(_splicer.Offered.Select(static p => (p.Record, p.Place)))
-                .Where(c => c.Record.Front.Address == WireAddress.Of(front)).ToList();
+                .Where(c => c.Record.Home == WireAddress.Of(front)).ToList();
             listed.SetResult(([.. all.Select(static c => c.Record)],
                 all.Sum(c => (long)_kernel[c.Place].Client.Packets + _kernel[c.Place].Server.Packets)));
         });
@@ -168,7 +172,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     /// </summary>
     public void CountByAddress(Action<IReadOnlyDictionary<IPAddress, SpliceCensus>> counted) => _splicer.Post(() =>
     {
-        var open = Connections.All.Where(static c => c.IsOpen).CountBy(static c => (c.Record.Front.Address, c.IsOurs))
+        var open = Connections.All.Where(static c => c.IsOpen).CountBy(static c => (Address: c.Record.Home, c.IsOurs))
             .ToDictionary();
         var reasons = _balancers.SelectMany(static b => b.Census)
             .Concat(_splicer.Offered.Select(static p =>

@@ -71,7 +71,7 @@ public sealed class SpliceTable(SpliceKernel kernel)
     public void Fill(int place, in SpliceRecord record, in Links links)
     {
         ref var c = ref kernel[place];
-        (c.IdleSeconds, c.StripsEcn) = (record.Terms.IdleSeconds, record.Terms.StripsEcn ? 1u : 0);
+        (c.IdleSeconds, c.Manners) = (record.Terms.IdleSeconds, record.Terms.StripsEcn ? KernelManners.StripsEcn : 0);
         kernel.TermsOf(place) = record.Terms;
         Fill(ref c.Client, record.Source, record.Server, links.Server, record.Numbers.ToServer, record.Numbers.ToClient,
             record.Clocks.ToServer, record.Clocks.ToClient, record.Scales.Client, record.Scales.ForServer);

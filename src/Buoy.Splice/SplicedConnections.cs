@@ -38,6 +38,9 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
 
     /// <summary>The addresses that are here. A connection is ours exactly while its address is among them.</summary>
     private readonly HashSet<WireAddress> _held = [];
+
+    /// <summary>Those whose packets come here, also while they wait for a successor.</summary>
+    private readonly HashSet<WireAddress> _active = [];
     private int _all, _ours;
 
     /// <summary>A burst of packets asks once.</summary>
@@ -69,8 +72,9 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     {
         _byPlace[c.Place] = c;
         _all++;
-        (c.IsOurs, c.IsInherited) = (_held.Contains(c.Record.Front.Address), claim is null);
+        (c.IsOurs, c.IsInherited) = (_held.Contains(c.Record.Home), claim is null);
         _ours += c.IsOurs ? 1 : 0;
+        Direct(c);
         Own(c, claim);
         if (end is { } cause)
         {
@@ -145,7 +149,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     /// </summary>
     public bool Lacks(in SpliceRecord record)
     {
-        if (!_held.Contains(record.Front.Address))
+        if (!_held.Contains(record.Home))
         {
             return kernel.Find(record.FromClient) is null && kernel.Find(record.FromServer) is null;
         }
@@ -174,7 +178,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     public List<SplicedConnection> Take(WireAddress front, long now)
     {
         _ = _held.Add(front);
-        var taken = _byPlace.Values.Where(c => !c.IsOurs && c.Record.Front.Address == front).ToList();
+        var taken = _byPlace.Values.Where(c => !c.IsOurs && c.Record.Home == front).ToList();
         foreach (var c in taken)
         {
             (c.IsOurs, c.IsInherited, c.Since, c.AskedAt) = (true, true, now, now);
@@ -202,7 +206,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     public void Give(WireAddress front)
     {
         _ = _held.Remove(front);
-        foreach (var c in _byPlace.Values.Where(c => c.IsOurs && c.Record.Front.Address == front))
+        foreach (var c in _byPlace.Values.Where(c => c.IsOurs && c.Record.Home == front))
         {
             if (c.IsOpen && kernel[c.Place].MovedAt >= c.ToldAt)
             {
@@ -215,11 +219,21 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         }
     }
 
+    /// <summary>Where all nodes are active, a client's packets pass on the node that has the return address.</summary>
+    public void SetActive(WireAddress address, bool isActive)
+    {
+        _ = isActive ? _active.Add(address) : _active.Remove(address);
+        foreach (var c in _byPlace.Values)
+        {
+            Direct(c);
+        }
+    }
+
     /// <summary>Nobody gets the address: its connections are closed.</summary>
     public void Stop(WireAddress front, CloseKind kind, long now)
     {
         _ = _held.Remove(front);
-        foreach (var c in Ours.Where(c => c.Record.Front.Address == front).ToList())
+        foreach (var c in Ours.Where(c => c.Record.Home == front).ToList())
         {
             Close(c, SpliceCause.Closed, now, kind);
         }
@@ -228,7 +242,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     /// <summary>Closes those of an address that rest.</summary>
     public void CloseIdle(WireAddress front, long now)
     {
-        foreach (var c in Ours.Where(c => c.Record.Front.Address == front && now - kernel[c.Place].MovedAt >= RestMs))
+        foreach (var c in Ours.Where(c => c.Record.Home == front && now - kernel[c.Place].MovedAt >= RestMs))
         {
             Close(c, SpliceCause.Closed, now);
         }
@@ -293,6 +307,13 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         {
             Step(c, now);
         }
+    }
+
+    private void Direct(SplicedConnection c)
+    {
+        ref var manners = ref kernel[c.Place].Manners;
+        manners = c.Record.Home != c.Record.Front.Address && !_active.Contains(c.Record.Home)
+            ? manners | KernelManners.Away : manners & ~KernelManners.Away;
     }
 
     private void Step(SplicedConnection c, long now)

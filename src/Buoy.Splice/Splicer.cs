@@ -104,7 +104,7 @@ internal sealed unsafe class Splicer : IDisposable
     /// <summary>Closes the connections of an address; on its thread.</summary>
     public void Stop(WireAddress front, CloseKind kind)
     {
-        End(p => p.Record.Front.Address == front);
+        End(p => p.Record.Home == front);
         _connections.Stop(front, kind, MonotonicMs());
     }
 

@@ -50,4 +50,7 @@ public enum Unprotected : byte
 
     /// <summary>Another node could not continue it.</summary>
     Successor,
+
+    /// <summary>All nodes have its floating IP, and this one has no other that the server responds to.</summary>
+    NoReturnAddress,
 }

@@ -12,7 +12,8 @@ public sealed class CatalogTests
     {
         var address = new Noted { ["ip"] = "192.0.2.1" };
         Assert.True(IpAddressParameters.Read(address, out var failure) is not null, failure.Reason);
-        Assert.Equal(Names(BuiltInAgents.IpAddress), address.Read.Order(StringComparer.Ordinal));
+        Assert.Equal(Names(BuiltInAgents.IpAddress),
+            address.Read.Except(["CRM_meta_clone_max"]).Order(StringComparer.Ordinal));
 
         var balancer = new Noted();
         Assert.True(HaproxyParameters.Read(Bench.Request(AgentCatalog.Haproxy, "start") with { Attributes = balancer },

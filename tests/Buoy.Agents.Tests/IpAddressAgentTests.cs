@@ -266,7 +266,7 @@ public sealed class IpAddressAgentTests
         }
 
         bench.Loop.Until(() => announced == 20);
-        Assert.InRange(agent.AwaitedClients, 1, 3);
+        Assert.InRange(agent.FirstClients.AwaitedClients, 1, 3);
     });
 
     [Fact]

@@ -133,6 +133,25 @@ public sealed class EarlyPolicyTests
         Assert.Equal(at, string.Join(' ', starts.Select(static a => a.Node)));
     }
 
+    [Theory]
+    [InlineData("one", "two two")]
+    [InlineData("one two", "three three")]
+    [InlineData("two", "one one")]
+    [InlineData("one two three", "one one")]
+    public void Address_LeavesANodeThatCannotAnnounceIt_IfAnotherCan(string unable, string to)
+    {
+        var cib = Cib(Colocation + "<rsc_location id='p1' rsc='lb' node='one' score='200'/>", "", "false");
+        foreach (var node in cib.Descendants("node_state").Where(n => unable.Contains((string)n.Attribute("uname")!)))
+        {
+            node.Add(XElement.Parse("<transient_attributes><instance_attributes>"
+                + "<nvpair name='cannot-run-vip' value='no session'/></instance_attributes></transient_attributes>"));
+        }
+
+        Assert.Equal(to, string.Join(' ', new EarlyPreference(new ClusterScheduler(), _ => null)
+            .Compute(cib, DateTimeOffset.UnixEpoch.AddDays(20_000)).Synapses.Select(static s => s.Action)
+            .Where(static a => a is { Task: "start", Resource.Id: "vip" or "lb" }).Select(static a => a.Node)));
+    }
+
     private static XElement Cib(string constraints, string lb, string fencing) => XElement.Parse($"""
         <cib have-quorum="1" dc-uuid="1">
           <configuration>

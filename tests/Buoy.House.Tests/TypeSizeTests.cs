@@ -21,7 +21,6 @@ public sealed partial class TypeSizeTests
     /// </summary>
     private static readonly Dictionary<string, int> Larger = new()
     {
-        ["Buoy.Agents.IpAddressAgent"] = 4,
         ["Buoy.Balancer.Control.ControlPlane"] = 4,
         ["Buoy.Balancer.Control.ServerOperations"] = 4,
         ["Buoy.Balancer.Expressions.Patterns.RegexTranslator"] = 4,

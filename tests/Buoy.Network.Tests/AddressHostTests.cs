@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Buoy.Linux;
 using Buoy.Network;
+using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
@@ -172,6 +173,48 @@ public sealed class AddressHostTests
         t.Loop.Until(() => t.Host.Answers);
     });
 
+    [Theory]
+    [InlineData("10.9.9.9", "-4")]
+    [InlineData("fd09:9::9", "-6")]
+    public void Route_OfALaterEpoch_ReplacesOursAndNoOther(string text, string family) => Run(Vip, t =>
+    {
+        NetNamespace.Ip("route add 10.9.9.1 dev v0 table 198 proto 248");
+        var address = IPAddress.Parse(text);
+        using var route = new RouteAnnouncer(t.Stack, address, t.Kernel.Link.Index, static () => true);
+        route.Claim(4);
+        route.Claim(5);
+        Assert.Equal([16_777_210u], t.Stack.Routes().Where(r => r.Destination.Equals(address)).Select(r => r.Metric));
+        NetNamespace.Ip($"{family} route del {text} table 198");
+        route.Repair();
+        Assert.Equal([address], RouteAnnouncer.Written(t.Stack));
+        route.Withdraw();
+        Assert.Equal(["10.9.9.1"], t.Stack.Routes().Where(r => r.Table == 198).Select(r => $"{r.Destination}"));
+    });
+
+    /// <summary>A stranger that answers for the floating IP alone is an owner.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Network_ThatAnswersArpForEveryAddress_IsNoOwner(bool answersAll) => Run(Vip, t =>
+    {
+        using var wire = PacketSocket.Open(t.Stack.Link("v1")!.Index, PacketSocket.ProtocolArp, receive: true);
+        byte[] buffer = new byte[128], mac = [0x12, 0x34, 0x56, 0x78, 0x9A, 0xBC];
+        t.Loop.Add(wire.Fd, PollEvents.Readable, _ =>
+        {
+            if (wire.Receive(buffer) > 0 && ArpPacket.Read(buffer) is { IsReply: false } asked
+                && (answersAll || asked.TargetAddress.Equals(Vip)))
+            {
+                byte[] claim = ArpPacket.AnnounceRequest(mac, asked.TargetAddress).ToBytes();
+                Assert.Equal(0, wire.Send(claim, asked.SenderMac));
+            }
+        });
+        string? outcome = null;
+        t.Host.Start(refused => outcome = refused ?? "taken");
+        t.Loop.Until(() => outcome is not null);
+        Assert.StartsWith(answersAll ? "taken" : "10.9.0.20 is in use by 12:34:56:78:9a:bc", outcome);
+        t.Loop.Remove(wire.Fd);
+    });
+
     [Fact]
     public void DeletedResource_LeavesNoRulesBehind() => Run(Vip, t =>
     {
@@ -307,6 +350,8 @@ public sealed class AddressHostTests
         public void OnFailure(string resource, string reason) => Assert.Fail(reason);
 
         public void OnOwnership(IPAddress address, bool isOwn) => Assert.Equal(Kernel.Address, address);
+
+        public void OnActive(IPAddress address, bool isActive) => Assert.Equal(Kernel.Address, address);
 
         public void Log(string resource, string topic, bool isProblem, string text) =>
             Problems.AddRange(isProblem ? [text] : []);

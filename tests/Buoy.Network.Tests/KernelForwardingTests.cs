@@ -307,6 +307,33 @@ public sealed class KernelForwardingTests
         Assert.True(unread.Poll(0, SelectMode.SelectRead) is false || unread.Available > 0);
     });
 
+    [Theory]
+    [MemberData(nameof(Families))]
+    public void Tunnel_CarriesAConnectionToItsNode_AndLeavesNothing(string text, int bits) => Segment.Run(() =>
+    {
+        var address = IPAddress.Parse(text);
+        using var a = new Holder(11, address, bits);
+        using var b = new Holder(12, address, bits);
+        a.Speak();
+        _ = a.TunnelTo(b, bits == 24 ? "10.9.0.12" : "fd09::12", isActive: false);
+        using var old = Connect(address);
+        var tunnel = b.TunnelTo(a, bits == 24 ? "10.9.0.11" : "fd09::11", isActive: true);
+        a.Drain();
+        b.Speak();
+        Point(address, b);
+        Assert.Equal("a", Ask(old));
+
+        // Full segments do not fit the outer packets.
+        old.Send(new byte[20_000]);
+        new NetworkStream(old).ReadExactly(new byte[20_000]);
+        b.Host.Do(() =>
+        {
+            Assert.Matches(@"(?s)buoy-\w+:.*TX:[^\n]*\n +\d{5}", NetNamespace.Ip("-s link show type vxlan"));
+            tunnel.Close();
+            Assert.Empty(NetNamespace.Ip("link show type vxlan").Trim());
+        });
+    });
+
     private static ForwardPlan Plan(Holder next, bool isActive, int hops) =>
         new(LinkAddress.From(next.Link.Mac), hops, isActive, [LinkAddress.From(next.Link.Mac)]);
 
@@ -349,7 +376,10 @@ public sealed class KernelForwardingTests
             _stack = Host.Do(() => new NetworkStack());
             Sockets = Host.Do(() => new SocketTable());
             Link = Host.Do(() => _stack.Link("eth0"))!;
-            _info = new AddressInfo(Link.Index, address, (byte)bits) { Flags = AddressFlags.NoDad };
+            _info = new AddressInfo(Link.Index, address, (byte)bits)
+            {
+                Flags = AddressFlags.NoDad, PreferredLifetime = 0,
+            };
             _lease = Host.Do(() => new KernelLease(_nft, "vip", address, IPAddress.Parse($"10.9.0.{number}")));
             Forwarding = new KernelForwarding(_nft, Sockets, "vip", address);
             _listener = Host.Do(() => new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp));
@@ -371,6 +401,14 @@ public sealed class KernelForwardingTests
 
         public void ForwardTo(Holder next, bool isActive, int hops = 2) =>
             Host.Do(() => Forwarding.Apply(Plan(next, isActive, hops), Link));
+
+        public Tunnel TunnelTo(Holder next, string at, bool isActive) => Host.Do(() =>
+        {
+            var tunnel = new Tunnel(_stack, _nft, "vip", _address, _ => [IPAddress.Parse(at)]);
+            tunnel.Connect(Link, [LinkAddress.From(next.Link.Mac)]);
+            Forwarding.Apply(Plan(next, isActive, 2), Link, tunnel.Index);
+            return tunnel;
+        });
 
         public void Speak() => Host.Do(() =>
         {

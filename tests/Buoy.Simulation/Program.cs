@@ -11,7 +11,8 @@ internal static class Program
     private const string Usage =
         "usage: sim --seeds N [--from S] [--jobs N] | sim --seed S [--trace]   (--brief: as the tests run them)\n"
         + "       sim --cluster --seeds N [--from S] [--jobs N] | sim --cluster --seed S [--story]   (whole nodes;\n"
-        + "         --witness: two, with a witness; --broken: rules left out, each with the seed that catches it)\n"
+        + "         --witness: two, with a witness; --broken: rules left out, each with the seed that catches it;\n"
+        + "         --routed: behind a router or a cloud provider)\n"
         + "       sim --cases [--rewrite]";
 
     public static int Main(string[] args)
@@ -65,17 +66,19 @@ internal static class Program
         bool trace = false;
         bool brief = false;
         bool cluster = false;
-        bool witness = false;
+        bool witness = false, routed = false;
         bool broken = false;
         for (int i = 0; i < args.Length; i++)
         {
-            if (args[i] is "--trace" or "--story" or "--brief" or "--cluster" or "--witness" or "--broken")
+            if (args[i] is "--trace" or "--story" or "--brief" or "--cluster" or "--witness" or "--broken"
+                or "--routed")
             {
                 trace |= args[i] is "--trace" or "--story";
                 brief |= args[i] == "--brief";
                 cluster |= args[i] == "--cluster";
                 broken |= args[i] == "--broken";
                 witness |= args[i] == "--witness";
+                routed |= args[i] == "--routed";
                 continue;
             }
 
@@ -110,8 +113,8 @@ internal static class Program
 
         if (cluster)
         {
-            return one is { } story ? ClusterCommand.One(story, trace, witness)
-                : ClusterCommand.Many(from, seeds, jobs, witness);
+            return one is { } story ? ClusterCommand.One(story, trace, witness, routed)
+                : ClusterCommand.Many(from, seeds, jobs, witness, routed);
         }
 
         return one is { } seed ? One(seed, trace, brief) : Many(from, seeds, brief, jobs);

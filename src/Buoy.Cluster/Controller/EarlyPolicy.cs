@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Scheduler;
 
@@ -29,15 +30,22 @@ public static class EarlyPolicy
         var resources = new CibResources(cib);
         var tied = Tied(cib, resources, address).Select(resources.Find).ToList();
         var balancers = tied.FindAll(static p => p is { IsBalancer: true });
-        bool isAlone = tied.TrueForAll(static p => p is { IsBuiltInFloatingIp: true });
+        bool isAlone = tied.TrueForAll(static p => p is { IsBuiltInFloatingIp: true } or { IsCloudAgent: true });
         return new AddressPlan(
             balancers is [{ } one] && IsBuiltInBalancer(one) ? one.Id : null,
             balancers.Count > 0 || (isAlone && resources.Primitives.Any(static p => p.IsBalancer)),
             !IsWanted(resources.Find(address)) ? $"its parameter {Parameter} is false"
                 : Refusal(cib, resources, address, out _)
-                    ?? (TakeoverWatch.WaitMs(hasWitness) >= tokenMs ? "the token time-out is no longer than that wait"
-                    : null), null);
+                    ?? (WaitMs(resources.Find(address), hasWitness) >= tokenMs
+                        ? "the token time-out is no longer than that wait" : null), null)
+        {
+            HasCloudAgent = tied.Exists(static p => p is { IsCloudAgent: true }),
+        };
     }
+
+    /// <summary>The silence before an early takeover of a floating IP.</summary>
+    public static int WaitMs(CibPrimitive? address, bool hasWitness) => TakeoverWatch.WaitMs(
+        hasWitness, AnnounceKinds.Parse(address?.Value(AnnounceKinds.Parameter))?.LeastWaitMs() ?? 0);
 
     /// <summary>The floating IPs for which neither their parameter nor the configuration forbids it.</summary>
     /// <param name="quorateWithout">Whether the others have quorum when the node of that id is lost.</param>
@@ -47,7 +55,8 @@ public static class EarlyPolicy
         var found = new List<EarlyChoice>();
         var starts = new Dictionary<XElement, HashSet<string>?>();
         var resources = new CibResources(cib);
-        foreach (string address in resources.Primitives.Where(IsWanted).Select(static p => p.Id))
+        foreach (string address in resources.Primitives.Where(static p => IsWanted(p) && !p.IsSharedFloatingIp)
+            .Select(static p => p.Id))
         {
             if (Refusal(cib, resources, address, out string balancer) is not null)
             {
@@ -114,12 +123,13 @@ public static class EarlyPolicy
             }
             else if (primitive is not { IsBuiltInFloatingIp: true })
             {
-                return $"{id} is tied to it, and may write";
+                return primitive is { IsCloudAgent: true } ? $"{id} moves it, and only the cluster runs that agent"
+                    : $"{id} is tied to it, and may write";
             }
 
             // A plain clone of the balancer is a standby that the cluster has started.
             if (primitive.Element.Ancestors().Any(a => a.Name.LocalName is "master" or "bundle"
-                || (a.Name == "clone" && (!balancers.Contains(id) || IsSpecial(a)))))
+                || (a.Name == "clone" && (!(balancers.Contains(id) || primitive.IsSharedFloatingIp) || IsSpecial(a)))))
             {
                 return $"{id} is part of a clone";
             }

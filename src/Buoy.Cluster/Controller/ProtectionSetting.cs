@@ -27,6 +27,9 @@ public sealed record ProtectionSetting(
     /// <summary>The parameter's name.</summary>
     public const string Parameter = "protection";
 
+    /// <summary>All nodes have the address.</summary>
+    public bool IsShared { get; init; }
+
     /// <summary>The mode of a floating IP without the parameter.</summary>
     /// <param name="variable">BUOY_SPLICE on this node; null: not set.</param>
     /// <param name="protectsByDefault">See <see cref="CibReplica.ProtectsByDefault"/>.</param>
@@ -49,7 +52,10 @@ public sealed record ProtectionSetting(
             found.AddRange(primitive.Values("ip")
                 .Select(static p => IPAddress.TryParse(p.Value, out var ip) ? ip : null)
                 .OfType<IPAddress>().Distinct().Select(ip => new ProtectionSetting(
-                    id, ip, problem is null ? mode!.Value : ProtectionMode.Off, text is not null, problem)));
+                    id, ip, problem is null ? mode!.Value : ProtectionMode.Off, text is not null, problem)
+                {
+                    IsShared = primitive.IsSharedFloatingIp,
+                }));
         }
 
         return found;

@@ -484,9 +484,9 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
 
         _leaving = true;
         long limit = EventLoop.Now + patienceMs;
-        if (_options.Addresses is { IsOffering: true } addresses)
+        if (_options.Addresses is { IsHandingOver: true } addresses)
         {
-            addresses.Changed += () => _ = addresses.IsOffering ? null : _loop.Schedule(0, Leave);
+            addresses.Changed += () => _ = addresses.IsHandingOver ? null : _loop.Schedule(0, Leave);
             _ = _loop.Schedule(patienceMs, Leave);
         }
         else

@@ -3,6 +3,7 @@ using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Linux;
 using Buoy.Membership;
+using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
@@ -41,6 +42,7 @@ internal sealed class GuardHost : IDisposable
         _link = new GuardLink(
             loop, engine, context, _table, _standing.OnStations, Path.GetFullPath(stations), send, problem);
         context.SendHeartbeat = SendHeartbeat;
+        context.PathsTo = PathsTo;
         context.Clients = _clients = new ClientFiles(
             Path.GetFullPath(Path.Combine(stations, "..", "clients")), text => loop.Post(() => problem(text)));
         Look();
@@ -51,6 +53,9 @@ internal sealed class GuardHost : IDisposable
 
     /// <summary>This node answers for an address now.</summary>
     public bool Speaks => _context.Hosts.Any(static h => h.Answers && h.Machine!.IsStarted);
+
+    private IEnumerable<IPAddress> Floating =>
+        FloatingAddresses.Of(_controller.Cib).Select(static f => IPAddress.Parse(f.Address.ToString()));
 
     public void OnView(ClusterView view)
     {
@@ -109,7 +114,24 @@ internal sealed class GuardHost : IDisposable
         }
     }
 
-    /// <summary>Heartbeats take the ring's links and every network that the nodes share, but no floating IP.</summary>
+    /// <summary>The interface's own addresses come first: the ring may have a thin link of its own.</summary>
+    private IPAddress[] PathsTo(LinkAddress mac)
+    {
+        if (_table.Find(mac) is not var (node, own, others))
+        {
+            return [];
+        }
+
+        var ring = _engine.Status.Nodes.Where(n => n.NodeId == node).SelectMany(static n => n.Addresses)
+            .Select(static a => IPAddress.TryParse(a, out var ip) ? ip : null).OfType<IPAddress>();
+        return [.. own.OrderBy(static a => a.AddressFamily).Concat(ring).Concat(others)
+            .Where(static a => !a.IsIPv6LinkLocal).Except(Floating)];
+    }
+
+    /// <summary>
+    /// Heartbeats take the ring's links, every network that the nodes share, and the way of routed clients. That
+    /// stands in for probes: a node that the router reaches is heard.
+    /// </summary>
     private void FindPaths()
     {
         if (!_context.Beats || EventLoop.Now < _pathsAt)
@@ -118,10 +140,11 @@ internal sealed class GuardHost : IDisposable
         }
 
         _pathsAt = EventLoop.Now + PathsMs;
-        var floating = FloatingAddresses.Of(_controller.Cib).Select(static f => IPAddress.Parse(f.Address.ToString()));
+        var routed = _context.Hosts.Where(static h => h.Settings is { Announce: not AnnounceKind.Arp })
+            .SelectMany(static h => h.Peers).SelectMany(p => PathsTo(p.Status.Mac).Take(1));
         try
         {
-            _paths = [.. _link.Addresses().Except(floating).Take(MostPaths)];
+            _paths = [.. _link.Addresses().Except(Floating).Take(MostPaths).Union(routed)];
         }
         catch (LinuxException)
         {

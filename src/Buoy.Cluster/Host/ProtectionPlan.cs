@@ -35,6 +35,7 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
         return new SpliceFronts([.. here.Select(static s => s.Address).Distinct()], ports.First, ports.Last)
         {
             Auto = [.. here.Where(static s => s.Mode == ProtectionMode.Auto).Select(static s => s.Address).Distinct()],
+            Shared = [.. here.Where(static s => s.IsShared).Select(static s => s.Address).Distinct()],
             Nodes = [.. nodes.Where(static a => !a.IsIPv6LinkLocal).Except(Settings.Select(static s => s.Address))
                 .OrderBy(static a => a.ToString(), StringComparer.Ordinal)],
             Paused = !ledger.AllAble,
@@ -51,5 +52,6 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
     /// <summary>A record compares its lists by reference.</summary>
     public static bool Same(SpliceFronts a, SpliceFronts b) =>
         a.Addresses.SequenceEqual(b.Addresses) && a.Auto.SequenceEqual(b.Auto) && a.Nodes.SequenceEqual(b.Nodes)
-        && a == b with { Addresses = a.Addresses, Auto = a.Auto, Nodes = a.Nodes };
+        && a.Shared.SequenceEqual(b.Shared)
+        && a == b with { Addresses = a.Addresses, Auto = a.Auto, Nodes = a.Nodes, Shared = a.Shared };
 }

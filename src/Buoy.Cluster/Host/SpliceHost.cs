@@ -65,6 +65,7 @@ internal sealed class SpliceHost : IDisposable
         context.Taken = address => Hold(address, true, static (s, a) => s.Take(a));
         context.Given = address => Hold(address, false, _ledger.AllAble ? static (s, a) => s.Give(a)
             : (_, a) => _drain.Begin(a));
+        context.Active = (address, isActive) => _service?.SetActive(address, isActive);
         context.Stopped = (address, moves) => Hold(address, false, (s, a) => Stop(s, a, moves));
     }
 
@@ -278,6 +279,7 @@ internal sealed class SpliceHost : IDisposable
         foreach (var address in _held)
         {
             _service.Take(address);
+            _service.SetActive(address, true);
         }
 
         _protected.Begin(_service);

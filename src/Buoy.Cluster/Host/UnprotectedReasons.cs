@@ -35,6 +35,8 @@ internal static class UnprotectedReasons
         Unprotected.Interface => new("interface", "they use an interface that is not Ethernet, or has no floating IP"),
         Unprotected.Full => new("full", "the connection table is full, or no source port is free"),
         Unprotected.Successor => new("successor", "another node could not continue them"),
+        Unprotected.NoReturnAddress => new("no_return_address",
+            "all nodes are active; give each a floating IP of its own, to which the servers respond"),
         _ => Unreported,
     };
 }

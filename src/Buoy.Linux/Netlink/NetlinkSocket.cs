@@ -60,16 +60,16 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
     }
 
     /// <summary>
-    /// Opens a non-blocking socket that hears when a route of the table "local" was removed, and of no other route.
-    /// Throws <see cref="LinuxException"/>.
+    /// Opens a non-blocking socket that hears when a route of the table "local" or 198 was removed, and of no other
+    /// route. Throws <see cref="LinuxException"/>.
     /// </summary>
     public static NetlinkSocket OpenLocalRouteNotices()
     {
         var socket = OpenAs(Route, GroupRoutes);
         // RTM_DELROUTE is 25; byte 20 is rtm_table.
         return socket.Only(
-            PacketSocket.Filter(0x30, 0, 0, 4), PacketSocket.Filter(0x15, 0, 3, 25),
-            PacketSocket.Filter(0x30, 0, 0, 20),
+            PacketSocket.Filter(0x30, 0, 0, 4), PacketSocket.Filter(0x15, 0, 4, 25),
+            PacketSocket.Filter(0x30, 0, 0, 20), PacketSocket.Filter(0x15, 1, 0, 198),
             PacketSocket.Filter(0x15, 0, 1, 255), PacketSocket.Filter(0x06, 0, 0, uint.MaxValue),
                 PacketSocket.Filter(0x06, 0, 0, 0));
     }

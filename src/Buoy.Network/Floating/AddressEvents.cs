@@ -52,6 +52,15 @@ public readonly record struct AddressFacts
 
     public int TokenMs { get; init; }
 
+    /// <summary>No guard hears another owner, so the machine must choose between two with one epoch.</summary>
+    public bool IsUnprobed { get; init; }
+
+    /// <summary>The shortest silence before an early takeover.</summary>
+    public int LeastWaitMs { get; init; }
+
+    /// <summary>The network may still send new clients here, so a drain without connections goes on.</summary>
+    public bool ExpectsClients { get; init; }
+
     /// <summary>How long connections outlive a move; 0: they do not.</summary>
     public long DrainMs { get; init; }
 

@@ -13,7 +13,7 @@ public sealed partial class AddressHost
             p.Guard.RightUntil = _node.LeaseUntil();
             // An early takeover is for an address that the cluster still has on the other node.
             p.Guard.IsAnothers = p.Guard.State == GuardState.Probing && !p.Machine.Watch.Suspects
-                && _node.RunsElsewhere(Resource);
+                && RunsElsewhere;
             foreach (var effect in p.Guard.Handle(e, Now))
             {
                 Carry(p, effect);

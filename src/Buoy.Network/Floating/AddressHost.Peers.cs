@@ -10,11 +10,12 @@ public sealed partial class AddressHost
 
     private readonly KnownClients _clients;
     private readonly LegacyHandover _legacy;
+    private readonly ServiceWait _serviceWait = new();
+    private readonly SplitWatch _split = new();
     private AddressDetails _details = AddressDetails.None;
     private AddressStatus? _published;
-    private bool _hasNews, _wasLeaving;
-    private long _countAt, _probeAt, _serviceSince, _toldUntil;
-    private int _portsOpen, _silentPeers;
+    private bool _hasNews, _wasLeaving, _wasHandingOver;
+    private long _countAt, _probeAt, _toldUntil;
 
     /// <summary>As the other nodes were told last.</summary>
     public AddressStatus Status { get; private set; }
@@ -153,38 +154,30 @@ public sealed partial class AddressHost
     /// <summary>Whether every port that is open on the active node is open here, whatever opens it.</summary>
     private bool IsServiceReady(Parts p)
     {
-        if (p.Machine.Giver is not { } giver)
+        // Where all nodes are active no node names its ports, so only a balancer can end the wait early.
+        if (p.Machine is { IsShared: false, Giver: null })
         {
             return false;
         }
 
-        IReadOnlyCollection<ushort> open = [];
+        IReadOnlyCollection<ushort> open = [], wanted = p.Machine.Giver?.Details.Ports ?? [];
         Try("open ports", () => open = p.Kernel.OpenPorts());
-        List<ushort> missing = [.. giver.Details.Ports.Except(open)];
-        if (_node.IsBusy() || _portsOpen != giver.Details.Ports.Count - missing.Count)
-        {
-            (_serviceSince, _portsOpen) = (Now, giver.Details.Ports.Count - missing.Count);
-        }
-
-        if (missing.Count == 0 && (Plan.Balancer is not { } balancer || _node.BalancerObstacle(balancer) is null))
-        {
-            return true;
-        }
-
-        bool isLate = Now - _serviceSince >= AddressTimes.PatienceMs;
+        List<ushort> missing = [.. wanted.Except(open)];
+        bool isLate = _serviceWait.IsOver(_node.IsBusy(), wanted.Count - missing.Count, Now);
         if (isLate && missing.Count > 0)
         {
             Log(p, AddressNotice.PortMissing,
                 $"taken, though nobody listens here at port {string.Join(", ", missing)} as on the active node");
         }
 
-        return isLate;
+        return isLate || (missing.Count == 0
+            && (Plan.Balancer is { } balancer ? _node.BalancerObstacle(balancer) is null : !p.Machine.IsShared));
     }
 
     private void Publish(Parts p)
     {
         var m = p.Machine;
-        var status = m.Status(p.Kernel.Mac, Answers);
+        var status = m.Status(p.Kernel.Mac, Answers) with { IsUnannounced = p.Announcing.IsPending };
         if (IsLeaving != _wasLeaving)
         {
             (_wasLeaving, _hasNews, _countAt) = (IsLeaving, true, Now);
@@ -220,12 +213,13 @@ public sealed partial class AddressHost
             _legacy.Tell(m, status, Details, _peers, Now);
         }
 
-        _node.OnTurn(changed);
+        _node.OnTurn(changed || IsHandingOver != _wasHandingOver);
+        _wasHandingOver = IsHandingOver;
     }
 
     private void ReportOutage()
     {
-        if (Status.IsStopped)
+        if (Status.IsStopped || Machine!.IsShared)
         {
             _outage.Forget();
         }
@@ -237,24 +231,6 @@ public sealed partial class AddressHost
 
     private void ReportOutage(long began, long ended) =>
         _node.Clock.After(0, () => _node.NoteOutage(Resource, began, ended));
-
-    /// <summary>A node that was out of contact, or has answered too, may have drawn the neighbours to itself.</summary>
-    private void AnnounceAfterSplit(Parts p)
-    {
-        int silent = 0;
-        foreach (var peer in _peers)
-        {
-            bool isHere = peer.Contact.HadContact ? Now - peer.Contact.ContactAt < AddressTimes.TakeMs : peer.IsInView;
-            silent += isHere && !peer.Status.Answers ? 1 : 0;
-        }
-
-        if (silent > _silentPeers && Answers)
-        {
-            p.Kernel.Announce(p.Machine.Epoch, () => Answers);
-        }
-
-        _silentPeers = silent;
-    }
 
     private IReadOnlyList<FlowKey> AllFlows()
     {

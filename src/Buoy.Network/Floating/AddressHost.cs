@@ -1,4 +1,5 @@
 using Buoy.Linux;
+using Buoy.Network.Announcing;
 using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
@@ -23,7 +24,7 @@ public sealed partial class AddressHost
     private Parts? _parts;
     private Action<string?>? _started;
     private ForwardPlan? _plan;
-    private bool _isTurning, _isOpen, _isLocal, _isWatching, _ownsSpliced, _isStopping;
+    private bool _isTurning, _isOpen, _isLocal, _isWatching, _ownsSpliced, _isStopping, _wasActive;
     private long _closingUntil, _wakeAt = long.MaxValue;
     private int _leaseAtOpen;
     private (string What, string Error) _lastError;
@@ -38,6 +39,8 @@ public sealed partial class AddressHost
     private sealed record Parts(IAddressKernel Kernel, IAddressAgent Agent, AddressGuard Guard, AddressMachine Machine)
     {
         public required AddressSettings Settings { get; set; }
+
+        public required AnnouncerDriver Announcing { get; init; }
     }
 
     /// <summary>The resource's parameters. Those of the guard stay as they were configured.</summary>
@@ -68,12 +71,24 @@ public sealed partial class AddressHost
     /// <summary>It was started here, waits for nothing on this node, and is not here yet.</summary>
     public bool IsArriving => Machine is { IsStarted: true, Role: AddressRole.Requesting or AddressRole.Taking };
 
+    /// <summary>It was stopped here, and the network still sends new clients here.</summary>
+    public bool IsHandingOver => _parts is { } p
+        && (p.Machine.IsOffering || (p.Machine.Drains && !p.Announcing.IsSettled(Now)));
+
+    /// <summary>
+    /// A cloud's agent may remove and add the address itself, as aws-vpc-move-ip does, and fails if it is put back. So
+    /// a local route keeps the connections.
+    /// </summary>
+    public bool SharesInterface => _parts is { Settings.Announce: AnnounceKind.Agent, Kernel.CanBeSilent: true };
+
     /// <summary>It has rules in the kernel.</summary>
     public bool IsOpen => _isOpen;
 
     internal uint Name { get; }
 
     private long Now => _node.Clock.Now;
+
+    private bool RunsElsewhere => Machine is { IsShared: false } && _node.RunsElsewhere(Resource);
 
     private AddressPlan Plan => _node.PlanOf(Resource);
 
@@ -87,7 +102,10 @@ public sealed partial class AddressHost
         Remove();
         string address = kernel.Address.ToString();
         _parts = new Parts(kernel, agent, new AddressGuard(settings.Guard, address, kernel.Mac),
-            new AddressMachine(_node.Node, address, _peers)) { Settings = settings };
+            new AddressMachine(_node.Node, address, _peers, settings.IsShared))
+        {
+            Settings = settings, Announcing = new AnnouncerDriver(kernel.Announcer, settings.Announce),
+        };
         kernel.Attach(this);
         _clients.Load(kernel);
         if (left is not null)
@@ -103,7 +121,7 @@ public sealed partial class AddressHost
     public void Start(Action<string?> done, bool answers = false)
     {
         (_started, _leaseAtOpen) = (done, answers ? _parts!.Settings.Guard.LeaseMs : 0);
-        _serviceSince = Now;
+        _serviceWait.Begin(Now);
         Turn(new StartAsked());
     }
 
@@ -190,10 +208,12 @@ public sealed partial class AddressHost
                 p.Kernel.SetLocal(true);
             }
 
-            if (p.Kernel.CanBeSilent && (p.Machine.IsPrepared || p.Guard.State == GuardState.Held))
+            if (p.Kernel.CanBeSilent && !SharesInterface && (p.Machine.IsPrepared || p.Guard.State == GuardState.Held))
             {
                 p.Kernel.SetAddress(true);
             }
+
+            p.Kernel.Announcer?.Repair();
         });
     }
 
@@ -298,10 +318,13 @@ public sealed partial class AddressHost
             IsRingSilent = _node.Suspicious,
             HasLegacyMembers = _node.HasLegacyMembers,
             WasReleased = starts && _node.WasReleased(Resource),
-            RunsElsewhere = decides && machine.Role == AddressRole.Active && _node.RunsElsewhere(Resource),
+            RunsElsewhere = decides && machine.Role == AddressRole.Active && RunsElsewhere,
             TakeFrom = decides ? _node.TakeFrom() : 0,
             Ring = _node.Term,
             TokenMs = _node.TokenMs,
+            IsUnprobed = p.Settings.Announce != AnnounceKind.Arp,
+            LeastWaitMs = p.Settings.Announce.LeastWaitMs(),
+            ExpectsClients = !p.Announcing.IsSettled(now),
             DrainMs = plan.Drains || p.Settings.IsDrainAsked ? p.Settings.DrainMs : 0,
             DrainIdleMs = p.Settings.DrainIdleMs,
             Members = _node.Members,
@@ -332,14 +355,16 @@ public sealed partial class AddressHost
 
     private void Route(Parts p)
     {
-        bool isLocal = _isOpen && (p.Machine.Drains || (Now < _closingUntil && p.Machine.Role != AddressRole.Active));
+        bool isLocal = _isOpen && (p.Machine.Drains
+            || (p.Machine.Role == AddressRole.Active ? SharesInterface : Now < _closingUntil));
         if (isLocal != _isLocal)
         {
             _isLocal = isLocal;
             Try("local route", () => p.Kernel.SetLocal(isLocal));
         }
 
-        var plan = _isOpen && p.Kernel.CanBeSilent ? ForwardPlan.Of(p.Machine, _node.Node, _peers, Now) : null;
+        var plan = _isOpen && p.Kernel.CanBeSilent
+            ? ForwardPlan.Of(p.Machine, _node.Node, _peers, isLocal, Now)?.After(_node.Handovers, Now) : null;
         if (plan is null ? _plan is not null : !plan.IsSame(_plan))
         {
             _plan = plan;
@@ -385,10 +410,18 @@ public sealed partial class AddressHost
     /// <summary>The machine is at rest: everybody who depends on it is brought up to date.</summary>
     private void Settle(Parts p)
     {
+        Try("announcement", () => p.Announcing.Look(p.Machine, p.Guard.IsOwn, _peers, Now));
         if (_isOpen && !_isLocal && !_isWatching && p.Guard.State is GuardState.Free or GuardState.Gone
             && p.Machine is { Role: AddressRole.Passive, Drains: false, IsPrepared: false })
         {
             Close(p);
+        }
+
+        if (_wasActive != (p.Machine.Role == AddressRole.Active))
+        {
+            _wasActive = !_wasActive;
+            _node.Handovers++;
+            p.Agent.OnActive(p.Kernel.Address, _wasActive);
         }
 
         bool owns = p.Machine is { Role: AddressRole.Active, IsOffering: false };
@@ -404,7 +437,11 @@ public sealed partial class AddressHost
 
         Publish(p);
         ReportOutage();
-        AnnounceAfterSplit(p);
+        if (_split.HasEnded(_peers, Now) && Answers)
+        {
+            p.Kernel.Announce(p.Machine.Epoch, () => Answers);
+        }
+
         if (_clients.ResetLost(p.Machine, p.Kernel) is > 0 and var lost)
         {
             Log(p, AddressNotice.ClientsReset, $"{lost} clients of the previous node are reset");
@@ -423,7 +460,8 @@ public sealed partial class AddressHost
     private void Rearm(Parts p)
     {
         var m = p.Machine;
-        bool isBusy = _plan is not null || _neighbours.IsUrgent(Now) || (m.IsStarted && m.Role != AddressRole.Active);
+        bool isBusy = _plan is { IsShared: false } || (_plan is not null && (_isLocal || !_node.Beats))
+            || _neighbours.IsUrgent(Now) || (m.IsStarted && m.Role != AddressRole.Active);
         int every = isBusy ? AddressTimes.HeartbeatMs : ClientLedger.LookMs;
         long at = isBusy || _isOpen || m.Watch.Owner is not null ? ((Now / every) + 1) * every : long.MaxValue;
         at = Math.Min(Math.Min(at, _clients.NextAt), p.Guard.NextAt ?? long.MaxValue);

@@ -16,7 +16,9 @@ namespace Buoy.Network.Floating;
 /// </code>
 /// </summary>
 /// <param name="address">For the log.</param>
-public sealed class AddressMachine(uint node, string address, IReadOnlyList<AddressPeer> peers)
+/// <param name="isShared">All nodes are active (AddressMachine.Shared.cs).</param>
+public sealed partial class AddressMachine(
+    uint node, string address, IReadOnlyList<AddressPeer> peers, bool isShared = false)
 {
     private const int RetryMs = 200, StopsMs = 500, LeaseMs = 1000;
     private readonly List<AddressEffect> _effects = [];
@@ -45,6 +47,8 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
     }
 
     public AddressRole Role { get; private set; }
+
+    public bool IsShared => isShared;
 
     /// <summary>The cluster has started the resource here.</summary>
     public bool IsStarted { get; private set; }
@@ -108,7 +112,8 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
                 return _effects.ToArray();
             case ConnectionsCounted counted:
                 // Once is not enough: the last one may have been spliced, and its record be on its way.
-                _emptyCounts = counted.Connections == 0 && now - _releasedAt >= LearnMs ? _emptyCounts + 1 : 0;
+                _emptyCounts = counted.Connections == 0 && now - _releasedAt >= LearnMs && !facts.ExpectsClients
+                    ? _emptyCounts + 1 : 0;
                 break;
             case LimitChanged limit when !IsProvisional:
                 // A successor that is about to be ready shall find no gap.
@@ -129,10 +134,14 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
         Giver = Role == AddressRole.Active ? null : seen.Giver;
         _isStopped &= !seen.AnyStarted;
         _mayTakeBack |= Drains && seen.AnyInCharge;
-        _watch.Look(seen, Role == AddressRole.Active, _facts.MayTakeEarly || IsStarted || MayReturnEarly, _facts, _now);
-        bool isStoppedElsewhere = !IsStarted && !seen.AnyStarted && seen.StoppedEpoch >= _epoch;
+        _watch.Look(seen, Role == AddressRole.Active || isShared, _facts.MayTakeEarly || IsStarted || MayReturnEarly,
+            _facts, _now);
+        bool isStoppedElsewhere = !IsStarted && !seen.AnyStarted && (isShared || seen.StoppedEpoch >= _epoch);
         switch (Role)
         {
+            case var _ when isShared:
+                DecideShared(seen);
+                break;
             case AddressRole.Active:
                 WhileActive(seen, isStoppedElsewhere);
                 break;
@@ -177,7 +186,8 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
             AnswerStart(null);
         }
 
-        if (!_facts.GuardWants || seen.Server?.Status.Epoch > _epoch)
+        if (!_facts.GuardWants || seen.Server?.Status.Epoch > _epoch
+            || (_facts.IsUnprobed && seen.Server is { } rival && rival.Status.Epoch == _epoch && rival.Node > node))
         {
             Note(AddressNotice.Displaced, $"{address} is released: another node has taken over");
             Release(default);
@@ -259,7 +269,8 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
         }
     }
 
-    private void Request(AddressPeer giver, in Survey seen)
+    /// <summary>The start ends as soon as services can bind the address: they may be ordered after it.</summary>
+    private void Prepare()
     {
         if (_facts.CanBeSilent && !IsPrepared)
         {
@@ -271,7 +282,11 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
         {
             AnswerStart(null);
         }
+    }
 
+    private void Request(AddressPeer giver, in Survey seen)
+    {
+        Prepare();
         if (Role == AddressRole.Passive && (_facts.IsServiceReady || !IsPrepared))
         {
             (Role, _firstRequestAt, _requestedAt) = (AddressRole.Requesting, _now, PeerContact.Never);
@@ -380,7 +395,12 @@ public sealed class AddressMachine(uint node, string address, IReadOnlyList<Addr
         }
 
         (IsStarted, _startWaits) = (false, false);
-        if (Role == AddressRole.Active && stop.Moves && _facts is { DrainMs: > 0, CanBeSilent: true })
+        if (isShared && Leaves())
+        {
+            return;
+        }
+
+        if (Role == AddressRole.Active && stop.Moves && !isShared && _facts is { DrainMs: > 0, CanBeSilent: true })
         {
             if (wasStarted)
             {

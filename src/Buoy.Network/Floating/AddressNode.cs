@@ -101,6 +101,9 @@ public sealed partial class AddressNode
     /// <summary>Asks the daemon at a MAC address whether it holds an address. No response: no call.</summary>
     public Action<LinkAddress, IPAddress, Action<bool>> Ask { get; set; } = static (_, _, _) => { };
 
+    /// <summary>The addresses at which the node with this MAC address is reached, the best first.</summary>
+    public Func<LinkAddress, IReadOnlyList<IPAddress>> PathsTo { get; set; } = static _ => [];
+
     /// <summary>Null: the known clients are forgotten with this daemon.</summary>
     public IClientStore? Clients { get; set; }
 
@@ -132,8 +135,11 @@ public sealed partial class AddressNode
         new("guard.known-clients", _all.SelectMany(static h => h.Peers).Sum(static p => p.Clients.Count)),
     ];
 
-    /// <summary>An address was stopped here, and is served until its successor is ready.</summary>
-    public bool IsOffering => Array.Exists(_all, static h => h.Machine?.IsOffering == true);
+    /// <summary>An address was stopped here, and is served until its successor has the new clients.</summary>
+    public bool IsHandingOver => Array.Exists(_all, static h => h.IsHandingOver);
+
+    /// <summary>How often an address has come to this node or left it.</summary>
+    internal long Handovers { get; set; }
 
     /// <summary>An address is this node's, though perhaps silent for a moment.</summary>
     public bool HoldsAny => Array.Exists(_all, static h => h.IsOwn);
@@ -155,7 +161,8 @@ public sealed partial class AddressNode
     public bool Holds(IPAddress address) => Array.Exists(_all, h => h.Answers && h.Kernel!.Address.Equals(address));
 
     /// <summary>The member that serves a resource's address, whatever the cluster has recorded.</summary>
-    public uint? ServerOf(string resource) => Find(resource) is not { } host ? null
+    public uint? ServerOf(string resource) => Find(resource) is not { Machine: null or { IsShared: false } } host
+        ? null
         : host.Peers.Where(static p => p is { IsInView: true, Status.Answers: true })
             .Select(static p => (p.Status.Epoch, p.Node)).Concat(host.Answers ? [(host.Status.Epoch, Node)] : [])
             .OrderByDescending(static s => s.Epoch).Select(static s => (uint?)s.Node).FirstOrDefault();

@@ -37,6 +37,9 @@ public enum AddressNotice
 
     ClientsReset,
 
+    /// <summary>All nodes are active, and one is lost: the others lower their metric.</summary>
+    Outbid,
+
     /// <summary>A system call has failed.</summary>
     KernelError,
 }

@@ -46,6 +46,9 @@ public sealed class AddressPeer(uint node, PeerContact contact)
     public bool IsInTouch(long now) => Beats(now) ? now - contact.ContactAt < SuspectMs || !contact.HadContact
         : IsInView;
 
+    /// <summary>Heartbeats were exchanged, and have stopped.</summary>
+    public bool IsSuspect(long now) => contact.HadContact && now - contact.ContactAt >= SuspectMs;
+
     /// <summary>A status by any path. True: it is news.</summary>
     public bool Hear(ulong number, AddressStatus status)
     {

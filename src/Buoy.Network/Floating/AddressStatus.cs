@@ -44,6 +44,9 @@ public readonly record struct AddressStatus
     /// <summary>It is in contact with the active node. Told only where there is a third node.</summary>
     public bool HearsActive { get; init; }
 
+    /// <summary>It has claimed the address, but the router or the provider does not know that yet.</summary>
+    public bool IsUnannounced { get; init; }
+
     /// <summary>Grows with each takeover. Of two active nodes the later one stays.</summary>
     public ulong Epoch { get; init; }
 
@@ -67,6 +70,7 @@ public readonly record struct AddressStatus
         IsStopped = (b[1] & 4) != 0,
         Drains = (b[1] & 8) != 0,
         HearsActive = (b[1] & 16) != 0,
+        IsUnannounced = (b[1] & 32) != 0,
         Mac = LinkAddress.From(b.Slice(2, LinkAddress.Bytes)),
         Epoch = BinaryPrimitives.ReadUInt64BigEndian(b[8..]),
         Request = BinaryPrimitives.ReadUInt32BigEndian(b[16..]),
@@ -78,7 +82,7 @@ public readonly record struct AddressStatus
         BinaryPrimitives.WriteUInt64BigEndian(b, Mac.Value);
         b[0] = (byte)Role;
         b[1] = (byte)((Answers ? 1 : 0) | (IsStarted ? 2 : 0) | (IsStopped ? 4 : 0) | (Drains ? 8 : 0)
-            | (HearsActive ? 16 : 0));
+            | (HearsActive ? 16 : 0) | (IsUnannounced ? 32 : 0));
         BinaryPrimitives.WriteUInt64BigEndian(b[8..], Epoch);
         BinaryPrimitives.WriteUInt32BigEndian(b[16..], Request);
         BinaryPrimitives.WriteUInt32BigEndian(b[20..], Released.Node);

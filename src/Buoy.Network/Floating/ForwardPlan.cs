@@ -19,10 +19,18 @@ public sealed record ForwardPlan(LinkAddress? Next, int Hops, bool IsActive, IRe
     /// <summary>A node that has missed so many is not probed any more.</summary>
     private const int HopelessMisses = 250;
 
+    /// <summary>All nodes are active, so the rule stays.</summary>
+    public bool IsShared { get; init; }
+
+    /// <summary>With another number the set is filled anew, without the connections that ended unseen.</summary>
+    public long Filling { get; init; }
+
     /// <summary>Null: the node needs no rule.</summary>
-    internal static ForwardPlan? Of(AddressMachine machine, uint node, IReadOnlyList<AddressPeer> peers, long now)
+    /// <param name="isClosing">Its drain has just ended, and the others may still have it in their circle.</param>
+    internal static ForwardPlan? Of(
+        AddressMachine machine, uint node, IReadOnlyList<AddressPeer> peers, bool isClosing, long now)
     {
-        if (machine is { Role: AddressRole.Passive, Drains: false })
+        if (machine is { Role: AddressRole.Passive, Drains: false } && !(isClosing && machine.IsShared))
         {
             return null;
         }
@@ -33,7 +41,7 @@ public sealed record ForwardPlan(LinkAddress? Next, int Hops, bool IsActive, IRe
         for (int i = 0; i < peers.Count; i++)
         {
             var peer = peers[i];
-            if (IsProbed(machine, peer, now))
+            if (IsProbed(machine, peer, now) || (machine.IsShared && IsInCircle(machine, peer, now)))
             {
                 (probed ??= []).Add(peer.Status.Mac);
             }
@@ -46,22 +54,38 @@ public sealed record ForwardPlan(LinkAddress? Next, int Hops, bool IsActive, IRe
         }
 
         return next is null && probed is null && !machine.Drains ? null
-            : new ForwardPlan(next?.Status.Mac, hops, machine.Role != AddressRole.Passive, probed ?? []);
+            : new ForwardPlan(next?.Status.Mac, hops, machine.Role != AddressRole.Passive, probed ?? [])
+            {
+                IsShared = machine.IsShared,
+            };
     }
 
-    /// <summary>A node of an earlier release has no rule that returns probes. It is trusted until its limit.</summary>
+    /// <summary>
+    /// A node of an earlier release has no rule that returns probes. It is trusted until its limit. One of several
+    /// active nodes is probed only while it is out of contact: its kernel may go on without its daemon.
+    /// </summary>
     internal static bool IsProbed(AddressMachine machine, AddressPeer peer, long now) =>
         !peer.IsLegacy && peer.Misses < HopelessMisses && (machine.Role != AddressRole.Passive || machine.Drains)
-        && Drains(peer, now);
+        && (Drains(peer, now) || (Serves(machine, peer) && peer.IsSuspect(now)));
 
     internal static bool IsInCircle(AddressMachine machine, AddressPeer peer, long now) =>
-        Drains(peer, now) ? peer.Misses < MostMisses
+        Drains(peer, now) || Serves(machine, peer) ? peer.Misses < MostMisses
         : (machine.Role == AddressRole.Requesting && peer == machine.Giver) || now < peer.ForwardUntil
             || (machine.Drains && !peer.IsLegacy && peer.IsHeard(now)
                 && peer.Status.Role != AddressRole.Passive);
 
+    /// <summary>
+    /// A rule that stays gets a new set once a minute, and when an address has come or gone: the packets of a protected
+    /// connection must follow its return address.
+    /// </summary>
+    internal ForwardPlan After(long handovers, long now) =>
+        IsShared ? this with { Filling = (now / 60_000) + handovers } : this;
+
     public bool IsSame(ForwardPlan? other) => other is not null
-        && (Next, Hops, IsActive) == (other.Next, other.Hops, other.IsActive) && Probed.SequenceEqual(other.Probed);
+        && this with { Probed = other.Probed } == other && Probed.SequenceEqual(other.Probed);
+
+    private static bool Serves(AddressMachine machine, AddressPeer peer) =>
+        machine.IsShared && peer.Status.Role != AddressRole.Passive;
 
     private static bool Drains(AddressPeer peer, long now) => peer.Status.Drains && now < peer.DrainsUntil;
 }

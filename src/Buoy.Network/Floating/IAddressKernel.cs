@@ -1,4 +1,5 @@
 using System.Net;
+using Buoy.Network.Announcing;
 using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
@@ -21,6 +22,9 @@ public interface IAddressKernel : IDisposable
 
     /// <summary>Nobody has removed the lease's rules.</summary>
     bool HasRules { get; }
+
+    /// <summary>Null: ARP or another resource draws the packets here.</summary>
+    IAnnouncer? Announcer { get; }
 
     /// <summary>Gets what is heard.</summary>
     void Attach(AddressHost host);
@@ -116,17 +120,30 @@ public interface IAddressAgent
     /// <summary>The protected connections of the address are this node's from now on, or another's.</summary>
     void OnOwnership(IPAddress address, bool isOwn);
 
+    /// <summary>This node has become active or passive. That is not who owns the protected connections.</summary>
+    void OnActive(IPAddress address, bool isActive);
+
     void Log(string resource, string topic, bool isProblem, string text);
 }
 
 /// <summary>The parameters of the resource.</summary>
 /// <param name="DrainMs">drain_limit.</param>
 /// <param name="IsDrainAsked">The operator has set it, so it holds for any service.</param>
-public sealed record AddressSettings(GuardParameters Guard, long DrainMs, long DrainIdleMs, bool IsDrainAsked);
+public sealed record AddressSettings(GuardParameters Guard, long DrainMs, long DrainIdleMs, bool IsDrainAsked)
+{
+    public AnnounceKind Announce { get; init; }
+
+    /// <summary>It is a clone with a route: all nodes are active.</summary>
+    public bool IsShared { get; init; }
+}
 
 /// <summary>What the cluster's configuration and state say of a floating IP, for one node.</summary>
 /// <param name="Balancer">The one built-in balancer that is tied to it; null: there is none, or several.</param>
 /// <param name="Drains">A balancer is behind it, so its connections outlive a move by default.</param>
 /// <param name="NoEarly">Why no node may take over before the ring has decided; null: one may.</param>
 /// <param name="NotNext">Why this node is not the one; null: it is.</param>
-public readonly record struct AddressPlan(string? Balancer, bool Drains, string? NoEarly, string? NotNext);
+public readonly record struct AddressPlan(string? Balancer, bool Drains, string? NoEarly, string? NotNext)
+{
+    /// <summary>A cloud's resource agent is tied to it, and decides where its packets go.</summary>
+    public bool HasCloudAgent { get; init; }
+}

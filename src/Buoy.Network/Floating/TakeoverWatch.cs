@@ -71,7 +71,7 @@ public sealed class TakeoverWatch
     }
 
     /// <summary>The wait that the configuration alone implies.</summary>
-    public static int WaitMs(bool hasWitness) => hasWitness ? WitnessTakeMs : TakeMs;
+    public static int WaitMs(bool hasWitness, int leastMs) => Math.Max(leastMs, hasWitness ? WitnessTakeMs : TakeMs);
 
     private bool IsShort(in AddressFacts facts) => facts.HasShortRight && Owner!.Contact.Promises;
 
@@ -82,6 +82,6 @@ public sealed class TakeoverWatch
             _needless.Dequeue();
         }
 
-        return Math.Max(WaitMs(facts.HasWitness), TakeMs << Math.Min(_needless.Count, 16));
+        return Math.Max(WaitMs(facts.HasWitness, facts.LeastWaitMs), TakeMs << Math.Min(_needless.Count, 16));
     }
 }

@@ -20,7 +20,7 @@ public sealed partial class AddressGuard
 
     private const int StarvedAfter = 5;
 
-    /// <summary>A cloud's network answers for every address, and that looks just like an owner.</summary>
+    /// <summary>A cloud's network may answer for this address alone, and that looks just like an owner.</summary>
     private const string WayOut = " (if the network itself answers ARP, set guard=false)";
 
     private Purpose _purpose;
@@ -457,6 +457,11 @@ public sealed partial class AddressGuard
         }
         else if (_phase == Phase.Confirming && s.Mac == _confirming)
         {
+            if (s.IsRelayed)
+            {
+                return;
+            }
+
             _holder = s.Mac;
             _holderSince = now;
             _questions = 0;

@@ -21,7 +21,10 @@ namespace Buoy.Network.Guard;
 /// forgets a connection a minute after the client's FIN.
 /// </summary>
 /// <param name="generation">Names the table. A new plan is laid beside the old one, and then replaces it.</param>
-internal sealed class ForwardRules(string resource, IPAddress address, int generation)
+/// <param name="entrances">The interfaces at which packets for the address come in.</param>
+/// <param name="exit">The interface through which the other nodes are reached.</param>
+internal sealed class ForwardRules(
+    string resource, IPAddress address, int generation, IReadOnlyList<string> entrances, int exit)
 {
     /// <summary>Between a resource's name and the generation in the names of the tables.</summary>
     public const string Mark = "-from-";
@@ -33,6 +36,11 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
     private const byte Family = NftBatch.FamilyNetdev, Tcp = 6, Fin = 1, Syn = 2, Rst = 4, Ack = 16, MostHops = 8;
     private const uint MetaProtocol = 1, MetaTransport = 16, FlagsAt = 13, MostFlows = 1 << 20, IcmpBytes = 8;
     private const long OpenMs = 25 * 3_600_000L, ClosedMs = 60_000;
+
+    /// <summary>Where all nodes are active, a client may soon use its port again at another node.</summary>
+    private const long SharedClosedMs = 5000;
+
+    private const uint MetaPacketType = 19;
     private readonly string _table = $"{LeaseRules.Prefix}{resource}{Mark}{generation}";
     private readonly byte[] _address = address.GetAddressBytes();
 
@@ -49,14 +57,14 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
     /// <param name="ownPorts">
     /// From these this node connects to servers. Any other SYN-ACK may answer a SYN of another node in the circle.
     /// </param>
-    public NftBatch Begin(uint sequence, string link, uint flags, (int First, int Last) ownPorts)
+    public NftBatch Begin(uint sequence, uint flags, (int First, int Last) ownPorts)
     {
         var b = new NftBatch(sequence);
         b.AddTable(Family, _table);
         b.DeleteTable(Family, _table);
         b.AddTable(Family, _table, flags);
         b.AddChangingSet(Family, _table, Here, (uint)_address.Length + 8, MostFlows, OpenMs);
-        b.AddIngressChain(_table, Learn, link, -1);
+        b.AddIngressChain(_table, Learn, entrances, -1);
         LearnFrom(Syn, (0, ushort.MaxValue));
         LearnFrom(Syn | Ack, ownPorts);
         return b;
@@ -89,12 +97,36 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
         uint sequence, LinkInfo link, ForwardPlan plan, IEnumerable<string> replaced, bool copiesFragments)
     {
         var b = Lift(sequence, replaced);
-        b.AddIngressChain(_table, Forward, link.Name, 0);
+        b.AddIngressChain(_table, Forward, entrances, 0);
         Accept(() => Ip(b, isOurs: false));
         Accept(() => Destination(b, isOurs: false));
 
         // A switch that floods delivers other nodes' frames too.
-        Accept(() => Match(b, NftBase.Link, 0, link.Mac, equal: false));
+        Accept(() =>
+        {
+            b.LoadMeta(MetaPacketType, 0);
+            b.Compare(0, [0], equal: false);
+        });
+
+        // Most packets end with these two rules.
+        if (plan.IsActive)
+        {
+            Accept(() =>
+            {
+                Transport(b, Tcp);
+                AnyFlag(b, Fin | Rst);
+                LoadKey(b);
+                b.Lookup(Here, 0);
+                b.Update(Here, 0, plan.IsShared ? SharedClosedMs : ClosedMs);
+            });
+        }
+
+        Accept(() =>
+        {
+            Transport(b, Tcp);
+            LoadKey(b);
+            b.Lookup(Here, 0);
+        });
         foreach (var peer in plan.Probed)
         {
             Rule(() =>
@@ -121,18 +153,6 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
         if (plan.Next is not { } next)
         {
             return b;
-        }
-
-        if (plan.IsActive)
-        {
-            Accept(() =>
-            {
-                Transport(b, Tcp);
-                AnyFlag(b, Fin | Rst);
-                LoadKey(b);
-                b.Lookup(Here, 0);
-                b.Update(Here, 0, ClosedMs);
-            });
         }
 
         AcceptOwn(b, Accept);
@@ -181,18 +201,12 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
         return b;
     }
 
-    /// <summary>What belongs to a connection of this node, and what belongs to no TCP connection at all.</summary>
+    /// <summary>A SYN, an error about a connection of this node, and what belongs to no TCP connection.</summary>
     private void AcceptOwn(NftBatch b, Action<Action> accept)
     {
         // "Destination unreachable" has "fragmentation needed"; IPv6 has "packet too big".
         var (icmp, error) = IsV4 ? ((byte)1, (byte)3) : ((byte)58, (byte)2);
         uint inner = IcmpBytes + (IsV4 ? 20u : 40u);
-        accept(() =>
-        {
-            Transport(b, Tcp);
-            LoadKey(b);
-            b.Lookup(Here, 0);
-        });
         accept(() =>
         {
             Transport(b, Tcp);
@@ -261,7 +275,7 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
             {
                 b.Write(NftBase.Link, 0, mac.ToBytes(), 0);
                 Stamp(b, link, ttl);
-                b.Duplicate(link.Index, 0);
+                b.Duplicate(exit, 0);
             }
         }
     }
@@ -317,7 +331,7 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
     private void Send(NftBatch b, LinkInfo link, int ttl)
     {
         Stamp(b, link, ttl);
-        b.Forward(link.Index, 0);
+        b.Forward(exit, 0);
     }
 
     private void Stamp(NftBatch b, LinkInfo link, int ttl)

@@ -38,7 +38,11 @@ public enum SightingKind
 
 /// <summary>A packet about the address.</summary>
 /// <param name="Term">The sender's right to it; 0: not said.</param>
-public readonly record struct Sighting(SightingKind Kind, LinkAddress Mac, ulong Term = 0);
+public readonly record struct Sighting(SightingKind Kind, LinkAddress Mac, ulong Term = 0)
+{
+    /// <summary>Another station has sent it in that one's name, as a cache does.</summary>
+    public bool IsRelayed { get; init; }
+}
 
 /// <summary>A cluster node on the segment.</summary>
 /// <param name="InView">In the same view as this node: one scheduler rules both.</param>

@@ -42,9 +42,9 @@ internal sealed partial class NftBatch
     }
 
     /// <summary>
-    /// Adds a base chain on what comes in at one interface, before anything else of the kernel sees it.
+    /// Adds a base chain on what comes in at some interfaces, before anything else of the kernel sees it.
     /// </summary>
-    public void AddIngressChain(string table, string chain, string link, int priority)
+    public void AddIngressChain(string table, string chain, IReadOnlyList<string> links, int priority)
     {
         int at = Begin(Command(NewChain), Create, FamilyNetdev, 0);
         Text(1, table);
@@ -52,7 +52,22 @@ internal sealed partial class NftBatch
         int nest = BeginNest(4);
         Number(1, 0);
         Number(2, unchecked((uint)priority));
-        Text(3, link);
+        if (links is [var link])
+        {
+            Text(3, link);
+        }
+        else
+        {
+            // Linux 5.5 and later.
+            int list = BeginNest(4);
+            foreach (string name in links)
+            {
+                Text(1, name);
+            }
+
+            EndNest(list);
+        }
+
         EndNest(nest);
         Number(5, 1);
         Text(7, "filter");
@@ -198,6 +213,21 @@ internal sealed partial class NftBatch
         BinaryPrimitives.WriteInt32LittleEndian(index, link);
         Put(register, index);
         Expression(expression, () => Number(attribute, FirstRegister + register));
+    }
+
+    /// <summary>Expressions: a SYN offers no larger segments than this.</summary>
+    public void LowerMss(int mss, uint register)
+    {
+        const byte option = 2;
+        Put(register, [(byte)(mss >> 8), (byte)mss]);
+        Expression("exthdr", () =>
+        {
+            Attribute(2, [option]);
+            Number(3, 2);
+            Number(4, 2);
+            Number(6, 1);
+            Number(7, FirstRegister + register);
+        });
     }
 
     /// <summary>Expression: counts the packets that come this far.</summary>

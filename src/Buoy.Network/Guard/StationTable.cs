@@ -69,6 +69,12 @@ public sealed class StationTable
         .Where(s => s.Key == mac).SelectMany(static s => s.Value)
         .FirstOrDefault(a => a.AddressFamily == about.AddressFamily && !a.Equals(about) && !a.IsIPv6LinkLocal);
 
+    /// <summary>The node with this MAC address: that interface's addresses, then its others. Null: unknown.</summary>
+    public (uint Node, IPAddress[] Own, IPAddress[] Others)? Find(LinkAddress mac) => _nodes
+        .Where(n => n.Value.Stations.ContainsKey(mac))
+        .Select(n => ((uint, IPAddress[], IPAddress[])?)(n.Key, n.Value.Stations[mac],
+            [.. n.Value.Stations.Where(s => s.Key != mac).SelectMany(static s => s.Value)])).FirstOrDefault();
+
     /// <summary>All addresses of all stations.</summary>
     public IEnumerable<IPAddress> Addresses() =>
         _nodes.Values.SelectMany(static n => n.Stations.Values).SelectMany(static a => a);

@@ -19,7 +19,7 @@ public sealed class KernelForwarding(NftSession session, SocketTable sockets, st
     private static readonly IPAddress Nobody4 = IPAddress.Parse("192.0.2.1"), Nobody6 = IPAddress.Parse("2001:db8::1");
 
     private readonly Dictionary<LinkAddress, long> _returned = [];
-    private (ForwardRules Rules, ForwardPlan Plan, LinkAddress Own)? _laid;
+    private (ForwardRules Rules, ForwardPlan Plan, LinkAddress Own, int Exit)? _laid;
 
     /// <summary>No table of a previous daemon is left.</summary>
     private bool _isSwept;
@@ -27,12 +27,18 @@ public sealed class KernelForwarding(NftSession session, SocketTable sockets, st
     /// <summary>The ports from which this node connects to servers as the floating IP; null: any.</summary>
     public Func<(int First, int Last)?>? OwnPorts { get; init; }
 
+    /// <summary>Further interfaces at which clients' packets may come in.</summary>
+    public Func<IEnumerable<LinkInfo>> Entrances { get; init; } = static () => [];
+
     /// <summary>Makes the kernel's rule that of the plan, unless it is. Null: there is to be none.</summary>
-    public void Apply(ForwardPlan? plan, LinkInfo link)
+    /// <param name="tunnel">The interface that leads to the other nodes, if not <paramref name="link"/>.</param>
+    public void Apply(ForwardPlan? plan, LinkInfo link, int? tunnel = null)
     {
-        var own = LinkAddress.From(link.Mac);
+        const int mostEntrances = 64;
+        var (own, exit) = (LinkAddress.From(link.Mac), tunnel ?? link.Index);
         if (plan is null ? _laid is null && _isSwept
-            : _laid is { } laid && plan.IsSame(laid.Plan) && laid.Own == own && session.HaveRules([laid.Rules.Table]))
+            : _laid is { } laid && plan.IsSame(laid.Plan) && (laid.Own, laid.Exit) == (own, exit)
+                && session.HaveRules([laid.Rules.Table]))
         {
             return;
         }
@@ -46,10 +52,12 @@ public sealed class KernelForwarding(NftSession session, SocketTable sockets, st
             return;
         }
 
-        var rules = Enumerable.Range(1, before.Count + 1).Select(n => new ForwardRules(resource, address, n))
+        string[] entrances = [.. Entrances().Prepend(link).Select(static l => l.Name).Distinct().Take(mostEntrances)];
+        var rules = Enumerable.Range(1, before.Count + 1)
+            .Select(n => new ForwardRules(resource, address, n, entrances, exit))
             .First(r => !before.Contains(r.Table.Table));
         var ports = OwnPorts?.Invoke() ?? (0, ushort.MaxValue);
-        Must(session.Run(s => rules.Begin(s, link.Name, session.TableFlags, ports)));
+        Must(session.Run(s => rules.Begin(s, session.TableFlags, ports)));
         foreach (var part in plan.Next is null ? [] : sockets.Flows(address).All.Chunk(FlowsAtOnce))
         {
             Must(session.Run(s => rules.Add(s, part)));
@@ -60,22 +68,22 @@ public sealed class KernelForwarding(NftSession session, SocketTable sockets, st
             Must(session.Run(s => rules.Complete(s, link, plan, before, copiesFragments: false)));
         }
 
-        _laid = (rules, plan, own);
+        _laid = (rules, plan, own, exit);
     }
 
     /// <summary>Where a firewall has removed the rule, lays one that only returns probes.</summary>
-    public void KeepReturning(LinkInfo link)
+    public void KeepReturning(LinkInfo link, int? tunnel = null)
     {
         if (!session.ForwardingTables(resource).Exists(t => session.HaveRules([(NftBatch.FamilyNetdev, t)])))
         {
-            Apply(new ForwardPlan(null, 1, IsActive: false, []), link);
+            Apply(new ForwardPlan(null, 1, IsActive: false, []), link, tunnel);
         }
     }
 
     /// <summary>Whether a probe has come back from a node since the last call.</summary>
     public bool HasReturned(LinkAddress from)
     {
-        if (_laid is not var (rules, plan, _))
+        if (_laid is not var (rules, plan, _, _))
         {
             return false;
         }

@@ -177,7 +177,8 @@ public sealed class NftSession : IDisposable
             Names(family, names);
         }
 
-        return [.. names.Where(static n => n.StartsWith(LeaseRules.Prefix, StringComparison.Ordinal))
+        return [.. names.Where(static n => n.StartsWith(LeaseRules.Prefix, StringComparison.Ordinal)
+                && !n.EndsWith(TunnelRules.Mark, StringComparison.Ordinal))
             .Select(static n => n[LeaseRules.Prefix.Length..].Split(ForwardRules.Mark)[0]).Distinct()];
     }
 

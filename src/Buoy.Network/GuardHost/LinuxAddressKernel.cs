@@ -1,5 +1,6 @@
 using System.Net;
 using Buoy.Linux;
+using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 
@@ -36,6 +37,17 @@ public sealed record AddressKernelOptions
 
     /// <inheritdoc cref="KernelForwarding.OwnPorts"/>
     public Func<(int First, int Last)?>? OwnPorts { get; init; }
+
+    public AnnounceKind Kind { get; init; }
+
+    /// <inheritdoc cref="IAddressKernel.Announcer"/>
+    public IAnnouncer? Announcer { get; init; }
+
+    /// <summary>The announcer's own port, which is open on the active node only.</summary>
+    public ushort? AnnouncerPort { get; init; }
+
+    /// <summary>Null: packets are forwarded on the segment.</summary>
+    public Tunnel? Tunnel { get; init; }
 }
 
 /// <summary>A floating IP in Linux: packet sockets, nf_tables, netlink and the socket table.</summary>
@@ -55,12 +67,21 @@ public sealed class LinuxAddressKernel : IAddressKernel
     private PacketSocket? _socket, _prober;
     private Announcer? _announcer;
 
+    /// <summary>Probes for this node's own address. Who answers those too is the network, and no owner.</summary>
+    private GuardWire? _control;
+    private LinkAddress? _proxy;
+
     public LinuxAddressKernel(EventLoop loop, AddressKernelOptions options)
     {
         (_loop, _options, Link) = (loop, options, options.Link);
         _wire = GuardWire.For(Address, Link);
         _forwarding = options.Session is { } session
-            ? new KernelForwarding(session, options.Sockets, options.Resource, Address) { OwnPorts = options.OwnPorts }
+            ? new KernelForwarding(session, options.Sockets, options.Resource, Address)
+            {
+                OwnPorts = options.OwnPorts,
+                Entrances = () =>
+                    options.Kind == AnnounceKind.Route ? options.Stack.Uplinks(Address.AddressFamily) : [],
+            }
             : null;
         _neighbours = new NeighbourProbe(loop, options.Stack, options.IsMember, () => _host?.OnNeighbour());
         _idle = new IdleConnections(loop, options.Sockets);
@@ -81,6 +102,8 @@ public sealed class LinuxAddressKernel : IAddressKernel
 
     public bool HasRules => _lease?.IsThere == true;
 
+    public IAnnouncer? Announcer => _options.Announcer;
+
     public void Attach(AddressHost host) => _host = host;
 
     /// <summary>The interface has changed: its MAC address, or it is up again without its routes.</summary>
@@ -97,7 +120,8 @@ public sealed class LinuxAddressKernel : IAddressKernel
 
     public void Open(long openMs, long leaseMs)
     {
-        _socket ??= Listen();
+        _socket ??= _options.Kind == AnnounceKind.Arp ? Listen() : null;
+        _options.Tunnel?.LimitSegments(Link);
         if (_lease is not null)
         {
             _lease.Restore(openMs, leaseMs);
@@ -107,6 +131,7 @@ public sealed class LinuxAddressKernel : IAddressKernel
         _forwarding?.Apply(null, Link);
         var own = _options.Stack.Addresses(System.Net.Sockets.AddressFamily.InterNetwork)
             .FirstOrDefault(a => a.Interface == Link.Index && !a.Address.Equals(Address))?.Address;
+        _control = own is not null && Info.IsIPv4 ? GuardWire.For(own, Link) : null;
         _lease = _options.Session is { } session
             ? new NftLease(session, _options.Resource, Info, own, openMs, leaseMs, () => _options.Set(Info))
             : new LifetimeLease(_options.Stack, Info, _options.Set);
@@ -120,6 +145,7 @@ public sealed class LinuxAddressKernel : IAddressKernel
         // The kernel answers for every address that a route calls local, and only the rules keep it silent.
         _options.Stack.EndLocal(Address);
         _forwarding?.Apply(null, Link);
+        _options.Tunnel?.Close();
         var lease = _lease;
         _lease = null;
         lease?.Lift();
@@ -130,21 +156,36 @@ public sealed class LinuxAddressKernel : IAddressKernel
         int n;
         while (_socket is { } socket && (n = socket.Receive(_buffer, out ulong from)) >= 0)
         {
-            if (_wire.Hear(_buffer.AsSpan(0, n)) is { } s)
+            // A member is never ignored: this node's "own" address may be another floating IP that has moved there.
+            var sender = new LinkAddress(from);
+            if (_control?.Hear(_buffer.AsSpan(0, n)) is { Kind: SightingKind.Claim } proxy)
             {
-                _host?.OnGuardEvent(new Heard(s.Mac == default ? s with { Mac = new LinkAddress(from) } : s));
+                _proxy = proxy.Mac;
+            }
+            else if (_wire.Hear(_buffer.AsSpan(0, n)) is { } s && (s.Mac != _proxy || _options.IsMember(s.Mac)))
+            {
+                _host?.OnGuardEvent(new Heard(s.Mac == default ? s with { Mac = sender }
+                    : s with { IsRelayed = sender != s.Mac && !_options.IsMember(sender) }));
             }
         }
     }
 
-    public string? Send(SightingKind kind, ulong epoch, LinkAddress? to) =>
-        _socket?.Send(_wire.Say(kind, epoch), to?.ToBytes() ?? _wire.Everybody) is { } errno and not 0
+    public string? Send(SightingKind kind, ulong epoch, LinkAddress? to)
+    {
+        if (kind == SightingKind.Probe && to is null && _control is { } control)
+        {
+            _ = _socket?.Send(control.Say(SightingKind.Watch, 0), control.Everybody);
+        }
+
+        return _socket?.Send(_wire.Say(kind, epoch), to?.ToBytes() ?? _wire.Everybody) is { } errno and not 0
             ? new LinuxException("probe", errno).Message : null;
+    }
 
     public void Announce(ulong epoch, Func<bool> may)
     {
         _announcer?.Dispose();
-        _announcer = _options.Announce(Link, may, _wire.Say(SightingKind.Claim, epoch));
+        _announcer = _options.Kind == AnnounceKind.Route ? null
+            : _options.Announce(Link, may, _wire.Say(SightingKind.Claim, epoch));
     }
 
     public void PlaceTicket(int ms) => _lease?.PlaceTicket(ms);
@@ -210,7 +251,15 @@ public sealed class LinuxAddressKernel : IAddressKernel
         }
     }
 
-    public void Forward(ForwardPlan? plan) => _forwarding?.Apply(plan, Link);
+    public void Forward(ForwardPlan? plan)
+    {
+        if (_options.Tunnel is { } tunnel && (plan is not null || tunnel.Index is not null))
+        {
+            tunnel.Connect(Link, _host?.Peers.Select(static p => p.Status.Mac) ?? []);
+        }
+
+        _forwarding?.Apply(plan, Link, _options.Tunnel?.Index);
+    }
 
     public bool ProbeForwarding(LinkAddress to, FlowKey? sample)
     {
@@ -222,7 +271,7 @@ public sealed class LinuxAddressKernel : IAddressKernel
         bool hasReturned = _forwarding.HasReturned(to);
         _prober ??= PacketSocket.OpenSender(
             _wire.Protocol == PacketSocket.ProtocolIPv6 ? PacketSocket.ProtocolIPv6 : ProtocolIPv4);
-        _ = _prober.Send(_forwarding.Probe(sample), to.ToBytes(), Link.Index);
+        _ = _prober.Send(_forwarding.Probe(sample), to.ToBytes(), _options.Tunnel?.Index ?? Link.Index);
         return hasReturned;
     }
 
@@ -232,7 +281,8 @@ public sealed class LinuxAddressKernel : IAddressKernel
 
     public IReadOnlyCollection<FlowKey> Established() => _options.Sockets.Open(Address, closing: true);
 
-    public IReadOnlyCollection<ushort> OpenPorts() => _options.Sockets.OpenPorts(Address);
+    public IReadOnlyCollection<ushort> OpenPorts() =>
+        [.. _options.Sockets.OpenPorts(Address).Where(port => port != _options.AnnouncerPort)];
 
     public void CloseConnections(bool onlyIdle) => _idle.Close(Address, onlyIdle);
 
@@ -262,6 +312,7 @@ public sealed class LinuxAddressKernel : IAddressKernel
         _host = null;
         CloseSockets();
         _neighbours.Dispose();
+        _options.Announcer?.Dispose();
     }
 
     private PacketSocket Listen()

@@ -28,6 +28,7 @@ public static class ReadinessSection
     public static IEnumerable<string> Lines(CibDocument cib, IStatusView? view = null) =>
         NotReady(cib).Select(n => $"{n.Node} cannot run {n.Resource}: {n.Reason}"
             + (view is not null && ResourceQueries.NodesOf(view, n.Resource).Contains(n.Node)
+                && new CibResources(cib.Root).Find(n.Resource)?.IsFloatingIp != true
                 ? "; the one that runs there has its previous configuration" : ""));
 
     /// <summary>What nodes told of resources that are still configured.</summary>

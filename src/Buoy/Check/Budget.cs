@@ -2,6 +2,7 @@ using System.Globalization;
 using Buoy.Agents;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
+using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 
 namespace Buoy.Check;
@@ -94,12 +95,31 @@ internal static class Budget
         }
 
         bool hasWitness = ClusterProperties.Value(cib, "quorum-witness") is { Length: > 0 };
-        string time = Seconds(TakeoverWatch.WaitMs(hasWitness) + (hasWitness ? WitnessMs : 0) + TakeoverMs);
-        foreach (string address in TakeoverWatch.WaitMs(hasWitness) < token ? EarlyPolicy.Addresses(cib) : [])
+        foreach (var ip in f.Resources!.Primitives.Where(static p => p.IsBuiltInFloatingIp))
         {
-            yield return ($"  with {address} early", EarlyPolicy.Refusal(cib, address, out _) is { } refusal
-                ? $"not possible: {refusal}" : EarlyPolicy.PlanOf(cib, address, token, hasWitness).NoEarly is null
-                ? $"{time} (its parameter early_takeover)" : $"{time}, if its parameter early_takeover were not false");
+            var plan = EarlyPolicy.PlanOf(cib, ip.Id, token, hasWitness);
+            var kind = AnnounceKinds.Parse(ip.Value(AnnounceKinds.Parameter))
+                ?? (plan.HasCloudAgent ? AnnounceKind.Agent : AnnounceKind.Arp);
+            int wait = EarlyPolicy.WaitMs(ip, hasWitness);
+            string time = Seconds(wait + (hasWitness ? WitnessMs : 0) + TakeoverMs);
+            if (wait < token)
+            {
+                yield return ($"  with {ip.Id} early", EarlyPolicy.Refusal(cib, ip.Id, out _) is { } refusal
+                    ? $"not possible: {refusal}" : plan.NoEarly is null ? $"{time} (its parameter early_takeover)"
+                    : $"{time}, if its parameter early_takeover were not false");
+            }
+
+            if (kind != AnnounceKind.Arp)
+            {
+                yield return ($"  and for {ip.Id}", kind switch
+                {
+                    AnnounceKind.Route => "nothing more with BIRD, 0.15 s with FRR, and any delay of the router's own "
+                        + "updates; the hold time, if the router does not compare the nodes' MED",
+                    AnnounceKind.Command => "the time of the provider's API",
+                    AnnounceKind.Probe => "the interval of the provider's probe, times its threshold",
+                    _ => "the time of the cloud's resource agent",
+                });
+            }
         }
     }
 

@@ -150,6 +150,16 @@ internal static class Traps
             }
         }
 
+        var floating = f.Resources.Primitives.Where(static p => p.IsBuiltInFloatingIp).ToList();
+        foreach (var shared in floating.Where(static p => p.IsSharedFloatingIp && p.Value("protection") != "off"))
+        {
+            if (floating.Count(static p => !p.IsSharedFloatingIp) < Math.Max(1, f.Ring?.Nodes.Count ?? 0))
+            {
+                yield return new Trap(shared.Id, "all nodes are active, and one without a floating IP of its own "
+                    + "protects no connection", "give each node a return address (docs/routed.md)");
+            }
+        }
+
         foreach (var c in f.Cib.Section("constraints")?.Elements("rsc_colocation") ?? [])
         {
             if (f.Resources.Find((string?)c.Attribute("rsc")) is { IsFloatingIp: true }

@@ -31,6 +31,8 @@ internal static class ServiceUnits
             # Managing systemd's units needs D-Bus.
             Wants=dbus.service
             After=dbus.service
+            # A routed floating IP must have moved before its BGP session ends.
+            After=bird.service frr.service
             # What resources need and the cluster does not manage: started before it, stopped after it.
             Wants=resource-agents-deps.target
             After=resource-agents-deps.target

@@ -35,9 +35,9 @@ public sealed class LegacyHandoverTests
         Assert.Equal([First, Late], _peer.Clients);
 
         _peer.Forget(drains: true);
-        var plan = ForwardPlan.Of(_machine, Own, [_peer], _now + 59_000)!;
+        var plan = ForwardPlan.Of(_machine, Own, [_peer], false, _now + 59_000)!;
         Assert.Equal((new LinkAddress(2), 0), (plan.Next, plan.Probed.Count));
-        Assert.Null(ForwardPlan.Of(_machine, Own, [_peer], _now + 60_000));
+        Assert.Null(ForwardPlan.Of(_machine, Own, [_peer], false, _now + 60_000));
     }
 
     [Fact]
@@ -66,7 +66,7 @@ public sealed class LegacyHandoverTests
         Assert.Equal([Offer, Flows, Muted, Drains, More], _said.Select(static w => w.Kind));
         Assert.Equal([First, Late], _said.SelectMany(static w => w.Flows));
         Assert.DoesNotContain(_said, static w => w.WasSilent);
-        Assert.Null(ForwardPlan.Of(_machine, Own, [_peer], _now)!.Next);
+        Assert.Null(ForwardPlan.Of(_machine, Own, [_peer], false, _now)!.Next);
 
         _now += AddressTimes.TicketMs;
         _peer.Forget(drains: false);
@@ -85,10 +85,11 @@ public sealed class LegacyHandoverTests
         foreach (var kind in (HandoverWordKind[])[Ask, Mute, Done])
         {
             Hear(new(kind) { Station = new(2), To = Own });
-            Assert.Equal(new LinkAddress(2), ForwardPlan.Of(_machine, Own, [_peer], _now + AddressTimes.LearnMs)!.Next);
+            Assert.Equal(new LinkAddress(2),
+                ForwardPlan.Of(_machine, Own, [_peer], false, _now + AddressTimes.LearnMs)!.Next);
         }
 
-        Assert.Null(ForwardPlan.Of(_machine, Own, [_peer], _now + 10_000)!.Next);
+        Assert.Null(ForwardPlan.Of(_machine, Own, [_peer], false, _now + 10_000)!.Next);
     }
 
     private void Hear(HandoverWord word)

@@ -35,7 +35,7 @@ internal sealed class AddressSegment(ClusterWorld world)
     {
         BeginClients();
         int connection = ++_connections;
-        Deliver(_entry.Kernel, connection, isSyn: true, FirstTtl);
+        Deliver(EntryOf(connection), connection, isSyn: true, FirstTtl);
         bool isLong = _chance.Next(10) == 0;
         _ = isLong && connection % 3 == 0 && _listeners.Add(connection);
         Talk(connection, isLong ? 100 : _chance.Next(5));
@@ -95,7 +95,7 @@ internal sealed class AddressSegment(ClusterWorld world)
     public bool IsOpen(int connection) => _open.ContainsKey(connection);
 
     /// <summary>A client is made to send a packet.</summary>
-    public void Provoke(int connection) => Deliver(_entry.Kernel, connection, isSyn: false, FirstTtl);
+    public void Provoke(int connection) => Deliver(EntryOf(connection), connection, isSyn: false, FirstTtl);
 
     /// <summary>Times in which the kernels of two machines both answered.</summary>
     public IEnumerable<(Machine A, Machine B, long From, long To)> Overlaps() =>
@@ -107,6 +107,9 @@ internal sealed class AddressSegment(ClusterWorld world)
         let both = (From: Math.Max(x.From, y.From), To: Math.Min(world.Now, Math.Min(x.To, y.To)))
         where both.From < both.To
         select (a, b, both.From, both.To);
+
+    private SimulatedKernel? EntryOf(int connection) =>
+        world.Router is { } router ? router.NextHop(connection)?.Kernel : _entry.Kernel;
 
     private void End(int connection, Machine by, string fault)
     {
@@ -170,7 +173,7 @@ internal sealed class AddressSegment(ClusterWorld world)
             return;
         }
 
-        if (connection % 2 == 0 && kernel.Sockets.Remove(connection))
+        if (connection % 2 == 0 && !world.Setup.IsShared && kernel.Sockets.Remove(connection))
         {
             kernel.Records.Add(connection);
             kernel.Replicate([connection]);

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Buoy.Network.Announcing;
 
 namespace Buoy.Simulation.Cluster;
 
@@ -18,6 +19,14 @@ internal static class ClusterCommand
         Mutation = seed % 13 == 12 ? ClusterMutation.BlocksHeartbeats : ClusterMutation.None,
     };
 
+    /// <summary>The same with a route, a provider's API or probe, or all nodes active.</summary>
+    public static ClusterSetup Routed(int seed) => Setup(seed) with
+    {
+        Announce = seed % 19 % 5 == 0 ? AnnounceKind.Command
+            : seed % 19 % 5 == 1 ? AnnounceKind.Probe : AnnounceKind.Route,
+        IsShared = seed % 19 % 5 == 2,
+    };
+
     /// <summary>Most seeds have early takeovers. A longer token than this only makes the stories longer.</summary>
     private static int TokenOf(int seed) => seed % 17 < 12 ? 1500 : 300;
 
@@ -28,10 +37,13 @@ internal static class ClusterCommand
         TokenMs = TokenOf(seed),
     };
 
+    private static Func<int, ClusterSetup> Choose(bool witness, bool routed) =>
+        routed ? Routed : witness ? Witnessed : Setup;
+
     /// <summary>0: all held; 1: a violation, printed with its seed.</summary>
-    public static int One(int seed, bool story, bool witness)
+    public static int One(int seed, bool story, bool witness, bool routed)
     {
-        var (totals, failure, world) = ClusterStory.Run(seed, witness ? Witnessed(seed) : Setup(seed));
+        var (totals, failure, world) = ClusterStory.Run(seed, Choose(witness, routed)(seed));
         if (story)
         {
             ClusterStory.Tell(world, Console.Out);
@@ -66,7 +78,7 @@ internal static class ClusterCommand
     }
 
     /// <inheritdoc cref="One"/>
-    public static int Many(int from, int seeds, int jobs, bool witness)
+    public static int Many(int from, int seeds, int jobs, bool witness, bool routed)
     {
         var watch = Stopwatch.StartNew();
         var totals = new ClusterTotals();
@@ -74,11 +86,12 @@ internal static class ClusterCommand
         for (int done = 0; done < seeds; done += Chunk)
         {
             var (run, failures) = ClusterStory.Many(from + done, Math.Min(Chunk, seeds - done),
-                witness ? Witnessed : Setup, jobs);
+                Choose(witness, routed), jobs);
             totals.Add(run);
             failed += failures.Count;
             failures.ForEach(f => Console.WriteLine(
-                witness ? f.Replace("--cluster", "--cluster --witness", StringComparison.Ordinal) : f));
+                f.Replace("--cluster", "--cluster" + (routed ? " --routed" : witness ? " --witness" : ""),
+                    StringComparison.Ordinal)));
             if (totals.Seeds % Progress == 0 && totals.Seeds < seeds)
             {
                 Console.Error.WriteLine($"{totals.Seeds} of {seeds} stories, {failed} with violations");

@@ -1,5 +1,6 @@
 using Buoy.Cluster.Controller;
 using Buoy.Membership.Quorum;
+using Buoy.Network.Announcing;
 using Buoy.Network.Guard;
 
 namespace Buoy.Simulation.Cluster;
@@ -41,6 +42,11 @@ internal sealed record ClusterSetup
     /// <summary>The ring's token. Above 300 ms, and above 700 with a witness, a standby takes over before it.</summary>
     public int TokenMs { get; init; } = 300;
 
+    public AnnounceKind Announce { get; init; }
+
+    /// <summary>Address and balancer are clones, and the address has a route.</summary>
+    public bool IsShared { get; init; }
+
     public GuardParameters Guard { get; init; } = new();
 
     /// <summary>What the daemons do wrong.</summary>
@@ -60,27 +66,36 @@ internal sealed record ClusterSetup
           </cluster_property_set></crm_config>
           <nodes/>
           <resources>
-            <primitive id="{Address1}" class="ocf" provider="heartbeat" type="IPaddr2">
-              <instance_attributes id="vip-i"><nvpair name="ip" value="192.0.2.20" id="vip-i-ip"/></instance_attributes>
+            {CloneOf("vips")}<primitive id="{Address1}" class="ocf" provider="heartbeat" type="IPaddr2">
+              <instance_attributes id="vip-i"><nvpair name="ip" value="192.0.2.20" id="vip-i-ip"/>
+                {(Announce == AnnounceKind.Arp ? "" : $"<nvpair name='announce' value='{Announce}' id='vip-i-a'/>")}
+              </instance_attributes>
               <meta_attributes id="vip-m"><nvpair name="migration-threshold" value="2" id="vip-m-t"/></meta_attributes>
               <operations><op name="monitor" interval="20" timeout="60" id="vip-monitor-20"/></operations>
-            </primitive>
-            <primitive id="{Balancer}" class="ocf" provider="heartbeat" type="haproxy">
+            </primitive>{EndOfClone}
+            {CloneOf("lbs")}<primitive id="{Balancer}" class="ocf" provider="heartbeat" type="haproxy">
               <operations>
                 <op name="monitor" interval="5" timeout="10" id="lb-monitor-5"/>
                 <op name="start" interval="0" timeout="10" id="lb-start-0"/>
               </operations>
-            </primitive>
+            </primitive>{EndOfClone}
           </resources>
           <constraints>
-            <rsc_colocation id="loc" score="INFINITY" rsc="{Address1}" with-rsc="{Balancer}"/>
-            <rsc_order id="ord" kind="Mandatory" first="{Address1}" then="{Balancer}"/>
+            <rsc_colocation id="loc" score="INFINITY" rsc="{Address1}{Plural}" with-rsc="{Balancer}{Plural}"/>
+            <rsc_order id="ord" kind="Mandatory" first="{Address1}{Plural}" then="{Balancer}{Plural}"/>
           </constraints>
           <rsc_defaults><meta_attributes id="rsc-options">
             <nvpair name="resource-stickiness" value="100" id="rsc-options-s"/>
           </meta_attributes></rsc_defaults>
         </configuration><status/></cib>
         """;
+
+    private string Plural => IsShared ? "s" : "";
+
+    private string EndOfClone => IsShared ? "</clone>" : "";
+
+    private string CloneOf(string id) => !IsShared ? "" : $"<clone id='{id}'><meta_attributes id='{id}-m'>"
+        + $"<nvpair name='interleave' value='true' id='{id}-i'/></meta_attributes>";
 
     private string WitnessOptions => !HasWitness ? ""
         : "<nvpair name=\"quorum-witness\" value=\"witness\" id=\"witness\"/>"

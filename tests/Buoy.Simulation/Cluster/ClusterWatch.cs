@@ -20,6 +20,9 @@ namespace Buoy.Simulation.Cluster;
 /// C12: no connection ends without need: only for a fault of its machine, of the one that had to forward its packets,
 /// or of the segment between its machine and one that answers; or for a standby without a successor.
 /// C13: in peace no client listens to a connection that is over, and only the owner has the protected connections.
+/// C14: where a router or a provider chooses the node, it sends in peace to those that serve, and to no other.
+/// It stands for C1 and the second half of C7: nobody probes there, and of two owners only one gets packets.
+/// There a cut ring is also a reason in C6 and C12.
 /// </remarks>
 internal sealed class ClusterWatch(ClusterWorld world)
 {
@@ -114,7 +117,8 @@ internal sealed class ClusterWatch(ClusterWorld world)
     public void OnConnectionEnded(Machine home, long began, Machine by, string how)
     {
         long since = began - WellMs;
-        if (IsSound(home) && IsSound(by) && !IsOrderedDown() && !_machines.Any(m => (m == by || m.Speaks(Address))
+        if (IsSound(home) && IsSound(by) && !IsOrderedDown() && !MaySplit(since)
+            && !_machines.Any(m => (m == by || m.Speaks(Address))
             && world.SegmentCuts(home.Id, m.Id).Any(cut => cut.To > since)))
         {
             Violations.Add($"C12: {how}; it began on {home.Name} at {began}");
@@ -132,11 +136,16 @@ internal sealed class ClusterWatch(ClusterWorld world)
     /// <summary>What can be said at the end of a story.</summary>
     public void Conclude()
     {
-        foreach (var (a, b, from, to) in world.Segment.Overlaps())
+        foreach (var (a, b, from, to) in world.Segment.Overlaps().Where(_ => !world.Setup.IsShared))
         {
             if (world.Setup is { HasWitness: true, IsWitnessStrict: true })
             {
                 Violations.Add($"C11: {a.Name} and {b.Name} both speak from {from} to {to}");
+                continue;
+            }
+
+            if (world.Router is not null)
+            {
                 continue;
             }
 
@@ -191,9 +200,16 @@ internal sealed class ClusterWatch(ClusterWorld world)
             Violations.Add($"C13: the protected connections belong to [{protectors}] at {world.Now}");
         }
 
+        if (world.Router is { } router && Names(router.Best.Contains) is var hops
+            && hops != Names(m => m.Speaks(Address)))
+        {
+            Violations.Add($"C14: in peace packets go to [{hops}], and {Owners()}");
+        }
+
         string owners = Owners();
-        if (world.Machines.Count(m => m.Speaks(ClusterSetup.Address1)) != 1
-            || world.Machines.Count(m => m.Programs.Contains(ClusterSetup.Balancer)) != 1
+        int wanted = world.Setup.IsShared ? _machines.Length : 1;
+        if (world.Machines.Count(m => m.Speaks(ClusterSetup.Address1)) != wanted
+            || world.Machines.Count(m => m.Programs.Contains(ClusterSetup.Balancer)) != wanted
             || !world.Machines.Any(m => m.Speaks(ClusterSetup.Address1) && m.Programs.Contains(ClusterSetup.Balancer)))
         {
             Violations.Add($"C3: in peace {owners}");
@@ -204,6 +220,9 @@ internal sealed class ClusterWatch(ClusterWorld world)
     public string Owners() => $"{ClusterSetup.Address1} is on "
         + $"[{Names(m => m.Speaks(ClusterSetup.Address1))}], {ClusterSetup.Balancer} on "
         + $"[{Names(m => m.Programs.Contains(ClusterSetup.Balancer))}]";
+
+    /// <summary>Without ARP no probe finds an owner that the ring has lost.</summary>
+    private bool MaySplit(long since) => world.Router is not null && world.RingCutUntil > since;
 
     private string Names(Func<Machine, bool> which) =>
         string.Join(' ', world.Machines.Where(which).Select(m => m.Name));
@@ -221,7 +240,7 @@ internal sealed class ClusterWatch(ClusterWorld world)
             && world.Now - owner.WellSince > WellMs && !IsRecovery(owner, since) && !world.Operator.IsPutAside(owner)
             && owner.Daemon is { IsStopping: false } daemon
             && daemon.Context.LeaseUntil() > world.Now && world.Now - _rightEndedAt > RenewalMs
-            && !IsDisplaced(owner) && !world.Operator.IsMovedFrom(owner, WellMs))
+            && !IsDisplaced(owner) && !MaySplit(world.Now - WellMs) && !world.Operator.IsMovedFrom(owner, WellMs))
         {
             Violations.Add($"C6: {Address} leaves {owner.Name} at {world.Now}, which has been well");
         }

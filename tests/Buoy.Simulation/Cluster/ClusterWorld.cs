@@ -32,6 +32,7 @@ internal sealed class ClusterWorld
         Ring.StageUser(node => Machines![(int)node.Id - 1].OnDaemonStarts(node), PackedContents);
         Machines = [.. Ring.Nodes.Select(n => new Machine(this, n))];
         Segment = new AddressSegment(this);
+        Router = setup.Announce == Network.Announcing.AnnounceKind.Arp ? null : new SimulatedRouter(this);
         foreach (var machine in Machines.Where(_ => setup.TokenMs != Ring.Parameters.Token))
         {
             machine.WriteToken(setup.TokenMs);
@@ -72,6 +73,9 @@ internal sealed class ClusterWorld
 
     public AddressSegment Segment { get; }
 
+    /// <summary>Null: the address is announced by ARP.</summary>
+    public SimulatedRouter? Router { get; }
+
     public void Tell(string who, string text) => Story.Add((Now, who, text));
 
     /// <summary>Does something in so many ms.</summary>
@@ -104,7 +108,14 @@ internal sealed class ClusterWorld
     // ── Networks ─────────────────────────────────────────────────────────────────────────────────────────────────
 
     /// <summary>Cuts the ring's network between two nodes.</summary>
-    public void CutRing(uint from, uint to) => Ring.Cut(from, to, RingLink);
+    public void CutRing(uint from, uint to)
+    {
+        RingCutUntil = long.MaxValue;
+        Ring.Cut(from, to, RingLink);
+    }
+
+    /// <summary>When the last cut of the ring's network ended.</summary>
+    public long RingCutUntil { get; private set; } = long.MinValue;
 
     /// <summary>Cuts the address's segment between two nodes.</summary>
     public void CutSegment(uint a, uint b)
@@ -129,7 +140,11 @@ internal sealed class ClusterWorld
     }
 
     /// <summary>The ring's network is whole again.</summary>
-    public void HealRing() => Ring.Heal(RingLink);
+    public void HealRing()
+    {
+        RingCutUntil = Math.Min(RingCutUntil, Now);
+        Ring.Heal(RingLink);
+    }
 
     /// <summary>The address's segment is whole again.</summary>
     public void HealSegment()

@@ -12,7 +12,12 @@ internal sealed class SimulatedAddress : IAddressAgent
     public SimulatedAddress(SimulatedDaemon daemon, string resource)
     {
         (_daemon, Host) = (daemon, daemon.Context.Host(resource));
-        Host.Configure(Kernel, this, new AddressSettings(daemon.World.Setup.Guard, DrainMs, DrainMs, false));
+        var setup = daemon.World.Setup;
+        Kernel.Announcer = daemon.World.Router?.AnnouncerOf(daemon);
+        Host.Configure(Kernel, this, new AddressSettings(setup.Guard, DrainMs, DrainMs, false)
+        {
+            Announce = setup.Announce, IsShared = setup.IsShared,
+        });
     }
 
     public AddressHost Host { get; }
@@ -27,6 +32,7 @@ internal sealed class SimulatedAddress : IAddressAgent
         if (refused is not null)
         {
             _daemon.Agents.NoteRefused(Host.Resource);
+            _daemon.World.Router?.Withdraw(_daemon.Machine);
         }
 
         done(refused);
@@ -45,7 +51,7 @@ internal sealed class SimulatedAddress : IAddressAgent
         {
             done(Host.Machine!.IsStarted ? 0 : 7);
         }
-        else if (Kernel.HasAddress && !_daemon.Context.RunsElsewhere(Host.Resource))
+        else if (Kernel.HasAddress && (Host.Machine.IsShared || !_daemon.Context.RunsElsewhere(Host.Resource)))
         {
             Start(refused => done(refused is null ? 0 : 7));
         }
@@ -55,6 +61,7 @@ internal sealed class SimulatedAddress : IAddressAgent
             if (!Host.IsOpen)
             {
                 Kernel.Close();
+                _daemon.World.Router?.Withdraw(_daemon.Machine);
             }
 
             done(7);
@@ -71,6 +78,11 @@ internal sealed class SimulatedAddress : IAddressAgent
     {
         Kernel.OwnsRecords = isOwn;
         _daemon.Tell(isOwn ? "takes the protected connections" : "gives the protected connections away");
+    }
+
+    public void OnActive(IPAddress address, bool isActive)
+    {
+        // The model has no return addresses.
     }
 
     public void Log(string resource, string topic, bool isProblem, string text) =>

@@ -389,7 +389,7 @@ internal sealed class SimulatedDaemon : IRingUser, IAddressClock
     /// <summary>An address that this node still answers for is left to its successor, not to nobody.</summary>
     private void LeaveWhenHandedOver(long limit)
     {
-        if ((Context.IsOffering || World.Now < Witness.LeavesFrom) && World.Now < limit)
+        if ((Context.IsHandingOver || World.Now < Witness.LeavesFrom) && World.Now < limit)
         {
             After(LookMs, () => LeaveWhenHandedOver(limit));
         }

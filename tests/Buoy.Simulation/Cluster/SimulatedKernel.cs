@@ -1,5 +1,6 @@
 using System.Net;
 using Buoy.Network;
+using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 
@@ -33,6 +34,8 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplice
     public bool HasRules { get; private set; }
 
     public bool HasAddress { get; private set; }
+
+    public IAnnouncer? Announcer { get; set; }
 
     public ForwardPlan? Plan { get; private set; }
 
@@ -136,7 +139,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplice
 
     public string? Send(SightingKind kind, ulong epoch, LinkAddress? to)
     {
-        if (kind == SightingKind.Claim || !_daemon!.Has(ClusterMutation.NeverProbes))
+        if (Announcer is null && (kind == SightingKind.Claim || !_daemon!.Has(ClusterMutation.NeverProbes)))
         {
             World.Segment.Send(this, new Sighting(kind, Mac, epoch), to);
         }

@@ -76,7 +76,7 @@ internal sealed unsafe class SpliceSources
     {
         var known = _known = new Known(fronts);
         _trials.Use((backend, server) => known.Nodes.Contains(WireAddress.Of(server)) ? []
-            : fronts.Addresses.Where(a => !_sensitive[backend] || !fronts.Auto.Contains(a)));
+            : fronts.Addresses.Except(fronts.Shared).Where(a => !_sensitive[backend] || !fronts.Auto.Contains(a)));
     }
 
     /// <inheritdoc cref="SpliceTrials.IsPending"/>
@@ -122,12 +122,15 @@ internal sealed unsafe class SpliceSources
             return Unprotected.Terminated;
         }
 
-        if (!trial.Answers.Contains(front) || known.Nodes.Contains(AddressOf(&c->Address)))
+        var source = !known.IsShared[which] ? front
+            : _sensitive[c->Backend] && known.Fronts.Auto.Contains(front) ? null : trial.ReturnAddress(front);
+        if (source is null || !trial.Answers.Contains(source) || known.Nodes.Contains(AddressOf(&c->Address)))
         {
             return trial.At is null || trial.At.AddressFamily != front.AddressFamily ? Unprotected.Source
                 : _sensitive[c->Backend] && known.Fronts.Auto.Contains(front) ? Unprotected.AddressMatters
                 : known.Nodes.Contains(WireAddress.Of(trial.At.Address)) || known.Nodes.Contains(AddressOf(&c->Address))
-                    || System.Net.IPAddress.IsLoopback(trial.At.Address) ? Unprotected.OnNode : Unprotected.NoAnswer;
+                    || System.Net.IPAddress.IsLoopback(trial.At.Address) ? Unprotected.OnNode
+                : source is null ? Unprotected.NoReturnAddress : Unprotected.NoAnswer;
         }
 
         _ = TcpNumbers.Info(c->Client.Fd, out var client);
@@ -141,7 +144,7 @@ internal sealed unsafe class SpliceSources
         for (int i = 0; i < MostTries && NextPort(known.Fronts) is > 0 and var port; i++)
         {
             SocketAddressBytes address;
-            uint length = Sockets.Write(front, port, &address);
+            uint length = Sockets.Write(source, port, &address);
             if (bind(fd, &address, length) == 0)
             {
                 ClientOptions.Mirror(client, fd, v6, trial.Server.AdvertisedMss + trial.Server.OptionBytes);
@@ -185,6 +188,8 @@ internal sealed unsafe class SpliceSources
         public SpliceFronts Fronts => fronts;
 
         public WireAddress[] Addresses { get; } = [.. fronts.Addresses.Select(WireAddress.Of)];
+
+        public bool[] IsShared { get; } = [.. fronts.Addresses.Select(fronts.Shared.Contains)];
 
         /// <summary>A program on this node has the floating IP as its own address too.</summary>
         public HashSet<WireAddress> Nodes { get; } = [.. fronts.Nodes.Concat(fronts.Addresses).Select(WireAddress.Of)];

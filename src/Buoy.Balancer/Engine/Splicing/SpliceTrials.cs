@@ -46,6 +46,10 @@ internal sealed unsafe class SpliceTrials(BalancerState state, EventLoop loop, F
 
         public IEnumerable<IPAddress> Missing => fronts.Where(f => f.AddressFamily == at?.AddressFamily)
             .Except(Answers);
+
+        /// <summary>The source for a client of an address that all nodes have; null: there is none.</summary>
+        public IPAddress? ReturnAddress(IPAddress shared) =>
+            Answers is [var first, ..] && first.AddressFamily == shared.AddressFamily ? first : null;
     }
 
     /// <summary>A server's address; null: it has none that is fixed.</summary>

@@ -106,6 +106,14 @@ internal sealed class TransitionRun
             return stop.Node;
         }
 
+        // Where all nodes are active, the others serve the address already.
+        if (Actions("stop").Any(a => a.Resource!.Type == "IPaddr2" && a.Node == stop.Node
+            && a.Attributes.ContainsKey("CRM_meta_clone_max")
+            && "route".Equals(a.Attributes.GetValueOrDefault("announce"), StringComparison.OrdinalIgnoreCase)))
+        {
+            return stop.Node;
+        }
+
         // A clone's instance runs on the address's next node already.
         bool isCloned = stop.Attributes.ContainsKey("CRM_meta_clone");
         return Actions("stop").Where(a => a.Resource!.Type == "IPaddr2" && a.Node == stop.Node).Select(TargetOf)

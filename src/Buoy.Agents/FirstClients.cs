@@ -1,11 +1,13 @@
 using System.Net;
 using Buoy.Linux;
 using Buoy.Network;
+using Buoy.Network.Floating;
 
 namespace Buoy.Agents;
 
 /// <summary>What a failover's record wants to know of an address, and only its new holder can see.</summary>
-internal sealed partial class IpAddressAgent
+/// <param name="isHeld">Whether a resource's address is still here.</param>
+internal sealed class FirstClients(EventLoop loop, AddressNode? node, Func<string, bool> isHeld) : IDisposable
 {
     /// <summary>Clients are looked for so often at most, and so long, ms.</summary>
     private const int LookForClientsMs = 10, ClientsMs = 10_000;
@@ -27,6 +29,7 @@ internal sealed partial class IpAddressAgent
     /// <summary>Addresses whose first client is awaited; the one looked at longest ago comes first.</summary>
     private readonly Queue<AwaitedClient> _awaited = new();
     private bool _looksForClients;
+    private SocketTable? _sockets;
 
     /// <summary>Addresses whose first client is awaited now.</summary>
     public int AwaitedClients => _awaited.Count;
@@ -34,9 +37,11 @@ internal sealed partial class IpAddressAgent
     /// <param name="LookedAt">When nobody was connected yet, ms.</param>
     private sealed record AwaitedClient(string Id, IPAddress Address, long Until, long LookedAt);
 
-    private void NoteAnnounced(string id, IPAddress address)
+    public void Dispose() => _sockets?.Dispose();
+
+    public void NoteAnnounced(string id, IPAddress address)
     {
-        if (_node?.NoteStep($"{id} announced") == true && _awaited.Count < MostAwaited
+        if (node?.NoteStep($"{id} announced") == true && _awaited.Count < MostAwaited
             && _awaited.All(a => a.Id != id))
         {
             _awaited.Enqueue(new AwaitedClient(id, address, EventLoop.Now + ClientsMs, EventLoop.Now));
@@ -53,7 +58,7 @@ internal sealed partial class IpAddressAgent
     /// </summary>
     private void LookForClients()
     {
-        while (_awaited.TryPeek(out var old) && (EventLoop.Now >= old.Until || !_held.ContainsKey(old.Id)))
+        while (_awaited.TryPeek(out var old) && (EventLoop.Now >= old.Until || !isHeld(old.Id)))
         {
             _awaited.Dequeue();
         }
@@ -74,7 +79,7 @@ internal sealed partial class IpAddressAgent
             }
             else if (EventLoop.Now - next.LookedAt <= ExactMs)
             {
-                _ = _node!.NoteStep($"{next.Id} first answer");
+                _ = node!.NoteStep($"{next.Id} first answer");
             }
         }
         catch (LinuxException)

@@ -1,0 +1,119 @@
+using System.Net;
+using Buoy.Linux;
+using Buoy.Network.Announcing;
+
+namespace Buoy.Agents.Announcing;
+
+/// <summary>Runs <c>announce_command prepare|claim|observe ADDRESS</c> when <see cref="ProviderCalls"/> says so.
+/// </summary>
+internal sealed class CommandAnnouncer : IAnnouncer
+{
+    /// <summary>Providers need seconds for a claim, and a few of them a minute.</summary>
+    private const int TimeoutMs = 20_000, ClaimTimeoutMs = 90_000;
+
+    private readonly ProviderCalls _calls = new();
+    private readonly EventLoop _loop;
+    private readonly AgentExecutorOptions _options;
+    private readonly string _resource, _command;
+    private readonly IPAddress _address;
+    private readonly Action _changed;
+    private EventLoop.LoopTimer? _timer;
+    private ProcessRun? _run;
+    private string? _logged;
+
+    /// <param name="changed"><see cref="IsAnnounced"/> or <see cref="Obstacle"/> may have changed.</param>
+    public CommandAnnouncer(
+        EventLoop loop, AgentExecutorOptions options, string resource, string command, IPAddress address,
+        Action changed)
+    {
+        (_loop, _options, _resource, _command, _address, _changed) =
+            (loop, options, resource, command, address, changed);
+        Plan();
+    }
+
+    public bool IsAnnounced => _calls.IsAnnounced;
+
+    /// <inheritdoc cref="ProviderCalls.Obstacle"/>
+    public string? Obstacle => _calls.Obstacle;
+
+    public void Claim(ulong epoch)
+    {
+        _calls.Claim(EventLoop.Now);
+        Plan();
+    }
+
+    public void Withdraw()
+    {
+        _calls.Withdraw(EventLoop.Now);
+        Plan();
+    }
+
+    public void Repair()
+    {
+        // The provider has all of it, and observe looks after that.
+    }
+
+    public void Dispose()
+    {
+        _timer?.Cancel();
+        _run?.Abort();
+        _run = null;
+    }
+
+    private void Plan()
+    {
+        Dispose();
+        _timer = _loop.Schedule(Math.Max(0, _calls.NextAt - EventLoop.Now), Run);
+    }
+
+    private void Run()
+    {
+        if (_calls.Begin(EventLoop.Now) is not { } call)
+        {
+            Plan();
+            return;
+        }
+
+        string word = call.ToString().ToLowerInvariant();
+        int timeout = call == ProviderCall.Claim ? ClaimTimeoutMs : TimeoutMs;
+        try
+        {
+            _run = ProcessRun.Start(_loop, "/bin/sh", ["-c", $"{_command} \"$@\"", "sh", word, $"{_address}"],
+                AgentEnvironment.Lines(AgentEnvironment.WithPath(_options)), timeout, static (_, _) => { }, r =>
+                {
+                    if (!r.Aborted)
+                    {
+                        End(word, r.TimedOut ? null : r.End.Code, r.TimedOut ? $"no end within {timeout / 1000} s"
+                            : r.Errors.LastOrDefault() ?? $"exit status {r.End.Code}");
+                    }
+                });
+        }
+        catch (LinuxException e)
+        {
+            End(word, null, e.Message);
+        }
+    }
+
+    private void End(string word, int? status, string why)
+    {
+        _run = null;
+        string? line = (word, status) switch
+        {
+            ("claim", 0) => $"the provider has moved {_address} to this node",
+            ("observe", ProviderCalls.Elsewhere) => $"the provider has {_address} elsewhere: it is claimed again",
+            (_, 0) => null,
+            _ => $"announce_command {word}: {why}",
+        };
+
+        // An API that is down for hours is logged once.
+        if (line is not null && (line != _logged || status == 0))
+        {
+            _options.Log(new AgentLogLine(_resource, "announce", status != 0, line));
+        }
+
+        _logged = line;
+        _calls.End(status, line ?? "", EventLoop.Now);
+        Plan();
+        _changed();
+    }
+}

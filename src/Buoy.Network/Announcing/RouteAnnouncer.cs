@@ -1,0 +1,72 @@
+using System.Net;
+
+namespace Buoy.Network.Announcing;
+
+/// <summary>
+/// Keeps one host route in kernel table 198, which BIRD or FRR announces. Its metric becomes BGP's MED and falls with
+/// each epoch, so the router prefers the new active node long before it misses a dead one.
+/// </summary>
+/// <param name="isConnected">Whether the routing daemon has a session.</param>
+public sealed class RouteAnnouncer(NetworkStack stack, IPAddress address, int link, Func<bool> isConnected)
+    : IAnnouncer
+{
+    /// <summary>Those of kube-vip, so that its recipes for routing daemons fit.</summary>
+    public const byte Table = 198, Protocol = 248;
+
+    /// <summary>
+    /// FRR reads a metric's top byte as a distance. The lower half of the rest is left to other users of the table.
+    /// </summary>
+    private const uint WorstMetric = (1 << 24) - 1, Epochs = 1 << 23;
+
+    private uint? _metric;
+
+    public bool IsAnnounced => _metric is not null && isConnected();
+
+    public static uint MetricOf(ulong epoch) => WorstMetric - (uint)(epoch % Epochs);
+
+    /// <summary>
+    /// FRR takes an address with /32 for a connected route, which hides ours. With a peer it takes the peer's: the
+    /// dummy address of RFC 7600.
+    /// </summary>
+    public static AddressInfo ForFrr(AddressInfo address) => address is { IsIPv4: true, PrefixLength: 32 }
+        ? address with { Peer = IPAddress.Parse("192.0.0.8"), Flags = address.Flags | AddressFlags.NoPrefixRoute }
+        : address;
+
+    /// <summary>Removes an address's route, also that of a previous daemon.</summary>
+    public static void Remove(NetworkStack stack, IPAddress address)
+    {
+        while (stack.DeleteHostRoute(address, Table, Protocol))
+        {
+            // Each call removes one metric.
+        }
+    }
+
+    /// <summary>The addresses for which some daemon of Buoy has written a route.</summary>
+    public static IEnumerable<IPAddress> Written(NetworkStack stack) => stack.Routes()
+        .Where(static r => r is { Table: Table, Metric: > WorstMetric - Epochs and <= WorstMetric })
+        .Select(static r => r.Destination);
+
+    public void Claim(ulong epoch)
+    {
+        // Never two at a time: FRR 8 withdraws the address when either is removed.
+        Withdraw();
+        _metric = MetricOf(epoch);
+        Repair();
+    }
+
+    public void Withdraw()
+    {
+        _metric = null;
+        Remove(stack, address);
+    }
+
+    public void Repair()
+    {
+        if (_metric is { } metric)
+        {
+            stack.AddHostRoute(address, link, Table, Protocol, metric);
+        }
+    }
+
+    public void Dispose() => _metric = null;
+}

@@ -1,0 +1,23 @@
+namespace Buoy.Network.Floating;
+
+/// <summary>Holds a floating IP back until the service behind it listens on this node, or will not. Pure.</summary>
+internal sealed class ServiceWait
+{
+    private long _since;
+    private int _portsOpen;
+
+    public void Begin(long now) => _since = now;
+
+    /// <summary>True: the wait is over although the service is not ready.</summary>
+    /// <param name="isBusy">Something is being started on this node.</param>
+    /// <param name="portsOpen">How many of the active node's ports are open here.</param>
+    public bool IsOver(bool isBusy, int portsOpen, long now)
+    {
+        if (isBusy || portsOpen != _portsOpen)
+        {
+            (_since, _portsOpen) = (now, portsOpen);
+        }
+
+        return now - _since >= AddressTimes.PatienceMs;
+    }
+}
