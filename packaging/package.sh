@@ -69,7 +69,7 @@ deb buoy-cluster cluster
 
 # For other systems: the program, which installs itself, and the manual.
 name="buoy-$version-linux-$arch"; mkdir -p "$work/$name/examples"
-install -m 755 "$program" "$work/$name/buoy"; cp "$root/LICENSE" "$work/$name/"; cp "$root"/examples/{seed,monitoring,kubernetes}/* "$work/$name/examples/"
+install -m 755 "$program" "$work/$name/buoy"; cp "$root/LICENSE" "$work/$name/"; cp "$root"/examples/{seed,monitoring,kubernetes,announce}/* "$work/$name/examples/"
 pages "$work/$name"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -cf - "$name" | gzip -"$level"n >"$out/$name.tar.gz"
 echo "$out/$name.tar.gz"

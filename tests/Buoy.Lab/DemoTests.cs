@@ -16,6 +16,17 @@ public sealed class DemoTests
 
     [Fact]
     [Long(Tier.RealTime)]
+    public void Demo_BehindARouter_RecoversFromEveryEvent()
+    {
+        _ = Buoy.Tests.SharedData.RequireProgram("bird");
+        using var probe = LabCluster.Bare();
+        var demo = LabProcess.Run([probe.Program, "demo", "--routed"], null, (int)Patience.TotalMilliseconds);
+        Assert.True(demo.Status == 0, demo.Output + demo.Errors);
+        Assert.Contains("BGP.med", demo.Output);
+    }
+
+    [Fact]
+    [Long(Tier.RealTime)]
     public async Task Demo_KeptAndInterrupted_RecoversFromEveryEventAndCleansUp()
     {
         using var probe = LabCluster.Bare();

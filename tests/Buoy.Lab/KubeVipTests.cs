@@ -96,5 +96,29 @@ public sealed class KubeVipTests
     public void Manifest_ThatIsWrong_IsRefused(string right, string wrong, string message) => Assert.Contains(
         message, Assert.Throws<FormatException>(() => Plan(Pod.Replace(right, wrong))).Message);
 
+    [Fact]
+    public void Bgp_BecomesARouteAndBirdsConfiguration()
+    {
+        var plan = Plan(WithPeers("10.0.0.1:65001:se cret:true,[2001:db8::1]:65002::false"), Nodes);
+        Assert.Contains(" announce=route ", plan.ClusterCrm);
+        Assert.DoesNotContain(plan.Left, static l => l.Text.Contains("bgp", StringComparison.Ordinal));
+        Assert.Contains("router id from 192.0.2.11/32, 192.0.2.12/32, 192.0.2.13/32;", plan.BirdConf);
+        Assert.Contains("local as 64512;\n  neighbor 10.0.0.1 as 65001;\n  multihop;\n  password \"se cret\";",
+            plan.BirdConf);
+        Assert.Contains("neighbor 2001:db8::1 as 65002;\n  direct;\n  hold time 30;", plan.BirdConf);
+    }
+
+    [Theory]
+    [InlineData("10.0.0.1:many", "line 18: bgp_peers: expected ADDRESS:AS:PASSWORD:MULTIHOP")]
+    [InlineData("router:1", "line 18: bgp_peers: expected the IP address")]
+    [InlineData("10.0.0.1:1:a\"; }:false", "expected a password without quotes")]
+    [InlineData("[2001:db8::1]:1", "192.0.2.20 has no BGP neighbour of its family")]
+    public void Bgp_ThatIsWrong_IsRefused(string peers, string message) =>
+        Assert.Contains(message, Assert.Throws<FormatException>(() => Plan(WithPeers(peers), Nodes)).Message);
+
+    private static string WithPeers(string peers) => Pod.Replace("bgp_enable, value: \"false\"}",
+        $"bgp_enable, value: \"true\"}}\n    - {{name: bgp_peers, value: '{peers}'}}\n"
+        + "    - {name: bgp_as, value: 64512}");
+
     private static IMigrationPlan Plan(string text, params string[] nodes) => MigrateCommand.Plan([("a", text)], nodes);
 }

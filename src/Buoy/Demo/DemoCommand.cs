@@ -16,16 +16,21 @@ internal static class DemoCommand
             HelpName = "DIR" };
         var streams = new Option<int>("--streams") { Description = "long-lived connections that the client holds",
             HelpName = "N", DefaultValueFactory = _ => 5 };
+        var routed = new Option<bool>("--routed")
+        {
+            Description = "put each node into a network of its own behind a BGP router; needs BIRD",
+        };
         var root = new Command(
             "demo",
             "Runs a two-node cluster on this machine, in network namespaces. Servers, the balancer and a node fail "
                 + "while a client counts what it notices.")
-        { keep, json, files, streams };
+        { keep, json, files, streams, routed };
         int status = 0;
         root.SetAction(parsed =>
         {
             using var demo = new DemoScript(new DemoOptions(
-                parsed.GetValue(keep), parsed.GetValue(json), parsed.GetValue(files), parsed.GetValue(streams)));
+                parsed.GetValue(keep), parsed.GetValue(json), parsed.GetValue(files), parsed.GetValue(streams),
+                parsed.GetValue(routed)));
             status = demo.Run();
         });
         int usage = BuoyWord.Parse(root, args).Invoke();

@@ -5,4 +5,5 @@ namespace Buoy.Demo;
 /// <param name="Json">Print the result as JSON only.</param>
 /// <param name="Files">Folder with the user's haproxy.cfg, corosync.conf and cluster.crm; null = the seed's.</param>
 /// <param name="Streams">Long-lived watch streams held open.</param>
-internal sealed record DemoOptions(bool Keep, bool Json, string? Files, int Streams);
+/// <param name="IsRouted">The nodes are behind a BGP router.</param>
+internal sealed record DemoOptions(bool Keep, bool Json, string? Files, int Streams, bool IsRouted);

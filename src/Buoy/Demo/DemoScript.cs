@@ -94,12 +94,26 @@ internal sealed class DemoScript : IDisposable
     private void Build()
     {
         Say("[bold]Buoy demo[/]: two nodes, three API servers, a DNS server and a client, in network namespaces");
-        var files = _options.Files is { } folder ? LabFiles.Read(folder) : SeedFiles.Load();
-        _world = LabWorld.Create(_program, files);
+        if (_options.IsRouted && (_options.Files is not null || !File.Exists(Setup.BirdFile.Program)))
+        {
+            throw new LabException(
+                _options.Files is null ? Setup.BirdFile.Missing : "--routed and --files exclude each other");
+        }
+
+        _world = LabWorld.Create(_program, Files(), network: _options.IsRouted ? LabRouter.Network : null);
+        if (_options.IsRouted)
+        {
+            LabRouter.Build(World);
+            Say("  each node has a network of its own behind a router, and BIRD announces the floating IP");
+        }
+
         _servers = [.. Enumerable.Range(1, 3).Select(World.StartServer)];
         Say($"  segment {World.Network.Prefix}.0/{World.Network.Bits}, nodes {string.Join(", ", World.Nodes)}, "
             + $"floating IP {World.Network.Vip}");
     }
+
+    private LabFiles Files() => _options.Files is { } folder ? LabFiles.Read(folder)
+        : _options.IsRouted ? LabRouter.Files(SeedFiles.Load()) : SeedFiles.Load();
 
     private void Start()
     {
@@ -111,13 +125,12 @@ internal sealed class DemoScript : IDisposable
         }
 
         Say("  started [bold]buoy cluster[/] on both nodes; piping cluster.crm into [bold]buoy crm configure[/]");
-        var files = _options.Files is { } folder ? LabFiles.Read(folder) : SeedFiles.Load();
         if (!Until(() => World.Nodes.All(DaemonAnswers)))
         {
             throw new LabException("the cluster daemon does not respond");
         }
 
-        var configured = World.Buoy(World.Nodes[0], files.ClusterCrm, "crm", "configure");
+        var configured = World.Buoy(World.Nodes[0], Files().ClusterCrm, "crm", "configure");
         foreach (string line in (configured.Output + configured.Errors)
             .Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
@@ -180,7 +193,7 @@ internal sealed class DemoScript : IDisposable
             () => World.CutServer(3, down: true), () => WaitServer("kube-mast03", "DOWN"));
         yield return new DemoStep(
             "API server is back", "kube-mast03's link is restored",
-            () => World.CutServer(3, down: false), () => WaitServer("kube-mast03", "UP"));
+            RestoreServer, () => WaitServer("kube-mast03", "UP"));
         yield return new DemoStep("balancer killed", "SIGKILL to the active node's balancer", KillBalancer, Replaced);
         yield return new DemoStep("node crash", "the active node's link is cut and all its processes are killed",
             CrashActive, TakenOver);
@@ -220,6 +233,10 @@ internal sealed class DemoScript : IDisposable
         if (step.Name is "node crash" or "standby")
         {
             Show(World.Nodes.First(World.IsUp), "crm", "status");
+            if (_options.IsRouted)
+            {
+                Say($"[grey]router# birdc show route[/]\n{Markup.Escape(LabRouter.Routes(World).Replace('\t', ' '))}");
+            }
         }
     }
 
@@ -243,6 +260,15 @@ internal sealed class DemoScript : IDisposable
         var p = _servers[number - 1] ?? throw new LabException($"kube-mast{number:00} does not run");
         p.Kill(entireProcessTree: true);
         p.WaitForExit();
+    }
+
+    private void RestoreServer()
+    {
+        World.CutServer(3, down: false);
+        if (_options.IsRouted)
+        {
+            LabRouter.Connect(World, LabNetwork.Servers[2]);
+        }
     }
 
     private void KillBalancer()
@@ -298,8 +324,9 @@ internal sealed class DemoScript : IDisposable
             RequireDaemon(node);
         }
 
-        string text = World.Buoy(World.Nodes.First(World.IsUp), null, "crm_mon", "-1").Output;
+        string text = World.Buoy(World.Nodes.First(World.IsUp), null, "crm", "status").Output;
         return World.Nodes.All(n => text.Contains(n, StringComparison.Ordinal))
+            && !(_options.IsRouted && text.Contains("Not Ready", StringComparison.Ordinal))
             && text.Contains("Online: [ " + string.Join(' ', World.Nodes) + " ]", StringComparison.Ordinal);
     });
 

@@ -10,6 +10,9 @@ internal interface IMigrationPlan
 
     string ClusterCrm { get; }
 
+    /// <summary>Null: nothing is announced by BGP.</summary>
+    string? BirdConf => null;
+
     /// <summary>What is not in the files, in the order of the lines; line 0 is the file as a whole.</summary>
     IEnumerable<(int Line, string Text)> Left { get; }
 

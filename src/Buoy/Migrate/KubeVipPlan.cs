@@ -18,20 +18,26 @@ internal sealed class KubeVipPlan : IMigrationPlan
     [
         "address", "vip_address", "vip_interface", "vip_cidr", "vip_subnet", "port", "cp_enable", "lb_enable",
         "lb_port", "vip_arp", "vip_nodename", "cp_namespace", "vip_leaderelection", "vip_leasename", "dns_mode",
-        "dhcp_mode",
+        "dhcp_mode", "vip_routingtable",
     ];
 
     private readonly Dictionary<string, KubeVipSetting> _settings = [];
     private readonly List<(int Line, string Text)> _left = [];
+    private readonly bool _isRouted;
 
     /// <param name="nodes">The control plane's machines, which a manifest does not name.</param>
     /// <exception cref="FormatException">A setting is wrong, or there is no address.</exception>
     public KubeVipPlan(IEnumerable<KubeVipSetting> settings, IReadOnlyList<(string Name, string Address)> nodes)
     {
-        foreach (var s in settings)
+        var all = settings.ToList();
+        all.ForEach(s => _settings[s.Name] = s);
+        bool hasBgp = IsOn("bgp_enable");
+        _isRouted = hasBgp || IsOn("vip_routingtable");
+        foreach (var s in all)
         {
-            _settings[s.Name] = s;
-            if (!Covered.Contains(s.Name) && s.Value is not ("" or "false"))
+            if (!Covered.Contains(s.Name) && s.Value is not ("" or "false")
+                && !(hasBgp && KubeVipBgp.Covered.Contains(s.Name))
+                && (s.Name, s.Value) != ("vip_routingtableid", "198"))
             {
                 _left.Add((s.Line, $"{s.Name}: {Reason(s.Name)}"));
             }
@@ -48,6 +54,8 @@ internal sealed class KubeVipPlan : IMigrationPlan
         CorosyncConf = nodes.Skip(1).Aggregate(StarterFiles.CorosyncConf("cluster", nodes[0].Name, nodes[0].Address),
             static (text, n) => StarterFiles.WithNode(text, n.Name, n.Address));
         ClusterCrm = Resources(addresses);
+        BirdConf = !hasBgp ? null : new KubeVipBgp(Find, IsOn).BirdConf(addresses,
+            [.. nodes.Select(static n => IPAddress.TryParse(n.Address, out var a) ? a : null).OfType<IPAddress>()]);
         HaproxyCfg = StarterFiles.HaproxyDefaults + "listen kubernetes\n"
             + string.Concat(addresses.Select(a => $"  bind {Endpoint($"{a}", front)}\n"))
             + "  balance roundrobin\n  option httpchk GET /readyz\n"
@@ -56,6 +64,8 @@ internal sealed class KubeVipPlan : IMigrationPlan
                 $"  server {n.Name} {Endpoint(n.Address, port)} check check-ssl verify none\n"));
         Advice = (front != port ? "" : "Start each kube-apiserver with --bind-address=ITS-OWN-ADDRESS: the balancer "
                 + $"needs port {port} of the floating one.\n")
+            + (hasBgp ? $"Install bird2 on each machine, with bird.conf as {BirdFile.Path}.\n" : "")
+            + (_isRouted ? "One node is active at a time; docs/routed.md shows how all can be.\n" : "")
             + "Remove kube-vip from all machines before the cluster starts: an address that it still holds is not "
             + "taken.";
     }
@@ -65,6 +75,8 @@ internal sealed class KubeVipPlan : IMigrationPlan
     public string HaproxyCfg { get; }
 
     public string ClusterCrm { get; }
+
+    public string? BirdConf { get; }
 
     public string Advice { get; }
 
@@ -79,8 +91,10 @@ internal sealed class KubeVipPlan : IMigrationPlan
         "vip_ddns" => "the address is fixed; nothing asks a DHCP server",
         "envFrom" => "these settings are not in the file: write them under env",
         ['-', ..] => "arguments are not read: write the setting under env",
-        _ when name.StartsWith("bgp_", StringComparison.Ordinal) || name is "vip_routingtable" or "vip_wireguard" =>
-            "the address is announced by ARP or NDP, so the machines must share its segment",
+        "vip_wireguard" => "the address is announced by ARP or by a route, on an Ethernet interface",
+        "vip_routingtableid" => "the route is in table 198: have the routing daemon read that",
+        _ when name.StartsWith("bgp_", StringComparison.Ordinal) =>
+            "it needs bgp_enable=true, or a line of your own in bird.conf",
         _ when name.StartsWith("svc_", StringComparison.Ordinal) || name is "vip_servicesinterface" =>
             "nothing here watches Services; keep a kube-vip with cp_enable=false for them",
         _ => "nothing here does that",
@@ -148,6 +162,7 @@ internal sealed class KubeVipPlan : IMigrationPlan
             {
                 string id = i == 0 ? "address" : $"address-{i + 1}";
                 return $"primitive {id} ocf:heartbeat:IPaddr2 params ip={address}{Length(address)}{nic} "
+                    + (_isRouted ? "announce=route " : "")
                     // Else it would be the source of all that the node sends, and etcd would refuse its peer.
                     + (address.AddressFamily == AddressFamily.InterNetwork ? "" : "preferred_lft=0 ")
                     + $"op monitor interval=20s timeout=20s\ncolocation {id}-with-haproxy inf: {id} haproxy\n"

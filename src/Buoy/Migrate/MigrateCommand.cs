@@ -69,7 +69,8 @@ internal static class MigrateCommand
     {
         OwnParsers.Read(plan);
         foreach (var (name, text) in ((string, string)[])
-            [("corosync.conf", plan.CorosyncConf), ("haproxy.cfg", plan.HaproxyCfg), ("cluster.crm", plan.ClusterCrm)])
+            [("corosync.conf", plan.CorosyncConf), ("haproxy.cfg", plan.HaproxyCfg), ("cluster.crm", plan.ClusterCrm),
+            .. plan.BirdConf is { } bird ? [("bird.conf", bird)] : Array.Empty<(string, string)>()])
         {
             if (text.Length == 0)
             {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Net;
 using System.Text;
 using Buoy.Linux;
 
@@ -32,20 +33,26 @@ internal static class InitCommand
             HelpName = "IP",
         };
         var alone = new Option<bool>("--no-invite") { Description = "do not wait for another node" };
+        var bgp = new Option<string[]>("--bgp")
+        {
+            Description = "announce the floating IP to this router through BIRD; may be repeated", HelpName = "IP",
+        };
+        var ownAs = new Option<uint>("--as") { Description = "with --bgp: the nodes' AS number", HelpName = "N" };
+        var peerAs = new Option<uint>("--peer-as") { Description = "with --bgp: the routers' AS", HelpName = "N" };
         var root = new Command("init",
             "Makes this machine the first node of a cluster: writes the files that are missing, starts the service, "
                 + "and prints the command with which the next node joins. Files that exist are left as they are.")
         {
-            address, crm, cluster, node, alone,
+            address, crm, cluster, node, alone, bgp, ownAs, peerAs,
         };
         int status = 0;
         root.SetAction(p => status = Init(p.GetValue(address), p.GetValue(crm), p.GetValue(cluster)!, p.GetValue(node),
-            p.GetValue(alone)));
+            p.GetValue(alone), new Bgp(p.GetValue(bgp) ?? [], p.GetValue(ownAs), p.GetValue(peerAs))));
         int usage = BuoyWord.Parse(root, args).Invoke();
         return usage != 0 ? usage : status;
     }
 
-    private static int Init(string? floating, string? crm, string cluster, string? node, bool alone)
+    private static int Init(string? floating, string? crm, string cluster, string? node, bool alone, Bgp bgp)
     {
         if (ProcessControl.EffectiveUser != 0)
         {
@@ -71,13 +78,24 @@ internal static class InitCommand
                 : $"--node-address is '{own}', expected an IP address");
         }
 
+        if (bgp.Problem(vip) is { } problem)
+        {
+            return Fail(problem);
+        }
+
+        if (bgp.Routers.Length > 0 && !BirdFile.Install("init", BirdFile.Text(bgp.As,
+            [.. bgp.Routers.Select(r => new BgpNeighbour(IPAddress.Parse(r), bgp.PeerAs))], [IPAddress.Parse(own)])))
+        {
+            return 1;
+        }
+
         // Quorum settings that somebody wrote keep their meaning.
         bool servesAlone = !File.Exists(NodeFiles.Corosync);
         WriteMissing(NodeFiles.Corosync, () => Text(StarterFiles.CorosyncConf(cluster, HostName.Full, own)));
         WriteMissing(NodeFiles.Key, NodeFiles.NewKey, NodeFiles.Secret);
         WriteMissing(NodeFiles.Balancer, static () => Text(StarterFiles.HaproxyCfg));
         string? lines = crm is not null ? File.ReadAllText(crm)
-            : floating is not null ? StarterFiles.ClusterCrm(floating, servesAlone) : null;
+            : floating is not null ? StarterFiles.ClusterCrm(floating, servesAlone, bgp.Routers.Length > 0) : null;
         if (!ClusterStart.Service("init") || (lines is not null && !ClusterStart.Configure("init", lines)))
         {
             return 1;
@@ -89,6 +107,18 @@ internal static class InitCommand
         }
 
         return alone ? 0 : InviteCommand.Run([]);
+    }
+
+    private sealed record Bgp(string[] Routers, uint As, uint PeerAs)
+    {
+        public string? Problem(UdpAddress? floating) =>
+            Routers.Length == 0 ? As + (ulong)PeerAs > 0 ? "--as and --peer-as need --bgp" : null
+            : Array.Find(Routers, static r => UdpAddress.Parse(r) is null) is { } wrong
+                ? $"--bgp is '{wrong}', expected the IP address of a router"
+            : As == 0 || PeerAs == 0 ? "--bgp needs --as and --peer-as, each a number from 1 to 4294967295"
+            : floating is { } f && Routers.All(r => UdpAddress.Parse(r)!.Value.IsV6 != f.IsV6)
+                ? $"--bgp names no router with an {(f.IsV6 ? "IPv6" : "IPv4")} address, as the floating IP has"
+            : File.Exists(BirdFile.Program) ? null : BirdFile.Missing;
     }
 
     private static void WriteMissing(string path, Func<byte[]> content, UnixFileMode mode = NodeFiles.Public)

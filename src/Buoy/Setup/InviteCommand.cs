@@ -121,6 +121,7 @@ internal static class InviteCommand
                 File.Exists(NodeFiles.Balancer) ? File.ReadAllBytes(NodeFiles.Balancer) : [])
             {
                 Environment = File.Exists(NodeFiles.Environment) ? File.ReadAllBytes(NodeFiles.Environment) : null,
+                BirdConf = BirdFile.For(IPAddress.Parse(address)),
                 Modes = ((string[])[NodeFiles.Corosync, NodeFiles.Balancer, NodeFiles.Environment])
                     .Where(File.Exists).ToDictionary(static path => path, NodeFiles.ModeOf),
             };

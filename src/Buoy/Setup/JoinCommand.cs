@@ -141,6 +141,12 @@ internal static class JoinCommand
             Console.WriteLine($"wrote {NodeFiles.Environment}");
         }
 
+        if (answer.BirdConf is { } bird)
+        {
+            // Without BIRD the node joins all the same, and the status names the fault.
+            _ = BirdFile.Install("join", bird);
+        }
+
         Write(NodeFiles.Corosync, answer.CorosyncConf);
         NodeFiles.Write(NodeFiles.Key, answer.Authkey, NodeFiles.Secret);
         Console.WriteLine($"wrote {NodeFiles.Corosync} and {NodeFiles.Key}");

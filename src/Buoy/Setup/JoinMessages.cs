@@ -12,6 +12,9 @@ internal sealed record JoinAnswer(string? Problem, byte[] CorosyncConf, byte[] A
     /// <summary>The daemon's environment file; null: there is none.</summary>
     public byte[]? Environment { get; init; }
 
+    /// <summary>BIRD's configuration, where <c>buoy init --bgp</c> has written one.</summary>
+    public string? BirdConf { get; init; }
+
     /// <summary>The files' modes by path; null from an older release.</summary>
     public Dictionary<string, UnixFileMode>? Modes { get; init; }
 }

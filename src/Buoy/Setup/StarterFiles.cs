@@ -84,13 +84,14 @@ internal static class StarterFiles
     /// <summary>Resources for a floating address with the balancer beside it.</summary>
     /// <param name="address">IPv4 or IPv6, with <c>/LENGTH</c> where its network is not the interface's.</param>
     /// <param name="servesAlone">A node needs no quorum. The guard still finds another owner of the address.</param>
-    public static string ClusterCrm(string address, bool servesAlone)
+    /// <param name="isRouted">It is announced by BGP.</param>
+    public static string ClusterCrm(string address, bool servesAlone, bool isRouted = false)
     {
         string[] parts = address.Split('/');
-        string length = parts.Length > 1 ? $" cidr_netmask={parts[1]}" : "";
+        string more = (parts.Length > 1 ? $" cidr_netmask={parts[1]}" : "") + (isRouted ? " announce=route" : "");
         return $"""
             property stonith-enabled=no{(servesAlone ? " serve-alone=true" : "")}
-            primitive address ocf:heartbeat:IPaddr2 params ip={parts[0]}{length} op monitor interval=20s timeout=20s
+            primitive address ocf:heartbeat:IPaddr2 params ip={parts[0]}{more} op monitor interval=20s timeout=20s
             primitive haproxy ocf:heartbeat:haproxy op monitor interval=20s timeout=60s
             colocation address-with-haproxy inf: address haproxy
             order address-then-haproxy inf: address haproxy

@@ -1,0 +1,96 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.RegularExpressions;
+using Buoy.Install;
+using Buoy.Network.Announcing;
+
+namespace Buoy.Setup;
+
+/// <summary>A router with which the nodes have BGP sessions.</summary>
+internal sealed record BgpNeighbour(IPAddress Address, uint As, string? Password = null, bool IsMultihop = false);
+
+/// <summary>BIRD's configuration for <c>announce=route</c>: it announces kernel table 198, and accepts no route.
+/// </summary>
+internal static partial class BirdFile
+{
+    public const string Path = "/etc/bird/bird.conf", Program = "/usr/sbin/bird";
+    public const string Missing = "BIRD is not installed: apt install bird2";
+
+    private const string Mark = "# Written by Buoy", Packaged = "/usr/share/bird2/bird.conf";
+
+    /// <param name="nodes">The addresses of the nodes that get this file.</param>
+    public static string Text(
+        uint own, IReadOnlyList<BgpNeighbour> neighbours, IReadOnlyList<IPAddress> nodes, int holdSeconds = 90) => $$"""
+        {{Mark}}. Buoy puts each floating IP with announce=route into kernel table {{RouteAnnouncer.Table}}.
+        # After a change: birdc configure
+        log syslog all;
+        {{RouterId(nodes)}}
+
+        protocol device {}
+
+        # The new active node has the lower metric. As the MED it makes the router prefer that node to a dead one.
+        filter floating { bgp_med = krt_metric; accept; }
+
+        """ + string.Concat(neighbours.Select(static n => Channel(n.Address)).Distinct().Select(static channel => $$"""
+
+        protocol kernel floating_{{channel}} {
+          kernel table {{RouteAnnouncer.Table}};
+          learn;
+          {{channel}} { import all; export none; };
+        }
+
+        """)) + string.Concat(neighbours.Select((n, i) => $$"""
+
+        protocol bgp router{{i + 1}} {
+          local as {{own}};
+          neighbor {{n.Address}} as {{n.As}};
+          {{(n.IsMultihop ? "multihop" : "direct")}};{{(n.Password is null ? "" : $"\n  password \"{n.Password}\";")}}
+          hold time {{holdSeconds}};
+          connect delay time 1;
+          connect retry time 5;
+          error wait time 1, 10;
+          {{Channel(n.Address)}} { import none; export filter floating; next hop self; };
+        }
+
+        """));
+
+    /// <summary>This machine's file for a node that joins; null: somebody else wrote it, or there is none.</summary>
+    public static string? For(IPAddress node) =>
+        File.Exists(Path) && File.ReadAllText(Path) is var text && text.StartsWith(Mark, StringComparison.Ordinal)
+            ? RouterIdLine().Replace(text, RouterId([node])) : null;
+
+    /// <summary>Writes the file, unless somebody has configured BIRD, and starts it. False: that failed.</summary>
+    public static bool Install(string word, string text)
+    {
+        string? present = File.Exists(Path) ? File.ReadAllText(Path) : null;
+        if (present is not null && present != text && !(File.Exists(Packaged) && present == File.ReadAllText(Packaged)))
+        {
+            Console.WriteLine($"{Path} exists and is left as it is. It needs lines like these:\n{text}");
+            return true;
+        }
+
+        NodeFiles.Write(Path, System.Text.Encoding.UTF8.GetBytes(text));
+        Console.WriteLine($"wrote {Path}");
+        if (!File.Exists(Program) || !MachineSetup.HasSystemd)
+        {
+            Console.WriteLine(File.Exists(Program) ? "systemd does not run here; start BIRD with: bird" : Missing);
+            return true;
+        }
+
+        return MachineSetup.Do(word, "enabled bird.service", ["systemctl", "enable", "bird.service"])
+            && MachineSetup.Do(word, "started bird.service", ["systemctl", "restart", "bird.service"]);
+    }
+
+    /// <summary>Left to itself BIRD may choose the floating IP, and finds none on a machine without IPv4.</summary>
+    private static string RouterId(IReadOnlyList<IPAddress> nodes) => nodes is [var node]
+        ? $"router id {new IPAddress(node.GetAddressBytes()[^4..])};"
+        : nodes.All(static n => n.AddressFamily == AddressFamily.InterNetwork) && nodes.Count > 0
+        ? $"router id from {string.Join(", ", nodes.Select(static n => $"{n}/32"))};"
+        : "# On a machine without IPv4, set a number of its own here: router id 0.0.0.1;";
+
+    private static string Channel(IPAddress address) =>
+        address.AddressFamily == AddressFamily.InterNetwork ? "ipv4" : "ipv6";
+
+    [GeneratedRegex("^router id [0-9.]+;", RegexOptions.Multiline)]
+    private static partial Regex RouterIdLine();
+}
