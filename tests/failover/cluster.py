@@ -37,7 +37,7 @@ class Client:
 class Cluster:
     def __init__(self, images, configuration, splice="on"):
         self.configuration = c = configuration
-        self.layer = images.layer(c.package)
+        self.layer = images.layer(c.package, c.routed)
         self.lab = Lab(self.layer, c.nodes, c.interfaces, c.ipv6, c.bpf)
         self.machines, self.client, self.active = self.lab.machines, None, None
         sh(f"""cd {self.lab.directory}; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 9 \
@@ -74,11 +74,25 @@ class Cluster:
         self.lab.spawn("servers", self.layer / "usr/bin/buoy", "lab", "dns", "192.168.4.1:53",
                        *(f"kube-mast0{i}=192.168.4.2{i}" for i in (1, 2, 3)))
         self.wait(lambda: all(map(self.sees_all, self.machines)), "all nodes are online", 120)
+        if self.configuration.routed:
+            self.add_router()
         self.machines[0].require("crm configure <cluster.crm && crm_resource --wait")
         if self.configuration.arbiter:
             getattr(self, f"add_{self.configuration.arbiter}")(self.machines[0])
             self.wait(lambda: all("both nodes reach it" in m.run("crm status")[1] for m in self.machines),
                       "both nodes reach the witness")
+
+    def add_router(self):
+        d, name = self.lab.directory, self.lab.name
+        (d / "bird.conf").write_text(
+            f"router id {ARBITER}; protocol device {{}} protocol kernel {{ ipv4 {{ export all; }}; }}" + "".join(
+                f"protocol bgp {{ local {ARBITER} as 65000; neighbor 192.168.4.1{m.number} as 65001; passive; "
+                "hold time 90; error wait time 1, 2; ipv4 { import all; export none; }; }" for m in self.machines))
+        sh(f"""ip netns exec {name}-servers sysctl -q net.ipv4.ip_forward=1 net.ipv4.conf.all.send_redirects=0 \
+            net.ipv4.conf.eth0.send_redirects=0; ip -n {name}-client route add default via {ARBITER}""")
+        self.lab.spawn("servers", "bird", "-f", "-c", d / "bird.conf", "-s", d / "bird.ctl")
+        for m in self.machines:
+            m.require(f"buoy init --no-invite --bgp {ARBITER} --as 65001 --peer-as 65000")
 
     def spawn_server(self, *words):
         if self.lab.spawn("servers", *words).stdout.readline() != "ready\n":
@@ -119,6 +133,8 @@ class Cluster:
             status = m.run("crm_mon -1r", 10)[1]
             if not self.sees_all(m, status):
                 return f"{m.name} does not see all nodes online"
+            if self.configuration.routed and "Established" not in m.run("birdc show protocols")[1]:
+                return f"{m.name} has no BGP session"
             places = set(re.findall(rf"(?:IPaddr2|{BALANCER}\s+\(\S+)\):\s+(.*)", status))
             if places != {f"Started {self.active.name}"}:
                 return f"{self.active.name} owns the floating IP, but {m.name} reports {sorted(places)}"

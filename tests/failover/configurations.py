@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from machines import PREFIX6, REPOSITORY
 
 IP, BALANCER = "virtual-ip-resource", "haproxy-resource"
-FLOATING_IP = "192.168.4.20"
+FLOATING_IP, ROUTED_IP = "192.168.4.20", "10.9.9.9"
 CERTIFICATE = "/etc/haproxy/site.pem"
 PORTS = {"tcp": 6443, "http": 8080, "tls": 8443}
 
@@ -24,6 +24,7 @@ class Configuration:
     arbiter: str = None  # "witness" or "lease"
     history: str = None  # what has just happened: "draining" or "returned"
     fences: bool = False
+    routed: bool = False  # BIRD announces the floating IP to the servers' host, which is the client's router
     slow_because: str = None  # why it cannot reach the limits
     movable: str = BALANCER  # what an operator names in `crm resource move`
     reload: str = f"crm resource reload {BALANCER}"
@@ -109,4 +110,7 @@ CONFIGURATIONS = {
     "draining": replace(EXAMPLE, haproxy_cfg=WEB, history="draining"),
     "returned": replace(EXAMPLE, history="returned"),
     "no-bpf": replace(EXAMPLE, bpf=False),
+    "routed": replace(
+        EXAMPLE, routed=True, addresses=(ROUTED_IP,), haproxy_cfg=WEB, protocols=("tcp", "http"),
+        crm=edited(CRM, r'ip="\S+" broadcast=\S+', f"ip={ROUTED_IP} announce=route", " cidr_netmask=27", "")),
 }

@@ -88,7 +88,7 @@ def isolate(**more_tools):
 
 
 def make_debian():
-    """A plain Debian with ifupdown, made once for all runs. HAProxy is only downloaded."""
+    """A plain Debian with ifupdown, made once for all runs. HAProxy and BIRD are only downloaded."""
     DEBIAN.mkdir(parents=True, exist_ok=True)
     with open(DEBIAN / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
@@ -100,6 +100,12 @@ def make_debian():
                 chroot {DEBIAN}/root apt-get update
                 chroot {DEBIAN}/root apt-get install -y --download-only --no-install-recommends haproxy
                 touch {DEBIAN}/complete""")
+        if not (DEBIAN / "root/bird/complete").exists():
+            sh(f"""mkdir -p {DEBIAN}/root/bird/partial
+                chroot {DEBIAN}/root apt-get update
+                chroot {DEBIAN}/root apt-get install -y --download-only --no-install-recommends \\
+                    -o Dir::Cache::archives=/bird bird2
+                touch {DEBIAN}/root/bird/complete""")
 
 
 class Images:
@@ -117,15 +123,16 @@ class Images:
             raise LabError(f"{self.packages}: expected one {name}_*.deb, found {len(found)}")
         return found[0]
 
-    def layer(self, name):
+    def layer(self, package, bird=False):
         """With the package `buoy`, or with `buoy-cluster` and Debian's HAProxy."""
+        name = package + "-bird" * bird
         with self.lock:
             if name not in self.made:
                 d = WORK / "images" / name
-                others = "/var/cache/apt/archives/*.deb" if name == "buoy-cluster" else ""
+                others = "/var/cache/apt/archives/*.deb" if name == "buoy-cluster" else "/bird/*.deb" * bird
                 sh(f"""mkdir -p {d}/layer {d}/work {d}/root
                     mount -t overlay image -o lowerdir={DEBIAN}/root,upperdir={d}/layer,workdir={d}/work {d}/root
-                    cp '{self.package(name)}' {d}/root/root/
+                    cp '{self.package(package)}' {d}/root/root/
                     unshare --mount-proc={d}/root/proc chroot {d}/root sh -c 'dpkg -i {others} /root/*.deb'
                     systemctl --root={d}/root disable haproxy || true
                     systemctl --root={d}/root enable buoy

@@ -88,7 +88,7 @@ class Nemesis:
             "connections ended": describe(promised),
             "clients left hanging": describe(c for c in over if c["why"] == "hangs" and c not in promised),
             "wrong bytes": figures.wrong_bytes,
-            "two owners": figures.two_owners > scenarios.longest_two_owners(steps)
+            "two owners": figures.two_owners > scenarios.longest_two_owners(steps, self.configuration.routed)
             and f"for {figures.two_owners:.2f} s",
             "requests failed": scenarios.is_planned(steps) and figures.failed,
         }
@@ -122,10 +122,11 @@ class Nemesis:
         return result
 
     def cluster_findings(self):
-        until(15, lambda: not self.leftovers(), 1)
+        # A second look could meet a process that only runs for a moment, such as a check of haproxy.cfg.
+        left = [] if until(15, lambda: not self.leftovers(), 1) else self.leftovers()
         status = self.cluster.active.run("crm_mon -1f; buoy metrics")[1]
         return {
-            "left over": self.leftovers(),
+            "left over": left,
             "protection is off": self.protects("tcp") and not self.still_protects() and "for new connections",
             "no spare node": re.findall(
                 r"buoy_node_can_take_over\S* 0|\S+ migration-threshold=(?:2 fail-count=[2-9]|\d+ fail-count=1000000)",
@@ -214,7 +215,7 @@ def main():
     configuration = CONFIGURATIONS[options.configuration]
     if options.scenario:
         scenarios.parse(options.scenario, configuration.nodes)
-    isolate(gcc="gcc", **({} if options.no_browser else {"chromium": "chromium"}))
+    isolate(gcc="gcc", bird="bird2", **({} if options.no_browser else {"chromium": "chromium"}))
     shutil.rmtree(RESULTS, ignore_errors=True)
     began, images = now(), Images(options.packages)
     results = [] if options.no_browser else browser_steps(images)

@@ -20,7 +20,9 @@ class Probe:
     def __init__(self, address):
         self.is_ipv6 = ":" in address
         prefix = address.rpartition(".")[0]
-        segment = 0 if self.is_ipv6 else [p for _, p in SEGMENTS].index(prefix)
+        # A node answers for a routed address too, though no client asks.
+        segment = next((i for i, (_, p) in enumerate(SEGMENTS) if p == prefix), 0)
+        prefix = SEGMENTS[segment][1]
         self.wire = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
         self.wire.bind((f"probe{segment}", IPV6 if self.is_ipv6 else ARP))
         self.wire.setblocking(False)

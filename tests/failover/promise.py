@@ -96,6 +96,7 @@ class Cell:
         self.seen["stalls"] += stalls
         self.figures = measure(self.seen, self.seen["began"], self.configuration.protects)
         terms = self.event, self.predicted, bool(self.configuration.arbiter), bool(self.configuration.slow_because)
+        terms += (self.configuration.routed,)
         self.broken = broken(self.figures, *terms)
         # A stall can only harm. So a run counts if it keeps every promise with no allowance for the stall.
         strict = measure(self.seen | {"stalls": []}, self.seen["began"], self.configuration.protects)
@@ -193,7 +194,7 @@ def main():
         print("\n".join(names))
         return 0
     listed = known.load()
-    isolate()
+    isolate(bird="bird2")
     shutil.rmtree(RESULTS, ignore_errors=True)
     RESULTS.mkdir(parents=True)
     began, matrix = now(), Matrix(Images(options.packages), listed, options.logs, options.jobs)

@@ -67,8 +67,13 @@ def may_lose_changes(steps):
     return too_few_nodes(steps) or any(step.fault in CUT_OFF for step in steps)
 
 
-def longest_two_owners(steps):
-    """In seconds. A daemon that stalls when a split brain ends cannot yield, so its lease must run out."""
+def longest_two_owners(steps, is_routed=False):
+    """
+    In seconds. A daemon that stalls when a split brain ends cannot yield, so its lease must run out.
+    A router chooses between two owners, so there no takeover waits for a lease.
+    """
+    if is_routed:
+        return TWO_OWNERS + LEASE * sum(step.fault in UNPLANNED for step in steps)
     stalls = any(cut.fault in CUT_OFF and step.fault in STALLS and step.began <= cut.ended + TWO_OWNERS
                  and cut.ended <= step.ended + LEASE for cut in steps for step in steps)
     return TWO_OWNERS + LEASE * stalls

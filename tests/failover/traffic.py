@@ -13,6 +13,7 @@ import asyncio
 import functools
 import json
 import random
+import socket
 import ssl
 import sys
 import time
@@ -124,6 +125,15 @@ class Connection:
         if is_request and b"connection: close" in headers.lower():
             self.close()
 
+    def state(self):
+        """For the logs of a hang: the port, TCP's state and retransmissions, and the bytes that wait to be read."""
+        try:
+            own = self.writer.get_extra_info("socket")
+            state, _, retransmissions = own.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 3)
+            return own.getsockname()[1], state, retransmissions, repr(self.reader)
+        except (AttributeError, OSError) as error:
+            return repr(error), repr(self.reader)
+
     def close(self):
         if self.writer:
             self.writer.close()
@@ -160,7 +170,7 @@ class Client:
                 if pause := KINDS[kind][1]:
                     await asyncio.wait([self.ended], timeout=pause)
         except asyncio.CancelledError:
-            record.update(ended=began, why="hangs")
+            record.update(ended=began, why="hangs", socket=connection.state())
         except FAILURES as error:
             record.update(ended=now(), why=type(error).__name__)
         connection.close()

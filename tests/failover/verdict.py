@@ -10,7 +10,7 @@ TWO_OWNERS = 0.05
 TWO_OWNERS_WHEN_SLOW = TWO_OWNERS + 0.25
 # The lab's fence agent, which `buoy check` cannot know.
 FENCE_AGENT = 1.0
-STALL = 0.1
+STALL, LEASE = 0.1, 1.0
 # A request that began so long before something happened can fail because of it.
 IN_FLIGHT = 0.1
 
@@ -112,10 +112,11 @@ def measure(seen, began, protects):
 PROMISES = ("outage", "failed", "ended", "hanging", "two-owners", "prediction")
 
 
-def broken(figures, event, predicted, has_witness, is_slow=False):
+def broken(figures, event, predicted, has_witness, is_slow=False, is_routed=False):
     """
     The names of the promises that the figures break.
     `is_slow`: the configuration cannot reach the limits. Where `buoy check` predicts an outage, that is the limit.
+    `is_routed`: the router chooses between two owners, so nobody waits for a lease to end.
     """
     f, is_crash = figures, event.kind == "crash"
     allowed = OUTAGE_WITH_WITNESS if has_witness and is_crash else OUTAGE
@@ -127,7 +128,7 @@ def broken(figures, event, predicted, has_witness, is_slow=False):
         "failed": f.failed_besides if is_crash else f.failed,
         "ended": lost,
         "hanging": f.hanging,
-        "two-owners": f.two_owners > TWO_OWNERS + f.stall,
+        "two-owners": f.two_owners > TWO_OWNERS + LEASE * is_routed + f.stall,
         "wrong-bytes": f.wrong_bytes,
         "prediction": predicted is not None and (outage > predicted if predicted else noticed),
     }

@@ -48,16 +48,16 @@ def seed_range(text: str) -> range:
     return range(int(first), int(last or first) + 1)
 
 
-def call(name: str, module: str, function: str, *arguments: object) -> Result:
+def call(name: str, module: str, function: str, *arguments: object, seconds: int = SECONDS) -> Result:
     """The function's result, or {"error": text}. The daemons' logs go to RESULTS/name."""
     logs = RESULTS / name
     shutil.rmtree(logs, ignore_errors=True)
     command = ["setpriv", "--pdeathsig", "KILL", "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child",
                "--mount-proc", sys.executable, "-B", __file__, str(logs), module, function, json.dumps(arguments)]
     try:
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=SECONDS)
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=seconds)
     except subprocess.TimeoutExpired:
-        return {"error": f"it did not end within {SECONDS} s"}
+        return {"error": f"it did not end within {seconds} s"}
     if done.returncode:
         return {"error": f"exit code {done.returncode}: {done.stderr.strip()}"}
     result: Result = json.loads(done.stdout)

@@ -1,4 +1,4 @@
-"""The tier: the named cases, the differential test and the node deaths."""
+"""The tier: the named cases, the differential test, the node deaths and the routed floating IPs."""
 import contextlib
 import io
 import re
@@ -8,13 +8,15 @@ from collections import Counter
 import cases
 import deaths
 import differential
+import routed
 
-PARTS = {"cases": cases.main, "differential": differential.main, "deaths": deaths.main}
+PARTS = {"cases": cases.main, "differential": differential.main, "deaths": deaths.main, "routed": routed.main}
 USAGE = """\
-usage: ./buoy test --long network [cases | differential | deaths] [OPTION ...]
+usage: ./buoy test --long network [cases | differential | deaths | routed] [OPTION ...]
 
-Connection protection on a network with routers, NAT, narrow links, loss and firewalls. Needs root.
-Without arguments all three parts run. Options without a part are those of cases. See PART --help."""
+Connection protection on a network with routers, NAT, narrow links, loss and firewalls; and floating IPs behind
+BGP routers and cloud providers. Needs root. Without arguments all parts run.
+Options without a part are those of cases. See PART --help."""
 
 
 class Copying(io.StringIO):

@@ -8,6 +8,7 @@ import tempfile
 import time
 from collections.abc import Sequence
 from pathlib import Path
+from typing import Protocol
 
 from hosts import Failure, Host, require, run
 from sites import Network
@@ -76,8 +77,13 @@ while :; do sleep 600 & wait; done
 PROGRAM = "/run/buoy-program/buoy"
 
 
+class Switch(Protocol):
+    def plug(self, host: Host, number: int, interface: str) -> str:
+        """Connects a host, and returns its address."""
+
+
 class Node(Host):
-    def __init__(self, network: Network, number: int, interface: str) -> None:
+    def __init__(self, network: Switch, number: int, interface: str) -> None:
         super().__init__(f"n{number}")
         self.address = network.plug(self, 10 + number, interface)
         self.root = Path(tempfile.mkdtemp(dir=WORK))
