@@ -18,7 +18,7 @@ public sealed partial class ManualTests
     [
         "tutorial", "concepts", "comparison", "install", "migrate", "operate", "status", "maintenance", "failover",
         "protection", "witness", "fencing", "tls", "monitoring", "console", "troubleshoot", "security", "ring",
-        "settings", "pair", "reference",
+        "settings", "pair", "routed", "clouds", "reference",
     ];
 
     /// <summary>Commands that a test of the lab runs instead: its file, and words of it that show this.</summary>
@@ -28,6 +28,10 @@ public sealed partial class ManualTests
         ["./buoy package --arch amd64"] = ("PackageTests.cs", "\"amd64\""),
         ["./buoy package --arch arm64"] = ("PackageTests.cs", "\"arm64\""),
         ["corosync-quorumtool -e 1"] = ("../switch/lone_node.py", "\"corosync-quorumtool\", \"-e\", \"1\""),
+        ["./buoy demo --routed"] = ("DemoTests.cs", "\"--routed\""),
+        ["apt install bird2"] = ("../failover/machines.py", "bird2"),
+        ["buoy init --address 10.9.9.9 --bgp 10.9.1.1 --as 65001 --peer-as 65000"] =
+            ("../network/routed_bgp.py", "\"--address\", lab.floating, *"),
         ["buoy diff"] = ("../pair/files.py", "buoy(\"diff\""),
         ["buoy apply"] = ("../pair/files.py", "buoy(\"apply\")"),
         ["buoy apply --undo"] = ("../pair/files.py", "\"apply\", \"--undo\""),
