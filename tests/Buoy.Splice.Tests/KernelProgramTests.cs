@@ -122,7 +122,7 @@ public sealed partial class KernelProgramTests
 
     /// <summary>
     /// The client acknowledges what the local socket sent: that socket gets a copy at the number that it
-    /// expects, and the server hears how much room is left.
+    /// expects and without the echo of a clock that is not its own. The server hears how much room is left.
     /// </summary>
     [Fact]
     public void Overlap_AcknowledgementForTheLocalSocket_StandsWhereItIsExpected() => WithKernel(kernel =>
@@ -135,7 +135,8 @@ public sealed partial class KernelProgramTests
         kernel[Place].Server = new Side { Acked = 1020, Window = 9000, Expected = 620 };
         var (verdict, frame) = Run(kernel, packet.ToFrame(), mark: 0x5BACC000);
         Assert.Equal(GoOn, verdict);
-        Assert.Equal((packet with { Sequence = 1020, SelectiveAcks = [(592, 595), (590, 590)] }).ToString(),
+        Assert.Equal(
+            (packet with { Sequence = 1020, Clock = (1, 0), SelectiveAcks = [(592, 595), (590, 590)] }).ToString(),
             Packet.Read(frame).ToString());
         (verdict, frame) = Run(kernel, packet.ToFrame());
         Assert.Equal(Redirect, verdict);

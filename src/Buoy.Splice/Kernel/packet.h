@@ -86,6 +86,8 @@ INLINE u32 edge_of(const struct side *s)
 }
 
 // OF_SOCKET: SACK blocks for bytes that the local socket never sent are emptied. The node's firewall would drop them.
+// The echoed timestamp is cleared. It is the real sender's, and may be old: the socket would take its age for the
+// round trip, and each retransmission for a needless one.
 enum { READ, TRANSLATE, OF_SOCKET };
 
 // Timestamps and SACK blocks, in any order; every stack in use aligns them to words. Returns the sum's change.
@@ -117,6 +119,8 @@ INLINE u64 options(struct side *s, u32 *o, void *end, u32 words, const int how)
             n += s->add_tsval;
             next = TSECR;
         } else if (next == TSECR) {
+            if (how == OF_SOCKET)
+                PUT(sum, o[i], 0);
             n += n ? s->add_tsecr : 0;
             next = NOTHING;
         } else {
