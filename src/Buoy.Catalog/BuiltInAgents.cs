@@ -37,7 +37,8 @@ public static class BuiltInAgents
                 "No route to the address's network is made with the address."),
             Text("preferred_lft", "forever", "Preferred lifetime",
                 "Seconds for which the address may be the source of new connections (RFC 4862 section 5.5.4); 0 = "
-                    + "never, or forever. An IPv6 address that has a tunnel, or is not announced by ARP, always has 0."),
+                    + "never, or forever. An IPv6 address that has a tunnel, or is not announced by ARP, always has "
+                    + "0."),
             Flag("nodad", false, "No duplicate address detection",
                 "IPv6: the address is used without duplicate address detection, which takes about a second."),
             Number("proto", 0, "Address protocol",

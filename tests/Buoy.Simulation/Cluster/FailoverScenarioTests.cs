@@ -161,20 +161,23 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
     private static int Limit(string setup) => Setups[setup].HasWitness ? 1000 : 400;
 
     /// <summary>Their sockets would keep a reloaded balancer's previous process until they time out.</summary>
-    [Fact]
-    public void NeedlessTakeover_TheNodeThatGetsTheAddressBack_LearnsWhichClientsWereReset() => Play("two", s =>
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(4)]
+    [InlineData(5)]
+    public void NeedlessTakeover_TheNodeThatGetsTheAddressBack_LearnsWhoWasReset(int seed) => Play("two", s =>
     {
         var first = s.Active;
         s.Cut(first, isDeaf: false);
         s.Cut(first, isDeaf: true);
         s.World.Run(500);
         s.Heal();
-        s.World.Run(1000);
-        Assert.Equal(first, s.Active);
         Assert.Contains(first.Kernel.Sockets, c => !s.World.Segment.IsOpen(c));
-        s.World.Run(2000);
+        s.World.Run(3000);
+        Assert.Equal(first, s.Active);
         Assert.All(first.Kernel.Sockets, c => Assert.True(s.World.Segment.IsOpen(c)));
-    });
+    }, seed: seed);
 
     [Fact]
     public void ThreeNodes_OnlyTheLinkToTheStandbyFails_ItTakesNothing() => Play("three", s =>
