@@ -128,7 +128,13 @@ public sealed class LinuxAddressKernel : IAddressKernel
             return;
         }
 
-        _forwarding?.Apply(null, Link);
+        // A previous daemon's drain keeps its rule until the new one replaces it. Without a rule this node would reset
+        // the other nodes' connections that pass it.
+        if (openMs == 0)
+        {
+            _forwarding?.Apply(null, Link);
+        }
+
         var own = _options.Stack.Addresses(System.Net.Sockets.AddressFamily.InterNetwork)
             .FirstOrDefault(a => a.Interface == Link.Index && !a.Address.Equals(Address))?.Address;
         _control = own is not null && Info.IsIPv4 ? GuardWire.For(own, Link) : null;
