@@ -13,8 +13,7 @@ internal sealed class Client(Socket socket) : IDisposable
             sent[i] = (byte)((from + i) * 2654435761u >> 24);
         }
 
-        var sender = new Thread(() => socket.Send(sent));
-        sender.Start();
+        var sender = Task.Factory.StartNew(() => socket.Send(sent), TaskCreationOptions.LongRunning);
         for (int at = 0; at < bytes;)
         {
             int n = socket.Receive(got, at, bytes - at, SocketFlags.None);
@@ -22,7 +21,7 @@ internal sealed class Client(Socket socket) : IDisposable
             at += n;
         }
 
-        sender.Join();
+        sender.Wait();
         Assert.True(got.AsSpan().SequenceEqual(sent), "other bytes came back");
     }
 

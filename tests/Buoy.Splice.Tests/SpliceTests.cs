@@ -105,10 +105,13 @@ public sealed class SpliceTests
         world.Lose(percent);
         for (int round = 0; round < rounds; round++)
         {
-            var clients = Enumerable.Range(0, together).Select(_ => world.Connect()).ToList();
-            var work = clients.Select((c, i) => Task.Factory.StartNew(
+            // Each client talks at once. A lost SYN of another one takes a second, and silent clients are refused.
+            var clients = new Client[together];
+            var work = Enumerable.Range(0, together).Select(i => Task.Factory.StartNew(
                 () =>
                 {
+                    var c = clients[i] = world.Connect();
+
                     // Small questions, and streams both ways.
                     for (int at = 1; at < 200_000; at += i % 2 == 0 ? 997 : 100_000)
                     {
@@ -116,8 +119,12 @@ public sealed class SpliceTests
                     }
                 },
                 TaskCreationOptions.LongRunning)).ToArray();
-            Task.WaitAll(work);
-            clients.ForEach(c => c.Dispose());
+
+            // This balancer closes what is refused, so a refusal explains a client's error.
+            var error = Record.Exception(() => Task.WaitAll(work));
+            Assert.Empty(node.Refusals);
+            Assert.Null(error);
+            Array.ForEach(clients, c => c.Dispose());
             Until(() => node.Ends.Count == (round + 1) * together);
         }
 
