@@ -381,6 +381,22 @@ public sealed class ControllerTests
         Assert.Equal("false", (string?)State(c, other, node).Attribute("in_ccm"));
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Shutdown_OfANodeThatLingers_IsOrderedOnce(uint node)
+    {
+        var c = Pair();
+        c.Nodes[node].Lingers = true;
+        c.Ask(node, ControlCommand.Shutdown);
+        c.Run(3000);
+        Assert.Single(c.Log, static line => line.Contains("the DC has ordered the shutdown", StringComparison.Ordinal));
+        c.Crash(node);
+        c.View(3 - node);
+        Settle(c);
+        Assert.Equal($"node{3 - node}", Holder(c));
+    }
+
     [Fact]
     public void CibApply_WithAnOldExpect_IsRefusedWithOldData()
     {

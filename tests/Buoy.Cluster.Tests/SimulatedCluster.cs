@@ -309,6 +309,9 @@ internal sealed class SimulatedNode
     public uint[] Members { get; set; }
     public bool Dead { get; set; }
     public bool Left { get; private set; }
+
+    /// <summary>It stays in the ring when it is told to leave, as one that hands an address over.</summary>
+    public bool Lingers { get; set; }
     public EndFenced? Fenced { get; private set; }
     public HashSet<string> Running { get; private set; } = [];
 
@@ -463,7 +466,7 @@ internal sealed class SimulatedNode
                 (Left, Fenced) = (true, fenced);
                 break;
             case LeaveAndExit:
-                Left = true;
+                Left = !Lingers;
                 break;
             case LogRecord l:
                 _cluster.Log.Add($"{_cluster.Now} {Name} {l.Topic}: {l.Text}");

@@ -150,6 +150,13 @@ internal sealed class TransitionPlanner(
             return;
         }
 
+        // A node that was told to leave stays until its addresses are handed over. The next view brings the next look.
+        if (t.Synapses.All(s => s.Action.Kind == ActionKind.Pseudo || IsOrderedAlready(s.Action)))
+        {
+            _dirty = true;
+            return;
+        }
+
         if (Loops(t))
         {
             return;
@@ -159,6 +166,9 @@ internal sealed class TransitionPlanner(
         _idleSent = false;
         dispatcher.Start(t);
     }
+
+    private bool IsOrderedAlready(GraphAction action) => action.Task == "do_shutdown"
+        && (string?)StatusWriter.FindNodeByName(desk.Cib.Status, action.Node ?? "")?.Attribute("expected") == "down";
 
     private void TryAgain()
     {
