@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
-using System.Text.Json;
 using Buoy.Agents;
 using Buoy.Cib.Persistence;
 using Buoy.Cluster.Controller;
@@ -14,75 +13,14 @@ using Buoy.Membership.Configuration;
 using Buoy.Membership.Services;
 using Buoy.Network.Floating;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Buoy.Cluster.Host;
-
-/// <summary>Where the daemon keeps its things.</summary>
-public sealed record ClusterDaemonOptions
-{
-    /// <summary>Folder of the CIB.</summary>
-    public string StateFolder { get; init; } = "/var/lib/buoy/cib";
-
-    /// <summary>Folder of the control socket and the pid file.</summary>
-    public string RunFolder { get; init; } = ControlPaths.RunFolder;
-
-    /// <summary>Where log lines go (see <see cref="LineLogger"/>).</summary>
-    public ILogger Logger { get; init; } = NullLogger.Instance;
-
-    /// <summary>How long a node that comes up alone waits for the others, ms.</summary>
-    public long StartupWindowMs { get; init; } = 2000;
-
-    /// <summary>What dc-version says.</summary>
-    public string DcVersion { get; init; } = $"{typeof(ClusterDaemon).Assembly.GetName().Version!.ToString(3)}-buoy";
-
-    /// <summary>Takes SIGTERM, SIGINT and SIGHUP; off where several daemons share a process (tests).</summary>
-    public bool HandleSignals { get; init; } = true;
-
-    /// <summary>Called on the loop when the daemon listens (sd_notify).</summary>
-    public Action? Ready { get; init; }
-
-    /// <summary>Called before the daemon's loop runs, for parts of the program that share it.</summary>
-    public Action<EventLoop>? Starting { get; init; }
-
-    /// <summary>Called on the loop with corosync.conf's new state after a reload (to re-open log files and so
-    /// on).</summary>
-    public Action? Reloaded { get; init; }
-
-    /// <summary>Called on the loop when the run folder was removed and made anew: what others keep there is gone
-    /// too.</summary>
-    public Action? RunFolderMade { get; init; }
-
-    /// <summary>The floating IPs, which the executor's agents operate; null: no address is guarded.</summary>
-    public AddressNode? Addresses { get; init; }
-
-    /// <summary>What the executor's agents say of connections that the kernel can pass on; null: none are.</summary>
-    public SpliceContext? Splice { get; init; }
-
-    /// <summary>What the executor's balancers share with the other nodes; null: nothing is replicated.</summary>
-    public BalancerContext? Balancers { get; init; }
-
-    /// <summary>Files and directories, besides those of the balancers, that other nodes may have written.</summary>
-    public IReadOnlyList<string> Writable { get; init; } = [];
-
-    /// <summary>Ends the machine when this daemon does not; null: it has none.</summary>
-    public Watchdog? Watchdog { get; init; }
-
-    /// <summary>system {} of corosync.conf.</summary>
-    public SystemSettings Priority { get; init; } = new();
-
-    /// <summary>Takes the whole machine down at once.</summary>
-    public Action Panic { get; init; } = static () => { };
-
-    /// <summary>The keys of cmap that come from corosync.conf.</summary>
-    public Func<IEnumerable<KeyValuePair<string, MapValue>>> ConfigurationKeys { get; init; } = static () => [];
-}
 
 /// <summary>
 /// One node's cluster daemon: a loop that owns the engine, the controller, the executor and the control socket.
 /// Everything but the writing of the CIB happens on it.
 /// </summary>
-public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
+public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
 {
     /// <summary>While the ring's queue is full, look again after this long, ms.</summary>
     private const long RetrySendMs = 2;
@@ -558,82 +496,6 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         }
     }
 
-    private void OnRequest(long id, ControlRequest r)
-    {
-        switch (r.Command)
-        {
-            case ControlCommand.Membership:
-                _control.Answer(id, new ControlResponse(ControlStatus.Ok,
-                    JsonSerializer.Serialize(Membership(), ControlJson.Default.MembershipReport)));
-                break;
-            case var _ when _services.Handle(r) is { } answer:
-                _control.Answer(id, answer);
-                break;
-            case var _ when _sharing?.Handle(r, response => _control.Answer(id, response)) == true:
-                break;
-            case ControlCommand.History when _sharing is not null:
-                _control.Answer(id, new ControlResponse(ControlStatus.Ok, _sharing.History.Json));
-                break;
-            case ControlCommand.Drain:
-                _control.Answer(id, Drain(r));
-                break;
-            case ControlCommand.ReloadResource:
-                _reload.Ask(id, r);
-                break;
-            case ControlCommand.Reload:
-                Answer(Reload());
-                break;
-            case ControlCommand.ReopenLogs:
-                _options.Reloaded?.Invoke();
-                Answer(null);
-                break;
-            case ControlCommand.SetExpectedVotes:
-                Answer(int.TryParse(r.Arguments.GetValueOrDefault("votes"), out int votes) && votes > 0
-                    ? _engine.SetExpectedVotes(votes)
-                    : $"votes is '{r.Arguments.GetValueOrDefault("votes")}', expected a number above 0");
-                break;
-            default:
-                Feed(new ControlAsked(id, r));
-                break;
-        }
-
-        void Answer(string? error) => _control.Answer(id,
-            error is null ? new ControlResponse(ControlStatus.Ok) : new ControlResponse(ControlStatus.Error, "",
-                error));
-    }
-
-    private ControlResponse Drain(ControlRequest r)
-    {
-        if (r.Arguments.GetValueOrDefault("limit") is { } text)
-        {
-            string? resource = r.Arguments.GetValueOrDefault("resource");
-            if (!long.TryParse(text, out long ms) || ms < 0)
-            {
-                return new ControlResponse(ControlStatus.Usage, "", $"limit is '{text}', expected milliseconds");
-            }
-
-            if (_options.Addresses?.TellLeaving(resource, new LimitChanged(ms)) != true)
-            {
-                return Nothing(resource);
-            }
-        }
-
-        if (r.Arguments.ContainsKey("idle")
-            && _options.Addresses?.TellLeaving(r.Arguments.GetValueOrDefault("resource"), new IdleUnwanted()) != true)
-        {
-            return Nothing(r.Arguments.GetValueOrDefault("resource"));
-        }
-
-        var drains = _options.Addresses?.Draining().Select(d =>
-            new DrainReport(d.Resource, NameOf(d.Node, null), d.Connections, d.LeftMs, d.Answers,
-                [.. d.Clients.Select(static c => c.ToString())])).ToList() ?? [];
-        return new ControlResponse(ControlStatus.Ok,
-            JsonSerializer.Serialize(drains, ControlJson.Default.ListDrainReport));
-
-        static ControlResponse Nothing(string? resource) => new(ControlStatus.NoSuchObject, "",
-            $"this node has no draining connections{(resource is null ? "" : $" of {resource}")}");
-    }
-
     /// <summary>Another node's operator wants this node gone: no resource is stopped first.</summary>
     private void EndAtOnce(string why)
     {
@@ -658,52 +520,6 @@ public sealed class ClusterDaemon : IClusterEngineSink, IDisposable
         }
 
         return error;
-    }
-
-    private MembershipReport Membership()
-    {
-        var s = _engine.Status;
-        bool quorate = _witness.IsQuorate ?? s.Quorate;
-        return new MembershipReport
-        {
-            NodeId = _engine.LocalNodeId,
-            NodeName = _engine.LocalNodeName,
-            ClusterName = _engine.ClusterName,
-            Transport = s.Transport,
-            RingSeq = s.RingId.Seq,
-            RingRep = s.RingId.Rep,
-            State = s.State,
-            Quorate = quorate,
-            QuorumProvider = "corosync_votequorum",
-            ExpectedVotes = s.ExpectedVotes,
-            HighestExpected = s.HighestExpected,
-            TotalVotes = s.TotalVotes,
-            Quorum = s.Quorum,
-            Flags = quorate == s.Quorate ? s.Flags
-                : [.. s.Flags.Where(static f => f != "Quorate"), .. quorate ? (string[])["Quorate"] : []],
-            Members = [.. s.Nodes.Select(n =>
-                new MemberReport(n.NodeId, NameOf(n.NodeId, n.Name), n.Votes, n.Present,
-                    n.NodeId == _engine.LocalNodeId, n.Addresses))],
-            Links = [.. s.Links.Select(l => new LinkReport(
-                l.LinkId, l.LinkId == s.SpareLink ? "udp (spare)" : s.Transport == "knet" ? "udp" : s.Transport,
-                    l.Address,
-                [.. l.Peers.Select(p => new LinkPeerReport(
-                    p.NodeId, p.State, s.LinkMtus.GetValueOrDefault((l.LinkId, p.NodeId))))]))],
-            Counters = s.Counters.Concat(_controller.Counters).Concat(_options.Addresses?.Counters ?? [])
-                .Concat(_splice?.Counters ?? [])
-                .ToDictionary(static c => c.Key, static c => c.Value),
-            Protection = _splice?.Protection(id => NameOf(id, null)),
-            ProtectionDetails = _splice?.Details(id => NameOf(id, null)),
-            Takeovers = _options.Addresses is not { } floating ? null : [.. floating.Outlooks().Select(o =>
-                new TakeoverReport(o.Resource, NameOf(o.Node, null), o.Outlook.Ms, o.Outlook.Obstacle,
-                    floating.Plans.GetValueOrDefault(o.Resource).NoEarly is not null))],
-            Sharing = _sharing?.Report(),
-            Serving = _options.Addresses?.Hosts.Select(h => (h.Resource, Node: _options.Addresses.ServerOf(h.Resource)))
-                .Where(static a => a.Node is not null)
-                .ToDictionary(static a => a.Resource, a => NameOf(a.Node!.Value, null)),
-            Device = s.Device is var (brief, full) ? new DeviceReport(brief, full) : null,
-            Witness = _witness.Report(id => NameOf(id, null)),
-        };
     }
 
     /// <summary>A ring without a node list knows no names; the CIB does.</summary>

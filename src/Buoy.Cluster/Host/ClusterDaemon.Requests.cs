@@ -1,0 +1,132 @@
+using System.Text.Json;
+using Buoy.Cluster.Controller;
+using Buoy.Control;
+using Buoy.Network.Floating;
+
+namespace Buoy.Cluster.Host;
+
+// The requests on the control socket that the daemon answers without the controller.
+public sealed partial class ClusterDaemon
+{
+    private void OnRequest(long id, ControlRequest r)
+    {
+        switch (r.Command)
+        {
+            case ControlCommand.Membership:
+                _control.Answer(id, new ControlResponse(ControlStatus.Ok,
+                    JsonSerializer.Serialize(Membership(), ControlJson.Default.MembershipReport)));
+                break;
+            case var _ when _services.Handle(r) is { } answer:
+                _control.Answer(id, answer);
+                break;
+            case var _ when _sharing?.Handle(r, response => _control.Answer(id, response)) == true:
+                break;
+            case ControlCommand.History when _sharing is not null:
+                _control.Answer(id, new ControlResponse(ControlStatus.Ok, _sharing.History.Json));
+                break;
+            case ControlCommand.Drain:
+                _control.Answer(id, Drain(r));
+                break;
+            case ControlCommand.ReloadResource:
+                _reload.Ask(id, r);
+                break;
+            case ControlCommand.Reload:
+                Answer(Reload());
+                break;
+            case ControlCommand.ReopenLogs:
+                _options.Reloaded?.Invoke();
+                Answer(null);
+                break;
+            case ControlCommand.SetExpectedVotes:
+                Answer(int.TryParse(r.Arguments.GetValueOrDefault("votes"), out int votes) && votes > 0
+                    ? _engine.SetExpectedVotes(votes)
+                    : $"votes is '{r.Arguments.GetValueOrDefault("votes")}', expected a number above 0");
+                break;
+            default:
+                Feed(new ControlAsked(id, r));
+                break;
+        }
+
+        void Answer(string? error) => _control.Answer(id,
+            error is null ? new ControlResponse(ControlStatus.Ok) : new ControlResponse(ControlStatus.Error, "",
+                error));
+    }
+
+    private ControlResponse Drain(ControlRequest r)
+    {
+        if (r.Arguments.GetValueOrDefault("limit") is { } text)
+        {
+            string? resource = r.Arguments.GetValueOrDefault("resource");
+            if (!long.TryParse(text, out long ms) || ms < 0)
+            {
+                return new ControlResponse(ControlStatus.Usage, "", $"limit is '{text}', expected milliseconds");
+            }
+
+            if (_options.Addresses?.TellLeaving(resource, new LimitChanged(ms)) != true)
+            {
+                return Nothing(resource);
+            }
+        }
+
+        if (r.Arguments.ContainsKey("idle")
+            && _options.Addresses?.TellLeaving(r.Arguments.GetValueOrDefault("resource"), new IdleUnwanted()) != true)
+        {
+            return Nothing(r.Arguments.GetValueOrDefault("resource"));
+        }
+
+        var drains = _options.Addresses?.Draining().Select(d =>
+            new DrainReport(d.Resource, NameOf(d.Node, null), d.Connections, d.LeftMs, d.Answers,
+                [.. d.Clients.Select(static c => c.ToString())])).ToList() ?? [];
+        return new ControlResponse(ControlStatus.Ok,
+            JsonSerializer.Serialize(drains, ControlJson.Default.ListDrainReport));
+
+        static ControlResponse Nothing(string? resource) => new(ControlStatus.NoSuchObject, "",
+            $"this node has no draining connections{(resource is null ? "" : $" of {resource}")}");
+    }
+
+    private MembershipReport Membership()
+    {
+        var s = _engine.Status;
+        bool quorate = _witness.IsQuorate ?? s.Quorate;
+        return new MembershipReport
+        {
+            NodeId = _engine.LocalNodeId,
+            NodeName = _engine.LocalNodeName,
+            ClusterName = _engine.ClusterName,
+            Transport = s.Transport,
+            RingSeq = s.RingId.Seq,
+            RingRep = s.RingId.Rep,
+            State = s.State,
+            Quorate = quorate,
+            QuorumProvider = "corosync_votequorum",
+            ExpectedVotes = s.ExpectedVotes,
+            HighestExpected = s.HighestExpected,
+            TotalVotes = s.TotalVotes,
+            Quorum = s.Quorum,
+            Flags = quorate == s.Quorate ? s.Flags
+                : [.. s.Flags.Where(static f => f != "Quorate"), .. quorate ? (string[])["Quorate"] : []],
+            Members = [.. s.Nodes.Select(n =>
+                new MemberReport(n.NodeId, NameOf(n.NodeId, n.Name), n.Votes, n.Present,
+                    n.NodeId == _engine.LocalNodeId, n.Addresses))],
+            Links = [.. s.Links.Select(l => new LinkReport(
+                l.LinkId, l.LinkId == s.SpareLink ? "udp (spare)" : s.Transport == "knet" ? "udp" : s.Transport,
+                    l.Address,
+                [.. l.Peers.Select(p => new LinkPeerReport(
+                    p.NodeId, p.State, s.LinkMtus.GetValueOrDefault((l.LinkId, p.NodeId))))]))],
+            Counters = s.Counters.Concat(_controller.Counters).Concat(_options.Addresses?.Counters ?? [])
+                .Concat(_splice?.Counters ?? [])
+                .ToDictionary(static c => c.Key, static c => c.Value),
+            Protection = _splice?.Protection(id => NameOf(id, null)),
+            ProtectionDetails = _splice?.Details(id => NameOf(id, null)),
+            Takeovers = _options.Addresses is not { } floating ? null : [.. floating.Outlooks().Select(o =>
+                new TakeoverReport(o.Resource, NameOf(o.Node, null), o.Outlook.Ms, o.Outlook.Obstacle,
+                    floating.Plans.GetValueOrDefault(o.Resource).NoEarly is not null))],
+            Sharing = _sharing?.Report(),
+            Serving = _options.Addresses?.Hosts.Select(h => (h.Resource, Node: _options.Addresses.ServerOf(h.Resource)))
+                .Where(static a => a.Node is not null)
+                .ToDictionary(static a => a.Resource, a => NameOf(a.Node!.Value, null)),
+            Device = s.Device is var (brief, full) ? new DeviceReport(brief, full) : null,
+            Witness = _witness.Report(id => NameOf(id, null)),
+        };
+    }
+}
