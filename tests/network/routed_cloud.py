@@ -30,11 +30,15 @@ def start() -> tuple[RoutedLab, Provider]:
     return lab, provider
 
 
-def move_and_crash(lab: RoutedLab, limit: float, at_a_move: tuple[str, ...] = ()) -> None:
+def open_protected(lab: RoutedLab) -> None:
     # The balancer protects connections once a server has responded to the floating IP, so after the first claim.
     lab.active()
     time.sleep(3)
     lab.open(50)
+
+
+def move_and_crash(lab: RoutedLab, limit: float, at_a_move: tuple[str, ...] = ()) -> None:
+    open_protected(lab)
     move(lab, 40)
     time.sleep(6)
     gap = lab.expect("a planned move", at_a_move)["gap"]
@@ -63,7 +67,7 @@ def api_down(seconds: int) -> RoutedLab:
     """Nothing moves and nothing fails. A move that is asked for meanwhile waits on the previous node."""
     lab, provider = start()
     one_active(lab, "announce=command announce_command=/run/move")
-    lab.open(50)
+    open_protected(lab)
     first, calls = lab.active(), len(provider.calls)
     provider.is_down = True
     time.sleep(seconds)
