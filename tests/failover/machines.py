@@ -221,7 +221,8 @@ class Machine:
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(first, signal.SIGKILL)
             return not self.is_on()
-        if not until(30, is_off, 0.1):
+        # Linux has been seen to hold on to a deleted IPv6 interface for 90 s.
+        if not until(150, is_off, 0.1):
             raise LabError(f"{self.name} cannot be switched off")
 
     def run(self, command, timeout=60):
