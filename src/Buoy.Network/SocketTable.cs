@@ -33,6 +33,7 @@ public sealed class SocketTable : IDisposable
     /// <summary>Clients that <see cref="SocketFlows.Clients"/> names at most.</summary>
     public const int MostClients = 16;
 
+    private const ushort ByFamily = 20;
     private const int RequestBytes = 56, MessageBytes = 72;
     private const int Established = 1, SynReceived = 3, FinWait1 = 4, Close = 7, CloseWait = 8, LastAck = 9;
     private const int TimeWait = 6, Listen = 10;
@@ -133,6 +134,42 @@ public sealed class SocketTable : IDisposable
         return request.Ask(_socket) == 0;
     }
 
+    /// <summary>
+    /// Removes what an earlier connection with the same ports has left in TIME-WAIT. For a minute, that socket would
+    /// swallow the client's packets instead of resetting them. Linux can do this from 6.0 on.
+    /// </summary>
+    public void EndTimeWait(IPAddress address, FlowKey flow, int link)
+    {
+        const byte timeWaitTimer = 3;
+        bool v4 = address.AddressFamily == AddressFamily.InterNetwork;
+        var request = new NetlinkWriter(ByFamily, 0, ++_sequence, RequestBytes);
+        var body = request.Body;
+        (body[0], body[1]) = (v4 ? FamilyIPv4 : FamilyIPv6, Tcp);
+        BinaryPrimitives.WriteUInt16BigEndian(body[8..], flow.Port);
+        BinaryPrimitives.WriteUInt16BigEndian(body[10..], flow.ClientPort);
+        _ = address.TryWriteBytes(body[12..], out _);
+        _ = flow.Address(v4).TryWriteBytes(body[28..], out _);
+        BinaryPrimitives.WriteInt32LittleEndian(body[44..], link);
+        body[48..].Fill(0xFF); // any cookie
+        _socket.Send(request.Finish());
+        ReadOnlySpan<byte> response = _buffer.AsSpan(0, Math.Max(0, _socket.Receive(_buffer)));
+        if (NetlinkFrame.Next(ref response, out var frame) && frame.Sequence == _sequence
+            && frame is { Type: ByFamily, Body.Length: >= MessageBytes } && frame.Body[2] == timeWaitTimer)
+        {
+            // The response has the socket's cookie, so a new connection with these ports is safe.
+            _ = Reset(new IdleSocket(0, [frame.Body[0], .. frame.Body.Slice(4, 48)]));
+        }
+    }
+
+    /// <summary>Resets the connections with the address that this node has not closed.</summary>
+    public void ResetAll(IPAddress address)
+    {
+        foreach (var socket in Idle(address, null))
+        {
+            _ = Reset(socket);
+        }
+    }
+
     /// <summary>Ports at which somebody listens who is reached at the address.</summary>
     public SortedSet<ushort> OpenPorts(IPAddress address)
     {
@@ -216,8 +253,8 @@ public sealed class SocketTable : IDisposable
     /// </summary>
     private void Dump(byte family, uint states, byte[]? own, Visitor visit, int extension = 0)
     {
-        const ushort byFamily = 20, dump = 0x300, bytecode = 1;
-        var request = new NetlinkWriter(byFamily, dump, ++_sequence, RequestBytes);
+        const ushort dump = 0x300, bytecode = 1;
+        var request = new NetlinkWriter(ByFamily, dump, ++_sequence, RequestBytes);
         (request.Body[0], request.Body[1]) = (family, Tcp);
         request.Body[2] = (byte)(extension == 0 ? 0 : 1 << (extension - 1));
         BinaryPrimitives.WriteUInt32LittleEndian(request.Body[4..], states);
@@ -243,7 +280,7 @@ public sealed class SocketTable : IDisposable
                     throw new LinuxException("sock_diag", errno);
                 }
 
-                if (frame.Sequence == _sequence && frame is { Type: byFamily, Body.Length: >= MessageBytes })
+                if (frame.Sequence == _sequence && frame is { Type: ByFamily, Body.Length: >= MessageBytes })
                 {
                     visit(frame.Body[1], frame.Body);
                 }

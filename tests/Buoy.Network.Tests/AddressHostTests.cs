@@ -115,6 +115,40 @@ public sealed class AddressHostTests
         Assert.DoesNotContain(t.Kernel.Connections().All, static f => f.Port == 8443);
     });
 
+    [Theory]
+    [InlineData("10.9.0.20", "10.9.0.20")]
+    [InlineData("10.9.0.20", "::")]
+    [InlineData("fd09::77:20", "::")]
+    public void ResetClients_EndsTimeWaitOfTheirPorts_AndNoLivingConnection(string address, string bind) =>
+        Run(IPAddress.Parse(address), t =>
+        {
+            static int InTimeWait() => File.ReadLines("/proc/thread-self/net/tcp")
+                .Concat(File.ReadLines("/proc/thread-self/net/tcp6"))
+                .Count(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[3] == "06");
+            Assert.SkipWhen(Environment.OSVersion.Version.Major < 6, "this kernel cannot end TIME-WAIT");
+            NetNamespace.Ip("link set lo up");
+            t.Take();
+            using var listener = bind == "::" ? TcpListener.Create(8443) : new TcpListener(Vip, 8443);
+            listener.Start();
+            using var living = new TcpClient(address, 8443);
+            using var served = listener.AcceptSocket();
+            using var client = new TcpClient(address, 8443);
+            var accepted = listener.AcceptSocket();
+            FlowKey[] flows = [.. t.Kernel.Connections().All.Where(static f => f.Port == 8443)];
+            accepted.Shutdown(SocketShutdown.Send);
+            Assert.Equal(-1, client.GetStream().ReadByte());
+            client.Client.Shutdown(SocketShutdown.Send);
+            Assert.Equal(0, accepted.Receive(new byte[1]));
+            accepted.Dispose();
+            Assert.Equal((2, 1), (flows.Length, InTimeWait()));
+
+            t.Kernel.ResetClients(flows);
+
+            Assert.Equal(0, InTimeWait());
+            living.GetStream().WriteByte(7);
+            Assert.Equal(1, served.Receive(new byte[1]));
+        });
+
     [Fact]
     public void HalfOpenConnection_WhoseClientIgnoresItsSynAcks_KeepsNoDrainGoing() => Run(Vip, t =>
     {

@@ -298,6 +298,7 @@ public sealed class LinuxAddressKernel : IAddressKernel
         bool v4 = _wire.Protocol == PacketSocket.ProtocolArp;
         foreach (var flow in flows)
         {
+            _options.Sockets.EndTimeWait(Address, flow, Link.Index);
             _ = socket.Provoke(flow.Port, flow.Address(v4), flow.ClientPort);
         }
     }
