@@ -337,6 +337,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             var served = DrainKeeper.Addresses(options.StateDirectory);
             foreach (var address in Stack.KeptLocal().Where(a => !served.Contains(a)))
             {
+                // No packet reaches these sockets any more. They would keep an old balancer until their time-outs.
+                (_sockets ??= new SocketTable()).ResetAll(address);
                 Stack.EndLocal(address);
                 options.Log(new AgentLogLine("guard", "start", true,
                     $"{address} was left on this node by a daemon that was killed after a planned move: it was "

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.Floating;
@@ -152,6 +153,26 @@ public sealed class AddressGuardTests
         Assert.Equal(7, Run(bench, "monitor", ("ip", "10.9.0.20"), ("nic", "v0")).Rc);
         Assert.DoesNotContain("10.9.0.20/", NetNamespace.Ip("-o addr show dev v0"));
         Assert.Empty(session.Resources());
+    });
+
+    [Fact]
+    public void Daemon_AfterOneThatWasKilledWhileItDrained_ResetsItsConnections() => NetNamespace.Run(() =>
+    {
+        NetNamespace.Ip("link set lo up");
+        using var stack = new NetworkStack();
+        using var sockets = new SocketTable();
+        stack.KeepLocal(Vip, stack.Link("v0")!.Index);
+        using var listener = new TcpListener(IPAddress.Any, 8443);
+        listener.Start();
+        using var drained = new TcpClient("10.9.0.20", 8443);
+        using var other = new TcpClient("127.0.0.1", 8443);
+        Assert.NotEmpty(sockets.Open(Vip));
+
+        using var bench = new Bench(guard: new AddressNode());
+
+        Assert.Empty(stack.KeptLocal());
+        Assert.Empty(sockets.Open(Vip));
+        Assert.Equal(2, sockets.Open(IPAddress.Loopback).Count);
     });
 
     private static void InNamespace(Action<Bench, NftSession> body) => NetNamespace.Run(() =>
