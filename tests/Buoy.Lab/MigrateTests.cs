@@ -252,6 +252,16 @@ public sealed class MigrateTests
     }
 
     [Fact]
+    public void Write_OfASecret_KeepsOtherUsersOut()
+    {
+        var directory = Directory.CreateTempSubdirectory("buoy-migrate-");
+        Array.ForEach(["one", "two"], text => MigrateCommand.Write($"{directory}/a", text, isSecret: true));
+        bool[] areOpen = [.. directory.GetFiles().Select(static f => f.UnixFileMode.HasFlag(UnixFileMode.OtherRead))];
+        directory.Delete(recursive: true);
+        Assert.Equal([false, false], areOpen);
+    }
+
+    [Fact]
     public void Cib_OfPacemaker_HasItsObstaclesNamed() => Assert.Equal(
         [
             "bundle 'b': bundles are not supported yet", "primitive 'dlm': Buoy cannot run ocf:pacemaker:controld",

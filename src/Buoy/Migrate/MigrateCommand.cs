@@ -82,7 +82,7 @@ internal static class MigrateCommand
             }
             else
             {
-                Write(Path.Combine(Directory.CreateDirectory(into).FullName, name), text);
+                Write(Path.Combine(Directory.CreateDirectory(into).FullName, name), text, name == "bird.conf");
             }
         }
 
@@ -96,7 +96,8 @@ internal static class MigrateCommand
     }
 
     /// <summary>No file is lost: neither the one that is replaced nor one that an earlier run has kept.</summary>
-    internal static void Write(string path, string text)
+    /// <param name="isSecret">It may have passwords, so other users cannot read a new file.</param>
+    internal static void Write(string path, string text, bool isSecret = false)
     {
         if (File.Exists(path) && File.ReadAllText(path) != text)
         {
@@ -106,7 +107,12 @@ internal static class MigrateCommand
             Console.Error.WriteLine($"kept the former one as {kept}");
         }
 
-        File.WriteAllText(path, text);
+        const UnixFileMode Secret = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
+        using var file = new StreamWriter(path, new FileStreamOptions
+        {
+            Mode = FileMode.Create, Access = FileAccess.Write, UnixCreateMode = isSecret ? Secret : null,
+        });
+        file.Write(text);
     }
 
     /// <exception cref="FormatException">A file or a node is wrong.</exception>
