@@ -174,12 +174,16 @@ public sealed class FailoverTests
         c.World.Buoy(other, null, "crm_resource", "--wait").Require("idle without the sleeper");
         string balancer = c.BalancerPid(other);
         int logged = c.Log(other).Length;
+        c.Client.Mark("the other node serves");
         c.World.Signal(active, "CONT", daemon).Require("continue");
         c.AwaitAllOnline("the sleeper is back");
         c.WaitIdle();
         Assert.Equal(other, c.Holder());
         Assert.Equal(balancer, c.BalancerPid(other));
-        Assert.DoesNotContain($"stop on {other}", c.Log(other)[logged..]);
+
+        // The cluster sees both run, and restarts in place as after a split brain. The service must go on through that.
+        Assert.False(c.Log(other)[logged..].Contains(" handover: ", StringComparison.Ordinal), c.Logs());
+        Assert.True(c.Client.Mark("the sleeper is back") is { Requests: > 0, Failed: 0 }, c.Logs());
     }
 
     [Fact]
