@@ -312,7 +312,7 @@ public sealed partial class AddressHost
             MayRenew = _node.Denied is null,
             AllowsEarly = plan.NoEarly is null && _node.Beats,
             MayTakeEarly = Obstacle(plan) is null,
-            Neighbours = _neighbours.Verdict(now),
+            Neighbours = _neighbours.Verdict(now, p.Guard.State == GuardState.Probing),
             HasWitness = _node.HasWitness,
             HasShortRight = _node.HasShortRight,
             IsRingSilent = _node.Suspicious,

@@ -30,8 +30,9 @@ internal sealed class NeighbourCheck
     /// <summary>The start that a suspicion was for comes a moment after it.</summary>
     public bool IsUrgent(long now) => now < _urgentUntil;
 
-    public NeighbourVerdict Verdict(long now) => !_expected ? NeighbourVerdict.Unknown
-        : IsUrgent(now) && _answeredAt - _since >= SteadyMs - UrgentMs && now - _answeredAt <= GapMs
+    /// <param name="isProbing">Its result counts only if they responded throughout. Later probes need no wait.</param>
+    public NeighbourVerdict Verdict(long now, bool isProbing) => !_expected ? NeighbourVerdict.Unknown
+        : IsUrgent(now) && (!isProbing || _answeredAt - _since >= SteadyMs - UrgentMs) && now - _answeredAt <= GapMs
             ? NeighbourVerdict.Respond : NeighbourVerdict.Silent;
 
     /// <summary>True: the neighbours are to be asked now.</summary>
