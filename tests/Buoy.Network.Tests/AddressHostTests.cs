@@ -181,6 +181,35 @@ public sealed class AddressHostTests
         Assert.Equal(-1, client.GetStream().ReadByte());
     });
 
+    [Theory]
+    [InlineData("10.9.0.20", "10.9.0.2")]
+    [InlineData("fd09::20", "fd09::2")]
+    public void NewClient_IsToldAtOnce_AndNoOtherPacketIs(string floating, string other) =>
+        Run(IPAddress.Parse(floating), t =>
+        {
+            NetNamespace.Ip($"addr replace {other}/{(other.Contains(':') ? "64 nodad" : "24")} dev v1");
+            var (told, from) = (new List<FlowKey>(), IPAddress.Parse(other));
+            t.Node.SendHeartbeat = datagram => told.AddRange(NewClients.Is(datagram)
+                ? NewClients.Read(datagram, _ => t.Node.Heartbeats.Key)!.Value.Flows : []);
+            t.Node.SetReleases(ignoreUnknown: true, areCurrent: true);
+            t.Take();
+            using TcpListener listener = new(t.Kernel.Address, 8443), elsewhere = new(from, 8444);
+            listener.Start();
+            elsewhere.Start();
+            using var stranger = new TcpClient(new IPEndPoint(t.Kernel.Address, 4999));
+            stranger.Connect(from, 8444);
+            ushort[] ports = [.. Enumerable.Range(5000, 2 * NewClients.AtOnce + 1).Select(static p => (ushort)p)];
+            foreach (ushort port in ports)
+            {
+                using var client = new TcpClient(new IPEndPoint(from, port));
+                client.Connect(t.Kernel.Address, 8443);
+                client.Client.Send("GET"u8);
+            }
+
+            t.Loop.Until(() => told.Count >= ports.Length);
+            Assert.Equal(ports.Select(p => FlowKey.Of(from.GetAddressBytes(), p, 8443)), told);
+        });
+
     [Fact]
     public void DaemonThatEnds_StoresAlsoItsYoungestClients() => Run(Vip, t =>
     {

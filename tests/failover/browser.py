@@ -2,6 +2,7 @@
 import json
 import os
 import select
+import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -14,6 +15,16 @@ EVENTS, DELAYS = ("poweroff", "reboot", "powercut"), (0, 0.5, 2, 10)
 # TCP sends a lost SYN again after a second.
 ALLOWED, ALLOWED_WITH_LOST_SYN = 0.7, 1.2
 PATIENCE = 20
+HALF_A_REQUEST = f"""
+import socket
+connection = socket.create_connection(("{FLOATING_IP}", 32700), {PATIENCE})
+connection.sendall(b"GET / HTTP/1.1")
+print("sent")
+try:
+    connection.recv(1)
+except ConnectionResetError:
+    print("reset")
+"""
 
 
 class Chromium:
@@ -82,6 +93,9 @@ def press_f5(cluster, chromium, event, delay):
     for page in chromium.load("Page.navigate", url=PAGE), chromium.load("Page.reload"):
         if not is_statistics(page):
             raise LabError(f"the statistics page does not load before the {event}: {page}")
+    if event == "powercut":
+        # It is over in an instant, so F5 must not come first. That case is cut_a_request.
+        node.cable("down")
     with ThreadPoolExecutor(1) as pool:
         fault = pool.submit(getattr(Faults(cluster), event), node, None)
         time.sleep(delay)
@@ -89,6 +103,25 @@ def press_f5(cluster, chromium, event, delay):
     fault.result()
     node.power_on()
     return page
+
+
+def cut_a_request(cluster):
+    """F5 just before the power goes: the request is acknowledged, and the response never comes.
+
+    Returns the seconds from the power cut until the client is reset; None if it still waits.
+    """
+    node = cluster.active
+    client = cluster.lab.spawn("client", sys.executable, "-uc", HALF_A_REQUEST)
+    if client.stdout.readline() != "sent\n":
+        raise LabError("the statistics page takes no connection")
+    began = now()
+    with ThreadPoolExecutor(1) as pool:
+        fault = pool.submit(node.cut_power)
+        is_reset = client.stdout.readline() == "reset\n"
+        seconds = now() - began if is_reset else None
+    fault.result()
+    node.power_on()
+    return seconds
 
 
 def judge(page, event, delay):

@@ -174,10 +174,21 @@ def counted(run):
 
 def browser_steps(images):
     """With the example's files as they are. One result for each event and delay."""
-    def step(event, delay):
+    def rest():
         cluster.start_client()
         cluster.require_rest()
         cluster.client.ask("end 0")
+
+    def request_step():
+        rest()
+        seconds = browser.cut_a_request(cluster)
+        is_kept = seconds is not None and seconds <= browser.ALLOWED
+        print("a request during a powercut: " + ("no reset" if seconds is None else f"reset after {seconds:.2f} s")
+              + (": ok" if is_kept else ": FAILED"), flush=True)
+        return is_kept
+
+    def step(event, delay):
+        rest()
         page, stalls = watched(lambda: browser.press_f5(cluster, chromium, event, delay))
         saw, is_kept = browser.judge(page, event, delay)
         is_void = not is_kept and browser.is_statistics(page) and any(b - a >= STALL for a, b in stalls)
@@ -191,7 +202,8 @@ def browser_steps(images):
     cluster.start()
     chromium = browser.Chromium(cluster.lab)
     try:
-        return [counted(lambda: step(event, delay)) for event in browser.EVENTS for delay in browser.DELAYS]
+        return [request_step(),
+                *(counted(lambda: step(event, delay)) for event in browser.EVENTS for delay in browser.DELAYS)]
     finally:
         chromium.close()
         cluster.close()

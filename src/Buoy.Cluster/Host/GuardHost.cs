@@ -64,11 +64,7 @@ internal sealed class GuardHost : IDisposable
         _pathsAt = 0;
     }
 
-    public void OnTurn()
-    {
-        _standing.OnTurn();
-        FindPaths();
-    }
+    public void OnTurn() => _standing.OnTurn();
 
     public void OnQuorum(bool quorate) => _standing.OnQuorum(quorate);
 
@@ -94,7 +90,6 @@ internal sealed class GuardHost : IDisposable
             TellRing();
             _context.TokenMs = _engine.TokenMs;
             _standing.Look();
-            FindPaths();
             _ = _loop.ScheduleAligned(LookMs, Look);
         }
     }
@@ -108,6 +103,7 @@ internal sealed class GuardHost : IDisposable
 
     private void SendHeartbeat(ReadOnlySpan<byte> datagram)
     {
+        FindPaths();
         foreach (var path in _paths)
         {
             _link.Send(datagram, path);
@@ -134,7 +130,7 @@ internal sealed class GuardHost : IDisposable
     /// </summary>
     private void FindPaths()
     {
-        if (!_context.Beats || EventLoop.Now < _pathsAt)
+        if (EventLoop.Now < _pathsAt)
         {
             return;
         }

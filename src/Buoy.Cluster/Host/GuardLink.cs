@@ -236,7 +236,7 @@ internal sealed class GuardLink : IDisposable
         while (socket.Fd >= 0 && (n = socket.Receive(_buffer, out var from)) >= 0)
         {
             var message = _buffer.AsSpan(0, n);
-            if (Heartbeats.Is(message))
+            if (Heartbeats.Is(message) || NewClients.Is(message))
             {
                 _context.HearHeartbeat(message);
                 continue;

@@ -10,7 +10,7 @@ namespace Buoy.Linux;
 public sealed unsafe partial class PacketSocket : IDisposable
 {
     /// <summary>Ethernet protocols (linux/if_ether.h).</summary>
-    public const ushort ProtocolArp = 0x0806, ProtocolIPv6 = 0x86DD;
+    public const ushort ProtocolIPv4 = 0x0800, ProtocolArp = 0x0806, ProtocolIPv6 = 0x86DD;
 
     private const byte OtherHost = 3;
     private const int AfPacket = 17, SockDgram = 2, SockCloexec = 0x80000, SockNonblock = 0x800, Eagain = 11, Eintr = 4;
@@ -26,7 +26,8 @@ public sealed unsafe partial class PacketSocket : IDisposable
     /// <summary>
     /// Opens it on interface <paramref name="index"/>. <paramref name="receive"/> false: it only sends.
     /// </summary>
-    public static PacketSocket Open(int index, ushort protocol, bool receive)
+    /// <param name="filter">Steps of <see cref="Filter"/>, which apply from the first packet on.</param>
+    public static PacketSocket Open(int index, ushort protocol, bool receive, ReadOnlySpan<ulong> filter = default)
     {
         int fd = socket(AfPacket, SockDgram | SockCloexec | SockNonblock, 0);
         if (fd < 0)
@@ -36,14 +37,49 @@ public sealed unsafe partial class PacketSocket : IDisposable
 
         var result = new PacketSocket(fd, index, protocol);
         SockaddrLl address = result.Address(receive ? protocol : (ushort)0, default);
-        if (bind(fd, &address, sizeof(SockaddrLl)) < 0)
+        try
         {
-            int errno = Marshal.GetLastPInvokeError();
+            if (!filter.IsEmpty)
+            {
+                Attach(fd, filter);
+            }
+
+            Check(bind(fd, &address, sizeof(SockaddrLl)), "bind(AF_PACKET)");
+            return result;
+        }
+        catch (LinuxException)
+        {
             result.Dispose();
-            throw new LinuxException("bind(AF_PACKET)", errno);
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Opens one that receives the TCP SYNs to an address (4 or 16 bytes) on all interfaces. Those behind IPv6
+    /// extension headers are left out.
+    /// </summary>
+    public static PacketSocket OpenForSyns(ReadOnlySpan<byte> address)
+    {
+        const ushort Word = 0x20, Half = 0x28, Byte = 0x30, ByteBehind = 0x50, HeaderLength = 0xB1, And = 0x54;
+        const ushort IsEqual = 0x15, Return = 0x06;
+        const uint Tcp = 6, FlagsAt = 13, Syn = 2, Ack = 16, FragmentOffset = 0x1FFF;
+        bool v4 = address.Length == 4;
+        var steps = new List<(ushort Code, uint Value)>();
+        for (int i = 0; i < address.Length; i += 4)
+        {
+            steps.Add((Word, (uint)((v4 ? 16 : 24) + i)));
+            steps.Add((IsEqual, BinaryPrimitives.ReadUInt32BigEndian(address[i..])));
         }
 
-        return result;
+        steps.AddRange(v4
+            ? [(Byte, 9), (IsEqual, Tcp), (Half, 6), (And, FragmentOffset), (IsEqual, 0), (HeaderLength, 0),
+                (ByteBehind, FlagsAt)]
+            : [(Byte, 6), (IsEqual, Tcp), (Byte, 40 + FlagsAt)]);
+        steps.AddRange([(And, Syn | Ack), (IsEqual, Syn), (Return, 0xFFFF), (Return, 0)]);
+
+        // Each comparison that fails goes to the last step.
+        return Open(0, v4 ? ProtocolIPv4 : ProtocolIPv6, receive: true, [.. steps.Select((s, i) =>
+            Filter(s.Code, 0, s.Code == IsEqual ? (byte)(steps.Count - 2 - i) : (byte)0, s.Value))]);
     }
 
     /// <summary>

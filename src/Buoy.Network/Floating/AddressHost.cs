@@ -436,6 +436,7 @@ public sealed partial class AddressHost
         }
 
         Publish(p);
+        _clients.Listen(p.Kernel);
         ReportOutage();
         if (_split.HasEnded(_peers, Now) && Answers)
         {

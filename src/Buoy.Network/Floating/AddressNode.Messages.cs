@@ -142,9 +142,19 @@ public sealed partial class AddressNode
         return true;
     }
 
-    /// <summary>A datagram that may be a heartbeat.</summary>
+    /// <summary>A datagram that may be a heartbeat, or name new clients.</summary>
     public void HearHeartbeat(ReadOnlySpan<byte> datagram)
     {
+        if (NewClients.Is(datagram))
+        {
+            if (NewClients.Read(datagram, Heartbeats.KeyOf) is var (node, resource, flows))
+            {
+                Array.Find(_all, h => h.Name == resource)?.PeerOf(node).NewClients.Add(flows, Clock.Now);
+            }
+
+            return;
+        }
+
         long before = ShortRightUntil;
         if (!Heartbeats.Read(datagram, Node, Clock.Now, _receiver ??= OnStatus))
         {

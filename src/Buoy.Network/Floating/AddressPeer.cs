@@ -33,6 +33,8 @@ public sealed class AddressPeer(uint node, PeerContact contact)
     /// <summary>Its connections that have sockets. Their clients are reset when it is lost.</summary>
     public HashSet<FlowKey> Clients { get; } = [];
 
+    public NewClients NewClients { get; } = new();
+
     /// <summary>Probes through its forwarding rule that have not come back, in a row.</summary>
     public int Misses { get; set; }
 

@@ -68,6 +68,8 @@ public sealed class Heartbeats(byte[] key)
 
     public PeerContact Of(uint node) => _peers.TryGetValue(node, out var peer) ? peer : _peers[node] = new();
 
+    public byte[]? KeyOf(uint node) => _peers.GetValueOrDefault(node)?.Key;
+
     /// <summary>A member's key. True: it is that of another daemon than before.</summary>
     public bool SetKey(uint node, ReadOnlySpan<byte> theirs)
     {

@@ -78,6 +78,12 @@ public interface IAddressKernel : IDisposable
     /// <summary>Those whose client does not know of an end.</summary>
     IReadOnlyCollection<FlowKey> Established();
 
+    /// <summary>
+    /// Calls back once, with up to <see cref="NewClients.AtOnce"/> connections whose SYN has arrived. It listens from
+    /// the first call until <see cref="Close"/>.
+    /// </summary>
+    void AwaitNewClients(Action<IReadOnlyList<FlowKey>> heard);
+
     IReadOnlyCollection<ushort> OpenPorts();
 
     void CloseConnections(bool onlyIdle);

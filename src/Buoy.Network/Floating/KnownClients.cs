@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
@@ -11,10 +12,13 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     /// <summary>The socket table is read no more than this part of the time: the loop has leases to renew.</summary>
     private const int CostPart = 20;
 
+    /// <summary>Datagrams with new clients that need not keep their distance.</summary>
+    private const int Burst = 20;
+
     private readonly ClientLedger _ledger = new();
     private readonly LostClients _lost = new();
     private HashSet<FlowKey> _stored = [];
-    private long _ledgerAt, _checkAt, _checksSince;
+    private long _ledgerAt, _checkAt, _checksSince, _listenAt = PeerContact.Never;
     private (bool IsOffering, bool Drains) _leaving;
     private bool _isUnchecked;
 
@@ -27,7 +31,8 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     public void Repeat() => _ledger.Restart();
 
     /// <summary>A node has a new daemon, which may know nothing of the clients that it had.</summary>
-    public void OnNewDaemon(AddressPeer peer) => _lost.Add(peer.Clients, areCertain: false);
+    public void OnNewDaemon(AddressPeer peer) =>
+        _lost.Add([.. peer.Clients, .. peer.NewClients.Take()], areCertain: false);
 
     /// <summary>Takes those that a previous daemon knew.</summary>
     public void Load(IAddressKernel kernel)
@@ -77,6 +82,15 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         _ledgerAt = now + Math.Max(ClientLedger.LookMs - AddressTimes.HeartbeatMs, CostPart * (Now - now));
     }
 
+    /// <summary>Has the other nodes told of each new client of the active node.</summary>
+    public void Listen(IAddressKernel kernel)
+    {
+        if (Now >= _listenAt && host.Kernel == kernel && host.Machine!.Role == AddressRole.Active && node.SendsClients)
+        {
+            host.Try("new clients", () => kernel.AwaitNewClients(flows => TellNew(kernel, flows)));
+        }
+    }
+
     /// <summary>Stores also the connections that no look has seen yet.</summary>
     public void StoreAll(IAddressKernel kernel, ISplicedDrain? spliced)
     {
@@ -99,10 +113,11 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         for (int i = 0; i < host.Peers.Count; i++)
         {
             var peer = host.Peers[i];
-            if (peer.Clients.Count > 0 && server is { } s && IsLost(m, peer, s))
+            peer.NewClients.Forget(peer.Contact.HeardAt);
+            if (peer.Clients.Count + peer.NewClients.Count > 0 && server is { } s && IsLost(m, peer, s))
             {
                 taken += s.Node == node.Node ? peer.Clients.Count : 0;
-                _lost.Add(peer.Clients, areCertain: s.Node == node.Node);
+                _lost.Add([.. peer.Clients, .. peer.NewClients.Take()], areCertain: s.Node == node.Node);
                 peer.Clients.Clear();
             }
         }
@@ -121,6 +136,14 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         {
             host.Say(word);
         }
+    }
+
+    private void TellNew(IAddressKernel kernel, IReadOnlyList<FlowKey> flows)
+    {
+        node.SendHeartbeat(NewClients.Write(node.Heartbeats.Key, node.Node, host.Name, flows,
+            kernel.Address.AddressFamily == AddressFamily.InterNetwork));
+        _listenAt = Math.Max(_listenAt, Now - (Burst * NewClients.GapMs)) + NewClients.GapMs;
+        node.Clock.After(Math.Max(0, _listenAt - Now), () => Listen(kernel));
     }
 
     /// <summary>The node that clients reach, as far as this one can tell.</summary>

@@ -53,7 +53,6 @@ public sealed record AddressKernelOptions
 /// <summary>A floating IP in Linux: packet sockets, nf_tables, netlink and the socket table.</summary>
 public sealed class LinuxAddressKernel : IAddressKernel
 {
-    private const ushort ProtocolIPv4 = 0x0800;
     private const int LocalRoute = 2, LocalRouteMs = 50;
     private readonly EventLoop _loop;
     private readonly AddressKernelOptions _options;
@@ -65,6 +64,7 @@ public sealed class LinuxAddressKernel : IAddressKernel
     private AddressHost? _host;
     private IAddressLease? _lease;
     private PacketSocket? _socket, _prober;
+    private SynListener? _syns;
     private Announcer? _announcer;
 
     /// <summary>Probes for this node's own address. Who answers those too is the network, and no owner.</summary>
@@ -276,7 +276,7 @@ public sealed class LinuxAddressKernel : IAddressKernel
 
         bool hasReturned = _forwarding.HasReturned(to);
         _prober ??= PacketSocket.OpenSender(
-            _wire.Protocol == PacketSocket.ProtocolIPv6 ? PacketSocket.ProtocolIPv6 : ProtocolIPv4);
+            _wire.Protocol == PacketSocket.ProtocolIPv6 ? PacketSocket.ProtocolIPv6 : PacketSocket.ProtocolIPv4);
         _ = _prober.Send(_forwarding.Probe(sample), to.ToBytes(), _options.Tunnel?.Index ?? Link.Index);
         return hasReturned;
     }
@@ -286,6 +286,9 @@ public sealed class LinuxAddressKernel : IAddressKernel
     public SocketFlows Connections() => _options.Sockets.Flows(Address);
 
     public IReadOnlyCollection<FlowKey> Established() => _options.Sockets.Open(Address, closing: true);
+
+    public void AwaitNewClients(Action<IReadOnlyList<FlowKey>> heard) =>
+        (_syns ??= new SynListener(_loop, Address)).Await(heard);
 
     public IReadOnlyCollection<ushort> OpenPorts() =>
         [.. _options.Sockets.OpenPorts(Address).Where(port => port != _options.AnnouncerPort)];
@@ -349,13 +352,14 @@ public sealed class LinuxAddressKernel : IAddressKernel
     {
         _announcer?.Dispose();
         _prober?.Dispose();
+        _syns?.Dispose();
         if (_socket is not null)
         {
             _loop.Remove(_socket.Fd);
             _socket.Dispose();
         }
 
-        (_socket, _prober) = (null, null);
+        (_socket, _prober, _syns) = (null, null, null);
     }
 }
 

@@ -41,6 +41,15 @@ internal sealed class AddressSegment(ClusterWorld world)
         Talk(connection, isLong ? 100 : _chance.Next(5));
     });
 
+    /// <summary>A client connects, and waits for a response that never comes.</summary>
+    public int BeginRequest()
+    {
+        int connection = ++_connections;
+        _listeners.Add(connection);
+        Deliver(EntryOf(connection), connection, isSyn: true, FirstTtl);
+        return connection;
+    }
+
     public void Send(SimulatedKernel from, Sighting sighting, LinkAddress? to)
     {
         if (sighting.Kind == SightingKind.Claim && to is null && from.Machine.IsPlugged)
@@ -210,7 +219,7 @@ internal sealed class AddressSegment(ClusterWorld world)
         else if (isSyn && at.Machine.Listens)
         {
             _open.Add(connection, (at.Machine, world.Now));
-            at.Sockets.Add(connection);
+            at.Accept(connection);
         }
         else if (isSyn)
         {

@@ -17,6 +17,8 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplice
     private readonly HashSet<LinkAddress> _returned = [];
     private AddressHost? _host;
     private SimulatedDaemon? _daemon;
+    private Action<IReadOnlyList<FlowKey>>? _awaitsClients;
+    private Queue<FlowKey>? _syns;
     private long _ticketUntil, _leaseUntil, _openUntil;
     private bool _isLocal, _listens;
     private int _announcement;
@@ -74,6 +76,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplice
     public void Dispose()
     {
         (_host, _daemon, _listens) = (null, null, false);
+        (_awaitsClients, _syns) = (null, null);
         _inbox.Clear();
     }
 
@@ -116,7 +119,25 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplice
     public void Close()
     {
         (_isLocal, HasRules, Plan, _listens) = (false, false, null, false);
+        (_awaitsClients, _syns) = (null, null);
         SetLease(0, 0);
+    }
+
+    /// <summary>A client connects.</summary>
+    public void Accept(int connection)
+    {
+        Sockets.Add(connection);
+        _syns?.Enqueue(Flow(connection));
+        _daemon?.After(0, ReadSyns);
+    }
+
+    public void AwaitNewClients(Action<IReadOnlyList<FlowKey>> heard)
+    {
+        (_awaitsClients, _syns) = (heard, _syns ?? []);
+        if (_syns.Count > 0)
+        {
+            _daemon!.After(0, ReadSyns);
+        }
     }
 
     /// <summary>A packet about the address arrives.</summary>
@@ -244,6 +265,15 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplice
         Sockets.ExceptWith(flows.Select(static f => (int)f.Client).Where(c => !World.Segment.IsOpen(c)));
 
     private static FlowKey Flow(int connection) => new((uint)connection, 1, Port);
+
+    private void ReadSyns()
+    {
+        if (_awaitsClients is { } heard && _syns is { Count: > 0 } syns)
+        {
+            _awaitsClients = null;
+            heard([.. Enumerable.Range(0, Math.Min(syns.Count, NewClients.AtOnce)).Select(_ => syns.Dequeue())]);
+        }
+    }
 
     private void SetLease(long leaseMs, long openMs)
     {

@@ -71,6 +71,26 @@ public sealed class TakeoverStoryTests
                 .Except(second.Daemon!.Context.Find(ClusterSetup.Address1)!.Peers.Single().Clients));
         }));
 
+    /// <summary>F5 at the moment of a power cut: the request is acknowledged, so the browser only waits.</summary>
+    [Theory]
+    [InlineData(5)]
+    [InlineData(300)]
+    [InlineData(900)]
+    [InlineData(2100)]
+    public void Client_ThatConnectedJustBeforeACrash_IsResetAtTheTakeover(int ageMs) =>
+        Assert.Empty(ClusterStory.Run(ClusterSetup.TwoNodes, world =>
+        {
+            var owner = Owner(world);
+            world.Run(3000);
+            int connection = world.Segment.BeginRequest();
+            world.Run(ageMs);
+            Assert.True(world.Segment.IsOpen(connection));
+            owner.Crash();
+            Assert.True(world.Segment.IsOpen(connection));
+            world.Run(1500);
+            Assert.False(world.Segment.IsOpen(connection));
+        }));
+
     /// <summary>Two round trips fit into the right, but not with the time that a question waits for its turn.</summary>
     [Fact]
     public void Node_AloneWithADistantLease_IsNeverSilent() =>

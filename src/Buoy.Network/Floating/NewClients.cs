@@ -1,0 +1,88 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.Floating;
+
+/// <summary>
+/// The connections that another node has just got, until its <see cref="ClientLedger"/> has them. A client whose
+/// request was acknowledged just before a crash would wait for ever. They pass the ring by, because a message there
+/// costs thirty rotations of the token. Pure.
+/// <code>
+/// "BUOYC" | node 4 | resource 4 | bytes of a flow 1 | flows | HMAC-SHA256 with the heartbeats' key, first 16
+/// </code>
+/// A datagram that comes twice does no harm, so it has no number.
+/// </summary>
+public sealed class NewClients
+{
+    /// <summary>Connections in one datagram.</summary>
+    public const int AtOnce = 16;
+
+    /// <summary>Between datagrams on average. After a quiet time they follow each other at once.</summary>
+    public const int GapMs = 5;
+
+    private const int KeepMs = 4 * ClientLedger.LookMs, Most = 20_000, HeadBytes = 14, SumBytes = 16;
+    private readonly Queue<(long At, FlowKey Flow)> _flows = new();
+
+    public int Count => _flows.Count;
+
+    private static ReadOnlySpan<byte> Mark => "BUOYC"u8;
+
+    public static bool Is(ReadOnlySpan<byte> datagram) => datagram.StartsWith(Mark);
+
+    public static byte[] Write(byte[] key, uint node, uint resource, IEnumerable<FlowKey> flows, bool v4)
+    {
+        byte[] text = [.. Mark, .. new byte[8], (byte)FlowKey.Bytes(v4), .. flows.SelectMany(f => f.ToBytes(v4))];
+        BinaryPrimitives.WriteUInt32BigEndian(text.AsSpan(5), node);
+        BinaryPrimitives.WriteUInt32BigEndian(text.AsSpan(9), resource);
+        return [.. text, .. HMACSHA256.HashData(key, text).AsSpan(0, SumBytes)];
+    }
+
+    /// <summary>Null: it is no member's.</summary>
+    public static (uint Node, uint Resource, FlowKey[] Flows)? Read(
+        ReadOnlySpan<byte> datagram, Func<uint, byte[]?> keyOf)
+    {
+        if (datagram.Length < HeadBytes + SumBytes)
+        {
+            return null;
+        }
+
+        var text = datagram[..^SumBytes];
+        uint node = BinaryPrimitives.ReadUInt32BigEndian(text[5..]);
+        int size = text[HeadBytes - 1];
+        return keyOf(node) is { } key && (size == FlowKey.Bytes(true) || size == FlowKey.Bytes(false))
+            && (text.Length - HeadBytes) % size == 0 && CryptographicOperations.FixedTimeEquals(
+                HMACSHA256.HashData(key, text).AsSpan(0, SumBytes), datagram[^SumBytes..])
+            ? (node, BinaryPrimitives.ReadUInt32BigEndian(text[9..]),
+                [.. text[HeadBytes..].ToArray().Chunk(size).Select(static f => FlowKey.Read(f))])
+            : null;
+    }
+
+    public void Add(IEnumerable<FlowKey> flows, long now)
+    {
+        foreach (var flow in flows)
+        {
+            _flows.Enqueue((now, flow));
+        }
+
+        Forget(now);
+    }
+
+    /// <summary>Only while the node lives does its ledger take them over.</summary>
+    /// <param name="aliveAt">The last sign of the node.</param>
+    public void Forget(long aliveAt)
+    {
+        while (_flows.TryPeek(out var oldest) && (aliveAt - oldest.At > KeepMs || _flows.Count > Most))
+        {
+            _ = _flows.Dequeue();
+        }
+    }
+
+    /// <summary>Returns all and forgets them.</summary>
+    public FlowKey[] Take()
+    {
+        FlowKey[] all = [.. _flows.Select(static f => f.Flow)];
+        _flows.Clear();
+        return all;
+    }
+}

@@ -1,0 +1,40 @@
+using Buoy.Network.Floating;
+using Buoy.Network.Guard;
+
+namespace Buoy.Network.Tests;
+
+public sealed class NewClientsTests
+{
+    private static readonly byte[] Key = [.. Enumerable.Repeat((byte)7, Heartbeats.KeyBytes)];
+    private static readonly FlowKey A = new(1, 5000, 443), B = new(2, 5001, 443);
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Datagram_ChangedCutOrOfAStranger_IsIgnored(bool v4)
+    {
+        byte[] datagram = NewClients.Write(Key, 3, 9, [A, B], v4);
+        var (node, resource, flows) = NewClients.Read(datagram, _ => Key)!.Value;
+        Assert.Equal((3u, 9u), (node, resource));
+        Assert.Equal([A, B], flows);
+        Assert.Null(NewClients.Read(datagram, _ => null));
+        for (int i = 0; i < datagram.Length; i++)
+        {
+            Assert.Null(NewClients.Read(datagram.AsSpan(0, i), _ => Key));
+            datagram[i] ^= 8;
+            Assert.Null(NewClients.Read(datagram, _ => Key));
+            datagram[i] ^= 8;
+        }
+    }
+
+    [Fact]
+    public void Clients_OfTheLastTwoSecondsOfANodesLife_AreKept()
+    {
+        var clients = new NewClients();
+        clients.Add([A], 0);
+        clients.Add([B], 1000);
+        clients.Forget(aliveAt: 2500);
+        Assert.Equal([B], clients.Take());
+        Assert.Empty(clients.Take());
+    }
+}
