@@ -28,6 +28,10 @@ public sealed class NewClientsTests
     }
 
     [Fact]
+    public void LongestDatagram_FitsTheHeartbeatsBuffer() => Assert.True(
+        NewClients.Write(Key, 3, 9, Enumerable.Repeat(A, NewClients.AtOnce), v4: false).Length <= Heartbeats.MostBytes);
+
+    [Fact]
     public void Clients_OfTheLastTwoSecondsOfANodesLife_AreKept()
     {
         var clients = new NewClients();

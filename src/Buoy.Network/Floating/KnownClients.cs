@@ -12,8 +12,8 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     /// <summary>The socket table is read no more than this part of the time: the loop has leases to renew.</summary>
     private const int CostPart = 20;
 
-    /// <summary>Datagrams with new clients that need not keep their distance.</summary>
-    private const int Burst = 20;
+    /// <summary>So much quiet time makes up for pauses between datagrams with new clients.</summary>
+    private const int BurstMs = 100;
 
     private readonly ClientLedger _ledger = new();
     private readonly LostClients _lost = new();
@@ -142,7 +142,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     {
         node.SendHeartbeat(NewClients.Write(node.Heartbeats.Key, node.Node, host.Name, flows,
             kernel.Address.AddressFamily == AddressFamily.InterNetwork));
-        _listenAt = Math.Max(_listenAt, Now - (Burst * NewClients.GapMs)) + NewClients.GapMs;
+        _listenAt = Math.Max(_listenAt, Now - BurstMs) + NewClients.GapMs(flows.Count);
         node.Clock.After(Math.Max(0, _listenAt - Now), () => Listen(kernel));
     }
 

@@ -15,18 +15,19 @@ namespace Buoy.Network.Floating;
 /// </summary>
 public sealed class NewClients
 {
-    /// <summary>Connections in one datagram.</summary>
-    public const int AtOnce = 16;
+    /// <summary>Connections in one datagram, which must not be longer than the longest heartbeat.</summary>
+    public const int AtOnce = 64;
 
-    /// <summary>Between datagrams on average. After a quiet time they follow each other at once.</summary>
-    public const int GapMs = 5;
-
+    private const int LeastGapMs = 5, MostPerSecond = 3200;
     private const int KeepMs = 4 * ClientLedger.LookMs, Most = 20_000, HeadBytes = 14, SumBytes = 16;
     private readonly Queue<(long At, FlowKey Flow)> _flows = new();
 
     public int Count => _flows.Count;
 
     private static ReadOnlySpan<byte> Mark => "BUOYC"u8;
+
+    /// <summary>The pause that a datagram with so many connections is to be followed by.</summary>
+    public static int GapMs(int count) => Math.Max(LeastGapMs, count * 1000 / MostPerSecond);
 
     public static bool Is(ReadOnlySpan<byte> datagram) => datagram.StartsWith(Mark);
 
