@@ -34,7 +34,9 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
         s.World.Operator.SetAside(first, first, aside: true);
         s.World.Run(2000);
         s.World.Operator.SetAside(first, first, aside: false);
-        s.World.Run(5000);
+
+        // Between two heartbeats: one that is under way would arrive after the crash, and shorten the outage by that.
+        s.World.Run(5000 - (int)(s.World.Now % AddressTimes.HeartbeatMs) + (AddressTimes.HeartbeatMs / 2));
         s.Active.Crash();
         long outage = s.Outage(15_000);
         foreach (var machine in s.World.Machines.Where(static m => m.IsOn))
