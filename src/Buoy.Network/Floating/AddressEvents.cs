@@ -52,8 +52,11 @@ public readonly record struct AddressFacts
 
     public int TokenMs { get; init; }
 
-    /// <summary>No guard hears another owner, so the machine must choose between two with one epoch.</summary>
+    /// <summary>No guard hears another owner, so node ids choose between two with one epoch.</summary>
     public bool IsUnprobed { get; init; }
+
+    /// <summary>This node's.</summary>
+    public LinkAddress Mac { get; init; }
 
     /// <summary>The shortest silence before an early takeover.</summary>
     public int LeastWaitMs { get; init; }

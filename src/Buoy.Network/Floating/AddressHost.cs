@@ -304,6 +304,7 @@ public sealed partial class AddressHost
         bool decides = starts || machine.Drains || (machine.Role == AddressRole.Active && !p.Guard.IsWanted);
         return new AddressFacts
         {
+            Mac = p.Kernel.Mac,
             GuardWants = p.Guard.IsWanted,
             Answers = p.Guard.IsHolder(now),
             CanBeSilent = p.Kernel.CanBeSilent,

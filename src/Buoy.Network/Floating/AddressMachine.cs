@@ -173,6 +173,14 @@ public sealed partial class AddressMachine(
     /// </summary>
     private bool AwaitsOtherStops => IsOffering && _isInPlace && _now - _stoppedAt < StopsMs;
 
+    /// <summary>
+    /// Two nodes that do not hear each other's probes can take the same epoch. The guard's order then applies here too,
+    /// because no probe may follow. With an earlier release a planned move keeps the epoch.
+    /// </summary>
+    private bool GoesFirst(AddressPeer rival) => rival.Status.Epoch != _epoch ? rival.Status.Epoch > _epoch
+        : _facts.IsUnprobed ? rival.Node > node
+        : !_facts.HasLegacyMembers && rival.Status.Mac.CompareTo(_facts.Mac) > 0;
+
     private void WhileActive(in Survey seen, bool isStoppedElsewhere)
     {
         if (IsStarted)
@@ -186,8 +194,7 @@ public sealed partial class AddressMachine(
             AnswerStart(null);
         }
 
-        if (!_facts.GuardWants || seen.Server?.Status.Epoch > _epoch
-            || (_facts.IsUnprobed && seen.Server is { } rival && rival.Status.Epoch == _epoch && rival.Node > node))
+        if (!_facts.GuardWants || (seen.Server is { } rival && GoesFirst(rival)))
         {
             Note(AddressNotice.Displaced, $"{address} is released: another node has taken over");
             Release(default);
