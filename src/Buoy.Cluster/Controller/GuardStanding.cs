@@ -66,6 +66,13 @@ internal sealed class GuardStanding
 
         _node.SetNodes(members, leftInOrder);
         _awaitsReleases = true;
+        var votes = _votes();
+        if (!_node.HasWitness && members.Any(id => id != _node.Node && !votes.IsQuorateWithout(id)))
+        {
+            // The plans may count on a vote that is gone, and a further loss would keep the CIBs' exchange from ending.
+            Foresee();
+        }
+
         if (members.All(id => id == _node.Node || _stations.Knows(id)))
         {
             _node.TellStatuses();

@@ -63,7 +63,7 @@ internal sealed class SimulatedDaemon : IRingUser, IAddressClock
         });
         Assert.Empty(_table.Load(machine.Stations));
         _standing = new GuardStanding(Controller, Context, _table, new ClusterScheduler(),
-            () => new RingVotes(false, _ => world.Setup.Nodes == 2 || Context.Nodes.Count > 2));
+            () => new RingVotes(false, lost => world.Setup.Nodes == 2 || Context.Nodes.Count(n => n != lost) >= 2));
         _sleep = new SleepGauge(world.Now);
         _agents = new SimulatedAgents(this);
         _witness = new WitnessStanding(Controller, Context,

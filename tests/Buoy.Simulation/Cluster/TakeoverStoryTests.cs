@@ -71,6 +71,45 @@ public sealed class TakeoverStoryTests
                 .Except(second.Daemon!.Context.Find(ClusterSetup.Address1)!.Peers.Single().Clients));
         }));
 
+    /// <summary>Both new daemons take the address at once, with one epoch, and miss each other's probes.</summary>
+    [Fact]
+    public void Nodes_ThatTookTheSameEpoch_LeaveOneOwner() =>
+        Assert.Empty(ClusterStory.Run(ClusterSetup.TwoNodes, static world =>
+        {
+            var (first, second) = (world.Machines[0], world.Machines[1]);
+            world.CutRing(1, 2);
+            world.CutRing(2, 1);
+            world.CutSegment(1, 2);
+            world.Run(6000);
+            first.KillDaemon();
+            second.KillDaemon();
+            world.HealRing();
+            world.Run(3000);
+            first.Start();
+            second.Start();
+            world.Run(5000);
+            Assert.Same(second, Owner(world));
+        }));
+
+    /// <summary>The second loss keeps the exchange of CIBs from ending, and the plans were made for three.</summary>
+    [Fact]
+    public void Standby_ThatNeedsTheActiveNodeForQuorum_DoesNotTakeOverEarly() =>
+        Assert.Empty(ClusterStory.Run(ClusterSetup.ThreeNodes with { TokenMs = 1500 }, static world =>
+        {
+            var (active, standby, third) = (Owner(world), world.Machines[1], world.Machines[2]);
+            third.Crash();
+            for (int ms = 0; ms < 10_000 && standby.Daemon!.Context.Nodes.Count > 2; ms++)
+            {
+                world.Run(1);
+            }
+
+            world.CutRing(active.Id, standby.Id);
+            world.CutRing(standby.Id, active.Id);
+            world.CutSegment(active.Id, standby.Id);
+            world.Run(3000);
+            Assert.Empty(world.Segment.Overlaps());
+        }));
+
     /// <summary>F5 at the moment of a power cut: the request is acknowledged, so the browser only waits.</summary>
     [Theory]
     [InlineData(5)]
