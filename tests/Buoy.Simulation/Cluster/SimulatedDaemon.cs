@@ -128,11 +128,12 @@ internal sealed class SimulatedDaemon : IRingUser, IAddressClock
     /// Sends a datagram past the ring's order: the receiver's daemon does the action, unless the way is cut.
     /// </summary>
     /// <param name="overSegment">Over the address's segment; else over the ring's network.</param>
-    public void Send(Machine to, bool overSegment, Action<SimulatedDaemon> arrive)
+    /// <param name="ms">Its time on the way; null: one is drawn.</param>
+    public void Send(Machine to, bool overSegment, Action<SimulatedDaemon> arrive, int? ms = null)
     {
         if (overSegment ? World.Passes(Machine.Id, to.Id) : !World.Ring.IsCut(Machine.Id, to.Id))
         {
-            World.After(1 + World.Chance.Next(2), () => to.Daemon?.After(0, () => arrive(to.Daemon)));
+            World.After(ms ?? (1 + World.Chance.Next(2)), () => to.Daemon?.After(0, () => arrive(to.Daemon)));
         }
     }
 
@@ -277,12 +278,15 @@ internal sealed class SimulatedDaemon : IRingUser, IAddressClock
     private void SendHeartbeat(ReadOnlySpan<byte> datagram)
     {
         byte[] bytes = datagram.ToArray();
+
+        // A draw for each new client would change the scenario of every seed that the tests have kept.
+        int? ms = NewClients.Is(bytes) ? 2 : null;
         foreach (var to in World.Machines)
         {
             // One copy is enough: the second is dropped unread.
             if (to != Machine && !Has(ClusterMutation.BlocksHeartbeats) && !World.DropsHeartbeats)
             {
-                Send(to, World.Passes(Machine.Id, to.Id), other => other.Context.HearHeartbeat(bytes));
+                Send(to, World.Passes(Machine.Id, to.Id), other => other.Context.HearHeartbeat(bytes), ms);
             }
         }
     }
