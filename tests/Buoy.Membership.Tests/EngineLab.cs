@@ -47,6 +47,9 @@ internal sealed class EngineLab : IDisposable
     /// <summary>Node 1 on ::1; the others have no such address.</summary>
     public bool Ipv6 { get; set; }
 
+    /// <summary>A host name that the node list has for node 1, in place of its address.</summary>
+    public string? FirstHost { get; set; }
+
     /// <summary>More keys of totem {}.</summary>
     public string TotemKeys { get; set; } = "";
 
@@ -128,7 +131,7 @@ internal sealed class EngineLab : IDisposable
         nodelist {
         {{string.Join("\n", Enumerable.Range(1, Listed ?? _nodes).Select(i =>
             "  node {\n" + string.Concat(Enumerable.Range(0, Links).Where(l => l != RemovedLink)
-                .Select(l => $"    ring{l}_addr: {Address(i, l)}\n"))
+                .Select(l => $"    ring{l}_addr: {(i == 1 ? FirstHost : null) ?? Address(i, l)}\n"))
             + $"    nodeid: {i}\n{(IsNamed ? $"    name: n{i}\n" : "")}  }}"))}}
         }
         {{(HasProvider ? "quorum {\n  provider: corosync_votequorum\n  " + quorum + "\n}" : "")}}

@@ -6,6 +6,17 @@ namespace Buoy.Tests;
 /// <summary>Ring engines over real UDP sockets on the loop-back interface.</summary>
 public sealed class EngineTests(ITestOutputHelper output)
 {
+    /// <summary>A view of both without quorum would stop what the nodes have just found running.</summary>
+    [Fact]
+    public void Node_WhoseLinkOpensOnAResolvedName_HasQuorumInItsFirstCommonView()
+    {
+        using var lab = new EngineLab(2) { FirstHost = "localhost", TotemKeys = "ip_version: ipv4" };
+        var first = lab.Start(1);
+        _ = lab.Start(2);
+        lab.Until(() => first.Sees(1, 2), "a view of both");
+        Assert.True(first.Views[^1].Quorate);
+    }
+
     [Fact]
     public void Start_Alone_InstallsItsSingletonAtOnce()
     {

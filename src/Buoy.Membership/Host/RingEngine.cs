@@ -52,6 +52,14 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         _transport = new RingTransport(loop, Config, options.Log, a => AddressSegment.IsFloating(_spare.Floating, a))
         {
             Readable = () => _parts?.Totem.Turn(timers: false),
+            Resolved = () =>
+            {
+                // Not at the next check: a ring can form before it, and would stop everything for lack of quorum.
+                if (Running is not null)
+                {
+                    UpdateDeafness();
+                }
+            },
         };
         Identify();
     }
@@ -266,7 +274,6 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         }
         else if (!_transport.Settled || _parts.Quorum.IsDeaf)
         {
-            // A link also opens between two checks, when its name is resolved.
             _transport.Check();
             _refusals = _transport.Refusal is null ? 0 : _refusals + 1;
             UpdateDeafness();

@@ -31,12 +31,22 @@ internal sealed class RingTransport : IDisposable
         EventLoop loop, CorosyncConfig config, Action<bool, string> log, Func<UdpAddress, bool> isFloating)
     {
         (_loop, _config, _log, _isFloating) = (loop, config, log, isFloating);
-        _book = new AddressBook(loop, Fault) { Changed = Apply };
+        _book = new AddressBook(loop, Fault)
+        {
+            Changed = () =>
+            {
+                Apply();
+                Resolved?.Invoke();
+            },
+        };
         Use(config, null);
     }
 
     /// <summary>Called when a datagram may wait.</summary>
     public Action? Readable { get; set; }
+
+    /// <summary>Called when names were resolved, which may have opened a link.</summary>
+    public Action? Resolved { get; set; }
 
     /// <summary>Which links work; runs where there may be several.</summary>
     public LinkMonitor Monitor { get; } = new();
