@@ -126,7 +126,13 @@ class Faults:
     def bad_edit(self, m, seconds):
         m.run(f"echo '  nonsense' >>{HAPROXY_CFG}; buoy reload")
         time.sleep(seconds)
-        sh(f"sed -i /nonsense/d {m.root}{HAPROXY_CFG}", check=False)
+
+        # In place, because the disk may be full.
+        with open(f"{m.root}{HAPROXY_CFG}", "r+") as file:
+            lines = [line for line in file if "nonsense" not in line]
+            file.seek(0)
+            file.writelines(lines)
+            file.truncate()
 
     def maintenance(self, _, seconds):
         self.anywhere("crm configure property maintenance-mode=true")
