@@ -30,7 +30,7 @@ public sealed partial class ManualTests
         ["./buoy package --arch arm64"] = ("PackageTests.cs", "\"arm64\""),
         ["corosync-quorumtool -e 1"] = ("../switch/lone_node.py", "\"corosync-quorumtool\", \"-e\", \"1\""),
         ["./buoy demo --routed"] = ("DemoTests.cs", "\"--routed\""),
-        ["apt install bird2"] = ("../failover/machines.py", "bird2"),
+        ["apt install bird2"] = ("../lab/container.py", "bird2"),
         ["buoy init --address 10.9.9.9 --bgp 10.9.1.1 --as 65001 --peer-as 65000"] =
             ("../e2e/routed/bgp.py", "\"--address\", lab.floating, *"),
         ["buoy diff"] = ("../e2e/pair/test_files.py", "buoy(\"diff\""),

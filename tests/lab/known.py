@@ -15,6 +15,10 @@ class Broken(AssertionError):
         self.promises = set(findings)
 
 
+class Void(Broken):
+    """Only times were too long, and the machine stalled. The scenario runs again."""
+
+
 @dataclass(frozen=True)
 class Entry:
     always: bool

@@ -1,10 +1,14 @@
 """Asks a segment who owns a floating IP, by ARP or by neighbour solicitation."""
 import contextlib
+import itertools
 import socket
 import struct
+import threading
 import time
+from collections.abc import Sequence
 
 from .network import Host
+from .system import now
 
 ARP, IPV6, ICMPV6, SOLICITATION, ADVERTISEMENT = 0x806, 0x86DD, 58, 135, 136
 
@@ -55,3 +59,27 @@ class Probe:
         self.wire.send(self.request)
         time.sleep(seconds)
         return self.replies()
+
+
+class History:
+    """Asks every 20 ms, for as long as the sandbox lives."""
+
+    def __init__(self, probes: Sequence[Probe]) -> None:
+        self._rounds = [(now(), [list[int]() for _ in probes])]
+        threading.Thread(target=self._watch, args=[probes], daemon=True).start()
+
+    def _watch(self, probes: Sequence[Probe]) -> None:
+        while True:
+            for probe in probes:
+                probe.wire.send(probe.request)
+            time.sleep(0.02)
+            self._rounds.append((now(), [probe.replies() for probe in probes]))
+
+    def current(self) -> list[list[int]]:
+        """The owners of each address."""
+        return self._rounds[-1][1]
+
+    def overlap(self, since: float) -> float:
+        """For how many seconds two nodes have answered, at the worst address."""
+        return max(sum(end - start for (start, _), (end, owners) in itertools.pairwise(self._rounds)
+                       if end > since and len(owners[i]) > 1) for i in range(len(self.current())))

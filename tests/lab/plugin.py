@@ -13,6 +13,7 @@ from .sandbox import Sandbox, keep_logs
 from .system import LOGS, REPOSITORY, Failure
 
 SCENARIOS, RESULTS = REPOSITORY / "tests/e2e", REPOSITORY / "out/e2e"
+VOID_RUNS = 3
 
 
 def name_of(item: pytest.Item) -> str:
@@ -26,12 +27,20 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption("--list", action="store_true", help="print the scenarios and run none")
     group.addoption("--known", action="store_true", help=f"run only those of {known.FILE.name}")
     group.addoption("--full", action="store_true", help="with the counts of docs/figures.md; can take an hour")
+    group.addoption("--rounds", type=int, default=1, help="how often each scenario runs")
     group.addoption("--logs", action="store_true", help="keep the logs of scenarios that pass too")
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "limit(seconds): the scenario's time limit; 600 s without it")
     config.addinivalue_line("markers", "outside: the scenario gets no sandbox; it makes its own, or needs none")
+    config.addinivalue_line("markers", "prepare(call=function): runs before the sandbox is made, so it can download")
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    if (rounds := metafunc.config.option.rounds) > 1:
+        metafunc.fixturenames.append("round")
+        metafunc.parametrize("round", [f"round{number + 1}" for number in range(rounds)])
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
@@ -58,10 +67,16 @@ def pytest_runtest_protocol(item: pytest.Item) -> bool | None:
         return None
     hook, limit = item.ihook, item.get_closest_marker("limit")
     hook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
-    sandbox = Sandbox(lambda: [hook.pytest_report_to_serializable(config=item.config, report=report)
-                               for report in runtestprotocol(item, log=False)], *(limit.args if limit else ()))
     try:
-        reports = [hook.pytest_report_from_serializable(config=item.config, data=data) for data in sandbox.result()]
+        for marker in item.iter_markers("prepare"):
+            marker.kwargs["call"]()
+        for _ in range(1 + VOID_RUNS):
+            sandbox = Sandbox(lambda: [hook.pytest_report_to_serializable(config=item.config, report=report) for report
+                                       in runtestprotocol(item, log=False)], *(limit.args if limit else ()))
+            reports = [hook.pytest_report_from_serializable(config=item.config, data=data) for data in sandbox.result()]
+            if not (void := "".join(getattr(report, "void", "") for report in reports)):
+                break
+            item.user_properties.append(("figures", f"void, the machine stalled: {void}"))
     except Failure as failure:
         reports = [pytest.TestReport(item.nodeid, item.location, {}, "failed", str(failure), "call")]
     for report in reports:
@@ -73,7 +88,9 @@ def pytest_runtest_protocol(item: pytest.Item) -> bool | None:
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
     report = (yield).get_result()
-    entry, error = known.load().get(name_of(item)), call.excinfo and call.excinfo.value
+    entry = known.load().get(re.sub(r"\[round\d+]|round\d+-|-round\d+", "", name_of(item)))
+    if isinstance(error := call.excinfo and call.excinfo.value, known.Void):
+        report.void = str(error).splitlines()[0]
     if entry and isinstance(error, known.Broken) and entry.excuses(error.promises):
         report.outcome, report.wasxfail = "skipped", ", ".join(sorted(error.promises))
     elif entry and entry.always and report.passed and call.when == "call":
@@ -81,6 +98,14 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     if LOGS.exists() and (report.failed or item.config.option.logs):
         keep_logs(directory := RESULTS / re.sub(r"[^\w/.]+", "-", name_of(item)).rstrip("-"))
         report.sections.append(("logs", str(directory)))
+
+
+def pytest_terminal_summary(terminalreporter: Any) -> None:
+    """One table of what scenarios have measured, from record_property("figures", …)."""
+    for line in sorted(f"{report.nodeid.rpartition('::test_')[2]:<35} {text}"
+                       for outcome in ("passed", "failed", "xfailed") for report in terminalreporter.getreports(outcome)
+                       for name, text in report.user_properties if name == "figures"):
+        terminalreporter.write_line(line)
 
 
 def pytest_unconfigure(config: pytest.Config) -> None:

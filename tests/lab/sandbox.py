@@ -56,16 +56,45 @@ class Sandbox(Generic[Value]):
         return result
 
 
+def cgroups() -> list[Path]:
+    """Where this sandbox may make control groups. systemd-nspawn copies them to the old hierarchy, if there is one."""
+    group = os.environ["LAB_CGROUP"]
+    return [Path("/sys/fs/cgroup", top, group)
+            for top in (["unified", "systemd"] if Path("/sys/fs/cgroup/unified").exists() else [""])]
+
+
+def _keep_time(first: int, seconds: int) -> None:
+    """Ends the sandbox when its time is up, and removes its control groups, which belong to no namespace."""
+    process = os.pidfd_open(first)
+
+    def end(*_: object) -> None:
+        with contextlib.suppress(ProcessLookupError):
+            signal.pidfd_send_signal(process, signal.SIGKILL)
+
+    for number in signal.SIGALRM, signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+        signal.signal(number, end)
+    LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
+    signal.alarm(seconds)
+    os.waitpid(first, 0)
+    for top in cgroups():
+        for group, _, _ in os.walk(top, topdown=False):
+            os.rmdir(group)
+
+
 def _enter(seconds: int) -> None:
     """Returns in a grandchild. This process keeps the time, and its child is process 1, which reaps orphans."""
+    own = Path("/proc/self/cgroup").read_text().partition("0::/")[2].strip()
+    os.environ["LAB_CGROUP"] = os.path.join(own, f"buoy-lab-{os.urandom(6).hex()}")
     checked(LIBC.unshare(CLONE_NEWNS | CLONE_NEWPID | CLONE_NEWNET), "the lab needs root: unshare")
-    signal.alarm(seconds)
-    for _ in range(2):
-        LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
-        if child := os.fork():
-            while os.wait()[0] != child:
-                pass
-            os._exit(0)
+    LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+    if first := os.fork():
+        _keep_time(first, seconds)
+        os._exit(0)
+    LIBC.prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+    if child := os.fork():
+        while os.wait()[0] != child:
+            pass
+        os._exit(0)
     os.environ["PATH"] += ":/usr/sbin:/sbin"
     sh(f"""mount --make-rprivate /; mount -t proc proc /proc; mount -t tmpfs -o mode=755 lab /run
         mkdir -p {LOGS}; ip link set lo up""")

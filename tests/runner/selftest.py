@@ -1,4 +1,4 @@
-"""Runs the unittest tests here and in tests/failover as a test program, with xunit's arguments and messages."""
+"""Runs the unittest tests here as a test program, with xunit's arguments and messages."""
 import json
 import os
 import sys
@@ -31,9 +31,7 @@ def _run(test, report):
 
 def main():
     arguments = Path(sys.argv[2]).read_text().splitlines()
-    here = Path(__file__).resolve().parent
-    tests = [test for directory in (here, here.parent / "failover")
-             for test in _tests(unittest.TestLoader().discover(str(directory)))]
+    tests = list(_tests(unittest.TestLoader().discover(str(Path(__file__).resolve().parent))))
     if "-list" in arguments:
         print(json.dumps([{"ID": test.id(), "DisplayName": f"runner.{test.id()}"} for test in tests]))
         return

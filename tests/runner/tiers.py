@@ -18,7 +18,7 @@ from report import Result
 
 LONG = ["realtime", "compare", "soak"]
 # The tiers that are programs of their own: those of the lab, and those that have a directory of their own.
-APART = {"promise": "failover", "nemesis": "failover", "kernels": "kernels"}
+APART = {"kernels": "kernels"}
 SCRIPTS = sorted({"explore", "known", *APART, *(tier.name for tier in ROOT.glob("tests/e2e/[a-z]*") if tier.is_dir())})
 SCRIPT_SECONDS = 4 * 3600
 

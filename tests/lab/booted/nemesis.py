@@ -1,9 +1,10 @@
-"""The nemesis's scenarios: how they are drawn and written, and what is promised in them. Nothing here does I/O."""
+"""The nemesis's scenarios: how they are drawn, and what is promised in them. Nothing here does I/O."""
 import random
-import re
-from dataclasses import dataclass
+from collections.abc import Sequence
 
-# The methods of Faults, with their weights.
+from ..faults import Step
+
+# Faults with their weights.
 PLANNED = dict(standby=10, move=6, restart=6, stop=3, reinstall=2, reload_unit=3, reload=3, bad_edit=1, maintenance=2,
                extra_ip=2, refresh=1, disk_full=1, clock_step=1, flush_firewall=1)
 UNPLANNED = dict(reboot=3, poweroff=2, powercut=8, kill_daemon=4, kill_balancer=3, pause_daemon=3, pause_balancer=2,
@@ -18,20 +19,11 @@ STALLS = {"kill_daemon", "pause_daemon", "freeze"}
 TWO_OWNERS, LEASE = 0.25, 1
 
 
-@dataclass
-class Step:
-    fault: str  # or "wait"
-    node: str  # A is active at the start, B is the next node
-    seconds: float
-    began: float = None
-    ended: float = None
-
-
-def draw(seed, nodes):
+def draw(seed: int, nodes: int) -> str:
     """Two to four faults with waits between them."""
     dice = random.Random(seed)
     faults = PLANNED if dice.random() < 0.35 else PLANNED | UNPLANNED
-    steps = []
+    steps: list[str] = []
     for _ in range(dice.choice((2, 2, 3, 3, 4))):
         fault = dice.choices(list(faults), list(faults.values()))[0]
         node = dice.choice("ABC"[:nodes]) if steps or dice.random() < 0.2 else "A"
@@ -40,18 +32,7 @@ def draw(seed, nodes):
     return "; ".join(steps[:-1])
 
 
-def parse(scenario, nodes):
-    steps = []
-    for number, text in enumerate(scenario.split(";"), 1):
-        words = re.fullmatch(rf"\s*(?:wait|(\w+) +([{'ABC'[:nodes]}])) +(\d+(?:\.\d+)?)\s*", text)
-        if not words or words[1] not in (None, *PLANNED, *UNPLANNED):
-            raise ValueError(f"step {number}, '{text.strip()}': expected 'wait SECONDS' or 'FAULT NODE SECONDS' with "
-                             f"a node from A to {'ABC'[nodes - 1]}; --help lists the faults")
-        steps.append(Step(words[1] or "wait", words[2], float(words[3])))
-    return steps
-
-
-def too_few_nodes(steps, needs_quorum=False):
+def too_few_nodes(steps: Sequence[Step], needs_quorum: bool = False) -> bool:
     """
     Whether at some moment two nodes were absent, so that none, or no majority, could serve.
     A node that is cut off cannot take over from an absent one. Where quorum is needed, it stops its own resources too.
@@ -62,12 +43,12 @@ def too_few_nodes(steps, needs_quorum=False):
                and (needs_quorum or one.fault in ABSENT or other.fault in ABSENT) for one in away for other in away)
 
 
-def may_lose_changes(steps):
+def may_lose_changes(steps: Sequence[Step]) -> bool:
     """Whether a change of the configuration may have gone to a node whose configuration did not prevail."""
     return too_few_nodes(steps) or any(step.fault in CUT_OFF for step in steps)
 
 
-def longest_two_owners(steps, is_routed=False):
+def longest_two_owners(steps: Sequence[Step], is_routed: bool = False) -> float:
     """
     In seconds. A daemon that stalls when a split brain ends cannot yield, so its lease must run out.
     A router chooses between two owners, so there no takeover waits for a lease.
@@ -79,11 +60,11 @@ def longest_two_owners(steps, is_routed=False):
     return TWO_OWNERS + LEASE * stalls
 
 
-def is_planned(steps):
+def is_planned(steps: Sequence[Step]) -> bool:
     return all(step.fault in PLANNED for step in steps) and not too_few_nodes(steps)
 
 
-def is_promised(opened, is_protected, steps, needs_quorum=False):
+def is_promised(opened: float, is_protected: bool, steps: Sequence[Step], needs_quorum: bool = False) -> bool:
     """Whether the manual says that a connection survives these faults. It errs on the side of no."""
     faults, unplanned = {step.fault for step in steps}, [step for step in steps if step.fault in UNPLANNED]
     if too_few_nodes(steps, needs_quorum):

@@ -1,8 +1,12 @@
 """From what the client saw to figures, and from figures to broken promises. Nothing here does I/O."""
 import re
+from collections.abc import Callable
 from dataclasses import dataclass
 
-OUTAGE, OUTAGE_WITH_WITNESS = 0.4, 1.0
+from ..known import Broken, Void
+from ..traffic import Seen
+
+OUTAGE, OUTAGE_WITH_WITNESS, OUTAGE_WHEN_PLANNED = 0.4, 1.0, 0.1
 HANG = 1.0
 # A late reply to one probe is counted with the next, so a clean takeover can look like two owners for one probe.
 TWO_OWNERS = 0.05
@@ -13,6 +17,7 @@ FENCE_AGENT = 1.0
 STALL, LEASE = 0.1, 1.0
 # A request that began so long before something happened can fail because of it.
 IN_FLIGHT = 0.1
+TIMES = {"outage", "two-owners", "prediction"}
 
 
 @dataclass(frozen=True)
@@ -20,8 +25,8 @@ class Event:
     fault: str
     node: str  # "active" or "passive"
     kind: str  # "unnoticed", "shutdown" (unprotected connections may end) or "crash" (and there may be an outage)
-    predicted_by: str = None  # the line of `buoy check`; None: it has none
-    seconds: float = None
+    predicted_by: str | None = None  # the line of `buoy check`; None: it has none
+    seconds: float | None = None
 
 
 PLANNED = "planned move, cluster stop"
@@ -43,23 +48,24 @@ EVENTS = {
 }
 
 
-def prediction(report, event):
+def prediction(report: str, event: Event) -> float | None:
     """The outage in seconds that `buoy check` reports for the event. 0: clients notice nothing. None: it is silent."""
     if not event.predicted_by:
         return None
 
-    def seconds(text):
-        number = re.search(r"\b(\d[\d.]*) s\b", text)
-        return 0 if text.startswith("nothing") else number and float(number[1])
+    def seconds(text: str) -> float:
+        if text.startswith("nothing"):
+            return 0
+        if not (number := re.search(r"\b(\d[\d.]*) s\b", text)):
+            raise ValueError(f"buoy check has no time for '{event.predicted_by}':\n{report}")
+        return float(number[1])
 
-    line = re.search(rf"(?m)^  {re.escape(event.predicted_by)} +(.*)", report)
-    if not line or (outage := seconds(line[1])) is None:
-        raise ValueError(f"buoy check has no time for '{event.predicted_by}':\n{report}")
+    outage = seconds(line := "".join(re.findall(rf"(?m)^  {re.escape(event.predicted_by)} +(.*)", report)[:1]))
     early = re.findall(r"(?m)^    with \S+ early +(.*)", report)
     if (event.predicted_by in (NODE_DIES, NODE_IS_DEAF) and early
             and all("(its parameter early_takeover)" in each for each in early)):
         return max(map(seconds, early))
-    return round(outage + FENCE_AGENT * ("fence agent" in line[1]), 2)
+    return round(outage + FENCE_AGENT * ("fence agent" in line), 2)
 
 
 @dataclass(frozen=True)
@@ -77,52 +83,57 @@ class Figures:
     stall: float  # the longest that the client itself, or a CPU, was late
     error: float  # by how much the outage may be overstated
 
+    def __str__(self) -> str:
+        return (f"outage {self.outage:.2f} s (error {self.error:.2f}), {self.failed} failed, {self.ended} of "
+                f"{self.connections} ended, {self.hanging} hanging, two owners {self.two_owners:.2f} s")
 
-def measure(seen, began, protects):
+
+def measure(seen: Seen, began: float, protects: Callable[[str], bool], two_owners: float) -> Figures:
     """Figures of the time from `began` on. `protects` says of a protocol whether it should outlive a node."""
-    def longest_gap(served):
-        times = [max((t for t in served if t <= began), default=began), *(t for t in served if t > began), seen["end"]]
+    def longest_gap(served: list[float]) -> tuple[float, float]:
+        times = [max((t for t in served if t <= began), default=began), *(t for t in served if t > began), seen.end]
         return max(zip(times, times[1:]), key=lambda gap: gap[1] - gap[0])
 
-    gaps = [longest_gap(served) for served in seen["served"].values()]
+    gaps = [longest_gap(served) for served in seen.served.values()]
     start, end = max(gaps, key=lambda gap: gap[1] - gap[0])
     outage = end - start
 
-    def longest_stall(since, until):
-        return max((b - a for a, b in seen["stalls"] if b > since and a < until), default=0)
+    def longest_stall(since: float, until: float) -> float:
+        return max((b - a for a, b in seen.stalls if b > since and a < until), default=0)
 
-    failed = [at for at, _ in seen["failed"] if at > began - IN_FLIGHT]
+    failed = [at for at, _ in seen.failed if at > began - IN_FLIGHT]
     besides = [at for at in failed if not any(a - IN_FLIGHT < at < b for a, b in [(began, began + OUTAGE), *gaps])]
-    connections = seen["connections"]
+    connections = seen.connections
     # TCP's back-off can make a connection wait twice as long as the outage. Only what is beyond that is a hang.
-    hanging = [c for c in connections if c["why"] == "hangs" or c["wait"] > 2 * outage + HANG]
-    ended = [c for c in connections if c["why"] not in (None, "hangs")]
+    hanging = [c for c in connections if c.why == "hangs" or c.wait > 2 * outage + HANG]
+    ended = [c for c in connections if c.why not in ("", "hangs")]
     return Figures(
-        outage=outage, failed=len(failed), unserved=len(failed) * seen["interval"] / len(seen["served"]),
+        outage=outage, failed=len(failed), unserved=len(failed) * seen.interval / len(seen.served),
         failed_besides=len(besides),
-        ended=len(ended), ended_protected=sum(protects(c["protocol"]) for c in ended), hanging=len(hanging),
-        connections=len(connections),
-        two_owners=max(sum(b - a for a, b, nodes in history if len(nodes) > 1 and b > began)
-                       for history in seen["owners"].values()),
-        wrong_bytes=[*(why for _, why in seen["failed"]), *(c["why"] for c in connections)].count("WrongBytes"),
+        ended=len(ended), ended_protected=sum(protects(c.protocol) for c in ended), hanging=len(hanging),
+        connections=len(connections), two_owners=two_owners,
+        wrong_bytes=[*(why for _, why in seen.failed), *(c.why for c in connections)].count("WrongBytes"),
         # The client sees each end of an outage up to one interval off.
-        stall=longest_stall(began, seen["end"]), error=2 * seen["interval"] + longest_stall(start, end))
+        stall=longest_stall(began, seen.end), error=2 * seen.interval + longest_stall(start, end))
 
 
-PROMISES = ("outage", "failed", "ended", "hanging", "two-owners", "prediction")
+def failure(findings: dict[str, str], stall: float) -> Broken:
+    """A stall excuses times: never a failed request, an ended connection or a wrong byte."""
+    return (Void if stall >= STALL and set(findings) <= TIMES else Broken)(findings)
 
 
-def broken(figures, event, predicted, has_witness, is_slow=False, is_routed=False):
+def broken(figures: Figures, event: Event, predicted: float | None, has_witness: bool, is_slow: bool = False,
+           is_routed: bool = False) -> list[str]:
     """
     The names of the promises that the figures break.
     `is_slow`: the configuration cannot reach the limits. Where `buoy check` predicts an outage, that is the limit.
     `is_routed`: the router chooses between two owners, so nobody waits for a lease to end.
     """
     f, is_crash = figures, event.kind == "crash"
-    allowed = OUTAGE_WITH_WITNESS if has_witness and is_crash else OUTAGE
+    allowed = OUTAGE_WHEN_PLANNED if not is_crash else OUTAGE_WITH_WITNESS if has_witness else OUTAGE
     outage = f.outage - f.error
     lost = f.ended if event.kind == "unnoticed" else f.ended_protected
-    noticed = outage > OUTAGE or f.failed or lost or f.hanging
+    noticed = outage > min(allowed, OUTAGE) or f.failed or lost or f.hanging
     checks = {
         "outage": outage > allowed,
         "failed": f.failed_besides if is_crash else f.failed,

@@ -1,12 +1,15 @@
 """Tests of what judges the promise matrix and the nemesis. They need no machines and no clock."""
 import asyncio
+import sys
 import unittest
+from pathlib import Path
 
-import known
-import scenarios
-import traffic
-from faults import Faults
-from verdict import EVENTS, broken, measure, prediction
+sys.path.append(str(Path(__file__).resolve().parent.parent))
+
+from lab import known, traffic
+from lab.booted import nemesis, site
+from lab.booted.verdict import EVENTS, broken, failure, measure, prediction
+from lab.faults import FAULTS, parse
 
 BEGAN = 100
 REPORT = """What a client notices, at worst
@@ -19,18 +22,17 @@ REPORT = """What a client notices, at worst
 """
 
 
-def seen(outage=0, failed=(), connections=(), two_owners=0):
+def seen(outage=0, failed=(), connections=()):
     """What a client saw that was served every 10 ms but for the outage."""
     times = [BEGAN - 1 + i / 100 for i in range(1000)]
-    return dict(
+    return traffic.Seen(
         end=times[-1], interval=0.01, stalls=[], failed=[(BEGAN + at, why) for at, why in failed],
         served={"calm": times, "hit": [t for t in times if not BEGAN < t < BEGAN + outage]},
-        connections=[dict(protocol="tcp", why=None, wait=0.1) | each for each in connections],
-        owners={"ip": [[BEGAN - 1, BEGAN, [1]], [BEGAN, BEGAN + two_owners, [1, 2]]]})
+        connections=[traffic.Lasting(**dict(target="hit", protocol="tcp", kind="echo") | c) for c in connections])
 
 
-def verdict(event, predicted=None, witness=False, slow=False, **what):
-    figures = measure(seen(**what), BEGAN, lambda protocol: protocol == "tcp")
+def verdict(event, predicted=None, witness=False, slow=False, two_owners=0, **what):
+    figures = measure(seen(**what), BEGAN, lambda protocol: protocol == "tcp", two_owners)
     return broken(figures, EVENTS[event], predicted, witness, slow)
 
 
@@ -44,6 +46,15 @@ class Verdicts(unittest.TestCase):
         self.assertEqual(["outage"], verdict("powercut", outage=0.45))
         self.assertEqual([], verdict("powercut", outage=0.9, witness=True))
         self.assertEqual(["outage"], verdict("standby", outage=0.9, witness=True))
+
+    def test_a_planned_event_gets_a_tenth_of_a_second(self):
+        for event in "standby", "poweroff":
+            self.assertEqual([[], ["outage"]], [verdict(event, outage=outage) for outage in (0.1, 0.15)])
+
+    def test_a_stall_excuses_only_times(self):
+        for promises, stall, kind in [(["outage"], 0.2, known.Void), (["outage"], 0.05, known.Broken),
+                                      (["outage", "ended"], 5, known.Broken), (["failed"], 5, known.Broken)]:
+            self.assertIs(kind, type(failure(dict.fromkeys(promises, ""), stall)))
 
     def test_a_service_that_never_returns_is_an_outage(self):
         self.assertEqual(["outage"], verdict("powercut", outage=60))
@@ -94,73 +105,47 @@ class Predictions(unittest.TestCase):
         self.assertRaises(ValueError, prediction, "buoy check: no such file", EVENTS["powercut"])
 
 
-class KnownFailures(unittest.TestCase):
-    def test_the_list_is_well_formed(self):
-        self.assertLessEqual(set(known.load()), set(known.CELLS))
-
-    def test_a_bad_line_is_named(self):
-        for line in ("nothing/move always outage", "example/move", "example/move always", "clone/move always ended",
-                     "example/move always wrong-bytes"):
-            self.assertRaisesRegex(ValueError, ":2: expected", known.parse, f"clone/move always ended\n{line}")
-
-    def test_only_the_listed_promises_are_excused(self):
-        entry = known.Entry(True, {"hanging"})
-        self.assertTrue(known.judge(entry, ["hanging"], 0)[1])
-        self.assertFalse(known.judge(entry, ["outage", "hanging"], 0)[1])
-        self.assertFalse(known.judge(None, ["hanging"], 0)[1])
-
-    def test_a_listed_cell_that_passes_fails_the_run(self):
-        entry = known.Entry(True, {"hanging"})
-        self.assertIsNone(known.judge(entry, [], 1))
-        self.assertFalse(known.judge(entry, [], known.PASSES)[1])
-
-    def test_a_rare_failure_must_show_in_many_rounds(self):
-        entries = dict.fromkeys("abc", known.Entry(False, {"failed"}))
-        passes = [[]] * known.RARE_PASSES
-        self.assertEqual(["a"], known.outdated(entries, dict(a=passes, b=passes[1:], c=[*passes, ["failed"]])))
-
-
 class Scenarios(unittest.TestCase):
     @staticmethod
     def played(scenario):
         """Each fault begins a second after the one before."""
-        steps = scenarios.parse(scenario, 2)
+        steps = parse(scenario, 2)
         for i, step in enumerate(steps):
             step.began, step.ended = BEGAN + i, BEGAN + i + step.seconds
         return steps
 
     def test_every_drawn_fault_exists(self):
-        drawn = {step.fault for seed in range(500) for step in scenarios.parse(scenarios.draw(seed, 3), 3)}
-        self.assertEqual({"wait", *scenarios.PLANNED, *scenarios.UNPLANNED}, drawn)
-        self.assertEqual([], [fault for fault in drawn - {"wait"} if not hasattr(Faults, fault)])
+        drawn = {step.fault for seed in range(500) for step in parse(nemesis.draw(seed, 3), 3)}
+        self.assertEqual({"wait", *nemesis.PLANNED, *nemesis.UNPLANNED}, drawn)
+        self.assertIs(site.reinstall, FAULTS["reinstall"])
 
     def test_a_bad_step_is_named(self):
         for step in "powercut C 1", "explode A 1", "wait", "powercut A":
-            self.assertRaisesRegex(ValueError, "step 2", scenarios.parse, f"wait 1; {step}", 2)
+            self.assertRaisesRegex(ValueError, "step 2", parse, f"wait 1; {step}", 2)
 
     def test_what_is_promised(self):
         for scenario, is_protected, wanted in [
                 ("standby A 5", False, True), ("standby A 5; stop B 1", True, False), ("drop_all B 5", False, True),
                 ("powercut A 1", True, True), ("powercut A 1", False, False)]:
-            self.assertEqual(wanted, scenarios.is_promised(BEGAN - 2, is_protected, self.played(scenario)), scenario)
+            self.assertEqual(wanted, nemesis.is_promised(BEGAN - 2, is_protected, self.played(scenario)), scenario)
 
     def test_two_nodes_that_are_cut_off_keep_connections_only_without_quorum(self):
         steps = self.played("drop_all A 5; drop_all B 5")
-        self.assertEqual([True, False], [scenarios.is_promised(BEGAN - 2, True, steps, q) for q in (False, True)])
+        self.assertEqual([True, False], [nemesis.is_promised(BEGAN - 2, True, steps, q) for q in (False, True)])
 
     def test_a_node_that_is_cut_off_cannot_take_over_from_a_stopped_one(self):
-        self.assertEqual([True, False], [scenarios.too_few_nodes(self.played(f"unplug A 5; stop {node} 1"))
+        self.assertEqual([True, False], [nemesis.too_few_nodes(self.played(f"unplug A 5; stop {node} 1"))
                                          for node in "BA"])
 
     def test_two_owners_last_for_a_lease_only_if_a_daemon_stalls_as_they_meet(self):
-        self.assertEqual([1.25, 0.25, 0.25], [scenarios.longest_two_owners(self.played(scenario)) for scenario in (
+        self.assertEqual([1.25, 0.25, 0.25], [nemesis.longest_two_owners(self.played(scenario)) for scenario in (
             "unplug A 2; freeze B 5", "unplug A 5; freeze B 1", "freeze B 5")])
 
 
 class Bytes(unittest.IsolatedAsyncioTestCase):
     async def test_one_wrong_bit_shows(self):
-        connection = traffic.Connection("http@192.0.2.1", "watch", 7)
-        connection.reader, connection.writer = asyncio.StreamReader(), object()
+        connection = traffic._Http1("http@192.0.2.1", "watch", 7)
+        connection.reader, connection.exchanges = asyncio.StreamReader(), 1
         data = bytearray(traffic.piece(7, 400))
         data[-1] ^= 1
         connection.reader.feed_data(data)

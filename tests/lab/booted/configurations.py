@@ -2,12 +2,13 @@
 import re
 from dataclasses import dataclass, replace
 
-from machines import PREFIX6, REPOSITORY
+from ..system import REPOSITORY
+from ..traffic import PORTS
+from .network import PREFIX6
 
 IP, BALANCER = "virtual-ip-resource", "haproxy-resource"
 FLOATING_IP, ROUTED_IP = "192.168.4.20", "10.9.9.9"
 CERTIFICATE = "/etc/haproxy/site.pem"
-PORTS = {"tcp": 6443, "http": 8080, "tls": 8443}
 
 
 @dataclass(frozen=True)
@@ -15,30 +16,31 @@ class Configuration:
     haproxy_cfg: str
     corosync_conf: str
     crm: str
-    addresses: tuple = (FLOATING_IP,)
-    protocols: tuple = ("tcp",)
+    addresses: tuple[str, ...] = (FLOATING_IP,)
+    protocols: tuple[str, ...] = ("tcp",)
     nodes: int = 2
     interfaces: int = 1
     package: str = "buoy"
     bpf: bool = True
-    arbiter: str = None  # "witness" or "lease"
-    history: str = None  # what has just happened: "draining" or "returned"
+    splice: bool = True
+    arbiter: str = ""  # "witness" or "lease"
+    history: str = ""  # what has just happened: "draining" or "returned"
     fences: bool = False
     routed: bool = False  # BIRD announces the floating IP to the servers' host, which is the client's router
-    slow_because: str = None  # why it cannot reach the limits
+    slow_because: str = ""  # why it cannot reach the limits
     movable: str = BALANCER  # what an operator names in `crm resource move`
     reload: str = f"crm resource reload {BALANCER}"
 
     @property
-    def ipv6(self):
+    def ipv6(self) -> bool:
         return any(":" in address for address in self.addresses)
 
-    def protects(self, protocol):
+    def protects(self, protocol: str) -> bool:
         """Whether such connections are promised to outlive their node."""
-        return protocol == "tcp" and self.bpf and self.package == "buoy"
+        return protocol == "tcp" and self.bpf and self.splice and self.package == "buoy"
 
 
-def edited(text, *changes):
+def edited(text: str, *changes: str) -> str:
     """Pairs of pattern and replacement. One that does not match would silently test the example again."""
     for pattern, replacement in zip(changes[::2], changes[1::2]):
         text, count = re.subn(pattern, replacement, text)
@@ -47,11 +49,11 @@ def edited(text, *changes):
     return text
 
 
-def example_file(name):
+def example_file(name: str) -> str:
     return (REPOSITORY / "examples/seed" / name).read_text()
 
 
-def floating_ip(name, address, nic):
+def floating_ip(name: str, address: str, nic: str) -> str:
     return (f"primitive {name} ocf:heartbeat:IPaddr2 params ip={address} nic={nic} cidr_netmask=27"
             f" op monitor interval=20 timeout=60\n"
             f"colocation with-{name} inf: {name} {BALANCER}\norder after-{name} inf: {name} {BALANCER}\n")

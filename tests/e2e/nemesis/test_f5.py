@@ -1,0 +1,66 @@
+"""The first user's own test: the statistics page is open, the active node goes down, and F5 is pressed."""
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from lab import container, turns
+from lab.booted.configurations import EXAMPLE, FLOATING_IP
+from lab.booted.site import Site
+from lab.booted.verdict import failure
+from lab.browser import PATIENCE, Chromium
+from lab.system import now
+
+pytestmark = pytest.mark.prepare(call=container.debian)
+# TCP sends a lost SYN again after a second.
+ALLOWED, ALLOWED_WITH_LOST_SYN = 0.7, 1.2
+PORT, ON_THE_PAGE = 32700, "kube-mast01"
+
+
+def at_rest(site):
+    for node in site.nodes:
+        node.power_on()
+    site.start_client()
+    site.client.end()
+    return site.active
+
+
+@pytest.mark.parametrize("event", ["poweroff", "reboot", "powercut"])
+def test_f5(event):
+    def press():
+        if event == "powercut":
+            # It is over in an instant, so F5 must not come first. That case is the next test.
+            node.ip("link set group default down")
+        with ThreadPoolExecutor() as pool:
+            fault = pool.submit(site.inflict, event, node, None)
+            time.sleep(delay)
+            return chromium.load("Page.reload"), fault.result()
+
+    with (site := Site(EXAMPLE)).journals():
+        site.start()
+        chromium = Chromium(site.network.client)
+        for delay in 0, 0.5, 2, 10:
+            node = at_rest(site)
+            assert ON_THE_PAGE in chromium.load("Page.navigate", url=f"http://admin:admin@{FLOATING_IP}:{PORT}/")[1]
+            assert ON_THE_PAGE in chromium.load("Page.reload")[1], "F5 fails while nothing has happened"
+            ((seconds, page), _), stalls = turns.calm(press)
+            print(saw := f"F5 {delay} s after {event}: a page after {seconds:.2f} s")
+            assert ON_THE_PAGE in page
+            if seconds > (ALLOWED_WITH_LOST_SYN if (event, delay) == ("powercut", 0) else ALLOWED):
+                raise failure({"outage": saw}, max((end - start for start, end in stalls), default=0))
+
+
+def test_request_during_a_powercut():
+    """F5 just before the power goes: the request is acknowledged, and the response never comes."""
+    with (site := Site(EXAMPLE)).journals(), site.network.client.socket(FLOATING_IP) as client:
+        site.start()
+        node = at_rest(site)
+        client.settimeout(PATIENCE)
+        client.connect((FLOATING_IP, PORT))
+        client.sendall(b"GET / HTTP/1.1")
+        with ThreadPoolExecutor() as pool:
+            began, fault = now(), pool.submit(node.cut_power)
+            with pytest.raises(ConnectionResetError):
+                client.recv(1)
+            assert now() - began <= ALLOWED
+        fault.result()

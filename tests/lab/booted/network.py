@@ -1,0 +1,44 @@
+"""The example's network: nodes from .11 on, a client (.30), and one host for the servers (.1, and .21 to .23)."""
+from collections.abc import Sequence
+from pathlib import Path
+
+from ..container import Container
+from ..machine import Machine
+from ..network import Host, Switch
+from ..owners import Probe
+
+# The example's interface and segment, and a second pair. Host numbers are the same on both and in IPv6.
+SEGMENTS = {"enp0s3.41": "192.168.4.", "enp0s8": "192.168.5."}
+PREFIX6, GATEWAY, ASKER = "fd00:4::", "192.168.4.1", 2
+
+
+class Network:
+    def __init__(self, interfaces: int = 1, ipv6: bool = False) -> None:
+        self.segments, self.ipv6 = list(SEGMENTS.items())[:interfaces], ipv6
+        self.switches = [Switch(f"switch{i}") for i in range(interfaces)]
+        self.client, self.servers, self._asker = Host("client"), Host("servers"), Host("asker")
+        for i, (_, prefix) in enumerate(self.segments):
+            for host, numbers in (self.client, [30]), (self.servers, [1, 21, 22, 23]), (self._asker, list[int]()):
+                self.switches[i].plug(host, f"eth{i}", *(f"{prefix}{n}/27" for n in numbers),
+                                      *(f"{PREFIX6}{n}/64" for n in numbers if ipv6 and not i))
+
+    def machine(self, number: int, layers: Sequence[Path] = (), bpf: bool = True) -> Container:
+        """It is off."""
+        node = Container(f"hapx-node0{number}", number, self._wire, layers, bpf)
+        node.write("/etc/hosts", "127.0.0.1 localhost\n" + "".join(
+            f"192.168.4.1{i} hapx-node0{i}\n192.168.4.2{i} kube-mast0{i}\n" for i in (1, 2, 3)))
+        ipv6 = f"iface {self.segments[0][0]} inet6 static\n address {PREFIX6}1{number}/64\n dad-attempts 0\n"
+        node.write("/etc/network/interfaces", "".join(
+            f"auto {nic}\niface {nic} inet static\n address {prefix}1{number}/27\n"
+            for nic, prefix in self.segments) + ipv6 * self.ipv6)
+        return node
+
+    def _wire(self, node: Machine) -> None:
+        for i, (nic, _) in enumerate(self.segments):
+            self.switches[i].plug(node, nic, mac=f"02:00:00:00:0{i}:0{node.number}")
+            node.ip(f"link set {nic} down")
+
+    def probe(self, address: str) -> Probe:
+        """A node answers for a routed address too, though no client asks."""
+        i = next((i for i, (_, prefix) in enumerate(self.segments) if address.startswith(prefix)), 0)
+        return Probe(self._asker, f"eth{i}", address, f"{PREFIX6 if ':' in address else self.segments[i][1]}{ASKER}")

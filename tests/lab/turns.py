@@ -1,0 +1,38 @@
+"""Scenarios that run side by side take turns: none boots while another one measures."""
+import contextlib
+import fcntl
+import runpy
+from collections.abc import Callable, Iterator
+
+from .system import REPOSITORY, Value
+
+LOCKS = REPOSITORY / "out/e2e/locks"
+Stalls = list[tuple[float, float]]
+
+
+@contextlib.contextmanager
+def lock(name: str, kind: int = fcntl.LOCK_EX) -> Iterator[None]:
+    LOCKS.mkdir(parents=True, exist_ok=True)
+    with open(LOCKS / name, "w") as file:
+        fcntl.flock(file, kind)
+        yield
+
+
+@contextlib.contextmanager
+def _turn(own: str, other: str) -> Iterator[None]:
+    """Whoever waits keeps the gate, so that the other kind cannot starve it."""
+    with contextlib.ExitStack() as held:
+        with lock("gate"), lock(other):
+            held.enter_context(lock(own, fcntl.LOCK_SH))
+        yield
+
+
+def busy() -> contextlib.AbstractContextManager[None]:
+    return _turn("busy", "calm")
+
+
+def calm(action: Callable[[], Value]) -> tuple[Value, Stalls]:
+    """What the action returns, and start and end of each stall of a CPU meanwhile."""
+    with _turn("calm", "busy"):
+        result: tuple[Value, Stalls] = runpy.run_path(str(REPOSITORY / "tests/runner/stalls.py"))["watched"](action)
+        return result
