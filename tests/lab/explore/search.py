@@ -16,8 +16,9 @@ from .situation import Pair, Situation, draw
 from .verdict import RESULTS, Outcome, judge
 
 TRIED = RESULTS / "pairs.json"
-# Of so many seeds, the one with the most untried pairs runs.
-CANDIDATES = 4
+# So many seeds are searched for a fault that was never tried alone. Else the one with the most untried pairs runs, of
+# only a few: the best of many would always be the largest cluster.
+CANDIDATES, COMPARED = 40, 3
 
 
 def shrink(situation: Situation) -> Generator[Situation, bool, None]:
@@ -59,7 +60,10 @@ class Search:
 
     def explore(self) -> Job:
         self.seed += self.candidates
-        seed = max(range(self.seed - self.candidates, self.seed), key=lambda s: len(draw(s).pairs() - self.tried))
+        seeds = range(self.seed - self.candidates, self.seed)
+        seed = next((s for s in seeds if draw(s).plain() - self.tried),
+                    max(seeds[:COMPARED], key=lambda s: len(draw(s).pairs() - self.tried)))
+        self.tried |= draw(seed).plain()
         findings = yield (situation := draw(seed)), str(seed), True
         verdict = "broken lab" if "lab" in findings else "failed" if findings else "passed"
         self.counts[verdict] += 1
@@ -98,7 +102,7 @@ class Search:
             known.promise == f.promise and f.situation.contains(known.situation) for known in self.reported)]
 
     def run(self, seconds: float, jobs: int, draws: float) -> None:
-        """The first third of the time only draws. Then half of the jobs simplify, and in the last fifth all."""
+        """The first third of the time only draws. Then a third of the jobs simplify, and in the last sixth all."""
         began, running, simplifying = now(), dict[Job, Sandbox[Outcome]](), set[Job]()
 
         def start(job: Job, findings: dict[str, str] | None = None) -> None:
@@ -119,8 +123,8 @@ class Search:
             self.drop_explained()
             if (share := (now() - began) / seconds) >= 1 or len(running) >= jobs:
                 continue
-            room = jobs if share > 0.8 or not draws else jobs // 2 if share > 1 / 3 else 0
-            if self.waiting and len(simplifying & set(running)) < room:
+            most = jobs if share > 5 / 6 or not draws else jobs // 3 if share > 1 / 3 else 0
+            if self.waiting and len(simplifying & set(running)) < most:
                 simplifying.add(job := self.simplify())
                 start(job)
             elif draws:
@@ -150,8 +154,8 @@ def main(words: Sequence[str]) -> int:
     except KeyboardInterrupt:
         print("interrupted")
     TRIED.write_text(json.dumps(sorted(tried)))
-    possible = {pair for seed in range(20000) for pair in draw(seed).pairs()}
     print("--- scenarios for tests/e2e/serving", *search.reported, *search.waiting, sep="\n\n")
+    possible = {pair for seed in range(20000) for pair in draw(seed).pairs()}
     print(f"{len(tried & possible)} of {len(possible)} pairs of choices are tried, by this and earlier runs. "
           f"{search.counts['broken lab']} situations did not come up. Logs: {RESULTS}")
     print(f"{search.counts['passed']} passed, {search.counts.total() - search.counts['passed']} failed, 0 skipped")

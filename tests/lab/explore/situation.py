@@ -77,7 +77,13 @@ class Situation:
 
     def pairs(self) -> set[Pair]:
         choices = {f"{name}={getattr(self, name)}" for name in CHOICES} | {step.fault for step in self.faults()}
-        return set(itertools.combinations(sorted(choices), 2))
+        return set(itertools.combinations(sorted(choices), 2)) | self.plain()
+
+    def plain(self) -> set[Pair]:
+        """A single fault on a nearly usual site. Further faults, a witness or a third node can hide what it does."""
+        faults = self.faults()
+        is_plain = len(faults) == 1 and faults[0].fault in CONDITIONS and len(self.unusual()) <= 1
+        return {("alone", f"{faults[0].fault} {faults[0].node}")} if is_plain else set()
 
     def contains(self, other: "Situation") -> bool:
         """It has all that sets the other one apart."""
@@ -104,13 +110,15 @@ class Situation:
 
 
 def draw(seed: int) -> Situation:
-    """Mostly one condition, and up to two events while it lasts."""
+    """Mostly one condition, and up to two events while it lasts. Some seeds leave most choices at their defaults."""
     dice = random.Random(seed)
+    share = dice.choice((0.1, 0.5, 1))
     while True:
         steps = [f"{dice.choice(CONDITIONS)} {dice.choice('AB')} {LASTING}"] if dice.random() < 0.9 else []
         for _ in range(dice.choice((0, 1, 1, 1, 2)) + (not steps)):
             steps += [f"wait {dice.choice((0.2, 1, 2))}"] * bool(steps)
             steps.append(f"{dice.choice(EVENTS)} {dice.choice('AB')} {dice.choice((3, LASTING - 2, LASTING - 2))}")
-        values: dict[str, Any] = {name: dice.choice(values) for name, values in CHOICES.items()}
+        values: dict[str, Any] = {name: dice.choice(values) for name, values in CHOICES.items()
+                                  if dice.random() < share}
         if not (situation := Situation("; ".join(steps), **values)).problem():
             return situation
