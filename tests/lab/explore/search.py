@@ -16,9 +16,9 @@ from .situation import Pair, Situation, draw
 from .verdict import RESULTS, Outcome, judge
 
 TRIED = RESULTS / "pairs.json"
-# So many seeds are searched for a fault that was never tried alone. Else the one with the most untried pairs runs, of
+# So many seeds are searched for an untried basic situation. Else the one with the most untried pairs runs, of
 # only a few: the best of many would always be the largest cluster.
-CANDIDATES, COMPARED = 40, 3
+CANDIDATES, COMPARED = 100, 3
 
 
 def shrink(situation: Situation) -> Generator[Situation, bool, None]:

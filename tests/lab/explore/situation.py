@@ -26,6 +26,9 @@ EVENTS = ("powercut", "powercut", "powercut", "poweroff", "reboot", "stop", "res
           "kill_daemon", "kill_balancer", "reload_firewall", "apply", "runtime_command", "cib_change", "refresh",
           "maintenance")
 LASTING = 22
+# Each half-failure alone, and with a crash of the other node. More faults, a witness or a third node can hide those.
+BASIC = tuple(f"{fault} {node} {LASTING}{crash}" for fault in HALF_FAILURES for node, other in (("A", "B"), ("B", "A"))
+              for crash in ("", f"; wait 1; powercut {other} {LASTING - 2}"))
 Pair = tuple[str, str]
 
 
@@ -80,10 +83,8 @@ class Situation:
         return set(itertools.combinations(sorted(choices), 2)) | self.plain()
 
     def plain(self) -> set[Pair]:
-        """A single fault on a nearly usual site. Further faults, a witness or a third node can hide what it does."""
-        faults = self.faults()
-        is_plain = len(faults) == 1 and faults[0].fault in CONDITIONS and len(self.unusual()) <= 1
-        return {("alone", f"{faults[0].fault} {faults[0].node}")} if is_plain else set()
+        """Its mark, if it is one of BASIC on the usual site."""
+        return {("basic", self.steps)} if self.steps in BASIC and not self.unusual() else set()
 
     def contains(self, other: "Situation") -> bool:
         """It has all that sets the other one apart."""
@@ -112,12 +113,13 @@ class Situation:
 def draw(seed: int) -> Situation:
     """Mostly one condition, and up to two events while it lasts. Some seeds leave most choices at their defaults."""
     dice = random.Random(seed)
-    share = dice.choice((0.1, 0.5, 1))
+    share = dice.choice((0, 0.3, 1))
     while True:
         steps = [f"{dice.choice(CONDITIONS)} {dice.choice('AB')} {LASTING}"] if dice.random() < 0.9 else []
         for _ in range(dice.choice((0, 1, 1, 1, 2)) + (not steps)):
             steps += [f"wait {dice.choice((0.2, 1, 2))}"] * bool(steps)
             steps.append(f"{dice.choice(EVENTS)} {dice.choice('AB')} {dice.choice((3, LASTING - 2, LASTING - 2))}")
+        steps = [dice.choice(BASIC)] if not share or dice.random() < 0.2 else steps
         values: dict[str, Any] = {name: dice.choice(values) for name, values in CHOICES.items()
                                   if dice.random() < share}
         if not (situation := Situation("; ".join(steps), **values)).problem():
