@@ -249,6 +249,7 @@ public sealed class ReloadTests
         var one = lab.Start(1, quorum);
         lab.Until(() => one.Sees(1), "a view");
         string file = Path.Combine(Path.GetDirectoryName(lab.ConfPath)!, "state1", "ev_tracking");
+        lab.Until(() => File.Exists(file), "the file is written");
         Assert.Equal("2\n", File.ReadAllText(file));
         lab.Crash(one);
         File.WriteAllText(file, "7\n");

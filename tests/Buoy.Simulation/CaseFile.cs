@@ -18,7 +18,7 @@ namespace Buoy.Simulation;
 /// cut 1|2,3 (partition)     cut 2&gt;3 (one way)     break 1 [2] (link 1, of node 2 only)     heal
 /// network 10 5 20 (% lost, % doubled, longest delay ms)
 /// drop KIND [FROM>TO] [times] (the next ones; KIND: regular token join commit probe merge any; * = always)
-/// send 1 100 [safe]         failwrite 2     deliveries (they are traced from now on)
+/// send 1 100 [safe]         deliveries (they are traced from now on)
 /// join 1 GROUP (a new process of node 1: 1, 2, 3… in this order)    say 2 1000 (process 2, with so many bytes more)
 /// part 2 (process 2 leaves)    end 2 (it ends)    expect 1 5 (node 1 is told to expect 5 votes)
 /// </code>
@@ -153,9 +153,6 @@ internal sealed class CaseFile(string text)
                     s.SendFrom(s.Node(Id(1)), words.Contains("safe"));
                 }
 
-                break;
-            case "failwrite":
-                s.Node(Id(1)).FailNextWrite = true;
                 break;
             case "join":
                 s.Join(s.Node(Id(1)), words[2]);

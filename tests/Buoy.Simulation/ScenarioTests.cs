@@ -569,7 +569,6 @@ public sealed class ScenarioTests
         for (int i = 0; i < 200; i++)
         {
             var node = s.Node(1 + (uint)s.Random.Next(4));
-            node.FailNextWrite = s.Random.Next(4) == 0;
             if (node.Core is null)
             {
                 node.Start(s.Now);

@@ -175,7 +175,6 @@ internal static class SeedRun
         foreach (var node in s.Nodes)
         {
             node.PausedUntil = 0;
-            node.FailNextWrite = false;
         }
 
         s.StartAll();

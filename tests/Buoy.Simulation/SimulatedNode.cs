@@ -55,7 +55,6 @@ internal sealed partial class SimulatedNode
 
     /// <summary>The timers of its corosync.conf.</summary>
     public TotemParameters Parameters { get => field ?? _simulation.Parameters; set; }
-    public bool FailNextWrite { get; set; }
     public long PausedUntil { get; set; }
     public ulong Incarnation => _incarnation;
     public RingId Ring => Core?.InstalledRingId ?? default;
@@ -111,7 +110,6 @@ internal sealed partial class SimulatedNode
         Inbox.Clear();
         Injected.Clear();
         PausedUntil = 0;
-        FailNextWrite = false;
         _seal = new DatagramSeal(
             s.Crypto, s.KeyOf(Id), "simulated", Id, _incarnation, s.Parameters.Token);
         Core = new TotemCore(
@@ -354,11 +352,6 @@ internal sealed partial class SimulatedNode
                     break;
                 case Note e:
                     Log.Add(new Noted(now, e.Text));
-                    break;
-                case PersistRingSeq when FailNextWrite && Core.State is TotemState.Commit:
-                    FailNextWrite = false;
-                    _effects.Clear();
-                    Core.OnPersistFailed(Local(now));
                     break;
                 case PersistRingSeq e:
                     Disk = Math.Max(Disk, e.Seq);

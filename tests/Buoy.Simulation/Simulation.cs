@@ -334,10 +334,6 @@ internal sealed partial class Simulation
             case 10:
                 Quality(0, 0, 2);
                 break;
-            case 11:
-                Tell($"the next write of node {node.Id} fails");
-                node.FailNextWrite = true;
-                break;
             case 12 when node.Core is not null:
                 node.Crash(Now);
                 node.Start(Now + 0);

@@ -13,6 +13,9 @@ internal sealed class CibWriter : IDisposable
     /// <summary>A disk that was full does not report that it has room again: it is tried so often.</summary>
     private static readonly TimeSpan TryAgain = TimeSpan.FromSeconds(5);
 
+    /// <summary>A write that takes so long counts as hanging.</summary>
+    private const int HangMs = 10_000;
+
     private readonly CibStore _store;
     private readonly EventLoop _loop;
     private readonly Action<long, string?> _written;
@@ -23,6 +26,8 @@ internal sealed class CibWriter : IDisposable
     private readonly TimeSpan _tryAgain;
     private (long Sequence, string Xml)? _next;
     private bool _stopping;
+    private long _writesSince = long.MaxValue;
+    private volatile bool _hasFailed;
 
     /// <param name="written">Called on the loop with the sequence number, and with why it could not be written.</param>
     /// <param name="recovered">Called on the loop when what could not be written is on the disk after all.</param>
@@ -39,6 +44,10 @@ internal sealed class CibWriter : IDisposable
         _thread.Start();
     }
 
+    /// <summary>What is wrong with the disk, as far as the last write shows; null: nothing.</summary>
+    public string? Problem => EventLoop.Now - Volatile.Read(ref _writesSince) > HangMs
+        ? "a write of the CIB to its disk hangs" : _hasFailed ? "the CIB cannot be written to its disk" : null;
+
     public void Write(long sequence, string xml)
     {
         lock (_lock)
@@ -49,7 +58,7 @@ internal sealed class CibWriter : IDisposable
         _wake.Set();
     }
 
-    /// <summary>Ends after what was given to it is on the disk.</summary>
+    /// <summary>Ends after what was given to it is on the disk, unless that hangs.</summary>
     public void Dispose()
     {
         lock (_lock)
@@ -58,8 +67,10 @@ internal sealed class CibWriter : IDisposable
         }
 
         _wake.Set();
-        _thread.Join();
-        _wake.Dispose();
+        if (_thread.Join(HangMs))
+        {
+            _wake.Dispose();
+        }
     }
 
     private void Work()
@@ -108,12 +119,19 @@ internal sealed class CibWriter : IDisposable
     {
         try
         {
+            Volatile.Write(ref _writesSince, EventLoop.Now);
             _store.Write(xml);
+            _hasFailed = false;
             return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
         {
+            _hasFailed = true;
             return e.Message;
+        }
+        finally
+        {
+            Volatile.Write(ref _writesSince, long.MaxValue);
         }
     }
 }

@@ -38,6 +38,7 @@ internal sealed class GuardLink : IDisposable
     private readonly Dictionary<ulong, Action<bool>> _open = [];
     private readonly List<UdpSocket> _sockets = [];
     private readonly byte[] _buffer = new byte[Heartbeats.MostBytes];
+    private readonly DiskQueue _disk = new("stations");
     private ulong _nonce = (ulong)EventLoop.NowMicros << 16;
 
     /// <summary>Reads the last known stations from <paramref name="file"/> and opens the port.</summary>
@@ -147,6 +148,7 @@ internal sealed class GuardLink : IDisposable
         }
 
         _sockets.Clear();
+        _disk.Dispose();
     }
 
     /// <summary>A name, then a line for each interface: its link address and its addresses.</summary>
@@ -182,14 +184,8 @@ internal sealed class GuardLink : IDisposable
 
     private void Save()
     {
-        try
-        {
-            AtomicFile.Write(_file, _table.Save());
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            _problem($"{_file}: {e.Message}");
-        }
+        string text = _table.Save();
+        _ = _disk.Run(() => AtomicFile.Write(_file, text), why => _loop.Post(() => _problem($"{_file}: {why}")));
     }
 
     private void Listen(UdpAddress any)

@@ -1,3 +1,5 @@
+using Buoy.Linux;
+
 namespace Buoy.Cluster.Host;
 
 /// <summary>
@@ -47,7 +49,9 @@ internal sealed class NodeLock : IDisposable
         {
             try
             {
-                return new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+                // A disk that has become read-only must not keep a daemon from starting again.
+                return Disks.IsReadOnly(path) ? new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.None)
+                    : new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
             }
             catch (IOException e) when (e.HResult == WouldBlock)
             {

@@ -7,7 +7,7 @@ namespace Buoy.Membership.Host;
 /// expected_votes_tracking (votequorum(5)): the highest expected votes ever seen, in <c>ev_tracking</c> of the state
 /// folder.
 /// </summary>
-internal sealed class ExpectedVotesFile(string folder, Action<string> warn)
+internal sealed class ExpectedVotesFile(string folder, RingNode node)
 {
     private readonly string _path = Path.Combine(folder, "ev_tracking");
     private int _stored;
@@ -33,14 +33,10 @@ internal sealed class ExpectedVotesFile(string folder, Action<string> warn)
             return;
         }
 
-        try
+        node.Write(_path, () =>
         {
             AtomicFile.Write(_path, votes.ToString(CultureInfo.InvariantCulture) + "\n");
             _stored = votes;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            warn($"cannot write {_path}: {e.Message} Expected votes are not tracked.");
-        }
+        });
     }
 }

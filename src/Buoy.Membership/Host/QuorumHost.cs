@@ -15,7 +15,7 @@ internal sealed class QuorumHost : IDisposable
     public QuorumHost(RingNode node, string stateDirectory, Action<bool> onQuorum)
     {
         (_node, _onQuorum) = (node, onQuorum);
-        _expectedVotes = new ExpectedVotesFile(stateDirectory, node.Warn);
+        _expectedVotes = new ExpectedVotesFile(stateDirectory, node);
         var config = node.Config;
         bool alone = config.Nodes.Count <= 1 && !config.Quorum.TwoNode;
         Votes = new VoteQuorum(config.Quorum, node.Id, node.Votes, alone ? 0 : EventLoop.Now + config.Totem.Token,

@@ -48,7 +48,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
             | (uint)RandomNumberGenerator.GetInt32(1 << 20);
         _stateDirectory =
             options.StateFolder ?? Environment.GetEnvironmentVariable("BUOY_STATE") ?? "/var/lib/corosync";
-        _spare = new SpareLink(_stateDirectory, options.Log);
+        _spare = new SpareLink(_stateDirectory, _node);
         _transport = new RingTransport(loop, Config, options.Log, a => AddressSegment.IsFloating(_spare.Floating, a))
         {
             Readable = () => _parts?.Totem.Turn(timers: false),
@@ -188,6 +188,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
             _parts?.Quorum.Dispose();
             _transport.Dispose();
             _parts?.Seal.Dispose();
+            _node.Disk.Dispose();
             CryptographicOperations.ZeroMemory(_firstKey);
         }
     }

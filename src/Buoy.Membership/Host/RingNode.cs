@@ -12,6 +12,8 @@ internal sealed class RingNode(EventLoop loop, RingOptions options, CorosyncConf
 
     public RingOptions Options => options;
 
+    public DiskQueue Disk { get; } = new("ring-files");
+
     /// <summary>A reload replaces it.</summary>
     public CorosyncConfig Config { get; set; } = config;
 
@@ -33,6 +35,15 @@ internal sealed class RingNode(EventLoop loop, RingOptions options, CorosyncConf
 
     /// <summary>Returns the new count.</summary>
     public long Count(string name) => _counters[name] = _counters.GetValueOrDefault(name) + 1;
+
+    /// <summary>Writes a file of the state directory beside the loop, and logs a failure.</summary>
+    public void Write(string path, Action write, int waitMs = DiskQueue.ShortMs) => _ = Disk.Run(write, why =>
+    {
+        if (!IsClosed)
+        {
+            loop.Post(() => Warn($"cannot write {path}: {why}"));
+        }
+    }, waitMs);
 
     public void Inform(string text) => options.Log(false, text);
 

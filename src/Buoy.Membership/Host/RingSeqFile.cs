@@ -5,7 +5,7 @@ using System.Text;
 namespace Buoy.Membership.Host;
 
 /// <summary>
-/// The highest ring seq this node ever used, durably: <c>ringid_ID</c> in the state folder. Two slots are written in
+/// A ring seq at least as high as all that were used: <c>ringid_ID</c> in the state folder. Two slots are written in
 /// turn, in place, each with its check, so that a torn write leaves the other one and a store costs one fsync. A
 /// damaged file is an error, not 0: a ring id would be used twice.
 /// </summary>

@@ -16,15 +16,15 @@ internal sealed class SpareLink
 {
     private const int MaxLinks = 8;
     private readonly string _file;
-    private readonly Action<bool, string> _log;
+    private readonly RingNode _node;
     private readonly SortedDictionary<uint, SpareAddress> _addresses = [];
     private SpareSeal? _seal;
 
     /// <summary>Reads what is known from <c>spare_link</c> of the state folder.</summary>
-    public SpareLink(string folder, Action<bool, string> log)
+    public SpareLink(string folder, RingNode node)
     {
         _file = Path.Combine(folder, "spare_link");
-        _log = log;
+        _node = node;
         Load();
     }
 
@@ -130,7 +130,7 @@ internal sealed class SpareLink
                         _addresses[node] = new SpareAddress(address, Convert.FromHexString(key));
                         break;
                     default:
-                        _log(true,
+                        _node.Warn(
                             $"{_file}: '{line}'; expected 'floating ADDRESS [INTERFACE]' or 'node ID ADDRESS KEY'");
                         break;
                 }
@@ -140,23 +140,20 @@ internal sealed class SpareLink
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)
         {
-            _log(true, $"cannot access {_file}, the addresses of the spare link: {e.Message}");
+            _node.Warn($"cannot access {_file}, the addresses of the spare link: {e.Message}");
         }
     }
 
     private void Save()
     {
-        try
+        var lines = Floating.Select(static f => $"floating {f.Address} {f.Interface}".TrimEnd()).Concat(
+            _addresses.Select(static a => $"node {a.Key} {a.Value.Address} {Convert.ToHexString(a.Value.Key)}"));
+        string text = string.Concat(lines.Select(static l => l + '\n'));
+        _node.Write(_file, () =>
         {
             Directory.CreateDirectory(Path.GetDirectoryName(_file)!);
-            var lines = Floating.Select(static f => $"floating {f.Address} {f.Interface}".TrimEnd()).Concat(
-                _addresses.Select(static a => $"node {a.Key} {a.Value.Address} {Convert.ToHexString(a.Value.Key)}"));
-            AtomicFile.Write(_file, string.Concat(lines.Select(static l => l + '\n')), AtomicFile.OwnerOnly);
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            _log(true, $"cannot access {_file}, the addresses of the spare link: {e.Message}");
-        }
+            AtomicFile.Write(_file, text, AtomicFile.OwnerOnly);
+        });
     }
 }
 

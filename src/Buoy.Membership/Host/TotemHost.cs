@@ -27,19 +27,12 @@ internal sealed class TotemHost : IDisposable
     /// <summary>A lost Leave costs the others a token time-out, so it is sent several times.</summary>
     private const int LeaveCopies = 3;
 
-    /// <summary>
-    /// After the ring's number could not be written, the core gets no input for so long and its effects wait. For the
-    /// protocol that is a stall with packet loss. Without it the next attempt would follow at once, for ever.
-    /// </summary>
-    private const int PauseMs = 200;
-
     private readonly RingNode _node;
     private readonly RingWire _wire;
     private readonly ITotemSink _sink;
-    private readonly RingSeqFile _seqFile;
+    private readonly RingSeqKeeper _seq;
     private readonly Queue<Effect> _effects = new();
     private readonly MessageHandler _deliver;
-    private EventLoop.LoopTimer? _pause;
     private readonly LinkHandler _feed;
     private EventLoop.LoopTimer? _timer;
     private long _timerDue = long.MaxValue;
@@ -49,12 +42,12 @@ internal sealed class TotemHost : IDisposable
 
     public TotemHost(RingNode node, RingWire wire, RingSeqFile seqFile, ulong incarnation, ITotemSink sink)
     {
-        (_node, _wire, _seqFile, _sink) = (node, wire, seqFile, sink);
+        (_node, _wire, _seq, _sink) = (node, wire, new RingSeqKeeper(node, seqFile), sink);
         _deliver = (sender, kind, message) => sink.OnMessage(sender, (EngineChannel)kind, message);
         _feed = OnDatagram;
         Links = new LinkHost(node, wire, UpdateMtu);
         Packer = new MessagePacker(wire.MaxContents);
-        Core = new TotemCore(node.Config.Totem, node.Id, incarnation, seqFile.Load(), Packer,
+        Core = new TotemCore(node.Config.Totem, node.Id, incarnation, _seq.Load(), Packer,
             RandomNumberGenerator.GetInt32, Allowed(node.Config));
     }
 
@@ -132,7 +125,7 @@ internal sealed class TotemHost : IDisposable
             }
 
             Core.EndDrain();
-            if (_pause is null && (timers || Core.NextDeadline <= EventLoop.Now))
+            if (timers || Core.NextDeadline <= EventLoop.Now)
             {
                 Core.OnTimers(EventLoop.Now);
             }
@@ -157,7 +150,7 @@ internal sealed class TotemHost : IDisposable
         try
         {
             Core.TakeEffects(_effects);
-            while (!_node.IsClosed && _pause is null && _effects.TryDequeue(out var effect))
+            while (!_node.IsClosed && _effects.TryDequeue(out var effect))
             {
                 Perform(effect);
                 Core.TakeEffects(_effects);
@@ -190,7 +183,6 @@ internal sealed class TotemHost : IDisposable
     public void Dispose()
     {
         _timer?.Cancel();
-        _pause?.Cancel();
         Links.Dispose();
     }
 
@@ -211,10 +203,6 @@ internal sealed class TotemHost : IDisposable
         {
             Links.OnMessage(now, link, sender.Id, plain);
         }
-        else if (_pause is not null)
-        {
-            _node.Count("drop.paused");
-        }
         else if (MessageCodec.Decode(plain) is { } message)
         {
             Core.OnMessage(now, sender.Id, sender.Incarnation, message);
@@ -229,7 +217,7 @@ internal sealed class TotemHost : IDisposable
     private void Rearm()
     {
         long due = Core.NextDeadline;
-        if (due >= _timerDue || due == long.MaxValue || _pause is not null)
+        if (due >= _timerDue || due == long.MaxValue)
         {
             return;
         }
@@ -266,7 +254,7 @@ internal sealed class TotemHost : IDisposable
                 _wire.Send(null, e.Message, again: false);
                 break;
             case PersistRingSeq e:
-                Persist(e.Seq);
+                _seq.Use(e.Seq);
                 break;
             case Deliver e:
                 if (!Assembler.OnContents(e.Message.SenderId, e.Message.Contents, _deliver))
@@ -281,25 +269,6 @@ internal sealed class TotemHost : IDisposable
             case Note e:
                 _node.Options.Log(e.Warning, e.Text);
                 break;
-        }
-    }
-
-    private void Persist(ulong seq)
-    {
-        try
-        {
-            _seqFile.Store(seq);
-        }
-        catch (Exception e) when ((e is IOException or UnauthorizedAccessException) && Core.State is TotemState.Commit)
-        {
-            _node.Warn($"cannot write {_seqFile.Path}: {e.Message} This node cannot join a ring until it can.");
-            _effects.Clear();
-            Core.OnPersistFailed(EventLoop.Now);
-            _pause = _node.Loop.Schedule(PauseMs, () =>
-            {
-                _pause = null;
-                Perform();
-            });
         }
     }
 }

@@ -10,10 +10,7 @@ public sealed record SendTo(uint NodeId, TotemMessage Message, bool Again = fals
 /// <summary>Send to everybody reachable: by multicast, or to each configured node.</summary>
 public sealed record Broadcast(TotemMessage Message) : Effect;
 
-/// <summary>
-/// Make the ring seq durable (fsync included) before any later effect. If that fails, drop all later effects of the
-/// step and call <see cref="TotemCore.OnPersistFailed"/>.
-/// </summary>
+/// <summary>Before any later effect, see to it that a restart begins above this ring seq.</summary>
 public sealed record PersistRingSeq(ulong Seq) : Effect;
 
 /// <summary>Hand a message to the application.</summary>

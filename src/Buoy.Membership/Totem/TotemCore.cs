@@ -282,18 +282,6 @@ public sealed partial class TotemCore
         }, now);
     }
 
-    /// <summary>
-    /// The host could not make a ring seq durable: nothing of that attempt was sent; try again from Gather.
-    /// </summary>
-    public void OnPersistFailed(long now)
-    {
-        Count("persist.failed");
-        if (State is TotemState.Commit)
-        {
-            Step(() => EnterGather(now, "ring seq not durable"), now);
-        }
-    }
-
     /// <summary>A message waits in the outgoing queue: a held token must travel at once.</summary>
     public void OnMessageQueued(long now)
     {
@@ -388,7 +376,7 @@ public sealed partial class TotemCore
 
     private void Send(uint nodeId, TotemMessage message, bool again = false)
     {
-        // A commit token to myself goes through the host, which may have failed to make its ring seq durable.
+        // A commit token to myself goes through the host, which first makes its ring seq durable.
         if (nodeId == _myId && message is not CommitTokenMessage)
         {
             _toMyself.Enqueue(message);

@@ -18,7 +18,7 @@ namespace Buoy.Network.GuardHost;
 /// <param name="problem">Called on any thread.</param>
 public sealed class ClientFiles(string folder, Action<string> problem) : IClientStore, IDisposable
 {
-    private const int HeaderBytes = 32, TryAgainMs = 5000;
+    private const int HeaderBytes = 32, TryAgainMs = 5000, HangMs = 10_000;
     private readonly ConcurrentDictionary<string, Contents> _waiting = [];
     private readonly AutoResetEvent _wake = new(false);
     private Thread? _thread;
@@ -65,13 +65,15 @@ public sealed class ClientFiles(string folder, Action<string> problem) : IClient
         _ = _wake.Set();
     }
 
-    /// <summary>Returns when what was saved is written.</summary>
+    /// <summary>Returns when what was saved is written, unless the disk hangs.</summary>
     public void Dispose()
     {
         _isEnding = true;
         _ = _wake.Set();
-        _thread?.Join();
-        _wake.Dispose();
+        if (_thread?.Join(HangMs) != false)
+        {
+            _wake.Dispose();
+        }
     }
 
     private static int RecordBytes(bool v4) => v4 ? 8 : 32;

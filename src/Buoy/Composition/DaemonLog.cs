@@ -28,18 +28,23 @@ internal sealed class DaemonLog : IDisposable
     /// <summary>Opened now, because that takes a descriptor.</summary>
     private readonly TextWriter _error = Console.Error;
     private LogFile? _file;
+    private readonly DiskQueue? _disk;
     private bool _fileFails;
+    private int _dropped;
 
     public DaemonLog(LoggingSettings settings)
     {
         _settings = settings;
         _facility = Math.Max(0, Array.IndexOf(Facilities, settings.SyslogFacility));
         _syslog = settings.ToSyslog ? new SystemLog("buoy") : null;
+        _disk = settings.ToLogfile ? new DiskQueue("log-file") : null;
         Open();
     }
 
     /// <summary>Opens the file anew, also one that could not be written (SIGHUP, corosync-cfgtool -L).</summary>
-    public void Open()
+    public void Open() => _ = _disk?.Run(OpenFile, OnFileFailed, DiskQueue.ShortMs);
+
+    private void OpenFile()
     {
         _file?.Dispose();
         _file = null;
@@ -72,22 +77,9 @@ internal sealed class DaemonLog : IDisposable
             LogLevel.Information => 6,
             _ => 7,
         };
-        try
+        if (Passes(severity, _settings.LogfilePriority) && _disk?.Run(() => WriteFile(line), OnFileFailed) == false)
         {
-            if (Passes(severity, _settings.LogfilePriority))
-            {
-                _file?.WriteLine(line);
-                _fileFails = false;
-            }
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
-        {
-            // A full disk must not take the address down. The next line tries again.
-            if (!_fileFails)
-            {
-                _fileFails = true;
-                WriteError($"buoy cluster: cannot write the log file any more: {e.Message}");
-            }
+            Interlocked.Increment(ref _dropped);
         }
 
         if (_syslog is not null && Passes(severity, _settings.SyslogPriority))
@@ -95,6 +87,26 @@ internal sealed class DaemonLog : IDisposable
             // The system's log has its own time before each line.
             _ = _syslog.Write((_facility * 8) + severity,
                 line[Math.Max(0, line.IndexOf("buoy cluster [", StringComparison.Ordinal))..]);
+        }
+    }
+
+    private void WriteFile(string line)
+    {
+        _file?.WriteLine(line);
+        _fileFails = false;
+        if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
+        {
+            _file?.WriteLine($"buoy cluster: {dropped} lines were dropped, because this disk was too slow");
+        }
+    }
+
+    /// <summary>A full disk must not take the address down. The next line tries again.</summary>
+    private void OnFileFailed(string why)
+    {
+        if (!_fileFails)
+        {
+            _fileFails = true;
+            WriteError($"buoy cluster: cannot write the log file any more: {why}");
         }
     }
 
@@ -117,7 +129,8 @@ internal sealed class DaemonLog : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        _file?.Dispose();
+        _ = _disk?.Run(() => _file?.Dispose(), OnFileFailed);
+        _disk?.Dispose();
         _syslog?.Dispose();
     }
 }

@@ -75,16 +75,14 @@ public sealed class DescriptorTests
     }
 
     [Fact]
-    public void RingNumberCannotBeWritten_TheNodeRetriesWithoutASpin_AndJoinsAfterwards()
+    public void RingNumberCannotBeWritten_TheNodeSaysSo_AndFormsRingsAllTheSame()
     {
         using var c = LabCluster.Bare();
         c.StartDaemons();
         c.AwaitAllOnline();
-        long began = Environment.TickCount64;
         Sh(c, c.First, "mount --bind -o ro /var/lib/corosync /var/lib/corosync");
         c.World.Crash(c.Second);
-        AwaitPacedRetries(c, "ring: cannot write", began);
-        Sh(c, c.First, "umount /var/lib/corosync");
+        c.WaitFor(() => Sh(c, c.First, "cat /var/log/corosync/corosync.log").Contains("ring: cannot write"), "a log");
         c.World.Boot(c.Second);
         c.World.StartDaemon(c.Second);
         c.AwaitAllOnline();

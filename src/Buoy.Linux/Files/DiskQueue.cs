@@ -1,0 +1,63 @@
+using System.Collections.Concurrent;
+
+namespace Buoy.Linux;
+
+/// <summary>Runs writes in order on a thread of its own, so that a disk that hangs cannot stop a loop.</summary>
+public sealed class DiskQueue : IDisposable
+{
+    /// <summary>A sound disk takes a small file within this time, and no timer of a failover minds it.</summary>
+    public const int ShortMs = 50;
+
+    private const int MostWaiting = 10_000, EndMs = 2000;
+    private readonly BlockingCollection<Action> _jobs = new(MostWaiting);
+    private readonly Thread _thread;
+    private Task _last = Task.CompletedTask;
+
+    public DiskQueue(string name)
+    {
+        _thread = new Thread(() =>
+        {
+            foreach (var job in _jobs.GetConsumingEnumerable())
+            {
+                job();
+            }
+        }, 256 << 10) { Name = name, IsBackground = true };
+        _thread.Start();
+    }
+
+    /// <summary>False: too many writes wait, and this one is dropped.</summary>
+    /// <param name="failed">Gets the reason, on the queue's thread.</param>
+    /// <param name="waitMs">The caller waits so long for the end, unless an earlier write has not ended either.</param>
+    public bool Run(Action write, Action<string> failed, int waitMs = 0)
+    {
+        var ended = new TaskCompletionSource();
+        if (_jobs.IsAddingCompleted || !_jobs.TryAdd(Write))
+        {
+            return false;
+        }
+
+        _ = Interlocked.Exchange(ref _last, ended.Task).IsCompleted && ended.Task.Wait(waitMs);
+        return true;
+
+        void Write()
+        {
+            try
+            {
+                write();
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
+            {
+                failed(e.Message);
+            }
+
+            ended.SetResult();
+        }
+    }
+
+    /// <summary>Waits for the writes, but not for a disk that hangs.</summary>
+    public void Dispose()
+    {
+        _jobs.CompleteAdding();
+        _ = _thread.Join(EndMs);
+    }
+}
