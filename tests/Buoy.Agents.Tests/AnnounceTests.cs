@@ -32,7 +32,16 @@ public sealed class AnnounceTests
     [InlineData("{\n \"state\":\"Established\",\n \"peerState\":\"OK\"}", null)]
     [InlineData("{\n \"state\":\"Idle\",\n \"connectionsEstablished\":1}", "X has no established BGP session")]
     public void Sessions_AreReadFromBirdAndFrr(string output, string? problem) =>
-        Assert.Equal(problem, BgpSessions.Judge("X", output));
+        Assert.Equal(problem, BgpSessions.Judge("X", output, 4));
+
+    [Theory]
+    [InlineData("a BGP --- up 1 Established\n  Channel ipv6\n    State: UP\nb BGP --- start 1 Active\n  Channel ipv4")]
+    [InlineData("a BGP --- up 1 Established\n  Channel ipv4\n    State:  DOWN\n  Channel ipv6\n    State: UP")]
+    [InlineData("a BGP --- up 1 Established\n  Channel ipv6\n  Channel ipv4\n    State: UP\n    Output filter: REJECT")]
+    [InlineData("{\n\"ipv4Unicast\":{\n \"state\":\"Idle\"}\n,\n\"ipv6Unicast\":{\n \"state\":\"Established\"}}")]
+    public void Session_OfTheOtherFamily_DoesNotCount(string output) => Assert.Equal(
+        ("X has no established BGP session that exports IPv4", null),
+        (BgpSessions.Judge("X", output, 4), BgpSessions.Judge("X", output, 6)));
 
     private static IpAddressParameters? Read(string parameters, out Outcome failure) => IpAddressParameters.Read(
         $"ip=192.0.2.1 {parameters}".Split(' ').Select(static p => p.Split('=')).ToDictionary(p => p[0], p => p[1]),

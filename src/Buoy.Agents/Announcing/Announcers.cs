@@ -65,8 +65,8 @@ internal sealed class Announcers(
                 ? new Tunnel(kernel.Stack, session, id, address, mac => node.PathsTo(mac)) : null,
             Announcer = terms.Kind switch
             {
-                AnnounceKind.Route => new RouteAnnouncer(
-                    kernel.Stack, address, kernel.Link.Index, () => _sessions?.Problem is null),
+                AnnounceKind.Route => new RouteAnnouncer(kernel.Stack, address, kernel.Link.Index,
+                    () => _sessions?.ProblemOf(address.AddressFamily) is null),
                 AnnounceKind.Command =>
                     new CommandAnnouncer(loop, options, id, terms.Command!, address, LookAtAnnouncers),
                 AnnounceKind.Probe =>
@@ -98,7 +98,7 @@ internal sealed class Announcers(
         {
             string? obstacle = node.Find(id)?.Kernel?.Announcer switch
             {
-                RouteAnnouncer => _sessions!.Problem,
+                RouteAnnouncer => _sessions!.ProblemOf(node.Find(id)!.Kernel!.Address.AddressFamily),
                 CommandAnnouncer command => command.Obstacle,
                 _ => null,
             };

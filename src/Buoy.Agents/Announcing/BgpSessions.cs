@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Buoy.Linux;
 
@@ -7,7 +8,7 @@ namespace Buoy.Agents.Announcing;
 /// Asks BIRD or FRR, read-only, whether a BGP session is established. A route that nobody announces is the likeliest
 /// fault of <c>announce=route</c>, and must show before a failover needs it.
 /// </summary>
-/// <param name="changed"><see cref="Problem"/> has changed.</param>
+/// <param name="changed"><see cref="ProblemOf"/> has changed.</param>
 internal sealed partial class BgpSessions(EventLoop loop, AgentExecutorOptions options, Action changed) : IDisposable
 {
     private const int TimeoutMs = 5000;
@@ -15,7 +16,7 @@ internal sealed partial class BgpSessions(EventLoop loop, AgentExecutorOptions o
     /// <summary>vtysh costs ten times the CPU time of birdc.</summary>
     private static readonly Speaker[] Speakers =
     [
-        new("BIRD", "/usr/sbin/birdc", "/run/bird/bird.ctl", ["-r", "show", "protocols"], 1000),
+        new("BIRD", "/usr/sbin/birdc", "/run/bird/bird.ctl", ["-r", "show", "protocols", "all"], 1000),
         new("FRR", "/usr/bin/vtysh", "/run/frr/bgpd.vty", ["-u", "-d", "bgpd", "-c", "show bgp summary json"], 2000),
     ];
 
@@ -25,22 +26,33 @@ internal sealed partial class BgpSessions(EventLoop loop, AgentExecutorOptions o
     private EventLoop.LoopTimer? _timer;
     private ProcessRun? _run;
     private bool _looks;
+    private Problems _problem;
+
+    private readonly record struct Problems(string? V4, string? V6);
 
     private sealed record Speaker(string Name, string Program, string Socket, string[] Arguments, int EveryMs);
 
     /// <summary>Null: a session is established, or something else announces the routes and cannot be asked.</summary>
-    public string? Problem { get; private set; }
+    public string? ProblemOf(AddressFamily family) => family == AddressFamily.InterNetwork ? _problem.V4 : _problem.V6;
 
     /// <summary>FRR announces the routes: it runs, or it alone is installed. Fixed for a daemon's life.</summary>
     public static bool HasFrr => UsesFrr.Value;
 
     /// <summary>What the output of either program says; null: no fault.</summary>
-    internal static string? Judge(string name, string output)
+    /// <param name="version">4 or 6: only sessions that would carry such a route count.</param>
+    internal static string? Judge(string name, string output, int version)
     {
-        var states = Session().Matches(output).Select(static m => m.Groups["state"].Value.Trim()).ToList();
-        return states.Exists(static s => s.Contains("Established", StringComparison.Ordinal)) ? null
-            : states.Count > 0 ? $"{name} has no established BGP session"
+        var sessions = Sections().Split(output).SelectMany(static section => Session().Matches(section).Select(m =>
+            (IsUp: m.Groups["state"].Value.Contains("Established", StringComparison.Ordinal), Section: section)))
+            .ToList();
+        return sessions.Exists(s => s.IsUp && Carries(s.Section)) ? null
+            : sessions.Exists(static s => s.IsUp) ? $"{name} has no established BGP session that exports IPv{version}"
+            : sessions.Count > 0 ? $"{name} has no established BGP session"
             : Interior().IsMatch(output) ? null : $"{name} has no BGP neighbour";
+
+        // BIRD 1 names no family.
+        bool Carries(string section) => Family().Matches(section) is var families && (families.Count == 0
+            || families.Any(f => f.Groups["version"].Value == $"{version}" && !Closed().IsMatch(f.Value)));
     }
 
     /// <summary>Begins to look, unless it does.</summary>
@@ -56,20 +68,20 @@ internal sealed partial class BgpSessions(EventLoop loop, AgentExecutorOptions o
     /// <summary>Ends the looks, until the next <see cref="Begin"/>.</summary>
     public void Dispose()
     {
-        (_looks, Problem) = (false, null);
+        (_looks, _problem) = (false, default);
         _timer?.Cancel();
         _run?.Abort();
     }
 
     /// <param name="problem">That of a speaker which was asked before.</param>
-    private void Ask(int from, string? problem)
+    private void Ask(int from, Problems? problem)
     {
         int index = Array.FindIndex(Speakers, from, static s => File.Exists(s.Program) && Path.Exists(s.Socket));
         if (index < 0)
         {
             string[] installed = [.. Speakers.Where(static s => File.Exists(s.Program)).Select(static s => s.Name)];
-            Tell(problem ?? (installed.Length == 0 ? null : $"{string.Join(" or ", installed)} does not run"),
-                Speakers[Math.Max(0, from - 1)].EveryMs);
+            string? none = installed.Length == 0 ? null : $"{string.Join(" or ", installed)} does not run";
+            Tell(problem ?? new(none, none), Speakers[Math.Max(0, from - 1)].EveryMs);
             return;
         }
 
@@ -82,42 +94,46 @@ internal sealed partial class BgpSessions(EventLoop loop, AgentExecutorOptions o
                     if (!r.Aborted)
                     {
                         _run = null;
-                        Heard(r.TimedOut || r.End.Code != 0 ? $"{speaker.Name} does not respond"
-                            : Judge(speaker.Name, r.Output));
+                        string? silent = r.TimedOut || r.End.Code != 0 ? $"{speaker.Name} does not respond" : null;
+                        Heard(silent ?? Judge(speaker.Name, r.Output, 4), silent ?? Judge(speaker.Name, r.Output, 6));
                     }
                 });
         }
         catch (LinuxException)
         {
             // This machine's want of memory or processes says nothing about the session.
-            Tell(Problem, speaker.EveryMs);
+            Tell(_problem, speaker.EveryMs);
         }
 
-        void Heard(string? verdict)
+        void Heard(string? v4, string? v6)
         {
-            if (verdict is null)
-            {
-                Tell(null, speaker.EveryMs);
-            }
-            else
-            {
-                Ask(index + 1, problem ?? verdict);
-            }
+            var first = problem ?? new(v4, v6);
+            Ask(index + 1, new(v4 is null ? null : first.V4, v6 is null ? null : first.V6));
         }
     }
 
-    private void Tell(string? problem, int againMs)
+    private void Tell(Problems problem, int againMs)
     {
         _timer = loop.Schedule(againMs, () => Ask(0, null));
-        if (problem != Problem)
+        if (problem != _problem)
         {
-            Problem = problem;
+            _problem = problem;
             changed();
         }
     }
 
     [GeneratedRegex("""^\S+ +BGP +(?<state>.*)$|"state" *: *"(?<state>[^"]*)""", RegexOptions.Multiline)]
     private static partial Regex Session();
+
+    /// <summary>Before each protocol of BIRD, and each address family of FRR.</summary>
+    [GeneratedRegex("""^(?=\w)|(?="(?:ipv[46]|l2Vpn)[A-Z]\w*" *: *\{)""", RegexOptions.Multiline)]
+    private static partial Regex Sections();
+
+    [GeneratedRegex("""Channel ipv(?<version>[46])(?:\n    .*)*|"ipv(?<version>[46])Unicast""")]
+    private static partial Regex Family();
+
+    [GeneratedRegex("State: +DOWN|Output filter: +REJECT")]
+    private static partial Regex Closed();
 
     [GeneratedRegex(@"^\S+ +(OSPF|Babel|RIP) ", RegexOptions.Multiline)]
     private static partial Regex Interior();
