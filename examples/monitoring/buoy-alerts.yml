@@ -31,6 +31,13 @@ groups:
         annotations:
           summary: "{{ $labels.node }} could not take over now"
           description: "Losing the other node would stop the service. crm status names the reason."
+      - alert: BuoyNodeImpaired
+        expr: max by (node, kind) (buoy_node_lacks{kind!="start"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} lacks something for serving: {{ $labels.kind }}"
+          description: "Clients may not be served if this is the active node. crm status names the reason."
       - alert: BuoyFilesDiffer
         expr: max by (node, file) (buoy_file_differs) == 1
         for: 10m

@@ -1,3 +1,4 @@
+using Buoy.Agents.Fitness;
 using Buoy.Linux;
 using Buoy.Replication;
 
@@ -28,6 +29,9 @@ internal sealed class BalancerLinks : IDisposable
 
     /// <summary><see cref="IsCatchingUp"/> may have changed.</summary>
     public Action Changed { get; init; } = static () => { };
+
+    /// <summary>Gets the results of the current process's checks.</summary>
+    public BalancerChecks? Checks { get; init; }
 
     /// <summary>The current process lacks runtime state that is on its way.</summary>
     public bool IsCatchingUp => _current is { Frames.IsOpen: true } link && (_hub.IsCatchingUp || link.Unanswered > 0);
@@ -146,6 +150,9 @@ internal sealed class BalancerLinks : IDisposable
             case FrameKind.Synced:
                 link.Unanswered--;
                 Changed();
+                break;
+            case FrameKind.Checks when link == _current:
+                Checks?.Note(_resource, frame, _leads);
                 break;
         }
     }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
+using Buoy.Agents.Fitness;
 using Buoy.Linux;
 using Buoy.Network.Floating;
 
@@ -70,6 +71,7 @@ internal sealed class BalancerSupervisor(
             : new(loop, shared.Hub, BalancerContext.NameOf(resource), launcher.PathOf(resource, ".sock"))
             {
                 Reloaded = Renew, Changed = () => loop.Post(() => options.Addresses?.Turn()),
+                Checks = options.Addresses is { } node ? new BalancerChecks(node) : null,
             };
         if (Started is null && launcher.Adopt(p, [p.PidFile]) is [var found] && Keep(found))
         {

@@ -245,6 +245,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             IsMember = mac => _node.Members.ContainsKey(mac),
             OwnPorts = () => options.Splice?.Ports,
         }, terms)), this, settings, drain);
+        _links!.Watch(link, p.Address.AddressFamily);
         return host;
     }
 

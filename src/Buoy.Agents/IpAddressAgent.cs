@@ -1,3 +1,4 @@
+using Buoy.Agents.Fitness;
 using Buoy.Catalog;
 using Buoy.Linux;
 using Buoy.Network;
@@ -28,6 +29,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     private readonly Dictionary<ushort, PacketSocket> _senders = [];
     private NetworkStack? _stack;
     private NetworkMonitor? _monitor;
+    private LinkHealth? _links;
 
     /// <summary>A resource whose address is up, or that is monitored.</summary>
     private sealed class Held(IpAddressParameters parameters)
@@ -79,10 +81,6 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
     private readonly List<Waiting> _waiting = [];
 
-    /// <summary>Since when interfaces that addresses are on have no carrier, ms, and whether no other node was there.
-    /// </summary>
-    private readonly Dictionary<int, (long Since, bool WasAlone)> _carrierLost = [];
-
     /// <summary>Called when the kernel reported a change of an interface or an address.</summary>
     public Action NetworkChanged { get; set; } = static () => { };
 
@@ -100,15 +98,9 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
                 _stack = new NetworkStack();
                 _monitor = new NetworkMonitor(loop);
                 _monitor.AddressChanged += (a, _) => Changed(p => p.Address.Equals(a.Address));
-                _monitor.LinkChanged += (link, gone) =>
-                {
-                    if (gone || link.HasCarrier)
-                    {
-                        _carrierLost.Remove(link.Index);
-                    }
-
-                    Changed(static _ => true);
-                };
+                _links = new LinkHealth(loop, options, _stack, () => Changed(static _ => true));
+                _monitor.LinkChanged += _links.OnLinkChanged;
+                _monitor.LinkChanged += (_, _) => Changed(static _ => true);
                 _monitor.Overrun += () => Changed(static _ => true);
                 _monitor.AddressChanged += (_, _) => NetworkChanged();
                 _monitor.LinkChanged += (_, _) => NetworkChanged();
@@ -143,7 +135,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             case "validate-all":
                 return Now(end, parameters is null ? failure : parameters.WrongProtection ?? new Outcome(Ocf.Ok));
             case "reload-agent":
-                // Only protection is reloadable, and the daemon reads that from the CIB.
+                // The daemon reads the reloadable parameters from the CIB.
                 return Now(end, new Outcome(Ocf.Ok));
             default:
                 return Now(end, new Outcome(Ocf.Unimplemented, $"IPaddr2 has no action {request.Task}"));
@@ -166,6 +158,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
 
         _senders.Clear();
+        _links?.Dispose();
         _monitor?.Dispose();
         _stack?.Dispose();
     }
@@ -201,7 +194,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             // The carrier of an interface just brought up comes later; the monitor looks at it.
             Stack.SetUp(link.Index);
         }
-        else if (p.CheckLink && !link.HasCarrier)
+        else if (p.CheckLink && !link.HasCarrier && !_links!.HasOtherUplink(p))
         {
             end(new Outcome(Ocf.Error, $"interface {link.Name} has no carrier", Transient: Until(p)));
             return null;
@@ -440,32 +433,10 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             return new Outcome(Ocf.Error, $"{p.Address} is a duplicate: another host has it", Transient: InUse(p));
         }
 
-        return p.CheckLink && link is { } l && !IsUsable(l)
+        return p.CheckLink && link is { } l && !_links!.IsUsable(id, p, l)
             ? new Outcome(Ocf.Error, $"interface {l.Name} {(l.IsUp ? "has no carrier" : "is down")}",
                 Transient: Until(p))
             : new Outcome(Ocf.Ok);
-    }
-
-    /// <summary>
-    /// Whether an interface has its carrier, or lost it just now. The last node waits for it: a stop would only end the
-    /// connections.
-    /// </summary>
-    private bool IsUsable(LinkInfo link)
-    {
-        if (link is { IsUp: true, HasCarrier: true })
-        {
-            _carrierLost.Remove(link.Index);
-            return true;
-        }
-
-        bool isAlone = _node?.Nodes.Count == 1;
-        if (!_carrierLost.TryGetValue(link.Index, out var lost))
-        {
-            _carrierLost[link.Index] = lost = (EventLoop.Now, isAlone);
-            _ = loop.Schedule(options.FlapMs, () => Changed(static _ => true));
-        }
-
-        return EventLoop.Now - lost.Since < options.FlapMs || (lost.WasAlone && isAlone && link.IsUp);
     }
 
     /// <summary>A failure that is over when the address has an interface here, with a carrier.</summary>

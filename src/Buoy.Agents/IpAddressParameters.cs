@@ -57,6 +57,9 @@ internal sealed record IpAddressParameters
     /// <summary>Ours: another node may answer before the ring has decided that the holder is lost.</summary>
     public bool EarlyTakeover { get; init; }
 
+    /// <summary>Ours: it leaves a node that cannot serve. The daemon reads that from the CIB.</summary>
+    public bool MovesToFittest { get; init; }
+
     /// <summary>Ours: how long, after a planned move, old connections go on at most, ms; 0: they end with it.</summary>
     public long DrainMs { get; init; }
 
@@ -126,6 +129,7 @@ internal sealed record IpAddressParameters
             Guard = r.Flag("guard"),
             GuardProbes = r.Number("guard_probes", 1, 20),
             EarlyTakeover = r.Flag("early_takeover"),
+            MovesToFittest = r.Flag("move_to_fittest"),
             DrainMs = r.Time("drain_limit", LongestDrainMs,
                 "a time up to 24h, such as 30min; 0: a move closes all connections"),
             IsDrainAsked = r.Given("drain_limit") is not null,

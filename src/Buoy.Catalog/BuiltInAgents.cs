@@ -68,6 +68,13 @@ public static class BuiltInAgents
                     + "takes over while the cluster still waits for the token. Only the built-in balancer may be tied "
                     + "to the floating IP; it then listens on the passive node too. \"buoy check\" reports "
                     + "both times."),
+            Flag("move_to_fittest", true, "Leave a node that cannot serve",
+                "The floating IP moves when its node lacks a gateway, a route, servers, descriptors or a disk, and "
+                    + "another node lacks less. This applies only where an early takeover is allowed. "
+                    + "\"crm status\" reports what a node lacks in any case.") with
+            {
+                IsReloadable = true,
+            },
             Text("protection", "auto", "Connections outlive their node",
                 "auto, on or off. With on, connections in mode tcp outlive their balancer and their node, and servers "
                     + "see the floating IP as their client. auto leaves out backends whose servers are known to judge "

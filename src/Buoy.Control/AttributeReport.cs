@@ -24,15 +24,6 @@ public static class AttributeCommand
     public const string Refresh = "attribute-refresh";
 }
 
-/// <summary>
-/// How a node tells that it could not start a resource's program: an attribute of the node, its value is the reason.
-/// </summary>
-public static class ReadinessAttribute
-{
-    /// <summary>The attribute's name is this and the resource's.</summary>
-    public const string Prefix = "cannot-run-";
-}
-
 /// <summary>A node's value of an attribute.</summary>
 public sealed record AttributeValue(string Host, string Value);
 

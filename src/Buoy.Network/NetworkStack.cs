@@ -64,12 +64,18 @@ public sealed class NetworkStack : IDisposable
         return errno == 0 ? _messages.FirstOrDefault(static m => m.Route is not null).Route : null;
     }
 
-    /// <summary>The routers that this node reaches through an interface.</summary>
+    /// <summary>The route to any client. An address of RFC 5737 or RFC 3849 stands for one; nothing is sent.</summary>
+    public RouteInfo? DefaultRoute(AddressFamily family) =>
+        RouteTo(IPAddress.Parse(family == AddressFamily.InterNetwork ? "203.0.113.213" : "2001:db8:fa2::1"));
+
+    /// <summary>The routers that this node reaches through an interface: its default ones, if it has any.</summary>
     public IReadOnlyList<IPAddress> Gateways(int link) =>
         [.. ((AddressFamily[])[AddressFamily.InterNetwork, AddressFamily.InterNetworkV6])
             .SelectMany(family => Ask(NetlinkCodec.DumpRoutes(++_sequence, family), "RTM_GETROUTE")
-                .Where(m => m.Route?.Interface == link).Select(static m => m.Route!.Gateway).ToList())
-            .OfType<IPAddress>().Distinct()];
+                .Select(static m => m.Route).Where(r => r is { Gateway: not null } && r.Interface == link)
+                .GroupBy(static r => r!.PrefixLength > 0, static r => r!.Gateway).MinBy(static g => g.Key)?.ToList()
+                ?? [])
+            .OfType<IPAddress>().Except([IPAddress.Any, IPAddress.IPv6Any])];
 
     /// <summary>Adds an address; false: it is there already with that prefix length.</summary>
     public bool Add(AddressInfo address) =>

@@ -24,6 +24,9 @@ public enum FrameKind : byte
 
     /// <summary>To a balancer: its node is the active one (stamp 1), or is not.</summary>
     Role = 7,
+
+    /// <summary>From a balancer: <see cref="CheckOutcome"/>s, and whether it is out of descriptors (stamp 1).</summary>
+    Checks = 8,
 }
 
 /// <summary>The unit of replication, between a balancer and its daemon and between daemons.</summary>

@@ -53,7 +53,7 @@ public sealed class CatalogTests
     }
 
     [Fact]
-    public void Protection_IsValidated_AndAloneIsReloadable()
+    public void Protection_IsValidated_AndIsReloadable()
     {
         using var bench = new Bench();
         AgentResult Run(string task, string value) => bench.Run(Bench.Request(
@@ -64,7 +64,7 @@ public sealed class CatalogTests
 
         var reload = Run("reload-agent", "on");
         Assert.Equal(0, reload.Rc);
-        Assert.Equal(["protection"],
+        Assert.Equal(["move_to_fittest", "protection"],
             BuiltInAgents.IpAddress.Parameters.Select(static p => p.Name).Except(reload.Definition!.NotReloadable!));
     }
 

@@ -11,7 +11,6 @@ public sealed class EarlyPolicyTests
     [Theory]
     [InlineData(Colocation, "", "false", null)]
     [InlineData(Colocation, "", "true", "fencing is on: a failover waits until the lost node is fenced")]
-    [InlineData("", "", "false", "no balancer is tied to it")]
     [InlineData(Colocation + "<rsc_order id='o' first='vip' then='db'/>", "", "false",
         "db is tied to it, and may write")]
     [InlineData(Colocation + "<rsc_colocation id='d' score='INFINITY' rsc='db' with-rsc='lb'/>", "", "false",
@@ -150,6 +149,44 @@ public sealed class EarlyPolicyTests
         Assert.Equal(to, string.Join(' ', new EarlyPreference(new ClusterScheduler(), _ => null)
             .Compute(cib, DateTimeOffset.UnixEpoch.AddDays(20_000)).Synapses.Select(static s => s.Action)
             .Where(static a => a is { Task: "start", Resource.Id: "vip" or "lb" }).Select(static a => a.Node)));
+    }
+
+    [Fact]
+    public void Address_WithNothingTiedToIt_IsTakenEarlyByOneNode() => Assert.Single((string[])["two", "three"], node =>
+        EarlyPolicy.Of(Cib("", "", "false"), node, new ClusterScheduler(), DateTimeOffset.UnixEpoch.AddDays(20_000),
+            static _ => true) is [{ Balancer: "", Denied: null }]);
+
+    /// <param name="lacks">NODE/ATTRIBUTE/VALUE, with ! for cannot-serve-. Node one is active.</param>
+    /// <param name="preferred">The operator's score for node one.</param>
+    [Theory]
+    [InlineData("one/!gateway-vip/x,one/#fitter-vip/2 3", "125000", "two")]
+    [InlineData("one/!gateway-vip/x,one/#fitter-vip/3", "200", "three")]
+    [InlineData("one/!gateway-vip/x", "200", "one")]
+    [InlineData("one/!gateway-vip/x,one/#fitter-vip/2 3", "INFINITY", "one")]
+    [InlineData("one/!gateway-vip/x,one/#fitter-vip/2,two/!servers-lb/x", "200", "one")]
+    [InlineData("one/!gateway-vip/x,one/!servers-lb/x,one/#fitter-vip/2,two/!servers-lb/x", "200", "two")]
+    [InlineData("one/!gateway-vip/x,one/#fitter-vip/2,two/!disk/x", "200", "two")]
+    [InlineData("one/!gateway-vip/x,one/#fitter-vip/2,two/cannot-run-lb/x", "200", "one")]
+    [InlineData("one/!disk/x,one/#fitter-/2", "200", "two")]
+    [InlineData("one/cannot-run-lb/x", "200", "one")]
+    [InlineData("two/!servers-lb/x", "-INFINITY", "three")]
+    [InlineData("two/!servers-lb/x,three/!servers-lb/x", "-INFINITY", "two")]
+    [InlineData("two/#fitter-vip/none", "15", "one")]
+    [InlineData("one/!gateway-vip/x,one/#fitter-vip/2 3", "200", "one", "move_to_fittest")]
+    [InlineData("one/!gateway-vip/x,one/#fitter-vip/2 3", "200", "one", "early_takeover")]
+    public void Address_Moves_ToANodeThatProvablyLacksLess(string lacks, string preferred, string to, string off = "")
+    {
+        var cib = Cib(Colocation + $"<rsc_location id='p1' rsc='lb' node='one' score='{preferred}'/>", "", "false");
+        cib.Descendants("nvpair").Single(static p => (string?)p.Attribute("id") == "i2")
+            .ReplaceWith(off == "" ? null : XElement.Parse($"<nvpair id='i2' name='{off}' value='false'/>"));
+        foreach (string[] lack in lacks.Replace("!", "cannot-serve-").Split(',').Select(static l => l.Split('/')))
+        {
+            _ = StatusWriter.Attribute(StatusWriter.FindNodeByName(cib.Element("status")!, lack[0])!, lack[1], lack[2]);
+        }
+
+        Assert.Equal([to, to], new EarlyPreference(new ClusterScheduler(), _ => null)
+            .Compute(cib, DateTimeOffset.UnixEpoch.AddDays(20_000)).Synapses.Select(static s => s.Action)
+            .Where(static a => a is { Task: "start", Resource.Id: "vip" or "lb" }).Select(static a => a.Node));
     }
 
     private static XElement Cib(string constraints, string lb, string fencing) => XElement.Parse($"""

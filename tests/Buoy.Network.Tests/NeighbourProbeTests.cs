@@ -22,7 +22,7 @@ public sealed class NeighbourProbeTests
             using var loop = new EventLoop();
             int heard = 0;
             using var stack = new NetworkStack();
-            using var probe = new NeighbourProbe(loop, stack, s => s != station, () => heard++);
+            using var probe = new NeighbourProbe(loop, stack, s => s != station, (_, _) => heard++);
 
             // More than a station says by itself when its link comes up.
             const int Answers = 20;
@@ -48,7 +48,7 @@ public sealed class NeighbourProbeTests
             using var loop = new EventLoop();
             using var stack = new NetworkStack();
             bool responded = false;
-            using var probe = new NeighbourProbe(loop, stack, static _ => false, () => responded = true);
+            using var probe = new NeighbourProbe(loop, stack, static _ => false, (_, _) => responded = true);
             for (int turn = 0; !responded; turn++)
             {
                 Assert.True(turn < 600, "it does not respond");

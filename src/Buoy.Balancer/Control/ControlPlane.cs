@@ -91,6 +91,7 @@ public sealed partial class ControlPlane : IDisposable
         _checker = new HealthChecker(_loop, state, (s, report, duration) =>
         {
             _operations.OnCheck(s, report.Status, report.Code, report.Info, duration, EventLoop.Now);
+            _cli!.Replica?.OnChecked(s, duration);
             Flush();
         }, (s, report, duration) =>
         {

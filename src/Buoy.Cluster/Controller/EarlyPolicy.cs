@@ -73,7 +73,8 @@ public static class EarlyPolicy
             found.Add(new EarlyChoice(address, balancer, holder is null ? "it runs nowhere"
                 : !starts.TryGetValue(holder, out var here) ? "it runs here"
                 : here is null ? "the scheduler failed to plan the failover"
-                : here.Contains(address) && (here.Contains(balancer) || Runs(cib, node, balancer)) ? null
+                : here.Contains(address)
+                    && (balancer.Length == 0 || here.Contains(balancer) || Runs(cib, node, balancer)) ? null
                 : $"{Control.TakeoverReport.NoTarget} (standby, a ban, or another node is preferred)"));
         }
 
@@ -93,9 +94,11 @@ public static class EarlyPolicy
     public static string? Refusal(XElement cib, string address, out string balancer) =>
         Refusal(cib, new CibResources(cib), address, out balancer);
 
-    /// <summary>Its parameter is not off, in the spellings that the agent takes.</summary>
-    private static bool IsWanted(CibPrimitive? p) => p is { IsBuiltInFloatingIp: true }
-        && p.Value(Parameter)?.ToLowerInvariant() is null or "yes" or "true" or "1" or "ja" or "on" or "y";
+    internal static bool IsWanted(CibPrimitive? p) => p is { IsBuiltInFloatingIp: true } && IsOn(p, Parameter);
+
+    /// <summary>The parameter is not off, in the spellings that the agent takes.</summary>
+    internal static bool IsOn(CibPrimitive p, string parameter) =>
+        p.Value(parameter)?.ToLowerInvariant() is null or "yes" or "true" or "1" or "ja" or "on" or "y";
 
     private static bool IsBuiltInBalancer(CibPrimitive p) => p.IsBalancer && p.Value("binpath") is null;
 
@@ -117,6 +120,11 @@ public static class EarlyPolicy
         foreach (string id in tied)
         {
             var primitive = resources.Find(id);
+            if (primitive is { Class: "ocf", Provider: "buoy", Type: "Check" })
+            {
+                continue;
+            }
+
             if (primitive is not null && IsBuiltInBalancer(primitive))
             {
                 balancers.Add(id);
@@ -135,13 +143,8 @@ public static class EarlyPolicy
             }
         }
 
-        if (balancers.Count != 1)
-        {
-            return balancers.Count == 0 ? "no balancer is tied to it" : "several balancers are tied to it";
-        }
-
-        balancer = balancers[0];
-        return null;
+        balancer = balancers is [var one] ? one : "";
+        return balancers.Count > 1 ? "several balancers are tied to it" : null;
     }
 
     /// <summary>What the cluster would start on a node if another were lost; null: nobody knows.</summary>
@@ -169,7 +172,8 @@ public static class EarlyPolicy
     }
 
     /// <summary>All that groups and constraints tie to a resource, over any number of steps; itself too.</summary>
-    private static HashSet<string> Tied(XElement cib, CibResources resources, string resource)
+    /// <param name="onOneNode">Only what must run on its node, and so moves with it.</param>
+    internal static HashSet<string> Tied(XElement cib, CibResources resources, string resource, bool onOneNode = false)
     {
         var ties = new List<HashSet<string>>();
         var parents = resources.Section.Descendants()
@@ -181,13 +185,17 @@ public static class EarlyPolicy
 
         foreach (var c in cib.Element("configuration")?.Element("constraints")?.Elements() ?? [])
         {
-            if (c.Name.LocalName is "rsc_colocation" or "rsc_order")
+            if (!onOneNode ? c.Name.LocalName is "rsc_colocation" or "rsc_order"
+                : c.Name == "rsc_colocation" && (string?)c.Attribute("score") is "INFINITY" or "+INFINITY")
             {
                 ties.Add([.. ((string[])["rsc", "with-rsc", "first", "then"]).Select(a => (string?)c.Attribute(a))
                     .OfType<string>(), .. Ids(c.Descendants("resource_ref"), "id")]);
             }
         }
 
+        // A clone is on every node, so it holds nothing together.
+        var cloned = parents.Where(p => onOneNode && p.Name != "group").DescendantsAndSelf().ToList();
+        ties.ForEach(tie => tie.ExceptWith(Ids(cloned, "id")));
         HashSet<string> tied = [resource];
         while (ties.FirstOrDefault(t => t.Overlaps(tied) && !t.IsSubsetOf(tied)) is { } more)
         {

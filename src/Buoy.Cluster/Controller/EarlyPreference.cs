@@ -1,6 +1,5 @@
 using System.Xml.Linq;
-using Buoy.Cib;
-using Buoy.Control;
+using Buoy.Cluster.Controller.Fitness;
 using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller;
@@ -8,17 +7,13 @@ namespace Buoy.Cluster.Controller;
 /// <summary>
 /// Breaks a tie in favour of the node that serves a floating IP already. After a crash the address may run nowhere as
 /// the cluster sees it, and after a split brain on two nodes. The first node by name would get it: a needless move.
-/// It also prefers the nodes that can announce a floating IP, so that it leaves one without a BGP session in a planned
-/// move. Where none can, nothing moves and nothing fails.
+/// It also adds the scores of <see cref="FittestNode"/>.
 /// </summary>
 /// <param name="serverOf">The id of the member that serves a resource's address.</param>
 /// <param name="balancerOf">The balancer that is tied to it. A probe that fails makes that count as running.</param>
 public sealed class EarlyPreference(
     ISchedulerSeam scheduler, Func<string, uint?> serverOf, Func<string, string?>? balancerOf = null) : ISchedulerSeam
 {
-    /// <summary>Above any usual stickiness, and below INFINITY: a ban or <c>crm resource move</c> still wins.</summary>
-    private const int AnnounceScore = 100_000;
-
     /// <inheritdoc/>
     public Transition Compute(XElement cib, DateTimeOffset now)
     {
@@ -32,13 +27,9 @@ public sealed class EarlyPreference(
             from state in states
             where (string?)state.Attribute("id") == $"{server}"
             select Prefer("early-takeover", address, state, 1)).Concat(
-            from address in new CibResources(cib).Primitives
-            where address is { IsBuiltInFloatingIp: true, IsSharedFloatingIp: false }
-            let able = states.Where(n => n.Elements("transient_attributes").Descendants("nvpair")
-                .All(a => (string?)a.Attribute("name") != ReadinessAttribute.Prefix + address.Id)).ToList()
-            where able.Count < states.Count()
-            from state in able
-            select Prefer("can-announce", address.Id, state, AnnounceScore)).ToList();
+            from fit in FittestNode.Scores(cib, serverOf)
+            where fit.Score > 0
+            select Prefer("can-serve", fit.Address, fit.Node, fit.Score)).ToList();
         if (preferences.Count > 0)
         {
             cib = new XElement(cib);

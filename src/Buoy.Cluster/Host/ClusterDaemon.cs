@@ -4,6 +4,7 @@ using Buoy.Agents;
 using Buoy.Cib.Persistence;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Alerts;
+using Buoy.Cluster.Controller.Fitness;
 using Buoy.Cluster.Sharing;
 using Buoy.Cluster.Witness;
 using Buoy.Control;
@@ -142,15 +143,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
             : new SharingHost(loop, engine, executor, _controller, options, id => NameOf(id, null));
         // An attribute of the node: all see it before a failover, in crm status and by alerts.
         executor.ReadinessChanged += (resource, problem) =>
-        {
-            var arguments = new Dictionary<string, string> { ["name"] = ReadinessAttribute.Prefix + resource };
-            if (problem is not null)
-            {
-                arguments["value"] = problem;
-            }
-
-            Feed(new ControlAsked(ClusterController.Nobody, new ControlRequest(AttributeCommand.Update, arguments)));
-        };
+            Feed(LackPublisher.Update(NodeLack.NameOf(resource, NodeLack.Start), problem));
         LookAtClock();
         _folder = new RunFolderKeeper(loop, options.RunFolder, () => _control.IsReachable && _services.IsReachable,
             () =>
@@ -164,6 +157,13 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
         }, text => Log.Control(_log, text));
         if (options.Addresses is { } guard)
         {
+            _ = new LackPublisher(_controller, guard, Feed, text => Log.Guard(_log, text), () =>
+            {
+                guard.Fitness.Note(new("", NodeLack.Disk),
+                    Disks.IsReadOnly(options.StateFolder) ? $"{options.StateFolder} is read-only" : _writer.Problem);
+                guard.Fitness.Note(new("", Network.Fitness.Need.Descriptors),
+                    DescriptorBudget.IsExhausted() ? "the cluster daemon is out of descriptors" : null);
+            });
             guard.NoteOutage = (resource, began, ended) => Feed(new OutageSeen(resource, began, ended));
             guard.NoteStep = what =>
             {

@@ -27,6 +27,19 @@ public static unsafe partial class DescriptorBudget
         }
     }
 
+    /// <summary>This process could not open one more socket.</summary>
+    public static bool IsExhausted()
+    {
+        const int closeOnExec = 0x80000, systemLimit = 23, processLimit = 24;
+        if (eventfd(0, closeOnExec) is >= 0 and var fd)
+        {
+            ProcessControl.Close(fd);
+            return false;
+        }
+
+        return Marshal.GetLastPInvokeError() is systemLimit or processLimit;
+    }
+
     /// <summary>Optional work must not keep it: a connection's hand-over, or a copy of a listener.</summary>
     public static bool IsReserved(int fd) => fd >= Optional;
 
@@ -55,6 +68,9 @@ public static unsafe partial class DescriptorBudget
     }
 
     private record struct Limit(ulong Soft, ulong Hard);
+
+    [LibraryImport("libc", SetLastError = true)]
+    private static partial int eventfd(uint value, int flags);
 
     [LibraryImport("libc")]
     private static partial int prlimit(int pid, int resource, Limit* next, Limit* before);

@@ -11,7 +11,7 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
     private const int WithIPHeader = 255, LongestIPHeader = 40, Ttl = 64;
     private const int SolIP = 0, IPFreeBind = 15, IPTransparent = 19;
     private const int SolIPv6 = 41, IPv6FreeBind = 78, IPv6Transparent = 75;
-    private const byte AckFlag = 0x10;
+    private const byte SynFlag = 2, AckFlag = 0x10;
     private const ushort FamilyIPv4 = 2, FamilyIPv6 = 10;
     private readonly byte[] _from;
     private readonly bool _inbound;
@@ -51,7 +51,11 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
     /// Sends a segment with nothing but ACK that lies outside of any window: whoever has that connection answers with
     /// where it stands (RFC 9293 section 3.10.7.4). Returns 0 or an errno(3).
     /// </summary>
-    public int Provoke(ushort port, IPAddress client, ushort clientPort)
+    /// <param name="withSyn">
+    /// Linux's NAT does not translate an ACK outside the window, but it passes a SYN-ACK. The client responds to that
+    /// with an ACK too (RFC 5961 section 4.2).
+    /// </param>
+    public int Provoke(ushort port, IPAddress client, ushort clientPort, bool withSyn = false)
     {
         byte[] from = _from, to = client.GetAddressBytes();
         byte* b = stackalloc byte[LongestIPHeader + HeaderBytes];
@@ -68,7 +72,7 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
         BinaryPrimitives.WriteUInt16BigEndian(segment, port);
         BinaryPrimitives.WriteUInt16BigEndian(segment[2..], clientPort);
         segment[12] = HeaderBytes / 4 << 4;
-        segment[13] = AckFlag;
+        segment[13] = (byte)(AckFlag | (withSyn ? SynFlag : 0));
         BinaryPrimitives.WriteUInt16BigEndian(segment[16..], Checksum(segment, from, to));
         byte* address = stackalloc byte[28];
         int length = Address(address, to);

@@ -28,6 +28,9 @@ public readonly record struct AddressFacts
 
     public NeighbourVerdict Neighbours { get; init; }
 
+    /// <summary>One of them has responded in the last half second.</summary>
+    public bool HearsNeighbours { get; init; }
+
     /// <summary>A witness decides between the two nodes.</summary>
     public bool HasWitness { get; init; }
 

@@ -1,4 +1,3 @@
-using Buoy.Linux;
 using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
@@ -11,6 +10,7 @@ public sealed partial class AddressHost
         while (_guardEvents.TryDequeue(out var e))
         {
             p.Guard.RightUntil = _node.LeaseUntil();
+            p.Guard.Yields = p.Machine.IsUnproven;
             // An early takeover is for an address that the cluster still has on the other node.
             p.Guard.IsAnothers = p.Guard.State == GuardState.Probing && !p.Machine.Watch.Suspects
                 && RunsElsewhere;
@@ -35,10 +35,16 @@ public sealed partial class AddressHost
 
                 break;
             case PlaceTicket ticket:
-                Place(kernel, ticket);
+                var placed = GuardSteps.Place(kernel, ticket);
+                if (ticket.Confirm)
+                {
+                    _guardEvents.Enqueue(placed);
+                }
+
                 break;
             case Activate a:
-                _guardEvents.Enqueue(Activation(p, a.Until));
+                _guardEvents.Enqueue(
+                    GuardSteps.Activate(kernel, Math.Clamp(a.Until - Now, 1, p.Settings.Guard.LeaseMs)));
                 break;
             case RenewLease r:
                 // Rules that are gone end a lease as time does, but then this daemon was not late.
@@ -55,7 +61,7 @@ public sealed partial class AddressHost
                 Try("address", () => kernel.SetAddress(false));
                 break;
             case BeginAnnouncing:
-                kernel.Announce(p.Machine.Epoch, () => Answers);
+                Announce(p);
                 break;
             case Defend:
                 _ = kernel.Send(SightingKind.Claim, p.Machine.Epoch, null);
@@ -73,38 +79,5 @@ public sealed partial class AddressHost
         }
     }
 
-    private void Place(IAddressKernel kernel, PlaceTicket ticket)
-    {
-        string? error = null;
-        try
-        {
-            kernel.PlaceTicket(ticket.Ms);
-            if (ticket.Confirm)
-            {
-                kernel.Read();
-            }
-        }
-        catch (LinuxException e)
-        {
-            error = e.Message;
-        }
-
-        if (ticket.Confirm)
-        {
-            _guardEvents.Enqueue(new TicketPlaced(error));
-        }
-    }
-
-    private Activated Activation(Parts p, long until)
-    {
-        try
-        {
-            return new Activated(p.Kernel.Activate((int)Math.Clamp(until - Now, 1, p.Settings.Guard.LeaseMs))
-                ? ActivationResult.Done : ActivationResult.TooLate);
-        }
-        catch (LinuxException e)
-        {
-            return new Activated(ActivationResult.Failed, e.Message);
-        }
-    }
+    private void Announce(Parts p) => Try("announcement", () => p.Kernel.Announce(p.Machine.Epoch, () => Answers));
 }

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Buoy.Network.Guard;
 
@@ -21,6 +22,18 @@ public sealed partial class AddressHost
     public AddressStatus Status { get; private set; }
 
     public AddressDetails Details => _details with { LeftMs = IsLeaving ? Math.Max(1, Machine!.Until - Now) : 0 };
+
+    internal IEnumerable<IPAddress> PeersNeighbours => _peers.SelectMany(static p => p.Details.Neighbours);
+
+    /// <summary>Hosts on the segment that the other nodes shall know too.</summary>
+    internal void SetNeighbours(IReadOnlyList<IPAddress> neighbours)
+    {
+        if (!neighbours.SequenceEqual(_details.Neighbours))
+        {
+            (_details, _hasNews) = (_details with { Neighbours = neighbours }, true);
+            Turn();
+        }
+    }
 
     internal AddressPeer PeerOf(uint node)
     {
@@ -95,7 +108,7 @@ public sealed partial class AddressHost
     private void Look(Parts p)
     {
         var (m, now) = (p.Machine, Now);
-        if (m.Watch.Owner is not null && _neighbours.Look(
+        if (m.IsUnproven ? _neighbours.Search(now) : m.Watch.Owner is not null && _neighbours.Look(
             m.Watch.IsInTouch, m.Watch.Suspects || _node.Suspicious || (m.IsStarted && !m.Watch.IsInTouch)
                 || (m.Drains && !m.Watch.IsInTouch), now))
         {
@@ -181,7 +194,7 @@ public sealed partial class AddressHost
         if (IsLeaving != _wasLeaving)
         {
             (_wasLeaving, _hasNews, _countAt) = (IsLeaving, true, Now);
-            _details = AddressDetails.None;
+            _details = AddressDetails.None with { Neighbours = _details.Neighbours };
             if (IsLeaving)
             {
                 Try("open ports", () => _details = _details with { Ports = p.Kernel.OpenPorts() });

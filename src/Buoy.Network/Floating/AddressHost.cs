@@ -314,6 +314,7 @@ public sealed partial class AddressHost
             AllowsEarly = plan.NoEarly is null && _node.Beats,
             MayTakeEarly = Obstacle(plan) is null,
             Neighbours = _neighbours.Verdict(now, p.Guard.State == GuardState.Probing),
+            HearsNeighbours = _neighbours.IsRecent(now),
             HasWitness = _node.HasWitness,
             HasShortRight = _node.HasShortRight,
             IsRingSilent = _node.Suspicious,
@@ -425,7 +426,7 @@ public sealed partial class AddressHost
             p.Agent.OnActive(p.Kernel.Address, _wasActive);
         }
 
-        bool owns = p.Machine is { Role: AddressRole.Active, IsOffering: false };
+        bool owns = p.Machine is { Role: AddressRole.Active, IsOffering: false, SeemsCutOff: false };
         if (owns != _ownsSpliced)
         {
             // A stop without a drain is the agent's to report: the connections may have to be closed.
@@ -439,9 +440,9 @@ public sealed partial class AddressHost
         Publish(p);
         _clients.Listen(p.Kernel);
         ReportOutage();
-        if (_split.HasEnded(_peers, Now) && Answers)
+        if (_split.HasEnded(_peers, Now) && Answers && !p.Machine.IsUnproven)
         {
-            p.Kernel.Announce(p.Machine.Epoch, () => Answers);
+            Announce(p);
         }
 
         if (_clients.ResetLost(p.Machine, p.Kernel) is > 0 and var lost)

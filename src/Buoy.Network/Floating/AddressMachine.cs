@@ -222,6 +222,10 @@ public sealed partial class AddressMachine(
                 : IsProvisional ? "the cluster did not start it here" : "no successor was ready in time"));
             End();
         }
+        else if (IsUnproven)
+        {
+            EarnEpoch(seen);
+        }
     }
 
     private void WhileTaking(in Survey seen)
@@ -259,9 +263,14 @@ public sealed partial class AddressMachine(
         {
             Request(giver, seen);
         }
-        else if (_now >= _facts.TakeFrom && IsTicketOver(seen) && !_watch.IsCutOff(_facts))
+        else if (_now >= _facts.TakeFrom && IsTicketOver(seen) && (!_watch.IsCutOff(_facts) || HearsNobody))
         {
             BeginTake(Purpose.Start, null, seen);
+            if (HearsNobody)
+            {
+                EnterUnproven();
+            }
+
             Tell(new TakeAsked(_epoch, _facts.WasReleased && _watch.Owner is null));
         }
         else
@@ -356,9 +365,7 @@ public sealed partial class AddressMachine(
     private void BeginTake(Purpose purpose, AddressPeer? against, in Survey seen)
     {
         (Role, _purpose, _against, _released) = (AddressRole.Taking, purpose, against, default);
-
-        // An earlier release compares ring numbers, and would yield to a late announcement with a higher one.
-        _epoch = _facts.HasLegacyMembers ? _facts.Ring : Math.Max(Math.Max(_epoch, seen.Epoch) + 1, _facts.Ring);
+        RaiseEpoch(seen);
     }
 
     private void OnTakeEnded(string? refused)

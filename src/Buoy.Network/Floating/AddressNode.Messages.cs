@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Buoy.Network.Fitness;
 using static Buoy.Network.Floating.AddressTimes;
 
 namespace Buoy.Network.Floating;
@@ -9,7 +10,7 @@ public sealed partial class AddressNode
     /// <summary>First bytes of messages in the ring. Release 6d3d760d ignores those of ours with the second.</summary>
     public const byte WordMark = 3, StatusMark = 6;
 
-    private const byte KeyKind = 1, StatusKind = 2;
+    private const byte KeyKind = 1, StatusKind = 2, FitnessKind = 3;
 
     /// <summary>A lease that was granted before the right became short is over after this.</summary>
     private const int PromiseAfterMs = 1000;
@@ -64,6 +65,15 @@ public sealed partial class AddressNode
     /// <summary>The heartbeats call for the witness's decision.</summary>
     public bool WantsWitness => _wantsWitness;
 
+    /// <summary>What this node lacks for serving.</summary>
+    public NodeFitness Fitness => field ??= new(() => Clock, message =>
+    {
+        if (_sendsStatuses && Nodes.Count > 1)
+        {
+            SendOrdered([StatusMark, FitnessKind, .. message]);
+        }
+    });
+
     internal Heartbeats Heartbeats { get; } = new(RandomNumberGenerator.GetBytes(Heartbeats.KeyBytes));
 
     internal bool SendsClients => _sendsStatuses && Nodes.Count > 1;
@@ -79,6 +89,7 @@ public sealed partial class AddressNode
         HasLegacyMembers = !areCurrent;
         BeginStatuses(ignoreUnknown);
         Array.ForEach(_all, static h => h.Repeat());
+        Fitness.OnMembers(Nodes);
     }
 
     /// <summary>
@@ -125,6 +136,10 @@ public sealed partial class AddressNode
             {
                 Array.ForEach(_all, h => h.OnNewDaemon(sender));
             }
+        }
+        else if (message is [_, FitnessKind, ..])
+        {
+            Fitness.Hear(sender, message[2..]);
         }
         else if (message is [_, StatusKind, ..] && _current.Contains(sender))
         {

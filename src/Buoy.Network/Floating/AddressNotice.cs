@@ -40,6 +40,9 @@ public enum AddressNotice
     /// <summary>All nodes are active, and one is lost: the others lower their metric.</summary>
     Outbid,
 
+    /// <summary>It was taken while this node heard nobody. Now the node is heard.</summary>
+    EpochEarned,
+
     /// <summary>A system call has failed.</summary>
     KernelError,
 }

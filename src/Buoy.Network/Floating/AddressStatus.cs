@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Network.Guard;
@@ -108,6 +109,9 @@ public sealed record AddressDetails
 
     /// <summary>How fast this node could take over.</summary>
     public TakeoverOutlook Outlook { get; init; }
+
+    /// <summary>A few other hosts on the segment. A node without an address there knows none by itself.</summary>
+    public IReadOnlyList<IPAddress> Neighbours { get; init; } = [];
 }
 
 /// <summary>How soon a standby would take over from an active node that dies.</summary>
@@ -143,6 +147,7 @@ public sealed record StatusMessage(string Resource, ulong Number, AddressStatus 
             w.Write(client.ToBytes(v4: false));
         }
 
+        w.Write(string.Join(' ', Details.Neighbours));
         return bytes.ToArray();
     }
 
@@ -161,6 +166,10 @@ public sealed record StatusMessage(string Resource, ulong Number, AddressStatus 
                 Outlook = new(r.ReadInt32(), r.ReadString() is { Length: > 0 } obstacle ? obstacle : null),
                 Ports = [.. Enumerable.Range(0, r.ReadUInt16()).Select(_ => r.ReadUInt16())],
                 Clients = [.. Enumerable.Range(0, r.ReadByte()).Select(_ => FlowKey.Read(Next(FlowKey.Bytes(false))))],
+
+                // Release b901071d sends none.
+                Neighbours = r.BaseStream.Position == r.BaseStream.Length ? []
+                    : [.. r.ReadString().Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(IPAddress.Parse)],
             });
         }
         catch (Exception e) when (e is IOException or FormatException)

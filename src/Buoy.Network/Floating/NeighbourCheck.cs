@@ -22,7 +22,7 @@ public enum NeighbourVerdict
 internal sealed class NeighbourCheck
 {
     private const int UrgentMs = 40, CalmMs = 2000, SteadyMs = 160, GapMs = (2 * UrgentMs) + HeartbeatMs;
-    private const int KnownMs = 10_000, LingerMs = 2000;
+    private const int KnownMs = 10_000, LingerMs = 2000, SearchMs = 200, RecentMs = 500;
     private long _askedAt = PeerContact.Never, _answeredAt = PeerContact.Never, _urgentUntil = PeerContact.Never;
     private long _since, _unansweredSince = long.MaxValue;
     private bool _expected;
@@ -42,7 +42,17 @@ internal sealed class NeighbourCheck
     {
         _expected &= !isInTouch || now - _unansweredSince < KnownMs;
         _urgentUntil = isUrgent ? now + LingerMs : _urgentUntil;
-        if (now - _askedAt < (IsUrgent(now) ? UrgentMs : CalmMs))
+        return IsDue(IsUrgent(now) ? UrgentMs : CalmMs, now);
+    }
+
+    /// <summary>As <see cref="Look"/>, for an active node that has heard nobody yet.</summary>
+    public bool Search(long now) => IsDue(SearchMs, now);
+
+    public bool IsRecent(long now) => now - _answeredAt < RecentMs;
+
+    private bool IsDue(int everyMs, long now)
+    {
+        if (now - _askedAt < everyMs)
         {
             return false;
         }

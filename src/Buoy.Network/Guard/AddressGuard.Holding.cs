@@ -74,7 +74,7 @@ public sealed partial class AddressGuard
         {
             // Where the segment was cut too, who is missing took the address as well, and nobody would say so.
             // Most cuts heal soon. A node that is away for days must not cost its segment so many broadcasts.
-            long every = (long)parameters.LookAroundMs * (now - _looksSince < LookOnMs ? 1 : SeldomFactor);
+            long every = (long)parameters.LookAroundMs * (Yields || now - _looksSince < LookOnMs ? 1 : SeldomFactor);
             _nextLook = ((now / every) + 1) * every;
             Do(new SendProbe(Claiming: false));
         }
@@ -164,7 +164,7 @@ public sealed partial class AddressGuard
                 Report(GuardNotice.Conflict, $"{s.Mac}, no node of this cluster, uses {address}, which is held here");
             }
         }
-        else if (GoesBefore(s))
+        else if (Yields || GoesBefore(s))
         {
             string why = $"{NameOf(s.Mac)} answers for {address} too and has precedence";
             Do(new DropLease());

@@ -49,6 +49,9 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
     /// </summary>
     public bool IsAnothers { get; set; }
 
+    /// <summary>Any other node that answers has precedence. The host says so before each event.</summary>
+    public bool Yields { get; set; }
+
     /// <summary>Where it stands.</summary>
     public GuardState State { get; private set; }
 
@@ -92,6 +95,10 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
                 break;
             case TakeWithdrawn when State == GuardState.Probing && _purpose == Purpose.Take && _phase != Phase.Deciding:
                 EnterRest();
+                break;
+            case EpochRaised raised:
+                _term = raised.Term;
+                Do(new BeginAnnouncing());
                 break;
             case ReleaseAsked:
                 EnterGone();

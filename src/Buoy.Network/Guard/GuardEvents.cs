@@ -59,6 +59,9 @@ public sealed record TakeAsked(ulong Term, bool Released) : GuardEvent;
 /// <summary>A <see cref="TakeAsked"/> that still asks the segment ends, without an answer.</summary>
 public sealed record TakeWithdrawn : GuardEvent;
 
+/// <summary>The address that is held here has a later epoch from now on.</summary>
+public sealed record EpochRaised(ulong Term) : GuardEvent;
+
 /// <summary>Give it up.</summary>
 public sealed record ReleaseAsked : GuardEvent;
 

@@ -36,6 +36,9 @@ internal abstract class GuardWire
     /// <summary>The packet that says it.</summary>
     public abstract byte[] Say(SightingKind kind, ulong term);
 
+    /// <summary>A request for a neighbour's MAC address, with the floating IP as its sender.</summary>
+    public abstract byte[] Request(IPAddress neighbour, ulong term);
+
     /// <summary>What a packet says of the address; null: nothing.</summary>
     public abstract Sighting? Hear(ReadOnlySpan<byte> packet);
 
@@ -66,6 +69,12 @@ internal abstract class GuardWire
                 : ArpPacket.Probe(mac, address);
             return [.. packet.ToBytes(), .. Mark(kind, term)];
         }
+
+        public override byte[] Request(IPAddress neighbour, ulong term) =>
+        [
+            .. (ArpPacket.Probe(mac, neighbour) with { SenderAddress = address }).ToBytes(),
+            .. Mark(SightingKind.Claim, term),
+        ];
 
         public override Sighting? Hear(ReadOnlySpan<byte> packet)
         {
@@ -121,6 +130,9 @@ internal abstract class GuardWire
             BinaryPrimitives.WriteUInt16BigEndian(p.AsSpan(42), NeighbourAdvertisement.Checksum(p));
             return p;
         }
+
+        public override byte[] Request(IPAddress neighbour, ulong term) =>
+            NeighbourSolicitation.ToBytes(link.Mac, address, neighbour);
 
         public override Sighting? Hear(ReadOnlySpan<byte> p)
         {

@@ -84,7 +84,10 @@ public sealed class LinuxAddressKernel : IAddressKernel
                     options.Kind == AnnounceKind.Route ? options.Stack.Uplinks(Address.AddressFamily) : [],
             }
             : null;
-        _neighbours = new NeighbourProbe(loop, options.Stack, options.IsMember, () => _host?.OnNeighbour());
+        _neighbours = new NeighbourProbe(loop, options.Stack, options.IsMember, (_, _) => _host?.OnNeighbour())
+        {
+            Hints = () => _host?.PeersNeighbours ?? [],
+        };
         _idle = new IdleConnections(loop, options.Sockets);
     }
 
@@ -104,6 +107,12 @@ public sealed class LinuxAddressKernel : IAddressKernel
     public bool HasRules => _lease?.IsThere == true;
 
     public IAnnouncer? Announcer => _options.Announcer;
+
+    /// <summary>False: without the floating IP, this node can reach nobody on the interface.</summary>
+    public bool HasOwnAddress { get; internal set; } = true;
+
+    /// <summary>Null: the address is not announced by this node.</summary>
+    internal Reminders? Reminders { get; private set; }
 
     public void Attach(AddressHost host) => _host = host;
 
@@ -197,8 +206,12 @@ public sealed class LinuxAddressKernel : IAddressKernel
     public void Announce(ulong epoch, Func<bool> may)
     {
         _announcer?.Dispose();
-        _announcer = _options.Kind == AnnounceKind.Route ? null
+        _announcer = _options.Kind == AnnounceKind.Route && !IsInOwnSubnet() ? null
             : _options.Announce(Link, may, _wire.Say(SightingKind.Claim, epoch));
+
+        // With epoch 0 the address may be another node's, and a cloud's network learns nothing from ARP.
+        Reminders = _announcer is { Sent: > 0 } && epoch > 0 && _options.Kind is AnnounceKind.Arp or AnnounceKind.Route
+            ? new Reminders(_wire, epoch, may, EventLoop.Now) : null;
     }
 
     public void PlaceTicket(int ms) => _lease?.PlaceTicket(ms);
@@ -237,6 +250,7 @@ public sealed class LinuxAddressKernel : IAddressKernel
     public void Drop(long openMs)
     {
         _announcer?.Dispose();
+        Reminders = null;
         _lease?.Drop(openMs);
     }
 
@@ -310,6 +324,7 @@ public sealed class LinuxAddressKernel : IAddressKernel
         {
             _options.Sockets.EndTimeWait(Address, flow, Link.Index);
             _ = socket.Provoke(flow.Port, flow.Address(v4), flow.ClientPort);
+            _ = socket.Provoke(flow.Port, flow.Address(v4), flow.ClientPort, withSyn: true);
         }
     }
 
@@ -331,6 +346,11 @@ public sealed class LinuxAddressKernel : IAddressKernel
         _neighbours.Dispose();
         _options.Announcer?.Dispose();
     }
+
+    /// <summary>Clients on the segment find such an address by ARP, whatever the router is told.</summary>
+    private bool IsInOwnSubnet() => _host?.Settings is { IsShared: false }
+        && _options.Stack.Addresses(Address.AddressFamily).Any(a => a.Interface == Link.Index
+            && !a.Address.Equals(Address) && new IPNetwork(a.Address, a.PrefixLength).Contains(Address));
 
     private PacketSocket Listen()
     {

@@ -10,14 +10,17 @@ namespace Buoy.Network.GuardHost;
 /// response to this node counts: it shows that packets pass both ways.
 /// </summary>
 public sealed class NeighbourProbe(
-    EventLoop loop, NetworkStack stack, Func<LinkAddress, bool> isMember, Action responded)
+    EventLoop loop, NetworkStack stack, Func<LinkAddress, bool> isMember, Action<IPAddress, LinkAddress> responded)
     : IDisposable
 {
-    /// <summary>Hosts that are asked at a time, and remembered.</summary>
-    private const int MostAsked = 8, MostHeard = 16;
+    /// <summary>Hosts that are asked at a time, remembered, and named to other nodes.</summary>
+    private const int MostAsked = 12, MostHeard = 16, MostNamed = 4;
 
     /// <summary>The kernel's tables are read no more often, ms.</summary>
     private const int RefreshMs = 200;
+
+    /// <summary>A watch reads them so often in any case, but for no more than a thousandth of the time.</summary>
+    private const int WatchMs = 2000, CostPart = 1000;
 
     private const byte Solicitation = 135, Advertisement = 136, Solicited = 0x40;
     private readonly Dictionary<ushort, PacketSocket> _sockets = [];
@@ -27,22 +30,44 @@ public sealed class NeighbourProbe(
     private LinkInfo? _link;
     private IPAddress? _ownV6;
     private LinkAddress? _first;
-    private long _refreshAt;
+    private IPAddress? _responder;
+    private long _refreshAt, _watchAt;
+
+    /// <summary>Hosts that other nodes know.</summary>
+    public Func<IEnumerable<IPAddress>> Hints { get; init; } = static () => [];
+
+    /// <summary>Where this family has gateways on the link, no other host's response is enough.</summary>
+    public AddressFamily? WatchesGateways { get; init; }
+
+    public IReadOnlyList<IPAddress> Gateways { get; private set; } = [];
+
+    public Func<IPAddress, bool> IsFloating { get; init; } = static _ => false;
+
+    /// <summary>The node itself has a global address of that family on the link.</summary>
+    public bool HasAddress { get; private set; }
+
+    /// <summary>Hosts for the other nodes' <see cref="Hints"/>. The list changes seldom.</summary>
+    public IReadOnlyList<IPAddress> Neighbours { get; private set; } = [];
+
+    public void Send(ushort protocol, byte[] packet, byte[] to) =>
+        _ = _sockets.GetValueOrDefault(protocol)?.Send(packet, to);
 
     /// <summary>Asks. While one host responds, only that one is asked.</summary>
     public void Ask(LinkInfo link)
     {
         _link = link;
         _ = SocketOf(PacketSocket.ProtocolArp);
-        if (_first is null && EventLoop.Now >= _refreshAt)
+        if (_first is null ? EventLoop.Now >= _refreshAt : WatchesGateways is not null && EventLoop.Now >= _watchAt)
         {
             Refresh(link);
         }
 
         var asked = _known.FindAll(k => k.Mac == _first && _first is not null) is [var one, ..] ? [one] : _known;
-        _first = null;
-        foreach (var (address, mac) in asked)
+        (_first, _responder) = (null, null);
+        foreach (var (address, last) in asked)
         {
+            // A gateway that does not respond may have another MAC address by now.
+            var mac = asked == _known && Gateways.Contains(address) ? null : last;
             bool v4 = address.AddressFamily == AddressFamily.InterNetwork;
             if (v4 || _ownV6 is not null)
             {
@@ -69,9 +94,12 @@ public sealed class NeighbourProbe(
     /// <summary>The gateways, whom the kernel has talked to, and who was heard asking.</summary>
     private void Refresh(LinkInfo link)
     {
-        _refreshAt = EventLoop.Now + RefreshMs;
-        _ownV6 = stack.Addresses(AddressFamily.InterNetworkV6).Where(a => a.Interface == link.Index)
-            .Select(static a => a.Address).OrderByDescending(static a => a.IsIPv6LinkLocal).FirstOrDefault();
+        long began = EventLoop.Now;
+        _refreshAt = began + RefreshMs;
+        var own = stack.Addresses().Where(a => a.Interface == link.Index).Select(static a => a.Address).ToList();
+        HasAddress = own.Exists(a => a.AddressFamily == WatchesGateways && !a.IsIPv6LinkLocal && !IsFloating(a));
+        _ownV6 = own.Where(static a => a.AddressFamily == AddressFamily.InterNetworkV6)
+            .OrderByDescending(static a => a.IsIPv6LinkLocal).FirstOrDefault();
         if (_ownV6 is not null)
         {
             _ = SocketOf(PacketSocket.ProtocolIPv6);
@@ -79,10 +107,20 @@ public sealed class NeighbourProbe(
 
         var table = stack.Neighbours().Where(n => n.Interface == link.Index).OrderByDescending(static n => n.IsFresh)
             .Select(static n => (n.Address, Mac: (LinkAddress?)n.Station)).ToList();
-        var gateways = stack.Gateways(link.Index)
-            .Select(g => (Address: g, table.Find(n => n.Address.Equals(g)).Mac));
-        _known = [.. gateways.Take(2).Concat(_heard.Reverse().Take(2)).Concat(table).Concat(_heard)
-            .Where(n => n.Mac is not { } mac || !isMember(mac)).DistinctBy(static n => n.Address).Take(MostAsked)];
+        var routers = stack.Gateways(link.Index).OrderBy(g => g.AddressFamily != WatchesGateways).Select(WithMac)
+            .Where(IsOther).Take(2).ToList();
+        Gateways = [.. routers.Select(static r => r.Address).Where(a => a.AddressFamily == WatchesGateways)];
+        _known = [.. routers.Concat(_heard.Reverse().Take(2)).Concat(Hints().Distinct().Take(MostNamed).Select(WithMac))
+            .Concat(table).Concat(_heard).Where(IsOther).DistinctBy(static n => n.Address).Take(MostAsked)];
+        var seen = table.Concat(_heard).Where(IsOther).Select(static n => n.Address).ToList();
+        List<IPAddress> first = _responder is null || Neighbours.Contains(_responder) ? [] : [_responder];
+        Neighbours = [.. first.Union(Neighbours.Intersect(seen)).Union(seen).Take(MostNamed)];
+        _watchAt = began + Math.Max(WatchMs, CostPart * (EventLoop.Now - began));
+
+        (IPAddress Address, LinkAddress? Mac) WithMac(IPAddress address) =>
+            (address, _heard.Reverse().Concat(table).FirstOrDefault(n => n.Address.Equals(address)).Mac);
+
+        bool IsOther((IPAddress Address, LinkAddress? Mac) n) => n.Mac is not { } mac || !isMember(mac);
     }
 
     private PacketSocket SocketOf(ushort protocol)
@@ -120,8 +158,10 @@ public sealed class NeighbourProbe(
 
             if (isResponse)
             {
-                _first ??= _known.Exists(k => k.Mac == mac) ? mac : null;
-                responded();
+                bool isEnough = Gateways.Count == 0 || Gateways.Contains(sender);
+                _first ??= isEnough && _known.Exists(k => k.Mac == mac) ? mac : null;
+                _responder ??= sender;
+                responded(sender, mac);
             }
         }
     }
@@ -132,6 +172,7 @@ public sealed class NeighbourProbe(
 
     private (IPAddress? Sender, bool IsResponse) ReadDiscovery(int length) =>
         length >= 64 && _buffer[40] is Solicitation or Advertisement && _buffer.AsSpan(8, 16).ContainsAnyExcept((byte)0)
-            ? (new IPAddress(_buffer.AsSpan(8, 16)), _buffer[40] == Advertisement && (_buffer[44] & Solicited) != 0)
+            ? (new IPAddress(_buffer.AsSpan(_buffer[40] == Advertisement ? 48 : 8, 16)),
+                _buffer[40] == Advertisement && (_buffer[44] & Solicited) != 0)
             : default;
 }

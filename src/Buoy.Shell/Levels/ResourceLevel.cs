@@ -263,6 +263,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
 
         if (command == "move" && node is not null)
         {
+            Shell.Status.ReadinessSection.WarnOfMove(cib, node, Crm.Messages.ErrorOutput.WriteLine);
             Edits("crm_resource").Prefer(rsc, node, until);
         }
         else

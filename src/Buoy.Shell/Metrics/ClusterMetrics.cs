@@ -46,8 +46,12 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         NodeIsDc = Gauge("buoy_node_is_dc", "Whether a node makes the cluster's decisions.", "node"),
         NodeReady = Gauge("buoy_node_can_take_over",
             "Whether a node could run another's resources: online, neither in standby nor in maintenance, and without "
-                + "a resource that cannot start there.",
+                + "a resource that cannot start or serve there.",
             "node"),
+        NodeLacks = Gauge("buoy_node_lacks",
+            "1 for each thing that a node lacks for serving: gateway, segment, route, servers, descriptors, disk or "
+                + "start.",
+            "node", "resource", "kind"),
         AddressHeld = Gauge("buoy_address_held", "Whether a node holds a floating address.", "resource", "address",
             "node"),
         ResourceRunning = Gauge("buoy_resource_running", "Whether a resource runs on a node.", "resource", "agent",
@@ -160,7 +164,9 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             to.Add(Unreplicated, 1, p.Resource, p.Node, p.Kind);
         }
 
-        var unready = ReadinessSection.NotReady(facts.Cib).Select(static n => n.Node)
+        var lacks = Control.NodeLack.All(facts.Cib.Root).ToList();
+        lacks.ForEach(l => to.Add(NodeLacks, 1, l.Node, l.Resource, l.Kind));
+        var unready = lacks.Where(static l => l.PreventsTakeover).Select(static l => l.Node)
             .Concat(Failures().Where(static f => double.IsPositiveInfinity(f.Count)).Select(static f => f.Node))
             .ToHashSet();
         foreach (var n in view.Nodes)

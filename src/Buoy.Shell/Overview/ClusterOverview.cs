@@ -155,8 +155,9 @@ public sealed class ClusterOverview
                 new Finding(Health.Critical, $"{r.Id} is stopped", $"For the reason: buoy explain {r.Id}")),
         .. View.Failures.Select(f => new Finding(Health.Warning, $"{f.Resource} failed on {f.Node}",
             $"Its {f.Task} failed {Span(Now - f.LastChange)} ago.") { Quote = f.ExitReason }),
-        .. ReadinessSection.NotReady(Facts.Cib).Where(n => Takeover.All(t => t.Quote != n.Reason)).Select(static n =>
-            new Finding(Health.Warning, $"{n.Node} could not start {n.Resource} now", "") { Quote = n.Reason }),
+        .. ReadinessSection.Grouped(Facts.Cib).Where(g => Takeover.All(t => t.Quote != g.First.Reason)).Select(
+            static g => new Finding(Health.Warning, g.First is { Kind: Control.NodeLack.Start } n
+                ? $"{n.Node} could not start {n.Resource} now" : g.Title, "") { Quote = g.First.Reason }),
         .. ProtectionSection.Lacks(Facts.Membership).Select(static l => new Finding(Health.Warning,
             $"{l.Node} cannot continue connections", "New connections are not protected.") { Quote = l.Lack }),
         .. SharingSection.Files(Facts.Membership, View).GroupBy(static f => f.Node).Select(static g =>

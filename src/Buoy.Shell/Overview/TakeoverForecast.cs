@@ -1,4 +1,5 @@
 using Buoy.Cib;
+using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Scheduler;
 using Buoy.Shell.Cluster;
@@ -48,10 +49,14 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
             return No(Why(cib, stuck, holder));
         }
 
-        if (ReadinessSection.NotReady(facts.Cib).Where(n => starts.Contains((n.Resource, n.Node))).ToList()
-            is [var unready, ..])
+        // A node that only cannot serve would pass the floating IP on to a third one.
+        var lacks = NodeLack.All(facts.Cib.Root).Where(static l => l.PreventsTakeover).ToList();
+        bool hasFitNode = others.Exists(n => n is { Online: true, Standby: false, Maintenance: false }
+            && !lacks.Exists(l => l.Node == n.Name));
+        if (lacks.Find(l => l.Kind == NodeLack.Start ? starts.Contains((l.Resource, l.Node))
+            : !hasFitNode && starts.Exists(s => s.Node == l.Node)) is { } lack)
         {
-            return No($"{unready.Node} cannot run {unready.Resource}.") with { Quote = unready.Reason };
+            return No($"{ReadinessSection.Title(lack)}.") with { Quote = lack.Reason };
         }
 
         var heirs = starts.Where(s => moving.Exists(r => r.Id == s.Id)).Select(static s => s.Node).Distinct().ToList();

@@ -1,14 +1,10 @@
-using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Shell.Cluster;
 
 namespace Buoy.Shell.Status;
 
-/// <summary>
-/// Nodes that could not start a resource's program, known before a failover needs them. Printed only while there are
-/// any.
-/// </summary>
+/// <summary>What nodes lack for serving, known before a failover needs them. Printed only while one does.</summary>
 public static class ReadinessSection
 {
     /// <summary>The section below the status.</summary>
@@ -24,24 +20,22 @@ public static class ReadinessSection
         lines.ForEach(l => o.Write($"  * {l}\n"));
     }
 
-    /// <summary>NODE cannot run RESOURCE: the reason.</summary>
-    public static IEnumerable<string> Lines(CibDocument cib, IStatusView? view = null) =>
-        NotReady(cib).Select(n => $"{n.Node} cannot run {n.Resource}: {n.Reason}"
-            + (view is not null && ResourceQueries.NodesOf(view, n.Resource).Contains(n.Node)
+    /// <summary>NODE cannot run RESOURCE: the reason. Floating IPs that lack the same share a line.</summary>
+    public static IEnumerable<string> Lines(CibDocument cib, IStatusView? view = null, string? node = null) =>
+        Grouped(cib).Where(g => node is null || g.First.Node == node).Select(g => $"{g.Title}: {g.First.Reason}"
+            + (view is not null && g.First is { Kind: NodeLack.Start } n
+                && ResourceQueries.NodesOf(view, n.Resource).Contains(n.Node)
                 && new CibResources(cib.Root).Find(n.Resource)?.IsFloatingIp != true
                 ? "; the one that runs there has its previous configuration" : ""));
 
-    /// <summary>What nodes told of resources that are still configured.</summary>
-    public static IEnumerable<(string Node, string Resource, string Reason)> NotReady(CibDocument cib)
-    {
-        var resources = cib.Root.Element("configuration")?.Element("resources")?.Descendants()
-            .Select(static r => (string?)r.Attribute("id")).ToHashSet() ?? [];
-        return (cib.Root.Element("status")?.Elements("node_state") ?? []).SelectMany(static node =>
-            node.Elements("transient_attributes").Descendants("nvpair").Select(a => (
-                Node: (string?)node.Attribute("uname") ?? "", Name: (string?)a.Attribute("name") ?? "",
-                Reason: (string?)a.Attribute("value") ?? "")))
-            .Where(static a => a.Name.StartsWith(ReadinessAttribute.Prefix, StringComparison.Ordinal))
-            .Select(static a => (a.Node, Resource: a.Name[ReadinessAttribute.Prefix.Length..], a.Reason))
-            .Where(a => resources.Contains(a.Resource.Split(':')[0]));
-    }
+    /// <summary>An operator's move wins, so it only gets warnings.</summary>
+    public static void WarnOfMove(CibDocument cib, string node, Action<string> warn) =>
+        Lines(cib, node: node).ToList().ForEach(line => warn($"WARNING: {line}"));
+
+    public static IEnumerable<(NodeLack First, string Title)> Grouped(CibDocument cib) => NodeLack.All(cib.Root)
+        .GroupBy(static l => (l.Node, l.Reason, l.Kind == NodeLack.Start ? l.Resource : ""))
+        .Select(static g => (g.First(), Title(g.First()) + (g.Count() > 1 ? $" and {g.Count() - 1} more" : "")));
+
+    public static string Title(NodeLack lack) => lack.Resource.Length == 0 ? $"{lack.Node} is impaired"
+        : $"{lack.Node} cannot {(lack.Kind == NodeLack.Start ? "run" : "serve")} {lack.Resource}";
 }

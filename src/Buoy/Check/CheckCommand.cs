@@ -90,7 +90,8 @@ internal static class CheckCommand
             differing.ForEach(l => output.WriteLine($"  {l}"));
         }
 
-        return unready.Count > 0 || balancer is null || ring is null || (folder is not null && cib is null) ? 1 : 0;
+        bool isUnready = unready.Count > 0 && Control.NodeLack.All(cib!.Root).Any(static l => l.PreventsTakeover);
+        return isUnready || balancer is null || ring is null || (folder is not null && cib is null) ? 1 : 0;
     }
 
     private static BalancerConfig? Balancer(string path, TextWriter error)

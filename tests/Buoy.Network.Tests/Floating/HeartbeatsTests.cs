@@ -71,13 +71,18 @@ public sealed class HeartbeatsTests
         var details = new AddressDetails
         {
             LeftMs = 5, Connections = 3, Ports = [80, 443], Clients = [new(UInt128.MaxValue, 1, 2)],
-            Outlook = new(3000, "why"),
+            Outlook = new(3000, "why"), Neighbours = [System.Net.IPAddress.Parse("192.0.2.1")],
         };
         byte[] bytes = new StatusMessage("vip-ü", 4, Status, details).Write();
         var read = StatusMessage.Read([.. bytes, 1, 2, 3])!;
         Assert.Equal(("vip-ü", 4UL, Status), (read.Resource, read.Number, read.Status));
-        Assert.Equivalent(details, read.Details, strict: true);
-        Assert.All(Enumerable.Range(0, bytes.Length), n => Assert.Null(StatusMessage.Read(bytes.AsSpan(0, n))));
+        Assert.Equal(details.Neighbours, read.Details.Neighbours);
+        Assert.Equivalent(details with { Neighbours = [] }, read.Details with { Neighbours = [] }, strict: true);
+
+        // A message of b901071d ends before the neighbours.
+        int released = bytes.Length - 1 - "192.0.2.1".Length;
+        Assert.Equal([released],
+            Enumerable.Range(0, bytes.Length).Where(n => StatusMessage.Read(bytes.AsSpan(0, n)) is not null));
     }
 
     private static byte[] Key(byte fill) => [.. Enumerable.Repeat(fill, Heartbeats.KeyBytes)];

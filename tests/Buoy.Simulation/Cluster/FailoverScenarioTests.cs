@@ -97,11 +97,45 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
                 s.World.Run(5000);
                 s.Heal();
                 s.World.Run(15_000);
-                Assert.Empty(passive.Kernel.Spoken);
+
+                // One of two that hears nobody may be the last one alive, so it would answer if it were asked.
+                Assert.Equal(isDeaf && setup == "two", passive.Kernel.Spoken.Count > 0);
+                Assert.NotSame(passive, s.Active);
                 s.AssertUnnoticed();
             });
         }
     }
+
+    [Fact]
+    public void PassiveNode_BootsBehindABlockedPort_YieldsWhenThatOpens() => Play("two", s =>
+    {
+        var (active, passive) = (s.Active, s.World.Machines.First(m => m != s.Active));
+        passive.Crash();
+        s.Cut(passive, isDeaf: true);
+        s.Cut(passive, isDeaf: false);
+        s.World.Run(4000);
+        passive.Start();
+        s.World.Run(30_000);
+        Assert.True(passive.Kernel.Speaks);
+        s.Heal();
+        s.World.Run(15_000);
+        Assert.Same(active, s.Active);
+        s.AssertUnnoticed();
+    });
+
+    [Fact]
+    public void ActiveNode_DiesWithAllNeighbours_TheOtherAnswersFromTheToken_AndEarnsItsEpoch() => Play("two", s =>
+    {
+        var passive = s.World.Machines.First(m => m != s.Active);
+        var host = passive.Daemon!.Context.Hosts.Single();
+        s.Active.Crash();
+        passive.IsPlugged = false;
+        s.World.Run(4000);
+        Assert.Equal((true, 0UL), (passive.Kernel.Speaks, host.Status.Epoch));
+        passive.IsPlugged = true;
+        s.World.Run(1500);
+        Assert.True(host.Status.Epoch > host.Peers.Single().Status.Epoch);
+    });
 
     [Theory]
     [MemberData(nameof(All))]

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using System.Xml.Linq;
 using Buoy.Cluster.Controller;
+using Buoy.Cluster.Controller.Fitness;
 using Buoy.Cluster.Witness;
 using Buoy.Membership;
 using Buoy.Membership.Witness;
@@ -87,6 +88,7 @@ internal sealed class SimulatedDaemon : IRingUser, IAddressClock
             Context.TakeFrom = static () => long.MinValue;
         }
 
+        _ = new LackPublisher(Controller, Context, Feed, Tell, static () => { });
         After(0, Beat);
     }
 

@@ -30,6 +30,7 @@ internal sealed class RuntimeReplica : IDisposable
     private readonly SharedTables _tables;
     private readonly Twins _twins;
     private readonly Dictionary<long, Action> _syncs = [];
+    private readonly CheckReporter _checks;
     private FrameLink? _link;
     private Action? _caughtUp;
     private long _lastSync, _leadsSince;
@@ -42,6 +43,7 @@ internal sealed class RuntimeReplica : IDisposable
         _lists = new ListChanges(plane.State.Config.Patterns);
         _tls = new TlsChanges(plane.State.Config, _journal);
         _twins = new Twins(_journal);
+        _checks = new CheckReporter(loop, plane, () => _leads, frame => _link?.Send(frame));
         Totals = new SharedTotals(plane);
         _tables = new SharedTables(loop, plane.State.Tables, (batch, arrived) =>
         {
@@ -52,6 +54,17 @@ internal sealed class RuntimeReplica : IDisposable
     }
 
     public SharedTotals Totals { get; }
+
+    private bool IsHeard => _link is { IsOpen: true, Backlog: < BusyBytes };
+
+    /// <summary>A health check has ended.</summary>
+    public void OnChecked(ServerRuntime server, long durationMs)
+    {
+        if (IsHeard)
+        {
+            _checks.OnChecked(server, durationMs);
+        }
+    }
 
     /// <summary>Takes a socket to the daemon: the one that started this process, or a later one.</summary>
     public void Attach(int fd)
@@ -340,7 +353,12 @@ internal sealed class RuntimeReplica : IDisposable
     {
         _loop.Schedule(TickMs, Tick);
         _tables.Limit();
-        if (_leads && _link is { IsOpen: true, Backlog: < BusyBytes })
+        if (IsHeard)
+        {
+            _checks.Report();
+        }
+
+        if (_leads && IsHeard)
         {
             PublishAll([.. _servers.Health(null), .. _tls.Tickets(), .. _lists.Compacted()]);
             PublishAll(EventLoop.Now - _leadsSince < TickMs ? [] : Totals.Changes());

@@ -87,6 +87,7 @@ internal sealed partial class CrmResource
             return ExitCode.Exists;
         }
 
+        Shell.Status.ReadinessSection.WarnOfMove(c.Cib, node, c.Out.Error);
         c.Edits.Prefer(rsc, node, until, Promoted(c));
         if (c.Options.Has("force") && active is [var from] && from != node)
         {

@@ -1,0 +1,46 @@
+using Buoy.Network.Fitness;
+using Buoy.Network.Floating;
+using Buoy.Network.GuardHost;
+using Buoy.Replication;
+
+namespace Buoy.Agents.Fitness;
+
+/// <summary>Turns what one balancer reports of its checks into needs of this node.</summary>
+internal sealed class BalancerChecks(AddressNode node)
+{
+    /// <summary>A check that ends so soon after a move may still have used the floating IP.</summary>
+    private const int MovedMs = 3000;
+
+    /// <summary>Backends that this node has reached without a floating IP.</summary>
+    private readonly HashSet<string> _reachedAsStandby = [];
+    private long _standbyFrom;
+
+    public void Note(string resource, Frame frame, bool isActive)
+    {
+        var (fitness, now) = (node.Fitness, node.Clock.Now);
+        _standbyFrom = isActive || node.HoldsAny ? now + MovedMs : _standbyFrom;
+        fitness.Note(new(resource, Need.Descriptors), frame.Stamp == 1 ? "the balancer is out of descriptors" : null);
+        foreach (var (backend, health, ageMs) in CheckOutcome.Read(frame.Body))
+        {
+            var need = new Need(resource, Need.Servers, backend);
+            if (health == BackendHealth.Passed)
+            {
+                _ = now >= _standbyFrom && _reachedAsStandby.Add(backend);
+                fitness.Pass(need);
+            }
+            else if (isActive || _reachedAsStandby.Contains(backend) || !MayNeedFloatingIp)
+            {
+                fitness.Fail(need, $"no server of backend {backend} passes its check", health switch
+                {
+                    BackendHealth.AllDown => Certainty.Certain,
+                    BackendHealth.Down => Certainty.Relative,
+                    _ => Certainty.Suspected,
+                }, ageMs);
+            }
+        }
+    }
+
+    /// <summary>The servers may be on a segment where only the active node has an address.</summary>
+    private bool MayNeedFloatingIp =>
+        node.Hosts.Any(static h => h.Kernel is LinuxAddressKernel { HasOwnAddress: false });
+}

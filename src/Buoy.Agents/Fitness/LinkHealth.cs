@@ -1,0 +1,96 @@
+using System.Net.Sockets;
+using Buoy.Linux;
+using Buoy.Network;
+using Buoy.Network.Announcing;
+using Buoy.Network.Fitness;
+
+namespace Buoy.Agents.Fitness;
+
+/// <summary>Watches the interfaces of floating IPs, and decides when a lost carrier is a failure.</summary>
+/// <param name="lookAgain"><see cref="IsUsable"/> may have changed.</param>
+internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, NetworkStack stack, Action lookAgain)
+    : IDisposable
+{
+    /// <summary>The ports of a switch that restarts come back within this time of each other.</summary>
+    private const int SpreadMs = 5000;
+
+    private readonly Dictionary<int, (long Since, bool WasAlone)> _carrierLost = [];
+    private readonly Dictionary<(int Link, AddressFamily Family), SegmentWatch> _segments = [];
+    private EventLoop.LoopTimer? _look;
+
+    public void Watch(LinkInfo link, AddressFamily family)
+    {
+        if (!_segments.ContainsKey((link.Index, family)))
+        {
+            _segments[(link.Index, family)] = new(loop, stack, options.Addresses!, link.Index, family);
+        }
+    }
+
+    public void OnLinkChanged(LinkInfo link, bool gone)
+    {
+        if (gone || link.HasCarrier)
+        {
+            _carrierLost.Remove(link.Index);
+        }
+
+        foreach (var (place, watch) in _segments.Where(s => s.Key.Link == link.Index).ToList())
+        {
+            watch.OnLinkChanged(link);
+            if (gone && _segments.Remove(place))
+            {
+                watch.Dispose();
+            }
+        }
+    }
+
+    /// <summary>
+    /// Whether an interface has its carrier, or lost it just now. Where no other node has one, this node waits for it:
+    /// a stop would only end the connections.
+    /// </summary>
+    public bool IsUsable(string resource, IpAddressParameters p, LinkInfo link)
+    {
+        if (link is { IsUp: true, HasCarrier: true })
+        {
+            _carrierLost.Remove(link.Index);
+            return true;
+        }
+
+        bool isAlone = options.Addresses?.Nodes.Count == 1;
+        if (!_carrierLost.TryGetValue(link.Index, out var lost))
+        {
+            _carrierLost[link.Index] = lost = (EventLoop.Now, isAlone);
+            _ = loop.Schedule(options.FlapMs, lookAgain);
+        }
+
+        return EventLoop.Now - lost.Since < options.FlapMs
+            || (link.IsUp && ((lost.WasAlone && isAlone) || HasOtherUplink(p) || IsSwitchDown(resource)));
+    }
+
+    /// <summary>A routed address needs no particular interface. Its BGP sessions show whether it is reached.</summary>
+    public bool HasOtherUplink(IpAddressParameters p) => p is { Announce.Kind: AnnounceKind.Route, Nic: null }
+        && stack.DefaultRoute(p.Address.AddressFamily) is { } route
+        && stack.Links().Any(l => l.Index == route.Interface && l.HasCarrier);
+
+    public void Dispose()
+    {
+        _look?.Cancel();
+        _segments.Values.ToList().ForEach(static s => s.Dispose());
+    }
+
+    /// <summary>Each other node has no carrier either, or is out of contact and takes over by itself if it can.
+    /// </summary>
+    private bool IsSwitchDown(string resource)
+    {
+        if (options.Addresses is not { } node || node.Find(resource) is not { Machine: not null, Peers.Count: > 0 } host
+            || node.Plans.GetValueOrDefault(resource).NoEarly is not null || !host.Peers.All(peer => !peer.IsInView
+                || peer.IsSuspect(EventLoop.Now)
+                || node.Fitness.HasFailed(peer.Node, new(resource, Need.Carrier), SpreadMs)))
+        {
+            return false;
+        }
+
+        _look?.Cancel();
+        _look = loop.Schedule(options.FlapMs, lookAgain);
+        return true;
+    }
+}

@@ -1,0 +1,73 @@
+using System.Net;
+using Buoy.Balancer.Health;
+using Buoy.Linux;
+using Buoy.Replication;
+
+namespace Buoy.Balancer.Control.Replication;
+
+/// <summary>Tells the daemon whether this balancer reaches its backends and has descriptors. Control thread only.
+/// </summary>
+internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<bool> isActive, Action<Frame> send)
+{
+    /// <summary>Checks that end within this time share a frame.</summary>
+    private const int GatherMs = 100;
+
+    private readonly HashSet<ProxyRuntime> _passed = [];
+
+    /// <summary>Backends whose last check has failed, and when it began.</summary>
+    private readonly Dictionary<ProxyRuntime, long> _failed = [];
+    private long _sentAt;
+    private bool _isPlanned, _hasPassed;
+
+    public void OnChecked(ServerRuntime server, long durationMs)
+    {
+        if (!Counts(server) || server.CheckResult is not (CheckResult.Passed or CheckResult.Failed))
+        {
+            return;
+        }
+
+        if (server.CheckResult == CheckResult.Failed)
+        {
+            _failed[server.Backend] = EventLoop.Now - durationMs;
+        }
+        else
+        {
+            _hasPassed = true;
+            _passed.Add(server.Backend);
+            _failed.Remove(server.Backend);
+        }
+
+        if (!_isPlanned)
+        {
+            _isPlanned = true;
+            loop.Schedule(Math.Max(0, _sentAt + GatherMs - EventLoop.Now), Report);
+        }
+    }
+
+    /// <summary>Also once a second: the daemon forgets a failure that is not repeated.</summary>
+    public void Report()
+    {
+        (_isPlanned, _sentAt) = (false, EventLoop.Now);
+        bool areAllDown = _hasPassed && _failed.Count > 0 && !plane.Servers.Any(static s => s.Counts);
+        var failing =
+            from failed in _failed
+            let servers = failed.Key.Servers.Where(Counts)
+            where isActive() || !servers.Any(HasSource)
+            where servers.Any() && servers.All(static s => s.CheckResult == CheckResult.Failed || !s.Health.Usable)
+            select new CheckOutcome(failed.Key.Config.Name, areAllDown ? BackendHealth.AllDown
+                : servers.Any(static s => s.Health.Usable) ? BackendHealth.Failing : BackendHealth.Down,
+                _sentAt - failed.Value);
+        send(new Frame(FrameKind.Checks, Stamp: DescriptorBudget.IsExhausted() ? 1 : 0, Body: CheckOutcome.Write(
+            _passed.Select(static b => new CheckOutcome(b.Config.Name, BackendHealth.Passed, 0)).Concat(failing))));
+        _passed.Clear();
+    }
+
+    /// <summary>That address may be the floating IP, so a standby's failure says nothing.</summary>
+    private static bool HasSource(ServerRuntime s) => (s.Config.Source ?? s.Backend.Config.Source) is not null;
+
+    /// <summary>A server on loopback is another one on each node. One whose name does not resolve is out of reach.
+    /// </summary>
+    private static bool Counts(ServerRuntime s) => s is { CheckEnabled: true, UserWeight: > 0, Health.Draining: false }
+        && (s.Health.Admin & (AdminFlags.ForcedMaintenance | AdminFlags.InheritedMaintenance)) == 0
+        && (s.Address is { } address ? !IPAddress.IsLoopback(address) : s.Fqdn is not null);
+}

@@ -1,0 +1,84 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Control;
+
+namespace Buoy.Cluster.Controller.Fitness;
+
+/// <summary>
+/// Scores that move a floating IP to a node which lacks strictly less than the active one. None is negative, so where
+/// all nodes lack something the address stays. docs/design/fitness.md has the rules.
+/// </summary>
+internal static class FittestNode
+{
+    /// <summary>Their gaps exceed any usual stickiness. Their sum is below INFINITY, so bans and moves win.</summary>
+    private const int FitterScore = 450_000, SoundScore = 250_000;
+
+    private const string Parameter = "move_to_fittest";
+
+    /// <param name="serverOf">The id of the member that serves a resource's address.</param>
+    public static IEnumerable<(string Address, XElement Node, int Score)> Scores(
+        XElement cib, Func<string, uint?> serverOf)
+    {
+        var lacks = NodeLack.All(cib).ToList();
+        var states = cib.Elements("status").Elements("node_state").ToDictionary(static s => s, NodeLack.AttributesOf);
+        if (lacks.Count == 0 && !states.Values.Any(static a => a.Keys.Any(NodeLack.IsChecked)))
+        {
+            yield break;
+        }
+
+        var resources = new CibResources(cib);
+        var left = resources.Primitives.Where(static p => p is { IsBuiltInFloatingIp: true, IsSharedFloatingIp: false })
+            .ToList();
+        while (left is [var first, ..])
+        {
+            // One score for all addresses that move together: the sum of many would reach INFINITY.
+            var together = EarlyPolicy.Tied(cib, resources, first.Id, onOneNode: true);
+            var addresses = left.FindAll(p => together.Contains(p.Id));
+            _ = left.RemoveAll(addresses.Contains);
+            bool isOn = EarlyPolicy.Refusal(cib, first.Id, out string balancer) is null
+                && addresses.TrueForAll(static p => EarlyPolicy.IsWanted(p) && EarlyPolicy.IsOn(p, Parameter));
+            HashSet<string> concerned = [.. addresses.Select(p => p.Id), .. isOn ? ["", balancer] : (string[])[]];
+            var active = EarlyPolicy.HoldersOf(cib, first.Id).ToList() is [var one] ? one
+                : states.Keys.FirstOrDefault(s => (string?)s.Attribute("id") == $"{serverOf(first.Id)}");
+            var nodes = states.Select(s => new Candidate(s.Key, balancer,
+                lacks.FindAll(l => l.Node == (string?)s.Key.Attribute("uname") && (isOn || l.Kind == NodeLack.Start)
+                    && concerned.Contains(l.Resource.Split(':')[0])),
+                isOn && concerned.Any(r => s.Value.ContainsKey(NodeLack.FitterName(r))))).ToList();
+            var owner = nodes.Find(n => n.State == active);
+            foreach (var node in nodes.Exists(static n => n.IsImpaired) ? nodes : [])
+            {
+                bool isFitter = owner is null ? !nodes.Exists(n => n.IsOnline && n.LacksLessThan(node))
+                    : node.LacksLessThan(owner) && owner.HasProofOf(node);
+                yield return (first.Id, node.State, node == owner ? SoundScore : !node.CanStart ? 0
+                    : (isFitter ? FitterScore : 0) + (node.IsImpaired ? 0 : SoundScore));
+            }
+        }
+    }
+
+    private sealed class Candidate(XElement state, string balancer, List<NodeLack> lacks, bool isRecovering)
+    {
+        /// <summary>A broken file does not harm a running balancer, so that is no reason to leave a node.</summary>
+        private readonly HashSet<(string Resource, string Kind)> _serious = [.. lacks
+            .Select(static l => (l.Resource.Split(':')[0], l.Kind))
+            .Where(l => l.Kind != NodeLack.Disk && l != (balancer, NodeLack.Start))];
+
+        public XElement State => state;
+
+        public bool IsOnline => (string?)state.Attribute("in_ccm") is not "false";
+
+        public bool CanStart => !lacks.Exists(l => (l.Resource.Split(':')[0], l.Kind) == (balancer, NodeLack.Start));
+
+        public bool IsImpaired => _serious.Count > 0 || LacksDisk || isRecovering;
+
+        private bool LacksDisk => lacks.Exists(static l => l.Kind == NodeLack.Disk);
+
+        /// <summary>Serving needs no disk, so a disk only breaks a tie.</summary>
+        public bool LacksLessThan(Candidate other) => _serious.IsSubsetOf(other._serious)
+            && (_serious.Count < other._serious.Count || (other.LacksDisk && !LacksDisk && !isRecovering));
+
+        /// <summary>Whether it can announce is each node's own finding, also in earlier releases.</summary>
+        public bool HasProofOf(Candidate other) => lacks.Exists(l =>
+            l.Fitter.Contains((string?)other.State.Attribute("id")))
+            || _serious.Except(other._serious).Any(static l => l.Kind == NodeLack.Start);
+    }
+}

@@ -1,0 +1,70 @@
+using Buoy.Control;
+using Buoy.Network.Floating;
+
+namespace Buoy.Cluster.Controller.Fitness;
+
+/// <summary>Keeps this node's attributes equal to what it lacks. The daemon and the simulator run the same code.
+/// </summary>
+internal sealed class LackPublisher
+{
+    private const int LookMs = 1000;
+    private readonly ClusterController _controller;
+    private readonly AddressNode _node;
+    private readonly Action<ControllerEvent> _feed;
+    private readonly Action<string> _log;
+    private readonly Action _check;
+    private Dictionary<string, string> _sent = [];
+    private HashSet<string> _reasons = [];
+
+    /// <param name="check">Runs the checks that concern the whole node.</param>
+    public LackPublisher(
+        ClusterController controller, AddressNode node, Action<ControllerEvent> feed, Action<string> log, Action check)
+    {
+        (_controller, _node, _feed, _log, _check) = (controller, node, feed, log, check);
+        node.Fitness.Changed += Publish;
+        node.Clock.After(LookMs, Look);
+    }
+
+    /// <summary>Sets an attribute of this node; null removes it.</summary>
+    public static ControlAsked Update(string name, string? value) => new(ClusterController.Nobody,
+        new ControlRequest(AttributeCommand.Update, value is null ? new Dictionary<string, string> { ["name"] = name }
+            : new Dictionary<string, string> { ["name"] = name, ["value"] = value }));
+
+    private void Look()
+    {
+        _node.Clock.After(LookMs - (_node.Clock.Now % LookMs), Look);
+        _check();
+        _node.Fitness.Expire();
+
+        // A new view or an operator may have changed the attributes, and a previous daemon may have left some.
+        if (_controller.Cib.Element("status") is { } status
+            && StatusWriter.FindNodeByName(status, _controller.NodeName) is { } own)
+        {
+            _sent = NodeLack.AttributesOf(own).Where(static a => NodeLack.IsChecked(a.Key)).ToDictionary();
+            Publish();
+        }
+    }
+
+    private void Publish()
+    {
+        if (_controller.Syncing)
+        {
+            return;
+        }
+
+        var wanted = _node.Fitness.Lacks().ToDictionary(
+            static l => NodeLack.NameOf(l.Resource, l.Kind), static l => StatusWriter.XmlText(l.Reason));
+        HashSet<string> reasons = [.. wanted.Values];
+        reasons.Except(_reasons).ToList().ForEach(reason => _log($"this node is impaired: {reason}"));
+        _reasons.Except(reasons).ToList().ForEach(reason => _log($"no longer reported: {reason}"));
+        foreach (var (resource, nodes) in _node.Fitness.Fitter())
+        {
+            wanted[NodeLack.FitterName(resource)] = nodes.Any() ? string.Join(' ', nodes.Order()) : NodeLack.Nobody;
+        }
+
+        var changed = wanted.Keys.Union(_sent.Keys)
+            .Where(name => wanted.GetValueOrDefault(name) != _sent.GetValueOrDefault(name)).ToList();
+        (_sent, _reasons) = (wanted, reasons);
+        changed.ForEach(name => _feed(Update(name, wanted.GetValueOrDefault(name))));
+    }
+}

@@ -1,0 +1,61 @@
+using System.Xml.Linq;
+
+namespace Buoy.Control;
+
+/// <summary>
+/// Something that a node lacks for serving. Each is an attribute of that node, whose value is the reason. The status,
+/// the metrics and the placement of floating IPs all read this one list.
+/// </summary>
+/// <param name="Resource">Empty: it concerns the whole node.</param>
+/// <param name="Fitter">Ids of the nodes that have proved to have something that this one lacks for the resource.
+/// </param>
+public sealed record NodeLack(string Node, string Resource, string Kind, string Reason, IReadOnlyList<string> Fitter)
+{
+    /// <summary>The kind of a balancer that would not start, or of a floating IP that cannot be announced.</summary>
+    public const string Start = "start";
+
+    /// <summary>The one kind with which a node still serves.</summary>
+    public const string Disk = "disk";
+
+    /// <summary>The value of <see cref="FitterName"/> on a node that has just recovered.</summary>
+    public const string Nobody = "none";
+
+    private const string StartPrefix = "cannot-run-", Prefix = "cannot-serve-", FitterPrefix = "#fitter-";
+
+    /// <summary>A failover to this node would make things worse.</summary>
+    public bool PreventsTakeover => Kind == Start || (Kind != Disk && Fitter.Count > 0);
+
+    public static string NameOf(string resource, string kind) =>
+        kind == Start ? StartPrefix + resource : Prefix + kind + (resource.Length > 0 ? "-" + resource : "");
+
+    public static string FitterName(string resource) => FitterPrefix + resource;
+
+    /// <summary>Whether an attribute holds the result of the checks that run all the time.</summary>
+    public static bool IsChecked(string name) =>
+        name.StartsWith(Prefix, StringComparison.Ordinal) || name.StartsWith(FitterPrefix, StringComparison.Ordinal);
+
+    /// <summary>What the nodes lack for the resources that are still configured.</summary>
+    public static IEnumerable<NodeLack> All(XElement cib)
+    {
+        var resources = new Lazy<HashSet<string>>(() =>
+            ["", .. cib.Elements("configuration").Elements("resources").Descendants().Attributes("id")
+                .Select(static id => id.Value)]);
+        return from state in cib.Elements("status").Elements("node_state")
+               let attributes = AttributesOf(state)
+               from attribute in attributes
+               let parts = attribute.Key.StartsWith(StartPrefix, StringComparison.Ordinal)
+                   ? [Start, attribute.Key[StartPrefix.Length..]]
+                   : attribute.Key.StartsWith(Prefix, StringComparison.Ordinal)
+                       ? attribute.Key[Prefix.Length..].Split('-', 2) : []
+               let resource = parts.ElementAtOrDefault(1) ?? ""
+               where parts.Length > 0 && resources.Value.Contains(resource.Split(':')[0])
+               select new NodeLack((string?)state.Attribute("uname") ?? "", resource, parts[0], attribute.Value,
+                   [.. attributes.GetValueOrDefault(FitterName(resource), Nobody).Split(' ').Except([Nobody])]);
+    }
+
+    /// <summary>The transient attributes in a node_state.</summary>
+    public static Dictionary<string, string> AttributesOf(XElement state) => state.Elements("transient_attributes")
+        .Descendants("nvpair").Select(static a => KeyValuePair.Create(
+            (string?)a.Attribute("name") ?? "", (string?)a.Attribute("value") ?? "")).DistinctBy(static a => a.Key)
+        .ToDictionary();
+}

@@ -1,0 +1,24 @@
+namespace Buoy.Network.Fitness;
+
+/// <summary>Something that a node needs for serving.</summary>
+/// <param name="Resource">Empty: all resources need it.</param>
+/// <param name="Kind">One of the constants. Attributes and metrics have it, so it never changes.</param>
+/// <param name="Item">Tells needs of one kind apart, such as backends.</param>
+public readonly record struct Need(string Resource, string Kind, string Item = "")
+{
+    public const string Gateway = "gateway", Segment = "segment", Route = "route", Servers = "servers";
+    public const string Descriptors = "descriptors", Carrier = "carrier";
+}
+
+/// <summary>What a failed check means.</summary>
+public enum Certainty
+{
+    /// <summary>Too few checks have failed so far. The comparison with the other nodes can begin.</summary>
+    Suspected,
+
+    /// <summary>It may be normal on this site. It counts only if another node passes the check.</summary>
+    Relative,
+
+    /// <summary>It is reported in any case.</summary>
+    Certain,
+}

@@ -1,0 +1,208 @@
+using System.Net;
+using System.Net.Sockets;
+using Buoy.Linux;
+using Buoy.Network.Floating;
+using Buoy.Network.Guard;
+using Buoy.Network.GuardHost;
+
+namespace Buoy.Network.Fitness;
+
+/// <summary>
+/// Checks for all floating IPs of one interface and family that this node reaches its gateway and the segment, and has
+/// a route. It also sends their later announcements, because it knows when those would be heard.
+/// </summary>
+public sealed class SegmentWatch : IDisposable
+{
+    /// <summary>Between requests: as a rule, after one without a response, and where nobody has ever responded.
+    /// </summary>
+    private const int CalmMs = 500, UrgentMs = 100, SeldomMs = 2000;
+
+    /// <summary>Requests in a row without a response. The segment gets more, to try the other nodes' neighbours.
+    /// </summary>
+    private const int SuspectMisses = 3, GatewayMisses = 8, SegmentMisses = 12, UrgentMisses = 30, GoneMisses = 150;
+
+    private readonly EventLoop _loop;
+    private readonly NetworkStack _stack;
+    private readonly AddressNode _node;
+    private readonly (int Link, AddressFamily Family) _place;
+    private readonly NeighbourProbe _probe;
+    private readonly Responses _gateway = new(), _segment = new();
+    private List<(AddressHost Host, LinuxAddressKernel Kernel)> _addresses = [];
+    private EventLoop.LoopTimer _timer;
+    private long _askedAt;
+
+    public SegmentWatch(EventLoop loop, NetworkStack stack, AddressNode node, int link, AddressFamily family)
+    {
+        (_loop, _stack, _node, _place) = (loop, stack, node, (link, family));
+        _probe = new NeighbourProbe(loop, stack, mac => node.Members.ContainsKey(mac), OnResponse)
+        {
+            WatchesGateways = family,
+            IsFloating = address => _addresses.Exists(a => a.Kernel.Address.Equals(address)),
+            Hints = () => _addresses.Take(1).SelectMany(static a => a.Host.PeersNeighbours),
+        };
+        node.Fitness.Asked += OnAsked;
+        _timer = loop.Schedule(0, Look);
+    }
+
+    /// <summary>The other nodes must know of a lost carrier before their agents act on their own.</summary>
+    public void OnLinkChanged(LinkInfo link)
+    {
+        if (!link.HasCarrier)
+        {
+            Plan(_askedAt + UrgentMs - EventLoop.Now);
+        }
+    }
+
+    public void Dispose()
+    {
+        _node.Fitness.Asked -= OnAsked;
+        _timer.Cancel();
+        _probe.Dispose();
+    }
+
+    private void OnAsked()
+    {
+        if (_gateway.Misses + _segment.Misses == 0 && _addresses is [var (host, _), ..] && Array.Exists(
+            [Need.Gateway, Need.Segment, Need.Route], kind => _node.Fitness.IsAsked(new(host.Resource, kind))))
+        {
+            Plan(_askedAt + UrgentMs - EventLoop.Now);
+        }
+    }
+
+    private void Plan(long ms)
+    {
+        _timer.Cancel();
+        _timer = _loop.Schedule(Math.Max(0, ms), Look);
+    }
+
+    private void Look()
+    {
+        _addresses = [.. from host in _node.Hosts
+            let kernel = host.Kernel as LinuxAddressKernel
+            where kernel is not null && (kernel.Link.Index, kernel.Address.AddressFamily) == _place
+            select (host, kernel)];
+        var awaited = _probe.Gateways.Count > 0 ? _gateway : _segment;
+        Plan(awaited.Misses < UrgentMisses ? UrgentMs : awaited.HasResponded ? CalmMs : SeldomMs);
+        try
+        {
+            // A start brings up an interface that is down, so nothing can be said of one.
+            if (_addresses is [var (_, first), ..] && first.Link.IsUp)
+            {
+                Judge(first.Link);
+                _probe.Ask(first.Link);
+                _gateway.Misses = _probe.Gateways.Count > 0 ? _gateway.Misses + 1 : 0;
+                (_askedAt, _segment.Misses) = (EventLoop.Now, _segment.Misses + 1);
+                _addresses.ForEach(a => a.Host.SetNeighbours(_probe.Neighbours));
+                return;
+            }
+
+            _probe.Dispose();
+        }
+        catch (LinuxException)
+        {
+            // The agent reports an interface that is gone, and the daemon its want of descriptors.
+        }
+
+        Plan(CalmMs);
+    }
+
+    private void Judge(LinkInfo link)
+    {
+        bool hasRoute = _stack.DefaultRoute(_place.Family) is not null;
+        long age = EventLoop.Now - _askedAt;
+        foreach (var (host, kernel) in _addresses)
+        {
+            kernel.HasOwnAddress = _probe.HasAddress;
+
+            // Only for the other nodes' agents, so it needs no proof. A port that has its carrier may still block.
+            if (link.HasCarrier)
+            {
+                _node.Fitness.Pass(new(host.Resource, Need.Carrier));
+            }
+            else
+            {
+                _node.Fitness.Fail(new(host.Resource, Need.Carrier), "", Certainty.Suspected, ageMs: int.MaxValue);
+            }
+
+            if (_gateway.Misses >= SuspectMisses)
+            {
+                _node.Fitness.Fail(new(host.Resource, Need.Gateway),
+                    $"gateway {string.Join(" or ", _probe.Gateways)} on {link.Name} does not respond",
+                    _gateway.Misses < GatewayMisses ? Certainty.Suspected
+                    : _gateway.HasResponded ? Certainty.Certain : Certainty.Relative, age);
+            }
+
+            if (_segment.Misses >= SuspectMisses)
+            {
+                _node.Fitness.Fail(new(host.Resource, Need.Segment), $"no host on {link.Name} responds",
+                    _segment.Misses < SegmentMisses ? Certainty.Suspected : Certainty.Relative, age);
+            }
+
+            // The route may come with the floating IP: by its subnet, or by a resource that is tied to it.
+            if (hasRoute)
+            {
+                _node.Fitness.Pass(new(host.Resource, Need.Route));
+            }
+            else if (host.Answers || (_probe.HasAddress && _node.PlanOf(host.Resource).NoEarly is null))
+            {
+                _node.Fitness.Fail(new(host.Resource, Need.Route), "there is no default route", Certainty.Relative);
+            }
+
+            // A node that receives nothing must not draw the clients away from its successor.
+            if (!_segment.HasResponded || _segment.Misses is 0 or > GoneMisses)
+            {
+                kernel.Reminders?.Broadcast(EventLoop.Now, _probe.Send);
+            }
+        }
+    }
+
+    private void OnResponse(IPAddress neighbour, LinkAddress mac)
+    {
+        bool isGateway = _probe.Gateways.Contains(neighbour), isAwaited = isGateway || _probe.Gateways.Count == 0;
+        int misses = Math.Max(_segment.End(), isGateway ? _gateway.End() : 0);
+        if (misses == 0)
+        {
+            return;
+        }
+
+        if (isAwaited)
+        {
+            Plan(CalmMs - (EventLoop.Now % CalmMs));
+        }
+
+        bool isWhole = !_node.Suspicious && _node.Members.Values.All(static m => m.InView);
+        foreach (var (host, kernel) in _addresses)
+        {
+            _node.Fitness.Pass(new(host.Resource, Need.Segment));
+            if (isGateway)
+            {
+                _node.Fitness.Pass(new(host.Resource, Need.Gateway));
+            }
+
+            if (misses > SuspectMisses)
+            {
+                kernel.Reminders?.Restart(EventLoop.Now);
+            }
+            else if (isAwaited && neighbour.AddressFamily == _place.Family)
+            {
+                kernel.Reminders?.Request(EventLoop.Now, neighbour, mac, isWhole, _addresses.Count, _probe.Send);
+            }
+        }
+    }
+
+    private sealed class Responses
+    {
+        /// <summary>Requests since the last response.</summary>
+        public int Misses { get; set; }
+
+        public bool HasResponded { get; private set; }
+
+        /// <summary>A response has come. Returns how many requests it took.</summary>
+        public int End()
+        {
+            int misses = Misses;
+            (Misses, HasResponded) = (0, true);
+            return misses;
+        }
+    }
+}
