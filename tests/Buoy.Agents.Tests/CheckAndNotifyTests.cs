@@ -1,6 +1,6 @@
 namespace Buoy.Agents.Tests;
 
-/// <summary>ocf:buoy:Check and ocf:buoy:Notify. tests/switch/from_keepalived.py runs them in a cluster.</summary>
+/// <summary>ocf:buoy:Check and ocf:buoy:Notify. test_from_keepalived.py runs them in a cluster.</summary>
 public sealed class CheckAndNotifyTests : IDisposable
 {
     private static readonly AgentName Check = new("ocf", "buoy", "Check"), Notify = new("ocf", "buoy", "Notify");

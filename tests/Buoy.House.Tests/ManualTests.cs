@@ -28,7 +28,7 @@ public sealed partial class ManualTests
         ["./buoy package"] = ("PackageTests.cs", "package.sh"),
         ["./buoy package --arch amd64"] = ("PackageTests.cs", "\"amd64\""),
         ["./buoy package --arch arm64"] = ("PackageTests.cs", "\"arm64\""),
-        ["corosync-quorumtool -e 1"] = ("../switch/lone_node.py", "\"corosync-quorumtool\", \"-e\", \"1\""),
+        ["corosync-quorumtool -e 1"] = ("../e2e/switch/test_lone_node.py", "\"corosync-quorumtool\", \"-e\", \"1\""),
         ["./buoy demo --routed"] = ("DemoTests.cs", "\"--routed\""),
         ["apt install bird2"] = ("../lab/container.py", "bird2"),
         ["buoy init --address 10.9.9.9 --bgp 10.9.1.1 --as 65001 --peer-as 65000"] =

@@ -37,6 +37,7 @@ The lab's tiers take --list, --filter NAME and --jobs N (docs/lab.md):
   routed    floating IPs behind BGP routers and at a cloud provider
   pair      runtime state and files follow the floating IP
   serving   half-broken nodes, and what explore has found
+  switch    Buoy beside Pacemaker and keepalived; switchovers of databases
   known     the scenarios of tests/known-failures.txt
 
 A test that passes its time limit fails, and the others go on. A skip fails

@@ -1,20 +1,23 @@
-#!/usr/bin/env python3
 """Moves a database's primary while a client writes to its floating IP. No acknowledged write may be lost.
 
-usage: switchovers.py redis|postgresql COUNT [buoy|pacemaker]      $BUOY names the program.
-
 The agents are Debian's, unchanged: ocf:heartbeat:redis, and PAF's ocf:heartbeat:pgsqlms.
+With BUOY_RIVAL=1 the installed Pacemaker runs them instead of Buoy.
 """
 import itertools
+import os
 import socket
 import struct
-import sys
 import threading
 import time
 
-from pair import NODES, SHARED, Pair, isolate, pairs, until
+import pytest
 
-ADDRESS = "192.0.2.20"
+from lab.network import Host
+from lab.system import require
+
+from .pair import NODES, Pair, pairs
+
+ADDRESS, SWITCHOVERS = "192.0.2.20", 20
 
 
 class Redis:
@@ -25,17 +28,16 @@ class Redis:
 
     def __init__(self, pair):
         self.pair = pair
-        (SHARED / "redis.conf").write_text(
-            "bind 0.0.0.0\nprotected-mode no\ndir /run/data\nrepl-diskless-sync-delay 0\n")
-        for node in NODES:
-            pair.run(node, "mount", "--bind", f"{SHARED}/redis.conf", "/etc/redis/redis.conf")
-            pair.run(node, "install", "-d", "-o", "redis", "/run/data", "/var/log/redis")
+        for node in pair.values():
+            node.write("/etc/redis/redis.conf",
+                       "bind 0.0.0.0\nprotected-mode no\ndir /run/data\nrepl-diskless-sync-delay 0\n")
+            node.shell("install -d -o redis /run/data /var/log/redis")
 
     def replicates(self, node):
-        return "master_link_status:up" in self.pair.run(node, "redis-cli", "info", "replication", check=False)
+        return "master_link_status:up" in self.pair[node].attempt("redis-cli info replication")[1]
 
     def stored(self, node):
-        return self.pair.run(node, "redis-cli", "smembers", "written").split()
+        return self.pair[node].shell("redis-cli smembers written").split()
 
     def greet(self, stream):
         pass
@@ -56,14 +58,13 @@ class PostgreSql:
 
     def __init__(self, pair):
         self.pair = pair
-        programs = pair.run("n1", "sh", "-c", "ls -d /usr/lib/postgresql/*/bin").split()[-1]
+        programs = pair["n1"].shell("ls -d /usr/lib/postgresql/*/bin").split()[-1]
         self.parameters = {"bindir": programs, "pgdata": "/run/pg/data", "pghost": "/run/pg"}
         for node in NODES:
-            pair.run(node, "install", "-d", "-o", "postgres", "/run/pg")
+            pair[node].shell("install -d -o postgres /run/pg")
 
         def run(node, script):
-            pair.run(node, "runuser", "-u", "postgres", "--", "sh", "-ec",
-                     f"cd /run/pg; PATH=$PATH:{programs}; {script}")
+            pair[node].shell("cd /run/pg; runuser -u postgres -- sh -e", 120, f"PATH=$PATH:{programs}; {script}")
         run("n1", """initdb -N -A trust --wal-segsize=1 data
             printf "listen_addresses='*'\\nunix_socket_directories='/run/pg'\\n" >>data/postgresql.conf
             printf 'wal_keep_size=64\\nwal_retrieve_retry_interval=500\\n' >>data/postgresql.conf
@@ -77,7 +78,7 @@ class PostgreSql:
                     data/pg_hba.conf""")
 
     def query(self, node, text):
-        return self.pair.run(node, "psql", "-h", "/run/pg", "-U", "postgres", "-Atc", text, check=False).split()
+        return self.pair[node].attempt("psql -h /run/pg -U postgres -At 2>/dev/null", text=text)[1].split()
 
     def replicates(self, node):
         # The agent allows a promotion once the primary's monitor has given the standby a score.
@@ -133,29 +134,23 @@ def configure(pair, database):
                    + database.orders)
 
 
-def main(kind, count, stack="buoy"):
-    isolate()
-    pair, acknowledged, lost = Pair(stack), [], set()
-    database = {"redis": Redis, "postgresql": PostgreSql}[kind](pair)
+@pytest.mark.parametrize("kind", [Redis, PostgreSql], ids=["redis", "postgresql"])
+def test_switchovers(kind):
+    pair, client, acknowledged = Pair("pacemaker" if os.environ.get("BUOY_RIVAL") else "buoy"), Host("client"), []
+    pair.switch.plug(client, "eth0", "192.0.2.30/24")
     pair.start()
+    database = kind(pair)
     configure(pair, database)
-    threading.Thread(target=write_forever, args=(database, acknowledged), daemon=True).start()
-    try:
-        standby = until("a standby replicates", lambda: next(filter(database.replicates, NODES), None), 240, 1)
-        for number in range(1, int(count) + 1):
-            until("the cluster is idle", pair.is_idle)
-            pair.tool("crm_resource", "--move", "--promoted", "-r", "dbs", "-N", standby)
-            primary, standby = standby, NODES[standby == "n1"]
-            until(f"{standby} replicates", lambda n=standby: database.replicates(n), 240, 1)
-            enough = len(acknowledged) + 20
-            until("writes are acknowledged", lambda n=enough: len(acknowledged) > n)
-            lost |= set(acknowledged) - set(database.stored(primary))
-            print(f"{number}: {primary} is the primary; {len(acknowledged)} writes, {len(lost)} lost", flush=True)
-    except (TimeoutError, RuntimeError):
-        print(pair.tool("crm_mon", "-1Af", check=False), pair.logs(), file=sys.stderr)
-        raise
-    return 1 if lost else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main(*sys.argv[1:]) if len(sys.argv) in (3, 4) else __doc__)
+    with client.entered():
+        threading.Thread(target=write_forever, args=(database, acknowledged), daemon=True).start()
+    standby = require(240, lambda: next(filter(database.replicates, NODES), None), "a standby replicates", 1)
+    for number in range(1, SWITCHOVERS + 1):
+        require(90, pair.is_idle, "the cluster is idle")
+        pair.tool("crm_resource", "--move", "--promoted", "-r", "dbs", "-N", standby)
+        primary, standby = standby, NODES[standby == "n1"]
+        require(240, lambda: database.replicates(standby), f"{standby} replicates after switchover {number}", 1)
+        enough = len(acknowledged) + 20
+        require(90, lambda: len(acknowledged) > enough, f"writes are acknowledged after switchover {number}")
+        lost = set(acknowledged) - set(database.stored(primary))
+        assert not lost, f"switchover {number} has lost {len(lost)} writes"
+    print(f"{pair.stack}: {SWITCHOVERS} switchovers, {len(acknowledged)} writes, none lost")
