@@ -27,8 +27,6 @@ tiers of --long (their packages: .ci/run --long):
   promise   configurations times events; takes arguments of its own, see
             --long promise --help
   nemesis   seeded faults on booted machines; see --long nemesis --help
-  kernels   connection protection on Debian's kernels under qemu; see
-            --long kernels --help
   explore   drawn situations, judged by what clients get; see
             --long explore --help
 
@@ -38,6 +36,7 @@ The lab's tiers take --list, --filter NAME and --jobs N (docs/lab.md):
   pair      runtime state and files follow the floating IP
   serving   half-broken nodes, and what explore has found
   switch    Buoy beside Pacemaker and keepalived; switchovers of databases
+  kernels   connection protection on Debian's kernels under qemu
   known     the scenarios of tests/known-failures.txt
 
 A test that passes its time limit fails, and the others go on. A skip fails

@@ -17,9 +17,8 @@ from projects import BALANCER, LAB, NATIVE, ROOT
 from report import Result
 
 LONG = ["realtime", "compare", "soak"]
-# The tiers that are programs of their own: those of the lab, and those that have a directory of their own.
-APART = {"kernels": "kernels"}
-SCRIPTS = sorted({"explore", "known", *APART, *(tier.name for tier in ROOT.glob("tests/e2e/[a-z]*") if tier.is_dir())})
+# The tiers that are programs of their own: those of the lab.
+SCRIPTS = sorted({"explore", "known", *(tier.name for tier in ROOT.glob("tests/e2e/[a-z]*") if tier.is_dir())})
 SCRIPT_SECONDS = 4 * 3600
 
 # Seconds for a test and for a program.
@@ -27,8 +26,6 @@ LIMITS = {"default": (120, 1800), "realtime": (600, 3600), "compare": (600, 3600
 
 
 def script(tier):
-    if tier in APART and not (ROOT / "tests/e2e" / tier).is_dir():
-        return [sys.executable, "-B", str(ROOT / "tests" / APART[tier] / f"{tier}.py")]
     # Debian's Python has Debian's pytest.
     return ["env", f"PYTHONPATH={ROOT / 'tests'}", "PYTHONDONTWRITEBYTECODE=1", "/usr/bin/python3", "-um", "lab", tier]
 

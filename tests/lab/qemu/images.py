@@ -1,19 +1,23 @@
 """Kernels and a small user space from Debian's packages, made on first use and then kept."""
 import fcntl
+import functools
 import hashlib
 import lzma
+import os
 import re
 import shutil
 import struct
 import subprocess
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
-import cpio
-from host import Failure, sh
+from .. import system
+from ..system import Failure
 
-CACHE = Path("/var/cache/buoy/kernels")
+CACHE = system.CACHE / "kernels"
+NEEDED = {"qemu-system-x86_64": "qemu-system-x86", "apt-get": "apt", "dpkg-deb": "dpkg", "depmod": "kmod",
+          "ethtool": "ethtool", "zstd": "zstd"}
 KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
 SUITES = {"5.10": "bullseye", "6.1": "bookworm", "6.12": "trixie"}
 # The bpftool of older releases does not show tcx attachments.
@@ -25,16 +29,30 @@ LIBRARIES = ["libm.so.6", "libssl.so.3", "libcrypto.so.3", "libpcre2-8.so.0", "l
 MODULES = re.compile(r"e1000|virtio_(pci|net|console)|virtio-rng|8021q|bonding|bridge|dummy|veth|crc32c_generic"
                      r"|sch_ingress|cls_(bpf|u32)|act_(gact|bpf)|(inet|tcp|udp|unix)_diag"
                      r"|nf_tables|nft_.*|nfnetlink.*|nf_conntrack(_netlink)?|nf_nat")
+# Downloads take minutes on a slow line.
+sh = functools.partial(system.sh, seconds=1800)
+
+
+def prepare(versions: Iterable[str]) -> None:
+    """Makes the images that are missing. A sandbox has no network, so call this before."""
+    if os.geteuid():
+        raise Failure("booting guests needs root")
+    missing = {package for tool, package in NEEDED.items() if not shutil.which(tool)}
+    if missing := missing | (set() if KEYRING.exists() else {"debian-archive-keyring"}):
+        raise Failure(f"install these Debian packages first: {' '.join(sorted(missing))}")
+    tools()
+    for version in versions:
+        kernel(version)
 
 
 def kernel(version: str) -> Path:
-    """A directory with `vmlinux` and `modules.cpio`."""
-    return _cached(f"linux-{version}", MODULES.pattern, lambda work, out: _make_kernel(version, work, out))
+    """A directory with `vmlinux`, and the layer `root` with its modules."""
+    return _cached(f"kernel-{version}", MODULES.pattern, lambda work, out: _make_kernel(version, work, out))
 
 
 def tools() -> Path:
-    """The initramfs that all guests share."""
-    return _cached("tools", f"{TOOLS_SUITE} {PACKAGES} {PROGRAMS} {LIBRARIES}", _make_tools) / "tools.cpio"
+    """The root that all guests share."""
+    return _cached("base", f"{TOOLS_SUITE} {PACKAGES} {PROGRAMS} {LIBRARIES}", _make_tools) / "root"
 
 
 def _cached(name: str, recipe: str, make: Callable[[Path, Path], None]) -> Path:
@@ -73,7 +91,7 @@ def _make_kernel(version: str, work: Path, out: Path) -> None:
                       sh(f"apt-cache {apt} depends linux-image-amd64"))
     if not found:
         raise Failure(f"Debian {SUITES[version]} has no Linux {version}")
-    release, unpacked, root = found[1], work / "unpacked", work / "root"
+    release, unpacked, root = found[1], work / "unpacked", out / "root"
     sh(f"cd {work}; apt-get {apt} -qq download linux-image-{release}; dpkg-deb -x linux-image-*.deb {unpacked}")
     (out / "vmlinux").write_bytes(_decompress((unpacked / f"boot/vmlinuz-{release}").read_bytes()))
 
@@ -90,7 +108,6 @@ def _make_kernel(version: str, work: Path, out: Path) -> None:
         for needed in re.findall(rb"\0depends=([\w,-]+)\0", module):
             wanted += sorted(set(needed.decode().split(",")) - set(wanted))
     sh(f"ln -s usr/lib {root}/lib; depmod -b {root} {release}; rm {root}/lib")
-    (out / "modules.cpio").write_bytes(cpio.archive(root))
 
 
 def _decompress(image: bytes) -> bytes:
@@ -103,7 +120,7 @@ def _decompress(image: bytes) -> bytes:
 
 
 def _make_tools(work: Path, out: Path) -> None:
-    apt, unpacked, root = _apt(TOOLS_SUITE, work), work / "unpacked", work / "root"
+    apt, unpacked, root = _apt(TOOLS_SUITE, work), work / "unpacked", out / "root"
     libraries, loader = "/usr/lib/x86_64-linux-gnu", "ld-linux-x86-64.so.2"
     sh(f"""apt-get {apt} -qq --download-only --no-install-recommends install {PACKAGES}
         for package in {work}/archives/*.deb; do dpkg-deb -x "$package" {unpacked}; done
@@ -122,4 +139,3 @@ def _make_tools(work: Path, out: Path) -> None:
     for applet in sh(f"chroot {root} busybox --list").split():
         if applet != "modprobe" and not (link := root / "usr/bin" / applet).exists():
             link.symlink_to("busybox")
-    (out / "tools.cpio").write_bytes(cpio.archive(root))

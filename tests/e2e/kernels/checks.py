@@ -3,11 +3,14 @@ import contextlib
 import re
 from collections.abc import Callable
 
-from cluster import Cluster
-from guests import Guest
-from host import Failure
-from streams import CLOSED_PORT, KINDS, PORT, SHORT_TIMEOUT_PORT, Connection, require_alive
+from lab.protection.peers import PORT
+from lab.qemu.guest import Guest
+from lab.system import Failure
 
+from .cluster import Cluster, wait
+from .streams import KINDS, require_alive
+
+SHORT_TIMEOUT_PORT, CLOSED_PORT = 7001, 7002
 Check = Callable[[Cluster, Guest], None]
 USUAL = [(kind, "client") for kind in KINDS]
 ALL = [*USUAL, ("request/response", "no-timestamps")]
@@ -18,7 +21,7 @@ FOREIGN = 49152
 
 def attached(node: Guest) -> list[str]:
     """Programs at any interface, by cls_bpf or tcx. Only Buoy loads any in a guest."""
-    return re.findall(r"^\S+\(\d+\) .*$", node.run("bpftool net show"), re.MULTILINE)
+    return re.findall(r"^\S+\(\d+\) .*$", node.shell("bpftool net show"), re.MULTILINE)
 
 
 def _hooks(node: Guest) -> set[str]:
@@ -31,7 +34,7 @@ def load(cluster: Cluster, node: Guest) -> None:
         if refusal := re.search(r"^.*(BPF_PROG_LOAD|cannot protect connections)(.*\n){1,30}", log, re.MULTILINE):
             raise Failure(f"the kernel refuses the programs:\n{refusal[0]}")
         return None if _hooks(node) else f"no program is attached. The log ends:\n{log[-2000:]}"
-    node.wait(problem)
+    wait(node, problem)
 
 
 def protect(cluster: Cluster, node: Guest) -> None:
@@ -49,17 +52,16 @@ def conntrack(cluster: Cluster, node: Guest) -> None:
         return [entry for entry in table if f" sport={port} " in entry and " ESTABLISHED " in entry]
 
     def problem() -> str | None:
-        table[:] = node.run("conntrack -L -p tcp").splitlines()
-        if not tracked(control.client.getsockname()[1]):
+        table[:] = node.shell("conntrack -L -p tcp").splitlines()
+        if not tracked(control.client.socket.getsockname()[1]):
             raise Failure("the firewall does not even track a connection that is not protected")
         return "\n".join(entry for port in ports for entry in tracked(port))
     table: list[str] = []
     # A connection to the node's own address is never protected.
-    with cluster.protected(node, USUAL) as streams, \
-            contextlib.closing(Connection(cluster.server, address=node.address)) as control:
-        ports = [port for s in streams for port in (s.connection.client.getsockname()[1], s.connection.source[1])]
+    with cluster.protected(node, USUAL) as streams, cluster.connect(address=node.address) as control:
+        ports = [port for s in streams for port in (s.client.socket.getsockname()[1], s.server.socket.getpeername()[1])]
         require_alive(streams)
-        node.wait(problem)
+        wait(node, problem)
 
 
 def idle_timeout(cluster: Cluster, node: Guest) -> None:
@@ -68,8 +70,8 @@ def idle_timeout(cluster: Cluster, node: Guest) -> None:
         require_alive([stream])
         stream.stop()
         for _ in range(64):
-            stream.connection.exchange(*KINDS["download"])
-        node.wait(lambda: " and ".join(f"the {end} got no FIN or RST" for end in stream.connection.open_ends()))
+            stream.round()
+        wait(node, lambda: " and ".join(f"the {end} got no FIN or RST" for end in stream.open_ends()))
 
 
 def foreign_filter(cluster: Cluster, node: Guest) -> None:
@@ -77,20 +79,20 @@ def foreign_filter(cluster: Cluster, node: Guest) -> None:
     filters = [(hook, f"{field} {port}", FOREIGN + port - PORT)
                for hook, field in [("ingress", "dport"), ("egress", "sport")] for port in (PORT, CLOSED_PORT)]
     with cluster.protected(node, ONE) as streams:
-        node.run("tc qdisc add dev lan clsact || true; " + "; ".join(
+        node.shell("tc qdisc add dev lan clsact || true; " + "; ".join(
             f"tc filter add dev lan {hook} pref {pref} protocol ip u32 match ip {match} 0xffff action pass"
             for hook, match, pref in filters))
         try:
-            Connection(cluster.server).close()
+            cluster.connect().close()
             with contextlib.suppress(Failure):
-                Connection(cluster.server, port=CLOSED_PORT, address=node.address).close()
+                cluster.connect(port=CLOSED_PORT, address=node.address).close()
             blind = [f"{hook} {match}" for hook, match, pref in filters
-                     if not re.search(r"Sent [1-9]", node.run(f"tc -s filter show dev lan {hook} pref {pref}"))]
+                     if not re.search(r"Sent [1-9]", node.shell(f"tc -s filter show dev lan {hook} pref {pref}"))]
             if blind:
                 raise Failure(f"filters behind ours saw no packet: {', '.join(blind)}")
             require_alive(streams)
         finally:
-            node.run("; ".join(f"tc filter del dev lan {hook} pref {pref}" for hook, _, pref in filters))
+            node.shell("; ".join(f"tc filter del dev lan {hook} pref {pref}" for hook, _, pref in filters))
 
 
 def qdisc_deleted(cluster: Cluster, node: Guest) -> None:
@@ -99,14 +101,14 @@ def qdisc_deleted(cluster: Cluster, node: Guest) -> None:
         if not (hooks := _hooks(node)):
             raise Failure("a connection is protected, but bpftool shows no program")
         # With tcx there may be no qdisc.
-        node.run("tc qdisc add dev lan clsact || true; tc qdisc del dev lan clsact")
-        node.wait(lambda: " and ".join(f"no program at {hook}" for hook in sorted(hooks - _hooks(node))))
+        node.shell("tc qdisc add dev lan clsact || true; tc qdisc del dev lan clsact")
+        wait(node, lambda: " and ".join(f"no program at {hook}" for hook in sorted(hooks - _hooks(node))))
         require_alive(streams)
 
 
 def kill_balancer(cluster: Cluster, node: Guest) -> None:
     with cluster.protected(node, ALL) as streams:
-        node.run("pid=$(cat /run/haproxy.pid); kill -9 $pid; while [ -e /proc/$pid/exe ]; do sleep 0.1; done")
+        node.shell("pid=$(cat /run/haproxy.pid); kill -9 $pid; while [ -e /proc/$pid/exe ]; do sleep 0.1; done")
         require_alive(streams)
         cluster.wait_active(node)
         require_alive(streams)
@@ -128,8 +130,8 @@ def power_cut(cluster: Cluster, node: Guest) -> None:
 def stop(cluster: Cluster, node: Guest) -> None:
     if not attached(node):
         raise Failure("no program is attached before the stop")
-    node.run("pid=$(cat /run/daemon.pid); kill $pid; while [ -e /proc/$pid/exe ]; do sleep 0.1; done")
-    node.wait(lambda: "\n".join(f"still attached: {line}" for line in attached(node)))
+    node.shell("pid=$(cat /run/units/buoy.pid); kill $pid; while [ -e /proc/$pid/exe ]; do sleep 0.1; done")
+    wait(node, lambda: "\n".join(f"still attached: {line}" for line in attached(node)))
 
 
 # Each node is the active one for these. The last one moves the floating IP to the other node.

@@ -1,0 +1,1 @@
+"""Machines that boot Debian's kernels under qemu."""
