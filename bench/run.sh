@@ -14,10 +14,10 @@ set -euo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 export BUOY_PROGRAM="${BUOY_PROGRAM:-$root/out/buoy}" BUOY_LAB="${BUOY_LAB:-$root/out/lab/buoy-lab}"
 case "${1:-}" in
-ring-loaded) shift; exec bash "$root/bench/ring-loaded.sh" "$@" ;;
 move|guard|splice|early) exec "$BUOY_LAB" failover "$@" ;;
 splice-cost) shift; exec "$BUOY_LAB" splicebench "$@" ;;
-ring-crash) shift; exec bash "$root/bench/ring-crash.sh" "$@" ;;
+ring-crash|ring-loaded)
+  BUOY="$BUOY_PROGRAM" PYTHONPATH="$root/tests" exec python3 -B "$root/bench/${1/-/_}.py" "${@:2}" ;;
 scheduler) shift; exec bash "$root/bench/scheduler.sh" "$@" ;;
 ring)
   shift

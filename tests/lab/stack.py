@@ -35,14 +35,22 @@ def installed(program: Path) -> Path:
     return layer
 
 
-def corosync_conf(members: Mapping[str, str], totem: str = "", quorum: str = "", encrypted: bool = True) -> str:
-    """`members` are addresses by node name. `totem` and `quorum` are more lines for these sections."""
+def corosync_conf(members: Mapping[str, str], totem: str = "", quorum: str = "", encrypted: bool = True,
+                  two_node: bool = True) -> str:
+    """
+    `members` are addresses by node name, with spaces between those of several links. `totem` and `quorum` are more
+    lines for these sections.
+    """
+    def links(addresses: str) -> str:
+        return "".join(f"ring{link}_addr: {address}\n" for link, address in enumerate(addresses.split()))
+
     cipher, digest = ("aes256", "sha256") if encrypted else ("none", "none")
-    nodes = "".join(f"node {{\nring0_addr: {address}\nname: {name}\nnodeid: {number}\n}}\n"
-                    for number, (name, address) in enumerate(members.items(), 1))
+    nodes = "".join(f"node {{\n{links(addresses)}name: {name}\nnodeid: {number}\n}}\n"
+                    for number, (name, addresses) in enumerate(members.items(), 1))
     return (f"totem {{\nversion: 2\ncluster_name: lab\ncrypto_cipher: {cipher}\ncrypto_hash: {digest}\n{totem}\n}}\n"
             f"nodelist {{\n{nodes}}}\nlogging {{\nto_stderr: yes\ntimestamp: on\n}}\n"
-            f"quorum {{\nprovider: corosync_votequorum\ntwo_node: {int(len(members) == 2)}\n{quorum}\n}}\n")
+            f"quorum {{\nprovider: corosync_votequorum\n"
+            f"two_node: {int(two_node and len(members) == 2)}\n{quorum}\n}}\n")
 
 
 def keepalived_conf(priority: int, addresses: Sequence[str], more: str = "") -> str:
