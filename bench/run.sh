@@ -5,8 +5,8 @@
 #   run.sh ring [--nodes 2,3,5] [--sizes 100,1000,8000,64000] [--seconds 3] [--rounds 3]   process groups and Corosync's
 #   run.sh ring-crash …                                                       from a crash to the new view
 #   run.sh ring-loaded …                                                      no view may change while all processors are busy
-#   run.sh move|guard|splice|early [--stories NAME,…] [--rounds N]            what clients notice of planned moves; of faults; of dead
-#                                                                             nodes; of a standby that answers early
+#   run.sh failover [--list] [--filter NAME]                                  what clients notice: tests/e2e/failover
+#   run.sh move|guard|splice|early …                                          one file of those scenarios
 #   run.sh splice-cost [--rounds N] [--seconds S]                             connections that the kernel passes on, and HAProxy's
 #   run.sh scheduler …                                                        crm_simulate on large clusters, and Pacemaker's
 # BUOY_BENCH=FILE runs a bench-lb.sh of one's own instead of the first, with the same two comparisons.
@@ -14,7 +14,8 @@ set -euo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 export BUOY_PROGRAM="${BUOY_PROGRAM:-$root/out/buoy}" BUOY_LAB="${BUOY_LAB:-$root/out/lab/buoy-lab}"
 case "${1:-}" in
-move|guard|splice|early) exec "$BUOY_LAB" failover "$@" ;;
+failover) BUOY="${BUOY:-$BUOY_PROGRAM}" exec "$root/buoy" test --long "$@" ;;
+move|guard|splice|early) exec bash "$0" failover -k "test_$1.py" "${@:2}" ;;
 splice-cost) shift; exec "$BUOY_LAB" splicebench "$@" ;;
 ring-crash|ring-loaded)
   BUOY="$BUOY_PROGRAM" PYTHONPATH="$root/tests" exec python3 -B "$root/bench/${1/-/_}.py" "${@:2}" ;;

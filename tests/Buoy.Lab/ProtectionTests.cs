@@ -8,35 +8,6 @@ namespace Buoy.LabTests;
 public sealed class ProtectionTests
 {
     private const string Address = "virtual-ip-resource";
-    private const int Open = PlannedMoveTests.Streams + PlannedMoveTests.Idle;
-
-    [Fact]
-    public void Example_IsProtected_AndChangesOfTheParameterRestartNothing()
-    {
-        using var c = PlannedMoveTests.Start(out var client, splices: null);
-        using var _ = client;
-        string active = c.Holder(), other = c.Other(active), balancer = c.BalancerPid(active);
-        AwaitStatus(c, other, $"(on {active}):\t {Open} of ");
-        var wrong = c.World.Buoy(active, null, "crm", "resource", "param", Address, "set", "protection", "yes");
-        Assert.NotEqual(0, wrong.Status);
-        Assert.Contains("protection=\"yes\": expected auto, on or off", wrong.Errors, StringComparison.Ordinal);
-        foreach (string mode in (string[])["off", "on", "auto"])
-        {
-            Set(c, mode);
-            client.AssertNothingLost(c, mode);
-        }
-
-        Assert.Equal((active, balancer), (c.Holder(), c.BalancerPid(active)));
-        string logs = c.Log(active) + c.Log(other);
-        Assert.Matches($"Reload +{Address}", logs);
-        Assert.Contains($"{Address} start on {active}", logs, StringComparison.Ordinal);
-        Assert.DoesNotContain($"{Address} stop on", logs, StringComparison.Ordinal);
-
-        c.World.Crash(active);
-        c.WaitFor(() => c.World.Holders() is [var holder] && holder == other, "the other node has the address");
-        AwaitStatus(c, other, $"{Open} unprotected: no other node is online");
-        Assert.True(client.Read() is { Ended: 0, Wrong: 0, Alive: Open }, $"{client.Total}");
-    }
 
     [Fact]
     public void Off_LoadsNoProgram_UntilItIsTurnedOn()

@@ -1,6 +1,4 @@
 using Buoy.Lab.Bench;
-using Buoy.Lab.Failover;
-using Buoy.Lab.Pattern;
 
 namespace Buoy.Lab;
 
@@ -34,15 +32,13 @@ internal static class LabTools
         ["benchload", ..] => BenchLoad.Run(args[1..]),
         ["bench", ..] => BalancerBench.Run(args[1..]),
         ["splicebench", ..] => SpliceBench.Run(args[1..]),
-        ["failover", ..] => FailoverBench.Run(args[1..]),
-        ["pattern", ..] => LabPattern.Run(args[1..]),
         _ => Unknown(),
     };
 
     private static int Unknown()
     {
-        Console.Error.WriteLine("buoy-lab: expected bench, splicebench, ringbench, failover, benchload, benchbackend, "
-            + "ringload, pattern, owners, engine, group, managed, cut, lose, mend or rules, with its arguments");
+        Console.Error.WriteLine("buoy-lab: expected bench, splicebench, ringbench, benchload, benchbackend, "
+            + "ringload, owners, engine, group, managed, cut, lose, mend or rules, with its arguments");
         return 64;
     }
 }

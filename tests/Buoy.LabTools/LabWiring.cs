@@ -30,28 +30,4 @@ internal static class LabWiring
             world.AtPort(node, "ip netns exec \"$1\" bridge link set dev \"$2\" isolated \"$3\"", on ? "on" : "off");
         }
     }
-
-    /// <summary>
-    /// Gives every host an IPv6 address as well, with the last number of its other one.
-    /// </summary>
-    public static void AddIPv6(this LabWorld world)
-    {
-        const string add = """
-            set -e
-            echo 0 >/proc/sys/net/ipv6/conf/$1/disable_ipv6
-            a=$(ip -4 -o addr show dev "$1" | sed -n 's/.*inet [0-9.]*\.\([0-9]*\)\/.*/\1/p')
-            ip addr add "$2$a/64" dev "$1" nodad
-            """;
-        world.AtBoot = node =>
-            world.InNode(node, ["sh", "-c", add, "sh", world.Network.Nic, LabNetwork.Prefix6]).Require("IPv6");
-        foreach (string node in world.Nodes)
-        {
-            world.AtBoot(node);
-        }
-
-        foreach (string host in (string[])["client", .. LabNetwork.Servers])
-        {
-            world.InHost(host, ["sh", "-c", add, "sh", "eth0", LabNetwork.Prefix6]).Require("IPv6 address");
-        }
-    }
 }

@@ -7,6 +7,7 @@ import contextlib
 import functools
 import json
 import random
+import resource
 import socket
 import ssl
 import struct
@@ -27,9 +28,12 @@ REQUEST_PATIENCE = 2
 # Bytes of an exchange, seconds between two, and seconds before each 20 kB are read. A watch only listens.
 # "idle" stays below the example's time-out of 20 s.
 KINDS = {"echo": (200, 0.1, 0), "bulk": (60_000, 0.25, 0), "watch": (200, 0, 0), "idle": (200, 10, 0),
-         "slow": (200_000, 0.1, 0.1), "pausing": (40_000, 0.1, 2)}
+         "slow": (200_000, 0.1, 0.1), "pausing": (40_000, 0.1, 2),
+         "stream": (64, 0, 0), "trickle": (64, 0, 0), "busy": (1, 0.005, 0), "upload": (4096, 0, 0)}
+# Kinds that flow without requests, and the seconds between two pieces. The client sends an upload, and reads its echo.
+FLOWS = {"watch": 0.1, "stream": 0.01, "trickle": 0.5, "upload": 0.005}
 USUAL = ("echo", "bulk", "watch", "idle")
-WATCH_PAUSE, PORTION = 0.1, 20_000
+PORTION = 20_000
 COMMAND = ["env", f"PYTHONPATH={HERE.parent}", sys.executable, "-B", "-m", "lab.traffic"]
 Reader = asyncio.StreamReader
 Writer = asyncio.StreamWriter
@@ -69,18 +73,19 @@ def piece(offset: int, length: int) -> bytes:
     return PATTERN[offset % PERIOD:offset % PERIOD + length]
 
 
-async def _send_watch(reader: Reader, writer: Writer, offset: int) -> None:
-    while not reader.at_eof():
-        writer.write(piece(offset, KINDS["watch"][0]))
-        offset += KINDS["watch"][0]
-        await writer.drain()
-        await asyncio.sleep(WATCH_PAUSE)
+async def _flow(reader: Reader, writer: Writer, kind: str, offset: int) -> None:
+    with contextlib.suppress(OSError):
+        while not reader.at_eof():
+            writer.write(piece(offset, KINDS[kind][0]))
+            offset += KINDS[kind][0]
+            await writer.drain()
+            await asyncio.sleep(FLOWS[kind])
 
 
 async def _serve_tcp(reader: Reader, writer: Writer) -> None:
-    kind, offset = (await reader.readline()).split()
-    if kind == b"watch":
-        return await _send_watch(reader, writer, int(offset))
+    kind, offset = (await reader.readline()).decode().split()
+    if kind in FLOWS and kind != "upload":
+        return await _flow(reader, writer, kind, int(offset))
     while data := await reader.read(1 << 18):
         writer.write(data)
         await writer.drain()
@@ -93,7 +98,7 @@ async def _serve_http(reader: Reader, writer: Writer) -> None:
         headers = b"HTTP/1.1 200 OK\r\ncontent-length: %d\r\n\r\n" % length
         if kind == "watch":
             writer.write(headers)
-            return await _send_watch(reader, writer, int(offset))
+            return await _flow(reader, writer, kind, int(offset))
         writer.write(headers + piece(int(offset), length))
 
 
@@ -114,7 +119,7 @@ class _Unprocessed(OSError):
     """A close between two requests can cross the next one, so clients send it again (RFC 9112, 9.3.1; 9113, 8.7)."""
 
 
-class _Tcp:
+class Tcp:
     """One client's connection, with or without TLS. What is under test is the bytes, not the certificate."""
 
     def __init__(self, target: str, kind: str, offset: int) -> None:
@@ -138,7 +143,7 @@ class _Tcp:
                 self.writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 8192)
         self.exchanges += 1
         try:
-            if self.kind != "watch" or self.exchanges == 1:
+            if self.kind not in FLOWS or self.exchanges == 1:
                 await self.request()
         except _Unprocessed:
             if self.exchanges == 1:
@@ -146,14 +151,17 @@ class _Tcp:
             self.close()
             return await self.exchange()
         for done in range(0, self.length, PORTION):
-            await asyncio.sleep(self.hesitation)
+            if self.hesitation:
+                await asyncio.sleep(self.hesitation)
             if await self.read(size := min(PORTION, self.length - done)) != piece(self.offset + done, size):
                 raise WrongBytes()
         self.offset += self.length
 
     async def request(self) -> None:
         greeting = f"{self.kind} {self.offset}\n".encode() * (self.exchanges == 1)
-        self.writer.write(greeting + piece(self.offset, self.length) * (self.kind != "watch"))
+        self.writer.write(greeting + piece(self.offset, self.length) * (self.kind not in FLOWS))
+        if self.kind == "upload":
+            self.sender = asyncio.create_task(_flow(self.reader, self.writer, self.kind, self.offset))
 
     async def read(self, size: int) -> bytes:
         return await self.reader.readexactly(size)
@@ -164,7 +172,7 @@ class _Tcp:
         self.exchanges = 0
 
 
-class _Http1(_Tcp):
+class _Http1(Tcp):
     is_last = False
 
     async def request(self) -> None:
@@ -180,7 +188,7 @@ class _Http1(_Tcp):
         self.is_last = b"connection: close" in headers.lower()
 
 
-class _Http2(_Tcp):
+class _Http2(Tcp):
     """One stream at a time, with windows that never close. python3-h2 would cost ten times the CPU time."""
     DATA, HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6, 7, 8
     ACK, WHOLE_REQUEST, STATUS_200, WIDE = 1, 5, 0x88, (1 << 30).to_bytes(4, "big")
@@ -239,8 +247,8 @@ class _Load:
         self.tasks.add(task := asyncio.create_task(coroutine))
         task.add_done_callback(self.tasks.discard)
 
-    def connection(self, target: str, kind: str) -> _Tcp:
-        return {"http": _Http1, "h2": _Http2}.get(target.split("@")[0], _Tcp)(target, kind, self.dice.randrange(PERIOD))
+    def connection(self, target: str, kind: str) -> Tcp:
+        return {"http": _Http1, "h2": _Http2}.get(target.split("@")[0], Tcp)(target, kind, self.dice.randrange(PERIOD))
 
     async def long_lived(self, target: str, kind: str) -> None:
         connection = self.connection(target, kind)
@@ -254,7 +262,7 @@ class _Load:
                     record.wait = max(record.wait, now() - began)
                 record.opened = record.opened or now()
                 # A watch has shown that it lives only by bytes that it had to wait for.
-                if is_last and (kind != "watch" or now() - began > WATCH_PAUSE / 10):
+                if is_last and (kind != "watch" or now() - began > FLOWS[kind] / 10):
                     break
                 if pause := KINDS[kind][1]:
                     await asyncio.wait([self.ending], timeout=pause)
@@ -309,11 +317,11 @@ def serve(host: Host, *addresses: str, tcp: int = PORTS["tcp"], http: int = PORT
         raise Failure(f"the servers on {host.name} do not start")
 
 
-class Client:
-    """Targets are PROTOCOL@ADDRESS."""
+class Remote:
+    """A client's process, which responds to each line with JSON."""
 
-    def __init__(self, host: Host, targets: Sequence[str], interval: float = 0.02) -> None:
-        self._process, self._lock = host.spawn(*COMMAND, "client", str(interval), *targets), threading.Lock()
+    def __init__(self, host: Host, *command: str) -> None:
+        self._process, self._lock = host.spawn(*command), threading.Lock()
 
     def _ask(self, order: str) -> Any:
         with self._lock:
@@ -321,6 +329,13 @@ class Client:
             if not self._process.stdout or not (line := self._process.stdout.readline()):
                 raise Failure("the client has exited")
         return json.loads(line)
+
+
+class Client(Remote):
+    """Targets are PROTOCOL@ADDRESS."""
+
+    def __init__(self, host: Host, targets: Sequence[str], interval: float = 0.02) -> None:
+        super().__init__(host, *COMMAND, "client", str(interval), *targets)
 
     def unserved(self) -> float:
         """Seconds since the last response from the target that has been silent longest."""
@@ -342,9 +357,15 @@ class Client:
         return Seen(**seen | {"connections": [Lasting(**each) for each in seen["connections"]]})
 
 
+def run(main: Coroutine[Any, Any, None]) -> None:
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
+    asyncio.run(main)
+
+
 async def _main(role: str, *arguments: str) -> None:
     await (_servers(*arguments) if role == "servers" else _Load(*arguments).run())
 
 
 if __name__ == "__main__":
-    asyncio.run(_main(*sys.argv[1:]))
+    run(_main(*sys.argv[1:]))

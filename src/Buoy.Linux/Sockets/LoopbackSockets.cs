@@ -44,9 +44,6 @@ public sealed unsafe class LoopbackSockets : IDisposable
 
     private const int SizeOfIn6 = 28;
 
-    /// <summary>The errno(3) of the last call that said <see cref="Broken"/>.</summary>
-    public int Error { get; private set; }
-
     /// <summary>A listener on 127.0.0.1; throws <see cref="LinuxException"/> where the port is taken.</summary>
     public int Listen(int port)
     {
@@ -86,7 +83,6 @@ public sealed unsafe class LoopbackSockets : IDisposable
             return Watch(fd);
         }
 
-        Error = *ErrnoLocation();
         _ = close(fd);
         return Broken;
     }
@@ -174,22 +170,7 @@ public sealed unsafe class LoopbackSockets : IDisposable
         NativeMemory.Free(_events);
     }
 
-    private int Result(nint n)
-    {
-        if (n >= 0)
-        {
-            return (int)n;
-        }
-
-        int errno = *ErrnoLocation();
-        if (errno is EAGAIN or EINTR)
-        {
-            return Later;
-        }
-
-        Error = errno;
-        return Broken;
-    }
+    private static int Result(nint n) => n >= 0 ? (int)n : *ErrnoLocation() is EAGAIN or EINTR ? Later : Broken;
 
     /// <summary>A sockaddr_in lies within: its address stands where the other has its flow.</summary>
     private static SockaddrIn6 Address(IPEndPoint e)

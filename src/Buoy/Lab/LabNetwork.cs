@@ -16,12 +16,6 @@ internal sealed record LabNetwork(string Prefix, int Bits, string Nic, IPAddress
     /// <summary>Names of the API servers that haproxy.cfg balances over.</summary>
     public static IReadOnlyList<string> Servers { get; } = ["kube-mast01", "kube-mast02", "kube-mast03"];
 
-    /// <summary>The same segment with IPv6, a /64.</summary>
-    public const string Prefix6 = "fd00:4::";
-
-    /// <summary>The segment with its floating address in IPv6.</summary>
-    public static LabNetwork Seed6 { get; } = Seed with { Vip = IPAddress.Parse(Prefix6 + "20") };
-
     public string Broadcast => $"{Prefix}.31";
 
     public string Dns => $"{Prefix}.1";

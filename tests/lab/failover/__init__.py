@@ -1,0 +1,1 @@
+"""The example on nodes in namespaces, under load, for scenarios that measure one event after another."""
