@@ -4,8 +4,8 @@ using Buoy.Tests;
 namespace Buoy.House.Tests;
 
 /// <summary>
-/// What the manual has people type, in a block or within a sentence, is written in a script of <c>tests/boot</c> or is
-/// listed here. Only texts are compared: nothing is run. Those scripts boot machines, and run in the Soak tier.
+/// What the manual has people type, in a block or within a sentence, is in <c>tests/e2e/manual/commands.txt</c> or is
+/// listed here. Nothing is run here: each scenario of that file fails unless its machines have run its commands.
 /// </summary>
 public sealed partial class ManualTests
 {
@@ -22,23 +22,14 @@ public sealed partial class ManualTests
         "settings", "pair", "routed", "clouds", "reference",
     ];
 
-    /// <summary>Commands that a test of the lab runs instead: its file, and words of it that show this.</summary>
-    private static readonly Dictionary<string, (string File, string Words)> InTheLab = new()
+    /// <summary>Commands that a test outside the lab runs: its file, and words of it that show this.</summary>
+    private static readonly Dictionary<string, (string File, string Words)> Unrecorded = new()
     {
         ["./buoy package"] = ("PackageTests.cs", "package.sh"),
         ["./buoy package --arch amd64"] = ("PackageTests.cs", "\"amd64\""),
         ["./buoy package --arch arm64"] = ("PackageTests.cs", "\"arm64\""),
         ["corosync-quorumtool -e 1"] = ("../e2e/switch/test_lone_node.py", "\"corosync-quorumtool\", \"-e\", \"1\""),
         ["./buoy demo --routed"] = ("DemoTests.cs", "\"--routed\""),
-        ["apt install bird2"] = ("../lab/container.py", "bird2"),
-        ["buoy init --address 10.9.9.9 --bgp 10.9.1.1 --as 65001 --peer-as 65000"] =
-            ("../e2e/routed/bgp.py", "\"--address\", lab.floating, *"),
-        ["buoy diff"] = ("../e2e/pair/test_files.py", "buoy(\"diff\""),
-        ["buoy apply"] = ("../e2e/pair/test_files.py", "buoy(\"apply\")"),
-        ["buoy apply --undo"] = ("../e2e/pair/test_files.py", "\"apply\", \"--undo\""),
-        ["crm cluster diff FILE"] = ("../e2e/pair/test_files.py", "\"cluster\", \"diff\""),
-        ["crm cluster copy FILE"] = ("../e2e/pair/test_files.py", "\"cluster\", \"copy\""),
-        ["buoy balancer"] = ("../boot/emulated.sh", "balancer -db -f"),
         ["buoy cluster --engine corosync"] =
             ("Compatibility/CorosyncEngineTests.cs", "cluster --engine corosync </dev/null"),
         ["crm cluster init -n NAME"] = ("MemberTests.cs", "cluster init -y -n"),
@@ -66,24 +57,24 @@ public sealed partial class ManualTests
     public void Commands_OfTheManual_AreRunByATest()
     {
         string tests = Path.Combine(SharedData.Repository, "tests");
-        string scripts = string.Join('\n', Directory.GetFiles(Path.Combine(tests, "boot"))
-            .SelectMany(File.ReadLines).Where(l => !l.StartsWith('#')));
+        string[] record = File.ReadAllLines(Path.Combine(tests, "e2e", "manual", "commands.txt"));
+        string[] recorded = [.. record.Where(l => l is [' ', ' ', not ' ', ..]).Select(l => l.Trim())];
         var commands = Pages.Select(p => File.ReadAllText(Path.Combine(SharedData.Repository, "docs", p + ".md")))
             .Select(text => Regex.Replace(text, "(?s)<!-- generated: commands.*?<!-- end", ""))
             .SelectMany(text => Typed().Matches(text)).Select(m => m.Value).ToHashSet();
 
-        string[] listed = [.. InTheLab.Keys, .. Untested.Keys];
-        string[] elsewhere = [.. commands.Where(c => !scripts.Contains(c, StringComparison.Ordinal))];
+        string[] listed = [.. recorded, .. Unrecorded.Keys, .. Untested.Keys];
         string[] problems =
         [
-            .. elsewhere.Except(listed).Select(c => $"the manual has '{c}', but no script of tests/boot has that text"),
-            .. listed.Except(elsewhere).Select(c => $"'{c}' is listed, but a script has it or the manual does not"),
+            .. commands.Except(listed).Select(c => $"the manual has '{c}': run it in a scenario of commands.txt"),
+            .. listed.Except(commands).Select(c => $"'{c}' is listed, but the manual does not have it"),
+            .. record.Where(l => l is [not (' ' or '#'), ..])
+                .Where(s => !Directory.Exists(Path.Combine(tests, "e2e", s.Split('/')[0])))
+                .Select(s => $"'{s}' of commands.txt is in no tier"),
         ];
         Assert.True(problems.Length == 0, string.Join('\n', problems));
-        Assert.All(InTheLab.Values,
+        Assert.All(Unrecorded.Values,
             t => Assert.Contains(t.Words, File.ReadAllText(Path.Combine(tests, "Buoy.Lab", t.File))));
-        TestContext.Current.TestOutputHelper?.WriteLine(
-            $"{commands.Count - Untested.Count} of {commands.Count} are in the text of a test; none was run here");
     }
 
     /// <summary>The reference is a generated list, and indented code cannot always be wrapped.</summary>

@@ -65,7 +65,7 @@ public sealed class PackageTests
         string folder = Directory.CreateTempSubdirectory("buoy-package-").FullName;
         try
         {
-            string run = Path.Combine(Buoy.Tests.SharedData.Repository, "tests", "boot", "image.sh");
+            string run = Path.Combine(Buoy.Tests.SharedData.Repository, "tests", "Buoy.Lab", "Images", "image.sh");
             var said = LabProcess.Run([run, Make(folder)[4]], null, 70_000).Require("image");
             Assert.Equal("hello from a pod\n", said.Output);
         }
@@ -93,7 +93,8 @@ public sealed class PackageTests
             Assert.Matches($@"Architecture: {arch}\n(?s:.*)libc6 \(>= 2\.([12]\d|3[01])\)",
                 LabProcess.Run(["dpkg-deb", "-f", made[0]]).Output);
             AssertHardened($"{root}/out/{arch}/buoy");
-            LabProcess.Run([$"{root}/tests/boot/emulated.sh", made[4], qemu], null, 200_000).Require("emulation");
+            LabProcess.Run([$"{root}/tests/Buoy.Lab/Images/emulated.sh", made[4], qemu], null, 200_000)
+                .Require("emulation");
         }
         finally
         {

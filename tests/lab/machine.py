@@ -11,8 +11,11 @@ from pathlib import Path
 from .network import Host
 from .system import HERE, LOGS, ORIGINALS, REPOSITORY, WORK, Failure, require, sh
 
-ENVIRONMENT = ["HOME=/root", "TERM=dumb", "LC_ALL=C.UTF-8", "PATH=/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin"]
-DISK_SIZE, OFF, TIMED_OUT = "600m", 255, 124
+ENVIRONMENT = ["HOME=/root", "TERM=dumb", "LC_ALL=C.UTF-8",
+               "PATH=/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/bin"]
+DISK_SIZE, OFF, TIMED_OUT, NOT_FOUND = "600m", 255, 124, 127
+# What the machines of this sandbox have run. The manual's commands are checked against it.
+SCRIPTS_RUN: list[str] = []
 # The shell stays as process 1 and reaps orphans.
 BOOT = """cd "$1"; hostname "$2"
 mount --rbind /dev dev; mount -t tmpfs shm dev/shm; [ ! -S dev/log ] || mount --bind /dev/null dev/log
@@ -125,6 +128,8 @@ class Machine(Host):
             while os.WIFSTOPPED(status := os.waitpid(process.pid, os.WUNTRACED)[1]):
                 os.kill(process.pid, signal.SIGCONT)
             process.returncode = os.waitstatus_to_exitcode(status)
+            if process.returncode != NOT_FOUND:
+                SCRIPTS_RUN.append(script)
             output.seek(0)
             return process.returncode, output.read()
 

@@ -34,6 +34,7 @@ The lab's tiers take --list, --filter NAME and --jobs N (docs/lab.md):
   network   connection protection behind NAT, narrow links and firewalls
   routed    floating IPs behind BGP routers and at a cloud provider
   failover  moves, crashes, drains and rolling upgrades under load, with figures
+  manual    the manual's commands, packages and upgrades on booted machines
   pair      runtime state and files follow the floating IP
   serving   half-broken nodes, and what explore has found
   switch    Buoy beside Pacemaker and keepalived; switchovers of databases

@@ -48,7 +48,7 @@ def jobs(tier, cases):
             found.append(replace(job, cases=marked))
             continue
         seed = {"BUOY_SEED_FROM": _first_seed()}
-        # The lab's booted machines and cross builds fetch packages, so it keeps the machine's network.
+        # The lab's cross builds fetch packages, so it keeps the machine's network.
         found.append(replace(job, cases=marked, environment={**seed, "BUOY_LONG": "1"}, network=project.name != LAB))
         if project.mentions("SampleFixed", "BUOY_SEED_FROM"):
             found.append(replace(job, title=f"{project.name} (new seeds)", environment=seed,
@@ -112,7 +112,7 @@ def run(tier, cases, options):
             print("no network namespace can be made: one test program at a time")
         with ThreadPoolExecutor(options.jobs if processes.can_isolate() and not calm else 1) as pool:
             try:
-                # A job on the machine's own network runs when the others have ended: it boots machines.
+                # A job on the machine's own network runs when the others have ended.
                 for together in (True, False):
                     for done in pool.map(lambda job: _run_job(job, calm, options),
                                          [job for job in planned if job.network == together]):

@@ -2,7 +2,7 @@ using Buoy.Lab;
 
 namespace Buoy.LabTests;
 
-/// <summary>A new program checks the files as the running daemon uses them. tests/boot has the package.</summary>
+/// <summary>A new program checks the files as the running daemon uses them. The lab has the package.</summary>
 public sealed class UpgradeCheckTests
 {
     [Fact]

@@ -1,19 +1,18 @@
-#!/usr/bin/env python3
 """Debian's pcs drives a pair, with the commands of "Clusters from Scratch" that need no pcsd.
 
 Buoy comes from the package, or from the archive beside Debian's Corosync. Dummy agents stand in for Apache, DRBD, DLM,
 the file system and the power switch.
 """
-import functools
-import os
 import re
-import sys
 
-from debian import arguments, booted, machines, on, run_all, wait
-from switch import BOTH_ONLINE, COROSYNC_CONF, UNPACK
+import pytest
 
-A, B = "hapx-node01", "hapx-node02"
-IDLE = "crm_resource --wait"
+from lab.manual import images
+from lab.manual.site import IDLE, INSTALL, UNPACK, on, wait
+
+from .test_switch import BOTH_ONLINE, configure_corosync
+
+IMAGE, A, B = images.with_rivals, "hapx-node01", "hapx-node02"
 # After "=>" stands a pattern that the output must have.
 COMMANDS = f"""
 corosync-cfgtool -s => connected
@@ -88,30 +87,17 @@ pcs stonith history => {B} successful
 """.strip().splitlines()
 
 
-def drive(source, packages):
-    with booted(2, packages) as lab:
-        both, key = lab.machines, os.urandom(128).hex()
-        for m in both:
-            m.write("/etc/corosync/corosync.conf", COROSYNC_CONF)
-            m.write("/etc/corosync/authkey", key, 0o400)
-        if source == "package":
-            on(both, "apt install ./buoy_*.deb", "systemctl enable --now buoy")
-        else:
-            on(both, "apt install -o Dpkg::Options::=--force-confold corosync pacemaker pacemaker-cli-utils",
-               "systemctl disable --now pacemaker", UNPACK, "./buoy install --prefix /usr --force --engine corosync",
-               "systemctl enable --now buoy")
-        on(both[0], "apt install pcs")
-        wait(both[0], BOTH_ONLINE)
-        failed = []
-        for command, _, pattern in (line.partition(" => ") for line in COMMANDS):
-            status, output = both[0].run(command, 180)
-            if status or not re.search(pattern, output):
-                failed.append(f"{command}: status {status}, expected 0 and '{pattern}':\n{output[-1200:]}")
-        if failed:
-            raise machines.LabError("\n".join(failed))
-        return f"{len(COMMANDS)} commands work"
-
-
-if __name__ == "__main__":
-    options = arguments(__doc__).parse_intermixed_args()
-    sys.exit(run_all({s: functools.partial(drive, s, options.packages) for s in ("package", "archive")}, options))
+@pytest.mark.limit(1200)
+@pytest.mark.parametrize("source", ["package", "archive"])
+def test_pcs(site, source):
+    configure_corosync(both := site.add(2))
+    if source == "package":
+        on(both, INSTALL)
+    else:
+        on(both, "apt install -o Dpkg::Options::=--force-confold corosync pacemaker pacemaker-cli-utils",
+           "systemctl disable --now pacemaker", UNPACK, "./buoy install --prefix /usr --force --engine corosync")
+    on(both, "systemctl enable --now buoy")
+    on(both[0], "apt install pcs")
+    wait(both[0], BOTH_ONLINE, 180)
+    for command, _, pattern in (line.partition(" => ") for line in COMMANDS):
+        assert re.search(pattern, on(both[0], command))

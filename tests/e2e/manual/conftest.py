@@ -1,0 +1,21 @@
+import pytest
+
+from lab.manual import images
+from lab.manual.site import Site
+
+
+def pytest_itemcollected(item):
+    item.add_marker(pytest.mark.prepare(call=getattr(item.module, "IMAGE", images.plain)))
+
+
+@pytest.fixture
+def site(request):
+    """A module's IMAGE names another one than plain Debian."""
+    return Site(getattr(request.module, "IMAGE", images.plain)())
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_call(item):
+    if ((yield).excinfo or item.config.option.logs) and "site" in item.funcargs:
+        for node in item.funcargs["site"].nodes:
+            node.save_journal()

@@ -1,0 +1,66 @@
+"""docs/tutorial.md, word for word: each output that it shows must appear. kubectl is real, and its servers are not."""
+import json
+import re
+import sys
+import textwrap
+
+from lab.manual.site import HEALTH, IDLE, SERVERS, boot, on, shows, wait
+from lab.stack import HAPROXY_CFG
+from lab.system import LOGS, REPOSITORY, WORK, require, sh
+
+PODS = LOGS / "kubectl.log"
+
+
+def block(section, number):
+    """An indented block of the page."""
+    text = (REPOSITORY / "docs/tutorial.md").read_text().split(f"\n## {section}.")[1].split("\n## ")[0]
+    return textwrap.dedent(re.findall(r"(?m)(?:^    .*\n+)+", text)[number - 1])
+
+
+def assert_shown(section, number, output):
+    for line in block(section, number).splitlines():
+        assert line in output
+
+
+def watch_continues():
+    """kubectl never reconnects, so new lines come over its first connection."""
+    before = PODS.read_text().count("pod-")
+    require(30, lambda: PODS.read_text().count("pod-") > before + 5, "the watch continues")
+
+
+def test_tutorial(site):
+    sh(f"""cd {WORK}; touch {PODS}; openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=kubernetes \
+        -addext subjectAltName=DNS:kubernetes -keyout server.key -out server.crt""")
+    site.servers.spawn(sys.executable, REPOSITORY / "tests/kubernetes/pods.py", WORK, *SERVERS)
+    (WORK / "kubeconfig").write_text(json.dumps({
+        "apiVersion": "v1", "kind": "Config", "current-context": "c", "users": [{"name": "c", "user": {"token": "t"}}],
+        "clusters": [{"name": "c",
+                      "cluster": {"server": f"https://{SERVERS[0]}:6443", "certificate-authority": "server.crt"}}],
+        "contexts": [{"name": "c", "context": {"cluster": "c", "user": "c"}}]}))
+
+    assert_shown(2, 2, site.with_init())
+    first, second = site.nodes
+    assert_shown(2, 5, on(first, "crm status"))
+    assert site.responds(HEALTH)
+
+    for node in site.nodes:
+        node.shell(f"cat >>{HAPROXY_CFG}", text=block(3, 1))
+    on(first, f"haproxy -c -f {HAPROXY_CFG}", "crm resource reload haproxy")
+
+    site.client.spawn("sh", "-c", f'env -i PATH="$PATH" HOME={WORK} KUBECONFIG={WORK}/kubeconfig >{PODS} {block(4, 1)}')
+    watch_continues()
+    shows(first, "crm status", "Protected Connections")
+
+    assert_shown(5, 2, on(first, "crm node standby hapx-node01", "crm status"))
+    watch_continues()
+    on(first, "crm node online hapx-node01", IDLE)
+    assert site.owners() == [second]
+
+    second.cut_power()
+    watch_continues()
+    wait(first, f"crm status | grep 'haproxy.*Started {first.name}'", 30)
+    shows(first, "buoy history", f"{second.name} was lost")
+    boot(second)
+    assert site.settle(HEALTH) is first
+    watch_continues()
+    shows(first, "buoy check", "with address early")

@@ -1,0 +1,1 @@
+"""Booted machines on which scenarios type the manual's commands."""

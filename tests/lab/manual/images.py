@@ -1,0 +1,34 @@
+"""Layers with a repository of their own, because the machines reach no mirror. Make them outside a sandbox first."""
+import hashlib
+from pathlib import Path
+
+from ..container import layer
+from ..system import CACHE
+
+
+def _offering(offered: str, installed: str, more: str) -> Path:
+    """What the `offered` packages depend on is installed already."""
+    script = f"""printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d
+        echo 'APT::Install-Recommends false; APT::Get::Assume-Yes true;' >/etc/apt/apt.conf.d/50lab
+        echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/lab
+        apt-get update; DEBIAN_FRONTEND=noninteractive apt-get install {offered} {installed} curl
+        mkdir /srv/debs; cd /srv/debs; apt-get download {offered}
+        for deb in *.deb; do
+            dpkg-deb -f $deb
+            printf 'Filename: ./%s\\nSize: %s\\nSHA256: %.64s\\n\\n' $deb $(stat -c%s $deb) "$(sha256sum $deb)"
+        done >Packages
+        dpkg --purge {offered}; rm /usr/sbin/policy-rc.d
+        echo 'deb [trusted=yes] file:/srv/debs ./' >/etc/apt/sources.list; apt-get clean; apt-get update; {more}"""
+    return layer(CACHE / f"manual-{hashlib.sha256(script.encode()).hexdigest()[:12]}", script)
+
+
+def plain() -> Path:
+    """What a cloud image has, and nothing of a cluster. cloud-init is off, and knows only files as its source."""
+    return _offering("socat containerd bird2", "cloud-init", """cd /etc/cloud; touch cloud-init.disabled
+        printf 'datasource_list: [NoCloud]\\nnetwork: {config: disabled}\\n' >cloud.cfg.d/99-lab.cfg""")
+
+
+def with_rivals() -> Path:
+    """apt can install the programs that Buoy replaces, and pcs."""
+    return _offering("haproxy corosync pacemaker pacemaker-cli-utils crmsh keepalived pcs", "fence-agents psmisc",
+                     "systemctl mask pcsd pcsd-ruby")

@@ -1,0 +1,132 @@
+"""The example's network with machines that have Buoy's packages in /root, and the manual's two ways to a cluster."""
+import contextlib
+import re
+import shutil
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from .. import traffic
+from ..booted.network import GATEWAY, Network
+from ..container import Container, packages
+from ..known import Broken
+from ..machine import Machine
+from ..stack import AUTHKEY, COROSYNC_CONF, HAPROXY_CFG, Stack
+from ..system import PROGRAM, REPOSITORY, Failure, require
+
+EXAMPLE, FLOATING, SERVERS = REPOSITORY / "examples/seed", "192.168.4.20", [f"192.168.4.2{i}" for i in "123"]
+INSTALL, UNPACK = "apt install ./buoy_*.deb", "tar -xf buoy-*-linux-*.tar.gz --strip-components=1"
+IDLE, HEALTH, WATCHES = "crm_resource --wait", f"http://{FLOATING}:8404/health", 10
+
+
+def on(machines: Machine | Sequence[Machine], *commands: str) -> str:
+    """Each command on all machines, before the next one. Returns the last output."""
+    for command in commands:
+        for machine in [machines] if isinstance(machines, Machine) else machines:
+            print(f"{machine.name}# {command}")
+            output = machine.shell(command, 300)
+    return output
+
+
+def shows(machine: Machine, command: str, text: str) -> None:
+    """Whatever the exit status."""
+    if text not in (output := machine.attempt(command)[1]):
+        raise Failure(f"{machine.name}: {command}: expected '{text}' in:\n{output}")
+
+
+def wait(machine: Machine, command: str, seconds: float = 60) -> None:
+    require(seconds, lambda: machine.attempt(command)[0] == 0, f"{machine.name}: {command}", 0.3)
+
+
+def boot(*machines: Machine) -> None:
+    for machine in machines:
+        machine.power_on()
+    for machine in machines:
+        wait(machine, "systemctl is-system-running | grep -E 'running|degraded'", 120)
+
+
+def invite(member: Machine, command: str, newcomer: Machine) -> str:
+    """The command prints `buoy join …` and waits for it. Returns its output."""
+    member.write("/root/invitation", "")
+    with ThreadPoolExecutor() as pool:
+        inviting, output = pool.submit(on, member, f"{command} >invitation 2>&1"), member.file("/root/invitation")
+        on(newcomer, require(60, lambda: re.findall("(buoy join .*)\n", output.read_text()), "an invitation")[0])
+        inviting.result()
+    return output.read_text()
+
+
+class Site(Network):
+    def __init__(self, image: Path) -> None:
+        super().__init__()
+        self.image, self.nodes = image, list[Container]()
+
+    def add(self, count: int, booted: bool = True) -> list[Container]:
+        added = [self.machine(len(self.nodes) + 1 + i, [self.image]) for i in range(count)]
+        self.nodes += added
+        for node in added:
+            for file in *packages().glob("*.deb"), *packages().glob("*.tar.gz"):
+                shutil.copy(file, node.file("/root"))
+        boot(*added * booted)
+        return added
+
+    def serve(self) -> None:
+        traffic.serve(self.servers, *SERVERS)
+        self.servers.spawn(PROGRAM, "lab", "dns", f"{GATEWAY}:53", *(f"kube-mast0{a[-1]}={a}" for a in SERVERS))
+
+    def with_example(self, install: str = INSTALL) -> None:
+        """The example's three files on a pair."""
+        self.serve()
+        first, second = self.nodes or self.add(2)
+        on(self.nodes, install)
+        on(first, "corosync-keygen")
+        shutil.copy(first.file(AUTHKEY), second.file(AUTHKEY))
+        for node in self.nodes:
+            for path in COROSYNC_CONF, HAPROXY_CFG, "/root/cluster.crm":
+                node.write(path, (EXAMPLE / Path(path).name).read_text())
+        on(self.nodes, "systemctl enable --now buoy")
+        on(first, "crm configure < cluster.crm")
+
+    def with_init(self) -> str:
+        """A pair without files. Returns what `buoy init` has printed."""
+        on(self.add(2), INSTALL)
+        return invite(self.nodes[0], f"buoy init --address {FLOATING}", self.nodes[1])
+
+    def responds(self, target: str = FLOATING) -> bool:
+        """To a URL, or at an address with the example's service."""
+        if "/" in target:
+            return self.client.run("curl", "-sm2", "--noproxy", "*", "-o/dev/null", "-w%{http_code}", target,
+                                   check=False) == "200"
+        with contextlib.suppress(OSError), self.client.socket(target) as connection:
+            connection.settimeout(2)
+            connection.connect((target, traffic.PORTS["tcp"]))
+            connection.sendall(b"echo 0\n?")
+            return connection.recv(1) == b"?"
+        return False
+
+    def await_response(self, target: str = FLOATING, seconds: float = 30) -> None:
+        require(seconds, lambda: self.responds(target), f"{target} responds")
+
+    def owners(self) -> list[Container]:
+        return [node for node in self.nodes if node.is_on() and f" {FLOATING}/" in node.run("ip", "address")]
+
+    def settle(self, target: str = FLOATING) -> Container:
+        """All nodes are online and idle, and one serves. Returns that one."""
+        Stack().await_members(self.nodes, 60)
+        self.await_response(target)
+        self.nodes[0].shell(f"{IDLE} --timeout=30")
+        require(10, lambda: len(self.owners()) == 1, "one node has the floating IP")
+        return self.owners()[0]
+
+    @contextlib.contextmanager
+    def load(self, target: str = f"tcp@{FLOATING}", watches: int = WATCHES, ended: int = 0) -> Iterator[None]:
+        """Meanwhile no request may fail, and exactly so many watches must be closed."""
+        client = traffic.Client(self.client, [target])
+        client.open(["watch"] * watches)
+        yield
+        seen = client.end(5)
+        reasons = [connection.why for connection in seen.connections if connection.why]
+        print(figures := f"{len(seen.served[target])} served; failed: {seen.failed}; watches ended: {reasons}")
+        checks = {"failed": seen.failed or not seen.served[target], "ended": len(reasons) != ended,
+                  "hanging": "hangs" in reasons, "wrong-bytes": "WrongBytes" in figures}
+        if broken := {promise: figures for promise, is_broken in checks.items() if is_broken}:
+            raise Broken(broken)
