@@ -18,7 +18,7 @@ public sealed partial class ManualTests
     [
         "tutorial", "concepts", "comparison", "install", "migrate", "operate", "status", "maintenance", "failover",
         "protection", "witness", "fencing", "tls", "monitoring", "console", "troubleshoot", "security", "ring",
-        "timeouts",
+        "timeouts", "impaired",
         "settings", "pair", "routed", "clouds", "reference",
     ];
 

@@ -39,6 +39,7 @@ The lab's tiers take --list, --filter NAME and --jobs N (docs/lab.md):
   serving   half-broken nodes, and what explore has found
   switch    Buoy beside Pacemaker and keepalived; switchovers of databases
   kernels   connection protection on Debian's kernels under qemu
+  simulator the simulator's seeds that are known to fail
   known     the scenarios of tests/known-failures.txt
 
 A test that passes its time limit fails, and the others go on. A skip fails
