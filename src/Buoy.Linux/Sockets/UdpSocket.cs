@@ -260,6 +260,54 @@ public sealed unsafe partial class UdpSocket : IDisposable
         }
     }
 
+    /// <summary>For <see cref="ReceiveRequest"/>: IP_PKTINFO or IPV6_RECVPKTINFO.</summary>
+    public void LearnDestinations() => SetInt(_v6 ? 41 : 0, _v6 ? 49 : 8, 1);
+
+    /// <summary>The next datagram's length; -1: none waits.</summary>
+    public int ReceiveRequest(Span<byte> into, out Request request)
+    {
+        Request r = default;
+        fixed (byte* p = into)
+        {
+            IoVector vector = new() { Base = p, Length = into.Length };
+            var message = HeaderOf(&r, &vector, Request.ControlBytes);
+            int n = (int)recvmsg(Fd, &message, 0);
+
+            // The routes choose the interface of the response.
+            *(int*)(r.Control + (_v6 ? 32 : 16)) = 0;
+            r.ControlLength = message.ControlLength;
+            request = r;
+            return n;
+        }
+    }
+
+    /// <summary>Sends from the address that the request went to (RFC 1122 section 4.1.3.5).</summary>
+    public void Respond(ReadOnlySpan<byte> datagram, Request request)
+    {
+        fixed (byte* p = datagram)
+        {
+            IoVector vector = new() { Base = p, Length = datagram.Length };
+            var message = HeaderOf(&request, &vector, request.ControlLength);
+            _ = sendmsg(Fd, &message, 0);
+        }
+    }
+
+    private static MessageHeader HeaderOf(Request* r, IoVector* vector, nint controlLength) => new()
+    {
+        Name = r->Sender, NameLength = MaxAddress, Vectors = vector, VectorCount = 1, Control = r->Control,
+        ControlLength = controlLength,
+    };
+
+    /// <summary>Who has sent a datagram, and to which address.</summary>
+    public struct Request
+    {
+        internal const int ControlBytes = 40;
+
+        internal nint ControlLength;
+        internal fixed byte Control[ControlBytes];
+        internal fixed byte Sender[MaxAddress];
+    }
+
     /// <summary>Closes it.</summary>
     public void Dispose()
     {

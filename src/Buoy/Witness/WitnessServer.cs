@@ -96,6 +96,7 @@ internal sealed class WitnessServer : IDisposable
         {
             var socket = UdpSocket.Open(at, ReceiveBuffer, reuseAddress: false);
             _sockets.Add(socket);
+            socket.LearnDestinations();
             _loop.Add(socket.Fd, PollEvents.Readable, _ => OnReadable(socket));
         }
         catch (LinuxException) when (at.Address.IsV6)
@@ -107,7 +108,7 @@ internal sealed class WitnessServer : IDisposable
     private void OnReadable(UdpSocket socket)
     {
         int n;
-        while ((n = socket.Receive(_datagram, out var from)) >= 0)
+        while ((n = socket.ReceiveRequest(_datagram, out var from)) >= 0)
         {
             var datagram = _datagram.AsSpan(0, n);
             if (WitnessCodec.ClusterOf(datagram) is { } id)
@@ -124,7 +125,7 @@ internal sealed class WitnessServer : IDisposable
         }
     }
 
-    private void OnQuestion(Served cluster, ReadOnlySpan<byte> datagram, UdpSocket socket, UdpEndpoint from)
+    private void OnQuestion(Served cluster, ReadOnlySpan<byte> datagram, UdpSocket socket, UdpSocket.Request from)
     {
         byte[] key = cluster.Stored.Key;
         if (WitnessCodec.ReadQuestion(datagram, key) is not { } question)
@@ -136,7 +137,7 @@ internal sealed class WitnessServer : IDisposable
         if (cluster.Core.OnQuestion(question, EventLoop.Now) is { } answer)
         {
             WitnessCodec.Write(_answer, answer, key);
-            _ = socket.Send(_answer, from);
+            socket.Respond(_answer, from);
         }
 
         if (cluster.Core.OwnerAt(EventLoop.Now) is > 0 and var owner && owner != before)
@@ -182,7 +183,7 @@ internal sealed class WitnessServer : IDisposable
         }
     }
 
-    private void Enrol(byte[] request, UdpSocket socket, UdpEndpoint from)
+    private void Enrol(byte[] request, UdpSocket socket, UdpSocket.Request from)
     {
         try
         {
@@ -199,7 +200,7 @@ internal sealed class WitnessServer : IDisposable
                 Console.WriteLine($"{cluster.Name}: added to this witness");
             }
 
-            _ = socket.Send(answer, from);
+            socket.Respond(answer, from);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or LinuxException)
         {
