@@ -43,6 +43,26 @@ public sealed class AnnounceTests
         ("X has no established BGP session that exports IPv4", null),
         (BgpSessions.Judge("X", output, 4), BgpSessions.Judge("X", output, 6)));
 
+    [Theory]
+    [InlineData("b", false)]
+    [InlineData("none", true)]
+    public void Route_ThatNoSessionExports_IsRememberedUntilTheFilesChange(string exporter, bool isMissing)
+    {
+        var (exports, address) = (new BgpExports(), System.Net.IPAddress.Parse("192.0.2.1"));
+        for (long now = 0; now < 10_000; now += 1000)
+        {
+            if (exports.Next(new() { [address] = ["a", "b"] }, stamp: 1, now) is var (_, session))
+            {
+                exports.OnResponse(address, session == exporter, now);
+            }
+        }
+
+        Assert.Null(exports.Next([], stamp: 1, 20_000));
+        Assert.Equal(isMissing, exports.IsMissing(address));
+        Assert.Null(exports.Next([], stamp: 2, 21_000));
+        Assert.Empty(exports.Missing);
+    }
+
     private static IpAddressParameters? Read(string parameters, out Outcome failure) => IpAddressParameters.Read(
         $"ip=192.0.2.1 {parameters}".Split(' ').Select(static p => p.Split('=')).ToDictionary(p => p[0], p => p[1]),
         out failure);

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Buoy.Linux;
 using Buoy.Network;
@@ -78,6 +79,10 @@ internal sealed class Announcers(
 
     private static bool HasTunnel(AnnounceTerms terms) => terms.UsesTunnel ?? terms.IsBeyondSegment;
 
+    private IEnumerable<IPAddress> Routes() => node.Hosts
+        .Where(static h => h.Kernel?.Announcer is RouteAnnouncer { IsWritten: true })
+        .Select(static h => h.Kernel!.Address).Distinct();
+
     private void LookAtAnnouncers()
     {
         if (_disposed)
@@ -87,7 +92,7 @@ internal sealed class Announcers(
 
         if (node.Hosts.Any(static h => h.Kernel?.Announcer is RouteAnnouncer))
         {
-            (_sessions ??= new BgpSessions(loop, options, () => loop.Post(LookAtAnnouncers))).Begin();
+            (_sessions ??= new BgpSessions(loop, options, Routes, () => loop.Post(LookAtAnnouncers))).Begin();
         }
         else
         {
@@ -98,7 +103,7 @@ internal sealed class Announcers(
         {
             string? obstacle = node.Find(id)?.Kernel?.Announcer switch
             {
-                RouteAnnouncer => _sessions!.ProblemOf(node.Find(id)!.Kernel!.Address.AddressFamily),
+                RouteAnnouncer => _sessions!.ProblemOf(node.Find(id)!.Kernel!.Address),
                 CommandAnnouncer command => command.Obstacle,
                 _ => null,
             };

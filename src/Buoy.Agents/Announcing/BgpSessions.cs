@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Buoy.Linux;
@@ -5,11 +6,13 @@ using Buoy.Linux;
 namespace Buoy.Agents.Announcing;
 
 /// <summary>
-/// Asks BIRD or FRR, read-only, whether a BGP session is established. A route that nobody announces is the likeliest
-/// fault of <c>announce=route</c>, and must show before a failover needs it.
+/// Asks BIRD or FRR, read-only, whether a BGP session is established and exports this node's routes. A route that
+/// nobody announces is the likeliest fault of <c>announce=route</c>, and must show before a failover needs it.
 /// </summary>
-/// <param name="changed"><see cref="ProblemOf"/> has changed.</param>
-internal sealed partial class BgpSessions(EventLoop loop, AgentExecutorOptions options, Action changed) : IDisposable
+/// <param name="routes">The floating IPs whose route this node has written.</param>
+/// <param name="changed">A problem has begun or ended.</param>
+internal sealed partial class BgpSessions(
+    EventLoop loop, AgentExecutorOptions options, Func<IEnumerable<IPAddress>> routes, Action changed) : IDisposable
 {
     private const int TimeoutMs = 5000;
 
@@ -23,6 +26,8 @@ internal sealed partial class BgpSessions(EventLoop loop, AgentExecutorOptions o
     private static readonly Lazy<bool> UsesFrr = new(static () =>
         Path.Exists(Speakers[1].Socket) || (File.Exists(Speakers[1].Program) && !File.Exists(Speakers[0].Program)));
 
+    private readonly BgpExports _exports = new();
+    private string _exporter = "";
     private EventLoop.LoopTimer? _timer;
     private ProcessRun? _run;
     private bool _looks;
@@ -35,6 +40,9 @@ internal sealed partial class BgpSessions(EventLoop loop, AgentExecutorOptions o
     /// <summary>Null: a session is established, or something else announces the routes and cannot be asked.</summary>
     public string? ProblemOf(AddressFamily family) => family == AddressFamily.InterNetwork ? _problem.V4 : _problem.V6;
 
+    public string? ProblemOf(IPAddress address) => ProblemOf(address.AddressFamily)
+        ?? (_exports.IsMissing(address) ? $"{_exporter} exports {address} to no neighbour: see its filters" : null);
+
     /// <summary>FRR announces the routes: it runs, or it alone is installed. Fixed for a daemon's life.</summary>
     public static bool HasFrr => UsesFrr.Value;
 
@@ -42,18 +50,25 @@ internal sealed partial class BgpSessions(EventLoop loop, AgentExecutorOptions o
     /// <param name="version">4 or 6: only sessions that would carry such a route count.</param>
     internal static string? Judge(string name, string output, int version)
     {
-        var sessions = Sections().Split(output).SelectMany(static section => Session().Matches(section).Select(m =>
-            (IsUp: m.Groups["state"].Value.Contains("Established", StringComparison.Ordinal), Section: section)))
-            .ToList();
-        return sessions.Exists(s => s.IsUp && Carries(s.Section)) ? null
+        var sessions = SessionsOf(output);
+        return sessions.Exists(s => s.IsUp && Carries(s.Section, version)) ? null
             : sessions.Exists(static s => s.IsUp) ? $"{name} has no established BGP session that exports IPv{version}"
             : sessions.Count > 0 ? $"{name} has no established BGP session"
             : Interior().IsMatch(output) ? null : $"{name} has no BGP neighbour";
-
-        // BIRD 1 names no family.
-        bool Carries(string section) => Family().Matches(section) is var families && (families.Count == 0
-            || families.Any(f => f.Groups["version"].Value == $"{version}" && !Closed().IsMatch(f.Value)));
     }
+
+    private static List<(bool IsUp, string Section)> SessionsOf(string output) =>
+        [.. Sections().Split(output).SelectMany(static section => Session().Matches(section).Select(m =>
+            (m.Groups["state"].Value.Contains("Established", StringComparison.Ordinal), section)))];
+
+    /// <summary>BIRD 1 names no family.</summary>
+    private static bool Carries(string section, int version) => Family().Matches(section) is var families
+        && (families.Count == 0
+            || families.Any(f => f.Groups["version"].Value == $"{version}" && !Closed().IsMatch(f.Value)));
+
+    private static int VersionOf(IPAddress address) => address.AddressFamily == AddressFamily.InterNetwork ? 4 : 6;
+
+    private static bool Runs(Speaker speaker) => File.Exists(speaker.Program) && Path.Exists(speaker.Socket);
 
     /// <summary>Begins to look, unless it does.</summary>
     public void Begin()
@@ -76,7 +91,7 @@ internal sealed partial class BgpSessions(EventLoop loop, AgentExecutorOptions o
     /// <param name="problem">That of a speaker which was asked before.</param>
     private void Ask(int from, Problems? problem)
     {
-        int index = Array.FindIndex(Speakers, from, static s => File.Exists(s.Program) && Path.Exists(s.Socket));
+        int index = Array.FindIndex(Speakers, from, Runs);
         if (index < 0)
         {
             string[] installed = [.. Speakers.Where(static s => File.Exists(s.Program)).Select(static s => s.Name)];
@@ -86,16 +101,71 @@ internal sealed partial class BgpSessions(EventLoop loop, AgentExecutorOptions o
         }
 
         var speaker = Speakers[index];
+        Run(speaker, speaker.Arguments, (output, isWell) =>
+        {
+            string? silent = isWell ? null : $"{speaker.Name} does not respond";
+            var (v4, v6) = (silent ?? Judge(speaker.Name, output, 4), silent ?? Judge(speaker.Name, output, 6));
+            var first = problem ?? new(v4, v6);
+            AskForRoute(speaker, output,
+                () => Ask(index + 1, new(v4 is null ? null : first.V4, v6 is null ? null : first.V6)));
+        });
+    }
+
+    private void AskForRoute(Speaker speaker, string summary, Action done)
+    {
+        // Where both programs run, or an interior protocol, something else may carry the route.
+        bool isBird = speaker == Speakers[0];
+        var sessions = Speakers.All(Runs) || Interior().IsMatch(summary) ? [] : SessionsOf(summary);
+        var written = routes().ToDictionary(static a => a, a => sessions
+            .Where(s => s.IsUp && Carries(s.Section, VersionOf(a))).Select(s => isBird ? s.Section.Split(' ')[0] : "")
+            .Distinct().ToArray());
+        long stamp = File.GetLastWriteTimeUtc(speaker.Socket).Ticks
+            + File.GetLastWriteTimeUtc(isBird ? "/etc/bird/bird.conf" : "/etc/frr/frr.conf").Ticks;
+        HashSet<IPAddress> before = [.. _exports.Missing];
+        var next = _exports.Next(written, stamp, EventLoop.Now);
+        if (next is not var (address, session))
+        {
+            End();
+            return;
+        }
+
+        string prefix = $"{address}/{8 * address.GetAddressBytes().Length}";
+        Run(speaker, isBird ? ["-r", $"show route {prefix} export '{session}'"]
+            : [.. speaker.Arguments[..^1], $"show bgp ipv{VersionOf(address)} unicast {prefix} json"], (text, isWell) =>
+        {
+            if (isWell || text.Contains("Network not", StringComparison.Ordinal))
+            {
+                _exports.OnResponse(
+                    address, text.Contains(isBird ? prefix : "advertisedTo", StringComparison.Ordinal), EventLoop.Now);
+            }
+
+            End();
+        });
+
+        void End()
+        {
+            if (!before.SetEquals(_exports.Missing))
+            {
+                _exporter = speaker.Name;
+                changed();
+            }
+
+            done();
+        }
+    }
+
+    /// <param name="done">Gets the output, and whether the program has succeeded.</param>
+    private void Run(Speaker speaker, string[] arguments, Action<string, bool> done)
+    {
         try
         {
-            _run = ProcessRun.Start(loop, speaker.Program, speaker.Arguments,
+            _run = ProcessRun.Start(loop, speaker.Program, arguments,
                 AgentEnvironment.Lines(AgentEnvironment.WithPath(options)), TimeoutMs, static (_, _) => { }, r =>
                 {
                     if (!r.Aborted)
                     {
                         _run = null;
-                        string? silent = r.TimedOut || r.End.Code != 0 ? $"{speaker.Name} does not respond" : null;
-                        Heard(silent ?? Judge(speaker.Name, r.Output, 4), silent ?? Judge(speaker.Name, r.Output, 6));
+                        done(r.Output, !r.TimedOut && r.End.Code == 0);
                     }
                 });
         }
@@ -103,12 +173,6 @@ internal sealed partial class BgpSessions(EventLoop loop, AgentExecutorOptions o
         {
             // This machine's want of memory or processes says nothing about the session.
             Tell(_problem, speaker.EveryMs);
-        }
-
-        void Heard(string? v4, string? v6)
-        {
-            var first = problem ?? new(v4, v6);
-            Ask(index + 1, new(v4 is null ? null : first.V4, v6 is null ? null : first.V6));
         }
     }
 

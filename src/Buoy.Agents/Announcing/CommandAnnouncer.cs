@@ -76,10 +76,15 @@ internal sealed class CommandAnnouncer : IAnnouncer
 
         string word = call.ToString().ToLowerInvariant();
         int timeout = call == ProviderCall.Claim ? ClaimTimeoutMs : TimeoutMs;
+
+        // systemd gives a system service no HOME, and providers' programs look for their settings there.
+        var environment = AgentEnvironment.WithPath(_options);
+        _ = environment.TryAdd("HOME", Environment.GetFolderPath(
+            Environment.SpecialFolder.UserProfile, Environment.SpecialFolderOption.DoNotVerify));
         try
         {
             _run = ProcessRun.Start(_loop, "/bin/sh", ["-c", $"{_command} \"$@\"", "sh", word, $"{_address}"],
-                AgentEnvironment.Lines(AgentEnvironment.WithPath(_options)), timeout, static (_, _) => { }, r =>
+                AgentEnvironment.Lines(environment), timeout, static (_, _) => { }, r =>
                 {
                     if (!r.Aborted)
                     {

@@ -20,7 +20,9 @@ public sealed class RouteAnnouncer(NetworkStack stack, IPAddress address, int li
 
     private uint? _metric;
 
-    public bool IsAnnounced => _metric is not null && isConnected();
+    public bool IsWritten => _metric is not null;
+
+    public bool IsAnnounced => IsWritten && isConnected();
 
     public static uint MetricOf(ulong epoch) => WorstMetric - (uint)(epoch % Epochs);
 

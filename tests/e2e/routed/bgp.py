@@ -110,6 +110,20 @@ def sessions() -> RoutedLab:
     return lab
 
 
+def filtered(speaker: str) -> RoutedLab:
+    """The active node has its session, and a filter keeps the route back."""
+    lab = RoutedLab(speaker)
+    one_active(lab)
+    first = lab.active()
+    lab.check(not until(10, lambda: "Not Ready" in lab.status(), 1), f"a sound node is blamed:\n{lab.status()}")
+    first.shell("sed -i 's/accept;/reject;/' /etc/bird/bird.conf; birdc configure" if speaker == "bird" else
+                "vtysh -c configure -c 'ip prefix-list hosts seq 1 deny any' -c end -c 'clear bgp * soft out'")
+    lab.await_hops(lab.other(first), seconds=30)
+    lab.check(not until(5, lambda: f"exports {lab.floating} to no neighbour" not in lab.status(), 1),
+              f"the status hides the filter:\n{lab.status()}")
+    return lab
+
+
 def daemons() -> RoutedLab:
     """The active node's daemon is stopped, started, killed, and restarted in maintenance mode."""
     lab = RoutedLab("bird")

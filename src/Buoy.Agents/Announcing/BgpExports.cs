@@ -1,0 +1,70 @@
+using System.Net;
+
+namespace Buoy.Agents.Announcing;
+
+/// <summary>
+/// Which routes the routing daemon does not pass on, although it has a session. Only the active node has a route to ask
+/// for. So a finding stays when the floating IP leaves, until the daemon restarts or its files change. Pure.
+/// </summary>
+internal sealed class BgpExports
+{
+    /// <summary>FRR takes up to 5 s to apply a policy. A route that was exported is asked for as seldom.</summary>
+    private const int PatienceMs = 6000;
+
+    private readonly Dictionary<IPAddress, Search> _searches = [];
+    private readonly HashSet<IPAddress> _missing = [];
+    private long _stamp, _askedAt;
+
+    public IReadOnlyCollection<IPAddress> Missing => _missing;
+
+    public bool IsMissing(IPAddress address) => _missing.Contains(address);
+
+    /// <summary>The route to ask for now, and in which session; null: none.</summary>
+    /// <param name="routes">Those that this node has written, each with the sessions that could carry it.</param>
+    /// <param name="stamp">Changes with the routing daemon's start and its files.</param>
+    public (IPAddress Address, string Session)? Next(Dictionary<IPAddress, string[]> routes, long stamp, long now)
+    {
+        if (stamp != _stamp)
+        {
+            _stamp = stamp;
+            _ = _missing.RemoveWhere(a => !routes.ContainsKey(a));
+        }
+
+        var open = routes.Where(static r => r.Value.Length > 0).Select(static r => r.Key).ToList();
+        _searches.Keys.Except(open).ToList().ForEach(a => _searches.Remove(a));
+        open.ForEach(a => _searches.TryAdd(a, new Search()));
+        var address = open.Find(a => _searches[a].Misses > 0 && !IsMissing(a)) ?? open
+            .Where(a => _searches[a].AskedAt is null || IsMissing(a) || now - _askedAt >= PatienceMs)
+            .MinBy(a => _searches[a].AskedAt ?? long.MinValue);
+        if (address is null)
+        {
+            return null;
+        }
+
+        var search = _searches[address];
+        (search.AskedAt, search.Sessions, _askedAt) = (now, routes[address].Length, now);
+        return (address, routes[address][search.Session % search.Sessions]);
+    }
+
+    public void OnResponse(IPAddress address, bool isExported, long now)
+    {
+        var search = _searches[address];
+        search.Since = search.Misses == 0 ? now : search.Since;
+        (search.Misses, search.Session) = isExported ? (0, search.Session) : (search.Misses + 1, search.Session + 1);
+        _ = isExported ? _missing.Remove(address)
+            : search.Misses > search.Sessions && now - search.Since >= PatienceMs && _missing.Add(address);
+    }
+
+    private sealed class Search
+    {
+        public long? AskedAt { get; set; }
+
+        public long Since { get; set; }
+
+        public int Misses { get; set; }
+
+        public int Session { get; set; }
+
+        public int Sessions { get; set; }
+    }
+}
