@@ -103,10 +103,18 @@ public sealed class KubeVipTests
         Assert.Contains(" announce=route ", plan.ClusterCrm);
         Assert.DoesNotContain(plan.Left, static l => l.Text.Contains("bgp", StringComparison.Ordinal));
         Assert.Contains("router id from 192.0.2.11/32, 192.0.2.12/32, 192.0.2.13/32;", plan.BirdConf);
-        Assert.Contains("local as 64512;\n  neighbor 10.0.0.1 as 65001;\n  multihop;\n  password \"se cret\";",
+        Assert.Contains("1179 as 64512;\n  neighbor 10.0.0.1 as 65001;\n  multihop;\n  password \"se cret\";",
             plan.BirdConf);
         Assert.Contains("neighbor 2001:db8::1 as 65002;\n  direct;\n  hold time 30;", plan.BirdConf);
     }
+
+    [Theory]
+    [InlineData("10.0.0.1:65000::false,", "neighbor 10.0.0.1 as 65000;\n  direct;")]
+    [InlineData("10.0.0.1:65000::false:180", "neighbor 10.0.0.1 port 180 as 65000;")]
+    [InlineData("10.0.0.1:1::false:179::true;100;200;3", "rx interval 100 ms; min tx interval 200 ms; multiplier 3;")]
+    [InlineData("10.255.0.1:64512::false", "as 64512;\n  multihop;")]
+    public void Bgp_KeepsPortBfdAndRouteReflectors(string peers, string lines) =>
+        Assert.Contains(lines, Plan(WithPeers(peers), Nodes).BirdConf);
 
     [Theory]
     [InlineData("10.0.0.1:many", "line 18: bgp_peers: expected ADDRESS:AS:PASSWORD:MULTIHOP")]

@@ -20,13 +20,14 @@ internal static class SpliceTraps
         var settings = ProtectionSetting.Of(cib.Root, DefaultOf(daemon)).DistinctBy(static s => s.Resource).ToList();
         List<ProxyConfig> sections = [.. (f.Balancer?.Proxies ?? [])
             .Where(static p => p is { Disabled: false, Mode: ProxyMode.Tcp })];
-        string backends = string.Join(", ", sections
-            .Where(static p => p.Servers.Count > 0 && ProtectionObstacles.Of(p).Count == 0).Select(static p => p.Name));
+        var plain = sections.FindAll(static p => p.Servers.Count > 0 && ProtectionObstacles.Of(p).Count == 0);
+        string backends = string.Join(", ", plain.Select(static p => p.Name));
         string? ending = backends.Length == 0 ? null
             : $"open connections through {backends} end when their node or its balancer dies";
         return
         [
             .. OfSettings(settings, ending), .. daemon is null ? [] : OfNodes(daemon, ending),
+            .. daemon is null ? [] : ServerSegments.Of(f, settings, plain),
             .. settings.Any(static s => s.Mode != ProtectionMode.Off)
                 ? sections.SelectMany(p => OfSection(f.Balancer!, p, settings)) : [],
         ];

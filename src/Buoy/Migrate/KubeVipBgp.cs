@@ -22,7 +22,8 @@ internal sealed partial class KubeVipBgp(Func<string, KubeVipSetting?> find, Fun
     public string BirdConf(IReadOnlyList<IPAddress> addresses, IReadOnlyList<IPAddress> nodes)
     {
         List<BgpNeighbour> neighbours = find("bgp_peers") is { } list
-            ? [.. list.Value!.Split(',', StringSplitOptions.TrimEntries).Select(text => Listed(list, text))] : [];
+            ? [.. list.Value!.Split(',', StringSplitOptions.TrimEntries).Except([""]).Select(t => Listed(list, t))]
+            : [];
         if (find("bgp_peeraddress") is { } one)
         {
             var password = find("bgp_peerpass");
@@ -46,7 +47,12 @@ internal sealed partial class KubeVipBgp(Func<string, KubeVipSetting?> find, Fun
         ? new(Address(s, m.Groups["address"].Value), m.Groups["as"].Length == 0 ? DefaultAs
             : Number(s, m.Groups["as"].Value, uint.MaxValue), Password(s, m.Groups["password"].Value),
             m.Groups["multihop"].Value == "true")
-        : throw Wrong(s, "ADDRESS:AS:PASSWORD:MULTIHOP for each neighbour, with commas between them");
+        {
+            Port = m.Groups["port"].Length == 0 ? 179 : Number(s, m.Groups["port"].Value, ushort.MaxValue),
+            Bfd = m.Groups["bfd"].Value.Split(';') is ["true", var receive, var send, var multiplier]
+                ? new(Number(s, receive, 60_000), Number(s, send, 60_000), Number(s, multiplier, 255)) : null,
+        }
+        : throw Wrong(s, "ADDRESS:AS:PASSWORD:MULTIHOP:PORT::BFD for each neighbour, with commas between them");
 
     private static IPAddress Address(KubeVipSetting s, string text) =>
         IPAddress.TryParse(text, out var address) && (text.Contains(':') || $"{address}" == text) ? address
@@ -64,6 +70,6 @@ internal sealed partial class KubeVipBgp(Func<string, KubeVipSetting?> find, Fun
         find(name) is { } s ? Number(s, s.Value!, most) : byDefault;
 
     [GeneratedRegex(@"^(\[(?<address>[^\]]+)\]|(?<address>[^:\[]+))(:(?<as>\d*)(:(?<password>[^:]*)"
-        + "(:(?<multihop>true|false|))?)?)?$")]
+        + @"(:(?<multihop>true|false|)(:(?<port>\d*)(:(:(?<bfd>(true|false)(;\d+){3}|false|))?)?)?)?)?)?$")]
     private static partial Regex Peer();
 }

@@ -7,7 +7,22 @@ using Buoy.Network.Announcing;
 namespace Buoy.Setup;
 
 /// <summary>A router with which the nodes have BGP sessions.</summary>
-internal sealed record BgpNeighbour(IPAddress Address, uint As, string? Password = null, bool IsMultihop = false);
+internal sealed record BgpNeighbour(IPAddress Address, uint As, string? Password = null, bool IsMultihop = false)
+{
+    /// <summary>That of a link-local address.</summary>
+    public string? Interface { get; init; }
+
+    public uint Port { get; init; } = 179;
+
+    /// <summary>Null: no BFD.</summary>
+    public BfdTimes? Bfd { get; init; }
+
+    /// <summary>From <c>ADDRESS</c> or <c>ADDRESS%INTERFACE</c>.</summary>
+    public static BgpNeighbour Parse(string text, uint number) =>
+        new(IPAddress.Parse(text.Split('%')[0]), number) { Interface = text.Split('%').ElementAtOrDefault(1) };
+}
+
+internal sealed record BfdTimes(uint ReceiveMs, uint SendMs, uint Multiplier);
 
 /// <summary>BIRD's configuration for <c>announce=route</c>: it announces kernel table 198, and accepts no route.
 /// </summary>
@@ -42,9 +57,9 @@ internal static partial class BirdFile
         """)) + string.Concat(neighbours.Select((n, i) => $$"""
 
         protocol bgp router{{i + 1}} {
-          local as {{own}};
-          neighbor {{n.Address}} as {{n.As}};
-          {{(n.IsMultihop ? "multihop" : "direct")}};{{(n.Password is null ? "" : $"\n  password \"{n.Password}\";")}}
+          # Port 179 stays free for another speaker, such as Calico's.
+          local port 1179 as {{own}};
+          {{string.Join("\n  ", Lines(n, own))}}
           hold time {{holdSeconds}};
           connect delay time 1;
           connect retry time 5;
@@ -52,7 +67,19 @@ internal static partial class BirdFile
           {{Channel(n.Address)}} { import none; export filter floating; next hop self; };
         }
 
-        """));
+        """)) + (neighbours.Any(static n => n.Bfd is not null) ? "\nprotocol bfd {}\n" : "");
+
+    private static IEnumerable<string> Lines(BgpNeighbour n, uint own) => ((string?[])
+    [
+        $"neighbor {n.Address}{(n.Port == 179 ? "" : $" port {n.Port}")} as {n.As};",
+        n.Interface is null ? null : $"interface \"{n.Interface}\";",
+
+        // A route reflector may be anywhere.
+        n.Interface is null && (n.IsMultihop || (n.As == own && n.Bfd is null)) ? "multihop;" : "direct;",
+        n.Password is null ? null : $"password \"{n.Password}\";",
+        n.Bfd is not { } b ? null
+            : $"bfd {{ min rx interval {b.ReceiveMs} ms; min tx interval {b.SendMs} ms; multiplier {b.Multiplier}; }};",
+    ]).OfType<string>();
 
     /// <summary>This machine's file for a node that joins; null: somebody else wrote it, or there is none.</summary>
     public static string? For(IPAddress node) =>

@@ -19,6 +19,11 @@ internal static class InitCommand
             Description = "floating IP that clients use; the load balancer runs beside it",
             HelpName = "IP[/LENGTH]",
         };
+        var gateway = new Option<string?>("--server-gateway")
+        {
+            Description = "for servers behind another interface: a floating IP there, which protects their connections",
+            HelpName = "IP[/LENGTH]",
+        };
         var crm = new Option<string?>("--crm")
         {
             Description = "lines for crm configure, taken if the cluster has no resources", HelpName = "FILE",
@@ -43,27 +48,33 @@ internal static class InitCommand
             "Makes this machine the first node of a cluster: writes the files that are missing, starts the service, "
                 + "and prints the command with which the next node joins. Files that exist are left as they are.")
         {
-            address, crm, cluster, node, alone, bgp, ownAs, peerAs,
+            address, gateway, crm, cluster, node, alone, bgp, ownAs, peerAs,
         };
         int status = 0;
         root.SetAction(p => status = Init(p.GetValue(address), p.GetValue(crm), p.GetValue(cluster)!, p.GetValue(node),
-            p.GetValue(alone), new Bgp(p.GetValue(bgp) ?? [], p.GetValue(ownAs), p.GetValue(peerAs))));
+            p.GetValue(alone), new Bgp(p.GetValue(bgp) ?? [], p.GetValue(ownAs), p.GetValue(peerAs)),
+            p.GetValue(gateway)));
         int usage = BuoyWord.Parse(root, args).Invoke();
         return usage != 0 ? usage : status;
     }
 
-    private static int Init(string? floating, string? crm, string cluster, string? node, bool alone, Bgp bgp)
+    private static int Init(
+        string? floating, string? crm, string cluster, string? node, bool alone, Bgp bgp, string? gateway)
     {
         if (ProcessControl.EffectiveUser != 0)
         {
             return Fail("only root can write /etc and start services");
         }
 
-        UdpAddress? vip = floating is null ? null : UdpAddress.Parse(floating.Split('/')[0]);
-        if (floating is not null && (vip is null || floating.Split('/') is [_, var length, ..]
-            && (!int.TryParse(length, out int bits) || bits < 0 || bits > (vip.Value.IsV6 ? 128 : 32))))
+        var vip = AddressOf(floating);
+        if (floating is not null && vip is null)
         {
             return Fail($"--address is '{floating}', expected an IP address, as in 192.0.2.10 or 192.0.2.10/24");
+        }
+
+        if (gateway is not null && (AddressOf(gateway) is not { } inner || inner.IsV6 != vip?.IsV6 || inner == vip))
+        {
+            return Fail($"--server-gateway is '{gateway}', expected a second IP address of the family of --address");
         }
 
         if (crm is not null && (floating is not null || !File.Exists(crm)))
@@ -84,7 +95,7 @@ internal static class InitCommand
         }
 
         if (bgp.Routers.Length > 0 && !BirdFile.Install("init", BirdFile.Text(bgp.As,
-            [.. bgp.Routers.Select(r => new BgpNeighbour(IPAddress.Parse(r), bgp.PeerAs))], [IPAddress.Parse(own)])))
+            [.. bgp.Routers.Select(r => BgpNeighbour.Parse(r, bgp.PeerAs))], [IPAddress.Parse(own)])))
         {
             return 1;
         }
@@ -96,6 +107,7 @@ internal static class InitCommand
         WriteMissing(NodeFiles.Balancer, static () => Text(StarterFiles.HaproxyCfg));
         string? lines = crm is not null ? File.ReadAllText(crm)
             : floating is not null ? StarterFiles.ClusterCrm(floating, servesAlone, bgp.Routers.Length > 0) : null;
+        lines = gateway is null ? lines : lines + StarterFiles.ServerGateway(gateway);
         if (!ClusterStart.Service("init") || (lines is not null && !ClusterStart.Configure("init", lines)))
         {
             return 1;
@@ -106,8 +118,18 @@ internal static class InitCommand
             Console.WriteLine($"{floating.Split('/')[0]} is served by this node");
         }
 
+        if (gateway is not null)
+        {
+            Console.WriteLine(Check.ServerSegments.Route($"{vip}", $"{AddressOf(gateway)}"));
+        }
+
         return alone ? 0 : InviteCommand.Run([]);
     }
+
+    /// <summary>Of IP[/LENGTH]; null: it is not that.</summary>
+    private static UdpAddress? AddressOf(string? text) => text?.Split('/') is [var first, .. var rest]
+        && UdpAddress.Parse(first) is { } address && (rest is not [var length, ..]
+            || (int.TryParse(length, out int bits) && bits >= 0 && bits <= (address.IsV6 ? 128 : 32))) ? address : null;
 
     private sealed record Bgp(string[] Routers, uint As, uint PeerAs)
     {
@@ -115,6 +137,9 @@ internal static class InitCommand
             Routers.Length == 0 ? As + (ulong)PeerAs > 0 ? "--as and --peer-as need --bgp" : null
             : Array.Find(Routers, static r => UdpAddress.Parse(r) is null) is { } wrong
                 ? $"--bgp is '{wrong}', expected the IP address of a router"
+            : Array.Find(Routers, static r => BgpNeighbour.Parse(r, 0) is var n && (n.Interface is { } name
+                ? !UdpInterfaces.List().Any(i => i.Name == name) : n.Address.IsIPv6LinkLocal)) is { } local
+                ? $"--bgp is '{local}', expected an interface of this machine after it, as in fe80::1%eth0"
             : As == 0 || PeerAs == 0 ? "--bgp needs --as and --peer-as, each a number from 1 to 4294967295"
             : floating is { } f && Routers.All(r => UdpAddress.Parse(r)!.Value.IsV6 != f.IsV6)
                 ? $"--bgp names no router with an {(f.IsV6 ? "IPv6" : "IPv4")} address, as the floating IP has"

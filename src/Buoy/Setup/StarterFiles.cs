@@ -99,6 +99,14 @@ internal static class StarterFiles
             """;
     }
 
+    /// <summary>A floating IP on the servers' segment, through which they reach that of <see cref="ClusterCrm"/>.
+    /// </summary>
+    public static string ServerGateway(string address) => $"""
+        primitive server-gateway IPaddr2 params ip={address.Replace("/", " cidr_netmask=")} op monitor interval=20s
+        colocation server-gateway-follows inf: server-gateway address
+
+        """;
+
     /// <summary>
     /// A corosync.conf with one more node; the text itself where it has no node list (members find each other by
     /// multicast) or has the node already.
