@@ -48,6 +48,8 @@ internal sealed class BalancerSupervisor(
     /// <summary>The process of the resource; null: it is not started here, or has died.</summary>
     public BalancerProcess? Started { get => field == _current ? field : null; private set; }
 
+    public IReadOnlyList<int> Listeners => _listeners;
+
     /// <summary>Why no balancer listens here; null: one does.</summary>
     public string? Obstacle => _current is { HangsForMs: null }
         ? _links?.IsCatchingUp == true ? $"its balancer {resource} is catching up with the runtime state" : null

@@ -28,6 +28,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable
         {
             node.BalancerFault = () => Fault;
             node.BalancerObstacle = resource => SupervisorOf(resource).Obstacle;
+            node.BalancerSockets = resource => SupervisorOf(resource).Listeners;
             node.Changed += () => _supervisors.Values.ToList().ForEach(static s => s.Follow());
         }
     }

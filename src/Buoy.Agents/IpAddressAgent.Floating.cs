@@ -243,9 +243,10 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             Announce = (present, may, packet) => _known.GetValueOrDefault(id, p) is var now
                 ? Announcement(id, now, present, now.ArpCount, may, packet) : null,
             IsMember = mac => _node.Members.ContainsKey(mac),
+            IsAlone = () => _node.ServesAlone,
             OwnPorts = () => options.Splice?.Ports,
         }, terms)), this, settings, drain);
-        _links!.Watch(link, p.Address.AddressFamily);
+        _links!.Watch(link, p.Address.AddressFamily, _nft);
         return host;
     }
 

@@ -150,6 +150,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
 
         _held.Clear();
+        _links?.Dispose();
         DisposeHosts();
         FirstClients.Dispose();
         foreach (var sender in _senders.Values)
@@ -158,7 +159,6 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
 
         _senders.Clear();
-        _links?.Dispose();
         _monitor?.Dispose();
         _stack?.Dispose();
     }

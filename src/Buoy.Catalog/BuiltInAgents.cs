@@ -65,9 +65,9 @@ public static class BuiltInAgents
                 "How many probes, 40 ms apart, must get no response; five if the segment loses packets."),
             Flag("early_takeover", true, "Take over before the cluster has decided",
                 "When the active node has been out of contact for 300 ms (with a witness: 700 ms), the passive node "
-                    + "takes over while the cluster still waits for the token. Only the built-in balancer may be tied "
-                    + "to the floating IP; it then listens on the passive node too. \"buoy check\" reports "
-                    + "both times."),
+                    + "takes over while the cluster still waits for the token. Only checks and the built-in balancer "
+                    + "may be tied to the floating IP; the balancer then listens on the passive node too. "
+                    + "\"buoy check\" reports both times."),
             Flag("move_to_fittest", true, "Leave a node that cannot serve",
                 "The floating IP moves when its node lacks a gateway, a route, servers, descriptors or a disk, and "
                     + "another node lacks less. This applies only where an early takeover is allowed. "

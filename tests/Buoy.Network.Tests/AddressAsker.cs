@@ -29,9 +29,10 @@ internal sealed class AddressAsker : IDisposable
     /// Whether a probe is answered. The kernel mostly does so while the packet is sent; little patience is for a caller
     /// whose loop must turn and who asks again.
     /// </summary>
-    public bool Answers(int patienceMs = 50)
+    public bool Answers(int patienceMs = 50, IPAddress? from = null)
     {
-        Assert.Equal(0, _socket.Send(ArpPacket.Probe(_link.Mac, _address).ToBytes(), ArpPacket.BroadcastMac));
+        var request = ArpPacket.Probe(_link.Mac, _address) with { SenderAddress = from ?? IPAddress.Any };
+        Assert.Equal(0, _socket.Send(request.ToBytes(), ArpPacket.BroadcastMac));
         long end = EventLoop.Now + patienceMs;
         do
         {

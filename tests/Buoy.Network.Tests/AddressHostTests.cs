@@ -57,6 +57,38 @@ public sealed class AddressHostTests
         Assert.Empty(t.Session.Resources());
     });
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void LastNode_WithoutItsLease_AnswersUntilAnotherProbesOrAnnounces(bool probes) => Run(Vip, t =>
+    {
+        _ = new KernelLease(t.Session, "last", Vip);
+        NetNamespace.Ip("addr add 10.9.0.20/24 dev v0");
+        using var asker = new AddressAsker(Vip);
+        var client = IPAddress.Parse("10.9.0.77");
+        Assert.False(asker.Answers(from: client));
+        new LastNodeLease(t.Session, new LastNodeRules("last", Vip), () => true).OnRenewed(1000);
+        Assert.True(asker.Answers(60_000, client));
+        Assert.False(asker.Answers(from: probes ? null : Vip));
+        Assert.False(asker.Answers(from: client));
+    });
+
+    [Fact]
+    public void Response_ComesFromTheAddressThatWasAsked() => NetNamespace.Run(() =>
+    {
+        using var server = UdpSocket.Open(new UdpEndpoint(UdpAddress.Of(IPAddress.Any), 5403), 4096, false);
+        server.LearnDestinations();
+        using var client = new UdpClient(new IPEndPoint(IPAddress.Loopback, 0));
+        IPEndPoint? asked = IPEndPoint.Parse("10.9.0.2:5403"), from = null;
+        client.Send([1], asked);
+        UdpSocket.Request request = default;
+        Assert.True(SpinWait.SpinUntil(() => server.ReceiveRequest(new byte[8], out request) == 1, 60_000));
+        server.Respond([2], request);
+        client.Client.ReceiveTimeout = 60_000;
+        Assert.Equal([2], client.Receive(ref from));
+        Assert.Equal(asked, from);
+    });
+
     [Fact]
     public void LinkAddressChanged_IsAnnouncedWithTheNewOne() => Run(Vip, t =>
     {

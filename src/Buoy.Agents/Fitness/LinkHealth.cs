@@ -3,6 +3,7 @@ using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.Announcing;
 using Buoy.Network.Fitness;
+using Buoy.Network.GuardHost;
 
 namespace Buoy.Agents.Fitness;
 
@@ -16,13 +17,19 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
 
     private readonly Dictionary<int, (long Since, bool WasAlone)> _carrierLost = [];
     private readonly Dictionary<(int Link, AddressFamily Family), SegmentWatch> _segments = [];
+    private readonly List<(int Link, IDisposable Watch)> _others = [];
     private EventLoop.LoopTimer? _look;
 
-    public void Watch(LinkInfo link, AddressFamily family)
+    public void Watch(LinkInfo link, AddressFamily family, NftSession? rules)
     {
         if (!_segments.ContainsKey((link.Index, family)))
         {
             _segments[(link.Index, family)] = new(loop, stack, options.Addresses!, link.Index, family);
+            _others.Add((link.Index, new PortWatch(loop, stack, options.Addresses!, new(link.Index, family))));
+            if (rules is not null)
+            {
+                _others.Add((link.Index, new SynCopies(loop, rules, options.Addresses!, new(link.Index, family))));
+            }
         }
     }
 
@@ -39,6 +46,8 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
             if (gone && _segments.Remove(place))
             {
                 watch.Dispose();
+                _others.FindAll(o => o.Link == link.Index).ForEach(static o => o.Watch.Dispose());
+                _ = _others.RemoveAll(o => o.Link == link.Index);
             }
         }
     }
@@ -75,6 +84,7 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
     {
         _look?.Cancel();
         _segments.Values.ToList().ForEach(static s => s.Dispose());
+        _others.ForEach(static o => o.Watch.Dispose());
     }
 
     /// <summary>Each other node has no carrier either, or is out of contact and takes over by itself if it can.

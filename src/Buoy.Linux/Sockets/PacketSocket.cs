@@ -115,6 +115,10 @@ public sealed unsafe partial class PacketSocket : IDisposable
         ]);
     }
 
+    /// <summary>SO_RCVBUFFORCE, or as much as rmem_max allows.</summary>
+    public void SetReceiveBuffer(int bytes) =>
+        _ = setsockopt(Fd, 1, 33, &bytes, sizeof(int)) == 0 ? 0 : setsockopt(Fd, 1, 8, &bytes, sizeof(int));
+
     /// <summary>A socket receives only what the program of <see cref="Filter"/> steps lets through.</summary>
     internal static void Attach(int fd, ReadOnlySpan<ulong> program)
     {

@@ -55,7 +55,13 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
     /// Linux's NAT does not translate an ACK outside the window, but it passes a SYN-ACK. The client responds to that
     /// with an ACK too (RFC 5961 section 4.2).
     /// </param>
-    public int Provoke(ushort port, IPAddress client, ushort clientPort, bool withSyn = false)
+    public int Provoke(ushort port, IPAddress client, ushort clientPort, bool withSyn = false) =>
+        Send(port, client, clientPort, (byte)(AckFlag | (withSyn ? SynFlag : 0)));
+
+    /// <summary>Returns 0 or an errno(3). The kernel resets the response.</summary>
+    public int SendSyn(ushort port, IPAddress to, ushort toPort) => Send(port, to, toPort, SynFlag);
+
+    private int Send(ushort port, IPAddress client, ushort clientPort, byte flags)
     {
         byte[] from = _from, to = client.GetAddressBytes();
         byte* b = stackalloc byte[LongestIPHeader + HeaderBytes];
@@ -72,7 +78,7 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
         BinaryPrimitives.WriteUInt16BigEndian(segment, port);
         BinaryPrimitives.WriteUInt16BigEndian(segment[2..], clientPort);
         segment[12] = HeaderBytes / 4 << 4;
-        segment[13] = (byte)(AckFlag | (withSyn ? SynFlag : 0));
+        segment[13] = flags;
         BinaryPrimitives.WriteUInt16BigEndian(segment[16..], Checksum(segment, from, to));
         byte* address = stackalloc byte[28];
         int length = Address(address, to);

@@ -111,6 +111,26 @@ public static unsafe partial class TcpNumbers
         return getpeername(fd, address, &length) == 0 && Read(address) is { } remote ? (local, remote) : null;
     }
 
+    /// <summary>Where a socket listens (null: not by IP), and how many connections wait for accept(2).</summary>
+    public static (System.Net.IPEndPoint? At, uint Waiting) Listener(int fd)
+    {
+        const int unacknowledgedAt = 24;
+        byte* address = stackalloc byte[28];
+        uint length = 28;
+        return InfoAt(fd, unacknowledgedAt) is { } waiting && getsockname(fd, address, &length) == 0
+            ? (Read(address), waiting) : default;
+    }
+
+    /// <summary>How many segments have arrived, a reset too.</summary>
+    public static uint SegmentsIn(int fd) => InfoAt(fd, 140) ?? 0;
+
+    private static uint? InfoAt(int fd, uint offset)
+    {
+        uint length = offset + sizeof(uint);
+        byte* info = stackalloc byte[(int)length];
+        return getsockopt(fd, IPPROTO_TCP, TCP_INFO, info, &length) == 0 ? *(uint*)(info + offset) : null;
+    }
+
     private static System.Net.IPEndPoint? Read(byte* address)
     {
         int port = (address[2] << 8) | address[3];

@@ -27,6 +27,7 @@ public sealed class SegmentWatch : IDisposable
     private readonly (int Link, AddressFamily Family) _place;
     private readonly NeighbourProbe _probe;
     private readonly Responses _gateway = new(), _segment = new();
+    private readonly PacketLoss _loss = new();
     private List<(AddressHost Host, LinuxAddressKernel Kernel)> _addresses = [];
     private EventLoop.LoopTimer _timer;
     private long _askedAt;
@@ -167,6 +168,7 @@ public sealed class SegmentWatch : IDisposable
 
         if (isAwaited)
         {
+            _loss.OnResponse(misses);
             Plan(CalmMs - (EventLoop.Now % CalmMs));
         }
 
@@ -177,6 +179,16 @@ public sealed class SegmentWatch : IDisposable
             if (isGateway)
             {
                 _node.Fitness.Pass(new(host.Resource, Need.Gateway));
+            }
+
+            if (_loss.IsLight)
+            {
+                _node.Fitness.Pass(new(host.Resource, Need.Loss));
+            }
+            else if (_loss.IsHeavy)
+            {
+                _node.Fitness.Fail(new(host.Resource, Need.Loss), $"many packets on {kernel.Link.Name} are lost",
+                    Certainty.Relative);
             }
 
             if (misses > SuspectMisses)

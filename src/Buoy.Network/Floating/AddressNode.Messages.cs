@@ -10,7 +10,7 @@ public sealed partial class AddressNode
     /// <summary>First bytes of messages in the ring. Release 6d3d760d ignores those of ours with the second.</summary>
     public const byte WordMark = 3, StatusMark = 6;
 
-    private const byte KeyKind = 1, StatusKind = 2, FitnessKind = 3;
+    private const byte KeyKind = 1, StatusKind = 2, FitnessKind = 3, PortsKind = 4;
 
     /// <summary>A lease that was granted before the right became short is over after this.</summary>
     private const int PromiseAfterMs = 1000;
@@ -35,6 +35,9 @@ public sealed partial class AddressNode
 
     /// <summary><see cref="WantsWitness"/> has changed.</summary>
     public event Action? WitnessWanted;
+
+    /// <summary>Another node's <see cref="ReportPorts"/>.</summary>
+    internal event Action<uint, byte[]>? PortsReported;
 
     /// <summary>Sends to all members, in the ring's order.</summary>
     public Action<byte[]> SendOrdered { get; set; } = static _ => { };
@@ -66,13 +69,7 @@ public sealed partial class AddressNode
     public bool WantsWitness => _wantsWitness;
 
     /// <summary>What this node lacks for serving.</summary>
-    public NodeFitness Fitness => field ??= new(() => Clock, message =>
-    {
-        if (_sendsStatuses && Nodes.Count > 1)
-        {
-            SendOrdered([StatusMark, FitnessKind, .. message]);
-        }
-    });
+    public NodeFitness Fitness => field ??= new(() => Clock, message => Tell(FitnessKind, message));
 
     internal Heartbeats Heartbeats { get; } = new(RandomNumberGenerator.GetBytes(Heartbeats.KeyBytes));
 
@@ -141,6 +138,10 @@ public sealed partial class AddressNode
         {
             Fitness.Hear(sender, message[2..]);
         }
+        else if (message is [_, PortsKind, ..])
+        {
+            PortsReported?.Invoke(sender, message[2..].ToArray());
+        }
         else if (message is [_, StatusKind, ..] && _current.Contains(sender))
         {
             if (StatusMessage.Read(message[2..]) is not { } m)
@@ -202,6 +203,16 @@ public sealed partial class AddressNode
         {
             SendOrdered([StatusMark, StatusKind,
                 .. new StatusMessage(host.Resource, ++_number, host.Status, host.Details).Write()]);
+        }
+    }
+
+    internal void ReportPorts(byte[] report) => Tell(PortsKind, report);
+
+    private void Tell(byte kind, byte[] message)
+    {
+        if (SendsClients)
+        {
+            SendOrdered([StatusMark, kind, .. message]);
         }
     }
 

@@ -121,6 +121,9 @@ public sealed partial class AddressNode
     /// <summary>Why a balancer resource does not listen on this node; null: it does.</summary>
     public Func<string, string?> BalancerObstacle { get; set; } = static _ => null;
 
+    /// <summary>The descriptors of a balancer resource's listening sockets.</summary>
+    public Func<string, IEnumerable<int>> BalancerSockets { get; set; } = static _ => [];
+
     /// <summary>Something is being started on this node.</summary>
     public Func<bool> IsBusy { get; set; } = static () => false;
 
@@ -140,6 +143,9 @@ public sealed partial class AddressNode
 
     /// <summary>How often an address has come to this node or left it.</summary>
     internal long Handovers { get; set; }
+
+    /// <summary>No other node is in the view, and this one needs nobody's consent to serve.</summary>
+    public bool ServesAlone => Nodes.Count == 1 && Denied is null && LeaseUntil() == long.MaxValue;
 
     /// <summary>An address is this node's, though perhaps silent for a moment.</summary>
     public bool HoldsAny => Array.Exists(_all, static h => h.IsOwn);

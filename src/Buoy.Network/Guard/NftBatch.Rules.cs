@@ -24,14 +24,14 @@ internal sealed partial class NftBatch
     /// Adds a set that packets may change themselves, of at most <paramref name="size"/> elements that run out after
     /// <paramref name="ms"/>, unless each says otherwise.
     /// </summary>
-    public void AddChangingSet(byte family, string table, string set, uint keyBytes, uint size, long ms)
+    /// <param name="type">Of the key, for nft's output; 4 is an integer.</param>
+    public void AddChangingSet(byte family, string table, string set, uint keyBytes, uint size, long ms, uint type = 4)
     {
-        const uint integer = 4;
         int at = Begin(Command(NewSet), Create, family, 0);
         Text(1, table);
         Text(2, set);
         Number(3, TimeoutFlag | EvaluatedFlag);
-        Number(4, integer);
+        Number(4, type);
         Number(5, keyBytes);
         int description = BeginNest(9);
         Number(1, size);
@@ -75,9 +75,9 @@ internal sealed partial class NftBatch
     }
 
     /// <summary>Appends a rule; <paramref name="body"/> adds its expressions in order.</summary>
-    public void AddRule(byte family, string table, string chain, Action body)
+    public void AddRule(byte family, string table, string chain, Action body, bool isFirst = false)
     {
-        int at = Begin(Command(NewRule), Create | Append, family, 0);
+        int at = Begin(Command(NewRule), isFirst ? Create : (ushort)(Create | Append), family, 0);
         Text(1, table);
         Text(2, chain);
         int list = BeginNest(4);
@@ -182,6 +182,38 @@ internal sealed partial class NftBatch
         Number(4, FirstRegister + register);
         Long(6, ms);
     });
+
+    /// <summary>Expression: removes the key from the set.</summary>
+    public void Delete(string set, uint register) => Expression("dynset", () =>
+    {
+        const uint delete = 2;
+        Text(1, set);
+        Number(3, delete);
+        Number(4, FirstRegister + register);
+    });
+
+    /// <summary>Expression: the rule goes on for so many packets a second, and as many in a burst.</summary>
+    public void Limit(uint packets) => Expression("limit", () =>
+    {
+        Long(1, packets);
+        Long(2, 1);
+        Number(3, packets);
+    });
+
+    /// <summary>Expressions: the rule goes on only where the packet has these bytes. They stay in register 0.</summary>
+    public void Match(NftMatch match)
+    {
+        if (match.Base is { } header)
+        {
+            Load(header, match.Offset, (uint)match.Value.Length, 0);
+        }
+        else
+        {
+            LoadMeta(match.Offset, 0);
+        }
+
+        Compare(0, match.Value);
+    }
 
     /// <summary>Expressions: writes bytes into the packet, by way of a register.</summary>
     /// <param name="checksumAt">Where the header has a checksum that must follow; null: none changes.</param>

@@ -130,61 +130,13 @@ internal sealed partial class NftBatch
     /// Appends a rule: packets that match all of <paramref name="matches"/> are dropped, unless the key of the last
     /// match is in the set.
     /// </summary>
-    public void AddDropUnlessIn(byte family, string table, string chain, string set, params NftMatch[] matches)
-    {
-        int at = Begin(Command(NewRule), Create | Append, family, 0);
-        Text(1, table);
-        Text(2, chain);
-        int list = BeginNest(4);
-        foreach (var match in matches)
+    public void AddDropUnlessIn(byte family, string table, string chain, string set, params NftMatch[] matches) =>
+        AddRule(family, table, chain, () =>
         {
-            if (match.Base is { } where)
-            {
-                Expression("payload", () =>
-                {
-                    Number(1, 1);
-                    Number(2, (uint)where);
-                    Number(3, match.Offset);
-                    Number(4, (uint)match.Value.Length);
-                });
-            }
-            else
-            {
-                Expression("meta", () =>
-                {
-                    Number(2, match.Offset);
-                    Number(1, 1);
-                });
-            }
-
-            Expression("cmp", () =>
-            {
-                Number(1, 1);
-                Number(2, 0);
-                int data = BeginNest(3);
-                Attribute(1, match.Value);
-                EndNest(data);
-            });
-        }
-
-        Expression("lookup", () =>
-        {
-            Text(1, set);
-            Number(2, 1);
-            Number(5, 1);
+            Array.ForEach(matches, Match);
+            Lookup(set, 0, inside: false);
+            End(Verdict.Drop);
         });
-        Expression("immediate", () =>
-        {
-            Number(1, 0);
-            int data = BeginNest(2);
-            int verdict = BeginNest(2);
-            Number(1, 0);
-            EndNest(verdict);
-            EndNest(data);
-        });
-        EndNest(list);
-        End(at);
-    }
 
     /// <summary>Adds an element that runs out after <paramref name="ms"/>.</summary>
     public void AddElement(byte family, string table, string set, byte[] key, long ms)

@@ -178,7 +178,7 @@ public sealed class NftSession : IDisposable
         }
 
         return [.. names.Where(static n => n.StartsWith(LeaseRules.Prefix, StringComparison.Ordinal)
-                && !n.EndsWith(TunnelRules.Mark, StringComparison.Ordinal))
+                && !n.Contains('/'))
             .Select(static n => n[LeaseRules.Prefix.Length..].Split(ForwardRules.Mark)[0]).Distinct()];
     }
 

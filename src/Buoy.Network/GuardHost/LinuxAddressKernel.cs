@@ -35,6 +35,9 @@ public sealed record AddressKernelOptions
 
     public required Func<LinkAddress, bool> IsMember { get; init; }
 
+    /// <inheritdoc cref="AddressNode.ServesAlone"/>
+    public Func<bool> IsAlone { get; init; } = static () => false;
+
     /// <inheritdoc cref="KernelForwarding.OwnPorts"/>
     public Func<(int First, int Last)?>? OwnPorts { get; init; }
 
@@ -59,12 +62,14 @@ public sealed class LinuxAddressKernel : IAddressKernel
     private readonly KernelForwarding? _forwarding;
     private readonly NeighbourProbe _neighbours;
     private readonly IdleConnections _idle;
+    private readonly LastNodeLease? _lastNode;
     private readonly byte[] _buffer = new byte[512];
     private GuardWire _wire;
     private AddressHost? _host;
     private IAddressLease? _lease;
     private PacketSocket? _socket, _prober;
     private SynListener? _syns;
+    private bool _areSynsCopied;
     private Announcer? _announcer;
 
     /// <summary>Probes for this node's own address. Who answers those too is the network, and no owner.</summary>
@@ -89,6 +94,8 @@ public sealed class LinuxAddressKernel : IAddressKernel
             Hints = () => _host?.PeersNeighbours ?? [],
         };
         _idle = new IdleConnections(loop, options.Sockets);
+        _lastNode = options is { Kind: AnnounceKind.Arp, Session: { } rules }
+            ? new LastNodeLease(rules, new LastNodeRules(options.Resource, Address), options.IsAlone) : null;
     }
 
     public LinkInfo Link { get; private set; }
@@ -113,6 +120,19 @@ public sealed class LinuxAddressKernel : IAddressKernel
 
     /// <summary>Null: the address is not announced by this node.</summary>
     internal Reminders? Reminders { get; private set; }
+
+    internal bool HasTunnel => _options.Tunnel is not null;
+
+    /// <summary>While <see cref="SynCopies"/> reach the other nodes, this daemon need not hear the SYNs.</summary>
+    internal void SetSynsCopied(bool areCopied)
+    {
+        _areSynsCopied = areCopied;
+        if (areCopied)
+        {
+            _syns?.Dispose();
+            _syns = null;
+        }
+    }
 
     public void Attach(AddressHost host) => _host = host;
 
@@ -238,7 +258,13 @@ public sealed class LinuxAddressKernel : IAddressKernel
     {
         try
         {
-            return _lease?.Renew(ms, until) == true;
+            if (_lease?.Renew(ms, until) != true)
+            {
+                return false;
+            }
+
+            _lastNode?.OnRenewed(ms);
+            return true;
         }
         catch (LinuxException)
         {
@@ -252,6 +278,7 @@ public sealed class LinuxAddressKernel : IAddressKernel
         _announcer?.Dispose();
         Reminders = null;
         _lease?.Drop(openMs);
+        _lastNode?.OnDropped();
     }
 
     public void SetAddress(bool isThere)
@@ -263,6 +290,7 @@ public sealed class LinuxAddressKernel : IAddressKernel
         else
         {
             _options.Remove();
+            _lastNode?.End();
         }
     }
 
@@ -309,7 +337,7 @@ public sealed class LinuxAddressKernel : IAddressKernel
     public IReadOnlyCollection<FlowKey> Established() => _options.Sockets.Open(Address, closing: true);
 
     public void AwaitNewClients(Action<IReadOnlyList<FlowKey>> heard) =>
-        (_syns ??= new SynListener(_loop, Address)).Await(heard);
+        (_syns ??= _areSynsCopied ? null : new SynListener(_loop, Address))?.Await(heard);
 
     public IReadOnlyCollection<ushort> OpenPorts() =>
         [.. _options.Sockets.OpenPorts(Address).Where(port => port != _options.AnnouncerPort)];

@@ -13,11 +13,14 @@ namespace Buoy.Network.GuardHost;
 /// </summary>
 internal sealed class SynListener : IDisposable
 {
+    /// <summary>The longest IPv4 header, and the ports.</summary>
+    public const int PacketBytes = 64;
+
     private const int IPv6HeaderBytes = 40;
     private readonly EventLoop _loop;
     private readonly PacketSocket _socket;
     private readonly bool _isV4;
-    private readonly byte[] _packet = new byte[64];
+    private readonly byte[] _packet = new byte[PacketBytes];
     private Action<IReadOnlyList<FlowKey>>? _heard;
 
     /// <exception cref="LinuxException">No packet socket can be opened.</exception>
@@ -25,6 +28,13 @@ internal sealed class SynListener : IDisposable
     {
         (_loop, _isV4) = (loop, address.AddressFamily == AddressFamily.InterNetwork);
         _socket = PacketSocket.OpenForSyns(address.GetAddressBytes());
+    }
+
+    public static FlowKey FlowOf(byte[] packet, bool v4)
+    {
+        var tcp = packet.AsSpan(v4 ? (packet[0] & 15) * 4 : IPv6HeaderBytes);
+        return FlowKey.Of(v4 ? packet.AsSpan(12, 4) : packet.AsSpan(8, 16),
+            BinaryPrimitives.ReadUInt16BigEndian(tcp), BinaryPrimitives.ReadUInt16BigEndian(tcp[2..]));
     }
 
     /// <inheritdoc cref="IAddressKernel.AwaitNewClients"/>
@@ -49,9 +59,7 @@ internal sealed class SynListener : IDisposable
         var flows = new List<FlowKey>();
         while (flows.Count < NewClients.AtOnce && _socket.Receive(_packet) >= 0)
         {
-            var tcp = _packet.AsSpan(_isV4 ? (_packet[0] & 15) * 4 : IPv6HeaderBytes);
-            flows.Add(FlowKey.Of(_isV4 ? _packet.AsSpan(12, 4) : _packet.AsSpan(8, 16),
-                BinaryPrimitives.ReadUInt16BigEndian(tcp), BinaryPrimitives.ReadUInt16BigEndian(tcp[2..])));
+            flows.Add(FlowOf(_packet, _isV4));
         }
 
         if (flows.Count > 0 && _heard is { } heard)

@@ -44,14 +44,16 @@ public sealed class Tunnel(
     }
 
     /// <summary>
-    /// Linux does not fragment VXLAN over IPv6. So peers of an IPv6 address are told to send segments that fit, before
-    /// any connection begins.
+    /// Linux does not fragment VXLAN over IPv6, and some networks drop IPv4 fragments. So peers are told to send
+    /// segments that fit, before any connection begins. IPv4 makes do with fragments where the kernel refuses that.
     /// </summary>
     public void LimitSegments(LinkInfo link)
     {
-        const int tunnelBytes = 70, headerBytes = 60;
-        if (address.AddressFamily == AddressFamily.InterNetworkV6 && session.Run(s => TunnelRules.LimitSegments(
-            s, resource, address, link.Mtu - tunnelBytes - headerBytes, session.TableFlags)) is not 0 and var errno)
+        const int tunnelBytes = 70;
+        bool v4 = address.AddressFamily == AddressFamily.InterNetwork;
+        int errno = session.Run(s => TunnelRules.LimitSegments(
+            s, resource, address, link.Mtu - tunnelBytes - (v4 ? 40 : 60), session.TableFlags));
+        if (errno != 0 && !v4)
         {
             throw new LinuxException("nf_tables: the tunnel's MSS", errno);
         }

@@ -8,13 +8,13 @@ namespace Buoy.Network.GuardHost;
 /// <code>
 /// table inet buoy-vip/tunnel   { input: UDP to the port, with this tunnel's id, from no node: drop }
 /// table netdev buoy-vip/tunnel { ingress of the device: drop. What is for the floating IP has left before, by tc }
-/// table ip6 buoy-vip/tunnel    { output: a SYN from the floating IP offers a smaller MSS }
+/// table ip[6] buoy-vip/tunnel  { output: a SYN from the floating IP offers a smaller MSS }
 /// </code>
 /// </summary>
 internal static class TunnelRules
 {
     /// <summary>After a resource's name in the names of the tables. No resource's name has a slash.</summary>
-    public const string Mark = "/tunnel";
+    private const string Mark = "/tunnel";
 
     private const byte FamilyInet = 1, Udp = 17;
     private const uint LocalIn = 1, MetaFamily = 15, MetaTransport = 16, IdAt = 12;
@@ -23,24 +23,25 @@ internal static class TunnelRules
     public static (byte Family, string Table)[] Tables(string resource) => [(FamilyInet, TableOf(resource))];
 
     public static NftBatch Lift(uint sequence, string resource) =>
-        Without(sequence, resource, FamilyInet, NftBatch.FamilyNetdev, NftBatch.FamilyIPv6);
+        Without(sequence, resource, FamilyInet, NftBatch.FamilyNetdev, NftBatch.FamilyIPv4, NftBatch.FamilyIPv6);
 
     public static NftBatch LimitSegments(uint sequence, string resource, IPAddress address, int mss, uint flags)
     {
         const uint localOut = 3, flagsAt = 13;
         const byte tcp = 6, syn = 2;
-        var (b, table) = (Without(sequence, resource, NftBatch.FamilyIPv6), TableOf(resource));
-        b.AddTable(NftBatch.FamilyIPv6, table, flags);
-        b.AddChain(NftBatch.FamilyIPv6, table, "out", localOut, 0);
-        b.AddRule(NftBatch.FamilyIPv6, table, "out", () =>
+        byte[] source = address.GetAddressBytes();
+        byte family = source.Length == 4 ? NftBatch.FamilyIPv4 : NftBatch.FamilyIPv6;
+        var (b, table) = (Without(sequence, resource, family), TableOf(resource));
+        b.AddTable(family, table, flags);
+        b.AddChain(family, table, "out", localOut, 0);
+        b.AddRule(family, table, "out", () =>
         {
             b.LoadMeta(MetaTransport, 0);
             b.Compare(0, [tcp]);
             b.Load(NftBase.Transport, flagsAt, 1, 0);
             b.Mask(0, [syn]);
             b.Compare(0, [syn]);
-            b.Load(NftBase.Network, 8, 16, 0);
-            b.Compare(0, address.GetAddressBytes());
+            b.Match(new(NftBase.Network, source.Length == 4 ? 12u : 8u, source));
             b.LowerMss(mss, 0);
         });
         return b;

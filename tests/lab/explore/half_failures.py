@@ -5,7 +5,8 @@ import time
 
 from ..faults import Lasting, fault
 from ..machine import Machine
-from .site import SERVER_PORTS, Site
+from ..traffic import PORTS
+from .site import CANARY_PORT, SERVER_PORTS, Site
 
 
 def _between(one: str, *others: str) -> list[str]:
@@ -17,6 +18,14 @@ def port_dead(site: Site, node: Machine) -> Lasting:
     """The port towards the clients keeps its carrier and forwards nothing."""
     with site.front.blocked(node):
         yield
+
+
+@fault
+def port_closed(_: Site, node: Machine) -> Lasting:
+    """The node's firewall lets no new client in."""
+    node.rules("input", f"tcp flags == syn tcp dport { {*PORTS.values(), CANARY_PORT} } drop", table="inet closed")
+    yield
+    node.run("nft", "delete", "table", "inet", "closed", check=False)
 
 
 @fault

@@ -6,7 +6,7 @@ from ..machine import Machine
 from ..stack import COROSYNC_CONF, HAPROXY_CFG, RUNTIME_API, Keepalived, Rival, corosync_conf, keepalived_conf
 from ..system import HERE, REPOSITORY, WORK, Failure, certificate, require, sh
 from ..traffic import PORTS
-from .site import NODE_AS, ROUTER, ROUTER_AS, SERVER_PORTS, WITNESS, Site
+from .site import FLOATING, NODE_AS, ROUTER, ROUTER_AS, SERVER_PORTS, WITNESS, Site
 
 MAP, NOTES = "/etc/haproxy/runtime.map", "/etc/haproxy/applied.map"
 AWAIT_DAEMON = """#!/bin/sh
@@ -103,9 +103,13 @@ def _example(site: Site) -> None:
 def _init(site: Site) -> None:
     """As in the tutorial. Here no systemd starts the daemon for `buoy init`, so this does."""
     first = site.nodes[0]
+    options, gateway = f"--address {site.floating[0]}", site.address(site.inner, FLOATING)
+    if site.situation.server_gateway:
+        options += f" --server-gateway {gateway}"
+        site.servers.ip(f"route add {site.floating[0]} via {gateway}")
     first.write("/usr/bin/systemctl", AWAIT_DAEMON, 0o755)
     init = first.spawn(*first.inside("sh", "-c", "mkdir -p /run/systemd/system; PATH=/usr/bin:$PATH "
-                                     f"{_init_command(site, first)} --address {site.floating[0]}"))
+                                     f"{_init_command(site, first)} {options}"))
     require(20, first.file("/run/wanted").exists, "buoy init asks for the daemon")
     site.stack.enable(first)
     if init.wait(90):

@@ -49,7 +49,8 @@ class Site(Cluster):
         self.server_addresses = [self.address(self.inner, n + 1) for n in range(s.nodes)]
         if s.servers in ("segment", "routed"):
             network = FARM if s.servers == "routed" else self.inner
-            traffic.serve(self.attach(Host("servers"), network, SERVERS), **SERVER_PORTS)
+            self.servers = self.attach(Host("servers"), network, SERVERS)
+            traffic.serve(self.servers, **SERVER_PORTS)
             self.server_addresses = [self.address(network, SERVERS)] * 2
         old = Stack(release(RELEASES[-1])) if s.released and not isinstance(stack, Rival) else stack
         self.nodes = [Machine(f"n{n}", n, self._wire, (old if n == 2 else stack).layers())

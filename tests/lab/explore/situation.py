@@ -18,7 +18,7 @@ CHOICES: dict[str, tuple[object, ...]] = dict(
 # A node is alive but impaired, for long enough that an outage counts as lasting.
 HALF_FAILURES = ("port_dead", "gateway_lost", "route_lost", "server_link_lost", "peers_lost", "announcements_missed",
                  "boot_behind_blocked_port", "switch_restarts", "dies_with_router", "disk_read_only", "disk_hangs",
-                 "daemon_without_descriptors", "balancer_without_descriptors")
+                 "daemon_without_descriptors", "balancer_without_descriptors", "port_closed")
 # The nemesis draws the others too.
 CONDITIONS = (*HALF_FAILURES * 3, "disk_full", "drop_all", "drop_in", "drop_out", "drop_some", "unplug", "pause_daemon",
               "pause_balancer", "freeze", "bad_edit")
@@ -50,6 +50,7 @@ class Situation:
     protocol: str = "tcp"
     peers: str = "echo"
     automation: bool = False
+    server_gateway: bool = False  # not drawn: releases lack that option of buoy init
 
     @property
     def is_routed(self) -> bool:

@@ -1,0 +1,101 @@
+"""What the four verdicts do not see: needless moves, single clients, and what the operator is told."""
+import random
+import re
+import select
+import socket
+import time
+
+import pytest
+
+from lab.explore.half_failures import port_closed
+from lab.explore.site import BACK, FLOATING, SERVER_PORTS
+from lab.explore.verdict import Run, Situation
+from lab.stack import RUNTIME_API, Stack
+from lab.system import now, require, until
+from lab.traffic import PORTS, Client
+
+
+def start(**choices):
+    run = Run(Situation(**choices), Stack())
+    return run, run.site, run.active, run.site.next_to(run.active)
+
+
+def loss(node, percent):
+    return [f"{side} {node.name} numgen random mod 100 lt {percent}" for side in ("iifname", "oifname")]
+
+
+@pytest.mark.limit(900)
+@pytest.mark.parametrize("trouble", ["servers", "gateway", "loss", "servers gateway loss"])
+def test_no_needless_move(trouble, pytestconfig):
+    _, site, active, standby = start()
+    dice, end = random.Random(trouble), now() + (600 if pytestconfig.option.full else 40)
+    rules = {"servers": f"tcp dport {SERVER_PORTS['tcp']}", "gateway": "iifname router"}
+    log = standby.spawn("sh", "-c", f"exec ip monitor address >{standby.file('/run/addresses')}")
+    with site.front.dropping(*["numgen random mod 100 lt 5"] * ("loss" in trouble)):
+        while now() < end:
+            with site.front.dropping(*(rule for name, rule in rules.items() if name in trouble and dice.random() < .6)):
+                time.sleep(dice.choice((0.5, 1, 2, 4, 8, 15)))
+            assert site.floating[0] not in standby.file("/run/addresses").read_text()
+    assert site.owners() == [active]
+    active.shell("crm node standby")
+    require(30, lambda: site.floating[0] in standby.file("/run/addresses").read_text(), "a move is seen")
+    log.kill()
+
+
+def test_heavy_loss_moves_the_floating_ip():
+    _, site, active, standby = start(network="two")
+    with site.front.dropping(*loss(active, 25)):
+        require(90, lambda: site.owners() == [standby], "the floating IP moves")
+
+
+@pytest.mark.parametrize("action", ["drop", "reject"])
+def test_firewall_of_the_standby_is_named(action):
+    _, _, active, standby = start()
+    standby.rules("input", f"tcp dport {PORTS['tcp']} {action}")
+    require(10, lambda: f"{standby.name} cannot serve address: other nodes cannot connect to port {PORTS['tcp']}"
+            in active.shell("crm status"), "the status names the port")
+    standby.run("nft", "delete", "table", "inet", "test")
+    require(10, lambda: "Not Ready" not in active.shell("crm status"), "the status is clean again")
+
+
+def test_port_checks_reach_no_balancer_and_blame_no_sound_node():
+    _, site, active, standby = start()
+    assert re.search(r"^service,FRONTEND,,,0,0,", standby.shell(f"echo show stat | socat - {RUNTIME_API}"), re.M)
+    standby.rules("output", f"tcp dport {PORTS['tcp']} drop")
+    assert not until(8, lambda: "Not Ready" in active.shell("crm status"), 1)
+    for _ in zip(port_closed(site, active), port_closed(site, standby)):
+        assert not until(8, lambda: "Not Ready" in active.shell("crm status"), 1)
+    assert site.owners() == [active]
+
+
+@pytest.mark.parametrize("addressing", ["ipv4", "ipv6"])
+def test_clients_that_no_daemon_has_seen_get_their_reset(addressing):
+    _, site, active, _ = start(addressing=addressing, protocol="http")
+    assert "dup to" in active.run("nft", "list", "ruleset")
+    waiting = [site.client.socket(site.floating[0]) for _ in range(50)]
+    site.signal(active, site.stack.daemon, "STOP")
+    for client in waiting:
+        client.connect((site.floating[0], PORTS["http"]))
+    active.cut_power()
+    require(10, lambda: len(select.select(waiting, [], [], 0)[0]) == len(waiting), "each client is told")
+    assert all(client.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) for client in waiting)
+
+
+def test_remedy_of_buoy_check_protects_servers_on_a_second_interface():
+    _, site, active, _ = start(network="two")
+    advice = active.shell("buoy check").replace("ADDRESS", site.address(BACK, FLOATING))
+    commands = re.findall(r"'(crm configure [^']*servers-eth1[^']*)'", advice)
+    active.shell(" && ".join([*commands, "crm_resource --wait"]))
+    site.servers.ip(re.search(r"ip (route add .*)", advice)[1])
+    assert "no floating IP" not in active.shell("buoy check")
+    [owner], client = site.owners(), Client(site.client, [f"tcp@{site.floating[0]}"], 0.1)
+    client.open(["echo"])
+    require(10, lambda: re.search(r"\):\s+[1-9]\d* of", owner.shell("crm status")), "a connection is protected")
+    owner.cut_power()
+    time.sleep(6)
+    assert {c.why for c in client.end().connections} == {""}
+
+
+def test_init_protects_servers_on_a_second_interface():
+    run, *_ = start(steps="move A 3; wait 6; powercut B 6", network="two", server_gateway=True)
+    assert run.play().ended == 0
