@@ -17,7 +17,6 @@ internal sealed partial class IpAddressAgent : IAddressAgent
     /// <summary>MAC addresses of the interfaces, as they were last.</summary>
     private readonly Dictionary<int, LinkAddress> _stations = [];
     private readonly AddressNode? _node = options.Addresses;
-    private readonly List<Action> _arrivals = [];
     private HashSet<string> _leftRules = [];
     private SocketTable? _sockets;
     private NftSession? _nft;
@@ -41,7 +40,6 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         }
 
         _node.Clock = new LoopClock(loop);
-        _node.Changed += TellArrivals;
         _announcers = new Announcers(loop, options, _node, (id, problem) => ReadinessChanged(id, problem));
         _node.Deleted += id => _known.Remove(id);
         _node.Deleted += _announcers.Forget;
@@ -53,22 +51,6 @@ internal sealed partial class IpAddressAgent : IAddressAgent
 
         _monitor!.LinkChanged += OnLinkChanged;
         _monitor.AddressChanged += RemoveSecondOwner;
-    }
-
-    /// <summary>
-    /// A resource has been started on this node. True: an address that waited for it is arriving, and
-    /// <paramref name="done"/> is called when it is here.
-    /// </summary>
-    public bool WhenHere(Action done)
-    {
-        _node?.Turn();
-        if (_node?.Hosts.Any(static h => h.IsArriving) != true)
-        {
-            return false;
-        }
-
-        _arrivals.Add(done);
-        return true;
     }
 
     void IAddressAgent.OnFailure(string resource, string reason)
@@ -101,16 +83,6 @@ internal sealed partial class IpAddressAgent : IAddressAgent
 
     void IAddressAgent.Log(string resource, string topic, bool isProblem, string text) =>
         options.Log(new AgentLogLine(resource, topic, isProblem, text));
-
-    private void TellArrivals()
-    {
-        if (_arrivals.Count > 0 && !_node!.Hosts.Any(static h => h.IsArriving))
-        {
-            Action[] arrivals = [.. _arrivals];
-            _arrivals.Clear();
-            Array.ForEach(arrivals, static done => done());
-        }
-    }
 
     /// <summary>A guard works where neighbours are found by ARP or neighbour discovery.</summary>
     private bool IsGuarded(IpAddressParameters p, LinkInfo link) =>

@@ -23,7 +23,7 @@ public enum PollEvents : uint
 /// wake it. The balancer's data path does not use it: its shards have a poller of their own.
 /// </summary>
 /// <remarks>Only <see cref="Post"/> and <see cref="Stop"/> may be called from another thread.</remarks>
-public sealed unsafe partial class EventLoop : IDisposable
+public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
 {
     /// <summary>The pause after a failed accept(2). The client stays queued, so a retry at once would spin.</summary>
     public const int AcceptPauseMs = 100;
@@ -51,7 +51,7 @@ public sealed unsafe partial class EventLoop : IDisposable
     }
 
     /// <summary>A pending deadline; <see cref="Cancel"/> makes it never fire. Cancelling twice is allowed.</summary>
-    public sealed class LoopTimer
+    public sealed class LoopTimer : ILoopTimer
     {
         private readonly EventLoop _loop;
         private Action? _callback;
@@ -110,6 +110,14 @@ public sealed unsafe partial class EventLoop : IDisposable
             return (t.Seconds * 1_000_000) + (t.Nanos / 1000);
         }
     }
+
+    long ILoopClock.Now => Now;
+
+    long ILoopClock.NowMicros => NowMicros;
+
+    DateTimeOffset ILoopClock.Wall => DateTimeOffset.Now;
+
+    ILoopTimer ILoopClock.Schedule(long milliseconds, Action callback) => Schedule(milliseconds, callback);
 
     /// <summary>
     /// Watches <paramref name="fd"/>; the callback runs on the loop with what is ready. The loop does not own the

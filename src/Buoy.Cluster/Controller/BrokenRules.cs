@@ -11,4 +11,7 @@ internal enum BrokenRules
 
     /// <summary>A word on quorum counts also on a later ring than it was said of.</summary>
     BelievesOldQuorum = 2,
+
+    /// <summary>The leases of floating IPs are renewed whatever quorum says.</summary>
+    RenewsWithoutQuorum = 4,
 }

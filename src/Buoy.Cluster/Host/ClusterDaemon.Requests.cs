@@ -87,7 +87,7 @@ public sealed partial class ClusterDaemon
     private MembershipReport Membership()
     {
         var s = _engine.Status;
-        bool quorate = _witness.IsQuorate ?? s.Quorate;
+        bool quorate = _core.Witness.IsQuorate ?? s.Quorate;
         return new MembershipReport
         {
             NodeId = _engine.LocalNodeId,
@@ -126,7 +126,7 @@ public sealed partial class ClusterDaemon
                 .Where(static a => a.Node is not null)
                 .ToDictionary(static a => a.Resource, a => NameOf(a.Node!.Value, null)),
             Device = s.Device is var (brief, full) ? new DeviceReport(brief, full) : null,
-            Witness = _witness.Report(id => NameOf(id, null)),
+            Witness = _core.Witness.Report(id => NameOf(id, null)),
         };
     }
 }

@@ -1,10 +1,12 @@
 using System.Globalization;
+using System.Net;
 using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using Buoy.Agents;
 using Buoy.Cib.Persistence;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Alerts;
-using Buoy.Cluster.Controller.Fitness;
+using Buoy.Cluster.Daemon;
 using Buoy.Cluster.Sharing;
 using Buoy.Cluster.Witness;
 using Buoy.Control;
@@ -12,20 +14,18 @@ using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Membership.Configuration;
 using Buoy.Membership.Services;
-using Buoy.Network.Floating;
+using Buoy.Membership.Witness;
+using Buoy.Network.Guard;
 using Microsoft.Extensions.Logging;
 
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// One node's cluster daemon: a loop that owns the engine, the controller, the executor and the control socket.
-/// Everything but the writing of the CIB happens on it.
+/// One node's cluster daemon: a <see cref="DaemonCore"/> on a loop, with its files, sockets and signals.
+/// Everything but the writing of the CIB happens on that loop.
 /// </summary>
-public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
+public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDisposable
 {
-    /// <summary>While the ring's queue is full, look again after this long, ms.</summary>
-    private const long RetrySendMs = 2;
-
     /// <summary>What a start needed of the program is needed no more, ms.</summary>
     private const long StartIsOver = 3000;
 
@@ -42,9 +42,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
     private readonly DaemonServices _services;
     private readonly GuardHost? _guard;
     private readonly SpliceHost? _splice;
-    private readonly WitnessHost _witness;
+    private readonly DaemonCore _core;
     private readonly RunFolderKeeper _folder;
-    private readonly SleepGauge _sleep = new(EventLoop.Now);
     private readonly ReloadHost _reload;
     private readonly AcmeHost _acme;
     private readonly ReplicaHost? _replica;
@@ -52,13 +51,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
     private readonly CibWriter _writer;
     private readonly ParameterFiles _parameters;
     private readonly WatchdogKeeper? _watchdog;
-    private readonly EventQueue<ControllerEvent> _events;
-    private readonly Queue<byte[]> _outbox = new();
     private readonly List<PosixSignalRegistration> _signals = [];
     private readonly string _pidFile;
-    private EventLoop.LoopTimer? _timer;
-    private bool _retrying;
-    private bool _leaving;
     private bool _hasLeft;
     private bool _lacksWatchdog;
     private int _status;
@@ -86,18 +80,10 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
         _parameters = new ParameterFiles(options.RunFolder, text => Log.Controller(_log, LogTopic.Problem, text));
         _watchdog = options.Watchdog is null ? null
             : new WatchdogKeeper(loop, options.Watchdog, options.RunFolder, text => Log.Fatal(_log, text));
-        _controller = new ClusterController(new ControllerOptions
+        var parts = new DaemonParts(this, loop, _log, engine, executor, scheduler, options.Addresses);
+        var cib = load.Document?.Root ?? CibReplica.OfNewCluster();
+        _core = new DaemonCore(parts, parts.OptionsFor(cib, Guid.NewGuid().ToString()) with
         {
-            NodeId = engine.LocalNodeId,
-            NodeName = engine.LocalNodeName,
-            FormerNames = engine.FormerNodeNames,
-            ClusterName = engine.ClusterName,
-            ConfiguredNodes = [.. engine.ConfiguredNodes.Select(n => n.NodeId)],
-            TransitionUuid = Guid.NewGuid().ToString(),
-            Scheduler = new EarlyPreference(scheduler, resource => options.Addresses?.ServerOf(resource),
-                resource => options.Addresses?.BalancerOf(resource)),
-            Editor = CibEditing.Apply,
-            InitialCib = load.Document?.Root ?? CibReplica.OfNewCluster(),
             RunningParameters = _parameters.Load(),
             DcVersion = options.DcVersion,
             StartupWindowMs = options.StartupWindowMs,
@@ -106,19 +92,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
             WatchdogMs = options.Watchdog?.TimeoutMs ?? 0,
             WatchdogWasLeftArmed = _watchdog?.IsLeftArmed == true,
         });
-        _events = new EventQueue<ControllerEvent>(e =>
-        {
-            var effects = _controller.Handle(e, Now());
-            FollowWatchdog();
-            foreach (var effect in effects)
-            {
-                Carry(effect);
-            }
-
-            _guard?.OnTurn();
-            _splice?.OnTurn();
-            _sharing?.OnTurn();
-        });
+        _controller = _core.Controller;
         _writer = new CibWriter(store, loop, (sequence, error) => Feed(new CibPersisted(sequence, error)),
             () => Log.Controller(_log, LogTopic.Configuration, "the disk has room again: the CIB is written"));
         _control = new ControlServer(loop, Path.Combine(options.RunFolder, Path.GetFileName(ControlPaths.Socket)),
@@ -127,24 +101,17 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
         _services = new DaemonServices(
             loop, engine, options.RunFolder, options.ConfigurationKeys, EndAtOnce, text => Log.Control(_log, text));
         _guard = options.Addresses is null ? null : new GuardHost(
-            loop, engine, options.Addresses, _controller, scheduler,
-            Path.Combine(options.StateFolder, "..", "stations"), SendBehind, text => Log.Guard(_log, text));
-        _witness = new WitnessHost(
-            loop, engine, options.Addresses, _controller, SendBehind, OnJudged, text => Log.Witness(_log, text));
+            loop, engine, options.Addresses, _controller, _core.Stations,
+            Path.Combine(options.StateFolder, "..", "stations"), text => Log.Guard(_log, text));
         _splice = options.Splice is null ? null : new SpliceHost(
-            loop, engine, options.Splice, _controller, () => _guard?.NodeAddresses ?? [], SendBehind,
+            loop, engine, options.Splice, _controller, () => _guard?.NodeAddresses ?? [], _core.Send,
             text => Log.Guard(_log, text), options.RunFolder);
-        executor.ReasonGone += (resource, known) => Feed(new FailureOver(resource, known));
-        _reload = new ReloadHost(loop, engine, executor, _controller.Knows, SendBehind,
+        _reload = new ReloadHost(loop, engine, executor, _controller.Knows, _core.Send,
             (id, response) => _control.Answer(id, response));
-        _acme = new AcmeHost(loop, engine, options, SendBehind);
-        _replica = options.Balancers is null ? null : new ReplicaHost(loop, engine, options.Balancers.Hub, SendBehind);
+        _acme = new AcmeHost(loop, engine, options, _core.Send);
+        _replica = options.Balancers is null ? null : new ReplicaHost(loop, engine, options.Balancers.Hub, _core.Send);
         _sharing = options.Balancers is null ? null
             : new SharingHost(loop, engine, executor, _controller, options, id => NameOf(id, null));
-        // An attribute of the node: all see it before a failover, in crm status and by alerts.
-        executor.ReadinessChanged += (resource, problem) =>
-            Feed(LackPublisher.Update(NodeLack.NameOf(resource, NodeLack.Start), problem));
-        LookAtClock();
         _folder = new RunFolderKeeper(loop, options.RunFolder, () => _control.IsReachable && _services.IsReachable,
             () =>
         {
@@ -155,23 +122,12 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
             _watchdog?.WriteMark();
             options.RunFolderMade?.Invoke();
         }, text => Log.Control(_log, text));
-        if (options.Addresses is { } guard)
-        {
-            _ = new LackPublisher(_controller, guard, Feed, text => Log.Guard(_log, text), () =>
-            {
-                guard.Fitness.Note(new("", NodeLack.Disk),
-                    Disks.IsReadOnly(options.StateFolder) ? $"{options.StateFolder} is read-only" : _writer.Problem);
-                guard.Fitness.Note(new("", Network.Fitness.Need.Descriptors),
-                    DescriptorBudget.IsExhausted() ? "the cluster daemon is out of descriptors" : null);
-            });
-            guard.NoteOutage = (resource, began, ended) => Feed(new OutageSeen(resource, began, ended));
-            guard.NoteStep = what =>
-            {
-                Feed(new StepSeen(what));
-                return _controller.IsRecording(EventLoop.Now);
-            };
-        }
     }
+
+    string? IDaemonHost.DiskProblem =>
+        Disks.IsReadOnly(_options.StateFolder) ? $"{_options.StateFolder} is read-only" : _writer.Problem;
+
+    bool IDaemonHost.IsOutOfDescriptors => DescriptorBudget.IsExhausted();
 
     /// <summary>
     /// Runs a daemon until it is stopped in order, or a fault ends it (1, after a line in the log); the exit status of
@@ -256,44 +212,13 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
     public void Stop() => Feed(new ShutdownAsked());
 
     /// <inheritdoc/>
-    public void OnView(ClusterView view)
-    {
-        view = _witness.OnView(view);
-        // What members know of addresses under way is told before anything can be decided in this view.
-        _guard?.OnView(view);
-        _reload.OnView(view);
-        _acme.OnView(view);
-        _replica?.OnView(view);
-        _sharing?.OnView(view);
-        _splice?.OnView(view);
-        long now = EventLoop.Now;
-        var ring = _engine.Status;
-        Feed(new ViewInstalled(view, ring.ExpectedVotes, _sleep.SleptMs(now, _controller.SleepsCountFrom),
-            MajorityRight.LeftMs(_engine.PartedAt, _engine.TokenMs, now), _guard?.Speaks == true)
-        {
-            OwnVotes = ring.Nodes.Where(n => n.NodeId == _engine.LocalNodeId).Select(static n => n.Votes)
-                .FirstOrDefault(1),
-        });
-        _services.OnView(view);
-    }
+    public void OnView(ClusterView view) => _services.OnView(_core.OnView(view));
 
     /// <inheritdoc/>
-    public void OnQuorum(bool quorate) => _witness.OnQuorum(quorate);
-
-    private void OnJudged(bool quorate)
-    {
-        _splice?.IsQuorate = quorate;
-        Feed(new QuorumChanged(quorate));
-        _services.OnQuorum(quorate);
-        _guard?.OnQuorum(quorate);
-    }
+    public void OnQuorum(bool quorate) => _core.OnQuorum(quorate);
 
     /// <inheritdoc/>
-    public void OnSilence(bool silent)
-    {
-        _options.Addresses?.SetSuspicious(silent);
-        _witness.OnSilence(silent);
-    }
+    public void OnSilence(bool silent) => _core.OnSilence(silent);
 
     /// <inheritdoc/>
     public void OnMessage(uint sender, ReadOnlySpan<byte> payload)
@@ -318,17 +243,9 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
         {
             _splice?.OnMessage(sender, payload);
         }
-        else if (WitnessHost.Owns(payload))
-        {
-            _witness.OnMessage(sender, payload);
-        }
-        else if (GuardLink.Owns(payload))
-        {
-            _guard?.OnMessage(sender, payload);
-        }
         else
         {
-            Feed(new MessageDelivered(sender, payload.ToArray()));
+            _core.OnMessage(sender, payload);
         }
     }
 
@@ -345,8 +262,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
         _acme.Dispose();
         _sharing?.Dispose();
         _services.Dispose();
+        _core.Dispose();
         _guard?.Dispose();
-        _witness.Dispose();
         _splice?.Dispose();
         _writer.Dispose();
         File.Delete(_pidFile);
@@ -363,9 +280,37 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
         });
     }));
 
-    private void Feed(ControllerEvent e) => _events.Feed(e);
+    private void Feed(ControllerEvent e) => _core.Feed(e);
 
-    private void FollowWatchdog()
+    ulong IDaemonHost.NewNonce() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+
+    IReadOnlyDictionary<LinkAddress, IPAddress[]> IDaemonHost.Interfaces() => GuardLink.Interfaces();
+
+    void IDaemonHost.StoreStations(string text) => _guard?.StoreStations(text);
+
+    IWitnessLink IDaemonHost.LinkToWitness(
+        string name, string key, string? authority, Action<WitnessAnswer> answered, Action<string> problem) =>
+        name.StartsWith(LeaseAddress.Scheme, StringComparison.Ordinal)
+            ? new LeaseLink(_loop, new LeaseApi(LeaseAddress.Parse(name), key, authority ?? ""), answered, problem)
+            : new DatagramLink(_loop, name, key, answered, problem);
+
+    void IDaemonHost.OnView(ClusterView view)
+    {
+        _guard?.OnView();
+        _reload.OnView(view);
+        _acme.OnView(view);
+        _replica?.OnView(view);
+        _sharing?.OnView(view);
+        _splice?.OnView(view);
+    }
+
+    void IDaemonHost.OnQuorum(bool quorate)
+    {
+        _splice?.IsQuorate = quorate;
+        _services.OnQuorum(quorate);
+    }
+
+    void IDaemonHost.BeforeEffects()
     {
         if (_watchdog?.Follow(_controller.WatchdogDuty, _controller.WatchdogWaitMs) is { } problem && !_lacksWatchdog)
         {
@@ -375,46 +320,20 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
         }
     }
 
-    private void LookAtClock()
+    void IDaemonHost.AfterEffects()
     {
-        _sleep.Look(EventLoop.Now);
-        _ = _loop.ScheduleAligned(SleepGauge.BeatMs, LookAtClock);
+        _splice?.OnTurn();
+        _sharing?.OnTurn();
     }
 
-    private static ControllerTime Now() => new(EventLoop.Now, DateTimeOffset.Now, EventLoop.NowMicros);
-
-    private void Carry(ControllerEffect effect)
+    void IDaemonHost.Carry(ControllerEffect effect)
     {
         switch (effect)
         {
-            case Multicast m:
-                _outbox.Enqueue(m.Payload);
-                Send();
-                break;
-            case ExecuteOperation x:
-                _executor.Execute(x.Request, r => Feed(new OperationEnded(x.CallId, r)));
-                break;
-            case CancelOperation c:
-                _executor.Cancel(c.ResourceId, c.Task, c.IntervalMs);
-                break;
-            case CancelAllOperations c:
-                _executor.CancelAll(c.ResourceId);
-                break;
             case AnswerControl a:
                 _control.Answer(a.RequestId, a.Response);
                 break;
-            case WakeAt w:
-                _timer?.Cancel();
-                _timer = w.Ms is { } due
-                    ? _loop.Schedule(due - EventLoop.Now, () => Feed(new TimerFired()))
-                    : null;
-                break;
-            case RequestTurn:
-                // A deadline of now is due after the descriptors and the posted work of this same turn.
-                _loop.Schedule(0, () => Feed(new TurnEnded()));
-                break;
             case PersistCib p:
-                _guard?.OnTurn();
                 _splice?.OnConfiguration();
                 _writer.Write(p.Sequence, p.Xml);
                 break;
@@ -427,65 +346,19 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
             case RunAlert a:
                 Alert(a);
                 break;
-            case EndFenced end:
-                _status = end.Status;
-                _events.End();
-                _options.Addresses?.SetDenied("this node was fenced");
-                if (end.Panic)
-                {
-                    _options.Panic();
-                }
-
-                _engine.Leave();
-                _loop.Stop();
-                break;
-            case LeaveAndExit exit:
-                LeaveWhenHandedOver(exit.Status);
+            case EndFenced { Panic: true }:
+                _options.Panic();
                 break;
             default:
                 throw new InvalidOperationException($"unknown effect {effect.GetType().Name}");
         }
     }
 
-    /// <summary>
-    /// An address that this node still answers for is left to its successor, not to nobody. Until then everything goes
-    /// on: this node may be the DC that has the successor started.
-    /// </summary>
-    private void LeaveWhenHandedOver(int status)
+    void IDaemonHost.Exit(int status, bool inOrder)
     {
-        const int patienceMs = 10_000;
-        if (_leaving)
-        {
-            return;
-        }
-
-        _leaving = true;
-        long limit = EventLoop.Now + patienceMs;
-        if (_options.Addresses is { IsHandingOver: true } addresses)
-        {
-            addresses.Changed += () => _ = addresses.IsHandingOver ? null : _loop.Schedule(0, Leave);
-            _ = _loop.Schedule(patienceMs, Leave);
-        }
-        else
-        {
-            Leave();
-        }
-
-        void Leave()
-        {
-            if (_witness.LeavesFrom - EventLoop.Now is > 0 and var wait && EventLoop.Now < limit)
-            {
-                _ = _loop.Schedule(Math.Min(wait, limit - EventLoop.Now), Leave);
-            }
-            else if (!_events.Ended)
-            {
-                (_status, _hasLeft) = (status, true);
-                _events.End();
-                _options.Addresses?.EndsInOrder = status == 0;
-                _engine.Leave();
-                _loop.Stop();
-            }
-        }
+        (_status, _hasLeft) = (status, inOrder);
+        _engine.Leave();
+        _loop.Stop();
     }
 
     private void Alert(RunAlert a)
@@ -511,38 +384,11 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDisposable
             });
     }
 
-    private void SendBehind(byte[] payload)
-    {
-        _outbox.Enqueue(payload);
-        Send();
-    }
-
-    private void Send()
-    {
-        while (_outbox.TryPeek(out byte[]? next) && _engine.TrySend(next))
-        {
-            _outbox.Dequeue();
-        }
-
-        if (_outbox.Count > 0 && !_retrying)
-        {
-            _retrying = true;
-            _loop.Schedule(RetrySendMs, () =>
-            {
-                _retrying = false;
-                Send();
-            });
-        }
-    }
-
     /// <summary>Another node's operator wants this node gone: no resource is stopped first.</summary>
     private void EndAtOnce(string why)
     {
         Log.Fatal(_log, why);
-        _status = Faulted;
-        _events.End();
-        _engine.Leave();
-        _loop.Stop();
+        _core.Abort(Faulted);
     }
 
     private string? Reload()

@@ -1,5 +1,4 @@
 using System.Net;
-using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Linux;
 using Buoy.Membership;
@@ -11,68 +10,47 @@ using Buoy.Network.GuardHost;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// What the daemon does for the guard of addresses: what it is told of the cluster (<see cref="GuardStanding"/>), the
-/// stations (<see cref="GuardLink"/>), and the paths of the heartbeats.
+/// The I/O that all floating IPs share: the heartbeats with their paths, and the files of clients and MAC addresses.
 /// </summary>
 internal sealed class GuardHost : IDisposable
 {
-    private const int LookMs = 250, PathsMs = 1000, MostPaths = 8;
-    private readonly EventLoop _loop;
+    private const int PathsMs = 1000, MostPaths = 8;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
-    private readonly GuardStanding _standing;
     private readonly AddressNode _context;
     private readonly GuardLink _link;
     private readonly ClientFiles _clients;
-    private readonly StationTable _table = new();
+    private readonly StationTable _table;
     private IReadOnlyList<IPAddress> _paths = [];
     private long _pathsAt;
-    private CibVersion? _told;
-    private bool _disposed;
 
     public GuardHost(
         EventLoop loop, IClusterEngine engine, AddressNode context, ClusterController controller,
-        ISchedulerSeam scheduler, string stations, Action<byte[]> send, Action<string> problem)
+        StationTable table, string stations, Action<string> problem)
     {
-        _loop = loop;
         _engine = engine;
         _controller = controller;
         _context = context;
-        _standing = new GuardStanding(controller, context, _table, scheduler, Votes);
-        _link = new GuardLink(
-            loop, engine, context, _table, _standing.OnStations, Path.GetFullPath(stations), send, problem);
+        _table = table;
+        _link = new GuardLink(loop, engine, context, table, Path.GetFullPath(stations), problem);
         context.SendHeartbeat = SendHeartbeat;
         context.PathsTo = PathsTo;
         context.Clients = _clients = new ClientFiles(
             Path.GetFullPath(Path.Combine(stations, "..", "clients")), text => loop.Post(() => problem(text)));
-        Look();
     }
 
     /// <summary>The addresses that the other nodes reported last, also those of absent nodes.</summary>
     public IEnumerable<IPAddress> NodeAddresses => _table.Addresses();
 
-    /// <summary>This node answers for an address now.</summary>
-    public bool Speaks => _context.Hosts.Any(static h => h.Answers && h.Machine!.IsStarted);
-
     private IEnumerable<IPAddress> Floating =>
         FloatingAddresses.Of(_controller.Cib).Select(static f => IPAddress.Parse(f.Address.ToString()));
 
-    public void OnView(ClusterView view)
-    {
-        _standing.OnView(view);
-        _link.TellStations();
-        _pathsAt = 0;
-    }
+    public void OnView() => _pathsAt = 0;
 
-    public void OnTurn() => _standing.OnTurn();
-
-    public void OnQuorum(bool quorate) => _standing.OnQuorum(quorate);
-
-    public void OnMessage(uint sender, ReadOnlySpan<byte> message) => _link.OnMessage(sender, message);
+    public void StoreStations(string text) => _link.Save(text);
 
     public void Dispose()
     {
-        _disposed = true;
         _link.Dispose();
         foreach (var host in _context.Hosts)
         {
@@ -80,25 +58,6 @@ internal sealed class GuardHost : IDisposable
         }
 
         _clients.Dispose();
-    }
-
-    /// <summary>no-quorum-policy and the balancer's health may change at any time.</summary>
-    private void Look()
-    {
-        if (!_disposed)
-        {
-            TellRing();
-            _context.TokenMs = _engine.TokenMs;
-            _standing.Look();
-            _ = _loop.ScheduleAligned(LookMs, Look);
-        }
-    }
-
-    private RingVotes Votes()
-    {
-        var s = _engine.Status;
-        return new RingVotes(s.Flags.Contains("Qdevice"), node =>
-            s.TotalVotes - s.Nodes.Where(n => n.NodeId == node && n.Present).Sum(static n => n.Votes) >= s.Quorum);
     }
 
     private void SendHeartbeat(ReadOnlySpan<byte> datagram)
@@ -145,17 +104,6 @@ internal sealed class GuardHost : IDisposable
         catch (LinuxException)
         {
             // Those of a second ago stay.
-        }
-    }
-
-    /// <summary>The ring must not stand on an address that moves, and may run over its segment.</summary>
-    private void TellRing()
-    {
-        var version = _controller.Version with { NumUpdates = 0 };
-        if (version != _told)
-        {
-            _told = version;
-            _engine.UseFloating(FloatingAddresses.Of(_controller.Cib));
         }
     }
 }

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Text;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Network;
@@ -10,9 +9,8 @@ using Buoy.Network.Guard;
 namespace Buoy.Cluster.Host;
 
 /// <summary>
-/// Ties the guard of addresses to the cluster: members tell each other their stations (link addresses and addresses of
-/// their interfaces) on the total order, and the last known ones are kept in a file, because they are needed when
-/// the ring is cut; a daemon asks another on the address's segment, past the ring, whether it holds an address.
+/// What the floating IPs need when the ring is cut: the file with the members' last known MAC addresses, and the port
+/// at which a daemon asks another, past the ring, whether it holds an address.
 /// </summary>
 /// <remarks>
 /// Question: "BUOYQ", 8 bytes that come back, the address (4 or 16 bytes). Answer: "BUOYA", the 8 bytes, 1 = holds it,
@@ -21,8 +19,6 @@ namespace Buoy.Cluster.Host;
 /// </remarks>
 internal sealed class GuardLink : IDisposable
 {
-    private const byte Mark = (byte)RingMessageKind.MacAddresses;
-
     /// <summary>UDP port of the question: behind those of eight links from 5405 on.</summary>
     private const ushort Port = 5415;
 
@@ -30,11 +26,9 @@ internal sealed class GuardLink : IDisposable
     private readonly EventLoop _loop;
     private readonly AddressNode _context;
     private readonly IClusterEngine _engine;
-    private readonly Action<byte[]> _send;
     private readonly Action<string> _problem;
     private readonly string _file;
     private readonly StationTable _table;
-    private readonly Action _changed;
     private readonly Dictionary<ulong, Action<bool>> _open = [];
     private readonly List<UdpSocket> _sockets = [];
     private readonly byte[] _buffer = new byte[Heartbeats.MostBytes];
@@ -43,32 +37,23 @@ internal sealed class GuardLink : IDisposable
 
     /// <summary>Reads the last known stations from <paramref name="file"/> and opens the port.</summary>
     /// <param name="table">The stations that are known.</param>
-    /// <param name="changed">Called when a node told its stations.</param>
     public GuardLink(
-        EventLoop loop, IClusterEngine engine, AddressNode context, StationTable table, Action changed, string file,
-        Action<byte[]> send, Action<string> problem)
+        EventLoop loop, IClusterEngine engine, AddressNode context, StationTable table, string file,
+        Action<string> problem)
     {
         _table = table;
-        _changed = changed;
         _loop = loop;
         _engine = engine;
         _context = context;
         _file = file;
-        _send = send;
         _problem = problem;
         _context.Ask = Ask;
-        _context.Node = engine.LocalNodeId;
-        _context.SendOrdered = send;
-        _context.StationsChanged += TellStations;
         Load();
         foreach (string any in (string[])["0.0.0.0", "::"])
         {
             Listen(UdpAddress.Parse(any)!.Value);
         }
     }
-
-    /// <summary>Whether a message of the total order is the guard's.</summary>
-    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..] || AddressNode.Owns(message);
 
     /// <summary>Addresses of the other nodes that this node reaches over a network of its own, or the ring's.</summary>
     public IReadOnlyList<IPAddress> Addresses()
@@ -89,58 +74,9 @@ internal sealed class GuardLink : IDisposable
         _ = _sockets.FirstOrDefault(s => s.IsV6 == target.IsV6)?.Send(datagram, new UdpEndpoint(target, Port));
     }
 
-    /// <summary>Tells the members this node's stations; after each view everybody does.</summary>
-    public void TellStations()
-    {
-        try
-        {
-            using var stack = new NetworkStack();
-            _send([Mark, .. Encoding.UTF8.GetBytes(OwnStations(stack))]);
-        }
-        catch (LinuxException e)
-        {
-            _problem($"stations of this node: {e.Message}");
-        }
-    }
-
-    /// <summary>A member's stations.</summary>
-    public void OnMessage(uint sender, ReadOnlySpan<byte> message)
-    {
-        if (sender == _engine.LocalNodeId)
-        {
-            return;
-        }
-
-        if (message[0] != Mark)
-        {
-            if (!_context.Hear(sender, message))
-            {
-                _problem($"cannot decode the handover message from node {sender}");
-            }
-
-            return;
-        }
-
-        if (_table.Hear(sender, Encoding.UTF8.GetString(message[1..])) is { } news)
-        {
-            if (news)
-            {
-                Save();
-            }
-
-            _changed();
-        }
-        else
-        {
-            _problem($"stations of node {sender} cannot be read");
-        }
-    }
-
     /// <inheritdoc/>
     public void Dispose()
     {
-        _context.StationsChanged -= TellStations;
-        _context.SendOrdered = static _ => { };
         foreach (var socket in _sockets)
         {
             _loop.Remove(socket.Fd);
@@ -151,16 +87,19 @@ internal sealed class GuardLink : IDisposable
         _disk.Dispose();
     }
 
-    /// <summary>A name, then a line for each interface: its link address and its addresses.</summary>
-    private string OwnStations(NetworkStack stack)
+    /// <inheritdoc cref="Daemon.IDaemonHost.Interfaces"/>
+    public static Dictionary<LinkAddress, IPAddress[]> Interfaces()
     {
+        using var stack = new NetworkStack();
         var addresses = stack.Addresses();
-        var stations = stack.Links().Where(l => Announcer.Applies(l) && l.IsUp).DistinctBy(static l =>
+        return stack.Links().Where(l => Announcer.Applies(l) && l.IsUp).DistinctBy(static l =>
             LinkAddress.From(l.Mac)).Take(StationTable.MaxStations).ToDictionary(
             static l => LinkAddress.From(l.Mac),
             l => addresses.Where(a => a.Interface == l.Index).Select(static a => a.Address).ToArray());
-        return StationTable.Write(_engine.LocalNodeName, stations);
     }
+
+    public void Save(string text) =>
+        _ = _disk.Run(() => AtomicFile.Write(_file, text), why => _loop.Post(() => _problem($"{_file}: {why}")));
 
     private void Load()
     {
@@ -180,12 +119,6 @@ internal sealed class GuardLink : IDisposable
         {
             _problem($"{_file}: {e.Message}");
         }
-    }
-
-    private void Save()
-    {
-        string text = _table.Save();
-        _ = _disk.Run(() => AtomicFile.Write(_file, text), why => _loop.Post(() => _problem($"{_file}: {why}")));
     }
 
     private void Listen(UdpAddress any)

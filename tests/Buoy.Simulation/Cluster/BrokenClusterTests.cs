@@ -1,3 +1,4 @@
+using Buoy.Cluster.Controller;
 using Buoy.Network.Guard;
 
 namespace Buoy.Simulation.Cluster;
@@ -54,7 +55,7 @@ public sealed class BrokenClusterTests
                 w.Watch.CheckRest();
             }),
         ["leases are renewed without quorum"] = new("C7", ClusterSetup.ThreeNodes,
-            static s => s with { Mutation = ClusterMutation.RenewsWithoutQuorum }, static w =>
+            static s => s with { BrokenRules = BrokenRules.RenewsWithoutQuorum }, static w =>
             {
                 var owner = Owner(w);
                 owner.AgentFault = AgentFault.IsSlow;

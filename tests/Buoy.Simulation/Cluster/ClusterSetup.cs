@@ -111,9 +111,6 @@ internal enum ClusterMutation
 {
     None = 0,
 
-    /// <summary>Leases are renewed whatever quorum says.</summary>
-    RenewsWithoutQuorum = 1,
-
     /// <summary>That a refused address is free again is never told.</summary>
     NeverForgives = 2,
 

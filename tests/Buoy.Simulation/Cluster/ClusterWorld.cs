@@ -10,7 +10,7 @@ namespace Buoy.Simulation.Cluster;
 ///                               ├── AddressSegment: ARP and the clients
 ///                               └── Machine, one for each node ─┬─ SimulatedKernel
 ///                                                               └─ SimulatedDaemon, one for each run of the daemon
-///                                                                    ├── ClusterController, ClusterScheduler
+///                                                                    ├── DaemonCore: the product's
 ///                                                                    ├── AddressNode, AddressHost: the product's
 ///                                                                    └── SimulatedAgents
 /// </code>

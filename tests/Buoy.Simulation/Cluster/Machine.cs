@@ -151,7 +151,7 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring) : IClientS
         NoteTrouble();
         SetProgram(resource, runs: false, moves: false);
         NoteFailure();
-        Daemon?.After(1, () => Daemon?.Agents.Report(resource, 7, "its process has ended"));
+        Daemon?.After(1, () => Daemon?.Agents.Report(resource, new(7, "its process has ended")));
     }
 
     /// <summary>Only the daemon dies; kernel and programs go on.</summary>

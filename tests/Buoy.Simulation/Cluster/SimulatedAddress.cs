@@ -1,4 +1,5 @@
 using System.Net;
+using Buoy.Agents;
 using Buoy.Network.Floating;
 
 namespace Buoy.Simulation.Cluster;
@@ -6,7 +7,7 @@ namespace Buoy.Simulation.Cluster;
 /// <summary>A bare IPaddr2 agent: operations go to the product's <see cref="AddressHost"/>.</summary>
 internal sealed class SimulatedAddress : IAddressAgent
 {
-    private const long DrainMs = 3_600_000;
+    private const long DrainMs = 3_600_000, AskMs = 5;
     private readonly SimulatedDaemon _daemon;
 
     public SimulatedAddress(SimulatedDaemon daemon, string resource)
@@ -26,26 +27,53 @@ internal sealed class SimulatedAddress : IAddressAgent
 
     private SimulatedKernel Kernel => _daemon.Machine.Kernel;
 
+    public void Run(AgentRequest request, Action<Outcome> end)
+    {
+        switch (request.Task)
+        {
+            case "start":
+                Start(refused => end(refused is null ? new(Ocf.Ok) : new(Ocf.Error, refused) { LeftNothing = true }));
+                break;
+            case "stop":
+                Stop(AddressMove.StopOf(request));
+                end(new(Ocf.Ok));
+                break;
+            default:
+                Monitor(rc => end(new(rc) { LeftNothing = rc != Ocf.Ok }));
+                break;
+        }
+    }
+
+    public void GiveUp() => Stop(new StopAsked(Moves: false));
+
+    /// <summary>The failure is forgotten when no node outside the view answers for the address.</summary>
+    private void NoteRefused() => _daemon.Agents.Failures.Note(Host.Resource, new TransientFailure(tell =>
+        _daemon.After(AskMs, () => tell(!_daemon.Has(ClusterMutation.NeverForgives)
+            && (Owner() is not { } owner || _daemon.Context.Members.GetValueOrDefault(owner.Mac).InView)))));
+
+    private Machine? Owner() => _daemon.World.Machines.FirstOrDefault(m => m != _daemon.Machine && m.Kernel.Speaks
+        && _daemon.World.Reaches(_daemon.Machine.Id, m.Id));
+
     /// <summary><paramref name="done"/> gets null, or why it was refused.</summary>
-    public void Start(Action<string?> done) => Host.Start(refused =>
+    private void Start(Action<string?> done) => Host.Start(refused =>
     {
         if (refused is not null)
         {
-            _daemon.Agents.NoteRefused(Host.Resource);
+            NoteRefused();
             _daemon.World.Router?.Withdraw(_daemon.Machine);
         }
 
         done(refused);
     });
 
-    public void Stop(StopAsked stop)
+    private void Stop(StopAsked stop)
     {
         Host.Stop(stop);
         Kernel.OwnsRecords &= Host.IsLeaving;
     }
 
     /// <summary>What a previous daemon left on the interface is taken as at a start; 7 where another has it.</summary>
-    public void Monitor(Action<int> done)
+    private void Monitor(Action<int> done)
     {
         if (Host.Machine is not { IsStarted: false, Drains: false, Role: AddressRole.Passive })
         {
@@ -70,8 +98,8 @@ internal sealed class SimulatedAddress : IAddressAgent
 
     public void OnFailure(string resource, string reason)
     {
-        _daemon.Agents.NoteRefused(resource);
-        _daemon.Agents.Report(resource, 1, reason);
+        NoteRefused();
+        _daemon.Agents.Report(resource, new Outcome(Ocf.Error, reason));
     }
 
     public void OnOwnership(IPAddress address, bool isOwn)

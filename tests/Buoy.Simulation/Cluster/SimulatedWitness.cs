@@ -1,3 +1,4 @@
+using Buoy.Cluster.Witness;
 using Buoy.Membership.Witness;
 
 namespace Buoy.Simulation.Cluster;
@@ -122,4 +123,13 @@ internal sealed class SimulatedWitness(ClusterWorld world)
     public void Travel(Action arrive) => world.After(WayMs + world.Chance.Next(2), arrive);
 
     private bool Has(ClusterMutation mutation) => world.Setup.Mutation.HasFlag(mutation);
+
+    public sealed class Link(SimulatedDaemon daemon) : IWitnessLink
+    {
+        public void Ask(in WitnessQuestion question) => daemon.World.Witness!.Ask(daemon, question);
+
+        public void Dispose()
+        {
+        }
+    }
 }

@@ -1,11 +1,12 @@
 using Buoy.Cluster.Controller;
+using Buoy.Cluster.Witness;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Membership.Witness;
 using Buoy.Network.Floating;
 
-namespace Buoy.Cluster.Witness;
+namespace Buoy.Cluster.Daemon;
 
 /// <summary>
 /// The daemon's part in a witness: it keeps a link to the one that is configured, and tells members in
@@ -14,14 +15,15 @@ namespace Buoy.Cluster.Witness;
 internal sealed class WitnessHost : IDisposable
 {
     private const int LookMs = 250;
-    private readonly EventLoop _loop;
+    private readonly ILoopClock _loop;
+    private readonly IDaemonHost _host;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
     private readonly WitnessStanding _standing;
     private readonly Action<byte[]> _send;
     private readonly Action<bool> _judged;
     private readonly Action<string> _log;
-    private EventLoop.LoopTimer? _timer;
+    private ILoopTimer? _timer;
     private IWitnessLink? _link;
     private string? _name, _key, _authority;
     private string _state = "";
@@ -31,12 +33,13 @@ internal sealed class WitnessHost : IDisposable
     /// <param name="send">Into the total order.</param>
     /// <param name="judged">Gets each change of the verdict on quorum that comes between two views.</param>
     public WitnessHost(
-        EventLoop loop, IClusterEngine engine, AddressNode? guard, ClusterController controller, Action<byte[]> send,
-        Action<bool> judged, Action<string> log)
+        ILoopClock loop, IClusterEngine engine, AddressNode? guard, ClusterController controller, Action<byte[]> send,
+        Action<bool> judged, Action<string> log, IDaemonHost host)
     {
         (_loop, _engine, _controller, _send, _judged, _log) = (loop, engine, controller, send, judged, log);
-        ulong first = BitConverter.ToUInt64(System.Security.Cryptography.RandomNumberGenerator.GetBytes(8)) >> 1;
-        var client = new WitnessClient(engine.LocalNodeId, first, EventLoop.Now) { TokenMs = engine.TokenMs };
+        _host = host;
+        ulong first = host.NewNonce() >> 1;
+        var client = new WitnessClient(engine.LocalNodeId, first, _loop.Now) { TokenMs = engine.TokenMs };
         _standing = new WitnessStanding(
             controller, guard, client, [.. engine.ConfiguredNodes.Select(static n => n.NodeId)], engine.SignsOf,
             () => engine.BackedAt)
@@ -45,7 +48,7 @@ internal sealed class WitnessHost : IDisposable
         };
         guard?.WitnessWanted += () =>
         {
-            _standing.Feed(new WitnessTick(), EventLoop.Now);
+            _standing.Feed(new WitnessTick(), _loop.Now);
             Rearm();
         };
         Look();
@@ -57,13 +60,12 @@ internal sealed class WitnessHost : IDisposable
     /// <summary>The verdict that holds; null: the ring's own does.</summary>
     public bool? IsQuorate => _name is null ? null : _standing.Client.IsQuorate;
 
-    /// <summary>See <see cref="WitnessClient.LeavesFrom"/>.</summary>
-    public long LeavesFrom => _standing.Client.LeavesFrom;
+    public WitnessClient Client => _standing.Client;
 
     /// <summary>A new view: the same with the verdict that holds.</summary>
     public ClusterView OnView(ClusterView view)
     {
-        view = _standing.OnView(view, EventLoop.Now);
+        view = _standing.OnView(view, _loop.Now);
         Rearm();
         return view;
     }
@@ -71,14 +73,14 @@ internal sealed class WitnessHost : IDisposable
     /// <summary>The ring's own verdict changed.</summary>
     public void OnQuorum(bool quorate)
     {
-        _standing.OnQuorum(quorate, EventLoop.Now);
+        _standing.OnQuorum(quorate, _loop.Now);
         Rearm();
     }
 
     /// <summary>The ring became silent, or is heard again.</summary>
     public void OnSilence(bool silent)
     {
-        _standing.Feed(new RingSilence(silent), EventLoop.Now);
+        _standing.Feed(new RingSilence(silent), _loop.Now);
         Rearm();
     }
 
@@ -87,7 +89,7 @@ internal sealed class WitnessHost : IDisposable
     {
         if (ReachWord.Read(sender, message) is { } word)
         {
-            _standing.Feed(word, EventLoop.Now);
+            _standing.Feed(word, _loop.Now);
         }
     }
 
@@ -102,7 +104,7 @@ internal sealed class WitnessHost : IDisposable
         var client = _standing.Client;
         string state = !client.Applies ? "unused" : client.IsAbsent ? "absent" : _engine.Status.Nodes.Count(
             static n => n.Present) > 1 ? "together" : client.IsLong ? "long" : client.IsQuorate ? "granted"
-                : client.Reaches(EventLoop.Now) ? "refused" : "unreached";
+                : client.Reaches(_loop.Now) ? "refused" : "unreached";
         return new WitnessReport(_name, state,
             [.. client.Reach.Select(r => new WitnessMemberReport(nameOf(r.Key), r.Value)).OrderBy(static r => r.Node)]);
     }
@@ -125,7 +127,7 @@ internal sealed class WitnessHost : IDisposable
 
         Configure();
         _standing.Client.TokenMs = _engine.TokenMs;
-        _standing.Look(EventLoop.Now);
+        _standing.Look(_loop.Now);
         TellMembers();
         Rearm();
         _ = _loop.ScheduleAligned(LookMs, Look);
@@ -145,10 +147,10 @@ internal sealed class WitnessHost : IDisposable
     private void Rearm()
     {
         _timer?.Cancel();
-        long wait = _standing.Client.NextAt - EventLoop.Now;
+        long wait = _standing.Client.NextAt - _loop.Now;
         _timer = _disposed || wait > LookMs ? null : _loop.Schedule(Math.Max(0, wait), () =>
         {
-            _standing.Look(EventLoop.Now);
+            _standing.Look(_loop.Now);
             Rearm();
         });
     }
@@ -167,7 +169,7 @@ internal sealed class WitnessHost : IDisposable
         _link = null;
         try
         {
-            _link = _name is null ? null : Link(_name, _key ?? "");
+            _link = _name is null ? null : _host.LinkToWitness(_name, _key ?? "", _authority, OnAnswer, TellProblem);
         }
         catch (FormatException e)
         {
@@ -175,15 +177,11 @@ internal sealed class WitnessHost : IDisposable
         }
     }
 
-    private IWitnessLink Link(string name, string key) => name.StartsWith(LeaseAddress.Scheme, StringComparison.Ordinal)
-        ? new LeaseLink(_loop, new LeaseApi(LeaseAddress.Parse(name), key, _authority ?? ""), OnAnswer, TellProblem)
-        : new DatagramLink(_loop, name, key, OnAnswer, TellProblem);
-
     private void TellProblem(string problem) => Tell($"witness {_name}: {problem}");
 
     private void OnAnswer(WitnessAnswer answer)
     {
-        _standing.Feed(new WitnessAnswered(answer), EventLoop.Now);
+        _standing.Feed(new WitnessAnswered(answer), _loop.Now);
         Rearm();
     }
 

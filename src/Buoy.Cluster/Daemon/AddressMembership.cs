@@ -1,0 +1,140 @@
+using System.Text;
+using Buoy.Cib;
+using Buoy.Cluster.Controller;
+using Buoy.Cluster.Host;
+using Buoy.Linux;
+using Buoy.Membership;
+using Buoy.Network.Floating;
+using Buoy.Network.Guard;
+
+namespace Buoy.Cluster.Daemon;
+
+/// <summary>Connects the floating IPs to the ring: views, votes, their messages, and the members' MAC addresses.
+/// </summary>
+internal sealed class AddressMembership : IDisposable
+{
+    private const byte Mark = (byte)RingMessageKind.MacAddresses;
+    private const int LookMs = 250;
+    private readonly ILoopClock _loop;
+    private readonly IDaemonHost _host;
+    private readonly IClusterEngine _engine;
+    private readonly ClusterController _controller;
+    private readonly GuardStanding _standing;
+    private readonly AddressNode _context;
+    private readonly StationTable _table;
+    private readonly Action<string> _problem;
+    private CibVersion? _told;
+    private bool _disposed;
+
+    public AddressMembership(
+        DaemonParts parts, AddressNode context, ClusterController controller, StationTable table, Action<byte[]> send)
+    {
+        (_loop, _host, _engine) = (parts.Loop, parts.Host, parts.Engine);
+        (_context, _controller, _table) = (context, controller, table);
+        _problem = text => Log.Guard(parts.Logger, text);
+        _standing = new GuardStanding(controller, context, table, parts.Scheduler, Votes);
+        context.Node = _engine.LocalNodeId;
+        context.SendOrdered = send;
+        context.StationsChanged += SendStations;
+        Look();
+    }
+
+    /// <summary>This node answers for an address now.</summary>
+    public bool Speaks => _context.Hosts.Any(static h => h.Answers && h.Machine!.IsStarted);
+
+    /// <summary>Whether a message of the total order is the guard's.</summary>
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..] || AddressNode.Owns(message);
+
+    public void OnView(ClusterView view)
+    {
+        _standing.OnView(view);
+        SendStations();
+    }
+
+    public void OnTurn() => _standing.OnTurn();
+
+    public void OnQuorum(bool quorate) => _standing.OnQuorum(quorate);
+
+    /// <summary>A member's MAC addresses, or its message about a floating IP.</summary>
+    public void OnMessage(uint sender, ReadOnlySpan<byte> message)
+    {
+        if (sender == _engine.LocalNodeId)
+        {
+            return;
+        }
+
+        if (message[0] != Mark)
+        {
+            if (!_context.Hear(sender, message))
+            {
+                _problem($"cannot decode the handover message from node {sender}");
+            }
+
+            return;
+        }
+
+        if (_table.Hear(sender, Encoding.UTF8.GetString(message[1..])) is { } news)
+        {
+            if (news)
+            {
+                _host.StoreStations(_table.Save());
+            }
+
+            _standing.OnStations();
+        }
+        else
+        {
+            _problem($"stations of node {sender} cannot be read");
+        }
+    }
+
+    public void Dispose()
+    {
+        _disposed = true;
+        _context.StationsChanged -= SendStations;
+        _context.SendOrdered = static _ => { };
+    }
+
+    private void SendStations()
+    {
+        try
+        {
+            _context.SendOrdered(
+                [Mark, .. Encoding.UTF8.GetBytes(StationTable.Write(_engine.LocalNodeName, _host.Interfaces()))]);
+        }
+        catch (LinuxException e)
+        {
+            _problem($"stations of this node: {e.Message}");
+        }
+    }
+
+    /// <summary>no-quorum-policy and the balancer's health may change at any time.</summary>
+    private void Look()
+    {
+        if (!_disposed)
+        {
+            TellRing();
+            _context.TokenMs = _engine.TokenMs;
+            _standing.Look();
+            _ = _loop.ScheduleAligned(LookMs, Look);
+        }
+    }
+
+    private RingVotes Votes()
+    {
+        var s = _engine.Status;
+        return new RingVotes(s.Flags.Contains("Qdevice"), node =>
+            s.TotalVotes - s.Nodes.Where(n => n.NodeId == node && n.Present).Sum(static n => n.Votes) >= s.Quorum);
+    }
+
+    /// <summary>The ring must not stand on an address that moves, and may run over its segment.</summary>
+    private void TellRing()
+    {
+        var version = _controller.Version with { NumUpdates = 0 };
+        if (version != _told)
+        {
+            _told = version;
+            _engine.UseFloating(FloatingAddresses.Of(_controller.Cib));
+        }
+    }
+}

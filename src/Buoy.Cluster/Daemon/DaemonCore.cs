@@ -1,0 +1,276 @@
+using Buoy.Agents;
+using Buoy.Cluster.Controller;
+using Buoy.Cluster.Controller.Fitness;
+using Buoy.Cluster.Host;
+using Buoy.Control;
+using Buoy.Linux;
+using Buoy.Membership;
+using Buoy.Network.Fitness;
+using Buoy.Network.Floating;
+using Buoy.Network.Guard;
+
+namespace Buoy.Cluster.Daemon;
+
+/// <summary>
+/// Joins ring, witness, controller, executor and floating IPs. It does no I/O, so <see cref="ClusterDaemon"/> and the
+/// simulator both run it. Views and verdicts on quorum pass the witness first: no part acts on the ring's own verdict.
+/// </summary>
+internal sealed class DaemonCore : IDisposable
+{
+    /// <summary>While the ring's queue is full, look again after this long, ms.</summary>
+    private const long RetrySendMs = 2;
+
+    private readonly IDaemonHost _host;
+    private readonly ILoopClock _loop;
+    private readonly IClusterEngine _engine;
+    private readonly IAgentExecutor _executor;
+    private readonly AddressNode? _addresses;
+    private readonly AddressMembership? _guard;
+    private readonly SleepGauge _sleep;
+    private readonly EventQueue<ControllerEvent> _events;
+    private readonly Queue<byte[]> _outbox = new();
+    private readonly bool _renewsWithoutQuorum;
+    private ILoopTimer? _timer;
+    private bool _retrying, _leaving;
+
+    public DaemonCore(DaemonParts parts, ControllerOptions options)
+    {
+        (_host, _loop, var log, _engine, _executor, _, _addresses) = parts;
+        _renewsWithoutQuorum = options.Broken.HasFlag(BrokenRules.RenewsWithoutQuorum);
+        _sleep = new SleepGauge(_loop.Now);
+        _events = new EventQueue<ControllerEvent>(Handle);
+        Controller = new ClusterController(options);
+        _guard = _addresses is null ? null : new AddressMembership(parts, _addresses, Controller, Stations, Send);
+        Witness = new WitnessHost(
+            _loop, _engine, _addresses, Controller, Send, OnJudged, text => Log.Witness(log, text), _host);
+        _executor.ReasonGone += (resource, known) => Feed(new FailureOver(resource, known));
+
+        // An attribute of the node: all see it before a failover, in crm status and by alerts.
+        _executor.ReadinessChanged += (resource, problem) =>
+            Feed(LackPublisher.Update(NodeLack.NameOf(resource, NodeLack.Start), problem));
+        LookAtClock();
+        if (_addresses is { } node)
+        {
+            _ = new LackPublisher(Controller, node, Feed, text => Log.Guard(log, text), () =>
+            {
+                node.Fitness.Note(new("", NodeLack.Disk), _host.DiskProblem);
+                node.Fitness.Note(new("", Need.Descriptors),
+                    _host.IsOutOfDescriptors ? "the cluster daemon is out of descriptors" : null);
+            });
+            node.NoteOutage = (resource, began, ended) => Feed(new OutageSeen(resource, began, ended));
+            node.NoteStep = what =>
+            {
+                Feed(new StepSeen(what));
+                return Controller.IsRecording(_loop.Now);
+            };
+        }
+    }
+
+    public ClusterController Controller { get; }
+
+    public WitnessHost Witness { get; }
+
+    /// <summary>The other nodes' MAC addresses. The host loads the stored ones before the first view.</summary>
+    public StationTable Stations { get; } = new();
+
+    /// <summary>Hands an event to the controller, after those that it handles now.</summary>
+    public void Feed(ControllerEvent e) => _events.Feed(e);
+
+    /// <summary>Sends to all members. One queue for all parts keeps the order of their messages.</summary>
+    public void Send(byte[] payload)
+    {
+        _outbox.Enqueue(payload);
+        Flush();
+    }
+
+    /// <summary>Installs a view of the ring, and returns it with the witness's verdict.</summary>
+    public ClusterView OnView(ClusterView view)
+    {
+        view = Witness.OnView(view);
+
+        // What members know of addresses under way is told before anything can be decided in this view.
+        _guard?.OnView(view with { Quorate = view.Quorate || _renewsWithoutQuorum });
+        _host.OnView(view);
+        long now = _loop.Now;
+        var ring = _engine.Status;
+        Feed(new ViewInstalled(view, ring.ExpectedVotes, _sleep.SleptMs(now, Controller.SleepsCountFrom),
+            MajorityRight.LeftMs(_engine.PartedAt, _engine.TokenMs, now), _guard?.Speaks == true)
+        {
+            OwnVotes = ring.Nodes.Where(n => n.NodeId == _engine.LocalNodeId).Select(static n => n.Votes)
+                .FirstOrDefault(1),
+        });
+        return view;
+    }
+
+    /// <inheritdoc cref="IClusterEngineSink.OnQuorum"/>
+    public void OnQuorum(bool quorate) => Witness.OnQuorum(quorate);
+
+    /// <inheritdoc cref="IClusterEngineSink.OnSilence"/>
+    public void OnSilence(bool silent)
+    {
+        _addresses?.SetSuspicious(silent);
+        Witness.OnSilence(silent);
+    }
+
+    /// <summary>A message that is for none of the host's parts.</summary>
+    public void OnMessage(uint sender, ReadOnlySpan<byte> payload)
+    {
+        if (WitnessHost.Owns(payload))
+        {
+            Witness.OnMessage(sender, payload);
+        }
+        else if (AddressMembership.Owns(payload))
+        {
+            _guard?.OnMessage(sender, payload);
+        }
+        else
+        {
+            Feed(new MessageDelivered(sender, payload.ToArray()));
+        }
+    }
+
+    /// <summary>Ends the daemon without stopping a resource.</summary>
+    public void Abort(int status)
+    {
+        _events.End();
+        _host.Exit(status, inOrder: false);
+    }
+
+    public void Dispose()
+    {
+        _guard?.Dispose();
+        Witness.Dispose();
+    }
+
+    private void OnJudged(bool quorate)
+    {
+        _host.OnQuorum(quorate);
+        Feed(new QuorumChanged(quorate));
+        _guard?.OnQuorum(quorate || _renewsWithoutQuorum);
+    }
+
+    private void LookAtClock()
+    {
+        _sleep.Look(_loop.Now);
+        _ = _loop.ScheduleAligned(SleepGauge.BeatMs, LookAtClock);
+    }
+
+    private void Handle(ControllerEvent e)
+    {
+        var effects = Controller.Handle(e, new ControllerTime(_loop.Now, _loop.Wall, _loop.NowMicros));
+        _host.BeforeEffects();
+        foreach (var effect in effects)
+        {
+            Carry(effect);
+        }
+
+        _guard?.OnTurn();
+        _host.AfterEffects();
+    }
+
+    private void Carry(ControllerEffect effect)
+    {
+        switch (effect)
+        {
+            case Multicast m:
+                Send(m.Payload);
+                break;
+            case ExecuteOperation x:
+                _executor.Execute(x.Request, r => Feed(new OperationEnded(x.CallId, r)));
+                break;
+            case CancelOperation c:
+                _executor.Cancel(c.ResourceId, c.Task, c.IntervalMs);
+                break;
+            case CancelAllOperations c:
+                _executor.CancelAll(c.ResourceId);
+                break;
+            case WakeAt w:
+                _timer?.Cancel();
+                _timer = w.Ms is { } due
+                    ? _loop.Schedule(due - _loop.Now, () => Feed(new TimerFired()))
+                    : null;
+                break;
+            case RequestTurn:
+                // A deadline of now is due after the descriptors and the posted work of this same turn.
+                _loop.Schedule(0, () => Feed(new TurnEnded()));
+                break;
+            case PersistCib:
+                _guard?.OnTurn();
+                _host.Carry(effect);
+                break;
+            case EndFenced end:
+                _events.End();
+                _addresses?.SetDenied("this node was fenced");
+                if (end.Panic)
+                {
+                    _host.Carry(effect);
+                }
+
+                _host.Exit(end.Status, inOrder: false);
+                break;
+            case LeaveAndExit exit:
+                LeaveWhenHandedOver(exit.Status);
+                break;
+            default:
+                _host.Carry(effect);
+                break;
+        }
+    }
+
+    /// <summary>
+    /// An address that this node still answers for is left to its successor, not to nobody. Until then everything goes
+    /// on: this node may be the DC that has the successor started.
+    /// </summary>
+    private void LeaveWhenHandedOver(int status)
+    {
+        const int patienceMs = 10_000;
+        if (_leaving)
+        {
+            return;
+        }
+
+        _leaving = true;
+        long limit = _loop.Now + patienceMs;
+        if (_addresses is { IsHandingOver: true } addresses)
+        {
+            addresses.Changed += () => _ = addresses.IsHandingOver ? null : _loop.Schedule(0, Leave);
+            _ = _loop.Schedule(patienceMs, Leave);
+        }
+        else
+        {
+            Leave();
+        }
+
+        void Leave()
+        {
+            if (Witness.Client.LeavesFrom - _loop.Now is > 0 and var wait && _loop.Now < limit)
+            {
+                _ = _loop.Schedule(Math.Min(wait, limit - _loop.Now), Leave);
+            }
+            else if (!_events.Ended)
+            {
+                _events.End();
+                _addresses?.EndsInOrder = status == 0;
+                _host.Exit(status, inOrder: true);
+            }
+        }
+    }
+
+    private void Flush()
+    {
+        while (_outbox.TryPeek(out byte[]? next) && _engine.TrySend(next))
+        {
+            _outbox.Dequeue();
+        }
+
+        if (_outbox.Count > 0 && !_retrying)
+        {
+            _retrying = true;
+            _loop.Schedule(RetrySendMs, () =>
+            {
+                _retrying = false;
+                Flush();
+            });
+        }
+    }
+}

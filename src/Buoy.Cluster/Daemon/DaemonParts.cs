@@ -1,0 +1,31 @@
+using System.Xml.Linq;
+using Buoy.Agents;
+using Buoy.Cluster.Controller;
+using Buoy.Linux;
+using Buoy.Membership;
+using Buoy.Network.Floating;
+using Microsoft.Extensions.Logging;
+
+namespace Buoy.Cluster.Daemon;
+
+/// <summary>What a <see cref="DaemonCore"/> is made of.</summary>
+/// <param name="Addresses">Null: no address is guarded.</param>
+internal sealed record DaemonParts(
+    IDaemonHost Host, ILoopClock Loop, ILogger Logger, IClusterEngine Engine, IAgentExecutor Executor,
+    ISchedulerSeam Scheduler, AddressNode? Addresses)
+{
+    /// <summary>The controller's options, as far as they follow from the parts.</summary>
+    public ControllerOptions OptionsFor(XElement cib, string transitionUuid) => new()
+    {
+        NodeId = Engine.LocalNodeId,
+        NodeName = Engine.LocalNodeName,
+        FormerNames = Engine.FormerNodeNames,
+        ClusterName = Engine.ClusterName,
+        ConfiguredNodes = [.. Engine.ConfiguredNodes.Select(static n => n.NodeId)],
+        TransitionUuid = transitionUuid,
+        Scheduler = new EarlyPreference(
+            Scheduler, resource => Addresses?.ServerOf(resource), resource => Addresses?.BalancerOf(resource)),
+        Editor = CibEditing.Apply,
+        InitialCib = cib,
+    };
+}
