@@ -505,7 +505,7 @@ public sealed partial class AddressHost
     }
 
     private void Log(Parts p, AddressNotice notice, string text) =>
-        p.Agent.Log(Resource, "handover", false, text + Fields(p, notice));
+        p.Agent.Log(Resource, "handover", notice == AddressNotice.AssertionFailed, text + Fields(p, notice));
 
     /// <summary>All these lines have one number, so scripts tell them apart by the event's name.</summary>
     private string Fields<T>(Parts p, T notice)

@@ -33,14 +33,17 @@ public sealed partial class AddressMachine
         else if (Role is AddressRole.Passive or AddressRole.Active && IsStarted)
         {
             Prepare();
-            (Role, _requestedAt) = (_facts.IsServiceReady || !IsPrepared ? AddressRole.Requesting
-                : AddressRole.Passive, _now);
+            StepBack();
+            if (_facts.IsServiceReady || !IsPrepared)
+            {
+                EnterRequesting(_now);
+            }
         }
         else if (Role == AddressRole.Requesting && _now - _requestedAt >= JoinMs)
         {
             // The first node may meet the route of one that died before it came.
             _epoch = seen.Active is null ? Math.Max(_epoch + 1, _facts.Ring) : _epoch;
-            (Role, _purpose) = (AddressRole.Taking, Purpose.Start);
+            EnterTaking(Purpose.Start, null);
             Tell(new TakeAsked(_epoch, Released: true));
         }
     }

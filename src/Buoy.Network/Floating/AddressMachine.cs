@@ -8,11 +8,12 @@ namespace Buoy.Network.Floating;
 /// and a status come out. The cluster says where the address should be. The node that serves it releases it when that
 /// node asks.
 /// <code>
-///   Passive --started, another node serves, the service is ready--> Requesting --released--> Active
-///      |                                                                                       ^ |
-///      +--started and nobody serves; or the active node is out of contact--> Taking --free-----+ |
-///      ^                                                                                         |
-///      +--------- drains: not started and asked for it; or a node with a later epoch serves -----+
+///   Passive, Draining --started and ready, another node serves--> Requesting --released--> Taking
+///   Passive, Draining --started and nobody serves; or the active node is out of contact--> Taking
+///   Taking --free--> Active if started; else Offering if it drained; else Provisional
+///   Provisional, Offering --started--> Active --stopped for a move--> Offering
+///   Provisional, Offering --requested--> Draining --no connection is left--> Passive
+///   Active, Provisional, Offering --a node with a later epoch serves--> Draining
 /// </code>
 /// </summary>
 /// <param name="address">For the log.</param>
@@ -46,8 +47,6 @@ public sealed partial class AddressMachine(
         Return,
     }
 
-    public AddressRole Role { get; private set; }
-
     public bool IsShared => isShared;
 
     /// <summary>The cluster has started the resource here.</summary>
@@ -55,9 +54,6 @@ public sealed partial class AddressMachine(
 
     /// <summary>Connections from before another node took over are served here.</summary>
     public bool Drains { get; private set; }
-
-    /// <summary>It is active after an early takeover, and the cluster has not decided yet.</summary>
-    public bool IsProvisional { get; private set; }
 
     /// <summary>It is on the interface and silent, so that services can bind it.</summary>
     public bool IsPrepared { get; private set; }
@@ -67,9 +63,6 @@ public sealed partial class AddressMachine(
 
     /// <summary>From when on a drain closes idle connections.</summary>
     public long IdleFrom { get; private set; }
-
-    /// <summary>It was stopped here and still serves, until its successor is ready.</summary>
-    public bool IsOffering => Role == AddressRole.Active && !IsStarted && !IsProvisional;
 
     /// <summary>It has just come here, and the cluster may not have started its balancer yet.</summary>
     public bool HasJustArrived => Role == AddressRole.Active && _now - _activeAt < DecideMs;
@@ -106,7 +99,7 @@ public sealed partial class AddressMachine(
                 break;
             case DrainInherited left:
                 (Until, IdleFrom) = (left.Until, left.IdleFrom);
-                BeginDrain();
+                EnterDraining(isInherited: true);
 
                 // The host must first take the rules over, or an end at once would leave them behind.
                 return _effects.ToArray();
@@ -125,6 +118,7 @@ public sealed partial class AddressMachine(
         }
 
         Decide();
+        AssertInvariants();
         return _effects.Count == 0 ? [] : _effects.ToArray();
     }
 
@@ -156,12 +150,12 @@ public sealed partial class AddressMachine(
                 break;
         }
 
-        if (Drains && Role == AddressRole.Passive && (isStoppedElsewhere || _now >= Until || _emptyCounts >= 2))
+        if (State == AddressState.Draining && (isStoppedElsewhere || _now >= Until || _emptyCounts >= 2))
         {
             Note(AddressNotice.DrainEnded, isStoppedElsewhere ? "it was stopped: draining connections are closed"
                 : _now >= Until ? "drain_limit is reached: draining connections are closed"
                 : "the last draining connection has ended");
-            End();
+            EnterPassive();
         }
     }
 
@@ -190,7 +184,12 @@ public sealed partial class AddressMachine(
                 Note(AddressNotice.TakeoverConfirmed, $"the cluster has started {address} here, after the takeover");
             }
 
-            (IsProvisional, _hasServed) = (false, true);
+            if (State != AddressState.Active)
+            {
+                EnterActive();
+            }
+
+            _hasServed = true;
             AnswerStart(null);
         }
 
@@ -220,7 +219,7 @@ public sealed partial class AddressMachine(
         {
             Note(AddressNotice.GivenUp, $"{address} is given up: " + (isStoppedElsewhere ? "the cluster has stopped it"
                 : IsProvisional ? "the cluster did not start it here" : "no successor was ready in time"));
-            End();
+            EnterPassive();
         }
         else if (IsUnproven)
         {
@@ -238,7 +237,7 @@ public sealed partial class AddressMachine(
         };
         if (isNeedless || ((seen.Giver ?? seen.Server) is { } other && other != _against))
         {
-            Role = AddressRole.Passive;
+            StepBack();
             Tell(new TakeWithdrawn());
         }
     }
@@ -253,7 +252,7 @@ public sealed partial class AddressMachine(
         else if (seen.Server is { Status.IsStarted: true } rival)
         {
             // In one view the cluster sees both, and stops one.
-            Role = AddressRole.Passive;
+            StepBack();
             if (_startWaits || !rival.IsInView)
             {
                 Fail($"{_facts.NameOf(rival)} holds {address}, its lease is valid: only the ring has failed");
@@ -275,7 +274,7 @@ public sealed partial class AddressMachine(
         }
         else
         {
-            Role = AddressRole.Passive;
+            StepBack();
         }
 
         // A node that is heard serves, whether it hears this one or not.
@@ -305,7 +304,7 @@ public sealed partial class AddressMachine(
         Prepare();
         if (Role == AddressRole.Passive && (_facts.IsServiceReady || !IsPrepared))
         {
-            (Role, _firstRequestAt, _requestedAt) = (AddressRole.Requesting, _now, PeerContact.Never);
+            EnterRequesting(PeerContact.Never);
         }
 
         if (Role != AddressRole.Requesting)
@@ -330,7 +329,7 @@ public sealed partial class AddressMachine(
 
     private void WhilePassive(in Survey seen)
     {
-        Role = AddressRole.Passive;
+        StepBack();
         if (Drains && _mayTakeBack && !seen.AnyInCharge && !(seen.StoppedEpoch >= _epoch) && _facts.MayRenew
             && _now >= _facts.TakeFrom && IsTicketOver(seen) && !_watch.IsCutOff(_facts))
         {
@@ -364,7 +363,7 @@ public sealed partial class AddressMachine(
 
     private void BeginTake(Purpose purpose, AddressPeer? against, in Survey seen)
     {
-        (Role, _purpose, _against, _released) = (AddressRole.Taking, purpose, against, default);
+        EnterTaking(purpose, against);
         RaiseEpoch(seen);
     }
 
@@ -372,7 +371,8 @@ public sealed partial class AddressMachine(
     {
         if (refused is not null)
         {
-            (Role, IsPrepared, _retryAt) = (AddressRole.Passive, false, _now + RetryMs);
+            StepBack();
+            (IsPrepared, _retryAt) = (false, _now + RetryMs);
             if (_purpose == Purpose.Start)
             {
                 Fail(refused);
@@ -381,18 +381,30 @@ public sealed partial class AddressMachine(
             return;
         }
 
-        (Role, _activeAt) = (AddressRole.Active, _now);
+        _activeAt = _now;
         Note(AddressNotice.Active, $"this node is active for {address}");
         if (_purpose == Purpose.Early && !IsStarted)
         {
             Note(AddressNotice.EarlyTakeover, $"{address} is answered here for now: the active node has been out of "
                 + $"contact for {_watch.SilentMs(_now)} ms");
-            IsProvisional = !Drains;
             Until = Math.Max(Drains ? Until : 0, _now + _facts.TokenMs + DecideMs);
         }
         else if (_purpose == Purpose.Return)
         {
             Note(AddressNotice.TakenBack, $"{address} is taken back: the node that it moved to is lost");
+        }
+
+        if (IsStarted)
+        {
+            EnterActive();
+        }
+        else if (Drains)
+        {
+            EnterOffering();
+        }
+        else
+        {
+            EnterProvisional();
         }
 
         (Drains, IsPrepared, _mayTakeBack, _isStopped) = (false, false, false, false);
@@ -409,6 +421,11 @@ public sealed partial class AddressMachine(
         }
 
         (IsStarted, _startWaits) = (false, false);
+        if (State == AddressState.Active)
+        {
+            EnterOffering();
+        }
+
         if (isShared && Leaves())
         {
             return;
@@ -426,12 +443,13 @@ public sealed partial class AddressMachine(
         else if (Drains && (wasStarted || stop.Moves))
         {
             // Its start came to nothing. What was served before is still served.
-            (Role, IsPrepared) = (AddressRole.Passive, false);
-            Tell(new DrainAsked(Math.Max(1, Until - _now)));
+            StepBack();
+            IsPrepared = false;
+            KeepDraining();
         }
         else
         {
-            End(closes: !wasStarted);
+            EnterPassive(closes: !wasStarted);
         }
     }
 
@@ -448,30 +466,20 @@ public sealed partial class AddressMachine(
             SetLimits(_facts.DrainMs);
         }
 
-        (Role, IsProvisional, _released, _releasedAt) = (AddressRole.Passive, false, to, _now);
+        (_released, _releasedAt) = (to, _now);
         if (_facts is { DrainMs: > 0, CanBeSilent: true })
         {
-            BeginDrain();
+            EnterDraining();
         }
         else
         {
-            End(closes: false);
+            EnterPassive(closes: false);
         }
     }
 
     private void SetLimits(long ms) => (Until, IdleFrom) = (_now + ms, _now + Math.Min(ms, _facts.DrainIdleMs));
 
-    private void BeginDrain()
-    {
-        (Drains, _emptyCounts) = (true, 0);
-        Tell(new DrainAsked(Math.Max(1, Until - _now)));
-    }
-
-    private void End(bool closes = true)
-    {
-        (Role, Drains, IsProvisional, IsPrepared, _mayTakeBack) = (AddressRole.Passive, false, false, false, false);
-        _effects.Add(new EndService(closes));
-    }
+    private void KeepDraining() => Tell(new DrainAsked(Math.Max(1, Until - _now)));
 
     private void Fail(string why)
     {
@@ -481,11 +489,11 @@ public sealed partial class AddressMachine(
         if (Drains)
         {
             IsPrepared = false;
-            Tell(new DrainAsked(Math.Max(1, Until - _now)));
+            KeepDraining();
         }
         else
         {
-            End(closes: false);
+            EnterPassive(closes: false);
         }
     }
 

@@ -45,6 +45,9 @@ public enum AddressNotice
 
     /// <summary>A system call has failed.</summary>
     KernelError,
+
+    /// <summary>A bug in Buoy. The daemon goes on.</summary>
+    AssertionFailed,
 }
 
 /// <summary>Names of notices in the log and in counters.</summary>

@@ -1,0 +1,163 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Buoy.Network.Guard;
+using static Buoy.Network.Floating.AddressState;
+
+namespace Buoy.Network.Floating;
+
+// Only these methods set the state. Each asserts where the machine may come from, and what must hold then.
+//
+// An epoch is earned. A node that hears nobody may be the last one alive, so it serves. But its port may only be
+// blocked, and the other node have all the clients. So it serves with epoch 0, and yields to any other node.
+public sealed partial class AddressMachine
+{
+    /// <summary>Two of the guard's probes would have found another owner by then.</summary>
+    private const int EarnMs = 600;
+
+    private ulong _highestEpoch;
+    private long _aloneAt;
+    private bool _isUnproven, _wasCutOff;
+
+    /// <summary>Set in tests. A daemon that ended for an assertion would cause the outage that it is to prevent.
+    /// </summary>
+    private static readonly bool AssertionsThrow = AppContext.TryGetSwitch("Buoy.AssertionsThrow", out bool on) && on;
+
+    /// <summary>Each is logged once: the host repeats a step for as long as that has effects.</summary>
+    private readonly HashSet<string> _failedAssertions = [];
+
+    public AddressState State { get; private set; }
+
+    public AddressRole Role => State switch
+    {
+        Passive or Draining => AddressRole.Passive,
+        Requesting => AddressRole.Requesting,
+        Taking => AddressRole.Taking,
+        _ => AddressRole.Active,
+    };
+
+    /// <inheritdoc cref="Provisional"/>
+    public bool IsProvisional => State == Provisional;
+
+    /// <inheritdoc cref="Offering"/>
+    public bool IsOffering => State == Offering;
+
+    /// <summary>It has or takes the address with epoch 0.</summary>
+    public bool IsUnproven => _isUnproven && Role is AddressRole.Taking or AddressRole.Active;
+
+    /// <summary>Also, its neighbours used to respond. So it leaves the protected connections alone.</summary>
+    public bool SeemsCutOff => IsUnproven && _wasCutOff;
+
+    /// <summary>
+    /// Without probes no other owner would be found, and a router goes by the epoch alone. A standby whose neighbours
+    /// have never responded could earn no epoch, and would never reset the lost node's clients.
+    /// </summary>
+    private bool HearsNobody => _facts is { IsUnprobed: false, HasLegacyMembers: false, Members.Count: > 0 }
+        && !_facts.HearsNeighbours && !peers.Any(p => p.IsHeard(_now)) && !HasMembers
+        && (_watch.Owner is null || _watch.IsCutOff(_facts));
+
+    private bool HasMembers => _facts.Members.Values.Any(static m => m.InView);
+
+    /// <summary>From any state: nothing is served any more.</summary>
+    private void EnterPassive(bool closes = true)
+    {
+        (State, Drains, IsPrepared, _mayTakeBack) = (Passive, false, false, false);
+        _effects.Add(new EndService(closes));
+    }
+
+    /// <summary>Gives up a request or a take. A drain goes on.</summary>
+    private void StepBack()
+    {
+        Assert(Role != AddressRole.Active || (isShared && !_facts.GuardWants));
+        State = Drains ? Draining : Passive;
+    }
+
+    private void EnterDraining(bool isInherited = false)
+    {
+        Assert(isInherited ? State == Passive : Role == AddressRole.Active && _facts.CanBeSilent);
+        (State, Drains, _emptyCounts) = (Draining, true, 0);
+        KeepDraining();
+    }
+
+    private void EnterRequesting(long requestedAt)
+    {
+        Assert(State is Passive or Draining && IsStarted);
+        Assert(IsPrepared ? _facts.IsServiceReady : !_facts.CanBeSilent);
+        (State, _firstRequestAt, _requestedAt) = (Requesting, _now, requestedAt);
+    }
+
+    private void EnterTaking(Purpose purpose, AddressPeer? against)
+    {
+        Assert(State is Passive or Draining or Requesting);
+        Assert(purpose != Purpose.Start || IsStarted);
+        Assert(purpose != Purpose.Early || (against is not null && _facts is { AllowsEarly: true, MayRenew: true }));
+        Assert(purpose != Purpose.Return || (State == Draining && !IsStarted && _facts.MayRenew));
+        (State, _purpose, _against, _released) = (Taking, purpose, against, default);
+    }
+
+    private void EnterActive()
+    {
+        Assert(State is Taking or Provisional or Offering && IsStarted);
+        State = Active;
+    }
+
+    private void EnterProvisional()
+    {
+        Assert(State == Taking && _purpose == Purpose.Early && !IsStarted && !isShared && Until > _now);
+        State = Provisional;
+    }
+
+    /// <summary>After a stop, or when a draining node has taken the address back.</summary>
+    private void EnterOffering()
+    {
+        Assert((State == Active || (State == Taking && Drains)) && !IsStarted);
+        State = Offering;
+    }
+
+    private void RaiseEpoch(in Survey seen)
+    {
+        // An earlier release compares ring numbers, and would yield to a late announcement with a higher one.
+        _epoch = _facts.HasLegacyMembers ? _facts.Ring
+            : Math.Max(Math.Max(Math.Max(_epoch, _highestEpoch), seen.Epoch) + 1, _facts.Ring);
+        _isUnproven = false;
+    }
+
+    private void EnterUnproven() =>
+        (_highestEpoch, _epoch, _isUnproven, _wasCutOff) = (_epoch - 1, 0, true, _watch.IsCutOff(_facts));
+
+    private void EarnEpoch(in Survey seen)
+    {
+        if (seen.Active is not null || !_facts.Answers || !(_facts.HearsNeighbours || HasMembers))
+        {
+            _aloneAt = _now;
+        }
+        else if (_now - Math.Max(_aloneAt, _activeAt) >= EarnMs)
+        {
+            RaiseEpoch(seen);
+            Note(AddressNotice.EpochEarned, $"{address} stays here: other hosts respond, and no other node has it");
+            Tell(new EpochRaised(_epoch));
+        }
+    }
+
+    /// <summary>What holds between two events.</summary>
+    private void AssertInvariants()
+    {
+        Assert(State is not (Requesting or Active) || IsStarted);
+        Assert(State is not (Provisional or Offering) || (!IsStarted && !isShared && _now < Until));
+        Assert(State is Requesting or Taking || Drains == (State == Draining));
+        Assert(!IsPrepared || (IsStarted && Role != AddressRole.Active));
+        Assert(!_startWaits || (IsStarted && State != Active));
+        Assert(!IsUnproven || _epoch == 0);
+
+        // A node that still named its release would let the other one take the address without a probe.
+        Assert(Role is AddressRole.Passive or AddressRole.Requesting || _released == default);
+    }
+
+    private void Assert(bool holds, [CallerArgumentExpression(nameof(holds))] string condition = "")
+    {
+        if (!holds && _failedAssertions.Add(condition))
+        {
+            string text = $"assertion failed for {address} in state {State}, which is a bug in Buoy: {condition}";
+            Note(AddressNotice.AssertionFailed, AssertionsThrow ? throw new UnreachableException(text) : text);
+        }
+    }
+}
