@@ -21,26 +21,31 @@ public sealed class SegmentWatch : IDisposable
     /// </summary>
     private const int SuspectMisses = 3, GatewayMisses = 8, SegmentMisses = 12, UrgentMisses = 30, GoneMisses = 150;
 
-    private readonly EventLoop _loop;
-    private readonly NetworkStack _stack;
+    private readonly ILoopClock _loop;
     private readonly AddressNode _node;
     private readonly (int Link, AddressFamily Family) _place;
-    private readonly NeighbourProbe _probe;
+    private readonly ISegmentProbe _probe;
     private readonly Responses _gateway = new(), _segment = new();
     private readonly PacketLoss _loss = new();
-    private List<(AddressHost Host, LinuxAddressKernel Kernel)> _addresses = [];
-    private EventLoop.LoopTimer _timer;
+    private List<(AddressHost Host, ISegmentAddress Kernel)> _addresses = [];
+    private ILoopTimer _timer;
     private long _askedAt;
 
     public SegmentWatch(EventLoop loop, NetworkStack stack, AddressNode node, int link, AddressFamily family)
+        : this(loop, node, link, family, watch =>
+            new NeighbourProbe(loop, stack, mac => node.Members.ContainsKey(mac), watch.OnResponse)
+            {
+                WatchesGateways = family,
+                IsFloating = address => watch._addresses.Exists(a => a.Kernel.Address.Equals(address)),
+                Hints = () => watch._addresses.Take(1).SelectMany(static a => a.Host.PeersNeighbours),
+            })
     {
-        (_loop, _stack, _node, _place) = (loop, stack, node, (link, family));
-        _probe = new NeighbourProbe(loop, stack, mac => node.Members.ContainsKey(mac), OnResponse)
-        {
-            WatchesGateways = family,
-            IsFloating = address => _addresses.Exists(a => a.Kernel.Address.Equals(address)),
-            Hints = () => _addresses.Take(1).SelectMany(static a => a.Host.PeersNeighbours),
-        };
+    }
+
+    internal SegmentWatch(
+        ILoopClock loop, AddressNode node, int link, AddressFamily family, Func<SegmentWatch, ISegmentProbe> probe)
+    {
+        (_loop, _node, _place, _probe) = (loop, node, (link, family), probe(this));
         node.Fitness.Asked += OnAsked;
         _timer = loop.Schedule(0, Look);
     }
@@ -50,7 +55,7 @@ public sealed class SegmentWatch : IDisposable
     {
         if (!link.HasCarrier)
         {
-            Plan(_askedAt + UrgentMs - EventLoop.Now);
+            Plan(_askedAt + UrgentMs - _loop.Now);
         }
     }
 
@@ -66,7 +71,7 @@ public sealed class SegmentWatch : IDisposable
         if (_gateway.Misses + _segment.Misses == 0 && _addresses is [var (host, _), ..] && Array.Exists(
             [Need.Gateway, Need.Segment, Need.Route], kind => _node.Fitness.IsAsked(new(host.Resource, kind))))
         {
-            Plan(_askedAt + UrgentMs - EventLoop.Now);
+            Plan(_askedAt + UrgentMs - _loop.Now);
         }
     }
 
@@ -79,7 +84,7 @@ public sealed class SegmentWatch : IDisposable
     private void Look()
     {
         _addresses = [.. from host in _node.Hosts
-            let kernel = host.Kernel as LinuxAddressKernel
+            let kernel = host.Kernel as ISegmentAddress
             where kernel is not null && (kernel.Link.Index, kernel.Address.AddressFamily) == _place
             select (host, kernel)];
         var awaited = _probe.Gateways.Count > 0 ? _gateway : _segment;
@@ -92,7 +97,7 @@ public sealed class SegmentWatch : IDisposable
                 Judge(first.Link);
                 _probe.Ask(first.Link);
                 _gateway.Misses = _probe.Gateways.Count > 0 ? _gateway.Misses + 1 : 0;
-                (_askedAt, _segment.Misses) = (EventLoop.Now, _segment.Misses + 1);
+                (_askedAt, _segment.Misses) = (_loop.Now, _segment.Misses + 1);
                 _addresses.ForEach(a => a.Host.SetNeighbours(_probe.Neighbours));
                 return;
             }
@@ -109,8 +114,8 @@ public sealed class SegmentWatch : IDisposable
 
     private void Judge(LinkInfo link)
     {
-        bool hasRoute = _stack.DefaultRoute(_place.Family) is not null;
-        long age = EventLoop.Now - _askedAt;
+        bool hasRoute = _probe.HasDefaultRoute(_place.Family);
+        long age = _loop.Now - _askedAt;
         foreach (var (host, kernel) in _addresses)
         {
             kernel.HasOwnAddress = _probe.HasAddress;
@@ -152,12 +157,12 @@ public sealed class SegmentWatch : IDisposable
             // A node that receives nothing must not draw the clients away from its successor.
             if (!_segment.HasResponded || _segment.Misses is 0 or > GoneMisses)
             {
-                kernel.Reminders?.Broadcast(EventLoop.Now, _probe.Send);
+                kernel.Reminders?.Broadcast(_loop.Now, _probe.Send);
             }
         }
     }
 
-    private void OnResponse(IPAddress neighbour, LinkAddress mac)
+    internal void OnResponse(IPAddress neighbour, LinkAddress mac)
     {
         bool isGateway = _probe.Gateways.Contains(neighbour), isAwaited = isGateway || _probe.Gateways.Count == 0;
         int misses = Math.Max(_segment.End(), isGateway ? _gateway.End() : 0);
@@ -169,7 +174,7 @@ public sealed class SegmentWatch : IDisposable
         if (isAwaited)
         {
             _loss.OnResponse(misses);
-            Plan(CalmMs - (EventLoop.Now % CalmMs));
+            Plan(CalmMs - (_loop.Now % CalmMs));
         }
 
         bool isWhole = !_node.Suspicious && _node.Members.Values.All(static m => m.InView);
@@ -193,11 +198,11 @@ public sealed class SegmentWatch : IDisposable
 
             if (misses > SuspectMisses)
             {
-                kernel.Reminders?.Restart(EventLoop.Now);
+                kernel.Reminders?.Restart(_loop.Now);
             }
             else if (isAwaited && neighbour.AddressFamily == _place.Family)
             {
-                kernel.Reminders?.Request(EventLoop.Now, neighbour, mac, isWhole, _addresses.Count, _probe.Send);
+                kernel.Reminders?.Request(_loop.Now, neighbour, mac, isWhole, _addresses.Count, _probe.Send);
             }
         }
     }

@@ -54,7 +54,7 @@ public sealed record AddressKernelOptions
 }
 
 /// <summary>A floating IP in Linux: packet sockets, nf_tables, netlink and the socket table.</summary>
-public sealed class LinuxAddressKernel : IAddressKernel
+public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
 {
     private const int LocalRoute = 2, LocalRouteMs = 50;
     private readonly EventLoop _loop;
@@ -116,10 +116,12 @@ public sealed class LinuxAddressKernel : IAddressKernel
     public IAnnouncer? Announcer => _options.Announcer;
 
     /// <summary>False: without the floating IP, this node can reach nobody on the interface.</summary>
-    public bool HasOwnAddress { get; internal set; } = true;
+    public bool HasOwnAddress { get; set; } = true;
 
     /// <summary>Null: the address is not announced by this node.</summary>
     internal Reminders? Reminders { get; private set; }
+
+    Reminders? ISegmentAddress.Reminders => Reminders;
 
     internal bool HasTunnel => _options.Tunnel is not null;
 

@@ -11,7 +11,7 @@ namespace Buoy.Network.GuardHost;
 /// </summary>
 public sealed class NeighbourProbe(
     EventLoop loop, NetworkStack stack, Func<LinkAddress, bool> isMember, Action<IPAddress, LinkAddress> responded)
-    : IDisposable
+    : ISegmentProbe
 {
     /// <summary>Hosts that are asked at a time, remembered, and named to other nodes.</summary>
     private const int MostAsked = 12, MostHeard = 16, MostNamed = 4;
@@ -48,6 +48,8 @@ public sealed class NeighbourProbe(
 
     /// <summary>Hosts for the other nodes' <see cref="Hints"/>. The list changes seldom.</summary>
     public IReadOnlyList<IPAddress> Neighbours { get; private set; } = [];
+
+    bool ISegmentProbe.HasDefaultRoute(AddressFamily family) => stack.DefaultRoute(family) is not null;
 
     public void Send(ushort protocol, byte[] packet, byte[] to) =>
         _ = _sockets.GetValueOrDefault(protocol)?.Send(packet, to);
