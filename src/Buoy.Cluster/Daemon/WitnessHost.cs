@@ -158,7 +158,8 @@ internal sealed class WitnessHost : IDisposable
     private void Configure()
     {
         var cib = _controller.Cib;
-        var wanted = (WitnessStanding.HostOf(cib), WitnessStanding.KeyOf(cib), WitnessStanding.AuthorityOf(cib));
+        var wanted = WitnessStanding.HostOf(cib) is not { } host ? default
+            : (host, WitnessStanding.KeyOf(cib), WitnessStanding.AuthorityOf(cib));
         if (wanted == (_name, _key, _authority))
         {
             return;

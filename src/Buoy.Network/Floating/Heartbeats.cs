@@ -55,6 +55,10 @@ public sealed class Heartbeats(byte[] key)
     private const int MostPeers = 32, HeadBytes = 27, EchoBytes = 13, SumBytes = 16;
     private const int EntryBytes = 4 + AddressStatus.Bytes;
     private readonly Dictionary<uint, PeerContact> _peers = [];
+
+    /// <summary>Kept, because setting a key up costs more than the sum of a heartbeat.</summary>
+    private readonly Dictionary<uint, IncrementalHash> _theirSums = [];
+    private IncrementalHash? _ownSum;
     private long? _lastBeat;
 
     /// <summary>Gets the statuses of a heartbeat.</summary>
@@ -80,6 +84,8 @@ public sealed class Heartbeats(byte[] key)
         }
 
         (peer.Key, peer.Number, peer.Promises) = (theirs.ToArray(), 0, false);
+        _theirSums.GetValueOrDefault(node)?.Dispose();
+        _theirSums[node] = IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, theirs);
         return true;
     }
 
@@ -140,7 +146,7 @@ public sealed class Heartbeats(byte[] key)
         }
 
         Span<byte> sum = stackalloc byte[HMACSHA256.HashSizeInBytes];
-        HMACSHA256.HashData(key, to[..at], sum);
+        Sign(_ownSum ??= IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, key), to[..at], sum);
         sum[..SumBytes].CopyTo(to[at..]);
         return at + SumBytes;
     }
@@ -164,7 +170,7 @@ public sealed class Heartbeats(byte[] key)
         }
 
         Span<byte> sum = stackalloc byte[HMACSHA256.HashSizeInBytes];
-        HMACSHA256.HashData(peer.Key, text, sum);
+        Sign(_theirSums[node], text, sum);
         if (!CryptographicOperations.FixedTimeEquals(sum[..SumBytes], datagram[^SumBytes..]))
         {
             return false;
@@ -189,5 +195,11 @@ public sealed class Heartbeats(byte[] key)
         }
 
         return true;
+    }
+
+    private static void Sign(IncrementalHash hmac, ReadOnlySpan<byte> text, Span<byte> sum)
+    {
+        hmac.AppendData(text);
+        _ = hmac.GetHashAndReset(sum);
     }
 }
