@@ -52,11 +52,12 @@ internal sealed class Reminders(GuardWire wire, ulong epoch, Func<bool> may, lon
     /// </param>
     public void Request(long now, IPAddress neighbour, LinkAddress mac, bool isWhole, int addresses, Sender send)
     {
-        int pause = _requests < FirstRequests ? 0
-            : isWhole ? Math.Max(RequestMs, addresses * RequestMsPerAddress) : EveryMs;
+        // After a crash a node is missing too, and the router may have missed the first requests.
+        int later = _requests - FirstRequests, least = Math.Max(RequestMs, addresses * RequestMsPerAddress);
+        int pause = later < 0 ? 0 : isWhole ? least : later < Pauses.Length ? Math.Max(least, Pauses[later]) : EveryMs;
         if (now >= _requestAt + pause && may())
         {
-            (_requestAt, _requests) = (now, Math.Min(_requests + 1, FirstRequests));
+            (_requestAt, _requests) = (now, Math.Min(_requests + 1, FirstRequests + Pauses.Length));
             send(wire.Protocol, wire.Request(neighbour, epoch), mac.ToBytes());
         }
     }
