@@ -66,8 +66,8 @@ public static class EarlyPolicy
             var holder = HoldersOf(cib, address).FirstOrDefault();
             if (holder is not null && (string?)holder.Attribute("uname") != node && !starts.ContainsKey(holder))
             {
-                starts[holder] = StartsWithout(
-                    cib, holder, node, scheduler, now, quorateWithout((string?)holder.Attribute("id") ?? ""));
+                starts[holder] = StartsWithout(cib, n => n == holder, node, scheduler, now,
+                    quorateWithout((string?)holder.Attribute("id") ?? ""));
             }
 
             found.Add(new EarlyChoice(address, balancer, holder is null ? "it runs nowhere"
@@ -80,6 +80,15 @@ public static class EarlyPolicy
 
         return found;
     }
+
+    /// <summary>Whether an address may move to a node for its fitness: no standby, ban or failure keeps it away.
+    /// </summary>
+    public static bool MayMoveTo(
+        XElement cib, string address, string node, ISchedulerSeam scheduler, DateTimeOffset now) =>
+        new CibResources(cib).Find(address) is { } p && IsWanted(p) && IsOn(p, Fitness.FittestNode.Parameter)
+        && Refusal(cib, address, out _) is null
+        && StartsWithout(cib, n => (string?)n.Attribute("uname") != node, node, scheduler, now, quorate: true)
+            ?.Contains(address) == true;
 
     /// <summary>The states of the members that run it.</summary>
     public static IEnumerable<XElement> HoldersOf(XElement cib, string address) => cib.Elements("status")
@@ -149,16 +158,21 @@ public static class EarlyPolicy
 
     /// <summary>What the cluster would start on a node if another were lost; null: nobody knows.</summary>
     private static HashSet<string>? StartsWithout(
-        XElement cib, XElement lost, string node, ISchedulerSeam scheduler, DateTimeOffset now, bool quorate)
+        XElement cib, Func<XElement, bool> isLost, string node, ISchedulerSeam scheduler, DateTimeOffset now,
+        bool quorate)
     {
-        int place = lost.ElementsBeforeSelf().Count();
         var trial = new XElement(cib);
         if (!quorate)
         {
             trial.SetAttributeValue("have-quorum", "0");
         }
 
-        StatusWriter.Fenced(trial.Element("status")!.Elements().ElementAt(place));
+        foreach (var (_, copy) in cib.Elements("status").Elements("node_state")
+            .Zip(trial.Elements("status").Elements("node_state")).Where(pair => isLost(pair.First)).ToList())
+        {
+            StatusWriter.Fenced(copy);
+        }
+
         try
         {
             return [.. scheduler.Compute(trial, now).Synapses.Select(static s => s.Action)

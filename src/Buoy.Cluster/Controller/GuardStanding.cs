@@ -1,6 +1,7 @@
 using System.Globalization;
 using Buoy.Cib;
 using Buoy.Membership;
+using Buoy.Network.Fitness;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 
@@ -26,6 +27,9 @@ internal sealed class GuardStanding
     private readonly ISchedulerSeam _scheduler;
     private readonly Func<RingVotes> _votes;
     private readonly AwakeGauge _awake;
+
+    /// <summary>By address, <see cref="EarlyPolicy.MayMoveTo"/> this node. It costs a run of the scheduler.</summary>
+    private readonly Dictionary<string, bool> _mayMoveHere = [];
     private ClusterView? _view;
     private (CibVersion Version, bool HasWitness, int TokenMs)? _configured;
     private CibVersion? _foreseen;
@@ -114,6 +118,7 @@ internal sealed class GuardStanding
         if (_controller.Version != _foreseen && (_controller.Idle || _node.Clock.Now - _foreseenAt >= PlanMs))
         {
             (_foreseen, _foreseenAt) = (_controller.Version, _node.Clock.Now);
+            _mayMoveHere.Clear();
             Foresee();
         }
     }
@@ -124,7 +129,22 @@ internal sealed class GuardStanding
         _awake.Look(_node.Clock.Now);
         Judge();
         OnTurn();
+        if (!_controller.Syncing && _node.Plans.Any(p => p.Value.ChecksServers != ChecksServers(p.Key, p.Value)))
+        {
+            _node.SetPlans(_node.Plans.ToDictionary(
+                static p => p.Key, p => p.Value with { ChecksServers = ChecksServers(p.Key, p.Value) }));
+        }
     }
+
+    /// <summary>
+    /// Only a balancer can prove that this node reaches the servers, and only the next in line has one anyway. That
+    /// node may lack them too, and with one of three nodes down there is none.
+    /// </summary>
+    private bool ChecksServers(string address, AddressPlan plan) =>
+        plan is { Balancer: { } balancer } and not { NoEarly: null, NotNext: null }
+        && _node.Nodes.Any(n => _node.Fitness.Fails(n, balancer, Need.Servers) && n == _node.ServerOf(address))
+        && (_mayMoveHere.TryGetValue(address, out bool may) ? may : _mayMoveHere[address] =
+            EarlyPolicy.MayMoveTo(_controller.Cib, address, _controller.NodeName, _scheduler, _controller.Wall));
 
     private void Judge() => _node.SetDenied(
         _quorate || _controller.KeepsWithoutQuorum ? _node.BalancerFault() : "this node has no quorum");
@@ -141,6 +161,7 @@ internal sealed class GuardStanding
             {
                 NoEarly = plan.NoEarly ?? other,
                 NotNext = _node.Plans.TryGetValue(address, out var before) ? before.NotNext : "it runs nowhere",
+                ChecksServers = before.ChecksServers,
             };
         }));
     }

@@ -51,6 +51,10 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
     public bool HasFailed(uint node, Need need, int withinMs) =>
         _theirs.TryGetValue((node, need), out long until) && until > Now - withinMs;
 
+    /// <summary>Whether another node fails any check of that kind now.</summary>
+    public bool Fails(uint node, string resource, string kind) => _theirs.Any(t =>
+        t.Value == long.MaxValue && (t.Key.Node, t.Key.Need.Resource, t.Key.Need.Kind) == (node, resource, kind));
+
     /// <summary>One for each resource and kind.</summary>
     public IEnumerable<(string Resource, string Kind, string Reason)> Lacks() =>
         from lack in _lacks

@@ -12,7 +12,7 @@ public enum BalancerNeed
     /// <summary>One that runs goes on: it has the address's connections.</summary>
     Keep = 1,
 
-    /// <summary>One listens, because this node is next in line.</summary>
+    /// <summary>One listens, because this node is next in line or has to check the servers.</summary>
     Standby = 2,
 }
 
@@ -176,8 +176,8 @@ public sealed partial class AddressNode
     public string? BalancerOf(string resource) => PlanOf(resource).Balancer;
 
     public BalancerNeed NeedOf(string balancer) =>
-        (Plans.Values.Any(p => p.Balancer == balancer && p is { NoEarly: null, NotNext: null })
-            ? BalancerNeed.Standby : BalancerNeed.None)
+        (Plans.Values.Any(p => p.Balancer == balancer && p is { NoEarly: null, NotNext: null }
+            or { ChecksServers: true }) ? BalancerNeed.Standby : BalancerNeed.None)
         | (Behind(balancer).Any(static m => m.Drains || m.HasJustArrived
             || m is { Role: not AddressRole.Passive, IsStarted: false }) ? BalancerNeed.Keep : BalancerNeed.None);
 

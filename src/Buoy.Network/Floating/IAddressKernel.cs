@@ -152,4 +152,8 @@ public readonly record struct AddressPlan(string? Balancer, bool Drains, string?
 {
     /// <summary>A cloud's resource agent is tied to it, and decides where its packets go.</summary>
     public bool HasCloudAgent { get; init; }
+
+    /// <summary>The active node fails a backend's checks, and the address may move here if this node passes them.
+    /// </summary>
+    public bool ChecksServers { get; init; }
 }

@@ -13,7 +13,7 @@ internal static class FittestNode
     /// <summary>Their gaps exceed any usual stickiness. Their sum is below INFINITY, so bans and moves win.</summary>
     private const int FitterScore = 450_000, SoundScore = 250_000;
 
-    private const string Parameter = "move_to_fittest";
+    public const string Parameter = "move_to_fittest";
 
     /// <param name="serverOf">The id of the member that serves a resource's address.</param>
     public static IEnumerable<(string Address, XElement Node, int Score)> Scores(
