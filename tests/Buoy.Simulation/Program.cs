@@ -12,7 +12,8 @@ internal static class Program
         "usage: sim --seeds N [--from S] [--jobs N] | sim --seed S [--trace]   (--brief: as the tests run them)\n"
         + "       sim --cluster --seeds N [--from S] [--jobs N] | sim --cluster --seed S [--story]   (whole nodes;\n"
         + "         --witness: two, with a witness; --broken: rules left out, each with the seed that catches it;\n"
-        + "         --routed: behind a router or a cloud provider)\n"
+        + "         --routed: behind a router or a cloud provider; --impaired: with half-broken nodes;\n"
+        + "         --timing N: the faults of --seed with other delays)\n"
         + "       sim --cases [--rewrite]";
 
     public static int Main(string[] args)
@@ -61,29 +62,28 @@ internal static class Program
     {
         int seeds = 500;
         int from = 1;
-        int jobs = 0;
+        int jobs = 0, timing = 0;
         int? one = null;
         bool trace = false;
         bool brief = false;
         bool cluster = false;
-        bool witness = false, routed = false;
+        string? kind = null;
         bool broken = false;
         for (int i = 0; i < args.Length; i++)
         {
             if (args[i] is "--trace" or "--story" or "--brief" or "--cluster" or "--witness" or "--broken"
-                or "--routed")
+                or "--routed" or "--impaired")
             {
                 trace |= args[i] is "--trace" or "--story";
                 brief |= args[i] == "--brief";
                 cluster |= args[i] == "--cluster";
                 broken |= args[i] == "--broken";
-                witness |= args[i] == "--witness";
-                routed |= args[i] == "--routed";
+                kind = args[i] is "--witness" or "--routed" or "--impaired" ? args[i] : kind;
                 continue;
             }
 
             if (i + 1 == args.Length || !int.TryParse(args[i + 1], NumberStyles.None, CultureInfo.InvariantCulture,
-                out int value) || args[i] is not ("--seeds" or "--from" or "--seed" or "--jobs"))
+                out int value) || args[i] is not ("--seeds" or "--from" or "--seed" or "--jobs" or "--timing"))
             {
                 Console.Error.WriteLine($"sim: '{string.Join(' ', args[i..])}' is not understood\n{Usage}");
                 return 2;
@@ -91,16 +91,16 @@ internal static class Program
 
             i++;
             _ = args[i - 1] switch { "--seeds" => seeds = value, "--from" => from = value, "--jobs" => jobs = value,
-                _ => (one = value).Value };
+                "--timing" => timing = value, _ => (one = value).Value };
         }
 
-        if (trace && one is null)
+        if ((trace || timing > 0) && one is null)
         {
-            Console.Error.WriteLine($"sim: --trace and --story need --seed\n{Usage}");
+            Console.Error.WriteLine($"sim: --trace, --story and --timing need --seed\n{Usage}");
             return 2;
         }
 
-        if (broken && (!cluster || witness || one is not null))
+        if (broken && (!cluster || kind is not null || one is not null))
         {
             Console.Error.WriteLine($"sim: --broken goes with --cluster, --seeds and --from\n{Usage}");
             return 2;
@@ -113,8 +113,8 @@ internal static class Program
 
         if (cluster)
         {
-            return one is { } story ? ClusterCommand.One(story, trace, witness, routed)
-                : ClusterCommand.Many(from, seeds, jobs, witness, routed);
+            return one is { } story ? ClusterCommand.One(story, trace, kind, timing)
+                : ClusterCommand.Many(from, seeds, jobs, kind);
         }
 
         return one is { } seed ? One(seed, trace, brief) : Many(from, seeds, brief, jobs);

@@ -6,7 +6,6 @@ namespace Buoy.Simulation.Cluster;
 internal sealed class AddressSegment(ClusterWorld world)
 {
     private const int BeginMs = 60, SpeakMs = 400, LongestLearnMs = 300, FirstTtl = 64, SeenMs = 1500;
-    private const int AskAgainMs = 8000;
     private readonly Dictionary<int, (Machine Home, long Began)> _open = [];
 
     /// <summary>Clients that only listen, and those of them that a daemon has had the time to see.</summary>
@@ -15,10 +14,6 @@ internal sealed class AddressSegment(ClusterWorld world)
     /// <summary>Those whose FIN has not arrived.</summary>
     private readonly HashSet<int> _closing = [];
     private readonly Random _chance = new(world.Chance.Next());
-
-    /// <summary>Where the clients' router sends packets for the address, and when it heard so.</summary>
-    private (SimulatedKernel? Kernel, long Heard) _entry;
-    private (long Since, long Last) _lost;
     private int _connections;
 
     /// <summary>Connections that were refused, reset or closed.</summary>
@@ -50,18 +45,22 @@ internal sealed class AddressSegment(ClusterWorld world)
         return connection;
     }
 
-    public void Send(SimulatedKernel from, Sighting sighting, LinkAddress? to)
+    public void Send(SimulatedKernel from, Sighting sighting, LinkAddress? to) => Send(from, sighting, to, _chance);
+
+    /// <summary>A broadcast after the first second.</summary>
+    public void Remind(SimulatedKernel from, Sighting sighting) => Send(from, sighting, null, world.SideChance);
+
+    private void Send(SimulatedKernel from, Sighting sighting, LinkAddress? to, Random chance)
     {
         if (sighting.Kind == SightingKind.Claim && to is null && from.Machine.IsPlugged)
         {
-            long sent = world.Now;
-            world.After(_chance.Next(LongestLearnMs), () => _entry = sent >= _entry.Heard ? (from, sent) : _entry);
+            world.Gateway.Hear(from, isGratuitous: true, chance.Next(LongestLearnMs));
         }
 
         foreach (var machine in world.Machines.Where(m => m != from.Machine && (to ?? m.Mac) == m.Mac
             && world.Passes(from.Machine.Id, m.Id)))
         {
-            world.After(_chance.Next(2), () =>
+            world.After(chance.Next(2), () =>
             {
                 if (machine.IsAsleep)
                 {
@@ -118,7 +117,7 @@ internal sealed class AddressSegment(ClusterWorld world)
         select (a, b, both.From, both.To);
 
     private SimulatedKernel? EntryOf(int connection) =>
-        world.Router is { } router ? router.NextHop(connection)?.Kernel : _entry.Kernel;
+        world.Router is { } router ? router.NextHop(connection)?.Kernel : world.Gateway.Entry;
 
     private void End(int connection, Machine by, string fault)
     {
@@ -160,18 +159,7 @@ internal sealed class AddressSegment(ClusterWorld world)
         }
     });
 
-    /// <summary>The router asks for the address when its entry has been dead for a while, as Linux does.</summary>
-    private void AskAgain(SimulatedKernel? dead)
-    {
-        _lost = (world.Now - _lost.Last > SpeakMs ? world.Now : _lost.Since, world.Now);
-        if (dead == _entry.Kernel && world.Now - _lost.Since >= AskAgainMs
-            && world.Machines.FirstOrDefault(static m => m is { IsPlugged: true, Kernel.Speaks: true }) is { } owner)
-        {
-            _entry = (owner.Kernel, world.Now);
-        }
-    }
-
-    private static bool CanSend(SimulatedKernel kernel) => kernel is { Receives: true, Machine.IsPlugged: true };
+    private static bool CanSend(SimulatedKernel kernel) => kernel is { Receives: true, Machine.ReachesClients: true };
 
     /// <summary>What a sound machine does with a connection that lasts: it protects every other one.</summary>
     private void Tend(int connection)
@@ -201,16 +189,17 @@ internal sealed class AddressSegment(ClusterWorld world)
             return;
         }
 
-        if (at is { Plan.Next: { } next } && !isSyn && ttl > 1 && !at.Sockets.Contains(connection))
+        if (at is { Plan.Next: { } next } && !isSyn && ttl > 1 && !at.Sockets.Contains(connection)
+            && (ttl < FirstTtl || at.Machine.ReachesGateway))
         {
             var to = world.Machines.Single(m => m.Mac == next);
             Forwarded++;
             Deliver(world.Passes(at.Machine.Id, to.Id) ? to.Kernel : null, connection, isSyn,
                 ttl == FirstTtl ? at.Plan.Hops : ttl - 1);
         }
-        else if (at is not { Receives: true })
+        else if (at is null || !CanSend(at))
         {
-            AskAgain(at);
+            world.Gateway.OnLost(at);
             if (Lost++ == 0)
             {
                 world.Tell("", $"the first packet is lost at {at?.Machine.Name}, of connection {connection}");

@@ -41,6 +41,31 @@ public sealed class BrokenClusterTests
                 Owner(w).Crash();
                 w.Run(15_000);
             }),
+        ["the floating IP stays on a node without servers"] = new("C2", ImpairedScenarioTests.Pair,
+            static s => s with { MovesToFittest = false }, static w =>
+            {
+                Owner(w).Impairment = Impairment.Servers;
+                w.Run(27_000);
+            }),
+        ["the floating IP stays behind a port that blocks"] = new("C2", ImpairedScenarioTests.Pair,
+            static s => s with { MovesToFittest = false }, static w =>
+            {
+                w.BlockPort(Owner(w));
+                w.Run(11_000);
+            }),
+        ["announcements end after a second"] = new("C2", ImpairedScenarioTests.Pair,
+            static s => s with { Mutation = ClusterMutation.NeverWatchesTheSegment }, static w =>
+            {
+                w.Gateway.MissesUntil = w.Now + 2000;
+                Owner(w).Crash();
+                w.Run(15_000);
+            }),
+        ["no node checks its gateway"] = new("C15", ImpairedScenarioTests.Pair,
+            static s => s with { Mutation = ClusterMutation.NeverWatchesTheSegment }, static w =>
+            {
+                Owner(w).Impairment = Impairment.Gateway;
+                w.Run(11_000);
+            }),
         ["a holder that misses a node does not look around"] = new("C1", ClusterSetup.TwoNodes,
             static s => s with { Guard = new GuardParameters { LookAroundMs = int.MaxValue } }, ApartAndBack),
         ["the known clients are not stored"] = new("C13", ClusterSetup.TwoNodes,
@@ -129,7 +154,7 @@ public sealed class BrokenClusterTests
         {
             Assert.Empty(ClusterStory.Run(c.Sound, c.Story, seed));
             return ClusterStory.Run(c.Break(c.Sound), c.Story, seed)
-                .Any(v => v.StartsWith(c.Violation, StringComparison.Ordinal));
+                .Any(v => v.StartsWith(c.Violation + ":", StringComparison.Ordinal));
         });
     }
 
@@ -140,7 +165,9 @@ public sealed class BrokenClusterTests
     {
         CutRing(world);
         world.CutSegment(1, 2);
-        world.Run(5000);
+
+        // The announcements of the first ten seconds would end the split brain too.
+        world.Run(12_000);
         world.HealSegment();
         world.Run(10_000);
     }

@@ -27,6 +27,10 @@ internal static class ClusterCommand
         IsShared = seed % 19 % 5 == 2,
     };
 
+    /// <summary>Half-broken nodes, behind each kind of router.</summary>
+    public static ClusterSetup Impaired(int seed) =>
+        Setup(seed) with { IsImpaired = true, RouterMemory = (RouterMemory)(seed % 23 % 3) };
+
     /// <summary>Most seeds have early takeovers. A longer token than this only makes the stories longer.</summary>
     private static int TokenOf(int seed) => seed % 17 < 12 ? 1500 : 300;
 
@@ -37,20 +41,24 @@ internal static class ClusterCommand
         TokenMs = TokenOf(seed),
     };
 
-    private static Func<int, ClusterSetup> Choose(bool witness, bool routed) =>
-        routed ? Routed : witness ? Witnessed : Setup;
+    private static Func<int, ClusterSetup> Choose(string? kind) =>
+        kind switch { "--routed" => Routed, "--witness" => Witnessed, "--impaired" => Impaired, _ => Setup };
+
+    /// <summary>The command that replays a failure needs the option too.</summary>
+    private static string WithKind(string failure, string? kind) =>
+        kind is null ? failure : failure.Replace("--cluster", $"--cluster {kind}", StringComparison.Ordinal);
 
     /// <summary>0: all held; 1: a violation, printed with its seed.</summary>
-    public static int One(int seed, bool story, bool witness, bool routed)
+    public static int One(int seed, bool story, string? kind, int timing)
     {
-        var (totals, failure, world) = ClusterStory.Run(seed, Choose(witness, routed)(seed));
+        var (totals, failure, world) = ClusterStory.Run(seed, Choose(kind)(seed) with { Timing = timing });
         if (story)
         {
             ClusterStory.Tell(world, Console.Out);
         }
 
         Console.WriteLine(totals);
-        Console.WriteLine(failure ?? "no violation");
+        Console.WriteLine(WithKind(failure ?? "no violation", kind));
         return failure is null ? 0 : 1;
     }
 
@@ -78,7 +86,7 @@ internal static class ClusterCommand
     }
 
     /// <inheritdoc cref="One"/>
-    public static int Many(int from, int seeds, int jobs, bool witness, bool routed)
+    public static int Many(int from, int seeds, int jobs, string? kind)
     {
         var watch = Stopwatch.StartNew();
         var totals = new ClusterTotals();
@@ -86,12 +94,10 @@ internal static class ClusterCommand
         for (int done = 0; done < seeds; done += Chunk)
         {
             var (run, failures) = ClusterStory.Many(from + done, Math.Min(Chunk, seeds - done),
-                Choose(witness, routed), jobs);
+                Choose(kind), jobs);
             totals.Add(run);
             failed += failures.Count;
-            failures.ForEach(f => Console.WriteLine(
-                f.Replace("--cluster", "--cluster" + (routed ? " --routed" : witness ? " --witness" : ""),
-                    StringComparison.Ordinal)));
+            failures.ForEach(f => Console.WriteLine(WithKind(f, kind)));
             if (totals.Seeds % Progress == 0 && totals.Seeds < seeds)
             {
                 Console.Error.WriteLine($"{totals.Seeds} of {seeds} stories, {failed} with violations");

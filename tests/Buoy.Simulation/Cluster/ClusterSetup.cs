@@ -47,6 +47,18 @@ internal sealed record ClusterSetup
     /// <summary>Address and balancer are clones, and the address has a route.</summary>
     public bool IsShared { get; init; }
 
+    /// <summary>A drawn scenario has <see cref="ImpairingFaults"/>.</summary>
+    public bool IsImpaired { get; init; }
+
+    /// <summary>Other delays for a seed's faults. A race that a new message has shifted is found again with it.
+    /// </summary>
+    public int Timing { get; init; }
+
+    public RouterMemory RouterMemory { get; init; }
+
+    /// <summary>move_to_fittest.</summary>
+    public bool MovesToFittest { get; init; } = true;
+
     public GuardParameters Guard { get; init; } = new();
 
     /// <summary>What the daemons do wrong.</summary>
@@ -69,6 +81,7 @@ internal sealed record ClusterSetup
             {CloneOf("vips")}<primitive id="{Address1}" class="ocf" provider="heartbeat" type="IPaddr2">
               <instance_attributes id="vip-i"><nvpair name="ip" value="192.0.2.20" id="vip-i-ip"/>
                 {(Announce == AnnounceKind.Arp ? "" : $"<nvpair name='announce' value='{Announce}' id='vip-i-a'/>")}
+                {(MovesToFittest ? "" : "<nvpair name='move_to_fittest' value='false' id='vip-i-f'/>")}
               </instance_attributes>
               <meta_attributes id="vip-m"><nvpair name="migration-threshold" value="2" id="vip-m-t"/></meta_attributes>
               <operations><op name="monitor" interval="20" timeout="60" id="vip-monitor-20"/></operations>
@@ -143,4 +156,7 @@ internal enum ClusterMutation
 
     /// <summary>The known clients are forgotten with the daemon.</summary>
     StoresNoClients = 4096,
+
+    /// <summary>No node checks its gateway, or announces the address after the first second.</summary>
+    NeverWatchesTheSegment = 8192,
 }

@@ -42,7 +42,7 @@ internal sealed class ClusterTotals
 /// <summary>One seed: random faults on a whole cluster, then peace.</summary>
 internal sealed class ClusterStory
 {
-    private const int Steps = 20, BeginMs = 6000;
+    private const int Steps = 20, ImpairedSteps = 8, BeginMs = 6000;
 
     /// <summary>After the last fault the cluster is at rest within this, ms; so long nothing may move then.</summary>
     private const int RestMs = 15_000, StillMs = 5000;
@@ -61,14 +61,17 @@ internal sealed class ClusterStory
 
     /// <summary>Null: the story has only the common faults.</summary>
     private readonly RareFaults? _rare;
+    private readonly ImpairingFaults? _impairing;
 
     private ClusterStory(int seed, ClusterSetup setup)
     {
-        _world = new ClusterWorld(seed, setup);
+        // An even seed must stay even: it has heartbeat processes.
+        _world = new ClusterWorld(seed + (2 * setup.Timing), setup);
         _chance = new Random(seed);
         _cutsSegment = seed % 4 == 3;
         _hasAgentFaults = seed % 7 == 5;
-        _isPlanned = seed % 9 == 8;
+        _isPlanned = seed % 9 == 8 && !setup.IsImpaired;
+        _impairing = setup.IsImpaired ? new ImpairingFaults(_world, seed, Count) : null;
         _rare = seed % 29 is >= 2 and < 15 ? new RareFaults(_world, seed, Count) : null;
     }
 
@@ -91,7 +94,8 @@ internal sealed class ClusterStory
         if (story._world.Watch.Violations is { Count: > 0 } violations)
         {
             failure = $"seed {seed}: {violations.Count} violations; replay with "
-                + $"./buoy sim --cluster --seed {seed} --story\n  {string.Join("\n  ", violations.Take(4))}";
+                + $"./buoy sim --cluster --seed {seed}{(setup.Timing > 0 ? $" --timing {setup.Timing}" : "")} "
+                + $"--story\n  {string.Join("\n  ", violations.Take(4))}";
         }
 
         return (story.Totals(), failure, story._world);
@@ -148,17 +152,20 @@ internal sealed class ClusterStory
         var segment = _world.Segment;
         segment.BeginClients();
         _world.Run(1000);
-        for (int step = Steps; step > 0 && _world.Watch.Violations.Count == 0; step--)
+        int steps = _impairing is null ? Steps : ImpairedSteps;
+        for (int step = steps; step > 0 && _world.Watch.Violations.Count == 0; step--)
         {
             Operate();
             _rare?.Operate();
-            if (!_isPlanned)
+            _impairing?.Disturb();
+            if (!_isPlanned && (_impairing is null || _chance.Next(3) == 0))
             {
                 Disturb();
                 _rare?.Disturb();
             }
 
-            _world.Run(_chance.Next(4) switch { 0 => 20, 1 => 300, 2 => _chance.Next(9000), _ => _chance.Next(3000) });
+            _world.Run(_impairing?.NextPauseMs()
+                ?? _chance.Next(4) switch { 0 => 20, 1 => 300, 2 => _chance.Next(9000), _ => _chance.Next(3000) });
         }
 
         if (_world.Watch.Violations.Count == 0)
@@ -167,6 +174,7 @@ internal sealed class ClusterStory
             _world.HealRing();
             _world.HealSegment();
             _rare?.Mend();
+            _impairing?.Mend();
             _world.Witness?.Start();
             _world.Witness?.Heal();
             foreach (var machine in _world.Machines)
@@ -335,7 +343,8 @@ internal sealed class ClusterStory
     private ClusterTotals Totals()
     {
         (_totals.Ms, _totals.RingEvents, _totals.ControllerEvents) = (_world.Now, _world.Ring.Events, _world.Events);
-        (_totals.Takeovers, _totals.LongestOutage) = (_world.Watch.Takeovers, _world.Watch.LongestOutage);
+        _totals.Takeovers = _world.Watch.Takeovers;
+        _totals.LongestOutage = Math.Max(_world.Watch.LongestOutage, _world.Watch.Service.LongestOutage);
         return _totals;
     }
 }

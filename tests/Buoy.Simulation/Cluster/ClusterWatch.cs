@@ -6,6 +6,7 @@ namespace Buoy.Simulation.Cluster;
 /// <remarks>
 /// C1: two machines that reach each other on the segment never speak for one address together.
 /// C2: while one node is well and sees the clients, some node answers again within a bound.
+/// <see cref="ServiceWatch"/> adds that a client is served, and C15.
 /// C3: in peace the cluster comes to rest: one owner, replicas equal, nothing left to do.
 /// C4: then nothing moves any more.
 /// C5: replicas never differ at equal positions.
@@ -62,6 +63,8 @@ internal sealed class ClusterWatch(ClusterWorld world)
 
     public List<string> Violations { get; } = [];
 
+    public ServiceWatch Service => field ??= new ServiceWatch(world, Violations);
+
     /// <summary>The longest time that nobody answered while a node was well, ms.</summary>
     public long LongestOutage { get; private set; }
 
@@ -87,6 +90,7 @@ internal sealed class ClusterWatch(ClusterWorld world)
                 : null;
         }
 
+        Service.Look();
         LookAtOwner(speakers == 1 ? speaker : null);
         _silentSince = speakers > 0 ? null : _silentSince ?? world.Now;
         if (_silentSince is { } silent)
@@ -238,7 +242,7 @@ internal sealed class ClusterWatch(ClusterWorld world)
 
         if (owner is not null && !_speaks[owner.Id] && world.Now - since > WellMs
             && world.Now - owner.WellSince > WellMs && !IsRecovery(owner, since) && !world.Operator.IsPutAside(owner)
-            && owner.Daemon is { IsStopping: false } daemon
+            && owner.Daemon is { IsStopping: false } daemon && !(world.Now - owner.ImpairedUntil <= WellMs)
             && daemon.Context.LeaseUntil() > world.Now && world.Now - _rightEndedAt > RenewalMs
             && !IsDisplaced(owner) && !MaySplit(world.Now - WellMs) && !world.Operator.IsMovedFrom(owner, WellMs))
         {

@@ -7,7 +7,7 @@ namespace Buoy.Simulation.Cluster;
 /// the scheduler, the guard of addresses on a simulated segment, agents that are functions.
 /// <code>
 ///   ClusterWorld ── one clock ──┬── Simulation: the ring's cores and their network
-///                               ├── AddressSegment: ARP and the clients
+///                               ├── AddressSegment, SimulatedGateway: ARP and the clients
 ///                               └── Machine, one for each node ─┬─ SimulatedKernel
 ///                                                               └─ SimulatedDaemon, one for each run of the daemon
 ///                                                                    ├── DaemonCore: the product's
@@ -27,6 +27,8 @@ internal sealed class ClusterWorld
     {
         Setup = setup;
         Chance = new Random(seed);
+        SideChance = new Random(seed ^ 0x51DE);
+        Gateway = new SimulatedGateway(this);
         Ring = new Simulation(seed, setup.Nodes) { HasHeartbeats = seed % 2 == 0 };
         Ring.Stage(setup.Quorum, setup.HasSpareLink ? 2 : 1, LinkMode.Passive, spare: setup.HasSpareLink);
         Ring.StageUser(node => Machines![(int)node.Id - 1].OnDaemonStarts(node), PackedContents);
@@ -48,6 +50,25 @@ internal sealed class ClusterWorld
 
     /// <summary>Chance of everything but the ring, whose own is not disturbed.</summary>
     public Random Chance { get; }
+
+    /// <summary>For health checks and later announcements, so that their number does not change a seed's other draws.
+    /// </summary>
+    public Random SideChance { get; }
+
+    public SimulatedGateway Gateway { get; }
+
+    /// <summary>What all nodes lack: the servers are down, or the gateway is.</summary>
+    public Impairment Impairment
+    {
+        get;
+        set
+        {
+            if (field != value)
+            {
+                Tell("", $"ALL NODES LACK: {field = value}");
+            }
+        }
+    }
 
     public Simulation Ring { get; }
 
@@ -130,6 +151,30 @@ internal sealed class ClusterWorld
         NoteApart(from, to, long.MaxValue);
         _deaf.Add((from, to));
         Ring.Cut(from, to, SpareLink);
+    }
+
+    /// <summary>A node's port on the segment keeps its carrier and forwards nothing.</summary>
+    public void BlockPort(Machine machine)
+    {
+        Tell(machine.Name, "its PORT BLOCKS");
+        machine.IsPlugged = false;
+        foreach (var other in Machines.Where(m => m != machine))
+        {
+            CutSegment(machine.Id, other.Id);
+        }
+    }
+
+    /// <summary>All ports of a node block.</summary>
+    public void Isolate(Machine machine)
+    {
+        Tell(machine.Name, "IS ISOLATED");
+        BlockPort(machine);
+        Witness?.Cut(machine.Id);
+        foreach (var other in Machines.Where(m => m != machine))
+        {
+            CutRing(machine.Id, other.Id);
+            CutRing(other.Id, machine.Id);
+        }
     }
 
     /// <summary>Two nodes cannot ask each other on the segment from now until a moment.</summary>

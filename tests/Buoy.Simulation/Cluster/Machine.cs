@@ -14,6 +14,7 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring) : IClientS
 
     private const int StandbyMs = 100, LingerMs = 10_000;
     private long _neededAt;
+    private long? _impairedAt;
 
     public SimulatedKernel Kernel => field ??= new SimulatedKernel(this);
 
@@ -22,7 +23,7 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring) : IClientS
 
     public bool Listens => HasStandby || Programs.Contains(ClusterSetup.Balancer);
 
-    /// <summary>It reaches the clients and the other hosts of the segment.</summary>
+    /// <summary>Its port on the segment forwards.</summary>
     public bool IsPlugged
     {
         get;
@@ -32,6 +33,24 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring) : IClientS
             field = value;
         }
     } = true;
+
+    public SimulatedChecks Checks => field ??= new SimulatedChecks(this);
+
+    /// <summary>What it lacks beside that which all nodes lack.</summary>
+    public Impairment Impairment
+    {
+        get;
+        set => field = Changed(field, value, "LACKS");
+    }
+
+    /// <summary>Until when it had an impairment or a disk fault of its own.</summary>
+    public long? ImpairedUntil => Impairment != Impairment.None || Disk != DiskFault.None ? world.Now : _impairedAt;
+
+    public bool ReachesGateway => IsPlugged && !Lacks(Impairment.Gateway);
+
+    public bool ReachesClients => ReachesGateway && !Lacks(Impairment.Route);
+
+    public bool Lacks(Impairment what) => ((Impairment | world.Impairment) & what) != 0;
 
     public uint Id => ring.Id;
 
@@ -108,8 +127,11 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring) : IClientS
     /// <summary>Stations of the others, on the disk.</summary>
     public string Stations { get; set; } = "";
 
-    /// <summary>Why the disk takes nothing.</summary>
-    public string? DiskError { get; set; }
+    public DiskFault Disk
+    {
+        get;
+        set => field = Changed(field, value, "DISK FAULT");
+    }
 
     private IReadOnlyCollection<FlowKey> _clients = [];
 
@@ -139,6 +161,7 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring) : IClientS
         IsOn = false;
         EndRing(kill: false);
         Kernel.Clear();
+        Checks.Reset();
         Programs.Clear();
         Agents.Clear();
         HasStandby = false;
@@ -193,7 +216,7 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring) : IClientS
         world.Tell(Name, "its DISK IS LOST");
         world.Operator.OnDiskLost(this);
         world.Segment.Forget(_clients);
-        (Cib, Stations, DiskError, ring.Disk, _clients) = (world.Setup.Cib, "", null, 0, []);
+        (Cib, Stations, Disk, ring.Disk, _clients) = (world.Setup.Cib, "", DiskFault.None, 0, []);
     }
 
     /// <summary>Its corosync.conf gets another token, which its daemon reads at a reload or at its start.</summary>
@@ -267,6 +290,18 @@ internal sealed class Machine(ClusterWorld world, SimulatedNode ring) : IClientS
                 world.Segment.End(Kernel, "its balancer has ended");
             }
         }
+    }
+
+    private T Changed<T>(T before, T now, string what)
+        where T : Enum
+    {
+        if (!before.Equals(now))
+        {
+            _impairedAt = world.Now;
+            world.Tell(Name, $"{what}: {now}");
+        }
+
+        return now;
     }
 
     private void EndRing(bool kill)

@@ -67,6 +67,10 @@ internal sealed class Operator(ClusterWorld world)
         || world.Machines.Any(m => m.Daemon is { } daemon && daemon.Controller.Cib.Descendants("rsc_location")
             .Any(l => (string?)l.Attribute("node") != machine.Name));
 
+    /// <summary>Its own configuration has a move to this machine.</summary>
+    public static bool IsMovedTo(Machine machine) => machine.Daemon?.Controller.Cib.Descendants("rsc_location")
+        .Any(l => (string?)l.Attribute("node") == machine.Name) == true;
+
     /// <summary>A disk is lost. A promise rests on most disks, so what another disk lacks is one no longer.</summary>
     public void OnDiskLost(Machine machine)
     {

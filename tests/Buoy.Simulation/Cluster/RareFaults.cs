@@ -47,7 +47,7 @@ internal sealed class RareFaults(ClusterWorld world, int seed, Action<string> co
         {
             case 0:
                 count("isolation");
-                Isolate(machine, others);
+                world.Isolate(machine);
                 break;
             case 1:
                 count("segment cut one way");
@@ -64,8 +64,7 @@ internal sealed class RareFaults(ClusterWorld world, int seed, Action<string> co
                 break;
             case 4:
                 count("disk full");
-                world.Tell(machine.Name, "its DISK IS FULL");
-                machine.DiskError = "No space left on device";
+                machine.Disk = DiskFault.Full;
                 break;
             case 5 when !machine.IsOn:
                 count("disk lost");
@@ -89,24 +88,11 @@ internal sealed class RareFaults(ClusterWorld world, int seed, Action<string> co
         world.HealSegment();
         foreach (var machine in world.Machines)
         {
-            machine.DiskError = null;
+            machine.Disk = DiskFault.None;
             if (machine.AgentFault == AgentFault.Lies)
             {
                 machine.AgentFault = AgentFault.None;
             }
-        }
-    }
-
-    private void Isolate(Machine machine, List<Machine> others)
-    {
-        world.Tell(machine.Name, "IS ISOLATED");
-        machine.IsPlugged = false;
-        world.Witness?.Cut(machine.Id);
-        foreach (var other in others)
-        {
-            world.CutRing(machine.Id, other.Id);
-            world.CutRing(other.Id, machine.Id);
-            world.CutSegment(machine.Id, other.Id);
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Buoy.Agents;
+using Buoy.Network.Fitness;
 using Buoy.Network.Floating;
 
 namespace Buoy.Simulation.Cluster;
@@ -19,6 +20,11 @@ internal sealed class SimulatedAddress : IAddressAgent
         {
             Announce = setup.Announce, IsShared = setup.IsShared,
         });
+        if (!daemon.Has(ClusterMutation.NeverWatchesTheSegment))
+        {
+            _ = new SegmentWatch(daemon.Loop, daemon.Context, Kernel.Link.Index, Kernel.Address.AddressFamily,
+                watch => new SimulatedProbe(daemon, watch));
+        }
     }
 
     public AddressHost Host { get; }

@@ -38,6 +38,7 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger
         Context.LeaseUntil = Has(ClusterMutation.OutlivesItsRight) ? static () => long.MaxValue : Context.LeaseUntil;
         Context.TakeFrom = Has(ClusterMutation.TakesTooEarly) ? static () => long.MinValue : Context.TakeFrom;
         After(0, FollowNeed);
+        machine.Checks.ReportTo(this);
     }
 
     public ClusterWorld World { get; }
@@ -59,6 +60,8 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger
     /// <summary>Gets the witness's responses.</summary>
     public Action<WitnessAnswer> OnWitness { get; private set; } = static _ => { };
 
+    public bool HasReachedGateway { get; set; }
+
     /// <summary>An operator has told it to stop.</summary>
     public bool IsStopping { get; set; }
 
@@ -68,7 +71,7 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger
     /// <summary>The ring node below: its core and its quorum may be looked at.</summary>
     public SimulatedNode Ring { get; }
 
-    string? IDaemonHost.DiskProblem => null;
+    string? IDaemonHost.DiskProblem => _writer.Problem;
 
     bool IDaemonHost.IsOutOfDescriptors => false;
 
@@ -102,7 +105,8 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger
     IReadOnlyDictionary<LinkAddress, IPAddress[]> IDaemonHost.Interfaces() =>
         new Dictionary<LinkAddress, IPAddress[]> { [Machine.Mac] = [new IPAddress([10, 0, 0, (byte)Machine.Id])] };
 
-    void IDaemonHost.StoreStations(string text) => Machine.Stations = text;
+    void IDaemonHost.StoreStations(string text) =>
+        Machine.Stations = Machine.Disk == DiskFault.None ? text : Machine.Stations;
 
     IWitnessLink IDaemonHost.LinkToWitness(
         string name, string key, string? authority, Action<WitnessAnswer> answered, Action<string> problem)

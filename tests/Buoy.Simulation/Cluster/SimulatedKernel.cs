@@ -3,6 +3,7 @@ using Buoy.Network;
 using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
+using Buoy.Network.GuardHost;
 
 namespace Buoy.Simulation.Cluster;
 
@@ -10,7 +11,7 @@ namespace Buoy.Simulation.Cluster;
 /// What a machine's kernel has of the floating IP: address, lease, forwarding rule and connections. It outlives the
 /// daemon. The product's <see cref="AddressHost"/> operates it.
 /// </summary>
-internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplicedDrain
+internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmentAddress, ISplicedDrain
 {
     private const ushort Port = 6443;
     private readonly Queue<Sighting> _inbox = new();
@@ -28,6 +29,14 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplice
     public IPAddress Address { get; } = IPAddress.Parse("192.0.2.20");
 
     public LinkAddress Mac => machine.Mac;
+
+    public LinkInfo Link { get; } = new(2, "eth0", LinkFlags.Up | LinkFlags.LowerUp, 1500, 1, machine.Mac.ToBytes());
+
+    public GuardWire Wire => field ??= GuardWire.For(Address, Link);
+
+    public bool HasOwnAddress { get; set; }
+
+    public Reminders? Reminders { get; private set; }
 
     public bool CanBeSilent => true;
 
@@ -75,7 +84,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplice
 
     public void Dispose()
     {
-        (_host, _daemon, _listens) = (null, null, false);
+        (_host, _daemon, _listens, Reminders) = (null, null, false, null);
         (_awaitsClients, _syns) = (null, null);
         _inbox.Clear();
     }
@@ -171,6 +180,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplice
     public void Announce(ulong epoch, Func<bool> may)
     {
         int announcement = ++_announcement;
+        Reminders = Announcer is null && epoch > 0 ? new Reminders(Wire, epoch, may, Now) : null;
         _ = Send(SightingKind.Claim, epoch, null);
         for (int i = 1; AnnouncementSchedule.Offset(i, 6, 0) is { } offset; i++)
         {
@@ -208,7 +218,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplice
 
     public void Drop(long openMs)
     {
-        _ticketUntil = 0;
+        (_ticketUntil, Reminders) = (0, null);
         SetLease(0, openMs);
     }
 
@@ -255,7 +265,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISplice
 
     public void ResetClients(IEnumerable<FlowKey> flows)
     {
-        foreach (var flow in flows.Where(_ => machine.IsPlugged))
+        foreach (var flow in flows.Where(_ => machine.ReachesClients))
         {
             World.Segment.Provoke((int)flow.Client);
         }

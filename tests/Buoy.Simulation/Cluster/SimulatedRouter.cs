@@ -8,7 +8,8 @@ namespace Buoy.Simulation.Cluster;
 /// </summary>
 internal sealed class SimulatedRouter(ClusterWorld world)
 {
-    private const int LongestUpdateMs = 200, HoldMs = 90_000, ApiMs = 2000, ProbeMs = 500;
+    public const int ApiMs = 2000;
+    private const int LongestUpdateMs = 200, HoldMs = 90_000, ProbeMs = 500;
     private readonly Dictionary<Machine, uint> _routes = [];
     private readonly Dictionary<Machine, long> _updatedAt = [];
     private readonly Random _chance = new(world.Chance.Next());

@@ -11,12 +11,13 @@ pytestmark = pytest.mark.outside
 
 @pytest.mark.parametrize("name", re.findall(r"simulator/seed\[(.*?)]", " ".join(known.load())))
 def test_seed(name):
-    """A name is SEED, routed-SEED or witness-SEED."""
+    """A name is SEED, impaired-SEED, routed-SEED or witness-SEED. A suffix .N is its --timing."""
     *kinds, seed = name.split("-")
+    seed, _, timing = seed.partition(".")
     # The command builds the simulator, and two builds would collide.
     with turns.lock("simulator"):
-        output = run([REPOSITORY / "buoy", "sim", "--cluster", *(f"--{kind}" for kind in kinds), "--seed", seed],
-                     check=False, seconds=900)
+        output = run([REPOSITORY / "buoy", "sim", "--cluster", *(f"--{kind}" for kind in kinds), "--seed", seed,
+                      "--timing", timing or "0"], check=False, seconds=900)
     if violations := dict(re.findall(r"(?m)^  (\w+): (.*)", output)):
         raise known.Broken(violations)
     assert "no violation" in output
