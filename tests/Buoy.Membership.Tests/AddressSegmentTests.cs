@@ -45,11 +45,13 @@ public sealed class AddressSegmentTests
     [InlineData("10.2.0.50 10.1.0.50", "10.2.0.1/24 eth1 10.1.0.1/24 eth0 10.9.0.1/24 ring", "10.1.0.1")]
     [InlineData("192.0.2.50@eth0", "10.1.0.1/24 eth0 10.9.0.1/24 ring", "10.1.0.1")] // only the interface tells
     [InlineData("fd01::50", "fe80::1/64 eth0 fd01::1/64 eth0 10.9.0.1/24 ring", "fd01::1")]
+    [InlineData("192.0.2.50", "172.17.0.1/16 docker0 10.9.0.1/24 ring 10.3.0.1/24 up2", "10.3.0.1")] // routed
+    [InlineData("10.9.0.50", "10.9.0.1/24 ring 10.3.0.1/24 up2", null)]
     public void Find_OfTheSegment_OwnStaticAddressBesideTheRing(string floating, string here, string? expected)
     {
         var moved = floating.Split(' ').Select(f => f.Split('@')).Select(f =>
             new FloatingAddress(UdpAddress.Parse(f[0])!.Value, f.ElementAtOrDefault(1))).ToList();
-        Assert.Equal(
-            expected, AddressSegment.Find(moved, Here(here), [UdpAddress.Parse("10.9.0.1")!.Value])?.ToString());
+        Assert.Equal(expected,
+            AddressSegment.Find(moved, Here(here), [UdpAddress.Parse("10.9.0.1")!.Value], ["ring", "up2"])?.ToString());
     }
 }

@@ -31,14 +31,15 @@ public static class EarlyPolicy
         var tied = Tied(cib, resources, address).Select(resources.Find).ToList();
         var balancers = tied.FindAll(static p => p is { IsBalancer: true });
         bool isAlone = tied.TrueForAll(static p => p is { IsBuiltInFloatingIp: true } or { IsCloudAgent: true });
+        string? refusal = IsWanted(resources.Find(address)) ? Refusal(cib, resources, address, out _)
+            : $"its parameter {Parameter} is false";
         return new AddressPlan(
             balancers is [{ } one] && IsBuiltInBalancer(one) ? one.Id : null,
             balancers.Count > 0 || (isAlone && resources.Primitives.Any(static p => p.IsBalancer)),
-            !IsWanted(resources.Find(address)) ? $"its parameter {Parameter} is false"
-                : Refusal(cib, resources, address, out _)
-                    ?? (WaitMs(resources.Find(address), hasWitness) >= tokenMs
-                        ? "the token time-out is no longer than that wait" : null), null)
+            refusal ?? (WaitMs(resources.Find(address), hasWitness) >= tokenMs
+                ? "the token time-out is no longer than that wait" : null), null)
         {
+            MovesToFittest = refusal is null && IsOn(resources.Find(address)!, Fitness.FittestNode.Parameter),
             HasCloudAgent = tied.Exists(static p => p is { IsCloudAgent: true }),
         };
     }
@@ -85,9 +86,7 @@ public static class EarlyPolicy
     /// </summary>
     public static bool MayMoveTo(
         XElement cib, string address, string node, ISchedulerSeam scheduler, DateTimeOffset now) =>
-        new CibResources(cib).Find(address) is { } p && IsWanted(p) && IsOn(p, Fitness.FittestNode.Parameter)
-        && Refusal(cib, address, out _) is null
-        && StartsWithout(cib, n => (string?)n.Attribute("uname") != node, node, scheduler, now, quorate: true)
+        StartsWithout(cib, n => (string?)n.Attribute("uname") != node, node, scheduler, now, quorate: true)
             ?.Contains(address) == true;
 
     /// <summary>The states of the members that run it.</summary>

@@ -141,13 +141,13 @@ internal sealed class GuardStanding
     /// node may lack them too, and with one of three nodes down there is none.
     /// </summary>
     private bool ChecksServers(string address, AddressPlan plan) =>
-        plan is { Balancer: { } balancer } and not { NoEarly: null, NotNext: null }
+        plan is { MovesToFittest: true, Balancer: { } balancer } and not { NoEarly: null, NotNext: null }
         && _node.Nodes.Any(n => _node.Fitness.Fails(n, balancer, Need.Servers) && n == _node.ServerOf(address))
         && (_mayMoveHere.TryGetValue(address, out bool may) ? may : _mayMoveHere[address] =
             EarlyPolicy.MayMoveTo(_controller.Cib, address, _controller.NodeName, _scheduler, _controller.Wall));
 
-    private void Judge() => _node.SetDenied(
-        _quorate || _controller.KeepsWithoutQuorum ? _node.BalancerFault() : "this node has no quorum");
+    private void Judge() => _node.SetDenied(_quorate || _controller.KeepsWithoutQuorum
+        ? _node.BalancerFault() ?? _node.Yield.Reason(_node.Clock.Now) : "this node has no quorum");
 
     private void Configure()
     {

@@ -362,7 +362,8 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         var ring = _transport.Links.Where(l => l is { IsOpen: true, IsSpare: false }).Select(l => l.Local).ToList();
         var known = _spare.AddressOf(_node.Id);
         var address = !Config.HasSpareLink || _spare.Floating.Count == 0 ? null
-            : (_node.Options.SpareAddress ?? AddressSegment.Find(_spare.Floating, UdpInterfaces.List(), ring))
+            : _node.Options.SpareAddress
+            ?? AddressSegment.Find(_spare.Floating, UdpInterfaces.List(), ring, Uplinks.Names())
             ?? known?.Address;
         if (address is not null || known is not null)
         {

@@ -15,9 +15,10 @@ public static class AddressSegment
     /// </summary>
     /// <param name="here">This node's addresses.</param>
     /// <param name="ring">Those of them that configured links use.</param>
+    /// <param name="uplinks">Interfaces with a default route. Each is a segment of a routed floating IP.</param>
     public static UdpAddress? Find(
         IReadOnlyCollection<FloatingAddress> floating, IReadOnlyList<UdpInterface> here,
-        IReadOnlyCollection<UdpAddress> ring)
+        IReadOnlyCollection<UdpAddress> ring, IReadOnlyCollection<string>? uplinks = null)
     {
         var own = here.Where(i => !i.Address.IsLoopback && !IsLinkLocal(i.Address) && !IsFloating(floating, i.Address))
             .ToList();
@@ -26,14 +27,19 @@ public static class AddressSegment
             var beside = own.Where(i => f.Address.SameNetwork(i.Address, i.Netmask))
                 .Concat(own.Where(i => Device(i.Name) == f.Interface && i.Address.IsV6 == f.Address.IsV6))
                 .FirstOrDefault();
-            if (beside.Name is not null
-                && !here.Any(i => Device(i.Name) == Device(beside.Name) && ring.Any(r => r.IsSame(i.Address))))
+            if (beside.Name is not null && !HasRing(beside))
             {
                 return beside.Address;
             }
         }
 
-        return null;
+        var routed = floating.Where(f =>
+            f.Interface is null or "lo" && !own.Exists(i => f.Address.SameNetwork(i.Address, i.Netmask)));
+        return own.Where(i => uplinks?.Contains(Device(i.Name)) == true && !HasRing(i)
+            && routed.Any(f => f.Address.IsV6 == i.Address.IsV6)).Select(i => (UdpAddress?)i.Address).FirstOrDefault();
+
+        bool HasRing(UdpInterface on) =>
+            here.Any(i => Device(i.Name) == Device(on.Name) && ring.Any(r => r.IsSame(i.Address)));
     }
 
     /// <summary>Whether the cluster moves this address.</summary>

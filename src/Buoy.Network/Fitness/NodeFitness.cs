@@ -45,6 +45,10 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
 
     private long Now => clock().Now;
 
+    /// <summary>A balancer had servers, and all of them are down.</summary>
+    public bool HasNoServer(string balancer) => _lacks.Any(l =>
+        (l.Key.Resource.Split(':')[0], l.Key.Kind, l.Value.Certainty) == (balancer, Need.Servers, Certainty.Certain));
+
     public bool IsAsked(Need need) => _asked.Contains(need);
 
     /// <summary>Whether another node fails a check, or did so within that time.</summary>

@@ -9,6 +9,11 @@ public sealed partial class AddressHost
     {
         while (_guardEvents.TryDequeue(out var e))
         {
+            if (e is Heard { Sighting: { Kind: not SightingKind.Claim } seen })
+            {
+                _node.OnProbe(seen.Mac);
+            }
+
             p.Guard.RightUntil = _node.LeaseUntil();
             p.Guard.Yields = p.Machine.IsUnproven;
             // An early takeover is for an address that the cluster still has on the other node.

@@ -1,4 +1,5 @@
 using System.Net;
+using Buoy.Network.Fitness;
 using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
@@ -76,6 +77,8 @@ public sealed partial class AddressNode
 
     /// <summary>Why leases may not be renewed; null: they may.</summary>
     public string? Denied { get; private set; }
+
+    public SplitRingYield Yield { get; } = new();
 
     /// <summary>The ring is silent.</summary>
     public bool Suspicious { get; private set; }
@@ -293,6 +296,17 @@ public sealed partial class AddressNode
     public void Turn() => Array.ForEach(_all, static h => h.Turn());
 
     public void TellStationsChanged() => StationsChanged?.Invoke();
+
+    /// <summary>Leases are denied for the whole node, so none of its addresses may have anything to serve.</summary>
+    internal void OnProbe(LinkAddress from)
+    {
+        if (Members.TryGetValue(from, out var member) && !member.InView && HoldsAny
+            && Array.TrueForAll(_all, h => !h.IsOwn
+                || (PlanOf(h.Resource) is { MovesToFittest: true, Balancer: { } b } && Fitness.HasNoServer(b))))
+        {
+            Yield.Begin(Clock.Now);
+        }
+    }
 
     internal AddressPlan PlanOf(string resource) => Plans.TryGetValue(resource, out var plan) ? plan : Unplanned;
 

@@ -156,4 +156,7 @@ public readonly record struct AddressPlan(string? Balancer, bool Drains, string?
     /// <summary>The active node fails a backend's checks, and the address may move here if this node passes them.
     /// </summary>
     public bool ChecksServers { get; init; }
+
+    /// <summary>It may leave a node that cannot serve.</summary>
+    public bool MovesToFittest { get; init; }
 }

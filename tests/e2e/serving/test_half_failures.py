@@ -63,6 +63,11 @@ def test_front_port_without_a_node_address_is_dead():
     check(Situation("port_dead A 22", network="bare", files="migrate"))
 
 
+@pytest.mark.parametrize("network", ["two", "bare"])
+def test_one_cable_has_the_ring_and_the_servers(network):
+    check(Situation("server_link_lost A 22", network=network, files="example"))
+
+
 def test_successor_has_no_gateway():
     check(Situation("gateway_lost B 22; wait 0.2; stop A 20", nodes=3))
 
