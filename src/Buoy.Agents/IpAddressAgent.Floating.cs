@@ -21,6 +21,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
     private SocketTable? _sockets;
     private NftSession? _nft;
     private KernelWatch? _watch;
+    private SharedNeighbours? _neighbours;
     private Announcers? _announcers;
     private bool _opened, _disposed;
 
@@ -215,6 +216,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             Announce = (present, may, packet) => _known.GetValueOrDefault(id, p) is var now
                 ? Announcement(id, now, present, now.ArpCount, may, packet) : null,
             IsMember = mac => _node.Members.ContainsKey(mac),
+            Neighbours = _neighbours ??= new(loop, Stack, mac => _node.Members.ContainsKey(mac)),
             IsAlone = () => _node.ServesAlone,
             OwnPorts = () => options.Splice?.Ports,
         }, terms)), this, settings, drain);

@@ -35,6 +35,9 @@ public sealed record AddressKernelOptions
 
     public required Func<LinkAddress, bool> IsMember { get; init; }
 
+    /// <summary>Null: this is the only floating IP.</summary>
+    public SharedNeighbours? Neighbours { get; init; }
+
     /// <inheritdoc cref="AddressNode.ServesAlone"/>
     public Func<bool> IsAlone { get; init; } = static () => false;
 
@@ -60,7 +63,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
     private readonly EventLoop _loop;
     private readonly AddressKernelOptions _options;
     private readonly KernelForwarding? _forwarding;
-    private readonly NeighbourProbe _neighbours;
+    private readonly SharedNeighbours _neighbours;
     private readonly IdleConnections _idle;
     private readonly LastNodeLease? _lastNode;
     private readonly byte[] _buffer = new byte[512];
@@ -89,10 +92,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
                     options.Kind == AnnounceKind.Route ? options.Stack.Uplinks(Address.AddressFamily) : [],
             }
             : null;
-        _neighbours = new NeighbourProbe(loop, options.Stack, options.IsMember, (_, _) => _host?.OnNeighbour())
-        {
-            Hints = () => _host?.PeersNeighbours ?? [],
-        };
+        _neighbours = options.Neighbours ?? new(loop, options.Stack, options.IsMember);
         _idle = new IdleConnections(loop, options.Sockets);
         _lastNode = options is { Kind: AnnounceKind.Arp, Session: { } rules }
             ? new LastNodeLease(rules, new LastNodeRules(options.Resource, Address), options.IsAlone) : null;
@@ -332,7 +332,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
         return hasReturned;
     }
 
-    public void AskNeighbours() => _neighbours.Ask(Link);
+    public void AskNeighbours() => _neighbours.Ask(Link, _host!);
 
     public SocketFlows Connections() => _options.Sockets.Flows(Address);
 
@@ -371,9 +371,9 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
     /// <summary>Leaves address, route and rules as they are.</summary>
     public void Dispose()
     {
+        _neighbours.Leave(Link, _host!);
         _host = null;
         CloseSockets();
-        _neighbours.Dispose();
         _options.Announcer?.Dispose();
     }
 

@@ -142,8 +142,10 @@ public sealed class NeighbourProbe(
 
     private void Hear(PacketSocket socket, ushort protocol)
     {
+        // A response can cause the next request, so a busy daemon would never get back to its loop.
+        const int atOnce = 32;
         int n;
-        while (socket.Fd >= 0 && (n = socket.Receive(_buffer, out ulong from)) >= 0)
+        for (int i = 0; i < atOnce && socket.Fd >= 0 && (n = socket.Receive(_buffer, out ulong from)) >= 0; i++)
         {
             var mac = new LinkAddress(from);
             var (sender, isResponse) = protocol == PacketSocket.ProtocolArp ? ReadArp(n) : ReadDiscovery(n);

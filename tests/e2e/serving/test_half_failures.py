@@ -68,6 +68,14 @@ def test_one_cable_has_the_ring_and_the_servers(network):
     check(Situation("server_link_lost A 22", network=network, files="example"))
 
 
+def test_daemon_with_forty_floating_ips_is_killed():
+    check(Situation("kill_daemon A 20; wait 2; cib_change A 20", addressing="ipv6", ips=40, files="example"))
+
+
+def test_split_brain_ends_with_the_death_of_the_later_owner():
+    check(Situation("peers_lost A 22; wait 1; powercut B 20"))
+
+
 def test_successor_has_no_gateway():
     check(Situation("gateway_lost B 22; wait 0.2; stop A 20", nodes=3))
 
