@@ -32,6 +32,7 @@ public sealed class NeighbourProbe(
     private LinkAddress? _first;
     private IPAddress? _responder;
     private long _refreshAt, _watchAt;
+    private (bool IsThere, long LookAt) _policyRoute;
 
     /// <summary>Hosts that other nodes know.</summary>
     public Func<IEnumerable<IPAddress>> Hints { get; init; } = static () => [];
@@ -49,7 +50,25 @@ public sealed class NeighbourProbe(
     /// <summary>Hosts for the other nodes' <see cref="Hints"/>. The list changes seldom.</summary>
     public IReadOnlyList<IPAddress> Neighbours { get; private set; } = [];
 
-    bool ISegmentProbe.HasDefaultRoute(AddressFamily family) => stack.DefaultRoute(family) is not null;
+    bool ISegmentProbe.HasDefaultRoute(AddressFamily family)
+    {
+        if (stack.DefaultRoute(family) is not null)
+        {
+            return true;
+        }
+
+        // With policy routing or a VRF, the floating IP's default route is in a table of its own.
+        const uint main = 254;
+        long began = EventLoop.Now;
+        if (began >= _policyRoute.LookAt && _link is not null)
+        {
+            _policyRoute = (stack.Routes().Any(r => r is { PrefixLength: 0, Table: not main }
+                && r.Interface == _link.Index && r.Destination.AddressFamily == family),
+                began + Math.Max(WatchMs, CostPart * (EventLoop.Now - began)));
+        }
+
+        return _policyRoute.IsThere;
+    }
 
     public void Send(ushort protocol, byte[] packet, byte[] to) =>
         _ = _sockets.GetValueOrDefault(protocol)?.Send(packet, to);

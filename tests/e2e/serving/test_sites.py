@@ -42,6 +42,14 @@ def test_no_needless_move(trouble, pytestconfig):
     log.kill()
 
 
+def test_policy_routing_is_no_lack():
+    _, site, active, _ = start()
+    active.ip(f"route add {site.default_routes()[0]} table 100", f"rule add from {site.floating[0]} lookup 100",
+              "route del default")
+    assert not until(5, lambda: "Not Ready" in active.shell("crm status"), 1)
+    assert site.owners() == [active]
+
+
 def test_heavy_loss_moves_the_floating_ip():
     _, site, active, standby = start(network="two")
     with site.front.dropping(*loss(active, 25)):
