@@ -151,7 +151,8 @@ public sealed class SegmentWatch : IDisposable
             }
             else if (host.Answers || (_probe.HasAddress && _node.PlanOf(host.Resource).NoEarly is null))
             {
-                _node.Fitness.Fail(new(host.Resource, Need.Route), "there is no default route", Certainty.Relative);
+                _node.Fitness.Fail(new(host.Resource, Need.Route), $"there is no default route for {link.Name}",
+                    Certainty.Relative);
             }
 
             // A node that receives nothing must not draw the clients away from its successor.

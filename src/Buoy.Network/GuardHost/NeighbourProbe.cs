@@ -27,6 +27,7 @@ public sealed class NeighbourProbe(
     private readonly Queue<(IPAddress Address, LinkAddress? Mac)> _heard = new();
     private readonly byte[] _buffer = new byte[128];
     private List<(IPAddress Address, LinkAddress? Mac)> _known = [];
+    private List<AddressInfo> _own = [];
     private LinkInfo? _link;
     private IPAddress? _ownV6;
     private LinkAddress? _first;
@@ -52,18 +53,20 @@ public sealed class NeighbourProbe(
 
     bool ISegmentProbe.HasDefaultRoute(AddressFamily family)
     {
-        if (stack.DefaultRoute(family) is not null)
+        if (stack.DefaultRoute(family) is { } route && (_link is null || route.Interface == _link.Index
+            || family != AddressFamily.InterNetwork || !ReversePath.IsStrict(_link.Name)))
         {
             return true;
         }
 
-        // With policy routing or a VRF, the floating IP's default route is in a table of its own.
-        const uint main = 254;
+        // With policy routing or a VRF, the floating IP's default route is in a table of its own. One with several
+        // next hops names no interface.
+        const byte main = 254, unicast = 1;
         long began = EventLoop.Now;
         if (began >= _policyRoute.LookAt && _link is not null)
         {
-            _policyRoute = (stack.Routes().Any(r => r is { PrefixLength: 0, Table: not main }
-                && r.Interface == _link.Index && r.Destination.AddressFamily == family),
+            _policyRoute = (stack.Routes().Any(r => r is { PrefixLength: 0, Kind: unicast }
+                && r.Destination.AddressFamily == family && r.Interface == (r.Table == main ? 0 : _link.Index)),
                 began + Math.Max(WatchMs, CostPart * (EventLoop.Now - began)));
         }
 
@@ -93,7 +96,7 @@ public sealed class NeighbourProbe(
             if (v4 || _ownV6 is not null)
             {
                 _ = SocketOf(Announcer.ProtocolFor(address)).Send(
-                    v4 ? ArpPacket.Probe(link.Mac, address).ToBytes()
+                    v4 ? (ArpPacket.Probe(link.Mac, address) with { SenderAddress = SenderFor(address) }).ToBytes()
                         : NeighbourSolicitation.ToBytes(link.Mac, _ownV6!, address),
                     mac?.ToBytes() ?? (v4 ? ArpPacket.BroadcastMac : NeighbourSolicitation.Everybody(address)));
             }
@@ -112,12 +115,18 @@ public sealed class NeighbourProbe(
         _sockets.Clear();
     }
 
+    /// <summary>Some routers ignore requests from 0.0.0.0, and one that boots can take them for a conflict.</summary>
+    private IPAddress SenderFor(IPAddress target) => (Gateways.Contains(target) ? _own : [])
+        .Find(a => new IPNetwork(a.Address, a.PrefixLength).Contains(target) && !IsFloating(a.Address))?.Address
+        ?? IPAddress.Any;
+
     /// <summary>The gateways, whom the kernel has talked to, and who was heard asking.</summary>
     private void Refresh(LinkInfo link)
     {
         long began = EventLoop.Now;
         _refreshAt = began + RefreshMs;
-        var own = stack.Addresses().Where(a => a.Interface == link.Index).Select(static a => a.Address).ToList();
+        _own = [.. stack.Addresses().Where(a => a.Interface == link.Index)];
+        var own = _own.Select(static a => a.Address).ToList();
         HasAddress = own.Exists(a => a.AddressFamily == WatchesGateways && !a.IsIPv6LinkLocal && !IsFloating(a));
         _ownV6 = own.Where(static a => a.AddressFamily == AddressFamily.InterNetworkV6)
             .OrderByDescending(static a => a.IsIPv6LinkLocal).FirstOrDefault();

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from lab.explore.half_failures import port_closed
-from lab.explore.site import BACK, FLOATING, SERVER_PORTS
+from lab.explore.site import BACK, FLOATING, ROUTER, SERVER_PORTS
 from lab.explore.verdict import Run, Situation
 from lab.stack import RUNTIME_API, Stack
 from lab.system import now, require, until
@@ -48,6 +48,20 @@ def test_policy_routing_is_no_lack():
               "route del default")
     assert not until(5, lambda: "Not Ready" in active.shell("crm status"), 1)
     assert site.owners() == [active]
+
+
+def test_gateway_that_ignores_probes_is_no_lack():
+    _, site, active, _ = start()
+    with site.front.dropping(f"iifname {active.name} arp saddr ip 0.0.0.0"):
+        assert not until(5, lambda: "Not Ready" in active.shell("crm status"), 1)
+
+
+def test_default_route_elsewhere_is_a_lack_with_strict_rp_filter():
+    _, site, active, standby = start(network="two")
+    active.ip(f"route add default via {site.address(BACK, ROUTER)} metric 1")
+    assert not until(3, lambda: "Not Ready" in active.shell("crm status"), 1)
+    active.sysctl("ipv4/conf/all/rp_filter=1")
+    require(10, lambda: site.owners() == [standby], "the floating IP moves")
 
 
 def test_heavy_loss_moves_the_floating_ip():

@@ -143,7 +143,7 @@ class Site(Cluster):
     def owners(self) -> list[Machine]:
         """The nodes to which clients can be sent."""
         if not self.situation.is_routed:
-            return [self.nodes[number - 1] for number in self.probe.ask()]
+            return [node for number in self.probe.ask() for node in self.nodes if node.number == number]
         route = self.router.run("ip", "route", "get", self.floating[0], check=False)
         return [n for n in self.nodes if any(f"via {self.address(u, n.number)} " in route for u in self.uplinks)]
 

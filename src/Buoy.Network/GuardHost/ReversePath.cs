@@ -1,0 +1,20 @@
+namespace Buoy.Network.GuardHost;
+
+/// <summary>IPv4's rp_filter (RFC 3704).</summary>
+internal static class ReversePath
+{
+    /// <summary>The kernel drops what comes in here, unless its response would leave here too.</summary>
+    public static bool IsStrict(string link) => Math.Max(Setting("all"), Setting(link)) == 1;
+
+    private static int Setting(string link)
+    {
+        try
+        {
+            return File.ReadAllText($"/proc/sys/net/ipv4/conf/{link}/rp_filter")[0] - '0';
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return 0;
+        }
+    }
+}
