@@ -40,14 +40,22 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
     /// <summary><see cref="Lacks"/> or <see cref="Fitter"/> may have changed.</summary>
     public event Action? Changed;
 
-    /// <summary>Another node waits for checks (<see cref="IsAsked"/>). A cheap one should run now.</summary>
+    /// <summary><see cref="IsAsked"/> or <see cref="AwaitsCheck"/> has changed. A cheap check should run now.</summary>
     public event Action? Asked;
+
+    /// <summary>How often the way to the clients has come back.</summary>
+    public int Reconnections { get; private set; }
 
     private long Now => clock().Now;
 
     /// <summary>A balancer had servers, and all of them are down.</summary>
     public bool HasNoServer(string balancer) => _lacks.Any(l =>
         (l.Key.Resource.Split(':')[0], l.Key.Kind, l.Value.Certainty) == (balancer, Need.Servers, Certainty.Certain));
+
+    /// <summary>Another node has passed a check that fails here, and the proof waits for this node's next one.
+    /// </summary>
+    public bool AwaitsCheck(Need need) => _lacks.TryGetValue(need, out var lack)
+        && lack.Proofs.Any(p => p.Value.PassedAt is not null && !lack.Fitter.Contains(p.Key));
 
     public bool IsAsked(Need need) => _asked.Contains(need);
 
@@ -77,6 +85,7 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
     public void Pass(Need need)
     {
         bool hasRecovered = _lacks.Remove(need);
+        Reconnections += hasRecovered && need.Kind is Need.Gateway or Need.Segment or Need.Route ? 1 : 0;
         if ((_asked.Remove(need) && _passed.Add(need)) || hasRecovered)
         {
             Flush(asks: hasRecovered);
@@ -183,6 +192,7 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
                 lack.Proofs[node].PassedAt ??= Now;
             }
 
+            Asked?.Invoke();
             return;
         }
 

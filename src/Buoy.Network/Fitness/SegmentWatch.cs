@@ -30,6 +30,7 @@ public sealed class SegmentWatch : IDisposable
     private List<(AddressHost Host, ISegmentAddress Kernel)> _addresses = [];
     private ILoopTimer _timer;
     private long _askedAt;
+    private bool _hadRoute;
 
     public SegmentWatch(EventLoop loop, NetworkStack stack, AddressNode node, int link, AddressFamily family)
         : this(loop, node, link, family, watch =>
@@ -68,12 +69,15 @@ public sealed class SegmentWatch : IDisposable
 
     private void OnAsked()
     {
-        if (_gateway.Misses + _segment.Misses == 0 && _addresses is [var (host, _), ..] && Array.Exists(
-            [Need.Gateway, Need.Segment, Need.Route], kind => _node.Fitness.IsAsked(new(host.Resource, kind))))
+        if (IsWanted())
         {
             Plan(_askedAt + UrgentMs - _loop.Now);
         }
     }
+
+    private bool IsWanted() => _addresses is [var (host, _), ..] && Array.Exists(
+        [Need.Gateway, Need.Segment, Need.Route], kind => _node.Fitness.AwaitsCheck(new(host.Resource, kind))
+            || (_gateway.Misses + _segment.Misses == 0 && _node.Fitness.IsAsked(new(host.Resource, kind))));
 
     private void Plan(long ms)
     {
@@ -88,7 +92,7 @@ public sealed class SegmentWatch : IDisposable
             where kernel is not null && (kernel.Link.Index, kernel.Address.AddressFamily) == _place
             select (host, kernel)];
         var awaited = _probe.Gateways.Count > 0 ? _gateway : _segment;
-        Plan(awaited.Misses < UrgentMisses ? UrgentMs : awaited.HasResponded ? CalmMs : SeldomMs);
+        Plan(awaited.Misses < UrgentMisses || IsWanted() ? UrgentMs : awaited.HasResponded ? CalmMs : SeldomMs);
         try
         {
             // A start brings up an interface that is down, so nothing can be said of one.
@@ -115,6 +119,7 @@ public sealed class SegmentWatch : IDisposable
     private void Judge(LinkInfo link)
     {
         bool hasRoute = _probe.HasDefaultRoute(_place.Family);
+        _hadRoute |= hasRoute;
         long age = _loop.Now - _askedAt;
         foreach (var (host, kernel) in _addresses)
         {
@@ -152,7 +157,7 @@ public sealed class SegmentWatch : IDisposable
             else if (host.Answers || (_probe.HasAddress && _node.PlanOf(host.Resource).NoEarly is null))
             {
                 _node.Fitness.Fail(new(host.Resource, Need.Route), $"there is no default route for {link.Name}",
-                    Certainty.Relative);
+                    _hadRoute && _probe.HasAddress ? Certainty.Certain : Certainty.Relative);
             }
 
             // A node that receives nothing must not draw the clients away from its successor.

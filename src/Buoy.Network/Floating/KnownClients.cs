@@ -21,6 +21,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     private long _ledgerAt, _checkAt, _checksSince, _listenAt = PeerContact.Never;
     private (bool IsOffering, bool Drains) _leaving;
     private bool _isUnchecked;
+    private int _reconnections;
 
     /// <summary>When <see cref="ResetLost"/> has something to do.</summary>
     public long NextAt => _lost.NextAt;
@@ -120,6 +121,13 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
                 _lost.Add([.. peer.Clients, .. peer.NewClients.Take()], areCertain: s.Node == node.Node);
                 peer.Clients.Clear();
             }
+        }
+
+        if (_reconnections != node.Fitness.Reconnections)
+        {
+            // The rounds so far may have reached nobody.
+            _reconnections = node.Fitness.Reconnections;
+            _lost.Restart();
         }
 
         if (_lost.Due(server, Now) is { Length: > 0 } due)

@@ -42,6 +42,8 @@ public sealed class LostClients
         }
     }
 
+    public void Restart() => _server = null;
+
     /// <summary>Those that get an ACK now. They are forgotten when one node has served through all rounds.</summary>
     /// <param name="server">The node that answers for the address; null: none, or this node is cut off.</param>
     public FlowKey[] Due((uint Node, ulong Epoch)? server, long now)

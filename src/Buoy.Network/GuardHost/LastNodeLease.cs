@@ -11,6 +11,12 @@ internal sealed class LastNodeLease(NftSession session, LastNodeRules rules, Fun
     private long _renewAt, _renewedAt;
     private int _ordinaryMs;
 
+    /// <summary>Null: not tried yet. Kept, because a transaction that fails holds the loop up for 20 ms.</summary>
+    private bool? _hasRules;
+
+    /// <summary>The ordinary lease has new tables.</summary>
+    public void Forget() => (_hasRules, _renewAt) = (null, 0);
+
     public void OnRenewed(int ms)
     {
         (_renewedAt, _ordinaryMs) = (EventLoop.Now, ms);
@@ -22,7 +28,8 @@ internal sealed class LastNodeLease(NftSession session, LastNodeRules rules, Fun
         {
             // A kernel that refuses the rules still has the ordinary lease.
             _renewAt = _renewedAt + RenewMs;
-            _ = Change(true) == NoEntry && session.Run(s => rules.Lay(s, LeaseMs)) == 0 ? Change(true) : 0;
+            _hasRules ??= session.Run(s => rules.Lay(s, LeaseMs)) == 0;
+            Change(true);
         }
     }
 
@@ -37,9 +44,18 @@ internal sealed class LastNodeLease(NftSession session, LastNodeRules rules, Fun
 
     public void End()
     {
-        _ = _renewAt > 0 ? Change(false) : 0;
-        _renewAt = 0;
+        if (_renewAt > 0)
+        {
+            _renewAt = 0;
+            Change(false);
+        }
     }
 
-    private int Change(bool isOn) => session.Run(s => rules.Change(s, isOn));
+    private void Change(bool isOn)
+    {
+        if (_hasRules == true && session.Run(s => rules.Change(s, isOn)) == NoEntry)
+        {
+            Forget();
+        }
+    }
 }

@@ -154,6 +154,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
     {
         _socket ??= _options.Kind == AnnounceKind.Arp ? Listen() : null;
         _options.Tunnel?.LimitSegments(Link);
+        _lastNode?.Forget();
         if (Info.IsIPv4 && _options.Session is { Rewrites: false })
         {
             // A node that drains must find its clients without claiming the floating IP.

@@ -17,6 +17,13 @@ public sealed class ImpairedScenarioTests
         Assert.Empty(ClusterStory.Many(1, 30, ClusterCommand.Impaired).Failures);
 
     [Theory]
+    [InlineData(441)] // clients were reset while the node had no route
+    [InlineData(332)] // a gateway that had never responded was asked too seldom for a proof
+    [InlineData(51000183)]
+    public void SeedThatFailed_KeepsEveryInvariant(int seed) =>
+        Assert.Empty(ClusterStory.Many(seed, 1, ClusterCommand.Impaired).Failures);
+
+    [Theory]
     [InlineData("Gateway", 2000)]
     [InlineData("Route", 2000)]
     [InlineData("Servers", FallMs + 2000)]
@@ -36,6 +43,7 @@ public sealed class ImpairedScenarioTests
     [Theory]
     [InlineData("Gateway")]
     [InlineData("Servers")]
+    [InlineData("Route")]
     public void AllNodes_LackTheSame_TheStatusSaysSo_AndNothingMoves(string what) => Play(Pair, (world, active) =>
     {
         world.Impairment = Enum.Parse<Impairment>(what);

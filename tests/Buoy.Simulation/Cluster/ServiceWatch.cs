@@ -70,11 +70,9 @@ internal sealed class ServiceWatch(ClusterWorld world, List<string> violations)
     private bool IsKeptFrom(Machine fit, Machine active) => fit.Daemon!.Context.Nodes.Contains(active.Id)
         ? Operator.IsMovedTo(active) : world.Reaches(fit.Id, active.Id);
 
-    /// <summary>
-    /// A check that no node passes is not reported if this node has never passed it. For a route that holds always.
-    /// </summary>
-    private bool SeemsNormal(Machine active) => world.Machines.All(static m => m.Lacks(Impairment.Route))
-        || (active.Daemon is { HasReachedGateway: false } && !world.Machines.Any(static m => m.ReachesClients))
+    /// <summary>A check that no node passes is not reported if this node has never passed it.</summary>
+    private bool SeemsNormal(Machine active) =>
+        (active.Daemon is { HasReachedGateway: false } && !world.Machines.Any(static m => m.ReachesClients))
         || (active is { Listens: true, Checks.HasPassed: false }
             && world.Machines.All(static m => !m.Listens || m.Lacks(Impairment.Servers)));
 

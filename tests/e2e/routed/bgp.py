@@ -114,8 +114,10 @@ def filtered(speaker: str) -> RoutedLab:
     """The active node has its session, and a filter keeps the route back."""
     lab = RoutedLab(speaker)
     one_active(lab)
-    first = lab.active()
+    lab.open(1)
+    lab.await_ready()
     lab.check(not until(10, lambda: "Not Ready" in lab.status(), 1), f"a sound node is blamed:\n{lab.status()}")
+    first = lab.active()
     first.shell("sed -i 's/accept;/reject;/' /etc/bird/bird.conf; birdc configure" if speaker == "bird" else
                 "vtysh -c configure -c 'ip prefix-list hosts seq 1 deny any' -c end -c 'clear bgp * soft out'")
     lab.await_hops(lab.other(first), seconds=30)
