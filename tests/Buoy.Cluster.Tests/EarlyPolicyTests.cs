@@ -62,7 +62,8 @@ public sealed class EarlyPolicyTests
         var lb = cib.Descendants("primitive").Single(static p => (string?)p.Attribute("id") == "lb");
         lb.ReplaceWith(new XElement("clone", new XAttribute("id", "lbs"), lb,
             XElement.Parse($"<meta_attributes><nvpair name='{option}' value='true'/></meta_attributes>")));
-        Assert.Equal(new("lb", true, expected, null), EarlyPolicy.PlanOf(cib, "vip", 3000, hasWitness: false));
+        Assert.Equal(new("lb", true, expected, null) { MovesToFittest = expected is null },
+            EarlyPolicy.PlanOf(cib, "vip", 3000, hasWitness: false));
     }
 
     /// <summary>The agents get their group's parameters, so the policy must see them too.</summary>

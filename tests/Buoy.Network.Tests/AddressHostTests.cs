@@ -253,6 +253,8 @@ public sealed class AddressHostTests
         using var accepted = listener.AcceptSocket();
         t.Protected.Add(FlowKey.Of([10, 9, 0, 2], 5001, 8443));
         t.Host.StoreClients();
+        long nextLook = EventLoop.Now + ClientLedger.LookMs;
+        t.Loop.Until(() => EventLoop.Now > nextLook);
         t.Host.Remove();
         Assert.Equal([FlowKey.Of([10, 9, 0, 2], 5000, 8443), t.Protected[0]], t.Stored.ToHashSet());
     });

@@ -17,7 +17,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
 
     private readonly ClientLedger _ledger = new();
     private readonly LostClients _lost = new();
-    private HashSet<FlowKey> _stored = [];
+    private HashSet<FlowKey> _stored = [], _atTheEnd = [];
     private long _ledgerAt, _checkAt, _checksSince, _listenAt = PeerContact.Never;
     private (bool IsOffering, bool Drains) _leaving;
     private bool _isUnchecked;
@@ -74,7 +74,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         }
 
         HashSet<FlowKey> known = [.. _ledger.Lasting, .. _lost.All, .. spliced?.Known(kernel.Address) ?? [],
-            .. host.Peers.SelectMany(static p => p.Clients)];
+            .. host.Peers.SelectMany(static p => p.Clients), .. _atTheEnd];
         if (!known.SetEquals(_stored))
         {
             node.Clients?.Save(host.Resource, kernel.Address, _stored = known);
@@ -92,11 +92,11 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         }
     }
 
-    /// <summary>Stores also the connections that no look has seen yet.</summary>
+    /// <summary>Stores also the connections that no look has seen yet. No later look removes them.</summary>
     public void StoreAll(IAddressKernel kernel, ISplicedDrain? spliced)
     {
         // Sockets first: a connection that becomes protected meanwhile is then in one of the lists.
-        _stored = [.. _stored, .. kernel.Established(), .. spliced?.Current(kernel.Address) ?? []];
+        _stored = _atTheEnd = [.. _stored, .. kernel.Established(), .. spliced?.Current(kernel.Address) ?? []];
         node.Clients?.Save(host.Resource, kernel.Address, _stored);
     }
 
