@@ -19,7 +19,8 @@ public sealed class ReferenceTests
     {
         var tables = new Dictionary<string, string>
         {
-            ["commands"] = Table(["command", "what it does"], Word.All.Select(w => Row($"`{w.Usage}`", w.Summary)))
+            ["commands"] = Table(["command", "what it does"],
+                    CommandTree.All.Select(w => Row($"`{w.Usage}`", w.Summary)))
                 + $"\nIt also acts as these programs, as its first word or under their name: {Code(Commands.Names)}.\n",
             ["agents"] = string.Join('\n', BuiltInAgents.All.Select(a => $"### {a.Name}\n{a.Long}\n\n"
                 + Table(["parameter", "default", "meaning"], a.Parameters.Select(p =>

@@ -81,7 +81,7 @@ public sealed class CheckTests
                     + $"shutdown-sessions", StringComparison.Ordinal) + "\n");
             using var output = new StringWriter();
             using var error = new StringWriter();
-            int status = CheckCommand.Run(["--files", folder], output, error);
+            int status = Composition.CommandTree.Run(["check", "--files", folder], output, error);
             Assert.True(status == 0 && error.ToString().Length == 0, $"{status}\n{error}{output}");
             Assert.DoesNotContain(
                 "kubernetes-master-nodes", output.ToString().Split("Warnings")[1], StringComparison.Ordinal);
@@ -119,7 +119,7 @@ public sealed class CheckTests
     {
         using var output = new StringWriter();
         using var error = new StringWriter();
-        Assert.Equal(1, CheckCommand.Run(["--files", "/no/such/folder"], output, error));
+        Assert.Equal(1, Composition.CommandTree.Run(["check", "--files", "/no/such/folder"], output, error));
         Assert.Contains("haproxy.cfg", error.ToString(), StringComparison.Ordinal);
     }
 }

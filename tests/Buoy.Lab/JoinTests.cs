@@ -37,6 +37,22 @@ public sealed class JoinTests : IDisposable
     }
 
     [Fact]
+    public void InitAndJoin_Repeated_ChangeNothing_AndFailIfTheyContradictTheCluster()
+    {
+        var (host, code) = Invite();
+        Join(host, code).Require("join");
+        string Digests() => string.Concat(_c.World.Nodes.Select(n => Sh(n, $"md5sum {Files}").Output));
+        string before = Digests();
+
+        Join(host, code).Require("a second join");
+        Sh(_c.First, $"{_c.Program} init --no-invite --cluster buoy --node-address {host}").Require("a second init");
+        Assert.Equal(1, Join("127.0.0.9", code).Status);
+        Assert.All((string[])["--cluster other", "--node-address 192.0.2.9"], option =>
+            Assert.Contains("Nothing was changed", Sh(_c.First, $"{_c.Program} init --no-invite {option}").Errors));
+        Assert.Equal(before, Digests());
+    }
+
+    [Fact]
     public void Code_OfAJoinThatFailedHalfWay_IsUsedUp()
     {
         var (host, code) = Invite();

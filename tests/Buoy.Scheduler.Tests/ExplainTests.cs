@@ -82,7 +82,7 @@ public sealed class ExplainTests
     {
         string text = "";
         int code = ExplainCommand.Run(
-            ["haproxy-resource", "--node", "hapx-node02", "--json"], Now, PosixRegex.Match,
+            new("haproxy-resource", "hapx-node02", IsJson: true), Now, PosixRegex.Match,
                 _ => new StringReader(Live().ToString()),
             t => text += t);
 
@@ -98,7 +98,7 @@ public sealed class ExplainTests
     public void Run_WhatIsNotThere_IsNamed(string resource, string? node, string message)
     {
         string text = "";
-        string[] args = node is null ? [resource] : [resource, "--node", node];
+        var args = new ExplainRequest(resource, node);
 
         Assert.Equal(105,
             ExplainCommand.Run(args, Now, PosixRegex.Match, _ => new StringReader(Live().ToString()), t => text += t));

@@ -4,68 +4,25 @@ using System.Xml.Linq;
 
 namespace Buoy.Scheduler;
 
+/// <summary>The arguments of <see cref="ExplainCommand"/>. Without a file it reads the live CIB.</summary>
+public sealed record ExplainRequest(string Resource, string? Node = null, string? File = null, bool IsJson = false);
+
 /// <summary>The command <c>explain RESOURCE [--node N] [--json] [-x FILE]</c>.</summary>
 public static class ExplainCommand
 {
-    private const string Usage =
-        """
-        usage: explain RESOURCE [--node NODE] [--json] [-x FILE]
-
-        Says why a resource is where it is, what would move it, and what blocks it.
-          --node NODE   only why it is, or is not, on that node
-          --json        for programs
-          -x FILE       a saved CIB instead of the live cluster's
-
-        """;
-
     /// <summary>Runs the command; all input and output goes through the caller.</summary>
     /// <param name="now">The time by which rules and expiries are judged.</param>
     /// <param name="open">Opens a CIB: of a file, or of the live cluster for "".</param>
     /// <param name="write">Takes what is printed.</param>
     /// <returns>
-    /// 0; 64 for wrong usage; 65 for a CIB that is none; 66 for one that cannot be read; 105 for a resource or node
+    /// 0; 65 for a CIB that is none; 66 for one that cannot be read; 105 for a resource or node
     /// that is not there.
     /// </returns>
     public static int Run(
-        IReadOnlyList<string> args, DateTimeOffset now, PatternMatcher patterns, Func<string, TextReader> open,
+        ExplainRequest request, DateTimeOffset now, PatternMatcher patterns, Func<string, TextReader> open,
         Action<string> write)
     {
-        string? resource = null, node = null, file = null;
-        bool json = false;
-        for (int i = 0; i < args.Count; i++)
-        {
-            string argument = args[i];
-            if (argument is "--node" or "-n" or "-x" or "--xml-file" && i + 1 < args.Count)
-            {
-                string value = args[++i];
-                (node, file) = argument is "-x" or "--xml-file" ? (node, value) : (value, file);
-            }
-            else if (argument == "--json")
-            {
-                json = true;
-            }
-            else if (argument is "--help" or "-h")
-            {
-                write(Usage);
-                return 0;
-            }
-            else if (argument.StartsWith('-') || resource is not null)
-            {
-                write($"explain: unexpected argument '{argument}'\n{Usage}");
-                return 64;
-            }
-            else
-            {
-                resource = argument;
-            }
-        }
-
-        if (resource is null)
-        {
-            write(Usage);
-            return 64;
-        }
-
+        var (resource, node, file, json) = request;
         XElement cib;
         try
         {

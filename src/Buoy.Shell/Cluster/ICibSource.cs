@@ -145,6 +145,10 @@ public sealed class ControlConnection(string? socket, TimeSpan patience = defaul
     private ControlClient? _client;
     private string? _warned;
 
+    /// <summary>An error's message; for a missing daemon, also what to do about it.</summary>
+    public static string Explain(CibException e) =>
+        e.Status == ControlStatus.NotConnected ? ControlClient.Absence() ?? e.Message : e.Message;
+
     /// <summary>Whether a daemon answers.</summary>
     public bool IsUp => (_client ??= ControlClient.TryConnect(socket, patience)) is not null;
 

@@ -9,7 +9,7 @@ namespace Buoy.Shell.Cluster;
 /// <summary>
 /// Answers about resources in crm_resource(8)'s words; the tool and the shell's resource level share them.
 /// </summary>
-internal static class ResourceQueries
+public static class ResourceQueries
 {
     /// <summary>Nodes where the resource (or any member) is active.</summary>
     public static IEnumerable<string> NodesOf(IStatusView view, string rsc) =>

@@ -16,16 +16,9 @@ public sealed class ClusterTop(ShellServices services)
     private const string Bold = "\x1b[1m", Green = "\x1b[32m", Red = "\x1b[31m", Yellow = "\x1b[33m", Plain = "\x1b[0m";
 
     /// <summary>Without a terminal one screen is printed, without colours.</summary>
-    public int Run(string[] args, TextWriter output, TextWriter error)
+    public int Run(bool once, TextWriter output, TextWriter error)
     {
-        if (args is ["--help" or "-h"])
-        {
-            output.Write("Usage: buoy top [--once]\nNodes, addresses, resources, servers and failures, each second. "
-                + "q quits.\n");
-            return 0;
-        }
-
-        bool once = args.Contains("--once") || !services.IsTerminal() || !services.HasColour();
+        once |= !services.IsTerminal() || !services.HasColour();
         using ControlConnection connection = services.Connect();
         ICibSource source = services.Source(connection);
         if (!once)
@@ -54,7 +47,8 @@ public sealed class ClusterTop(ShellServices services)
         }
         catch (CibException e)
         {
-            error.Write(e.Status == ControlStatus.NotConnected ? "buoy top: no cluster runs on this node\n"
+            error.Write(e.Status == ControlStatus.NotConnected
+                ? $"buoy top: no cluster runs on this node\n{ControlConnection.Explain(e)}\n"
                 : $"buoy top: {e.Message}\n");
             return e.Status;
         }

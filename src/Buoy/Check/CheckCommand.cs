@@ -17,7 +17,7 @@ internal static class CheckCommand
     public const string BalancerFile = "/etc/haproxy/haproxy.cfg";
 
     /// <summary>0: nothing that fails; 1: a file is wrong, or a node cannot run a resource.</summary>
-    public static int Run(string[] args, TextWriter output, TextWriter error)
+    public static Command Create()
     {
         var folder = new Option<string?>("--files", "-d")
         {
@@ -34,8 +34,9 @@ internal static class CheckCommand
         {
             folder, upgrade,
         };
-        root.SetAction(p => p.GetValue(upgrade) ? UpgradeCheck.Run(error) : Check(p.GetValue(folder), output, error));
-        return BuoyWord.Parse(root, args).Invoke(new InvocationConfiguration { Output = output, Error = error });
+        root.SetAction(p => p.GetValue(upgrade) ? UpgradeCheck.Run(p.InvocationConfiguration.Error)
+            : Check(p.GetValue(folder), p.InvocationConfiguration.Output, p.InvocationConfiguration.Error));
+        return root;
     }
 
     private static int Check(string? folder, TextWriter output, TextWriter error)

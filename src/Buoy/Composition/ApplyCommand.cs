@@ -9,9 +9,9 @@ namespace Buoy.Composition;
 internal static class ApplyCommand
 {
     /// <summary>As diff(1): 1 is a difference, and this is trouble.</summary>
-    private const int DiffFailed = 2;
+    public const int DiffFailed = 2;
 
-    public static int Apply(string[] args)
+    public static Command Apply()
     {
         var resource = Resource();
         var undo = new Option<bool>("--undo") { Description = "return to the files before the last apply" };
@@ -27,10 +27,10 @@ internal static class ApplyCommand
             files.Apply(p.GetValue(resource), p.GetValue(undo), p.GetValue(force));
             return true;
         }));
-        return BuoyWord.Parse(root, args).Invoke();
+        return root;
     }
 
-    public static int Diff(string[] args)
+    public static Command Diff()
     {
         var resource = Resource();
         var root = new Command("diff", "Shows what buoy apply would change on the other nodes. The exit status is 0 "
@@ -39,7 +39,7 @@ internal static class ApplyCommand
             resource,
         };
         root.SetAction(p => Run("diff", DiffFailed, files => files.Diff(new FileRequest(p.GetValue(resource)))));
-        return BuoyWord.Parse(root, args).Invoke();
+        return root;
     }
 
     private static Argument<string?> Resource() => new("resource")
@@ -56,7 +56,7 @@ internal static class ApplyCommand
         }
         catch (CibException e)
         {
-            string why = e.Status == ControlStatus.NotConnected ? ControlClient.Absence() ?? e.Message : e.Message;
+            string why = ControlConnection.Explain(e);
             Array.ForEach(why.Split('\n'), line => Console.Error.WriteLine($"buoy {word}: {line}"));
             return failed;
         }

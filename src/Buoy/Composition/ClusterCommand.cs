@@ -27,7 +27,7 @@ internal static class ClusterCommand
     private static readonly string ApplyFolders = Environment.GetEnvironmentVariable("BUOY_APPLY_DIRS") ?? "";
 
     /// <summary>Runs the daemon; 0 after an orderly stop, 1 where it cannot start.</summary>
-    public static int Run(string[] args)
+    public static Command Create()
     {
         var config = new Option<string>("--config", "-c") { Description = "path of corosync.conf",
             DefaultValueFactory = _ => CorosyncConfig.DefaultPath, HelpName = "FILE" };
@@ -46,11 +46,9 @@ internal static class ClusterCommand
         {
             config, authkey, engine, test,
         };
-        int status = 0;
-        root.SetAction(parsed => status = Start(parsed.GetValue(config)!, parsed.GetValue(authkey),
+        root.SetAction(parsed => Start(parsed.GetValue(config)!, parsed.GetValue(authkey),
             parsed.GetValue(test), parsed.GetValue(engine) == "corosync"));
-        int usage = BuoyWord.Parse(root, args).Invoke();
-        return usage != 0 ? usage : status;
+        return root;
     }
 
     private static void Notify(ILogger logger)

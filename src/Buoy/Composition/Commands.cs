@@ -1,10 +1,8 @@
 using Buoy.Balancer.Host;
-using Buoy.Demo;
 using Buoy.Install;
 using Buoy.Lab;
 using Buoy.Linux;
 using Buoy.Scheduler;
-using Buoy.Setup;
 using Buoy.Shell;
 using Buoy.Shell.Tools;
 
@@ -27,7 +25,7 @@ internal static class Commands
 
         return args switch
         {
-            [] or ["help" or "--help" or "-h"] => Help(),
+            [] or ["--help" or "-h"] => HelpCommand.List(),
             ["--version" or "-v" or "version"] => Version(),
             [var word, .. var rest] => RunNamed(word, rest, [first, word]),
         };
@@ -56,76 +54,35 @@ internal static class Commands
     {
         switch (name)
         {
-            case var _ when ViewHelp.For(name, args) is { } help:
-                return BuoyWord.Parse(help, ["--help"]).Invoke();
             case "balancer" or "haproxy":
                 return BalancerProgram.Run(args, new BalancerParts(), prefix);
-            case "cluster":
-                return ClusterCommand.Run(args);
-            case "migrate":
-                return Migrate.MigrateCommand.Run(args);
-            case "witness":
-                return Witness.WitnessCommand.Run(args);
             case "corosync-qnetd-tool":
                 return Witness.QnetdTools.Server(args);
             case "corosync-qdevice-tool":
                 return Witness.QnetdTools.Device(args);
             case "heartbeat":
                 return Membership.Heartbeat.HeartbeatProcess.Run(args);
-            case "check":
-                return Check.CheckCommand.Run(args, Console.Out, Console.Error);
-            case "history":
-                return Crm.Run(["history", .. args], Console.In, Console.Out, Console.Error);
-            case "drain":
-                return DrainCommand.Run(args);
-            case "metrics":
-                return MetricsCommand.Run(args);
-            case "console":
-                return Web.ConsoleCommand.Run(args);
             case Web.OverviewPublisher.Word:
                 return Web.OverviewPublisher.Write();
-            case "reload":
-                return ReloadCommand.Run(args);
-            case "apply":
-                return ApplyCommand.Apply(args);
-            case "diff":
-                return ApplyCommand.Diff(args);
             case DrainCommand.KeeperWord:
                 return Agents.DrainKeeper.Run(args);
             case DrainScope.Word:
                 return DrainScope.Run();
-            case "explain":
-                CollectLate();
-                return ExplainCommand.Run(args, DateTimeOffset.UtcNow, PosixRegex.Match, OpenCib, Console.Write);
-            case "demo":
-                return DemoCommand.Run(args);
-            case "install":
-                return InstallCommand.Run(args);
-            case "init":
-                return InitCommand.Run(args);
-            case "invite":
-                return InviteCommand.Run(args);
-            case "join":
-                return JoinCommand.Run(args);
-            case "cloud-init":
-                return CloudInitCommand.Run(args);
-            case "uninstall":
-                return UninstallCommand.Run(args);
             case "complete":
                 return CompleteCommand.Run(args);
             case "lab":
                 return LabRoles.Run(args);
-            case "top":
-                return new Buoy.Shell.Top.ClusterTop(new ShellServices()).Run(args, Console.Out, Console.Error);
             default:
-                if (Tools().TryGetValue(name, out var tool))
-                {
-                    return tool(args, Console.In, Console.Out, Console.Error);
-                }
-
-                Console.Error.WriteLine($"buoy: unknown command '{name}'. 'buoy help' lists the commands.");
-                return 64;
+                return CommandTree.Has(name) ? CommandTree.Run([name, .. args], Console.Out, Console.Error)
+                    : Tools().TryGetValue(name, out var tool) ? tool(args, Console.In, Console.Out, Console.Error)
+                    : Unknown(name);
         }
+    }
+
+    public static int Unknown(string name)
+    {
+        Console.Error.WriteLine($"buoy: unknown command '{name}'. 'buoy help' lists the commands.");
+        return Control.ControlStatus.Usage;
     }
 
     private static IReadOnlyDictionary<string, ToolMain> Tools() => ToolTable.Create(new ShellServices
@@ -158,7 +115,7 @@ internal static class Commands
     /// <summary>
     /// A command that lives for a moment and keeps most of what it makes need not collect garbage first.
     /// </summary>
-    private static void CollectLate()
+    public static void CollectLate()
     {
         // Only what is used counts. A cluster of 10 000 resources fits, where the machine has that much to spare.
         long room = Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4, 200 << 20, 512 << 20);
@@ -169,7 +126,7 @@ internal static class Commands
         }
     }
 
-    private static TextReader OpenCib(string file) => file switch
+    public static TextReader OpenCib(string file) => file switch
     {
         "" => new ShellServices().CibFile is { } instead ? new StringReader(Cib.CibFile.ReadText(instead))
             : new StringReader(LiveCib()),
@@ -190,20 +147,6 @@ internal static class Commands
     private static int Version()
     {
         Console.WriteLine($"buoy {VersionText}");
-        return 0;
-    }
-
-    private static int Help()
-    {
-        Console.WriteLine("Buoy is a highly available load balancer with a floating IP (VIP).\n");
-        foreach (var word in Word.All)
-        {
-            Console.WriteLine($"  buoy {word.Usage,-27} {word.Summary}");
-        }
-
-        Console.WriteLine("\n'buoy COMMAND --help' lists a command's options.\nBuoy also acts as these programs, as a "
-            + "subcommand or through a link with that name:");
-        Console.WriteLine("  " + string.Join(' ', Names));
         return 0;
     }
 }

@@ -16,7 +16,7 @@ internal static class DrainCommand
     /// <summary>The word under which a daemon that ends leaves <see cref="DrainKeeper"/> behind.</summary>
     public const string KeeperWord = "drain-keeper";
 
-    public static int Run(string[] args)
+    public static Command Create()
     {
         var resource = new Argument<string?>("resource")
         {
@@ -38,7 +38,7 @@ internal static class DrainCommand
         };
         root.SetAction(p =>
             Run(p.GetValue(resource), p.GetValue(now) ? 0 : p.GetValue(limit), p.GetValue(idle), p.GetValue(json)));
-        return BuoyWord.Parse(root, args).Invoke();
+        return root;
     }
 
     private static int Run(string? resource, int? seconds, bool idle, bool json)

@@ -19,7 +19,7 @@ internal static class MetricsCommand
     /// <summary>A daemon that answers no sooner counts as down.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    public static int Run(string[] args)
+    public static Command Create()
     {
         var listen = new Option<string?>("--listen")
         {
@@ -32,10 +32,8 @@ internal static class MetricsCommand
         {
             listen,
         };
-        int status = 0;
-        root.SetAction(p => status = Run(p.GetValue(listen)));
-        int usage = BuoyWord.Parse(root, args).Invoke();
-        return usage != 0 ? usage : status;
+        root.SetAction(p => Run(p.GetValue(listen)));
+        return root;
     }
 
     private static int Run(string? listen)

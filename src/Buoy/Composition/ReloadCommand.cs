@@ -10,7 +10,7 @@ namespace Buoy.Composition;
 /// </summary>
 internal static class ReloadCommand
 {
-    public static int Run(string[] args)
+    public static Command Create()
     {
         var resource = new Argument<string?>("resource")
         {
@@ -24,10 +24,8 @@ internal static class ReloadCommand
         {
             resource, all,
         };
-        int status = 0;
-        root.SetAction(p => status = Run(p.GetValue(resource), p.GetValue(all)));
-        int usage = BuoyWord.Parse(root, args).Invoke();
-        return usage != 0 ? usage : status;
+        root.SetAction(p => Run(p.GetValue(resource), p.GetValue(all)));
+        return root;
     }
 
     private static int Run(string? resource, bool all)
@@ -43,7 +41,7 @@ internal static class ReloadCommand
         }
         catch (CibException e)
         {
-            Console.Error.WriteLine($"buoy reload: {e.Message}");
+            Console.Error.WriteLine($"buoy reload: {ControlConnection.Explain(e)}");
             return e.Status;
         }
     }

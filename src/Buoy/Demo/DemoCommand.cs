@@ -6,7 +6,7 @@ namespace Buoy.Demo;
 internal static class DemoCommand
 {
     /// <summary>Parses and runs; 0 = every event ended well.</summary>
-    public static int Run(string[] args)
+    public static Command Create()
     {
         var keep = new Option<bool>(
             "--keep") { Description = "leave it running, with the stats page on 127.0.0.1, until Ctrl-C" };
@@ -25,15 +25,13 @@ internal static class DemoCommand
             "Runs a two-node cluster on this machine, in network namespaces. Servers, the balancer and a node fail "
                 + "while a client counts what it notices.")
         { keep, json, files, streams, routed };
-        int status = 0;
         root.SetAction(parsed =>
         {
             using var demo = new DemoScript(new DemoOptions(
                 parsed.GetValue(keep), parsed.GetValue(json), parsed.GetValue(files), parsed.GetValue(streams),
                 parsed.GetValue(routed)));
-            status = demo.Run();
+            return demo.Run();
         });
-        int usage = BuoyWord.Parse(root, args).Invoke();
-        return usage != 0 ? usage : status;
+        return root;
     }
 }

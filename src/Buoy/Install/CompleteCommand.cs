@@ -34,14 +34,20 @@ internal static class CompleteCommand
         string command = Path.GetFileName(line[..blank]), rest = line[(blank + 1)..].TrimStart();
         return command switch
         {
-            "buoy" when !rest.Contains(' ') => Word.All.Select(w => new Candidate(w.Name, w.Summary))
+            "buoy" when !rest.Contains(' ') => CommandTree.All.Select(w => new Candidate(w.Name, w.Summary))
                 .Concat(Commands.Names.Select(n => new Candidate(n))).DistinctBy(c => c.Text),
+            "buoy" when CommandTree.Has(rest.Split(' ')[0]) => FromTree(rest),
             "buoy" => After(rest),
             "crm" => Crm.Complete(rest),
             _ when rest[(rest.LastIndexOf(' ') + 1)..].StartsWith('-') => Options(command),
             _ => [],
         };
     }
+
+    /// <summary>Options are offered only after a dash, so that the shell can complete file names otherwise.</summary>
+    private static IEnumerable<Candidate> FromTree(string line) => CommandTree.Root().Parse(line).GetCompletions()
+        .Where(c => c.Label[0] != '/' && (c.Label[0] != '-' || line.Split(' ')[^1].StartsWith('-')))
+        .Select(static c => new Candidate(c.Label, c.Detail ?? ""));
 
     /// <summary>The options that a command's help names at the beginning of a line.</summary>
     private static IEnumerable<Candidate> Options(string command) =>

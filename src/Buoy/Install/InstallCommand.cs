@@ -14,7 +14,7 @@ internal static class InstallCommand
     public const string Replaced = ".before-buoy";
 
     /// <summary>Runs it; 0 = installed, 1 = something could not be.</summary>
-    public static int Run(string[] args)
+    public static Command Create()
     {
         var prefix = new Option<string>(
             "--prefix") { Description = "directory that gets bin/, sbin/, share/ and lib/systemd/system/",
@@ -48,14 +48,12 @@ internal static class InstallCommand
         {
             prefix, staging, engine, part, force,
         };
-        int status = 0;
-        root.SetAction(parsed => status = Install(
+        root.SetAction(parsed => Install(
             Path.GetFullPath(parsed.GetValue(prefix)!),
             parsed.GetValue(staging) is { Length: > 0 } s ? Path.GetFullPath(s) : null,
             Enum.Parse<InstallPart>(parsed.GetValue(part)!, ignoreCase: true),
             parsed.GetValue(engine) == "corosync", parsed.GetValue(force)));
-        int usage = BuoyWord.Parse(root, args).Invoke();
-        return usage != 0 ? usage : status;
+        return root;
     }
 
     private static int Install(string prefix, string? staging, InstallPart part, bool onCorosync, bool force)

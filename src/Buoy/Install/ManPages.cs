@@ -28,10 +28,10 @@ internal static class ManPages
             + "Buoy balances load over servers, knows which nodes are alive, and moves a floating address with its\n"
             + "balancer to a healthy node when one fails. Started under the name of one of the programs that it\n"
             + "stands in for, it behaves as that program; each has a page of its own.\n.SH COMMANDS\n");
-        foreach (var word in Word.All)
+        foreach (var word in CommandTree.All)
         {
             page.Append($".SS {Escape(word.Usage)}\n{Escape(word.Summary)}\n");
-            if (word.Name is not ("crm" or "balancer" or "history"))
+            if (word.Create is not null)
             {
                 Verbatim(page, HelpText.Of(word.Name));
             }

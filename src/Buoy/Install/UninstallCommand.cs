@@ -10,7 +10,7 @@ namespace Buoy.Install;
 internal static class UninstallCommand
 {
     /// <summary>Runs it; 0 = removed.</summary>
-    public static int Run(string[] args)
+    public static Command Create()
     {
         var prefix = new Option<string>("--prefix")
         {
@@ -23,10 +23,8 @@ internal static class UninstallCommand
         {
             prefix,
         };
-        int status = 0;
-        root.SetAction(parsed => status = Uninstall(Path.GetFullPath(parsed.GetValue(prefix)!)));
-        int usage = BuoyWord.Parse(root, args).Invoke();
-        return usage != 0 ? usage : status;
+        root.SetAction(parsed => Uninstall(Path.GetFullPath(parsed.GetValue(prefix)!)));
+        return root;
     }
 
     private static int Uninstall(string prefix)

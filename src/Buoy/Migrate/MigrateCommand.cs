@@ -11,7 +11,7 @@ namespace Buoy.Migrate;
 internal static class MigrateCommand
 {
     /// <summary>0: all that the file says is in the files; 2: something is left, and was named.</summary>
-    public static int Run(string[] args)
+    public static Command Create()
     {
         var files = new Argument<string[]>("file")
         {
@@ -35,11 +35,9 @@ internal static class MigrateCommand
             "Prints corosync.conf, haproxy.cfg and cluster.crm of a cluster that does what a keepalived.conf or "
                 + "kube-vip's manifest says, and names what is not in them. Without a file, it names what of this "
                 + "machine's HAProxy, Corosync and Pacemaker would not work.") { files, into, nodes, keep };
-        int status = 0;
         root.SetAction(p =>
-            status = Migrate(p.GetValue(files) ?? [], p.GetValue(into), p.GetValue(nodes) ?? [], p.GetValue(keep)));
-        int usage = BuoyWord.Parse(root, args).Invoke();
-        return usage != 0 ? usage : status;
+            Migrate(p.GetValue(files) ?? [], p.GetValue(into), p.GetValue(nodes) ?? [], p.GetValue(keep)));
+        return root;
     }
 
     private static int Migrate(string[] files, string? into, string[] nodes, bool keepsHaproxy)

@@ -9,7 +9,7 @@ internal static class CloudInitCommand
     private const string Resources = "/root/cluster.crm";
 
     /// <summary>0: printed.</summary>
-    public static int Run(string[] args)
+    public static Command Create()
     {
         var node = new Argument<string>("node")
         {
@@ -31,10 +31,8 @@ internal static class CloudInitCommand
         {
             node, folder, package,
         };
-        int status = 0;
-        root.SetAction(p => status = Print(p.GetValue(node)!, p.GetValue(folder)!, p.GetValue(package)!));
-        int usage = BuoyWord.Parse(root, args).Invoke();
-        return usage != 0 ? usage : status;
+        root.SetAction(p => Print(p.GetValue(node)!, p.GetValue(folder)!, p.GetValue(package)!));
+        return root;
     }
 
     private static int Print(string node, string folder, string package)

@@ -12,7 +12,7 @@ namespace Buoy.Setup;
 internal static class InitCommand
 {
     /// <summary>0: the node runs.</summary>
-    public static int Run(string[] args)
+    public static Command Create()
     {
         var address = new Option<string?>("--address")
         {
@@ -30,7 +30,7 @@ internal static class InitCommand
         };
         var cluster = new Option<string>("--cluster")
         {
-            Description = "the cluster's name", DefaultValueFactory = static _ => "buoy", HelpName = "NAME",
+            Description = "the cluster's name (default: buoy)", HelpName = "NAME",
         };
         var node = new Option<string?>("--node-address")
         {
@@ -46,20 +46,19 @@ internal static class InitCommand
         var peerAs = new Option<uint>("--peer-as") { Description = "with --bgp: the routers' AS", HelpName = "N" };
         var root = new Command("init",
             "Makes this machine the first node of a cluster: writes the files that are missing, starts the service, "
-                + "and prints the command with which the next node joins. Files that exist are left as they are.")
+                + "and prints the command with which the next node joins. Files that exist are left as they are. "
+                + "It can be repeated, and fails if its options contradict the existing cluster.")
         {
             address, gateway, crm, cluster, node, alone, bgp, ownAs, peerAs,
         };
-        int status = 0;
-        root.SetAction(p => status = Init(p.GetValue(address), p.GetValue(crm), p.GetValue(cluster)!, p.GetValue(node),
+        root.SetAction(p => Init(p.GetValue(address), p.GetValue(crm), p.GetValue(cluster), p.GetValue(node),
             p.GetValue(alone), new Bgp(p.GetValue(bgp) ?? [], p.GetValue(ownAs), p.GetValue(peerAs)),
             p.GetValue(gateway)));
-        int usage = BuoyWord.Parse(root, args).Invoke();
-        return usage != 0 ? usage : status;
+        return root;
     }
 
     private static int Init(
-        string? floating, string? crm, string cluster, string? node, bool alone, Bgp bgp, string? gateway)
+        string? floating, string? crm, string? cluster, string? node, bool alone, Bgp bgp, string? gateway)
     {
         if (ProcessControl.EffectiveUser != 0)
         {
@@ -94,15 +93,29 @@ internal static class InitCommand
             return Fail(problem);
         }
 
+        string[] wanted = [.. new[] { floating, gateway }.OfType<string>()];
+        bool isRouted = floating is not null && bgp.Routers.Length > 0;
+        var existing = ExistingCluster.Find();
+        if ((existing.RingConflict(cluster, node) ?? existing.AddressConflict(wanted, isRouted)) is { } conflict)
+        {
+            return Fail($"{conflict}. Nothing was changed");
+        }
+
         if (bgp.Routers.Length > 0 && !BirdFile.Install("init", BirdFile.Text(bgp.As,
             [.. bgp.Routers.Select(r => BgpNeighbour.Parse(r, bgp.PeerAs))], [IPAddress.Parse(own)])))
         {
             return 1;
         }
 
+        if (existing.IsDebianPlaceholder)
+        {
+            File.Move(NodeFiles.Corosync, NodeFiles.Corosync + ".before-init", overwrite: true);
+            Console.WriteLine($"kept the placeholder of Debian's corosync as {NodeFiles.Corosync}.before-init");
+        }
+
         // Quorum settings that somebody wrote keep their meaning.
         bool servesAlone = !File.Exists(NodeFiles.Corosync);
-        WriteMissing(NodeFiles.Corosync, () => Text(StarterFiles.CorosyncConf(cluster, HostName.Full, own)));
+        WriteMissing(NodeFiles.Corosync, () => Text(StarterFiles.CorosyncConf(cluster ?? "buoy", HostName.Full, own)));
         WriteMissing(NodeFiles.Key, NodeFiles.NewKey, NodeFiles.Secret);
         WriteMissing(NodeFiles.Balancer, static () => Text(StarterFiles.HaproxyCfg));
         string? lines = crm is not null ? File.ReadAllText(crm)
@@ -113,9 +126,16 @@ internal static class InitCommand
             return 1;
         }
 
+        // Resources that the daemon had stored are known only now that it runs.
+        existing = ExistingCluster.Find();
+        if (existing.AddressConflict(wanted, isRouted) is { } stored)
+        {
+            return Fail(stored);
+        }
+
         if (floating is not null)
         {
-            Console.WriteLine($"{floating.Split('/')[0]} is served by this node");
+            Console.WriteLine(existing.WhoServes(floating));
         }
 
         if (gateway is not null)
@@ -123,7 +143,13 @@ internal static class InitCommand
             Console.WriteLine(Check.ServerSegments.Route($"{vip}", $"{AddressOf(gateway)}"));
         }
 
-        return alone ? 0 : InviteCommand.Run([]);
+        if (!alone && existing.OtherMembers is [_, ..] others)
+        {
+            Console.WriteLine($"{string.Join(" and ", others)} joined already; buoy invite adds a further node");
+            return 0;
+        }
+
+        return alone ? 0 : Composition.CommandTree.Run(["invite"], Console.Out, Console.Error);
     }
 
     /// <summary>Of IP[/LENGTH]; null: it is not that.</summary>

@@ -18,7 +18,7 @@ internal static class InviteCommand
     private const int TalkMs = 10_000;
 
     /// <summary>0: a node joined; 1: none did in time.</summary>
-    public static int Run(string[] args)
+    public static Command Create()
     {
         var wait = new Option<int>("--wait")
         {
@@ -27,10 +27,8 @@ internal static class InviteCommand
         var root = new Command("invite",
             "Prints the command with which one more node joins, and waits for it. The node gets corosync.conf, authkey "
                 + "and haproxy.cfg, encrypted with the code.") { wait };
-        int status = 0;
-        root.SetAction(p => status = Invite(TimeSpan.FromSeconds(p.GetValue(wait))));
-        int usage = BuoyWord.Parse(root, args).Invoke();
-        return usage != 0 ? usage : status;
+        root.SetAction(p => Invite(TimeSpan.FromSeconds(p.GetValue(wait))));
+        return root;
     }
 
     private static int Invite(TimeSpan wait)

@@ -15,7 +15,7 @@ internal static class JoinCommand
     private const int TalkMs = 20_000;
 
     /// <summary>0: the node runs.</summary>
-    public static int Run(string[] args)
+    public static Command Create()
     {
         var host = new Argument<string>("host") { Description = "a node that runs buoy init or buoy invite" };
         var code = new Argument<string?>("code")
@@ -27,10 +27,8 @@ internal static class JoinCommand
         var root = new Command("join",
             "Makes this machine a node of an existing cluster: gets corosync.conf, authkey and haproxy.cfg from one of "
                 + "its nodes and starts the service.") { host, code, force };
-        int status = 0;
-        root.SetAction(p => status = Join(p.GetValue(host)!, p.GetValue(code), p.GetValue(force)));
-        int usage = BuoyWord.Parse(root, args).Invoke();
-        return usage != 0 ? usage : status;
+        root.SetAction(p => Join(p.GetValue(host)!, p.GetValue(code), p.GetValue(force)));
+        return root;
     }
 
     private static int Join(string host, string? typed, bool force)
@@ -38,6 +36,12 @@ internal static class JoinCommand
         if (ProcessControl.EffectiveUser != 0)
         {
             return Fail("only root can write /etc and start services");
+        }
+
+        if (!force && File.Exists(NodeFiles.Key) && ExistingCluster.Find().HasPeer(host))
+        {
+            Console.WriteLine($"this machine is already configured for a cluster with {host}; no file was changed");
+            return ClusterStart.Service("join") ? 0 : 1;
         }
 
         if (!force && File.Exists(NodeFiles.Key))
@@ -79,6 +83,11 @@ internal static class JoinCommand
         {
             return Fail(
                 $"{host} closed the connection ({e.Message}): is the code right? buoy invite prints a new one");
+        }
+
+        if (Control.ControlClient.Absence() is null)
+        {
+            Console.WriteLine("the cluster daemon still runs with the previous files; to join: systemctl restart buoy");
         }
 
         return ClusterStart.Service("join") ? 0 : 1;

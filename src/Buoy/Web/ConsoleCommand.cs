@@ -13,7 +13,7 @@ internal static class ConsoleCommand
 {
     private const string PasswordVariable = "BUOY_CONSOLE_PASSWORD";
 
-    public static int Run(string[] args)
+    public static Command Create()
     {
         var listen = new Option<string>("--listen")
         {
@@ -30,7 +30,7 @@ internal static class ConsoleCommand
             listen, actions,
         };
         root.SetAction(p => Run(p.GetValue(listen)!, p.GetValue(actions)));
-        return BuoyWord.Parse(root, args).Invoke();
+        return root;
     }
 
     private static int Run(string listen, bool actions)

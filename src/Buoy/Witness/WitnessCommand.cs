@@ -16,7 +16,7 @@ internal static class WitnessCommand
         Environment.GetEnvironmentVariable("BUOY_STATE") is { Length: > 0 } state ? state : "/var/lib/buoy", "witness");
 
     /// <summary>0 after an orderly end, or when the witness that runs here takes the code.</summary>
-    public static int Run(string[] args)
+    public static Command Create()
     {
         var port = new Option<ushort>("--port")
         {
@@ -60,12 +60,10 @@ internal static class WitnessCommand
         {
             port, folder, keys, noCode, plain, certificates, sign, cluster,
         };
-        int status = 0;
-        root.SetAction(p => status = p.GetValue(certificates) || p.GetValue(sign) is not null
+        root.SetAction(p => p.GetValue(certificates) || p.GetValue(sign) is not null
             ? Certify(p.GetValue(folder)!, p.GetValue(sign), p.GetValue(cluster)!)
             : Run(p.GetValue(port), p.GetValue(folder)!, p.GetValue(keys), !p.GetValue(noCode), p.GetValue(plain)));
-        int usage = BuoyWord.Parse(root, args).Invoke();
-        return usage != 0 ? usage : status;
+        return root;
     }
 
     private static int Certify(string folder, string? request, string cluster)

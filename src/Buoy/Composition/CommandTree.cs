@@ -1,0 +1,92 @@
+using System.CommandLine;
+using System.CommandLine.Invocation;
+using System.CommandLine.Parsing;
+using Buoy.Control;
+using Buoy.Install;
+using Buoy.Setup;
+
+namespace Buoy.Composition;
+
+/// <summary>One of Buoy's commands.</summary>
+/// <param name="Create">Null: it has the syntax of HAProxy or crmsh, and parses its arguments itself.</param>
+/// <param name="UsageStatus">The exit status for a wrong command line.</param>
+internal sealed record CommandEntry(string Usage, string Summary, Func<Command>? Create, int UsageStatus = 1)
+{
+    public string Name => Usage.Split(' ')[0];
+}
+
+/// <summary>Buoy's own commands. Parsing, help, completion, buoy(8) and the reference follow this list.</summary>
+internal static class CommandTree
+{
+    /// <summary>In the order of <c>buoy help</c>.</summary>
+    public static IReadOnlyList<CommandEntry> All { get; } =
+    [
+        new("top", "watch nodes, floating IPs, resources and servers", ViewCommands.Top),
+        new("console", "serve the cluster's state as a web page", Web.ConsoleCommand.Create),
+        new("history", "list failovers, step by step", ViewCommands.History),
+        new("explain RESOURCE", "explain where a resource runs, and what would move or block it",
+            ViewCommands.Explain, ControlStatus.Usage),
+        new("metrics", "print the cluster's metrics for Prometheus", MetricsCommand.Create),
+        new("check [--files DIR]", "predict the outage of each failure, and warn of risky settings",
+            Check.CheckCommand.Create),
+        new("diff", "show how the other nodes' haproxy.cfg and its files differ",
+            ApplyCommand.Diff, ApplyCommand.DiffFailed),
+        new("apply [--undo]", "validate and load this node's haproxy.cfg and its files on all nodes",
+            ApplyCommand.Apply),
+        new("reload", "load a changed haproxy.cfg without closing connections", ReloadCommand.Create),
+        new("drain [--now]", "list or close connections that drain after a planned move", DrainCommand.Create),
+        new("crm [LEVEL COMMAND ...]", "configure and operate the cluster, as with crmsh", null),
+        new("init [--address IP]", "make this machine the first node of a cluster, and invite the next",
+            InitCommand.Create),
+        new("invite", "print a one-time code for one more node", InviteCommand.Create),
+        new("join HOST CODE", "make this machine a node of an existing cluster", JoinCommand.Create),
+        new("migrate FILE", "convert a configuration of keepalived or kube-vip", Migrate.MigrateCommand.Create),
+        new("cloud-init NODE", "print user-data that makes a fresh machine a node", CloudInitCommand.Create),
+        new("install --prefix DIR", "install the program, its services, and links such as haproxy and crm",
+            InstallCommand.Create),
+        new("uninstall", "stop the services and remove what install wrote", UninstallCommand.Create),
+        new("balancer -f haproxy.cfg", "run the load balancer, with HAProxy's options", null),
+        new("cluster", "run the cluster daemon", ClusterCommand.Create),
+        new("witness", "run a witness on a third machine, to prevent split brain", Witness.WitnessCommand.Create),
+        new("demo [--keep] [--json]", "run a two-node failover demo on this machine", Demo.DemoCommand.Create),
+        new("help [COMMAND]", "list the commands, or describe one", HelpCommand.Create, ControlStatus.Usage),
+    ];
+
+    public static bool Has(string name) => All.Any(e => e.Name == name && e.Create is not null);
+
+    public static Command Root()
+    {
+        var root = new Command("buoy") { new System.CommandLine.Help.HelpOption() };
+        foreach (var command in All.Select(static e => e.Create?.Invoke()).OfType<Command>())
+        {
+            root.Add(command);
+        }
+
+        return root;
+    }
+
+    /// <summary>Runs a command for which <see cref="Has"/> is true, and returns its exit status.</summary>
+    public static int Run(string[] args, TextWriter output, TextWriter error)
+    {
+        var parsed = Root().Parse(args);
+        bool isWrong = parsed.Action is ParseErrorAction;
+        List<string> problems = !isWrong && parsed.Action != parsed.CommandResult.Command.Action ? []
+            : UnknownOption(parsed) is { } unknown ? [$"unknown option '{unknown}'"]
+            : [.. parsed.Errors.Select(static e => e.Message)];
+        if (problems.Count == 0)
+        {
+            return parsed.Invoke(new InvocationConfiguration { Output = output, Error = error });
+        }
+
+        string path = string.Join(' ', parsed.Tokens.Where(static t => t.Type == TokenType.Command));
+        problems.ForEach(problem => error.WriteLine($"buoy {path}: {problem}"));
+        error.WriteLine($"'buoy help {path}' lists its arguments and options.");
+        return All.First(e => e.Name == args[0]).UsageStatus;
+    }
+
+    /// <summary>The library takes an unknown option for an argument, if the command has room for one.</summary>
+    private static string? UnknownOption(ParseResult parsed) => parsed.CommandResult.Children.OfType<ArgumentResult>()
+        .SelectMany(static a => a.Tokens).Select(static t => t.Value).Concat(parsed.UnmatchedTokens)
+        .Intersect(parsed.Tokens.TakeWhile(static t => t.Type != TokenType.DoubleDash).Select(static t => t.Value))
+        .FirstOrDefault(static word => word is ['-', _, ..]);
+}

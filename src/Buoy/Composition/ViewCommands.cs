@@ -1,0 +1,58 @@
+using System.CommandLine;
+using Buoy.Linux;
+using Buoy.Scheduler;
+using Buoy.Shell;
+
+namespace Buoy.Composition;
+
+/// <summary>The command lines of views that the shell and the scheduler provide.</summary>
+internal static class ViewCommands
+{
+    public static Command Top()
+    {
+        var once = new Option<bool>("--once") { Description = "print one screen and exit" };
+        var root = new Command(
+            "top", "Shows nodes, floating IPs, resources, servers and failures, each second. q quits.") { once };
+        root.SetAction(p =>
+            new Shell.Top.ClusterTop(new ShellServices()).Run(p.GetValue(once), Console.Out, Console.Error));
+        return root;
+    }
+
+    public static Command History()
+    {
+        var view = new Argument<string[]>("view") { Description = "latest: only the newest one; info: a summary" };
+        view.CompletionSources.Add("latest", "info");
+        var root = new Command(
+            "history", "Lists failovers and planned moves, with their cause and the time of each step.") { view };
+        root.SetAction(p => Crm.Run(["history", .. p.GetValue(view) ?? []], Console.In, Console.Out, Console.Error));
+        return root;
+    }
+
+    public static Command Explain()
+    {
+        var resource = new Argument<string>("resource") { Description = "the resource's id" };
+        var node = new Option<string>("--node", "-n") { Description = "explain only this node", HelpName = "NODE" };
+        var json = new Option<bool>("--json") { Description = "print the explanation as JSON" };
+        var file = new Option<string>("--xml-file", "-x")
+        {
+            Description = "read a saved CIB instead of the live cluster's", HelpName = "FILE",
+        };
+        var root = new Command(
+            "explain", "Explains why a resource runs where it does, and what would move or block it.")
+        {
+            resource, node, json, file,
+        };
+        root.SetAction(p =>
+        {
+            Commands.CollectLate();
+            var request =
+                new ExplainRequest(p.GetValue(resource)!, p.GetValue(node), p.GetValue(file), p.GetValue(json));
+            string text = "";
+            int status = ExplainCommand.Run(
+                request, DateTimeOffset.UtcNow, PosixRegex.Match, Commands.OpenCib, t => text += t);
+            (status == 0 ? Console.Out : Console.Error).Write(text);
+            return status;
+        });
+        return root;
+    }
+}

@@ -1,0 +1,111 @@
+using System.Net;
+using System.Net.Sockets;
+using Buoy.Cib;
+using Buoy.Linux;
+using Buoy.Membership.Configuration;
+using Buoy.Shell.Cluster;
+using Buoy.Shell.Metrics;
+using Buoy.Shell.Status;
+
+namespace Buoy.Setup;
+
+/// <summary>The cluster that this machine belongs to already, for a repeated <c>init</c> or <c>join</c>.</summary>
+/// <param name="ring">Null: there is no valid corosync.conf.</param>
+/// <param name="facts">Null: the daemon does not run.</param>
+internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
+{
+    private readonly IReadOnlyList<CibPrimitive> _resources =
+        facts is null ? [] : new CibResources(facts.Cib.Root).Primitives;
+
+    /// <summary>The file that Debian's corosync leaves behind: one node on loopback, which nobody can join.</summary>
+    public bool IsDebianPlaceholder => facts is null && !File.Exists(NodeFiles.Key)
+        && ring is { ClusterName: "debian", Nodes: [{ Label: "node1" } only] } && only.Addresses[0] == "127.0.0.1";
+
+    public IReadOnlyList<string> OtherMembers =>
+        [.. (facts?.Membership.Members ?? []).Where(static m => m.Present && !m.Local).Select(static m => m.Name)];
+
+    public static ExistingCluster Find() => new(ReadRing(), AskDaemon());
+
+    /// <summary>How the given options contradict corosync.conf; null: they do not.</summary>
+    public string? RingConflict(string? name, string? address) => ring is null || IsDebianPlaceholder ? null
+        : name is not null && name != ring.ClusterName
+            ? $"--cluster is '{name}', but {NodeFiles.Corosync} names the cluster '{ring.ClusterName}'"
+        : address is not null && ring.Nodes.Count > 0
+            && !ring.Nodes.SelectMany(static n => n.Addresses).SelectMany(Resolve).Intersect(Resolve(address)).Any()
+            ? $"--node-address is {address}, but no node in {NodeFiles.Corosync} has that address" : null;
+
+    /// <summary>How floating IPs, each IP[/LENGTH], contradict the resources; null: they do not.</summary>
+    /// <param name="isRouted">The first must be announced by BGP.</param>
+    public string? AddressConflict(IEnumerable<string> wanted, bool isRouted) => _resources.Count == 0 ? null
+        : wanted.Select((address, i) => ResourceOf(address) switch
+        {
+            null => $"the cluster has resources, but not the floating IP {address} (it has "
+                + $"{string.Join(", ", _resources.SelectMany(static r => r.Addresses).DefaultIfEmpty("none"))})",
+            var r when address.Split('/') is [_, var length] && r.Value("cidr_netmask") != length =>
+                $"the resource {r.Id} does not have cidr_netmask={length}",
+            var r when isRouted && i == 0 && r.Value("announce") != "route" =>
+                $"the resource {r.Id} does not have announce=route",
+            _ => null,
+        }).OfType<string>().Select(static text => $"{text}; crm configure edit changes resources").FirstOrDefault();
+
+    public string WhoServes(string floating)
+    {
+        string address = floating.Split('/')[0];
+        List<string> nodes = facts is null || ResourceOf(floating) is not { } resource ? []
+            : [.. ResourceQueries.NodesOf(new StatusView(facts.Cib, DateTimeOffset.Now), resource.Id)];
+        return nodes.Count == 0 ? $"{address} is configured, but no node serves it yet; buoy status says why"
+            : $"{address} is served by {(nodes.Contains(facts!.Membership.NodeName) ? "this node" : nodes[0])}";
+    }
+
+    /// <summary>Whether this machine and the host are two nodes of the cluster.</summary>
+    public bool HasPeer(string host)
+    {
+        var own = UdpInterfaces.List().SelectMany(static i => Resolve($"{i.Address}")).ToList();
+        var nodes = (ring?.Nodes ?? []).Select(static n => (Name: n.Label, Ips: n.Addresses.SelectMany(Resolve)))
+            .Concat((facts?.Membership.Members ?? [])
+                .Select(static m => (m.Name, Ips: m.Addresses.SelectMany(Resolve))))
+            .ToLookup(n => n.Ips.Intersect(own).Any());
+        return nodes[true].Any() && nodes[false].Any(n => n.Name == host || n.Ips.Intersect(Resolve(host)).Any());
+    }
+
+    private CibPrimitive? ResourceOf(string floating) => _resources.FirstOrDefault(r =>
+        r.Addresses.Any(a => UdpAddress.Parse(a) == UdpAddress.Parse(floating.Split('/')[0])));
+
+    private static IEnumerable<IPAddress> Resolve(string? host)
+    {
+        try
+        {
+            return string.IsNullOrEmpty(host) ? [] : Dns.GetHostAddresses(host);
+        }
+        catch (Exception e) when (e is SocketException or ArgumentException)
+        {
+            return [];
+        }
+    }
+
+    private static CorosyncConfig? ReadRing()
+    {
+        try
+        {
+            return CorosyncConfig.Load(NodeFiles.Corosync);
+        }
+        catch (Exception e) when (e is CorosyncConfigException or IOException)
+        {
+            // The daemon reports a wrong file when it is started.
+            return null;
+        }
+    }
+
+    private static ClusterFacts? AskDaemon()
+    {
+        using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(30));
+        try
+        {
+            return ClusterFacts.Ask(daemon);
+        }
+        catch (CibException e) when (e.Status == Control.ControlStatus.NotConnected)
+        {
+            return null;
+        }
+    }
+}
