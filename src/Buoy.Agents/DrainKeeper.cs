@@ -5,6 +5,7 @@ using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.Announcing;
 using Buoy.Network.GuardHost;
+using Buoy.Network.Local;
 
 namespace Buoy.Agents;
 
@@ -133,8 +134,11 @@ public static class DrainKeeper
             return 0;
         }
 
+        // Clients of other programs would wait for ever.
+        sockets.ResetAll(address);
         stack.EndLocal(address);
         rules?.Lift(args[1]);
+        AcceptLocal.Restore(stack, rules);
         new NextHops(stack, address).Remove();
         RouteAnnouncer.Remove(stack, address);
         Tunnel.Remove(stack, rules, args[1]);

@@ -5,6 +5,7 @@ using Buoy.Network;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
+using Buoy.Network.Local;
 
 namespace Buoy.Agents;
 
@@ -52,6 +53,9 @@ internal sealed partial class IpAddressAgent : IAddressAgent
 
         _monitor!.LinkChanged += OnLinkChanged;
         _monitor.AddressChanged += RemoveSecondOwner;
+        var local = new LocalAddresses(Stack, _node, options.Log);
+        _monitor.AddressChanged += local.OnAddressChanged;
+        options.Splice?.CanRouteLocally = local.CanRouteLocally;
     }
 
     void IAddressAgent.OnFailure(string resource, string reason)
@@ -190,6 +194,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         };
         var host = _node!.Host(id);
         if (host.Kernel is LinuxAddressKernel there && there.Info == address && _announcers.Has(id, terms)
+            && there.PortMap == p.PortMap
             && (host.IsOpen || host.Settings!.Guard == settings.Guard))
         {
             host.Settings = settings;
@@ -221,6 +226,9 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             Shared = _shared ??= new(loop, Stack, _sockets, mac => _node.Members.ContainsKey(mac)),
             IsAlone = () => _node.ServesAlone,
             OwnPorts = () => options.Splice?.Ports,
+            WantsLocalRules = () => !terms.IsShared && _known.Count <= LocalAddresses.MostWithRules,
+            PortMap = p.PortMap,
+            IsInContainer = Environment.ProcessId == 1,
         }, terms)), this, settings, drain);
         _links!.Watch(link, p.Address.AddressFamily, _nft);
         return host;
@@ -298,7 +306,9 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             && HostOf(id) is not { IsOpen: true })
         {
             Stack.EndLocal(p.Address);
+            Stack.EndSource(p.Address);
             _nft?.Lift(id);
+            AcceptLocal.Restore(Stack, _nft);
             _announcers!.End(Stack, _nft, id, p);
         }
     }

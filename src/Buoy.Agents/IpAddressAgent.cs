@@ -95,7 +95,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         {
             if (_stack is null)
             {
-                _stack = new NetworkStack();
+                _stack = new NetworkStack { IsFloating = a => _known.Values.Any(p => p.Address.Equals(a)) };
                 _stack.CacheAddresses();
                 _monitor = new NetworkMonitor(loop);
                 _monitor.AddressChanged += (a, _) => Changed(p => p.Address.Equals(a.Address));

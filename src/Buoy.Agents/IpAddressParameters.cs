@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Buoy.Agents.Announcing;
 using Buoy.Catalog;
 using Buoy.Network;
+using Buoy.Network.Local;
 
 namespace Buoy.Agents;
 
@@ -74,6 +75,8 @@ internal sealed record IpAddressParameters
 
     public required AnnounceTerms Announce { get; init; }
 
+    public PortMap? PortMap { get; init; }
+
     /// <summary>Fails validate-all only. The daemon takes a wrong value for off; the address starts.</summary>
     public Outcome? WrongProtection { get; init; }
 
@@ -117,7 +120,11 @@ internal sealed record IpAddressParameters
             PrefixLength = ReadPrefix(r, address),
             Broadcast = ReadBroadcast(r, address),
             Flags = (nodad ? AddressFlags.NoDad : 0) | (noPrefixRoute ? AddressFlags.NoPrefixRoute : 0),
-            PreferredLifetime = ReadLifetime(r),
+            PortMap = ReadPortMap(r),
+
+            // IPv6 takes the newest preferred address as the source of all that the node sends.
+            PreferredLifetime = address?.AddressFamily == AddressFamily.InterNetworkV6
+                && r.Given("preferred_lft") is null ? 0 : ReadLifetime(r),
             Protocol = (byte)r.Number("proto", 0, 255),
             ArpCount = r.Number("arp_count", 0, 10_000),
             ArpIntervalMs = r.Number("arp_interval", 1, 600_000),
@@ -290,6 +297,18 @@ internal sealed record IpAddressParameters
         }
 
         return text;
+    }
+
+    private static PortMap? ReadPortMap(ParameterReader r)
+    {
+        string? text = r.Text(PortMap.Parameter);
+        var map = PortMap.Parse(text);
+        if (text is not null && (map is null || !r.Flag("guard")))
+        {
+            r.Wrong(PortMap.Parameter, text, map is null ? PortMap.Expected : "nothing, because guard is off");
+        }
+
+        return map;
     }
 
     private static uint ReadLifetime(ParameterReader r)

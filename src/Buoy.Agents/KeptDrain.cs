@@ -67,6 +67,13 @@ public sealed class KeptDrain
         return true;
     }
 
+    /// <summary>Waits until the keeper has cleaned up. False: it still runs, well past the limit.</summary>
+    public bool AwaitEnd()
+    {
+        using var keeper = PidFd.Open(_pid);
+        return keeper?.WaitForEnd((int)LeftMs + EndMs) ?? true;
+    }
+
     /// <summary>Closes the connections and waits until the keeper has cleaned up. False: it still runs.</summary>
     public bool End()
     {

@@ -21,6 +21,9 @@ public sealed class SpliceContext
     /// <summary>From these ports this node connects to servers as a floating IP; null: it never does.</summary>
     public (int First, int Last)? Ports { get; set; }
 
+    /// <summary>Whether a client or a server on this node could keep its connections with a floating IP.</summary>
+    public Func<IPAddress, bool> CanRouteLocally { get; set; } = static _ => false;
+
     /// <summary>An address is here from now on.</summary>
     public Action<IPAddress> Taken { get; set; } = static _ => { };
 

@@ -37,8 +37,8 @@ public static class BuiltInAgents
                 "No route to the address's network is made with the address."),
             Text("preferred_lft", "forever", "Preferred lifetime",
                 "Seconds for which the address may be the source of new connections (RFC 4862 section 5.5.4); 0 = "
-                    + "never, or forever. An IPv6 address that has a tunnel, or is not announced by ARP, always has "
-                    + "0."),
+                    + "never, or forever. For IPv6 the default is 0. With a tunnel, or when it is not announced by "
+                    + "ARP, an IPv6 address always has 0."),
             Flag("nodad", false, "No duplicate address detection",
                 "IPv6: the address is used without duplicate address detection, which takes about a second."),
             Number("proto", 0, "Address protocol",
@@ -83,6 +83,9 @@ public static class BuiltInAgents
             {
                 IsReloadable = true,
             },
+            Text("port_map", null, "Share a port with a program that has it on all addresses",
+                "PORT:LISTENER. Clients of the floating IP's TCP port PORT reach the balancer's \"bind IP:LISTENER "
+                    + "transparent\". While nothing listens there, they reach the other program."),
             Time("drain_limit", "30min", "How long connections drain after a move",
                 "After a planned move, connections drain on the previous owner for at most this long. 0: the move "
                     + "closes them. The default is for the built-in balancer; any other service drains "

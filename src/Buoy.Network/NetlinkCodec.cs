@@ -80,6 +80,9 @@ public static class NetlinkCodec
     /// <summary>From now on an interface's ARP requests name its primary address (arp_announce=2).</summary>
     public static byte[] AnnouncePrimary(uint sequence, int index) => ConfigureIPv4(sequence, index, 18, 2);
 
+    /// <summary>With 1, an interface accepts packets from this node's own addresses (accept_local).</summary>
+    public static byte[] AcceptLocal(uint sequence, int index, uint value) => ConfigureIPv4(sequence, index, 23, value);
+
     /// <summary>Sets a permanent neighbour entry; without a MAC address, deletes it.</summary>
     public static byte[] SetNeighbour(uint sequence, int index, IPAddress address, Guard.LinkAddress? mac)
     {
@@ -158,16 +161,20 @@ public static class NetlinkCodec
     /// interface has it as its address. It lies beside the kernel's own, under a metric of ours.
     /// </summary>
     /// <param name="link">The interface of the route; 0: of any, to remove it.</param>
-    public static byte[] LocalRoute(uint sequence, IPAddress address, int link, uint metric, bool add)
+    /// <param name="metric">With 0, an IPv4 route goes before the kernel's own instead of replacing it.</param>
+    /// <param name="source">Of this node's own connections to the address.</param>
+    /// <param name="protocol">Who has made the route; 4 is "static".</param>
+    public static byte[] LocalRoute(
+        uint sequence, IPAddress address, int link, uint metric, bool add, IPAddress? source = null, byte protocol = 4)
     {
-        const byte localTable = 255, byAdministrator = 4, hostScope = 254, local = 2;
-        ushort how = (ushort)(Ack | (add ? Create | Replace : 0));
+        const byte localTable = 255, hostScope = 254, local = 2;
+        ushort how = (ushort)(Ack | (add ? Create : 0) | (add && metric > 0 ? Replace : 0));
         var w = new NetlinkWriter(add ? NewRouteType : DelRouteType, how, sequence, RouteBodyBytes);
         byte[] bytes = address.GetAddressBytes();
         w.Body[0] = Family(address.AddressFamily);
         w.Body[1] = (byte)(bytes.Length * 8);
         w.Body[4] = localTable;
-        w.Body[5] = byAdministrator;
+        w.Body[5] = protocol;
         w.Body[6] = bytes.Length == 4 ? hostScope : (byte)0;
         w.Body[7] = local;
         w.Attribute(1, bytes);
@@ -180,7 +187,7 @@ public static class NetlinkCodec
 
         BinaryPrimitives.WriteUInt32LittleEndian(four, metric);
         w.Attribute(6, four);
-        return w.Finish();
+        return (source is null ? w : w.Attribute(7, source.GetAddressBytes())).Finish();
     }
 
     /// <summary>Adds a route to one address through an interface, or removes one of any metric.</summary>

@@ -16,6 +16,9 @@ public sealed class NetworkStack : IDisposable
 
     /// <summary>Tells routes of <see cref="KeepLocal"/> from the kernel's own: any number but 0 would do.</summary>
     private const uint KeptMetric = 5415;
+
+    /// <summary>Of the kernel's own routes, and of those of <see cref="KeepSource"/>.</summary>
+    private const byte KernelProtocol = 2, SourceProtocol = 215;
     private readonly NetlinkSocket _socket = NetlinkSocket.Open();
     private readonly byte[] _buffer = new byte[64 * 1024];
     private readonly List<NetlinkMessage> _messages = [];
@@ -24,6 +27,9 @@ public sealed class NetworkStack : IDisposable
 
     /// <summary>How many the last answer took, without the one that only ends it.</summary>
     private int _datagrams;
+
+    /// <summary>Tells floating IPs from the node's own addresses.</summary>
+    public Func<IPAddress, bool> IsFloating { get; init; } = static _ => false;
 
     /// <summary>All interfaces.</summary>
     public IReadOnlyList<LinkInfo> Links() =>
@@ -108,6 +114,7 @@ public sealed class NetworkStack : IDisposable
             Do(NetlinkCodec.PromoteSecondaries(++_sequence, address.Interface), "RTM_NEWLINK", 0);
         }
 
+        EndSource(address.Address);
         return !Do(NetlinkCodec.DeleteAddress(++_sequence, address), "RTM_DELADDR", 99);
     }
 
@@ -116,7 +123,46 @@ public sealed class NetworkStack : IDisposable
     /// when it is taken off.
     /// </summary>
     public void KeepLocal(IPAddress address, int link) =>
-        Do(NetlinkCodec.LocalRoute(++_sequence, address, link, KeptMetric, add: true), "RTM_NEWROUTE", 0);
+        AddLocalRoute(address, link, OwnAddress(address, link));
+
+    /// <summary>The address from which this node would reach a floating IP on another node; null: it has none.
+    /// </summary>
+    public IPAddress? OwnAddress(IPAddress floating, int link) => KnownAddresses(floating.AddressFamily)
+        .Where(a => a.Interface == link && a.Scope == 0 && !a.Flags.HasFlag(AddressFlags.Tentative))
+        .OrderBy(a => (!new IPNetwork(a.Address, a.PrefixLength).Contains(floating), a.PreferredLifetime == 0,
+            a.Flags.HasFlag(AddressFlags.Secondary)))
+        .FirstOrDefault(a => !a.Address.Equals(floating) && !IsFloating(a.Address))?.Address;
+
+    /// <summary>This node's own connections to one of its addresses come from <paramref name="source"/>.</summary>
+    internal void KeepSource(AddressInfo to, IPAddress source)
+    {
+        // An IPv6 route loses its source when that is away for a moment, so it is replaced.
+        uint metric = to.IsIPv4 ? 0u : 1u;
+        Do(NetlinkCodec.LocalRoute(++_sequence, to.Address, to.Interface, metric, add: true, source, SourceProtocol),
+            "RTM_NEWROUTE", 17);
+        if (!to.IsIPv4)
+        {
+            // No IPv6 route can go before the kernel's own. Replacing the address brings that one back.
+            DeleteLocalRoute(to.Address, KernelProtocol);
+        }
+    }
+
+    /// <summary>IPv6 sockets keep their route to an address that has become local, until the main table changes.
+    /// </summary>
+    internal void RerouteSockets(AddressInfo to)
+    {
+        AddHostRoute(to.Address, to.Interface, (byte)MainTable, SourceProtocol, KeptMetric);
+        DeleteHostRoute(to.Address, (byte)MainTable, SourceProtocol);
+    }
+
+    /// <summary>Ends <see cref="KeepSource"/>, of a previous daemon too.</summary>
+    public void EndSource(IPAddress address) => DeleteLocalRoute(address, SourceProtocol);
+
+    private void AddLocalRoute(IPAddress address, int link, IPAddress? source) =>
+        Do(NetlinkCodec.LocalRoute(++_sequence, address, link, KeptMetric, add: true, source), "RTM_NEWROUTE", 0);
+
+    private void DeleteLocalRoute(IPAddress address, byte protocol) =>
+        Do(NetlinkCodec.LocalRoute(++_sequence, address, 0, 0, add: false, null, protocol), "RTM_DELROUTE", 3);
 
     /// <summary>Ends <see cref="KeepLocal"/>, of a former daemon too; false: it was not so.</summary>
     public bool EndLocal(IPAddress address) =>

@@ -1,5 +1,6 @@
 using System.Net;
 using Buoy.Network.Floating;
+using Buoy.Network.Local;
 
 namespace Buoy.Network.Guard;
 
@@ -87,6 +88,8 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
             IsHandshake(b, handshake);
             b.Load(NftBase.Transport, 2, 2, 0);
             b.ComparePort(0, ports.First, ports.Last);
+            b.Exclude(NftMatch.Priority(LocalRules.Silent));
+            b.Exclude(NftMatch.Priority(LocalRules.Draining));
             LoadKey(b);
             b.Update(Here, 0, OpenMs);
         });
@@ -125,6 +128,8 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
             b.LoadMeta(MetaPacketType, 0);
             b.Compare(0, [0], equal: false);
         });
+
+        AcceptLocal(b, Accept);
 
         // Most packets end with these two rules.
         if (plan.IsActive)
@@ -218,6 +223,26 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
         }
 
         return b;
+    }
+
+    /// <summary>What a node without the lease sends itself goes straight to the active node.</summary>
+    private void AcceptLocal(NftBatch b, Action<Action> accept)
+    {
+        if (entrances.Contains(LocalRules.Loopback))
+        {
+            accept(() => Match(b, NftBase.Network, IsV4 ? 12u : 8u, _address));
+            accept(() => b.Match(NftMatch.Priority(LocalRules.Silent)));
+            accept(() => b.Match(NftMatch.Priority(LocalRules.Foreign)));
+            accept(() =>
+            {
+                b.Match(NftMatch.Priority(LocalRules.Draining));
+                Transport(b, Tcp);
+                LoadKey(b);
+                b.Lookup(Here, 0);
+                b.SetPriority(0);
+            });
+            accept(() => b.Match(NftMatch.Priority(LocalRules.Draining)));
+        }
     }
 
     private void ReturnProbes(NftBatch b, Action<Action> rule, LinkInfo link)

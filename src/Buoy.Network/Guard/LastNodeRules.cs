@@ -11,19 +11,23 @@ namespace Buoy.Network.Guard;
 /// </summary>
 internal sealed class LastNodeRules(string resource, IPAddress address)
 {
-    private const string Set = "alone";
+    public const string Set = "alone";
+    private const int LeaseMs = 60_000;
     private const byte IcmpV6 = 58, Solicitation = 135, Advertisement = 136;
     private readonly string _table = LeaseRules.Prefix + resource;
     private readonly byte[] _key = address.GetAddressBytes();
 
     private byte[] Families => _key.Length == 4 ? [NftBatch.FamilyArp, NftBatch.FamilyIPv4] : [NftBatch.FamilyIPv6];
 
+    public static void AddSet(NftBatch b, byte family, string table, bool v4) =>
+        b.AddChangingSet(family, table, Set, v4 ? 4u : 16u, 16, LeaseMs, v4 ? 7u : 8u);
+
     /// <summary>Needs Linux 5.4. Each rule goes before those that were added earlier.</summary>
-    public NftBatch Lay(uint sequence, long ms)
+    public NftBatch Lay(uint sequence)
     {
         var b = new NftBatch(sequence);
         bool v4 = _key.Length == 4;
-        Array.ForEach(Families, f => b.AddChangingSet(f, _table, Set, (uint)_key.Length, 16, ms, v4 ? 7u : 8u));
+        Array.ForEach(Families, f => AddSet(b, f, _table, v4));
         if (v4)
         {
             NftMatch sender = Own(14), target = Own(24), isReply = new(NftBase.Network, 6, [0, 2]);

@@ -24,9 +24,9 @@ internal sealed class LeaseRules
     /// <summary>What the names of all our tables begin with.</summary>
     public const string Prefix = "buoy-";
 
-    public const string In = "in", Out = "out";
+    public const string In = "in", Out = "out", Open = "open";
 
-    private const string Lease = "lease", Open = "open", Ticket = "ticket";
+    private const string Lease = "lease", Ticket = "ticket";
     private const uint ArpIn = 0, ArpOut = 1, LocalIn = 1, LocalOut = 3;
     private const int ArpOperation = 6, EthernetSender = 14, EthernetTarget = 24;
     private const byte ArpRequest = 1, IcmpV6 = 58, Solicitation = 135, Advertisement = 136;

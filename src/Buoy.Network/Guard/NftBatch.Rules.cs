@@ -201,7 +201,56 @@ internal sealed partial class NftBatch
     });
 
     /// <summary>Expressions: the rule goes on only where the packet has these bytes. They stay in register 0.</summary>
-    public void Match(NftMatch match)
+    public void Match(NftMatch match) => Match(match, equal: true);
+
+    /// <summary>Expressions: the rule goes on only where the packet has other bytes.</summary>
+    public void Exclude(NftMatch match) => Match(match, equal: false);
+
+    /// <summary>Expressions: sets the packet's priority.</summary>
+    public void SetPriority(uint value)
+    {
+        var priority = NftMatch.Priority(value);
+        Put(0, priority.Value);
+        Expression("meta", () =>
+        {
+            Number(2, priority.Offset);
+            Number(3, FirstRegister);
+        });
+    }
+
+    /// <summary>Expressions: a copy of the packet is routed to an address, as if this node had sent it.</summary>
+    public void Duplicate(byte[] address)
+    {
+        Put(0, address);
+        Expression("dup", () => Number(1, FirstRegister));
+    }
+
+    /// <summary>Expressions: the connection gets another source address (SNAT).</summary>
+    public void TranslateSource(byte family, byte[] address)
+    {
+        Put(0, address);
+        Expression("nat", () =>
+        {
+            Number(1, 0);
+            Number(2, family);
+            Number(3, FirstRegister);
+        });
+    }
+
+    /// <summary>Expressions: a transparent socket gets the packet as it is (TPROXY).</summary>
+    public void GiveToListener(byte family, byte[] address, ushort port)
+    {
+        Put(0, [(byte)(port >> 8), (byte)port]);
+        Put(1, address);
+        Expression("tproxy", () =>
+        {
+            Number(1, family);
+            Number(2, FirstRegister + 1);
+            Number(3, FirstRegister);
+        });
+    }
+
+    private void Match(NftMatch match, bool equal)
     {
         if (match.Base is { } header)
         {
@@ -212,7 +261,7 @@ internal sealed partial class NftBatch
             LoadMeta(match.Offset, 0);
         }
 
-        Compare(0, match.Value);
+        Compare(0, match.Value, equal);
     }
 
     /// <summary>Expressions: writes bytes into the packet, by way of a register.</summary>

@@ -120,8 +120,8 @@ internal sealed partial class NftBatch
         End(at);
     }
 
-    /// <summary>Adds a base chain of type filter that lets everything through.</summary>
-    public void AddChain(byte family, string table, string chain, uint hook, int priority)
+    /// <summary>Adds a base chain that lets everything through.</summary>
+    public void AddChain(byte family, string table, string chain, uint hook, int priority, string type = "filter")
     {
         int at = Begin(Command(NewChain), Create, family, 0);
         Text(1, table);
@@ -131,7 +131,7 @@ internal sealed partial class NftBatch
         Number(2, unchecked((uint)priority));
         EndNest(nest);
         Number(5, 1);
-        Text(7, "filter");
+        Text(7, type);
         End(at);
     }
 
@@ -257,6 +257,8 @@ internal readonly record struct NftMatch(NftBase? Base, uint Offset, byte[] Valu
 {
     /// <summary>The protocol above IP.</summary>
     public static NftMatch Protocol(byte number) => new(null, 16, [number]);
+
+    public static NftMatch Priority(uint value) => new(null, 2, BitConverter.GetBytes(value));
 }
 
 /// <summary>NFT_PAYLOAD_*_HEADER.</summary>

@@ -38,6 +38,9 @@ internal sealed class NftLease(
 {
     private KernelLease? _lease = new(session, resource, address.Address, own, openMs, leaseMs);
 
+    /// <summary>Its tables were gone, and it has made new ones.</summary>
+    public required Action Relaid { get; init; }
+
     public void PlaceTicket(int ms) => Anew(l => l.PlaceTicket(ms));
 
     public bool Activate(int ms)
@@ -99,6 +102,7 @@ internal sealed class NftLease(
         }
 
         _lease = new KernelLease(session, resource, address.Address, own);
+        Relaid();
         action(_lease);
     }
 }

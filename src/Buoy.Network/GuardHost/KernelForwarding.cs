@@ -34,7 +34,7 @@ public sealed class KernelForwarding(
     public Func<(int First, int Last)?>? OwnPorts { get; init; }
 
     /// <summary>Further interfaces at which clients' packets may come in.</summary>
-    public Func<IEnumerable<LinkInfo>> Entrances { get; init; } = static () => [];
+    public Func<IEnumerable<string>> Entrances { get; init; } = static () => [];
 
     /// <summary>All other nodes: any of them may send a probe.</summary>
     public Func<IEnumerable<LinkAddress>> Peers { get; init; } = static () => [];
@@ -178,7 +178,7 @@ public sealed class KernelForwarding(
         const int mostEntrances = 64;
         DropNext();
         var before = _isSwept && _laid is null ? [] : session.ForwardingTables(resource);
-        string[] entrances = [.. Entrances().Prepend(link).Select(static l => l.Name).Distinct().Take(mostEntrances)];
+        string[] entrances = [.. Entrances().Prepend(link.Name).Distinct().Take(mostEntrances)];
         var rules = Enumerable.Range(1, before.Count + 1).Select(n => new ForwardRules(resource, address, n, entrances))
             .First(r => !before.Contains(r.Table.Table));
         Must(session.Run(s => rules.Begin(s, session.TableFlags, OwnPorts?.Invoke() ?? (0, ushort.MaxValue))));

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Buoy.Linux;
 using Buoy.Network.Guard;
+using Buoy.Network.Local;
 
 namespace Buoy.Network.GuardHost;
 
@@ -104,6 +105,7 @@ public sealed class NftSession : IDisposable
     private readonly byte[] _buffer = new byte[64 * 1024];
     private readonly List<NetlinkMessage> _messages = [];
     private readonly HashSet<AddressFamily> _families = [];
+    private readonly HashSet<AddressFamily> _localFamilies = [];
     private uint _sequence = 1;
 
     private NftSession(NetlinkSocket socket) => _socket = socket;
@@ -192,19 +194,34 @@ public sealed class NftSession : IDisposable
             _ = Run(new LeaseRules(resource, any).Lift);
         }
 
-        if (ForwardingTables(resource) is { Count: > 0 } tables)
+        if (NetdevTables().FindAll(n => n.Split(ForwardRules.Mark)[0] == LeaseRules.Prefix + resource) is
+            { Count: > 0 } tables)
         {
             _ = Run(s => ForwardRules.Lift(s, tables));
         }
     }
 
     /// <summary>The names of a resource's forwarding tables, also of a daemon that is gone.</summary>
-    internal List<string> ForwardingTables(string resource)
+    internal List<string> ForwardingTables(string resource) => NetdevTables()
+        .FindAll(n => n.StartsWith(LeaseRules.Prefix + resource + ForwardRules.Mark, StringComparison.Ordinal));
+
+    /// <summary>Whether the kernel has all that the <see cref="LocalRules"/> of such an address need.</summary>
+    internal bool TakesLocalRules(IPAddress address) => _localFamilies.Contains(address.AddressFamily);
+
+    /// <summary>Carries out a transaction, or throws <see cref="LinuxException"/>.</summary>
+    internal void Must(Func<uint, NftBatch> make, string what)
+    {
+        if (Run(make) is not 0 and var errno)
+        {
+            throw new LinuxException($"nf_tables: {what}", errno);
+        }
+    }
+
+    internal List<string> NetdevTables()
     {
         var names = new HashSet<string>();
         Names(NftBatch.FamilyNetdev, names);
-        return [.. names.Where(n => n.StartsWith(LeaseRules.Prefix + resource + ForwardRules.Mark,
-            StringComparison.Ordinal))];
+        return [.. names];
     }
 
     /// <inheritdoc/>
@@ -236,8 +253,19 @@ public sealed class NftSession : IDisposable
     /// <summary>Installs and removes an address's rules, to learn what the kernel takes; 0 or an errno(3).</summary>
     private int Try(IPAddress address, bool own)
     {
-        var trial = new LeaseRules($"trial-{Environment.ProcessId}", address);
+        string name = $"trial-{Environment.ProcessId}";
+        var trial = new LeaseRules(name, address);
+        var local = new LocalRules(name, address, address, LocalRules.LoopbackIndex, Mtu: 1500);
         int errno = Run(s => trial.Lay(s, rewrites: Rewrites));
+
+        // Older kernels cannot have lo and an interface in one forwarding rule.
+        if (errno == 0 && Environment.OSVersion.Version >= new Version(5, 5)
+            && Run(s => local.Lay(s, 0, Rewrites, isFirst: true)) == 0)
+        {
+            _localFamilies.Add(address.AddressFamily);
+            errno = Run(s => ForwardRules.Lift(s, [LeaseRules.Prefix + name]));
+        }
+
         errno = errno == 0 ? Run(trial.Lift) : errno;
         if (errno == 0 && own && Run(s => trial.Lay(s, flags: NftBatch.OwnedTable, rewrites: Rewrites)) == 0)
         {

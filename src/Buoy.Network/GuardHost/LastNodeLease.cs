@@ -7,7 +7,7 @@ namespace Buoy.Network.GuardHost;
 /// <param name="isAlone">No other node is in the view, and none has a say in this node's right to serve.</param>
 internal sealed class LastNodeLease(NftSession session, LastNodeRules rules, Func<bool> isAlone)
 {
-    private const int LeaseMs = 60_000, RenewMs = 5000, NoEntry = 2;
+    private const int RenewMs = 5000, NoEntry = 2;
     private long _renewAt, _renewedAt;
     private int _ordinaryMs;
 
@@ -28,7 +28,7 @@ internal sealed class LastNodeLease(NftSession session, LastNodeRules rules, Fun
         {
             // A kernel that refuses the rules still has the ordinary lease.
             _renewAt = _renewedAt + RenewMs;
-            _hasRules ??= session.Run(s => rules.Lay(s, LeaseMs)) == 0;
+            _hasRules ??= session.Run(rules.Lay) == 0;
             Change(true);
         }
     }

@@ -3,6 +3,7 @@ using Buoy.Linux;
 using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
+using Buoy.Network.Local;
 
 namespace Buoy.Network.GuardHost;
 
@@ -46,6 +47,14 @@ public sealed record AddressKernelOptions
 
     public AnnounceKind Kind { get; init; }
 
+    /// <summary>Whether the address is to get <see cref="LocalRules"/>.</summary>
+    public Func<bool> WantsLocalRules { get; init; } = static () => false;
+
+    public PortMap? PortMap { get; init; }
+
+    /// <summary>Other containers are clients, and no daemon may follow that would remove the address.</summary>
+    public bool IsInContainer { get; init; }
+
     /// <inheritdoc cref="IAddressKernel.Announcer"/>
     public IAnnouncer? Announcer { get; init; }
 
@@ -65,6 +74,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
     private readonly SharedSockets _shared;
     private readonly IdleConnections _idle;
     private readonly LastNodeLease? _lastNode;
+    private readonly LocalTraffic? _local;
     private GuardWire _wire;
     private AddressHost? _host;
     private IAddressLease? _lease;
@@ -88,10 +98,12 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
                 Later = action => loop.Schedule(0, () => Run(action)),
                 Prepared = () => _host?.Turn(),
                 Peers = () => _host?.Peers.Select(static p => p.Status.Mac) ?? [],
-                Entrances = () =>
-                    options.Kind == AnnounceKind.Route ? options.Stack.Uplinks(Address.AddressFamily) : [],
+                Entrances = () => (_local!.HasRules ? [LocalRules.Loopback] : (string[])[]).Concat(
+                    (options.Kind == AnnounceKind.Route ? options.Stack.Uplinks(Address.AddressFamily) : [])
+                    .Select(static l => l.Name)),
             }
             : null;
+        _local = options.Session is null ? null : new LocalTraffic(options, options.Session, () => Link);
         _idle = new IdleConnections(loop, options.Sockets);
         _lastNode = options is { Kind: AnnounceKind.Arp, Session: { } rules }
             ? new LastNodeLease(rules, new LastNodeRules(options.Resource, Address), options.IsAlone) : null;
@@ -113,6 +125,11 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
     public bool HasRules => _lease?.IsThere == true;
 
     public IAnnouncer? Announcer => _options.Announcer;
+
+    public PortMap? PortMap => _options.PortMap;
+
+    /// <summary>This node's own programs can keep their connections when the address comes or goes.</summary>
+    public bool CanRouteLocally => _local?.IsPossible == true;
 
     /// <summary>False: without the floating IP, this node can reach nobody on the interface.</summary>
     public bool HasOwnAddress { get; set; } = true;
@@ -146,11 +163,15 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
         var before = Mac;
         (Link, _wire) = (link, GuardWire.For(Address, link));
         _host?.Repair();
+        OnOwnAddress();
         if (Mac != before)
         {
             _host?.OnGuardEvent(new StationChanged(Mac));
         }
     }
+
+    /// <summary>An own address of the interface has come or gone.</summary>
+    public void OnOwnAddress() => Local(static l => l.Update());
 
     public void Open(long openMs, long leaseMs)
     {
@@ -167,6 +188,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
         if (_lease is not null)
         {
             _lease.Restore(openMs, leaseMs);
+            Local(l => l.Lay(leaseMs > 0 ? 0 : openMs));
             return;
         }
 
@@ -182,7 +204,11 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
         _control = own is not null && Info.IsIPv4 ? GuardWire.For(own, Link) : null;
         _lease = _options.Session is { } session
             ? new NftLease(session, _options.Resource, Info, own, openMs, leaseMs, () => _options.Set(Info))
+            {
+                Relaid = () => Local(static l => l.Lay(0)),
+            }
             : new LifetimeLease(_options.Stack, Info, _options.Set);
+        Local(l => l.Lay(openMs));
     }
 
     public void Close()
@@ -197,6 +223,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
         var lease = _lease;
         _lease = null;
         lease?.Lift();
+        _local?.Close();
     }
 
     public void Read()
@@ -258,6 +285,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
             Thread.Sleep(1);
         }
 
+        Local(static l => l.OnActivated());
         return true;
     }
 
@@ -271,6 +299,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
             }
 
             _lastNode?.OnRenewed(ms);
+            Local(static l => l.OnRenewed());
             return true;
         }
         catch (LinuxException)
@@ -286,6 +315,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
         Reminders = null;
         _lease?.Drop(openMs);
         _lastNode?.OnDropped();
+        Local(l => l.OnDropped(openMs));
     }
 
     public void SetAddress(bool isThere)
@@ -293,6 +323,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
         if (isThere)
         {
             _options.Set(Info);
+            Local(static l => l.KeepSource());
         }
         else
         {
@@ -398,6 +429,15 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
             && !a.Address.Equals(Address) && new IPNetwork(a.Address, a.PrefixLength).Contains(Address));
 
     private void Run(Action action) => _host?.Work.Run(() => _host?.Try("connections", action));
+
+    /// <summary>A failure here is logged, and must not cost the other hosts their floating IP.</summary>
+    private void Local(Action<LocalTraffic> step)
+    {
+        if (_local is { } local)
+        {
+            _host?.Try("local traffic", () => step(local));
+        }
+    }
 
     private void CloseSockets()
     {

@@ -1,0 +1,37 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Buoy.Network.Local;
+
+/// <summary>
+/// An interface's first IPv4 address is the source of what the node sends, and kubelet reports it as the node's. A
+/// floating IP becomes that when a network manager takes the node's own address away for a moment.
+/// </summary>
+public static class AddressOrder
+{
+    /// <summary>Moves the floating IPs behind an own address that has come, and returns them.</summary>
+    public static List<AddressInfo> Restore(NetworkStack stack, AddressInfo own)
+    {
+        var all = (own.IsIPv4 ? stack.Addresses(AddressFamily.InterNetwork) : [])
+            .Where(a => a.Interface == own.Interface && a.Scope == 0).ToList();
+        var before = all[..Math.Max(0, all.FindIndex(a => a.Address.Equals(own.Address)))];
+        var subnet = before.FindAll(a => a.PrefixLength == own.PrefixLength
+            && new IPNetwork(a.Address, a.PrefixLength).Contains(own.Address));
+        var moved = before.TrueForAll(IsFloating) ? before : subnet.TrueForAll(IsFloating) ? subnet : [];
+        var kept = moved.Count > 0 ? stack.KeptLocal() : [];
+
+        // Those of its subnet go first: until it is their primary, it stands behind all other subnets.
+        foreach (var address in moved.OrderBy(a => !subnet.Contains(a)))
+        {
+            // The route keeps the connections while the address is away.
+            stack.KeepLocal(address.Address, address.Interface);
+            stack.Delete(address with { Flags = default });
+            stack.Add(address with { Flags = address.Flags & AddressFlags.NoPrefixRoute });
+            _ = kept.Contains(address.Address) || stack.EndLocal(address.Address);
+        }
+
+        return moved;
+
+        bool IsFloating(AddressInfo a) => stack.IsFloating(a.Address);
+    }
+}
