@@ -9,8 +9,7 @@ namespace Buoy.Splice;
 internal sealed class Attachments(int arriving, int leaving, bool classic) : IDisposable
 {
     public const string ArrivingName = "buoy_arriving", LeavingName = "buoy_leaving";
-    private const int Loopback = 1;
-    private readonly bool _tcx = !classic && Bpf.Attached(Loopback, egress: false) is not null;
+    private readonly bool _tcx = !classic && Bpf.Attached(Links.Loopback, egress: false) is not null;
     private readonly uint _arrivingId = Bpf.Describe(arriving).Id, _leavingId = Bpf.Describe(leaving).Id;
     private readonly HashSet<int> _links = [], _queues = [];
 

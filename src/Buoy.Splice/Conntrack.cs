@@ -12,8 +12,8 @@ internal sealed class Conntrack : IDisposable
     private const ushort Original = 1, Addresses = 1, Protocol = 2, Number = 1, FromPort = 2, ToPort = 3;
     private NetlinkSocket? _socket;
 
-    /// <summary>Deletes both entries, where the kernel tracks connections.</summary>
-    public void Forget(in SpliceRecord record)
+    /// <summary>Deletes both entries, but not that of a peer on this node: its packets still pass conntrack.</summary>
+    public void Forget(in SpliceRecord record, Links links = default)
     {
         // A request would load the modules on a node that has no use for them.
         if (_socket is null && !File.Exists("/proc/sys/net/netfilter/nf_conntrack_count"))
@@ -24,8 +24,8 @@ internal sealed class Conntrack : IDisposable
         try
         {
             _socket ??= NetlinkSocket.OpenNetfilter();
-            _ = Request(record.Client, record.Front).Ask(_socket);
-            _ = Request(record.Source, record.Server).Ask(_socket);
+            _ = links.Client == Links.Loopback ? 0 : Request(record.Client, record.Front).Ask(_socket);
+            _ = links.Server == Links.Loopback ? 0 : Request(record.Source, record.Server).Ask(_socket);
         }
         catch (LinuxException)
         {

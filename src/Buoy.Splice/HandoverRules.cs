@@ -17,14 +17,13 @@ public static class HandoverRules
             ? Unprotected.TcpOptions
 
         // The socket shows no more of the server's MSS than it has offered itself. The forecast has seen all of it.
-        : Takes(client, server.AdvertisedMss, v6)
-            && Takes(server, Math.Min(client.AdvertisedMss, server.AdvertisedMss), v6)
+        : Takes(client, Largest(server), v6) && Takes(server, Math.Min(Largest(client), server.AdvertisedMss), v6)
             ? Unprotected.None : Unprotected.SegmentSize;
 
     /// <summary>The same before the server is connected, by an earlier connection to it.</summary>
     public static Unprotected Forecast(in TcpInfo client, in TcpInfo server, bool v6) =>
         (client.Options & ~server.Options & (TcpInfo.Timestamps | TcpInfo.SelectiveAcks)) != 0 ? Unprotected.TcpOptions
-        : Takes(server, client.AdvertisedMss + client.OptionBytes - server.OptionBytes, v6) ? Unprotected.None
+        : Takes(server, Largest(client) + client.OptionBytes - server.OptionBytes, v6) ? Unprotected.None
         : Unprotected.SegmentSize;
 
     /// <summary>A sender that was promised more room than its receiver has would send into a closed window.</summary>
@@ -43,6 +42,10 @@ public static class HandoverRules
     private static bool Takes(in TcpInfo receiver, uint segment, bool v6) => segment <= receiver.SendMss
         || (receiver.SendMss < receiver.AdvertisedMss
             && receiver.SendMss + receiver.OptionBytes + (v6 ? 60 : 40) == receiver.PathMtu);
+
+    /// <summary>The largest segment that a peer sends. On lo, a rule has lowered the MSS of both SYNs.</summary>
+    private static uint Largest(in TcpInfo peer) =>
+        peer.PathMtu >= ushort.MaxValue ? Math.Min(peer.AdvertisedMss, peer.SendMss) : peer.AdvertisedMss;
 
     private static bool IsBelow(uint room, uint promised) => room != 0 && (ulong)room * 5 / 4 < promised;
 }

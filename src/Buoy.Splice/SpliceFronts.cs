@@ -20,8 +20,14 @@ public sealed record SpliceFronts(IReadOnlyList<IPAddress> Addresses, int FirstP
     /// <summary>Those of <see cref="Addresses"/> that all nodes have. Servers must answer to another one.</summary>
     public IReadOnlyList<IPAddress> Shared { get; init; } = [];
 
-    /// <summary>The nodes' own addresses. A node cannot continue a connection whose client or server it is.</summary>
+    /// <summary>The nodes' own addresses whose connections are not protected.</summary>
     public IReadOnlyList<IPAddress> Nodes { get; init; } = [];
+
+    /// <summary>Their other addresses. A client or a server there may die together with the active node.</summary>
+    public IReadOnlyList<IPAddress> Colocated { get; init; } = [];
+
+    /// <summary>Where clients connect to one port, and the balancer listens on another.</summary>
+    public IReadOnlyList<(Endpoint Front, Endpoint Listener)> Mapped { get; init; } = [];
 
     /// <summary>Some node protects connections, so this one must be ready for their packets.</summary>
     public bool IsWanted { get; init; }

@@ -6,8 +6,11 @@ namespace Buoy.Splice;
 /// <summary>A node's interfaces and routes. Asked on the splicer's thread.</summary>
 public interface ISpliceNetwork
 {
-    /// <summary>The Ethernet interface through which another host is reached; 0: there is none.</summary>
+    /// <summary>The Ethernet interface to another host, or lo to this node; 0: there is none.</summary>
     int LinkTo(IPAddress peer);
+
+    /// <summary>Whether no router is between this node and a host.</summary>
+    bool IsNeighbour(IPAddress peer) => false;
 
     /// <summary>The Ethernet interfaces that have addresses.</summary>
     IReadOnlyList<SpliceLink> Links();
@@ -48,6 +51,14 @@ internal sealed class SpliceInterfaces(Attachments attachments, ISpliceNetwork n
             return null;
         }
     }
+
+    /// <summary>
+    /// Whether a client is a container or a guest of this node. Other nodes may have no route to it but the default
+    /// one, or have the same addresses behind them.
+    /// </summary>
+    public bool IsBehindNode(in SpliceRecord record, Links links, int[] floating) =>
+        links.Client != Links.Loopback && links.Client != links.Server && floating.Length > 0
+        && !floating.Contains(links.Client) && network.IsNeighbour(record.Client.Address.Address);
 
     /// <summary>Attaches them at every interface at which packets for a floating IP may arrive, or at none.</summary>
     public void Keep(bool needed)

@@ -96,6 +96,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     public void Use(SpliceFronts fronts) => _splicer.Post(() =>
     {
         _fronts = fronts;
+        Connections.Colocated = [.. fronts.Colocated.Select(WireAddress.Of)];
         if (fronts.LastPort > 0 && (fronts.FirstPort < _ownPorts.First || fronts.LastPort > _ownPorts.Last))
         {
             _ownPorts = (Math.Min(_ownPorts.First, fronts.FirstPort), Math.Max(_ownPorts.Last, fronts.LastPort));
@@ -416,12 +417,14 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     private void Assign(SplicedConnection c)
     {
         var former = Connections.OwnerOf(c)?.Balancer;
-        if (former?.Serves(c.Record.Front) == true)
+        var front = _fronts.Mapped.Where(m => m.Front == c.Record.Front).Select(static m => m.Listener)
+            .FirstOrDefault(c.Record.Front);
+        if (former?.Serves(front) == true)
         {
             return;
         }
 
-        if (_balancers.FindLast(b => b.Serves(c.Record.Front)) is { } next)
+        if (_balancers.FindLast(b => b.Serves(front)) is { } next)
         {
             var r = c.Record;
             ulong tag = SpliceMessage.Adopted | ++_lastTag;
@@ -429,7 +432,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
             next.Outbox.Send(new SpliceMessage(SpliceWord.Adopt, tag)
             {
                 Terms = r.Terms, End = Connections.EndOf(c, default),
-                Entries = [new(r.Client.Address, r.Client.Port), new(r.Front.Address, r.Front.Port),
+                Entries = [new(r.Client.Address, r.Client.Port), new(front.Address, front.Port),
                     new(r.Source.Address, r.Source.Port), new(r.Server.Address, r.Server.Port)],
             });
         }
@@ -476,6 +479,10 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         else if (_interfaces.Of(record) is not { } links)
         {
             ((ISpliceOwner)this).Returned(offer, Unprotected.Interface, default);
+        }
+        else if (_interfaces.IsBehindNode(record, links, _floating))
+        {
+            ((ISpliceOwner)this).Returned(offer, Unprotected.OnNode, default);
         }
         else
         {

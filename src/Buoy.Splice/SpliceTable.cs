@@ -176,4 +176,8 @@ public sealed class SpliceTable(SpliceKernel kernel)
 }
 
 /// <summary>The interfaces through which the client and the server are reached.</summary>
-public readonly record struct Links(int Client, int Server);
+public readonly record struct Links(int Client, int Server)
+{
+    /// <summary>To a peer on this node.</summary>
+    public const int Loopback = 1;
+}

@@ -35,6 +35,9 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
 {
     private const int LingerMs = 3000, LongestLingerMs = 60_000, RestMs = 1000, RestlessMs = 30_000, GoneMs = 3000;
     private const int AssignedAtOnce = 128, AskedPerMs = 2;
+
+    /// <summary>A node whose daemon alone has died responds again when its lease ends.</summary>
+    private const int LostNodeMs = 1500;
     private readonly Dictionary<int, SplicedConnection> _byPlace = [];
     private readonly Dictionary<Claim, SplicedConnection> _byOwner = [];
     private readonly Dictionary<int, Claim> _owners = [];
@@ -56,6 +59,9 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
 
     /// <summary>How many there are, and how many of them pass here; from any thread.</summary>
     public (int All, int Ours) Count => (Volatile.Read(ref _all), Volatile.Read(ref _ours));
+
+    /// <inheritdoc cref="SpliceFronts.Colocated"/>
+    public HashSet<WireAddress> Colocated { get; set; } = [];
 
     /// <summary>All, wherever they pass.</summary>
     public IReadOnlyCollection<SplicedConnection> All => _byPlace.Values;
@@ -464,9 +470,10 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         // Both peers deny it: it ended just before its node did. One may have answered from TIME-WAIT at first.
         bool gone = (k.Client.Flags & k.Server.Flags & SideFlags.StrayReset) != 0
             && (k.Client.Flags & k.Server.Flags & SideFlags.Placed) == 0 && now - c.Since >= GoneMs;
+        bool isLate = now - c.Since >= LostNodeMs + (_ours / AskedPerMs);
         var cause = gone ? SpliceCause.Ended
-            : c.ClientAlive.IsDead ? SpliceCause.ResetByClient
-            : c.ServerAlive.IsDead ? SpliceCause.ResetByServer
+            : c.ClientAlive.IsDead || (isLate && MayBeLost(c.Record.Client, k.Client)) ? SpliceCause.ResetByClient
+            : c.ServerAlive.IsDead || (isLate && MayBeLost(c.Record.Server, k.Server)) ? SpliceCause.ResetByServer
             : now >= c.OrphanUntil && !c.AwaitsOwner ? SpliceCause.Closed
             : Timeouts.Of(c.Record.Terms, k, now - Math.Max(c.Since, k.MovedAt));
         if (cause is { } end)
@@ -476,6 +483,11 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
 
         return cause is not null;
     }
+
+    /// <summary>A peer on a node that has not responded since the failover. The other peer would wait for ever.
+    /// </summary>
+    private bool MayBeLost(in Endpoint peer, in Side side) =>
+        !side.Has(SideFlags.Placed) && Colocated.Contains(peer.Address);
 
     private void Tend(SplicedConnection c, long now)
     {
@@ -487,7 +499,8 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         bool mayBeOver = c.IsInherited && ((k.Client.Flags | k.Server.Flags) & SideFlags.SaidEnd) != 0;
 
         // Each time after as long again as it has waited so far.
-        bool again = now - c.AskedAt >= Math.Max(RestMs, c.AskedAt - Math.Max(c.Since, k.MovedAt));
+        bool again = now - c.AskedAt >= Math.Max(RestMs, c.AskedAt - Math.Max(c.Since, k.MovedAt))
+            || (now > c.AskedAt && (MayBeLost(c.Record.Client, k.Client) || MayBeLost(c.Record.Server, k.Server)));
         bool stuck = again && (!placed
             || (rests && (mayBeOver || Timeouts.Holds(k.Client, k.Server) || Timeouts.Holds(k.Server, k.Client))));
         if (stuck)

@@ -175,7 +175,8 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         {
             Refuse(Unprotected.TcpOptions);
         }
-        else if (k.Server.Expected != k.Client.Expected && !offer.Floating.Contains((int)k.Server.Expected))
+        else if (k.Server.Expected != k.Client.Expected && k.Server.Expected != Links.Loopback
+            && !offer.Floating.Contains((int)k.Server.Expected))
         {
             // The server's packets would not follow the floating IP.
             Refuse(Unprotected.Interface);

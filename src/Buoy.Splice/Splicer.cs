@@ -322,7 +322,7 @@ internal sealed unsafe class Splicer : IDisposable
         {
             long now = MonotonicMs();
             pair.Close();
-            _conntrack.Forget(pair.Record);
+            _conntrack.Forget(pair.Record, pair.Offer.Links);
             _connections.Add(pair.Place, pair.Record, now, pair.Offer.Claim,
                 pair.State == PairState.Over ? pair.Cause : null);
             return;

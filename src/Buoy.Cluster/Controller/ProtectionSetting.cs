@@ -1,6 +1,7 @@
 using System.Net;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Network.Local;
 
 namespace Buoy.Cluster.Controller;
 
@@ -30,6 +31,11 @@ public sealed record ProtectionSetting(
     /// <summary>All nodes have the address.</summary>
     public bool IsShared { get; init; }
 
+    public PortMap? PortMap { get; init; }
+
+    /// <summary>It has guard=false, and so no rules in the kernel.</summary>
+    public bool IsUnguarded { get; init; }
+
     /// <summary>The mode of a floating IP without the parameter.</summary>
     /// <param name="variable">BUOY_SPLICE on this node; null: not set.</param>
     /// <param name="protectsByDefault">See <see cref="CibReplica.ProtectsByDefault"/>.</param>
@@ -55,6 +61,8 @@ public sealed record ProtectionSetting(
                     id, ip, problem is null ? mode!.Value : ProtectionMode.Off, text is not null, problem)
                 {
                     IsShared = primitive.IsSharedFloatingIp,
+                    IsUnguarded = primitive.Value("guard")?.ToLowerInvariant() is "false" or "no" or "off" or "0",
+                    PortMap = PortMap.Parse(primitive.Value(PortMap.Parameter)),
                 }));
         }
 

@@ -156,6 +156,9 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         {
             OnSignal(PosixSignal.SIGTERM, Stop);
             OnSignal(PosixSignal.SIGINT, Stop);
+
+            // The image's stop signal is HAProxy's for a soft stop.
+            OnSignal((PosixSignal)ProcessControl.SigUsr1, Stop);
             OnSignal(PosixSignal.SIGHUP, () => Reload());
         }
 

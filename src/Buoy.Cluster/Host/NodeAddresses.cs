@@ -13,6 +13,9 @@ internal sealed class NodeAddresses(IClusterEngine engine, Func<IEnumerable<IPAd
     private IPAddress[] _known = [];
     private long? _readAt;
 
+    /// <summary>This node's, as of the last <see cref="All"/>.</summary>
+    public IReadOnlyList<IPNetwork> Subnets { get; private set; } = [];
+
     public IEnumerable<IPAddress> All()
     {
         if (_readAt is not { } at || EventLoop.Now - at > HoldMs)
@@ -35,9 +38,11 @@ internal sealed class NodeAddresses(IClusterEngine engine, Func<IEnumerable<IPAd
             // As in the others' reports. It leaves out kube-proxy's dummy interface with its thousands of addresses.
             var links = stack.Links().Where(static l => Announcer.Applies(l) && l.IsUp).Select(static l => l.Index)
                 .ToHashSet();
+            var own = stack.Addresses().Where(a => links.Contains(a.Interface)).ToList();
+            Subnets = [.. own.Select(static a => new IPNetwork(a.Address, a.PrefixLength)).Distinct()];
             _known =
             [
-                .. stack.Addresses().Where(a => links.Contains(a.Interface)).Select(static a => a.Address),
+                .. own.Select(static a => a.Address),
                 .. engine.Status.Nodes.SelectMany(static n => n.Addresses)
                     .Select(static a => IPAddress.TryParse(a, out var ip) ? ip : null).OfType<IPAddress>(),
             ];

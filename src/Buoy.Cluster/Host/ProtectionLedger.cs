@@ -29,6 +29,10 @@ internal sealed class ProtectionLedger
     /// </summary>
     public bool AllAble => _joined.Count > 0 && Members.All(IsAble);
 
+    /// <summary>No member has reported that it could not continue the connections of its own programs.</summary>
+    public bool AllRouteLocally =>
+        Members.All(m => _notes.TryGetValue(m, out var note) ? note.RoutesLocally : !_figures.ContainsKey(m));
+
     /// <summary>Every member has a lack, as in containers.</summary>
     public bool AllLack => Members.All(m => _notes.GetValueOrDefault(m)?.Lack is not null);
 

@@ -13,6 +13,9 @@ internal sealed record ProtectionNote(bool Wants, string? Lack, IReadOnlyList<Pr
 {
     private const int HeaderBytes = 4, AddressBytes = 16, EntryBytes = AddressBytes + 5, MostLackChars = 400;
 
+    /// <summary>It could also continue a connection whose client or server runs on it.</summary>
+    public bool RoutesLocally { get; init; }
+
     /// <summary>So many connections of a floating IP have this reason.</summary>
     internal readonly record struct Count(IPAddress Address, Unprotected Reason, int Connections);
 
@@ -24,7 +27,7 @@ internal sealed record ProtectionNote(bool Wants, string? Lack, IReadOnlyList<Pr
     {
         byte[] lack = Encoding.UTF8.GetBytes(Lack is null ? "" : Lack[..Math.Min(Lack.Length, MostLackChars)]);
         byte[] message = new byte[HeaderBytes + lack.Length + (Reasons.Count * EntryBytes)];
-        message[1] = Wants ? (byte)1 : (byte)0;
+        message[1] = (byte)((Wants ? 1 : 0) | (RoutesLocally ? 2 : 0));
         BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(2), (ushort)lack.Length);
         lack.CopyTo(message, HeaderBytes);
         var rest = message.AsSpan(HeaderBytes + lack.Length);
@@ -62,6 +65,9 @@ internal sealed record ProtectionNote(bool Wants, string? Lack, IReadOnlyList<Pr
         }
 
         return new ProtectionNote((message[1] & 1) != 0,
-            end == HeaderBytes ? null : Encoding.UTF8.GetString(message[HeaderBytes..end]), reasons);
+            end == HeaderBytes ? null : Encoding.UTF8.GetString(message[HeaderBytes..end]), reasons)
+        {
+            RoutesLocally = (message[1] & 2) != 0,
+        };
     }
 }

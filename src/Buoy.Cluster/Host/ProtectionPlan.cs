@@ -26,18 +26,29 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
     /// <summary>What the balancers of this node are told.</summary>
     /// <param name="held">The floating IPs that are here.</param>
     /// <param name="nodes">The addresses of all nodes' interfaces.</param>
+    /// <param name="subnets">Of this node's addresses.</param>
     public SpliceFronts Fronts(
         ProtectionLedger ledger, IReadOnlySet<IPAddress> held, IEnumerable<IPAddress> nodes,
-        (int First, int Last) ports)
+        (int First, int Last) ports, IReadOnlyList<IPNetwork>? subnets = null)
     {
         ProtectionSetting[] here = Variable == false || ledger.AllLack ? []
             : [.. Settings.Where(s => s.Mode != ProtectionMode.Off && held.Contains(s.Address))];
+        var all = nodes.Where(static a => !a.IsIPv6LinkLocal).Except(Settings.Select(static s => s.Address))
+            .OrderBy(static a => a.ToString(), StringComparer.Ordinal).ToList();
+
+        // A node takes packets from a floating IP that is local there only on that address's own interface.
+        var colocated = all.FindAll(node => subnets?.Any(subnet => subnet.Contains(node) && Settings.All(s =>
+            s.Mode == ProtectionMode.Off || s.Address.AddressFamily != node.AddressFamily
+            || (subnet.Contains(s.Address) && !s.IsUnguarded))) == true);
         return new SpliceFronts([.. here.Select(static s => s.Address).Distinct()], ports.First, ports.Last)
         {
             Auto = [.. here.Where(static s => s.Mode == ProtectionMode.Auto).Select(static s => s.Address).Distinct()],
             Shared = [.. here.Where(static s => s.IsShared).Select(static s => s.Address).Distinct()],
-            Nodes = [.. nodes.Where(static a => !a.IsIPv6LinkLocal).Except(Settings.Select(static s => s.Address))
-                .OrderBy(static a => a.ToString(), StringComparer.Ordinal)],
+            Nodes = ledger.AllRouteLocally ? [.. all.Except(colocated)] : all,
+            Colocated = colocated,
+            Mapped = [.. Settings.Where(static s => s.PortMap is not null).Select(static s => (
+                Endpoint.Of(new IPEndPoint(s.Address, s.PortMap!.Port)),
+                Endpoint.Of(new IPEndPoint(s.Address, s.PortMap.ListenerPort))))],
             Paused = !ledger.AllAble,
             IsWanted = NeedsService(ledger),
         };
@@ -53,5 +64,10 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
     public static bool Same(SpliceFronts a, SpliceFronts b) =>
         a.Addresses.SequenceEqual(b.Addresses) && a.Auto.SequenceEqual(b.Auto) && a.Nodes.SequenceEqual(b.Nodes)
         && a.Shared.SequenceEqual(b.Shared)
-        && a == b with { Addresses = a.Addresses, Auto = a.Auto, Nodes = a.Nodes, Shared = a.Shared };
+        && a.Colocated.SequenceEqual(b.Colocated) && a.Mapped.SequenceEqual(b.Mapped)
+        && a == b with
+        {
+            Addresses = a.Addresses, Auto = a.Auto, Nodes = a.Nodes, Shared = a.Shared, Colocated = a.Colocated,
+            Mapped = a.Mapped,
+        };
 }

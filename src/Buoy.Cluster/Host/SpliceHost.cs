@@ -233,7 +233,10 @@ internal sealed class SpliceHost : IDisposable
     private Figure[]? OwnFigures() => _service is null ? null : _protected.Figures;
 
     private ProtectionNote OwnNote() => new(_plan.Wants,
-        _plan.Variable == false ? "it has BUOY_SPLICE=off" : _refusal ?? _service?.Lack, _protected.Reasons);
+        _plan.Variable == false ? "it has BUOY_SPLICE=off" : _refusal ?? _service?.Lack, _protected.Reasons)
+    {
+        RoutesLocally = _plan.Settings.All(s => s.Mode == ProtectionMode.Off || _context.CanRouteLocally(s.Address)),
+    };
 
     private void Send(byte kind, byte[] body, ref byte[]? sent)
     {
@@ -254,7 +257,7 @@ internal sealed class SpliceHost : IDisposable
         var ports = PortShare.Of(_engine.ConfiguredNodes.Select(static n => n.NodeId).Concat(_ledger.Members)
             .Concat(_controller.KnownNodeIds()), _engine.LocalNodeId);
         _context.Ports = ports;
-        var fronts = _plan.Fronts(_ledger, _held, _nodes.All().Except(_floating), ports);
+        var fronts = _plan.Fronts(_ledger, _held, _nodes.All().Except(_floating), ports, _nodes.Subnets);
         if (!ProtectionPlan.Same(fronts, _fronts))
         {
             _service.Use(_fronts = fronts);

@@ -11,8 +11,9 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
     /// <summary>How long an answer of the kernel is used, and how many are kept.</summary>
     private const int HoldMs = 1000, Most = 4096;
     private const int Ethernet = 1;
-    private readonly Dictionary<IPAddress, int> _known = [];
+    private readonly Dictionary<IPAddress, RouteInfo?> _known = [];
     private HashSet<int> _ethernet = [];
+    private HashSet<IPAddress> _own = [];
     private long _since;
 
     /// <summary>Loads the BPF programs. Throws <see cref="LinuxException"/> where this node cannot splice.</summary>
@@ -50,7 +51,13 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
     }
 
     /// <inheritdoc/>
-    public int LinkTo(IPAddress peer)
+    public bool IsNeighbour(IPAddress peer) => RouteTo(peer) is { Gateway: null };
+
+    /// <inheritdoc/>
+    public int LinkTo(IPAddress peer) => _own.Contains(peer) ? Splice.Links.Loopback
+        : RouteTo(peer) is { } route && _ethernet.Contains(route.Interface) ? route.Interface : 0;
+
+    private RouteInfo? RouteTo(IPAddress peer)
     {
         if (EventLoop.Now - _since > HoldMs || _known.Count > Most)
         {
@@ -58,12 +65,7 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
             _since = EventLoop.Now;
         }
 
-        if (!_known.TryGetValue(peer, out int link))
-        {
-            _known[peer] = link = stack.RouteTo(peer)?.Interface ?? 0;
-        }
-
-        return _ethernet.Contains(link) ? link : 0;
+        return _known.TryGetValue(peer, out var route) ? route : _known[peer] = stack.RouteTo(peer);
     }
 
     /// <inheritdoc/>
@@ -75,6 +77,7 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
         // Ports of bonds and bridges, and most containers' interfaces, have at most a link-local address.
         var addresses = stack.Addresses().Where(static a => !a.Address.IsIPv6LinkLocal)
             .ToLookup(static a => a.Interface, static a => a.Address);
+        _own = [.. links.Where(Announcer.Applies).SelectMany(l => addresses[l.Index])];
         return [.. links.Where(l => addresses.Contains(l.Index))
             .Select(l => new SpliceLink(l.Index, l.Name, [.. addresses[l.Index]]))];
     }
@@ -82,6 +85,7 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
     private static int[] AllLinks()
     {
         using var own = new NetworkStack();
-        return [.. own.Links().Where(static l => l.HardwareType == Ethernet).Select(static l => l.Index)];
+        return [.. own.Links().Where(static l => l.HardwareType == Ethernet).Select(static l => l.Index),
+            Splice.Links.Loopback];
     }
 }

@@ -91,6 +91,7 @@ static long (*pull)(void *, u32) = (void *)BPF_FUNC_skb_pull_data;
 static long (*load)(const void *, u32, void *, u32) = (void *)BPF_FUNC_skb_load_bytes;
 static long (*report)(void *, void *, u64, u64) = (void *)BPF_FUNC_ringbuf_output;
 static long (*send_on)(u32, void *, int, u64) = (void *)BPF_FUNC_redirect_neigh;
+static long (*redirect)(u32, u64) = (void *)BPF_FUNC_redirect;
 static long (*set_length)(void *, u32, u64) = (void *)BPF_FUNC_skb_change_tail;
 static long (*send_copy)(void *, u32, u64) = (void *)BPF_FUNC_clone_redirect;
 static s32 (*update_sum)(void *, u32) = (void *)BPF_FUNC_csum_update;

@@ -5,7 +5,10 @@
 // The next filter decides. TC_ACT_OK would end the chain, and other people's filters with it (tc-bpf(8)).
 #define NOT_OURS TC_ACT_UNSPEC
 
-enum { ETHERNET = 14, HOPS = 64 };
+enum { ETHERNET = 14, HOPS = 64, LOOPBACK = 1 };
+
+// Priorities of this node's own packets for a floating IP whose lease it does not have (LocalRules.cs).
+enum { SILENT = 0x62750001, DRAINING, FOREIGN };
 enum { FIN = 1, SYN = 2, RST = 4, ACK = 16, ECE = 64, CWR = 128 };
 enum { MAY_NOT_FRAGMENT = 0x4000, MORE_FRAGMENTS = 0x2000, FRAGMENT_OFFSET = 0x1fff };
 
@@ -77,6 +80,18 @@ INLINE void gather(struct __sk_buff *skb, u32 bytes)
 {
     if (DATA(skb) + bytes > END(skb) && skb->len > (u32)(skb->data_end - skb->data))
         pull(skb, skb->len < bytes ? skb->len : bytes);
+}
+
+// To a peer on this node a packet comes in anew, without route and conntrack entry: a container's NAT must see it.
+INLINE int send_to(struct __sk_buff *skb, u32 interface)
+{
+    if (interface != LOOPBACK)
+        return send_on(interface, (void *)0, 0, 0);
+    u16 *mac = DATA(skb);
+    if ((void *)(mac + 3) > END(skb))
+        return TC_ACT_SHOT;
+    mac[0] = mac[1] = mac[2] = 0;
+    return redirect(LOOPBACK, BPF_F_INGRESS);
 }
 
 // Where a peer's window ends, in the numbers of whoever sends to it.

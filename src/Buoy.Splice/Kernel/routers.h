@@ -22,7 +22,7 @@ INLINE int later_fragment(struct __sk_buff *skb, struct ip4 *ip)
     if (p.c->manners & STRIP_ECN)
         ip->tos &= ~3;
     readdress(ip, p.s);
-    return send_on(p.s->interface, (void *)0, 0, 0);
+    return send_to(skb, p.s->interface);
 }
 
 // The router tells the floating IP, but it is the peer who must send smaller segments (RFC 1191, RFC 8201). The daemon

@@ -125,7 +125,7 @@ INLINE int forward(struct __sk_buff *skb, const int v6, const struct place *p, u
     rest += options(s, (void *)(t + 1), end, words, TRANSLATE);
     replace_sum(skb, L4(v6) + 16, 0, fold32(rest), 0);
     replace_sum(skb, L4(v6) + 16, 0, fold32(addresses), BPF_F_PSEUDO_HDR);
-    return send_on(s->interface, (void *)0, 0, 0);
+    return send_to(skb, s->interface);
 }
 
 INLINE int from_peer(struct __sk_buff *skb, const int v6)
@@ -175,6 +175,12 @@ INLINE int from_peer(struct __sk_buff *skb, const int v6)
         return NOT_OURS;
     struct side *s = p.s;
     u32 state = state_of(&p), header = (t->offset >> 4) * 4, flags = t->flags;
+
+    // The active node must see both directions, also where one end runs on another node that has the record.
+    if (skb->ifindex == LOOPBACK && state == SPLICED && (skb->priority == SILENT || skb->priority == DRAINING)) {
+        skb->priority = skb->priority == SILENT ? SILENT : FOREIGN;
+        return NOT_OURS;
+    }
 
     // Small frames are padded; segments that the kernel has joined to more than 64 KB say 0.
     u32 payload = (length ? length : skb->len - L4(v6)) - header;
@@ -271,7 +277,7 @@ SECTION("tc/leaving") int leaving(struct __sk_buff *skb)
     // The daemon's own packets pass no firewall: it sends frames, and leaves the MAC address to us (Injector.cs).
     u32 *mac = DATA(skb);
     if ((void *)(mac + 2) <= END(skb) && mac[0] == swap32(0x0262756f) && (u16)mac[1] == swap16(0x7900))
-        return send_on(skb->ifindex, (void *)0, 0, 0);
+        return send_to(skb, skb->ifindex);
     if (skb->protocol == swap16(0x0800))
         return from_socket(skb, 0);
     if (skb->protocol == swap16(0x86dd))
