@@ -6,7 +6,8 @@ set -euo pipefail
 program="$1" version="$2" arch="$3" file="$4" from="${5:-/}"
 umask 022; work="$(mktemp -d)"; trap 'rm -rf "$work"' EXIT
 fs="$work/fs"; blobs="$work/image/blobs/sha256"; mkdir -p "$blobs" "$fs"/{usr/bin,etc/haproxy,etc/ssl/certs,run/haproxy,var/lib/haproxy,var/lib/buoy,tmp}
-install -m 755 "$program" "$fs/usr/bin/buoy"; ln -s buoy "$fs/usr/bin/haproxy"; chmod 1777 "$fs/tmp"
+install -m 755 "$program" "$fs/usr/bin/buoy"; chmod 1777 "$fs/tmp"
+for name in haproxy crm crm_mon; do ln -s buoy "$fs/usr/bin/$name"; done
 
 case "$arch" in amd64) triple=x86_64-linux-gnu ;; arm64) triple=aarch64-linux-gnu ;; esac
 needed() { LC_ALL=C readelf -d "$1" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p'; }

@@ -1,5 +1,5 @@
-# A node of the cluster as a static pod, for machines that run an API server themselves: /etc/kubernetes/manifests/buoy.yaml on each.
-# The floating address gets a port of its own, 8443 say: the API server has 6443 on every address of the machine.
+# A static pod for files of your own: corosync.conf, authkey and haproxy.cfg are the machine's, and crm configure in the
+# pod makes the resources. For the Kubernetes API alone, "buoy kubernetes manifest" needs none of that.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -20,7 +20,7 @@ spec:
         privileged: true
       volumeMounts:
         - {name: corosync, mountPath: /etc/corosync, readOnly: true}
-        - {name: haproxy, mountPath: /etc/haproxy, readOnly: true}
+        - {name: haproxy, mountPath: /etc/haproxy}
         - {name: state, mountPath: /var/lib/buoy}
         - {name: time, mountPath: /etc/localtime, readOnly: true}
   volumes:

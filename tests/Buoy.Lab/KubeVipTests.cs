@@ -36,15 +36,15 @@ public sealed class KubeVipTests
     public void Pod_BecomesAnAddressBeforeItsApiServers()
     {
         var plan = Plan(Pod, Nodes);
-        Assert.Contains("IPaddr2 params ip=192.0.2.20 cidr_netmask=32 nic=eth0 op", plan.ClusterCrm);
-        Assert.Contains("  bind 192.0.2.20:6443\n", plan.HaproxyCfg);
-        Assert.EndsWith("  server cp3 192.0.2.13:6443 check check-ssl verify none\n", plan.HaproxyCfg);
+        Assert.Contains("IPaddr2 params ip=192.0.2.20 cidr_netmask=32 nic=eth0 port_map=6443:6442 op", plan.ClusterCrm);
+        Assert.Contains("  bind 192.0.2.20:6442 transparent\n", plan.HaproxyCfg);
+        Assert.EndsWith("  server cp3 192.0.2.13:6443\n", plan.HaproxyCfg);
         var ring = CorosyncConfig.Parse(plan.CorosyncConf, "corosync.conf");
         Assert.Equal(Nodes, ring.Nodes.Select(static n => $"{n.Name}={n.Addresses[0]}"));
         Assert.False(ring.Quorum.TwoNode);
         Assert.Equal([(16, "svc_enable"), (18, "vip_leaseduration")],
             plan.Left.Select(static l => (l.Line, l.Text.Split(':')[0])));
-        Assert.Contains("--bind-address", plan.Advice);
+        Assert.StartsWith("Remove kube-vip", plan.Advice);
     }
 
     [Fact]
@@ -60,7 +60,7 @@ public sealed class KubeVipTests
         Assert.Contains("ip=2001:db8::20 cidr_netmask=64 preferred_lft=0 op", plan.ClusterCrm);
         Assert.Contains("  bind 192.0.2.20:443\n  bind [2001:db8::20]:443\n", plan.HaproxyCfg);
         Assert.Equal([0, 2], plan.Left.Select(static l => l.Line));
-        Assert.DoesNotContain("--bind-address", plan.Advice);
+        Assert.DoesNotContain("port_map", plan.ClusterCrm);
     }
 
     [Fact]

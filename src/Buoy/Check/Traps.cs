@@ -70,9 +70,8 @@ internal static class Traps
             yield return new Trap($"{p.Place}",
                 $"'option tcp-check' without rules only connects: a server of {p.Name} that accepts but does not "
                     + $"respond stays UP",
-                "instead of it, for API servers of Kubernetes, 'option httpchk GET /readyz', and on the servers "
-                + "'check-ssl verify none'; for other TLS servers 'option ssl-hello-chk'. Traffic can stay in mode "
-                + "tcp");
+                "instead of it, 'option httpchk' with 'check-ssl verify none' on the servers (for Kubernetes: "
+                    + "docs/kubernetes.md); for other TLS servers 'option ssl-hello-chk'. Traffic can stay in mode tcp");
         }
 
         if (p is { Redispatch: 0, Retries: > 0 } && p.Servers.Count(static s => !s.Backup) > 1)
@@ -180,7 +179,9 @@ internal static class Traps
         foreach (var c in f.Cib.Section("constraints")?.Elements("rsc_colocation") ?? [])
         {
             if (f.Resources.Find((string?)c.Attribute("rsc")) is { IsFloatingIp: true }
-                && (string?)c.Attribute("score") == "INFINITY")
+                && (string?)c.Attribute("score") == "INFINITY"
+                // Buoy's own commands write it under this name, on purpose.
+                && (string?)c.Attribute("id") != $"{(string?)c.Attribute("rsc")}-with-haproxy")
             {
                 yield return new Trap((string?)c.Attribute("id") ?? "colocation",
                     $"{(string?)c.Attribute("rsc")} follows {(string?)c.Attribute("with-rsc")}, not the other way "

@@ -26,6 +26,8 @@ internal static class ClusterCommand
     /// <summary>Where <c>buoy apply</c> may write besides haproxy.cfg's directory, parted by colons.</summary>
     private static readonly string ApplyFolders = Environment.GetEnvironmentVariable("BUOY_APPLY_DIRS") ?? "";
 
+    public static string StateDirectory => State ?? "/var/lib/buoy";
+
     /// <summary>Runs the daemon; 0 after an orderly stop, 1 where it cannot start.</summary>
     public static Command Create()
     {
@@ -59,7 +61,8 @@ internal static class ClusterCommand
         }
     }
 
-    private static int Start(string path, string? authkey, bool test, bool onCorosync)
+    /// <param name="ready">Called on the daemon's thread, once it accepts commands.</param>
+    public static int Start(string path, string? authkey, bool test, bool onCorosync, Action? ready = null)
     {
         CorosyncConfig config;
         try
@@ -113,9 +116,9 @@ internal static class ClusterCommand
                 new ClusterDaemonOptions
                 {
                     Logger = logger,
-                    StateFolder = Path.Combine(State ?? "/var/lib/buoy", "cib"),
+                    StateFolder = Path.Combine(StateDirectory, "cib"),
                     Reloaded = log.Open,
-                    Ready = () => Notify(logger),
+                    Ready = (() => Notify(logger)) + ready,
                     Starting = loop =>
                     {
                         CountRepeats(loop, logger);
@@ -170,6 +173,7 @@ internal static class ClusterCommand
                         line.Text),
                 }),
                 new ClusterScheduler());
+            FirstProcess.AwaitDrains(text => RingLog.Stopping(logger, text));
             return fatal is null ? code : Fail(fatal);
         }
         catch (Exception e) when (e is CorosyncConfigException or IOException or UnauthorizedAccessException
@@ -263,4 +267,7 @@ internal static partial class RingLog
     [LoggerMessage(903, LogLevel.Warning,
         "BUOY_SPLICE is '{value}', expected on or off: connection protection is off")]
     public static partial void UnknownSplice(ILogger logger, string value);
+
+    [LoggerMessage(904, LogLevel.Information, "before the container ends: {text}")]
+    public static partial void Stopping(ILogger logger, string text);
 }

@@ -41,6 +41,8 @@ internal static class CommandTree
         new("invite", "print a one-time code for one more node", InviteCommand.Create),
         new("join HOST CODE", "make this machine a node of an existing cluster", JoinCommand.Create),
         new("migrate FILE", "convert a configuration of keepalived or kube-vip", Migrate.MigrateCommand.Create),
+        new("kubernetes manifest", "print a static pod or DaemonSet for the control-plane nodes",
+            Kubernetes.KubernetesCommand.Create),
         new("cloud-init NODE", "print user-data that makes a fresh machine a node", CloudInitCommand.Create),
         new("install --prefix DIR", "install the program, its services, and links such as haproxy and crm",
             InstallCommand.Create),

@@ -64,7 +64,8 @@ internal sealed class DaemonLog : IDisposable
     /// <summary>Writes a line to every target.</summary>
     public void Write(LogLevel level, string line)
     {
-        if (_settings.ToStderr)
+        // A container's log file ends with it, and it has no syslog.
+        if (_settings.ToStderr || FirstProcess.IsThis)
         {
             WriteError(line);
         }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using Buoy.Kubernetes;
 using Buoy.Setup;
 
 namespace Buoy.Migrate;
@@ -11,8 +12,6 @@ namespace Buoy.Migrate;
 /// </summary>
 internal sealed class KubeVipPlan : IMigrationPlan
 {
-    private const int ApiPort = 6443;
-
     /// <summary>Settings that are in the files, or whose work the ring does.</summary>
     private static readonly HashSet<string> Covered =
     [
@@ -53,18 +52,13 @@ internal sealed class KubeVipPlan : IMigrationPlan
         int port = Port("port"), front = IsOn("lb_enable") ? Port("lb_port") : port;
         CorosyncConf = nodes.Skip(1).Aggregate(StarterFiles.CorosyncConf("cluster", nodes[0].Name, nodes[0].Address),
             static (text, n) => StarterFiles.WithNode(text, n.Name, n.Address));
-        ClusterCrm = Resources(addresses);
+        var listener = new ApiListener(addresses, front, SharesPort: front == port);
+        ClusterCrm = listener.Resources(Parameters);
         BirdConf = !hasBgp ? null : new KubeVipBgp(Find, IsOn).BirdConf(addresses,
             [.. nodes.Select(static n => IPAddress.TryParse(n.Address, out var a) ? a : null).OfType<IPAddress>()]);
-        HaproxyCfg = StarterFiles.HaproxyDefaults + "listen kubernetes\n"
-            + string.Concat(addresses.Select(a => $"  bind {Endpoint($"{a}", front)}\n"))
-            + "  balance roundrobin\n  option httpchk GET /readyz\n"
-            + "  # Watches and kubectl exec are silent for long.\n  timeout client 4h\n  timeout server 4h\n"
-            + string.Concat(nodes.Select(n =>
-                $"  server {n.Name} {Endpoint(n.Address, port)} check check-ssl verify none\n"));
-        Advice = (front != port ? "" : "Start each kube-apiserver with --bind-address=ITS-OWN-ADDRESS: the balancer "
-                + $"needs port {port} of the floating one.\n")
-            + (hasBgp ? $"Install bird2 on each machine, with bird.conf as {BirdFile.Path}.\n" : "")
+        HaproxyCfg = StarterFiles.HaproxyDefaults
+            + listener.Text(nodes.Select(n => (n.Name, ApiListener.Endpoint(n.Address, port))));
+        Advice = (hasBgp ? $"Install bird2 on each machine, with bird.conf as {BirdFile.Path}.\n" : "")
             + (_isRouted ? "One node is active at a time; docs/routed.md shows how all can be.\n" : "")
             + "Remove kube-vip from all machines before the cluster starts: an address that it still holds is not "
             + "taken.";
@@ -100,8 +94,6 @@ internal sealed class KubeVipPlan : IMigrationPlan
         _ => "nothing here does that",
     };
 
-    private static string Endpoint(string host, int port) => host.Contains(':') ? $"[{host}]:{port}" : $"{host}:{port}";
-
     private static FormatException Wrong(KubeVipSetting s, string expected) => new(
         $"line {s.Line}: {s.Name} is {(s.Value is null ? "not in the file" : $"'{s.Value}'")}, expected {expected}");
 
@@ -119,7 +111,7 @@ internal sealed class KubeVipPlan : IMigrationPlan
         _ => throw Wrong(s, "true or false"),
     };
 
-    private int Port(string name) => Find(name) is not { } s ? ApiPort
+    private int Port(string name) => Find(name) is not { } s ? ApiListener.DefaultPort
         : ushort.TryParse(s.Value, NumberStyles.None, CultureInfo.InvariantCulture, out ushort port) && port > 0 ? port
         : throw Wrong(s, "a port");
 
@@ -150,23 +142,14 @@ internal sealed class KubeVipPlan : IMigrationPlan
             : throw Wrong(s, $"a length from 1 to {bits}");
     }
 
-    private string Resources(List<IPAddress> addresses)
+    private string Parameters(IPAddress address)
     {
         // With BGP kube-vip keeps the address on lo, where no neighbour would find it.
         string nic = Find("vip_interface") is not { Value: not "lo" } s ? ""
             : s.Value!.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_') ? $" nic={s.Value}"
             : throw Wrong(s, "the name of an interface");
-        return "property stonith-enabled=no serve-alone=true\n"
-            + "primitive haproxy ocf:heartbeat:haproxy op monitor interval=20s timeout=60s\n"
-            + string.Concat(addresses.Select((address, i) =>
-            {
-                string id = i == 0 ? "address" : $"address-{i + 1}";
-                return $"primitive {id} ocf:heartbeat:IPaddr2 params ip={address}{Length(address)}{nic} "
-                    + (_isRouted ? "announce=route " : "")
-                    // Else it would be the source of all that the node sends, and etcd would refuse its peer.
-                    + (address.AddressFamily == AddressFamily.InterNetwork ? "" : "preferred_lft=0 ")
-                    + $"op monitor interval=20s timeout=20s\ncolocation {id}-with-haproxy inf: {id} haproxy\n"
-                    + $"order {id}-then-haproxy inf: {id} haproxy\n";
-            }));
+        return Length(address) + nic + (_isRouted ? " announce=route" : "")
+            // The default of earlier releases makes it the source of all that the node sends.
+            + (address.AddressFamily == AddressFamily.InterNetwork ? "" : " preferred_lft=0");
     }
 }

@@ -48,6 +48,11 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
             _ => null,
         }).OfType<string>().Select(static text => $"{text}; crm configure edit changes resources").FirstOrDefault();
 
+    public bool Has(string resource) => _resources.Any(r => r.Id == resource);
+
+    /// <summary>Whether a floating IP is configured already, and without a parameter.</summary>
+    public bool Lacks(string floating, string parameter) => ResourceOf(floating) is { } r && r.Value(parameter) is null;
+
     public string WhoServes(string floating)
     {
         string address = floating.Split('/')[0];

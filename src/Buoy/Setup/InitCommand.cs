@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Net;
 using System.Text;
+using Buoy.Kubernetes;
 using Buoy.Linux;
 
 namespace Buoy.Setup;
@@ -44,21 +45,27 @@ internal static class InitCommand
         };
         var ownAs = new Option<uint>("--as") { Description = "with --bgp: the nodes' AS number", HelpName = "N" };
         var peerAs = new Option<uint>("--peer-as") { Description = "with --bgp: the routers' AS", HelpName = "N" };
+        var kubernetes = new Option<string[]>("--kubernetes")
+        {
+            Description = "API servers: haproxy.cfg gets a section that balances port 6443 of the floating IP to them",
+            HelpName = "IP[:PORT]...", AllowMultipleArgumentsPerToken = true,
+        };
         var root = new Command("init",
             "Makes this machine the first node of a cluster: writes the files that are missing, starts the service, "
                 + "and prints the command with which the next node joins. Files that exist are left as they are. "
                 + "It can be repeated, and fails if its options contradict the existing cluster.")
         {
-            address, gateway, crm, cluster, node, alone, bgp, ownAs, peerAs,
+            address, kubernetes, gateway, crm, cluster, node, alone, bgp, ownAs, peerAs,
         };
         root.SetAction(p => Init(p.GetValue(address), p.GetValue(crm), p.GetValue(cluster), p.GetValue(node),
             p.GetValue(alone), new Bgp(p.GetValue(bgp) ?? [], p.GetValue(ownAs), p.GetValue(peerAs)),
-            p.GetValue(gateway)));
+            p.GetValue(gateway), p.GetValue(kubernetes) ?? []));
         return root;
     }
 
     private static int Init(
-        string? floating, string? crm, string? cluster, string? node, bool alone, Bgp bgp, string? gateway)
+        string? floating, string? crm, string? cluster, string? node, bool alone, Bgp bgp, string? gateway,
+        string[] kubernetes)
     {
         if (ProcessControl.EffectiveUser != 0)
         {
@@ -101,6 +108,11 @@ internal static class InitCommand
             return Fail($"{conflict}. Nothing was changed");
         }
 
+        if (ApiSection.Plan(kubernetes, vip, existing, problem => Fail(problem)) is not { } api)
+        {
+            return 1;
+        }
+
         if (bgp.Routers.Length > 0 && !BirdFile.Install("init", BirdFile.Text(bgp.As,
             [.. bgp.Routers.Select(r => BgpNeighbour.Parse(r, bgp.PeerAs))], [IPAddress.Parse(own)])))
         {
@@ -117,30 +129,41 @@ internal static class InitCommand
         bool servesAlone = !File.Exists(NodeFiles.Corosync);
         WriteMissing(NodeFiles.Corosync, () => Text(StarterFiles.CorosyncConf(cluster ?? "buoy", HostName.Full, own)));
         WriteMissing(NodeFiles.Key, NodeFiles.NewKey, NodeFiles.Secret);
-        WriteMissing(NodeFiles.Balancer, static () => Text(StarterFiles.HaproxyCfg));
+        if (api.Text.Length == 0 || !File.Exists(NodeFiles.Balancer))
+        {
+            WriteMissing(NodeFiles.Balancer, static () => Text(StarterFiles.HaproxyCfg));
+        }
+
         string? lines = crm is not null ? File.ReadAllText(crm)
-            : floating is not null ? StarterFiles.ClusterCrm(floating, servesAlone, bgp.Routers.Length > 0) : null;
+            : floating is not null ? StarterFiles.ClusterCrm(floating, servesAlone, isRouted, api.Parameters) : null;
         lines = gateway is null ? lines : lines + StarterFiles.ServerGateway(gateway);
-        if (!ClusterStart.Service("init") || (lines is not null && !ClusterStart.Configure("init", lines)))
+        if (!api.Add() || !ClusterStart.Service("init")
+            || (lines is not null && !ClusterStart.Configure("init", lines)))
         {
             return 1;
         }
 
+        return Finish(wanted, isRouted, alone);
+    }
+
+    /// <param name="wanted">The floating IP, and that of the servers' segment.</param>
+    private static int Finish(string[] wanted, bool isRouted, bool alone)
+    {
         // Resources that the daemon had stored are known only now that it runs.
-        existing = ExistingCluster.Find();
+        var existing = ExistingCluster.Find();
         if (existing.AddressConflict(wanted, isRouted) is { } stored)
         {
             return Fail(stored);
         }
 
-        if (floating is not null)
+        if (wanted is [var floating, ..])
         {
             Console.WriteLine(existing.WhoServes(floating));
         }
 
-        if (gateway is not null)
+        if (wanted is [var front, var gateway])
         {
-            Console.WriteLine(Check.ServerSegments.Route($"{vip}", $"{AddressOf(gateway)}"));
+            Console.WriteLine(Check.ServerSegments.Route($"{AddressOf(front)}", $"{AddressOf(gateway)}"));
         }
 
         if (!alone && existing.OtherMembers is [_, ..] others)

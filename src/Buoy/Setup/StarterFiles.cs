@@ -59,11 +59,11 @@ internal static class StarterFiles
           timeout server 1m
 
         # For each service: the port that clients use, and the servers behind it.
-        #listen kubernetes
-        #  bind :6443
+        #listen web
+        #  bind :443
         #  balance roundrobin
-        #  server master1 192.0.2.11:6443 check
-        #  server master2 192.0.2.12:6443 check
+        #  server web1 192.0.2.11:443 check
+        #  server web2 192.0.2.12:443 check
 
         # http://ADDRESS:8404/health answers 200; the statistics page is for the node itself.
         listen status
@@ -85,10 +85,11 @@ internal static class StarterFiles
     /// <param name="address">IPv4 or IPv6, with <c>/LENGTH</c> where its network is not the interface's.</param>
     /// <param name="servesAlone">A node needs no quorum. The guard still finds another owner of the address.</param>
     /// <param name="isRouted">It is announced by BGP.</param>
-    public static string ClusterCrm(string address, bool servesAlone, bool isRouted = false)
+    /// <param name="more">Further parameters of the address, each with a blank before it.</param>
+    public static string ClusterCrm(string address, bool servesAlone, bool isRouted = false, string? more = null)
     {
         string[] parts = address.Split('/');
-        string more = (parts.Length > 1 ? $" cidr_netmask={parts[1]}" : "") + (isRouted ? " announce=route" : "");
+        more += (parts.Length > 1 ? $" cidr_netmask={parts[1]}" : "") + (isRouted ? " announce=route" : "");
         return $"""
             property stonith-enabled=no{(servesAlone ? " serve-alone=true" : "")}
             primitive address ocf:heartbeat:IPaddr2 params ip={parts[0]}{more} op monitor interval=20s timeout=20s

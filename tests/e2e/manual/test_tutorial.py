@@ -38,13 +38,11 @@ def test_tutorial(site):
                       "cluster": {"server": f"https://{SERVERS[0]}:6443", "certificate-authority": "server.crt"}}],
         "contexts": [{"name": "c", "context": {"cluster": "c", "user": "c"}}]}))
 
-    assert_shown(2, 2, site.with_init())
+    assert_shown(2, 2, site.with_init(block(2, 1).strip()))
     first, second = site.nodes
     assert_shown(2, 5, on(first, "crm status"))
     assert site.responds(HEALTH)
 
-    for node in site.nodes:
-        node.shell(f"cat >>{HAPROXY_CFG}", text=block(3, 1))
     on(first, f"haproxy -c -f {HAPROXY_CFG}", "crm resource reload haproxy")
 
     site.client.spawn("sh", "-c", f'env -i PATH="$PATH" HOME={WORK} KUBECONFIG={WORK}/kubeconfig >{PODS} {block(4, 1)}')

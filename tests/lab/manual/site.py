@@ -86,10 +86,10 @@ class Site(Network):
         on(self.nodes, "systemctl enable --now buoy")
         on(first, "crm configure < cluster.crm")
 
-    def with_init(self) -> str:
+    def with_init(self, command: str = f"buoy init --address {FLOATING}") -> str:
         """A pair without files. Returns what `buoy init` has printed."""
         on(self.add(2), INSTALL)
-        return invite(self.nodes[0], f"buoy init --address {FLOATING}", self.nodes[1])
+        return invite(self.nodes[0], command, self.nodes[1])
 
     def responds(self, target: str = FLOATING) -> bool:
         """To a URL, or at an address with the example's service."""

@@ -1,0 +1,52 @@
+using System.Net;
+using Buoy.Composition;
+using Buoy.Linux;
+using Buoy.Network.Local;
+using Buoy.Setup;
+
+namespace Buoy.Kubernetes;
+
+/// <summary>What <c>buoy init --kubernetes</c> adds to haproxy.cfg and to the floating IP.</summary>
+/// <param name="IsRunning">The cluster has a balancer already, which must load the section.</param>
+internal sealed record ApiSection(string Text, string Parameters, bool IsRunning)
+{
+    /// <summary>Changes nothing yet. Null: <paramref name="refuse"/> has got the reason.</summary>
+    public static ApiSection? Plan(
+        string[] words, UdpAddress? floating, ExistingCluster existing, Action<string> refuse)
+    {
+        if (words.Length == 0)
+        {
+            return new("", "", false);
+        }
+
+        try
+        {
+            var servers = new ApiServers(words, floating is null ? null : IPAddress.Parse($"{floating}"),
+                static a => UdpInterfaces.List().Any(i => i.Address == UdpAddress.Parse($"{a}")));
+            string text = servers.MissingIn(
+                File.Exists(NodeFiles.Balancer) ? File.ReadAllText(NodeFiles.Balancer) : "");
+            return servers.Listener.SharesPort && text.Length > 0 && existing.Lacks($"{floating}", PortMap.Parameter)
+                ? throw new FormatException("--kubernetes names this machine, so the resource of the floating IP "
+                    + $"needs{servers.Listener.Parameters} first; crm configure edit changes resources")
+                : new(text, servers.Listener.Parameters, existing.Has("haproxy"));
+        }
+        catch (FormatException e)
+        {
+            refuse(e.Message);
+            return null;
+        }
+    }
+
+    /// <summary>False: the cluster has refused the file.</summary>
+    public bool Add()
+    {
+        if (Text.Length == 0)
+        {
+            return true;
+        }
+
+        File.AppendAllText(NodeFiles.Balancer, Text);
+        Console.WriteLine($"added the section 'listen {ApiListener.Name}' to {NodeFiles.Balancer}");
+        return !IsRunning || CommandTree.Run(["apply"], Console.Out, Console.Error) == 0;
+    }
+}

@@ -1,0 +1,61 @@
+using System.Globalization;
+using System.Net;
+
+namespace Buoy.Kubernetes;
+
+/// <summary>The servers of <c>buoy init --kubernetes</c>, and their section of haproxy.cfg. Pure.</summary>
+internal sealed class ApiServers
+{
+    private const string Option = "--kubernetes";
+
+    private readonly List<(string Name, IPEndPoint At)> _servers;
+
+    /// <param name="words">Each is [NAME=]IP[:PORT].</param>
+    /// <param name="isOwn">Whether this machine has an address.</param>
+    /// <exception cref="FormatException">It names the option that is wrong.</exception>
+    public ApiServers(IEnumerable<string> words, IPAddress? floating, Func<IPAddress, bool> isOwn)
+    {
+        _servers = [.. words.SelectMany(static w => w.Split(',')).Select(Read)];
+        if (floating is null || _servers.Exists(s => s.At.Address.Equals(floating)))
+        {
+            throw new FormatException($"{Option} needs --address, with an address that no API server has");
+        }
+
+        if (_servers.SelectMany(static s => (string[])[s.Name, $"{s.At}"]).CountBy(static s => s)
+            .FirstOrDefault(static c => c.Value > 1).Key is { } twice)
+        {
+            throw new FormatException($"{Option} has {twice} twice");
+        }
+
+        Listener = new([floating], ApiListener.DefaultPort,
+            _servers.Exists(s => s.At.Port == ApiListener.DefaultPort && isOwn(s.At.Address)));
+    }
+
+    public ApiListener Listener { get; }
+
+    /// <summary>What a haproxy.cfg lacks; nothing if it has the section.</summary>
+    /// <exception cref="FormatException">Its section has other servers.</exception>
+    public string MissingIn(string config)
+    {
+        string[][] lines = [.. config.Split('\n')
+            .Select(static l => l.Split('#')[0].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))];
+        return !lines.Any(static l => l is ["listen" or "frontend" or "backend", ApiListener.Name, ..])
+            ? "\n" + Listener.Text(_servers.Select(static s => (s.Name, $"{s.At}")))
+            : _servers.Find(s => !lines.Any(l => l is ["server", _, var at, ..] && at == $"{s.At}")).At is { } absent
+                ? throw new FormatException($"{Option} names {absent}, but haproxy.cfg has a section "
+                    + $"'{ApiListener.Name}' without it: edit the file, and run 'buoy apply'")
+                : "";
+    }
+
+    private static (string, IPEndPoint) Read(string word, int index)
+    {
+        var (name, text) = word.Split('=') is [var given, var rest] ? (given, rest) : ($"cp{index + 1}", word);
+        int colon = text.LastIndexOf(':');
+        var at = ControlPlane.ReadAddress(text) is { } plain ? new IPEndPoint(plain, ApiListener.DefaultPort)
+            : colon > 0 && ControlPlane.ReadAddress(text[..colon].Trim('[', ']')) is { } address
+                && ushort.TryParse(text[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+                ? new IPEndPoint(address, port) : null;
+        return at is { Port: > 0 } && ControlPlane.IsName(name) ? (name, at)
+            : throw ControlPlane.Wrong(Option, word, "an API server's IP address, as in 192.0.2.21 or 192.0.2.21:6443");
+    }
+}

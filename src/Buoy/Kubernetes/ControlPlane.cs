@@ -1,0 +1,124 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Buoy.Kubernetes;
+
+/// <summary>The options that a manifest gives its pod, and the three files that follow from them. Pure.</summary>
+internal sealed class ControlPlane
+{
+    /// <summary>The first line of the files, by which a later start knows that it may replace them.</summary>
+    public const string Notice = "# buoy kubernetes run writes this file at each start. Change the manifest instead.\n";
+
+    private const int LongestInterface = 15, MostNodes = 32;
+
+    private readonly List<(IPAddress Address, int? Length)> _addresses;
+    private readonly List<(string Name, IPAddress Address)> _nodes;
+    private readonly ApiListener _listener;
+    private readonly string? _interface;
+    private readonly int _serverPort;
+
+    /// <exception cref="FormatException">It names the option that is wrong.</exception>
+    public ControlPlane(string[] addresses, string[] nodes, string? nic, string? port, string? serverPort)
+    {
+        _addresses = [.. addresses.Select(ReadFloating)];
+        _nodes = [.. nodes.Select(ReadNode)];
+        _serverPort = ReadPort("--server-port", serverPort) ?? ApiListener.DefaultPort;
+        int front = ReadPort("--port", port) ?? _serverPort;
+        _listener = new([.. _addresses.Select(static a => a.Address)], front, SharesPort: front == _serverPort);
+        _interface = nic is null || (IsName(nic) && nic.Length <= LongestInterface) ? nic
+            : throw Wrong("--interface", nic, "the name of an interface");
+        if (Conflict() is { } conflict)
+        {
+            throw new FormatException(conflict);
+        }
+
+        Arguments =
+        [
+            .. addresses.Select(static a => $"--address={a}"), .. nodes.Select(static n => $"--node={n}"),
+            .. new[] { ("interface", nic), ("port", port), ("server-port", serverPort) }
+                .Where(static o => o.Item2 is not null).Select(static o => $"--{o.Item1}={o.Item2}"),
+        ];
+    }
+
+    public IReadOnlyList<string> Arguments { get; }
+
+    public IEnumerable<IPAddress> NodeAddresses => _nodes.Select(static n => n.Address);
+
+    public string CorosyncConf => Notice
+        + "totem {\n  version: 2\n  cluster_name: kubernetes\n  crypto_cipher: aes256\n  crypto_hash: sha256\n}\n"
+        + "nodelist {\n" + string.Concat(_nodes.Select(static n =>
+            $"  node {{\n    ring0_addr: {n.Address}\n    name: {n.Name}\n    nodeid: {IdOf(n.Name)}\n  }}\n")) + "}\n"
+        + $"quorum {{\n  provider: corosync_votequorum\n  two_node: {(_nodes.Count == 2 ? 1 : 0)}\n}}\n"
+        + "logging {\n  to_stderr: yes\n  to_syslog: no\n  timestamp: on\n}\n";
+
+    public string HaproxyCfg => Notice + """
+        global
+          stats socket /run/haproxy/admin.sock mode 660 level admin
+          user haproxy
+          group haproxy
+
+        defaults
+          timeout client 1m
+          timeout server 1m
+
+
+        """ + _listener.Text(_nodes.Select(n => (n.Name, ApiListener.Endpoint($"{n.Address}", _serverPort))));
+
+    public string ClusterCrm => _listener.Resources(address =>
+        (_addresses.Find(a => a.Address.Equals(address)).Length is { } length ? $" cidr_netmask={length}" : "")
+        + (_interface is null ? "" : $" nic={_interface}"));
+
+    /// <summary>Null: not the usual form of a unicast address that other hosts can reach.</summary>
+    public static IPAddress? ReadAddress(string text) => IPAddress.TryParse(text, out var a) && !IPAddress.IsLoopback(a)
+        && (a.AddressFamily == AddressFamily.InterNetwork ? $"{a}" == text && a.GetAddressBytes()[0] is > 0 and < 224
+            : text.All(static c => char.IsAsciiHexDigit(c) || c == ':') && !a.Equals(IPAddress.IPv6Any)
+                && a is { IsIPv6Multicast: false, IsIPv6LinkLocal: false, IsIPv4MappedToIPv6: false }) ? a : null;
+
+    public static FormatException Wrong(string option, string value, string expected) =>
+        new($"{option} is '{value}', expected {expected}");
+
+    public static bool IsName(string text) => text is [var first, ..] && char.IsAsciiLetterOrDigit(first)
+        && text.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
+
+    /// <summary>By the name, so that it stays when other nodes come, go or change places in the manifest.</summary>
+    private static uint IdOf(string name) =>
+        (BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.ASCII.GetBytes(name))) % 999_999) + 1;
+
+    private static (IPAddress, int?) ReadFloating(string text) => text.Split('/') switch
+    {
+        [var ip] when ReadAddress(ip) is { } a => (a, null),
+        [var ip, var length] when ReadAddress(ip) is { } a && Number(length, a.GetAddressBytes().Length * 8) is { } n =>
+            (a, n),
+        _ => throw Wrong("--address", text, "an IP address, as in 192.0.2.20 or 192.0.2.20/24"),
+    };
+
+    private static (string, IPAddress) ReadNode(string text) =>
+        text.Split('=') is [var name, var ip] && IsName(name) && ReadAddress(ip) is { } address ? (name, address)
+            : throw Wrong("--node", text, "NAME=IP, as in cp1=192.0.2.21");
+
+    private static int? ReadPort(string option, string? text) =>
+        text is null ? null : Number(text, ushort.MaxValue) ?? throw Wrong(option, text, "a port from 1 to 65535");
+
+    private static int? Number(string text, int most) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int n) && n > 0 && n <= most ? n : null;
+
+    private string? Conflict() =>
+        _addresses.Count == 0 ? "--address is missing: expected the floating IP, as in --address 192.0.2.20"
+        : _nodes.Count == 0 ? "--node is missing: name each control-plane node, as in --node cp1=192.0.2.21"
+        : _nodes.Count > MostNodes ? $"--node is given {_nodes.Count} times, expected at most {MostNodes}"
+        : _addresses.CountBy(static a => a.Address.AddressFamily).Any(static c => c.Value > 1)
+            ? "--address is given twice for one family, expected at most one of IPv4 and one of IPv6"
+        : _nodes.DistinctBy(static n => n.Address.AddressFamily).Count() > 1
+            ? "--node has IPv4 and IPv6 addresses, expected one family"
+        : _nodes.SelectMany(static n => (string[])[n.Name.ToLowerInvariant(), $" {n.Address}"]).CountBy(static n => n)
+            .FirstOrDefault(static c => c.Value > 1).Key is { } twice ? $"--node has {twice.Trim()} twice"
+        : _nodes.GroupBy(static n => IdOf(n.Name), static n => n.Name).FirstOrDefault(static g => g.Count() > 1) is
+            { } same ? $"--node: {string.Join(" and ", same)} would get the same node id; rename one"
+        : _nodes.Find(n => _listener.Addresses.Contains(n.Address)).Name is { } owner
+            ? $"--address is the address of node {owner}, expected one that no machine has"
+        : null;
+}

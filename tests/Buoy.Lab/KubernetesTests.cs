@@ -1,0 +1,122 @@
+using System.Net;
+using Buoy.Composition;
+using Buoy.Kubernetes;
+using Buoy.Lab;
+using Buoy.Membership.Configuration;
+using YamlDotNet.RepresentationModel;
+
+namespace Buoy.LabTests;
+
+/// <summary>The manifest, the files that its pod writes, and <c>buoy init --kubernetes</c>.</summary>
+public sealed class KubernetesTests
+{
+    private const string Good = "--address 192.0.2.20 --node a=192.0.2.21 --node b=192.0.2.22";
+
+    private static readonly string[] Nodes = ["cp1=192.168.4.21", "cp2=192.168.4.22", "cp3=192.168.4.23"];
+
+    [Theory]
+    [InlineData("kubeadm", "Pod", "/etc/kubernetes/pki/sa.key")]
+    [InlineData("k3s", "DaemonSet", "/var/lib/rancher/k3s/server/tls/service.key")]
+    [InlineData("rke2 --key /a\"},#:\n\\é", "DaemonSet", "/a\"},#:\n\\é")]
+    public void Manifest_GivesItsPodTheOptions(string distribution, string kind, string key)
+    {
+        var yaml = new YamlStream();
+        yaml.Load(new StringReader(Run($"{Good} --address fd00::20/64 --port 443 --distribution {distribution}").Out));
+        var root = yaml.Documents.Single().RootNode;
+        var pod = kind == "Pod" ? root["spec"] : root["spec"]["template"]["spec"];
+        Assert.Equal((kind, key), ($"{root["kind"]}", $"{pod["volumes"][0]["hostPath"]["path"]}"));
+        var parsed = CommandTree.Root().Parse(
+            [.. ((YamlSequenceNode)pod["containers"][0]["args"]).Select(static a => $"{a}")]);
+        Assert.Empty(parsed.Errors);
+        Assert.Equal(["192.0.2.20", "fd00::20/64"], parsed.GetValue<string[]>("--address")!);
+        Assert.Equal(["a=192.0.2.21", "b=192.0.2.22"], parsed.GetValue<string[]>("--node")!);
+        Assert.Equal("443", parsed.GetValue<string>("--port"));
+    }
+
+    [Theory]
+    [InlineData("--node a=192.0.2.21", "--address is missing")]
+    [InlineData("--address 192.0.2.20", "--node is missing")]
+    [InlineData(Good + " --address api.example", "--address is 'api.example'")]
+    [InlineData(Good + " --address 192.0.2", "--address is '192.0.2'")]
+    [InlineData(Good + " --address fd00::1/129", "--address is 'fd00::1/129'")]
+    [InlineData(Good + " --address 192.0.2.30", "--address is given twice")]
+    [InlineData(Good + " --node c=192.0.2.20", "--address is the address of node c")]
+    [InlineData(Good + " --node 192.0.2.23", "--node is '192.0.2.23', expected NAME=IP")]
+    [InlineData(Good + " --node c\n}=192.0.2.23", "--node is 'c")]
+    [InlineData(Good + " --node A=192.0.2.23", "--node has a twice")]
+    [InlineData(Good + " --node c=192.0.2.21", "--node has 192.0.2.21 twice")]
+    [InlineData(Good + " --node c=fd00::1", "--node has IPv4 and IPv6")]
+    [InlineData(Good + " --port 65536", "--port is '65536'")]
+    [InlineData(Good + " --interface $(A)", "--interface is '$(A)'")]
+    [InlineData(Good + " --key sa.key", "--key is 'sa.key'")]
+    [InlineData(Good + " --image a\"b", "--image is")]
+    [InlineData(Good + " --distribution talos", "--distribution is 'talos'")]
+    public void Manifest_WithAWrongOption_NamesIt(string options, string message)
+    {
+        var (status, output, error) = Run(options);
+        Assert.Equal((1, ""), (status, output));
+        Assert.Contains(message, error);
+    }
+
+    /// <summary>A change of this number would split clusters during their upgrade.</summary>
+    [Fact]
+    public void NodeId_DependsOnTheNameAlone() => Assert.All([Nodes, [Nodes[2], Nodes[0]]], static (string[] nodes) =>
+        Assert.Equal(346792u, CorosyncConfig.Parse(Plane(nodes).CorosyncConf, "c").Nodes
+            .Single(static n => n.Name == "cp1").NodeId));
+
+    [Fact]
+    public void Key_IsDerivedOnce_AndOutlivesARotation()
+    {
+        var directory = Directory.CreateTempSubdirectory();
+        string secret = Path.Combine(directory.FullName, "sa.key"), stored = secret + ".stored";
+        List<string> warnings = [];
+        Assert.Contains("--key", Assert.Throws<FormatException>(Load).Message);
+        File.WriteAllText(secret, new string('a', 32) + "\r\n");
+        Assert.Equal(("b0b7bb077dc841ec", 0), (Load(), warnings.Count));
+        Assert.Equal(UnixFileMode.UserRead, File.GetUnixFileMode(stored));
+        File.WriteAllText(secret, new string('b', 32));
+        Assert.Equal(("b0b7bb077dc841ec", 1), (Load(), warnings.Count));
+        directory.Delete(recursive: true);
+
+        string Load() => Convert.ToHexStringLower(RingKey.Load(secret, stored, warnings.Add)[..8]);
+    }
+
+    [Fact]
+    public void Listener_IsTheSameEverywhere_AndInTheManual()
+    {
+        var servers = new ApiServers(Nodes, IPAddress.Parse("192.168.4.20"), static _ => true);
+        string section = servers.MissingIn("#listen kubernetes");
+        Assert.EndsWith(section, Plane(Nodes).HaproxyCfg);
+        Assert.Equal("", servers.MissingIn(section));
+        Assert.Throws<FormatException>(() => servers.MissingIn(section.Replace("4.23", "4.24")));
+        Assert.Contains(string.Join("\n    ", section.Split('\n')[..^3].Where(static l => !l.Contains('#'))),
+            File.ReadAllText(Path.Combine(Buoy.Tests.SharedData.Repository, "docs", "kubernetes.md")));
+    }
+
+    [Fact]
+    public void Files_GetNoWarningFromCheck()
+    {
+        using var c = LabCluster.Bare(nodes: 1);
+        var plane = Plane(Nodes);
+        foreach (var (name, text) in new[]
+        {
+            ("corosync.conf", plane.CorosyncConf), ("haproxy.cfg", plane.HaproxyCfg), ("cluster.crm", plane.ClusterCrm),
+        })
+        {
+            c.World.InNode(c.First, ["tee", $"/run/{name}"], text).Require(name);
+        }
+
+        var (status, output, errors) = c.World.Buoy(c.First, null, "check", "--files", "/run");
+        Assert.Equal((0, ""), (status, errors));
+        Assert.Contains("No warnings.", output);
+    }
+
+    private static ControlPlane Plane(string[] nodes) => new(["192.168.4.20"], nodes, null, null, null);
+
+    private static (int Status, string Out, string Error) Run(string options)
+    {
+        using StringWriter output = new(), error = new();
+        return (CommandTree.Run(["kubernetes", "manifest", .. options.Split(' ')], output, error), $"{output}",
+            $"{error}");
+    }
+}
