@@ -40,6 +40,11 @@ class Host:
                     "ipv6/conf/default/accept_dad=0")
         self.ip("link set lo up")
 
+    def join(self, path: str) -> None:
+        """From now on it is a namespace that somebody else has made."""
+        with open(path) as namespace:
+            os.dup2(namespace.fileno(), self._namespace, inheritable=False)
+
     @contextlib.contextmanager
     def entered(self) -> Iterator[None]:
         """The calling thread, and what it starts, is on this host's network."""

@@ -37,6 +37,7 @@ The lab's tiers take --list, --filter NAME and --jobs N (docs/lab.md):
   manual    the manual's commands, packages and upgrades on booted machines
   pair      runtime state and files follow the floating IP
   scale     hundreds of floating IPs, 16 nodes, 200,000 connections
+  kubernetes  control-plane nodes with the real kubeadm (needs micromamba)
   serving   half-broken nodes, and what explore has found
   switch    Buoy beside Pacemaker and keepalived; switchovers of databases
   kernels   connection protection on Debian's kernels under qemu

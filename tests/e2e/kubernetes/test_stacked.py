@@ -1,0 +1,136 @@
+"""A program on a node is a client or a server like any other. The API servers are stand-ins."""
+import dataclasses
+import socket
+import time
+
+import pytest
+
+from lab import stack
+from lab.kubernetes.standin import Site
+from lab.system import require
+
+ADDRESSES = {"subnet": {}, "host": {"length": "/32"}, "ipv6": {"v6": True}}
+each_address = pytest.mark.parametrize("kind", ADDRESSES)
+
+
+def state(node):
+    return (node.run("ip", "route", "show", "table", "all") + node.run("nft", "list", "tables")
+            + node.run("sysctl", "-ar", "accept_local"))
+
+
+@each_address
+@pytest.mark.parametrize("protection", ["on", "off"])
+def test_moves(kind, protection, record_property):
+    site = Site(**ADDRESSES[kind])
+    site.nodes[0].shell(f"crm -w resource param address set protection {protection}")
+    clients, first = site.clients(), site.active()
+    for node in [*(node for node in site.nodes if node is not first), first]:
+        node.shell(f"crm -w resource move haproxy {node.name}")
+        time.sleep(3)
+        assert site.active() is node
+    record_property("figures", str(outcome := clients.finish()))
+    assert (outcome.failed, outcome.ended, outcome.hanging) == ([], [], [])
+
+
+@each_address
+@pytest.mark.parametrize("protection", ["on", "off"])
+def test_power_cut(kind, protection, record_property):
+    site = Site(**ADDRESSES[kind])
+    site.nodes[0].shell(f"crm -w resource param address set protection {protection}")
+    clients, lost = site.clients(), site.active()
+    lost.cut_power()
+    time.sleep(3)
+    record_property("figures", str(outcome := clients.finish([lost.name], 1)))
+    assert not outcome.hanging
+    assert not outcome.needless([lost.name]) if protection == "on" else len(outcome.ended) == outcome.watches
+
+
+@each_address
+def test_container_stops(kind, record_property):
+    site = Site(**ADDRESSES[kind])
+    clients, node = site.clients(), site.active()
+    site.stop(node)
+    assert [word for word in (site.address, "buoy", "accept_local = 1") if word in state(node)] == []
+    site.start(node)
+    stack.Stack().await_members(site.nodes, 30)
+    record_property("figures", str(outcome := clients.finish()))
+    assert (outcome.failed, outcome.hanging) == ([], [])
+    assert {watch.place for watch in outcome.ended} <= {site.pods[node].name}
+
+
+@each_address
+@pytest.mark.parametrize("role", ["active", "draining"])
+def test_container_is_killed(kind, role, record_property):
+    site = Site(**ADDRESSES[kind])
+    clients, node = site.clients(), site.active()
+    if role == "draining":
+        node.shell("crm -w node standby")
+        time.sleep(2)
+    site.stop(node, "KILL")
+    time.sleep(4)
+    record_property("figures", str(outcome := clients.finish()))
+    assert not outcome.hanging
+    assert {watch.place for watch in outcome.ended} <= {site.pods[node].name}
+    for host in node, site.pods[node]:
+        assert {site.endpoint.server(host) for _ in range(6)} == {"cp1", "cp2", "cp3"}
+    if (kind, role) == ("subnet", "active"):
+        require(15, lambda: site.address not in node.run("ip", "address"), "the address has expired")
+    site.start(node)
+    require(20, lambda: site.address not in node.run("ip", "route", "show", "table", "all"), "the routes are removed")
+
+
+@each_address
+def test_own_address_comes_again(kind):
+    site = Site(**ADDRESSES[kind])
+    node = site.active()
+    own, family = site.address_of(node), "-6" if kind == "ipv6" else "-4"
+    node.shell(f"""ip {family} address flush dev eth0 scope global; sleep 0.1
+        ip address add {own}/{64 if kind == 'ipv6' else 24} dev eth0; ip route replace default via {site.prefix}1""")
+    time.sleep(3)
+    assert site.active() is node
+    assert own in node.run("ip", family, "-o", "address", "show", "eth0").splitlines()[0]
+    for target in site.address, f"{site.prefix}1":
+        assert f"src {own} " in node.run("ip", "route", "get", target)
+
+
+def test_readyz():
+    """401 is ready. A server that is not ready gets no new connections, and keeps its watches."""
+    site = Site()
+    clients = site.clients()
+    for server, status in zip(site.servers.values(), (401, 403, 500)):
+        server.readyz = status
+    time.sleep(6)
+    outcome = clients.finish()
+    assert (outcome.failed, outcome.ended, outcome.hanging) == ([], [], [])
+    assert {site.endpoint.server(site.outside) for _ in range(6)} == {"cp1", "cp2"}
+    assert "cp3 is stopping" in site.active().log.read_text()
+
+
+def test_spoofed_source():
+    """accept_local lets no other host pass for the node itself."""
+    site = Site()
+    node = site.active()
+    own = site.address_of(node)
+    receiver, forger, honest = (host.socket(own, socket.SOCK_DGRAM) for host in (node, site.outside, site.outside))
+    with receiver, forger, honest:
+        receiver.bind((own, 9))
+        receiver.settimeout(5)
+        forger.setsockopt(socket.SOL_IP, socket.IP_TRANSPARENT, 1)
+        forger.bind((own, 0))
+        forger.sendto(b"forged", (own, 9))
+        honest.sendto(b"honest", (own, 9))
+        assert receiver.recv(9) == b"honest"
+
+
+def test_options_change():
+    """Nodes in another order, and another floating IP."""
+    site = Site()
+    site.address = "192.168.4.30"
+    site.options = f"--address {site.address} " + " ".join(
+        f"--node {node.name}={site.address_of(node)}" for node in reversed(site.nodes))
+    site.endpoint = dataclasses.replace(site.endpoint, address=site.address)
+    for node in site.nodes:
+        site.stop(node)
+        site.start(node)
+        stack.Stack().await_members(site.nodes, 30)
+    site.await_ready()
