@@ -48,8 +48,10 @@ public static class ClusterProperties
     /// <summary>
     /// Whether no-quorum-policy defaults to ignore: serve-alone is on, no majority can serve elsewhere, and no resource
     /// can damage data by running in two partitions. The guard still keeps a floating IP from two owners.
+    /// "always" relies on that guard with any number of nodes.
     /// </summary>
-    public static bool ServesAlone(XElement cib) => AsksToServeAlone(cib) && !HasThirdVote(cib)
+    public static bool ServesAlone(XElement cib) =>
+        ((AsksToServeAlone(cib) && !HasThirdVote(cib)) || Value(cib, "serve-alone")?.ToLowerInvariant() == "always")
         && new CibResources(cib).Primitives.All(static p => p.IsBuiltInFloatingIp || p.IsBalancer
             || p is { Class: "systemd" or "service", Type: "haproxy" or "buoy-balancer" }
                 or { Class: "ocf", Provider: "buoy", Type: "Check" or "Notify" });

@@ -60,7 +60,7 @@ public static class ClusterOptions
         schedulerd|placement-strategy|select|default|default utilization minimal balanced|How resources are spread over nodes
         based|enable-acl|boolean|false||Whether access rules hold
         based|cluster-ipc-limit|integer|500||Most messages that wait for one client
-        buoy|serve-alone|boolean|false||Whether a pair needs no quorum while it has only floating IPs and balancers
+        buoy|serve-alone|string|false||Floating IPs and balancers need no quorum: true in a pair, or always
         buoy|quorum-witness|string|||The witness that decides between two nodes; crm cluster witness add sets it
         buoy|quorum-witness-password|string|||The key that nodes and witness share, or the token for a Lease
         buoy|quorum-witness-ca|string|||The authority of a Lease's API servers; crm cluster witness lease sets it

@@ -44,7 +44,10 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
 
     /// <summary>The balancer and its floating IPs, for <c>crm configure</c>.</summary>
     /// <param name="more">Further parameters of an address, each with a blank before it.</param>
-    public string Resources(Func<IPAddress, string> more) => "property stonith-enabled=no serve-alone=true\n"
+    /// <param name="isRouted">No probe finds a second owner. Otherwise one node is enough: kubeadm begins with one.
+    /// </param>
+    public string Resources(Func<IPAddress, string> more, bool isRouted = false) =>
+        $"property stonith-enabled=no serve-alone={(isRouted ? "true" : "always")}\n"
         + "primitive haproxy ocf:heartbeat:haproxy op monitor interval=20s timeout=60s\n"
         + string.Concat(Addresses.Select((address, i) =>
         {

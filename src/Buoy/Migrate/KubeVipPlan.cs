@@ -53,7 +53,7 @@ internal sealed class KubeVipPlan : IMigrationPlan
         CorosyncConf = nodes.Skip(1).Aggregate(StarterFiles.CorosyncConf("cluster", nodes[0].Name, nodes[0].Address),
             static (text, n) => StarterFiles.WithNode(text, n.Name, n.Address));
         var listener = new ApiListener(addresses, front, SharesPort: front == port);
-        ClusterCrm = listener.Resources(Parameters);
+        ClusterCrm = listener.Resources(Parameters, _isRouted);
         BirdConf = !hasBgp ? null : new KubeVipBgp(Find, IsOn).BirdConf(addresses,
             [.. nodes.Select(static n => IPAddress.TryParse(n.Address, out var a) ? a : null).OfType<IPAddress>()]);
         HaproxyCfg = StarterFiles.HaproxyDefaults

@@ -7,7 +7,7 @@ import pytest
 
 from lab import stack
 from lab.kubernetes.standin import Site
-from lab.system import require
+from lab.system import each, require
 
 ADDRESSES = {"subnet": {}, "host": {"length": "/32"}, "ipv6": {"v6": True}}
 each_address = pytest.mark.parametrize("kind", ADDRESSES)
@@ -91,6 +91,30 @@ def test_own_address_comes_again(kind):
     assert own in node.run("ip", family, "-o", "address", "show", "eth0").splitlines()[0]
     for target in site.address, f"{site.prefix}1":
         assert f"src {own} " in node.run("ip", "route", "get", target)
+
+
+def test_last_node_serves():
+    site = Site()
+    for _ in range(2):
+        site.active().cut_power()
+        time.sleep(8)
+    assert site.endpoint.server(site.outside) == site.active().name
+
+
+def test_address_of_kube_vip():
+    """Buoy starts beside the previous owner, which then leaves."""
+    site = Site()
+    each(site.stop, site.nodes)
+    (owner := site.nodes[2]).ip(f"address add {site.address}/32 dev eth0")
+    for node in site.nodes:
+        node.shell("rm -r /var/lib/buoy/*")
+    clients = site.clients()
+    for node in site.nodes:
+        site.start(node)
+        time.sleep(4)
+    owner.ip(f"address delete {site.address}/32 dev eth0", check=False)
+    site.await_ready()
+    assert clients.finish(seconds=0).outage < 2
 
 
 def test_readyz():
