@@ -24,6 +24,13 @@ public sealed class ServeAloneTests
     }
 
     [Theory]
+    [InlineData("haproxy", 2)]
+    [InlineData("postgresql", 0)]
+    public void OneOfThree_ServesWithAlways_IfNothingCanBeDamaged(string unit, int running) => Assert.Equal(running,
+        Start(3, [1, 2, 3], [1], On.Replace("true", "always"), $"""class="systemd" type="{unit}" """)
+            .Nodes[1].Running.Count);
+
+    [Theory]
     [InlineData(3, 1)]
     [InlineData(4, 1)]
     [InlineData(5, 1)]

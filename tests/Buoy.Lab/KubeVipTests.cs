@@ -44,7 +44,7 @@ public sealed class KubeVipTests
         Assert.False(ring.Quorum.TwoNode);
         Assert.Equal([(16, "svc_enable"), (18, "vip_leaseduration")],
             plan.Left.Select(static l => (l.Line, l.Text.Split(':')[0])));
-        Assert.StartsWith("Remove kube-vip", plan.Advice);
+        Assert.StartsWith("The API servers keep port 6443", plan.Advice);
     }
 
     [Fact]

@@ -258,6 +258,9 @@ internal readonly record struct NftMatch(NftBase? Base, uint Offset, byte[] Valu
     /// <summary>The protocol above IP.</summary>
     public static NftMatch Protocol(byte number) => new(null, 16, [number]);
 
+    /// <summary>The driver of the interface at which the packet came in.</summary>
+    public static NftMatch InterfaceKind(string kind) => new(null, 26, Encoding.ASCII.GetBytes(kind + "\0"));
+
     public static NftMatch Priority(uint value) => new(null, 2, BitConverter.GetBytes(value));
 }
 

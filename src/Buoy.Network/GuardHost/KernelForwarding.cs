@@ -100,7 +100,9 @@ public sealed class KernelForwarding(
         table.IsFilled |= plan.HasNoConnections;
         if (!table.IsFilled && plan.Next is not null)
         {
-            sockets.Flows(address).All.Chunk(FlowsAtOnce).ToList().ForEach(part => Add(table, part));
+            // This is not sliced, so only few connections are looked up.
+            var parts = sockets.Flows(address).All.Chunk(FlowsAtOnce).ToList();
+            parts.ForEach(part => Add(table, parts.Count == 1 ? BeforeNat(part) : part));
             table.IsFilled = true;
         }
 
@@ -196,7 +198,7 @@ public sealed class KernelForwarding(
                 return;
             }
 
-            Add(table, [.. flows.Skip(from).Take(FlowsAtOnce)]);
+            Add(table, BeforeNat([.. flows.Skip(from).Take(FlowsAtOnce)]));
             table.GrownAt = EventLoop.Now;
             if (from + FlowsAtOnce < flows.Count)
             {
@@ -207,6 +209,20 @@ public sealed class KernelForwarding(
             table.IsFilled = true;
             filled();
         }
+    }
+
+    /// <summary>The rule sees packets before a NAT rule leads them to another port.</summary>
+    private FlowKey[] BeforeNat(FlowKey[] flows)
+    {
+        if (flows.Length == 0 || !ConntrackTable.HasEntries)
+        {
+            return flows;
+        }
+
+        using var conntrack = new ConntrackTable();
+        bool v4 = address.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork;
+        return Array.ConvertAll(flows, f =>
+            f with { Port = conntrack.OriginalPort(new(address, f.Port), new(f.Address(v4), f.ClientPort)) ?? f.Port });
     }
 
     private void Add(Table table, FlowKey[] flows) =>

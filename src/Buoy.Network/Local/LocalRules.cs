@@ -22,6 +22,9 @@ internal sealed record LocalRules(string Resource, IPAddress Address, IPAddress 
     /// </summary>
     public const uint Silent = 0x62750001, Draining = 0x62750002, Foreign = 0x62750003;
 
+    /// <summary>The copy of another host's SYN, which this node has accepted.</summary>
+    public const uint Stays = 0x62750004;
+
     public const string Loopback = "lo";
     public const int LoopbackIndex = 1;
 
@@ -84,32 +87,30 @@ internal sealed record LocalRules(string Resource, IPAddress Address, IPAddress 
     public NftBatch Masquerade(uint sequence)
     {
         const string chain = "pods";
-        const int sourceNat = 100, interfaceKind = 26;
+        const int sourceNat = 100;
         var b = new NftBatch(sequence);
         b.AddChain(Family, Table, chain, Input, sourceNat, "nat");
         b.FlushChain(Family, Table, chain);
-        foreach (byte[] kind in (byte[][])[[.. "veth\0"u8], [.. "bridge\0"u8]])
+        foreach (string kind in (string[])["veth", "bridge"])
         {
             foreach (var lacksLease in (Action<NftBatch>[])[IsSilent, IsDraining])
             {
                 b.AddRule(Family, Table, chain, () =>
                 {
                     FromOtherInterface(b);
-                    HasFlags(b, Syn | Ack, Syn);
-                    b.Match(new(null, interfaceKind, kind));
+                    IsSyn(b);
+                    b.Match(NftMatch.InterfaceKind(kind));
                     lacksLease(b);
                     b.TranslateSource(Family, Own.GetAddressBytes());
                 });
             }
         }
 
-        // Conntrack forgets a connection whose first packet is dropped. As a RST it passes, and TCP ignores it.
         b.AddRule(Family, Table, Late, () =>
         {
-            HasFlags(b, Syn | Ack, Syn);
+            IsSyn(b);
             CopyMasqueraded(b);
-            b.Write(NftBase.Transport, 13, [Rst], 0);
-            b.End(NftBatch.Verdict.Accept);
+            DiscardSyn(b);
         }, isFirst: true);
         return b;
     }
@@ -121,6 +122,15 @@ internal sealed record LocalRules(string Resource, IPAddress Address, IPAddress 
         b.Flush(Family, Table, Drains);
         b.AddElements(Family, Table, Drains, ms > 0 ? [Key] : [], ms);
         return b;
+    }
+
+    public static void IsSyn(NftBatch b) => HasFlags(b, Syn | Ack, Syn);
+
+    /// <summary>Conntrack forgets a connection whose SYN is dropped. As a RST it passes, and TCP ignores it.</summary>
+    public static void DiscardSyn(NftBatch b)
+    {
+        b.Write(NftBase.Transport, 13, [Rst], 0);
+        b.End(NftBatch.Verdict.Accept);
     }
 
     private static NftMatch Meta(uint key, int value) => new(null, key, BitConverter.GetBytes(value));
@@ -162,6 +172,7 @@ internal sealed record LocalRules(string Resource, IPAddress Address, IPAddress 
     private void MarkOwnPackets(NftBatch b, bool rewrites)
     {
         End(b, Local, NftBatch.Verdict.Accept, () => b.Exclude(Meta(MetaOut, LoopbackIndex)));
+        End(b, Local, NftBatch.Verdict.Accept, () => b.Match(NftMatch.Priority(Stays)));
 
         // The connection may go on through another node, and lo's segments do not fit on the wire.
         foreach (var end in rewrites ? [ToAddress, From(Address)] : (NftMatch[])[])
@@ -200,7 +211,7 @@ internal sealed record LocalRules(string Resource, IPAddress Address, IPAddress 
         {
             // Other TCP segments may be this node's own, back from a draining node that does not know them.
             DropSpoofed(() => b.Exclude(NftMatch.Protocol(Tcp)));
-            DropSpoofed(() => HasFlags(b, Syn | Ack, Syn));
+            DropSpoofed(() => IsSyn(b));
         }
 
         void DropSpoofed(Action match) => End(b, Late, NftBatch.Verdict.Drop, () =>

@@ -33,7 +33,7 @@ internal sealed class LocalTraffic(AddressKernelOptions options, NftSession sess
         (_rules, _isOpen, _drainsUntil) = (null, true, drainMs > 0 ? EventLoop.Now + drainMs : 0);
         if (options.PortMap is { } map)
         {
-            session.Must(s => map.Lay(s, options.Resource, _address.Address),
+            session.Must(s => map.Lay(s, options.Resource, _address.Address, session.Rewrites),
                 $"{PortMap.Parameter} needs the kernel module nft_tproxy");
         }
 

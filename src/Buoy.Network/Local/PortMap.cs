@@ -19,22 +19,39 @@ public sealed record PortMap(ushort Port, ushort ListenerPort)
         .ToList() is [> 0 and var from, > 0 and var to] && from != to ? new((ushort)from, (ushort)to) : null;
 
     /// <summary>Into the table of the <see cref="LeaseRules"/>.</summary>
-    internal NftBatch Lay(uint sequence, string resource, IPAddress address)
+    internal NftBatch Lay(uint sequence, string resource, IPAddress address, bool rewrites)
     {
-        const string chain = "ports";
-        const uint prerouting = 0;
-        const byte tcp = 6, afterDestinationNat = 0;
+        const uint prerouting = 0, input = 1;
+        const byte tcp = 6, afterDestinationNat = 0, afterLocalRules = 210;
         var b = new NftBatch(sequence);
         byte[] key = address.GetAddressBytes();
         byte family = key.Length == 4 ? NftBatch.FamilyIPv4 : NftBatch.FamilyIPv6;
-        b.AddChain(family, LeaseRules.Prefix + resource, chain, prerouting, afterDestinationNat);
-        b.AddRule(family, LeaseRules.Prefix + resource, chain, () =>
+        Rule("ports", prerouting, afterDestinationNat, () => b.GiveToListener(family, key, ListenerPort));
+        if (rewrites)
         {
-            b.Match(new(NftBase.Network, key.Length == 4 ? 16u : 24u, key));
-            b.Match(NftMatch.Protocol(tcp));
-            b.Match(new(NftBase.Transport, 2, [(byte)(Port >> 8), (byte)Port]));
-            b.GiveToListener(family, key, ListenerPort);
-        });
+            // br_netfilter runs that rule too early, and the kernel forgets the listener. So the SYN comes again by lo.
+            Rule("bridged", input, afterLocalRules, () =>
+            {
+                b.Match(NftMatch.InterfaceKind("bridge"));
+                LocalRules.IsSyn(b);
+                b.SetPriority(LocalRules.Stays);
+                b.Duplicate(key);
+                LocalRules.DiscardSyn(b);
+            });
+        }
+
         return b;
+
+        void Rule(string chain, uint hook, int priority, Action action)
+        {
+            b.AddChain(family, LeaseRules.Prefix + resource, chain, hook, priority);
+            b.AddRule(family, LeaseRules.Prefix + resource, chain, () =>
+            {
+                b.Match(new(NftBase.Network, key.Length == 4 ? 16u : 24u, key));
+                b.Match(NftMatch.Protocol(tcp));
+                b.Match(new(NftBase.Transport, 2, [(byte)(Port >> 8), (byte)Port]));
+                action();
+            });
+        }
     }
 }

@@ -6,6 +6,7 @@ import time
 import pytest
 
 from lab import stack
+from lab.kubernetes.clients import Clients
 from lab.kubernetes.standin import Site
 from lab.system import each, require
 
@@ -93,6 +94,19 @@ def test_own_address_comes_again(kind):
         assert f"src {own} " in node.run("ip", "route", "get", target)
 
 
+def test_port_behind_nat():
+    site = Site()
+    for node in site.nodes:
+        node.rules("prerouting", f"ip daddr {site.address} tcp dport 6443 dnat ip to {site.address}:6442",
+                   kind="nat", priority=-100)
+    clients = Clients(site.endpoint, {site.outside: ""})
+    time.sleep(3)
+    site.active().shell("crm -w node standby")
+    time.sleep(3)
+    outcome = clients.finish()
+    assert (outcome.ended, outcome.hanging) == ([], [])
+
+
 def test_last_node_serves():
     site = Site()
     for _ in range(2):
@@ -108,7 +122,7 @@ def test_address_of_kube_vip():
     (owner := site.nodes[2]).ip(f"address add {site.address}/32 dev eth0")
     for node in site.nodes:
         node.shell("rm -r /var/lib/buoy/*")
-    clients = site.clients()
+    clients = Clients(site.endpoint, {site.outside: ""})
     for node in site.nodes:
         site.start(node)
         time.sleep(4)

@@ -8,7 +8,7 @@ import time
 from .. import stack
 from ..machine import Machine
 from ..network import Host, Switch
-from ..system import WORK, certificate, each, require
+from ..system import WORK, Failure, certificate, each, require
 from .clients import PORT, Clients, Endpoint, client_context
 
 
@@ -70,7 +70,8 @@ class Site:
     def _pod(self, node: Machine, v6: bool) -> Host:
         pod = Host(f"pod{node.number}")
         family, form, pods = ("ip6", "fd44:{}::{}", "fd44::/16") if v6 else ("ip", "10.244.{}.{}", "10.244.0.0/16")
-        node.ip(f"link add cni0 up type veth peer name eth0 netns {pod.path}",
+        node.ip("link add cni0 up type bridge mcast_snooping 0",
+                f"link add veth0 up master cni0 type veth peer name eth0 netns {pod.path}",
                 f"address add {form.format(node.number, 1)}/{self._length} dev cni0",
                 *(f"route add {form.format(other.number, 0)}/{self._length} via {self.address_of(other)}"
                   for other in self.nodes if other is not node))
@@ -103,6 +104,8 @@ class Site:
         places: dict[Host, str] = {self.outside: ""}
         places |= {host: node.name for node in self.nodes for host in (node, self.pods[node])}
         clients = Clients(self.endpoint, places)
+        if len({(watch.place, watch.server) for watch in clients.watches}) < len(clients.watches):
+            raise Failure(f"some clients bypass the balancer: {clients.watches}")
         # The records reach the other nodes.
         time.sleep(2)
         return clients
