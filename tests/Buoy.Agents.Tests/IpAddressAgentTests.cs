@@ -46,7 +46,7 @@ public sealed class IpAddressAgentTests
     [InlineData("start", "ip=10.9.0.20 broadcast=foo")]
     [InlineData("start", "ip=10.9.0.20 arp_count=x")]
     [InlineData("start", "")]
-    [InlineData("start", "ip=fd09::20 nodad=true")]
+    [InlineData("start", "ip=fd09::20 nodad=true preferred_lft=forever")]
     [InlineData("start", "ip=fd09::20 cidr_netmask=64 nic=v0 nodad=true noprefixroute=true preferred_lft=0")]
     [InlineData("start", "ip=fd77::20 nic=v0")]
     [InlineData("monitor", "ip=10.9.0.20")]
@@ -239,6 +239,7 @@ public sealed class IpAddressAgentTests
         Assert.Equal(0, Run(bench, "start", ("ip", "fd09::20")).Rc);
         string shown = NetNamespace.Ip("-6 -o addr show dev v0 to fd09::20");
         Assert.Contains("fd09::20/64", shown);
+        Assert.Contains("deprecated", shown);
         Assert.DoesNotContain("tentative", shown);
     });
 
