@@ -81,7 +81,7 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
     }
 
     /// <summary>The kernel keeps 15 bytes of a name. A zombie does not count.</summary>
-    private static bool Runs(string name)
+    public static bool Runs(string name)
     {
         string wanted = Encoding.Latin1.GetString([.. Encoding.UTF8.GetBytes(name).Take(NameBytes)]);
         return Directory.EnumerateDirectories("/proc").Where(static d => char.IsAsciiDigit(d[^1])).Any(directory =>

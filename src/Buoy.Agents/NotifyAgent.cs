@@ -3,11 +3,16 @@ using Buoy.Linux;
 
 namespace Buoy.Agents;
 
-/// <summary>ocf:buoy:Notify. A new daemon knows no role, so it runs the commands again as after a boot.</summary>
+/// <summary>ocf:buoy:Notify. A new daemon knows no role, so it runs a command again as after a boot.</summary>
 /// <param name="hasFailed">Whether a check has failed on this node.</param>
 internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, Func<string, bool> hasFailed) : IAgent
 {
-    private const string Active = "on_active", Stopped = "on_stop";
+    private const string Active = "on_active", Stopped = "on_stop", Keepalived = "keepalived";
+
+    /// <summary>A background command gets so long before the next may begin, so quick ones keep their order.</summary>
+    private const int HeadStartMs = 500;
+
+    private const int KeepalivedLookMs = 1000;
 
     /// <summary>The role of each resource, as the parameter that holds its command.</summary>
     private readonly Dictionary<string, string> _roles = [];
@@ -15,40 +20,101 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
     public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
     {
         var reader = new ParameterReader(BuiltInAgents.Notify, request.Attributes);
+        bool isBackground = reader.Flag("background");
+        if (reader.Given("address") is { } text && UdpAddress.Parse(text) is null)
+        {
+            reader.Wrong("address", text, "an IP address");
+        }
+
+        if (reader.Failure is { } failure && request.Task is "start" or "validate-all")
+        {
+            end(failure);
+            return null;
+        }
+
         string before = _roles.GetValueOrDefault(request.ResourceId, Stopped);
-        string passive = (reader.Given("checks") ?? "").Split(' ').Any(hasFailed) ? "on_fault" : "on_passive";
+        bool isFound = request.Task == "monitor" && !_roles.ContainsKey(request.ResourceId) && HasAddress(reader);
         string role = request.Task switch
         {
+            _ when isFound => Active,
             "promote" => Active,
             "stop" => Stopped,
-            "start" or "demote" => passive,
-            "monitor" when before is not (Active or Stopped) && request.IntervalMs > 0 => passive,
+            "start" or "demote" => Passive(reader),
+            "monitor" when before is not (Active or Stopped) && request.IntervalMs > 0 => Passive(reader),
             _ => before,
         };
         var outcome = request.Task switch
         {
             "monitor" => new Outcome(role == Active ? Ocf.Promoted : role == Stopped ? Ocf.NotRunning : Ocf.Ok),
-            "start" or "stop" or "promote" or "demote" or "validate-all" => new Outcome(Ocf.Ok),
+            "start" or "stop" or "promote" or "demote" or "notify" or "validate-all" => new Outcome(Ocf.Ok),
             "meta-data" => new Outcome(Ocf.Ok, Output: BuiltInAgents.Notify.MetaData()),
             _ => new Outcome(Ocf.Unimplemented, $"Notify has no action {request.Task}"),
         };
         _roles[request.ResourceId] = role;
-        if (role == before || reader.Given(role) is not { } command)
+        if (role == before || reader.Given(role) is not { } command || IsOnItsWayToStop(request))
         {
             end(outcome);
-            return null;
+        }
+        else if (isFound && CheckAgent.Runs(Keepalived))
+        {
+            // keepalived has announced this role. At its exit it announces a stop, which must not be the last word.
+            AfterKeepalived(request.ResourceId, () => Run(command, static () => { }));
+            end(outcome);
+        }
+        else
+        {
+            Run(command, () => end(outcome));
         }
 
-        // Not aborted with a cancelled monitor: the command runs once, so it must run to its end.
-        _ = UserCommand.Run(loop, options, request, command, reader.Text("user")!, result =>
+        return null;
+
+        void Run(string line, Action done) => Execute(request, role, line, reader.Text("user")!, isBackground, done);
+    }
+
+    private static bool HasAddress(ParameterReader reader) => UdpAddress.Parse(reader.Given("address") ?? "") is { } ip
+        && UdpInterfaces.List().Any(i => i.Address.IsSame(ip));
+
+    /// <summary>The scheduler says so where the clone has notify=true.</summary>
+    private static bool IsOnItsWayToStop(AgentRequest request) => request.Task == "demote"
+        && request.Attributes.GetValueOrDefault("CRM_meta_notify_stop_uname", "").Split(' ')
+            .Contains(request.Attributes.GetValueOrDefault("CRM_meta_on_node"));
+
+    private string Passive(ParameterReader reader) => (reader.Given("checks") ?? "").Split(' ').Any(hasFailed)
+        || (reader.Given("nic") is { } nic && KeptDrain.TextOf($"/sys/class/net/{nic}/operstate").Contains("down"))
+            ? "on_fault" : "on_passive";
+
+    private void AfterKeepalived(string resource, Action action) => _ = Task.Run(() =>
+    {
+        bool runs = CheckAgent.Runs(Keepalived);
+        loop.Post(() => loop.Schedule(KeepalivedLookMs, () =>
+        {
+            if (_roles[resource] == Active)
+            {
+                (runs ? () => AfterKeepalived(resource, action) : action)();
+            }
+        }));
+    });
+
+    /// <summary>Not aborted with a cancelled monitor: the command runs once, so it must run to its end.</summary>
+    private void Execute(AgentRequest request, string role, string command, string user, bool isBackground, Action done)
+    {
+        Action? pending = done;
+        void End() => Interlocked.Exchange(ref pending, null)?.Invoke();
+        if (isBackground)
+        {
+            // It may outlive the daemon, and would then die of a closed pipe.
+            (request, command) = (request with { TimeoutMs = int.MaxValue }, $"exec >/dev/null 2>&1; {command}");
+            _ = loop.Schedule(HeadStartMs, End);
+        }
+
+        _ = UserCommand.Run(loop, options, request, command, user, result =>
         {
             if (result.Rc != Ocf.Ok)
             {
                 options.Log(new AgentLogLine(request.ResourceId, request.Task, true, $"{role}: {result.Reason}"));
             }
 
-            end(outcome);
+            End();
         });
-        return null;
     }
 }

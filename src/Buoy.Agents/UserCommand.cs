@@ -17,14 +17,17 @@ internal static class UserCommand
             return null;
         }
 
-        string[] words = ["/bin/sh", "-c", command];
+        // Not as an argument: "pgrep -f NAME" would find the shell that runs it.
+        var environment = AgentEnvironment.WithPath(options);
+        environment["_COMMAND"] = $"unset _COMMAND; {command}";
+        string[] words = ["/bin/sh", "-c", "eval \"$_COMMAND\""];
         if (account.Id != ProcessControl.EffectiveUser)
         {
             words =
                 ["/usr/bin/setpriv", $"--reuid={account.Id}", $"--regid={account.Group}", "--init-groups", .. words];
         }
 
-        return ProgramRunner.Run(loop, options, request, words[0], words[1..], AgentEnvironment.WithPath(options),
+        return ProgramRunner.Run(loop, options, request, words[0], words[1..], environment,
             static r => new Outcome(r.End.Code, $"exit status {r.End.Code}"), end);
     }
 }

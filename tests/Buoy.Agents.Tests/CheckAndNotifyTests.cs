@@ -60,6 +60,7 @@ public sealed class CheckAndNotifyTests : IDisposable
     [Theory]
     [InlineData("script", "sleep 100", "timeout", "50ms")]
     [InlineData("script", "true", "user", "nobody-has-this-name")]
+    [InlineData("script", "pgrep -f only-in-this-check", "fall", "1")]
     [InlineData("process", "no-such-process", "fall", "1")]
     public void Check_ThatCannotSucceed_Fails(string name, string value, string other, string otherValue)
     {
@@ -95,6 +96,23 @@ public sealed class CheckAndNotifyTests : IDisposable
         Assert.Equal([0, 7], Do("stop", "monitor"));
         Assert.Equal("passive active Check=0 fault Check=1 passive stop", Told);
     }
+
+    [Fact]
+    public void Notify_InTheBackground_OutlastsItsOperation()
+    {
+        string command =
+            $"until [ -e {In("go")} ] || [ ! -e {In("told")} ]; do sleep .05; done; echo end >{In("told")}";
+        _bench.Run(Bench.Request(Notify, "promote", attributes: [("on_active", command), ("background", "true"), Me])
+            with { TimeoutMs = 1 });
+        File.WriteAllText(In("go"), "");
+        _bench.Loop.Until(() => Told == "end");
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1", 8)]
+    [InlineData("192.0.2.99", 7)]
+    public void Notify_InAProbe_IsActiveWhereItsAddressIs(string address, int result) =>
+        Assert.Equal(result, Run(Notify, "monitor", ("address", address)));
 
     private string In(string name) => Path.Combine(_bench.Folder, name);
 

@@ -155,7 +155,7 @@ public sealed class MigrateTests
 
     [Fact]
     public void NotifyScripts_BecomeCommandsOfTheirRoles() => Assert.Contains(
-        "on_active=\"/bin/up now; /bin/any INSTANCE web MASTER 100\" on_passive=\"/bin/any INSTANCE web BACKUP 100\"",
+        "on_active=\"/bin/up now & /bin/any INSTANCE web MASTER 100\" on_passive=\"/bin/any INSTANCE web BACKUP 100\"",
         Of(Instance("notify /bin/any root\nnotify_master \"/bin/up now\" root")).ClusterCrm);
 
     [Theory]
@@ -174,10 +174,50 @@ public sealed class MigrateTests
 
     [Fact]
     public void Statements_WithoutACounterpart_AreNamedAtAnyDepth() => Assert.Equal(
-        ["notify_fifo", "quorum_max", "smtp_alert", "missing", "192.0.2.20", "static_rules"],
-        Of("global_defs {\nnotify_fifo /a\n}\nvrrp_track_process p {\nprocess a\nquorum_max 2\n}\n"
+        ["notify_fifo", "smtp_server", "quorum_max", "smtp_alert", "missing", "192.0.2.20", "static_rules"],
+        Of("global_defs {\nnotify_fifo /a\nsmtp_server a\n}\nvrrp_track_process p {\nprocess a\nquorum_max 2\n}\n"
             + Instance("smtp_alert\ntrack_process { p }\ntrack_script { missing }", "192.0.2.20 scope host")
             + "static_rules {\nfrom a\n}\n").Left.Select(static l => l.Text.Split(':')[0]));
+
+    [Fact]
+    public void Lines_ThatChangeNothing_AreNoLoss() => Assert.Empty(Of(
+        "global_defs {\nnotification_email {\na@example.com\n}\nsmtp_server a\n}\nstatic_routes {\n}\n"
+            + Instance("garp_master_delay 5\npreempt_delay 9"), Mirrored(Instance())).Left);
+
+    [Theory]
+    [InlineData("systemctl stop keepalived.service", true)]
+    [InlineData("test -e /a || /etc/init.d/keepalived stop", true)]
+    [InlineData("echo down; kill $(cat /run/keepalived.pid)", true)]
+    [InlineData("# killall keepalived", false)]
+    [InlineData("echo stop keepalived; systemctl restart nginx >>/etc/keepalived/keepalived.log", false)]
+    public void Script_ThatNeedsKeepalived_IsNamedWithItsLine(string line, bool isNamed)
+    {
+        string path = Path.GetTempFileName();
+        System.IO.File.WriteAllText(path, $"#!/bin/sh\n{line}\n");
+        var plan = Of(Script($"script {path}") + Instance("track_script { c }"));
+        System.IO.File.Delete(path);
+        Assert.Equal(isNamed, plan.Left.Any(l => l.Text.Contains($"{path}:2 stops", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData(-150, "5100: #uname eq node1 and c eq 0")]
+    [InlineData(200, "-4600: #uname eq node1 and c eq 1")]
+    public void Priority_WithItsWeights_StaysInKeepalivedsRange(int weight, string rule) => Assert.Contains(
+        rule, Of(Script($"script /bin/true\nweight {weight}") + Instance("track_script { c }")).ClusterCrm);
+
+    [Theory]
+    [InlineData("/bin/curl http://a/?b&c", @"/bin/curl http://a/\?b\&c", false)]
+    [InlineData(@"/bin/sh -c \""a | $b\""", "/bin/sh -c 'a | $b'", false)]
+    [InlineData("/bin/a && exit 1", "/bin/a && exit 1", true)]
+    public void Command_GetsKeepalivedsArguments_OrIsNamed(string written, string command, bool isNamed)
+    {
+        var line = KeepalivedFile.Parse($"script \"{written}\"").Inner[0];
+        Assert.Equal((command, isNamed), (KeepalivedScripts.Command(line), line.Refusal is not null));
+    }
+
+    [Fact]
+    public void Script_ThatIsDefinedAfterItsInstance_IsIgnoredAsByKeepalived() =>
+        Assert.DoesNotContain("Check", Of(Instance("track_script { c }") + Script("script /bin/false")).ClusterCrm);
 
     [Fact]
     public void TwoNetworks_AreTwoLinks_AndTheSameFromEachMachine()

@@ -19,7 +19,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
     public bool Any => _ids.Count > 0;
 
     /// <summary>Who runs a script that names no user, as keepalived chooses.</summary>
-    public string DefaultUser => file.Find("global_defs")?.Take("script_user")?.Value
+    public string DefaultUser => KeepalivedScripts.User(file.Find("global_defs")?.Take("script_user"))
         ?? (ProcessAccounts.FindUser("keepalived_script") is null ? "root" : "keepalived_script");
 
     /// <summary>What an instance or a sync group tracks.</summary>
@@ -56,6 +56,12 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
                     $"grep -qx 1 /sys/class/net/{CrmText.ShellWord(entry.Name)}/carrier"));
         }
 
+        if (kind == "track_script" && definition?.Line > entry.Line)
+        {
+            entry.Remark = $"left out: keepalived ignores a script that is defined later (line {definition.Line})";
+            return null;
+        }
+
         if (definition?.Mark().Take(kind["track_".Length..]) is not { Value.Length: > 0 } what)
         {
             entry.Refuse($"this file does not define what {kind} names");
@@ -65,6 +71,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
         if (kind == "track_script" ? HaproxyRuns().IsMatch(what.Value) : what.Value == "haproxy")
         {
             TracksHaproxy = true;
+            definition.Remark = "the cluster watches the balancer and restarts it. The floating IP moves if that fails";
             definition.MarkAll();
             return null;
         }
@@ -76,11 +83,12 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
 
         int interval = Math.Max(10, definition.Take("interval")?.Milliseconds() ?? 1000);
         int timeout = definition.Take("timeout")?.Milliseconds() is > 0 and var given ? given : interval;
-        return Declare(entry.Name, kind, interval, CrmText.Pair("script", what.Value) + $" timeout={Time(timeout)}"
+        return Declare(entry.Name, kind, interval, CrmText.Pair("script", KeepalivedScripts.Command(what))
+            + $" timeout={Time(timeout)}"
             + CrmText.Pair("rise", definition.Take("rise")?.Number(1, 1000).ToString())
             + CrmText.Pair("fall", definition.Take("fall")?.Number(1, 1000).ToString())
             + (definition.Take("init_fail") is null ? "" : " init_fail=true")
-            + UserPair(definition.Take("user")?.Value ?? DefaultUser));
+            + UserPair(KeepalivedScripts.User(definition.Take("user")) ?? DefaultUser));
     }
 
     public static string UserPair(string user) => user == "root" ? "" : CrmText.Pair("user", user);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Text;
 
 namespace Buoy.Migrate;
 
@@ -20,6 +21,12 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
 
     /// <summary>Why it is not carried over; null: no reason was given.</summary>
     public string? Refusal { get; private set; }
+
+    /// <summary>What the user should know, although it is carried over.</summary>
+    public string? Remark { get; set; }
+
+    /// <summary>The statements within, at any depth.</summary>
+    public IEnumerable<KeepalivedStatement> All() => Inner.SelectMany(static s => s.All().Prepend(s));
 
     /// <summary>The first statement within that has one of the keywords.</summary>
     public KeepalivedStatement? Find(params string[] names) => Inner.Find(s => names.Contains(s.Name));
@@ -44,7 +51,8 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
     /// <summary>Marks it with all that is within.</summary>
     public void MarkAll() => Mark().Inner.ForEach(static s => s.MarkAll());
 
-    public void Refuse(string why) => Refusal = Refusal is null || Refusal == why ? why : $"{Refusal}; {why}";
+    public void Refuse(string why) => Refusal =
+        Refusal is null ? why : Refusal.Contains(why, StringComparison.Ordinal) ? Refusal : $"{Refusal}; {why}";
 
     /// <summary>The word behind another one; null: there is none.</summary>
     public string? After(string word) => Words.SkipWhile(w => w != word).Skip(1).FirstOrDefault();
@@ -142,15 +150,20 @@ internal static class KeepalivedFile
             }
             else if (c is '"' or '\'')
             {
-                int end = line.IndexOf(c, i + 1);
-                end = end < 0 ? line.Length : end;
-                yield return line[(i + 1)..end];
-                i = end + 1;
+                var text = new StringBuilder();
+                for (i++; i < line.Length && line[i] != c; i++)
+                {
+                    i += c == '"' && line.AsSpan(i) is ['\\', '"' or '\\', ..] ? 1 : 0;
+                    text.Append(line[i]);
+                }
+
+                i++;
+                yield return text.ToString();
             }
             else
             {
                 int end = i;
-                while (end < line.Length && !char.IsWhiteSpace(line[end]) && line[end] is not ('{' or '}'))
+                while (end < line.Length && !char.IsWhiteSpace(line[end]) && !"{}#!".Contains(line[end]))
                 {
                     end++;
                 }

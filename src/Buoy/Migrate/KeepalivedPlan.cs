@@ -6,18 +6,9 @@ namespace Buoy.Migrate;
 /// </summary>
 internal sealed class KeepalivedPlan : IMigrationPlan
 {
-    /// <summary>Settings of VRRP itself and of keepalived's process. The ring and its key do their work.</summary>
-    private static readonly string[] Covered =
-    [
-        "virtual_router_id", "advert_int", "authentication", "version", "debug", "native_ipv6", "accept",
-        "garp_lower_prio_delay", "garp_lower_prio_repeat", "router_id", "lvs_id", "enable_script_security",
-        "script_user", "vrrp_version", "vrrp_skip_check_adv_addr", "vrrp_garp_interval", "vrrp_gna_interval",
-        "vrrp_mcast_group4", "vrrp_mcast_group6", "vrrp_priority", "vrrp_no_swap", "max_auto_priority",
-    ];
-
     /// <summary>Keywords whose values belong to one machine.</summary>
     private static readonly string[] PerMachine =
-        ["state", "priority", "nopreempt", "unicast_src_ip", "mcast_src_ip", "unicast_peer", .. Covered];
+        ["state", "priority", "nopreempt", "unicast_src_ip", "mcast_src_ip", "preempt", "unicast_peer"];
 
     private readonly List<(int Line, string Text)> _left = [];
 
@@ -34,9 +25,20 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         HaproxyCfg = KeepalivedServices.HaproxyCfg(file, nodes);
         var resources = new KeepalivedResources(file, nodes, HaproxyCfg.Length > 0, haproxy);
         ClusterCrm = resources.Text;
-        Advice = "Start Buoy on the active node after keepalived has stopped on the others, then stop it there too "
+        foreach (var script in file.All().Where(static s => s.IsTaken
+            && (s.Name == "script" || s.Name.StartsWith("notify", StringComparison.Ordinal))))
+        {
+            KeepalivedScripts.Inspect(script, Path.GetDirectoryName(files[0].Name) ?? "");
+        }
+
+        var notes = from s in file.All()
+                    let remark = s.Remark ?? KeepalivedSettings.Remark(s)
+                    where remark is not null
+                    select $"{files[0].Name}:{s.Line}: note: {s.Name}: {remark}\n";
+        Advice = string.Concat(notes)
+            + "Start Buoy on the active node after keepalived has stopped on the others, then stop it there too "
             + "(docs/migrate.md)." + (resources.HasBalancer
-                ? "\nThe cluster runs the balancer, so systemd must not: systemctl mask buoy-balancer" : "")
+                ? "\nThe cluster runs the balancer. On the other nodes, first run: systemctl stop haproxy" : "")
             + (nodes.Count > 2 ? $"\nUnlike keepalived, {nodes.Count} nodes serve only while most of them run Buoy. "
                 + "Run corosync-quorumtool -e 1 on the first one, and load cluster.crm once it has quorum." : "");
 
@@ -48,10 +50,10 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         // A check that nothing tracks has no effect in keepalived either.
         file.Inner.FindAll(static s => s is { IsTaken: false, Name: "vrrp_script" or "vrrp_track_process" })
             .ForEach(static s => s.MarkAll());
-        NameLeftovers(file);
+        NameLeftovers(file, file);
         foreach (var (name, other) in files.Skip(1))
         {
-            NameDifferences(file, other, name);
+            NameDifferences(file, other, name, (file, other));
         }
     }
 
@@ -71,19 +73,17 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         "use_vmac" or "vmac_xmit_base" => "the floating IP has the active node's MAC address; a switch that lets only "
             + "the virtual one pass must learn both nodes'",
         "preempt_delay" => "the floating IP returns as soon as its node is ready, in a planned move",
-        "garp_master_delay" or "vrrp_garp_master_delay" =>
-            "announcements end after a second; garp_master_refresh repeats them",
+        "vrrp_strict" or "no_accept" => "no firewall rule drops packets to the floating IP",
         "include" => "put the included text into this file",
         "MISC_CHECK" or "SMTP_CHECK" or "DNS_CHECK" => "the balancer has checks of its own (docs/haproxy-keywords.md)",
-        _ when keyword.StartsWith("smtp_", StringComparison.Ordinal)
-            || keyword.StartsWith("notification_email", StringComparison.Ordinal) =>
-            "an alert can send mail: crm configure alert ID \"PATH\"",
+        _ when KeepalivedSettings.IsMail(keyword) => "an alert can send mail: crm configure alert ID \"PATH\"",
         _ => "nothing here does that",
     };
 
-    private void NameLeftovers(KeepalivedStatement parent)
+    private void NameLeftovers(KeepalivedStatement parent, KeepalivedStatement file)
     {
-        foreach (var s in parent.Inner.Where(static s => !Covered.Contains(s.Name)))
+        foreach (var s in parent.Inner.Where(s =>
+            s.Refusal is not null || !KeepalivedSettings.IsHarmless(s, parent, file)))
         {
             if ((s.Refusal ?? (s.IsTaken ? null : Reason(s.Name))) is { } why)
             {
@@ -92,30 +92,35 @@ internal sealed class KeepalivedPlan : IMigrationPlan
 
             if (s.IsTaken)
             {
-                NameLeftovers(s);
+                NameLeftovers(s, file);
             }
         }
     }
 
     /// <summary>A cluster has one configuration for all its nodes.</summary>
-    private void NameDifferences(KeepalivedStatement first, KeepalivedStatement other, string name)
+    private void NameDifferences(
+        KeepalivedStatement first, KeepalivedStatement other, string name,
+        (KeepalivedStatement First, KeepalivedStatement Other) files)
     {
         static string Key(KeepalivedStatement s) =>
             s.Name == "vrrp_instance" ? $"{KeepalivedResources.FirstAddress(s)}" : string.Join(' ', s.Words);
-        foreach (var s in first.Inner.Where(static s => !PerMachine.Contains(s.Name)))
+        static bool Counts(KeepalivedStatement s, KeepalivedStatement parent, KeepalivedStatement file) =>
+            s.Name == "global_defs" ? s.Inner.Exists(i => Counts(i, s, file))
+                : !PerMachine.Contains(s.Name) && !KeepalivedSettings.IsHarmless(s, parent, file);
+        foreach (var s in first.Inner.Where(s => s.Name == "global_defs" || Counts(s, first, files.First)))
         {
             if (other.Inner.Find(o => Key(o) == Key(s)) is { } twin)
             {
-                NameDifferences(s, twin, name);
+                NameDifferences(s, twin, name, files);
             }
-            else
+            else if (Counts(s, first, files.First))
             {
                 _left.Add((s.Line, $"{s.Name}: {name} does not have this line, but it now applies to every node"));
             }
         }
 
         _left.AddRange(other.Inner
-            .Where(o => !PerMachine.Contains(o.Name) && !first.Inner.Exists(s => Key(s) == Key(o)))
+            .Where(o => Counts(o, other, files.Other) && !first.Inner.Exists(s => Key(s) == Key(o)))
             .Select(o => (0, $"{name}:{o.Line}: {o.Name}: only the first file's settings are taken")));
     }
 }

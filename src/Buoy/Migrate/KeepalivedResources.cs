@@ -121,7 +121,8 @@ internal sealed class KeepalivedResources
         }
 
         checks.ForEach(check => Rule(id, check));
-        trackers.ForEach(tracker => Hooks(id, tracker, checks));
+        Clamp(id, lead, priorities, checks.FindAll(static c => c.Weight != 0));
+        trackers.ForEach(tracker => Hooks(id, tracker, lead, checks));
         return id;
     }
 
@@ -138,10 +139,40 @@ internal sealed class KeepalivedResources
         }
     }
 
+    /// <summary>
+    /// keepalived keeps a priority between 1 and 254 whatever the weights add up to, and a negative score would ban the
+    /// node. So each combination of results that leaves this range gets a rule that corrects the sum.
+    /// </summary>
+    private void Clamp(string unit, KeepalivedStatement instance, int[] priorities, List<TrackedCheck> checks)
+    {
+        const int MostChecks = 8;
+        if (checks.Count > MostChecks)
+        {
+            instance.Refuse($"with more than {MostChecks} weights, their sum is not limited: below 0 it bans a node");
+            return;
+        }
+
+        foreach (var (node, priority) in _nodes.Zip(priorities))
+        {
+            for (int bits = 0; checks.Count > 0 && bits < 1 << checks.Count; bits++)
+            {
+                var results = checks.Select((check, i) => (Check: check, Value: (bits >> i) & 1)).ToList();
+                int sum = priority + results.Where(static r => r.Check.Weight > 0 == (r.Value == 1))
+                    .Sum(static r => r.Check.IsReversed ? -r.Check.Weight : r.Check.Weight);
+                if ((priority == 255 ? priority : Math.Clamp(sum, 1, 254)) - sum is not 0 and var correction)
+                {
+                    _crm.Add($"location {_crm.Id($"{unit}-limit")} {unit} rule {correction * Step}: #uname eq "
+                        + node.Name + string.Concat(results.Select(static r => $" and {r.Check.Id} eq {r.Value}")));
+                }
+            }
+        }
+    }
+
     /// <summary>Each node's priority, and whether the highest takes the floating IP back.</summary>
     private (int[] Priorities, bool Preempts) Priorities(KeepalivedStatement instance, bool hasWeights)
     {
-        static int Priority(KeepalivedStatement i) => i.Find("priority")?.Number(1, 255) ?? 100;
+        static int Priority(KeepalivedStatement i) =>
+            i.Inner.FindLast(static s => s.Name == "priority")?.Number(1, 255) ?? 100;
         static bool IsMaster(KeepalivedStatement i) => i.Find("state")?.Value == "MASTER";
         var twins = _nodes.Select(n => n.File == _file ? instance
             : n.File?.Inner.Find(i => i.Name == instance.Name && FirstAddress(i) == FirstAddress(instance))).ToList();
@@ -235,7 +266,7 @@ internal sealed class KeepalivedResources
     }
 
     /// <summary>One resource for each user who runs some of the scripts.</summary>
-    private void Hooks(string unit, KeepalivedStatement tracker, List<TrackedCheck> checks)
+    private void Hooks(string unit, KeepalivedStatement tracker, KeepalivedStatement lead, List<TrackedCheck> checks)
     {
         (string Keyword, string State, string Parameter)[] roles =
         [
@@ -244,21 +275,25 @@ internal sealed class KeepalivedResources
         ];
         bool isGroup = tracker.Name == "vrrp_sync_group";
         string arguments = $"{(isGroup ? "GROUP" : "INSTANCE")} {CrmText.ShellWord(tracker.Value)}";
-        string priority = isGroup ? "0" : tracker.Find("priority")?.Value ?? "100";
+        string priority = isGroup ? "0" : CrmText.ShellWord(tracker.Find("priority")?.Value ?? "100");
+
+        // Of two lines with one keyword, keepalived takes the first.
         foreach (var scripts in tracker.TakeAll([.. roles.Select(static r => r.Keyword), "notify"])
-            .GroupBy(s => s.Words.ElementAtOrDefault(2) ?? _checks.DefaultUser))
+            .DistinctBy(static s => s.Name).GroupBy(s => KeepalivedScripts.User(s, 2) ?? _checks.DefaultUser))
         {
-            string parameters = string.Concat(roles.Select(role => CrmText.Pair(role.Parameter, string.Join("; ",
-                scripts.Where(s => s.Name == role.Keyword).Select(static s => s.Value)
+            string parameters = string.Concat(roles.Select(role => CrmText.Pair(role.Parameter, string.Join(" & ",
+                scripts.Where(s => s.Name == role.Keyword).Select(KeepalivedScripts.Command)
                     .Concat(scripts.Where(static s => s.Name == "notify")
-                        .Select(s => $"{s.Value} {arguments} {role.State} {CrmText.ShellWord(priority)}"))))));
+                        .Select(s => $"{KeepalivedScripts.Command(s)} {arguments} {role.State} {priority}"))))));
             string faults = string.Join(' ', checks.Where(static c => c is { Weight: 0, IsReversed: false })
                 .Select(static c => c.Id));
             string id = _crm.Id($"{tracker.Value}-notify"), clone = _crm.Id($"{id}-clone");
             _crm.Add($"primitive {id} ocf:buoy:Notify params{parameters}{CrmText.Pair("checks", faults)}"
                 + KeepalivedChecks.UserPair(scripts.Key)
-                + (faults.Length > 0 ? " op monitor interval=1s role=Unpromoted" : ""));
-            _crm.Add($"clone {clone} {id} meta promotable=true");
+                + CrmText.Pair("nic", lead.Find("dont_track_primary") is null ? lead.Find("interface")?.Value : null)
+                + CrmText.Pair("address", FirstAddress(lead)?.Split('/')[0])
+                + " background=true op monitor interval=1s role=Unpromoted");
+            _crm.Add($"clone {clone} {id} meta promotable=true notify=true");
             _crm.Add($"location {_crm.Id($"{id}-anywhere")} {clone} rule $role=Promoted 10: defined #uname");
             _crm.Add($"colocation {_crm.Id($"{id}-with-address")} inf: {clone}:Promoted {unit}");
             _crm.Add($"order {_crm.Id($"{id}-after-address")} Mandatory: {unit}:start {clone}:promote "

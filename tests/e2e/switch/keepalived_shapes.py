@@ -32,6 +32,8 @@ SHAPES = {
     "script": script() + instance(TRACKS),
     "rise-and-fall": script("rise 3; fall 2") + instance(TRACKS + "; notify /usr/bin/true root"),
     "negative-weight": script("weight -60") + instance(TRACKS),
+    "weight-below-zero": script("weight -200", "never", "script /usr/bin/false") + script()
+    + instance("track_script {; never; alive; }"),
     "small-weight": script("weight -20") + instance(TRACKS),
     "positive-weight": script("weight 2") + instance(TRACKS, priorities="101|100"),
     "two-weights": script("weight -30") + script("weight -30", "well") + instance("track_script {; alive; well; }"),

@@ -1,4 +1,6 @@
 """Switches from a running keepalived by the manual's steps. Then: a failed check, its return, and a lone start."""
+import pytest
+
 from lab.stack import Keepalived, Stack
 from lab.system import require
 
@@ -36,7 +38,8 @@ def notified(node, expected):
     require(20, lambda: roles(node) == expected.split(), f"the script of {node.name} got {expected}")
 
 
-def test_from_keepalived():
+@pytest.mark.parametrize("end", ["stop", "kill"])
+def test_from_keepalived(end):
     def owner_is(node):
         require(40, lambda: [node] == [n for n in pair.values() if "2.20/" in n.run("ip", "address")],
                 f"only {node.name} has the floating IP")
@@ -51,12 +54,18 @@ def test_from_keepalived():
     crm = pair.migrate(confs)
     owner_is(first)
 
+    notified(first, "BACKUP MASTER")
     second.shell("systemctl stop keepalived")
     Stack().enable(first)
     require(90, lambda: "Online" in pair.tool("crm_mon", "-1", check=False), "n1 is online")
     pair.tool("crm", "configure", text=crm)
     require(90, lambda: " Promoted: [ node1 ]" in pair.tool("crm_mon", "-1"), "the floating IP is adopted")
+    notified(first, "BACKUP MASTER")
+    if end == "kill":
+        first.shell("rm /run/units/keepalived.wanted; pids=$(cat /run/keepalived.pid /run/vrrp.pid)\n"
+                    "kill -STOP $pids; kill -KILL $pids")
     first.shell("systemctl stop keepalived")
+    notified(first, f"BACKUP MASTER {'STOP' * (end == 'stop')} MASTER")
     owner_is(first)
     for node in pair.values():
         node.write("/run/roles", "")
@@ -74,5 +83,6 @@ def test_from_keepalived():
 
     for node in second, first:
         node.shell("systemctl is-active buoy && systemctl stop buoy")
+    assert roles(first)[-2:] == ["MASTER", "STOP"]
     second.shell("systemctl start buoy")
     owner_is(second)

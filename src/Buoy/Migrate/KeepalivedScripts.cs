@@ -1,0 +1,124 @@
+using System.Text.RegularExpressions;
+
+namespace Buoy.Migrate;
+
+/// <summary>Reads the scripts of a keepalived.conf, and names those that cannot work without keepalived.</summary>
+internal static partial class KeepalivedScripts
+{
+    private const int LongestScript = 1 << 20;
+    private const string QuotedText = @"\\.|'[^']*'|""[^""]*""";
+
+    /// <summary>The command for /bin/sh. keepalived 2 uses no shell, unless the command begins with "&lt;".</summary>
+    public static string Command(KeepalivedStatement statement)
+    {
+        string text = statement.Value, unquoted = Quoted().Replace(text, "");
+        if (text.StartsWith('<'))
+        {
+            return text;
+        }
+
+        if (ShellSyntax().IsMatch(unquoted))
+        {
+            // Such lines were written for keepalived 1, and it is not known which version runs them today.
+            statement.Refuse("a shell now runs it; keepalived 2 takes its operators and variables for arguments");
+            return text;
+        }
+
+        return QuotedOrSpecial().Replace(text, static m => m.Length == 1 ? $"\\{m.Value}"
+            : m.Value[0] == '"' ? CrmText.ShellWord(m.Value[1..^1]) : m.Value);
+    }
+
+    /// <summary>The user at a position of a statement; null: it names none. A group may follow.</summary>
+    public static string? User(KeepalivedStatement? statement, int position = 1)
+    {
+        if (statement?.Words.Skip(position).ToList() is [var user, var group, ..] && group != user)
+        {
+            statement.Refuse($"scripts run with the groups of {user}, not with the group {group}");
+        }
+
+        return statement?.Words.ElementAtOrDefault(position);
+    }
+
+    /// <param name="directory">That of keepalived.conf: a copy from another machine may have its scripts there.</param>
+    public static void Inspect(KeepalivedStatement statement, string directory)
+    {
+        string program = statement.Value.Trim().Split(' ')[0];
+        if (program.StartsWith('/') && Locate(program, directory) is null)
+        {
+            statement.Remark = $"{program} is not on this machine, so it was not read. It must be on every node, "
+                + "and must not stop or query keepalived";
+        }
+
+        if (program.StartsWith('/') && File.Exists(program)
+            && !File.GetUnixFileMode(program).HasFlag(UnixFileMode.UserExecute))
+        {
+            statement.Refuse($"{program} is not executable. keepalived ignores it, but here it fails");
+        }
+
+        var lines = Lines(statement.Value, "its command", directory, []).ToList();
+        if (lines.Find(static l => UsesKeepalived().IsMatch(Messages().Replace(l.Text, ""))).Place is { } place)
+        {
+            statement.Refuse($"{place} stops or queries keepalived, which will not run. To fail over, let a check "
+                + "without a weight exit with 1");
+        }
+
+        if (statement.Name == "notify" && lines.Find(static l => UsesPriority().IsMatch(l.Text)).Place is { } user)
+        {
+            statement.Refuse($"{user} reads the priority, which is now the first file's on every node");
+        }
+    }
+
+    /// <summary>A line, and the lines of the scripts that it names.</summary>
+    private static IEnumerable<(string Text, string? Place)> Lines(
+        string line, string place, string directory, HashSet<string> seen) => line.TrimStart().StartsWith('#') ? [] :
+    [
+        (line, place),
+        .. from path in Paths().Matches(line).Select(m => Locate(m.Value, directory)).OfType<string>()
+           where seen.Add(path)
+           from inner in Script(path, line.TrimStart().StartsWith(path, StringComparison.Ordinal)).Index()
+           from found in Lines(inner.Item, $"{path}:{inner.Index + 1}", directory, seen)
+           select found,
+    ];
+
+    private static string? Locate(string path, string directory) =>
+        Array.Find([path, Path.Join(directory, Path.GetFileName(path))], File.Exists);
+
+    /// <summary>Empty for a compiled program, for data, and for the system's own scripts.</summary>
+    private static string[] Script(string path, bool isProgram)
+    {
+        var file = File.ResolveLinkTarget(path, returnFinalTarget: true) as FileInfo ?? new FileInfo(path);
+        bool isNamedSo = Path.GetExtension(path) is ".sh" or ".py";
+        if (file is not { Exists: true, Length: > 0 and < LongestScript }
+            || !(isProgram || isNamedSo || file.UnixFileMode.HasFlag(UnixFileMode.UserExecute))
+            || (!isProgram && !isNamedSo && Path.GetDirectoryName(path) is "/bin" or "/usr/bin" or "/usr/sbin"))
+        {
+            return [];
+        }
+
+        string text = File.ReadAllText(path);
+        return text.Contains('\0') ? [] : text.Split('\n');
+    }
+
+    [GeneratedRegex(QuotedText)]
+    private static partial Regex Quoted();
+
+    [GeneratedRegex(QuotedText + @"|[&*?#~()\[]")]
+    private static partial Regex QuotedOrSpecial();
+
+    [GeneratedRegex(@"[|;<>$`]|&&|\s&|^\s*(\[\[|exit\b|!|\()")]
+    private static partial Regex ShellSyntax();
+
+    [GeneratedRegex(@"(?<![\w.$}:/])(/[\w.@+-]+){2,}")]
+    private static partial Regex Paths();
+
+    [GeneratedRegex(@"\b(echo|logger|printf|log)\s(?:(?!\$\()[^;&|`])*|\s#.*")]
+    private static partial Regex Messages();
+
+    [GeneratedRegex(@"\b(p?kill|killall|systemctl|service|pidof|pgrep|ps|init\.d|rc\.d|stop|restart)\b"
+        + @".*\[?k]?eepalived(\.service|\.init)?(?![\w/.-])|(keepalived|vrrp)\.(pid|data)\b"
+        + @"|^\s*\w+=[""']?keepalived(\.service)?[""']?\s*$|\bkill\b.*PPID")]
+    private static partial Regex UsesKeepalived();
+
+    [GeneratedRegex(@"(\[|\btest |\bcase ).*\$\{?(4|(?i:prio(rity)?))\b")]
+    private static partial Regex UsesPriority();
+}

@@ -1,0 +1,45 @@
+namespace Buoy.Migrate;
+
+/// <summary>Lines of keepalived.conf that need no counterpart, so they cause no failure status.</summary>
+internal static class KeepalivedSettings
+{
+    /// <summary>Settings of VRRP itself and of keepalived's process. The ring and its key do their work.</summary>
+    private static readonly string[] Covered =
+    [
+        "virtual_router_id", "advert_int", "authentication", "version", "debug", "native_ipv6", "accept",
+        "garp_lower_prio_delay", "garp_lower_prio_repeat", "router_id", "lvs_id", "enable_script_security",
+        "script_user", "vrrp_version", "vrrp_skip_check_adv_addr", "vrrp_garp_interval", "vrrp_gna_interval",
+        "vrrp_mcast_group4", "vrrp_mcast_group6", "vrrp_priority", "vrrp_no_swap", "max_auto_priority",
+        "vrrp_garp_lower_prio_delay", "vrrp_garp_lower_prio_repeat", "skip_check_adv_addr", "check_unicast_src",
+        "vrrp_check_unicast_src", "unicast_ttl", "vrrp_rt_priority", "checker_priority", "checker_no_swap",
+        "process_names", "vrrp_iptables", "dynamic_interfaces", "lower_prio_no_advert", "higher_prio_send_advert",
+        "vrrp_lower_prio_no_advert", "vrrp_higher_prio_send_advert", "promote_secondaries", "nat_mask",
+    ];
+
+    private static readonly string[] Lists =
+        ["static_routes", "static_ipaddress", "static_rules", "virtual_routes", "virtual_rules", "track_file"];
+
+    /// <summary>It changes nothing in this file, or the cluster does the same in its own way.</summary>
+    public static bool IsHarmless(KeepalivedStatement s, KeepalivedStatement parent, KeepalivedStatement file) =>
+        Covered.Contains(s.Name) || Remark(s) is not null || (Lists.Contains(s.Name) && s.Inner.Count == 0)
+        || (IsMail(s.Name) && !SendsMail(file))
+        || (s.Name.StartsWith("lvs_", StringComparison.Ordinal) && file.Find("virtual_server") is null)
+        || (s.Name == "preempt_delay" && (s.Value == "0" || parent.Find("nopreempt") is not null
+            || parent.Find("state")?.Value == "MASTER"));
+
+    /// <summary>A difference that costs clients nothing.</summary>
+    public static string? Remark(KeepalivedStatement s) => s.Name switch
+    {
+        "garp_master_delay" or "vrrp_garp_master_delay" =>
+            "a new active node repeats its announcement for a second; garp_master_refresh goes on for ever",
+        _ => null,
+    };
+
+    public static bool IsMail(string keyword) => keyword.StartsWith("smtp_", StringComparison.Ordinal)
+        || keyword.StartsWith("notification_email", StringComparison.Ordinal);
+
+    /// <summary>Instances send mail only with smtp_alert. Checks of real servers do by default.</summary>
+    private static bool SendsMail(KeepalivedStatement file) => file.All().Any(static s => s.Name == "smtp_server")
+        && file.All().Any(static s => s.Name == "real_server"
+            || (s.Name is "smtp_alert" or "smtp_alert_vrrp" && s.Value is not ("no" or "off" or "false")));
+}
