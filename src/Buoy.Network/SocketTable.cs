@@ -175,10 +175,8 @@ public sealed class SocketTable : IDisposable
         .. address.AddressFamily == AddressFamily.InterNetwork ? listeners[IPAddress.Any] : [],
     ];
 
-    /// <summary>
-    /// Where a process listens, each place once. Sockets that are bound to an interface are left out.
-    /// </summary>
-    public IReadOnlyList<ListeningAt> ListenersOf(int pid)
+    /// <summary>The listening TCP sockets by inode. Those that are bound to an interface are left out.</summary>
+    public Dictionary<uint, ListeningAt> ListenersByInode()
     {
         var all = new Dictionary<uint, ListeningAt>();
         foreach (byte family in (byte[])[FamilyIPv4, FamilyIPv6])
@@ -194,6 +192,13 @@ public sealed class SocketTable : IDisposable
             });
         }
 
+        return all;
+    }
+
+    /// <summary>Where a process has <see cref="ListenersByInode"/>, each place once.</summary>
+    public IReadOnlyList<ListeningAt> ListenersOf(int pid)
+    {
+        var all = ListenersByInode();
         var found = new HashSet<ListeningAt>();
         try
         {
