@@ -87,3 +87,10 @@ groups:
         annotations:
           summary: "More than three failovers in an hour"
           description: "buoy history lists them step by step."
+      - alert: BuoyForeignListener
+        expr: max by (node, resource) (buoy_foreign_listener) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Another process listens on the ports of {{ $labels.resource }} on {{ $labels.node }}"
+          description: "It takes a share of the clients. buoy status names it."

@@ -23,6 +23,9 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
     /// <inheritdoc/>
     public event Action<string, string?>? ReadinessChanged;
 
+    /// <inheritdoc/>
+    public IEnumerable<(string Resource, string Text)> ForeignListeners => _haproxy.ForeignListeners;
+
     /// <summary>Makes an executor whose whole work runs on <paramref name="loop"/>.</summary>
     public AgentExecutor(EventLoop loop, AgentExecutorOptions? options = null)
         : base(loop, options?.Addresses)
@@ -184,6 +187,9 @@ public sealed class AgentExecutor : QueuedExecutor, IAgentExecutor
         { Class: "ocf", Provider: "buoy", Type: "Notify" } => _notify,
         { Class: "ocf" } => _ocf,
         { Class: "systemd" } => _systemd,
+        // The init script that HAProxy's package leaves behind does not know Buoy's unit.
+        { Class: "lsb" or "service", Type: "haproxy" } when Directory.Exists(_options.SystemdRunFolder)
+            && AgentCatalog.UnitFiles(OneBalancer.BalancerUnit.Name).Any(File.Exists) => _systemd,
         { Class: "lsb" } => _lsb,
         { Class: "service" } => File.Exists(Path.Combine(_options.LsbRoot, name.Type)) ? _lsb : _systemd,
         { Class: "stonith" } => _fence,

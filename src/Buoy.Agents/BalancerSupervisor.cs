@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using Buoy.Agents.Fitness;
+using Buoy.Agents.OneBalancer;
 using Buoy.Linux;
 using Buoy.Network.Floating;
 
@@ -44,6 +45,13 @@ internal sealed class BalancerSupervisor(
     /// <summary>Since the current process began, its files have changed or another node has reloaded.</summary>
     private bool _isOutdated;
     private BalancerLinks? _links;
+    private ListenerWatch? _watch;
+
+    /// <summary>Another process that listens on this balancer's ports; null: there is none.</summary>
+    public string? ForeignListener => _watch?.Finding;
+
+    /// <summary>The started process was adopted from systemd or from Pacemaker's agent.</summary>
+    public bool RunsOutside => _files.Length == 0 && Started is { } process && OutsideBalancer.Is(process.Pid);
 
     /// <summary>The process of the resource; null: it is not started here, or has died.</summary>
     public BalancerProcess? Started { get => field == _current ? field : null; private set; }
@@ -75,7 +83,7 @@ internal sealed class BalancerSupervisor(
                 Reloaded = Renew, Outdated = Follow, Changed = () => loop.Post(() => options.Addresses?.Turn()),
                 Checks = options.Addresses is { } node ? new BalancerChecks(node) : null,
             };
-        if (Started is null && launcher.Adopt(p, [p.PidFile]) is [var found] && Keep(found))
+        if (Started is null && Find(request, p) is { } found && Keep(found))
         {
             options.Log(new AgentLogLine(resource, "monitor", false, $"took over balancer process {found.Pid}"));
             Become(found, "");
@@ -101,6 +109,13 @@ internal sealed class BalancerSupervisor(
         }
 
         loop.Post(Follow);
+        _watch ??= new ListenerWatch(loop,
+            () => _current is null || _launching is not null ? [] : [.. Processes.Select(static o => o.Pid)],
+            () => _listeners, text => options.Log(new AgentLogLine(resource, "monitor", true, text)));
+        if (isFirst || request.Task == "monitor")
+        {
+            _watch.Look();
+        }
 
         bool Keep(BalancerProcess process)
         {
@@ -112,6 +127,18 @@ internal sealed class BalancerSupervisor(
 
             return isNew;
         }
+    }
+
+    /// <summary>A probe also looks where a script agent keeps the PID. That orders extraconf its own way.</summary>
+    private BalancerProcess? Find(AgentRequest request, HaproxyParameters p)
+    {
+        var named = launcher.Adopt(p, [p.PidFile]);
+        var outside = named.Count > 0 || request is not { Task: "monitor", IntervalMs: 0 } ? []
+            : launcher.Adopt(p with { Extra = [] }, OutsideBalancer.PidFiles(resource, p.ConfFile));
+        var found = named is [var only] ? only : outside.Find(static o => OutsideBalancer.Is(o.Pid)
+            && ListenerWatch.WithWorkers(o.Pid).Any(BalancerLauncher.Listens));
+        named.Concat(outside).Where(o => o != found).ToList().ForEach(static o => o.Dispose());
+        return found;
     }
 
     /// <summary>Makes a process of the present files the resource's. One that listens already is taken as it is.
@@ -246,6 +273,7 @@ internal sealed class BalancerSupervisor(
     {
         _isDisposed = true;
         _links?.Dispose();
+        _watch?.Dispose();
         _timer?.Cancel();
         CloseListeners(0);
         bool ends = Started is null && !_isLeft;
@@ -312,7 +340,7 @@ internal sealed class BalancerSupervisor(
         Action<Outcome> end)
     {
         string files = Files(p);
-        bool inherits = _current is { HangsForMs: null };
+        bool inherits = _current is { HangsForMs: null } && !RunsOutside;
         bool wasOutdated = _isOutdated;
         _isOutdated = false;
         var terms = new LaunchTerms(

@@ -1,3 +1,4 @@
+using Buoy.Agents.OneBalancer;
 using Buoy.Catalog;
 using Buoy.Linux;
 
@@ -42,6 +43,9 @@ internal sealed class HaproxyAgent : IAgent, IDisposable
     /// <summary>Whether this node could start each resource's balancer.</summary>
     public HaproxyAgentReadiness Readiness { get; }
 
+    public IEnumerable<(string Resource, string Text)> ForeignListeners =>
+        from s in _supervisors where s.Value.ForeignListener is not null select (s.Key, s.Value.ForeignListener!);
+
     /// <summary>A balancer was sent SIGUSR2; gets its resource.</summary>
     public Action<string> ReloadAsked { get; set; } = static _ => { };
 
@@ -80,6 +84,18 @@ internal sealed class HaproxyAgent : IAgent, IDisposable
         _options.Balancers?.Know(request.ResourceId, p.BinPath is not null ? null : new BalancerSetup(
             request.ResourceId, _options.BalancerCommand, p.FileArguments(),
             _launcher.PathOf(request.ResourceId, BalancerLauncher.LoadedEnd)));
+        if (p.BinPath is null && request is { Task: "monitor" or "reload", IntervalMs: 0 })
+        {
+            BalancerUnit.Activate(_loop, _options, request);
+        }
+
+        // An adopted process has no heartbeat, and its program may be deleted. Recurring monitors begin when
+        // maintenance mode ends, so that is when it makes way for a child of this daemon.
+        if (p.BinPath is null && request.IntervalMs > 0 && supervisor.RunsOutside)
+        {
+            _loop.Post(() => ReloadAsked(request.ResourceId));
+        }
+
         switch (request.Task)
         {
             case "start":

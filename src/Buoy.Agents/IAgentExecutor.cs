@@ -76,6 +76,9 @@ public interface IAgentExecutor : IDisposable
         remove { }
     }
 
+    /// <summary>Other processes that listen on the ports of this node's balancers.</summary>
+    IEnumerable<(string Resource, string Text)> ForeignListeners => [];
+
     /// <summary>
     /// This node could not start a resource's program, for this reason (null: it can again), whether or not it runs
     /// here now: known before a failover needs it.

@@ -1,3 +1,4 @@
+using Buoy.Agents.OneBalancer;
 using Buoy.Linux;
 using Tmds.DBus.Protocol;
 
@@ -27,7 +28,9 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
         {
             case "start" or "stop":
                 return ProgramRunner.Run(
-                    loop, options, request, path, [request.Task, unit], environment,
+                    loop, options, request, path,
+                    [request.Task == "start" && BalancerUnit.IsHandle(unit) ? "restart" : request.Task, unit],
+                    environment,
                     r => Changed(request.Task, unit, r), end);
             case "monitor" or "status":
                 return ProgramRunner.Run(
@@ -76,6 +79,8 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
     private static Outcome State(string unit, string load, string active) => (load, active) switch
     {
         ("not-found", _) => NotInstalled(unit),
+        // Left from a built-in balancer that this resource replaces. It serves nobody.
+        _ when BalancerUnit.IsHandle(unit) => new Outcome(Ocf.NotRunning),
         (_, "active" or "reloading") => new Outcome(Ocf.Ok),
         // A unit that failed is one that does not run: on a node that joins, not a second instance.
         (_, "inactive" or "failed") =>
@@ -169,7 +174,8 @@ internal sealed class SystemdAgent(EventLoop loop, AgentExecutorOptions options)
                 await bus.Reload(stop).ConfigureAwait(false);
             }
 
-            string result = await bus.Do(task == "start" ? "StartUnit" : "StopUnit", unit, stop).ConfigureAwait(false);
+            string method = task != "start" ? "StopUnit" : BalancerUnit.IsHandle(unit) ? "RestartUnit" : "StartUnit";
+            string result = await bus.Do(method, unit, stop).ConfigureAwait(false);
             return result == "done" ? new Outcome(Ocf.Ok)
                 : new Outcome(Ocf.Error, $"systemd unit {unit}: {task} ended as {result}");
         }

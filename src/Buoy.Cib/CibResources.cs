@@ -81,6 +81,10 @@ public sealed class CibPrimitive
     /// <summary>Its agent is the built-in one of the balancer, whichever program that starts.</summary>
     public bool IsBalancer => IsHeartbeat("haproxy");
 
+    /// <summary>It is the balancer as a system service.</summary>
+    public bool IsBalancerService => Class is "systemd" or "service" or "lsb"
+        && Type is "haproxy" or "haproxy.service" or "buoy-balancer" or "buoy-balancer.service";
+
     /// <summary>Every address that a floating IP may have, as written. Empty for other resources.</summary>
     public IEnumerable<string> Addresses =>
         IsFloatingIp ? Values("ip").Concat(Values("ipv6addr")).Select(static p => p.Value) : [];

@@ -53,8 +53,7 @@ public static class ClusterProperties
     public static bool ServesAlone(XElement cib) =>
         ((AsksToServeAlone(cib) && !HasThirdVote(cib)) || Value(cib, "serve-alone")?.ToLowerInvariant() == "always")
         && new CibResources(cib).Primitives.All(static p => p.IsBuiltInFloatingIp || p.IsBalancer
-            || p is { Class: "systemd" or "service", Type: "haproxy" or "buoy-balancer" }
-                or { Class: "ocf", Provider: "buoy", Type: "Check" or "Notify" });
+            || p.IsBalancerService || p is { Class: "ocf", Provider: "buoy", Type: "Check" or "Notify" });
 
     public static bool AsksToServeAlone(XElement cib) =>
         Value(cib, "serve-alone")?.ToLowerInvariant() is "true" or "on" or "yes" or "y" or "1";

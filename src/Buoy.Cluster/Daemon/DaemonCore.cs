@@ -58,7 +58,10 @@ internal sealed class DaemonCore : IDisposable
                 node.Fitness.Note(new("", NodeLack.Disk), _host.DiskProblem);
                 node.Fitness.Note(new("", Need.Descriptors),
                     _host.IsOutOfDescriptors ? "the cluster daemon is out of descriptors" : null);
-            });
+            })
+            {
+                ForeignListeners = () => _executor.ForeignListeners,
+            };
             node.NoteOutage = (resource, began, ended) => Feed(new OutageSeen(resource, began, ended));
             node.NoteStep = what =>
             {

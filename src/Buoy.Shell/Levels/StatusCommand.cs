@@ -109,6 +109,7 @@ internal static class StatusCommand
             QuorumSection.Print(crm.Output, crm.Source, crm.Connection, cib);
             WitnessSection.Print(crm.Output, crm.Source, crm.Connection, cib);
             ReadinessSection.Print(crm.Output, cib, view);
+            ListenerSection.Print(crm.Output, cib);
             ConflictSection.Print(crm.Output, crm.Source, crm.Connection);
             SharingSection.Print(crm.Output, crm.Source, crm.Connection, view);
             crm.Output.Write("\n");

@@ -52,6 +52,8 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             "1 for each thing that a node lacks for serving: gateway, segment, loss, port, route, servers, "
                 + "descriptors, disk or start.",
             "node", "resource", "kind"),
+        ForeignListeners = Gauge("buoy_foreign_listener",
+            "1 while another process listens on a port of a balancer.", "node", "resource"),
         Conflicts = Gauge("buoy_configuration_conflicts",
             "Configuration changes that lost when the nodes met again, and are not dismissed."),
         AddressHeld = Gauge("buoy_address_held", "Whether a node holds a floating address.", "resource", "address",
@@ -172,6 +174,7 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         to.Add(Conflicts, facts.Membership.Conflicts?.Count ?? 0);
         var lacks = Control.NodeLack.All(facts.Cib.Root).ToList();
         lacks.ForEach(l => to.Add(NodeLacks, 1, l.Node, l.Resource, l.Kind));
+        ForeignListener.All(facts.Cib.Root).ToList().ForEach(l => to.Add(ForeignListeners, 1, l.Node, l.Resource));
         var unready = lacks.Where(static l => l.PreventsTakeover).Select(static l => l.Node)
             .Concat(Failures().Where(static f => double.IsPositiveInfinity(f.Count)).Select(static f => f.Node))
             .ToHashSet();

@@ -36,6 +36,8 @@ public static class ReadinessSection
         .GroupBy(static l => (l.Node, l.Reason, l.Kind == NodeLack.Start ? l.Resource : ""))
         .Select(static g => (g.First(), Title(g.First()) + (g.Count() > 1 ? $" and {g.Count() - 1} more" : "")));
 
+    public static string Advice(NodeLack lack) => $"Correct that on {lack.Node}; it checks again by itself.";
+
     public static string Title(NodeLack lack) => lack.Resource.Length == 0 ? $"{lack.Node} is impaired"
         : $"{lack.Node} cannot {(lack.Kind == NodeLack.Start ? "run" : "serve")} {lack.Resource}";
 }

@@ -232,6 +232,7 @@ internal sealed class CrmMon(ShellServices services)
             TakeoverSection.Print(output, source, connection);
             WitnessSection.Print(output, source, connection, cib);
             ReadinessSection.Print(output, cib, view);
+            ListenerSection.Print(output, cib);
             ConflictSection.Print(output, source, connection);
             SharingSection.Print(output, source, connection, view);
             return ExitCode.Ok;

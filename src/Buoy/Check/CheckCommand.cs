@@ -91,6 +91,11 @@ internal static class CheckCommand
             differing.ForEach(l => output.WriteLine($"  {l}"));
         }
 
+        if (cib is not null)
+        {
+            Buoy.Shell.Status.ListenerSection.Print(output, cib);
+        }
+
         Buoy.Shell.Status.ConflictSection.Print(output, folder is null ? daemon : null);
         bool isUnready = unready.Count > 0 && Control.NodeLack.All(cib!.Root).Any(static l => l.PreventsTakeover);
         return isUnready || balancer is null || ring is null || (folder is not null && cib is null) ? 1 : 0;

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using Buoy.Agents;
+using Buoy.Agents.OneBalancer;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
@@ -13,7 +14,7 @@ namespace Buoy.Check;
 /// </summary>
 internal static class UpgradeCheck
 {
-    private const string Unit = "buoy-balancer.service";
+    private const string Unit = BalancerUnit.Name;
 
     /// <summary>0: all are accepted, or nothing runs. 1: the reasons are written.</summary>
     public static int Run(TextWriter error)
@@ -33,7 +34,7 @@ internal static class UpgradeCheck
 
     private static IEnumerable<string?> Refusals()
     {
-        var balancer = RunningService.Of(Property(Unit, "MainPID"));
+        var balancer = BalancerUnit.IsHandle() ? null : RunningService.Of(Property(Unit, "MainPID"));
         if (balancer is not null)
         {
             yield return Balancer(Unit, balancer, [.. balancer.Arguments.SkipWhile(static a => !a.StartsWith('-'))]);
@@ -62,7 +63,7 @@ internal static class UpgradeCheck
                 yield return results.Contains(null) ? null : results[0];
             }
 
-            if (balancer is null && resource.Class is "systemd" or "service" && Property(resource.Type, "Id") == Unit)
+            if (balancer is null && resource.IsBalancerService && Property(resource.Type, "Id") == Unit)
             {
                 yield return Check(Unit, AsStoppedUnit());
             }

@@ -55,7 +55,10 @@ internal static class Commands
         switch (name)
         {
             case "balancer" or "haproxy":
-                return BalancerProgram.Run(args, new BalancerParts(), prefix);
+                return BalancerHandle.Replaces(args) ? BalancerHandle.Start()
+                    : BalancerProgram.Run(args, new BalancerParts(), prefix);
+            case Agents.OneBalancer.BalancerUnit.Command:
+                return BalancerHandle.Run(args);
             case "corosync-qnetd-tool":
                 return Witness.QnetdTools.Server(args);
             case "corosync-qdevice-tool":

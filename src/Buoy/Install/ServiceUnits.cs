@@ -1,3 +1,5 @@
+using Buoy.Agents.OneBalancer;
+
 namespace Buoy.Install;
 
 /// <summary>Units for systemd (systemd.service(5)).</summary>
@@ -138,13 +140,15 @@ internal static class ServiceUnits
             """),
         ("buoy-balancer.service", InstallPart.Balancer, $"""
             [Unit]
-            Description=Buoy load balancer, for a machine where no cluster starts it
+            Description=Buoy load balancer
             Wants=network-online.target
             After=network-online.target rsyslog.service
             {Against(rivals, "haproxy.service")}
 
             [Service]
             Type=notify
+            # Where the cluster runs the balancer, this unit starts no second one. It reloads the cluster's.
+            Environment={BalancerHandle.Variable}=1
             Environment=CONFIG=/etc/haproxy/haproxy.cfg PIDFILE=/run/haproxy.pid
             Environment="EXTRAOPTS=-S /run/haproxy-master.sock"
             EnvironmentFile=-/etc/default/haproxy
@@ -155,7 +159,8 @@ internal static class ServiceUnits
             ExecStart=@{prefix}/bin/buoy haproxy -Ws -f $CONFIG -p $PIDFILE $EXTRAOPTS $TAKEOVER
             ExecStartPost=/bin/rm -f {TakeoverFile}
             ExecReload={prefix}/bin/buoy balancer -c -f $CONFIG $EXTRAOPTS
-            ExecReload=/bin/kill -USR2 $MAINPID
+            ExecReload={prefix}/bin/buoy {BalancerUnit.Command} reload $MAINPID
+            ExecStopPost=/bin/rm -f {BalancerUnit.HandleFile}
             KillMode=mixed
             Restart=always
             SuccessExitStatus=143

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Buoy.Agents;
+using Buoy.Agents.OneBalancer;
 using Buoy.Balancer.Loading;
 using Buoy.Catalog;
 using Buoy.Cib;
@@ -20,7 +21,7 @@ internal static partial class InstalledStack
     /// <summary>Agents that go with the replaced packages, or need Corosync's libraries.</summary>
     private static readonly string[] LostAgents =
     [
-        "ocf:pacemaker:controld", "ocf:pacemaker:o2cb", "ocf:heartbeat:lvmlockd", "stonith:fence_legacy", "lsb:haproxy",
+        "ocf:pacemaker:controld", "ocf:pacemaker:o2cb", "ocf:heartbeat:lvmlockd", "stonith:fence_legacy",
     ];
 
     /// <summary>0: Buoy can run all that is here; 2: it cannot, and the reasons were printed.</summary>
@@ -126,7 +127,7 @@ internal static partial class InstalledStack
             ? loaded.Diagnostics.Select(static d => d.Format(Environment.ProcessId)) : [];
 
     /// <summary>CONFIG, and each -f of EXTRAOPTS, as haproxy.service reads them.</summary>
-    private static List<string> BalancerFiles()
+    public static List<string> BalancerFiles()
     {
         string[] extra = (Setting("EXTRAOPTS") ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries);
         return [Setting("CONFIG") ?? NodeFiles.Balancer, .. extra.Skip(1).Where((_, i) => extra[i] == "-f")];
@@ -148,10 +149,23 @@ internal static partial class InstalledStack
     /// </summary>
     private static void KeepHaproxy(List<string> files)
     {
+        var resources = File.Exists(StoredCib)
+            ? new CibResources(CibDocument.Parse(File.ReadAllText(StoredCib)).Root).Primitives : [];
+        bool isAgents = false;
+        foreach (var resource in resources.Where(static r => r.IsBalancer))
+        {
+            var pids = Lines(OutsideBalancer.PidFiles(resource.Id, resource.Value("conffile") ?? NodeFiles.Balancer));
+            if (pids.FirstOrDefault(static p => int.TryParse(p, out _) && Directory.Exists($"/proc/{p}")) is { } own)
+            {
+                isAgents = true;
+                Console.WriteLine($"HAProxy (process {own}) will serve until the cluster replaces it as {resource.Id}");
+            }
+        }
+
         string pidFile = Setting("PIDFILE") ?? "/run/haproxy.pid";
         if (!int.TryParse(Lines([pidFile]).FirstOrDefault(), out int pid) || !Directory.Exists($"/proc/{pid}"))
         {
-            Console.WriteLine($"HAProxy does not run here ({pidFile}), so there is nothing to keep");
+            Console.Write(isAgents ? "" : $"HAProxy does not run here ({pidFile}), so there is nothing to keep\n");
             return;
         }
 

@@ -25,6 +25,8 @@ internal sealed class LackPublisher
         node.Clock.After(LookMs, Look);
     }
 
+    public Func<IEnumerable<(string Resource, string Text)>> ForeignListeners { get; init; } = static () => [];
+
     /// <summary>Sets an attribute of this node; null removes it.</summary>
     public static ControlAsked Update(string name, string? value) => new(ClusterController.Nobody,
         new ControlRequest(AttributeCommand.Update, value is null ? new Dictionary<string, string> { ["name"] = name }
@@ -40,7 +42,8 @@ internal sealed class LackPublisher
         if (_controller.Cib.Element("status") is { } status
             && StatusWriter.FindNodeByName(status, _controller.NodeName) is { } own)
         {
-            _sent = NodeLack.AttributesOf(own).Where(static a => NodeLack.IsChecked(a.Key)).ToDictionary();
+            _sent = NodeLack.AttributesOf(own).Where(static a => NodeLack.IsChecked(a.Key)
+                || a.Key.StartsWith(ForeignListener.Prefix, StringComparison.Ordinal)).ToDictionary();
             Publish();
         }
     }
@@ -60,6 +63,11 @@ internal sealed class LackPublisher
         foreach (var (resource, nodes) in _node.Fitness.Fitter())
         {
             wanted[NodeLack.FitterName(resource)] = nodes.Any() ? string.Join(' ', nodes.Order()) : NodeLack.Nobody;
+        }
+
+        foreach (var (resource, text) in ForeignListeners())
+        {
+            wanted[ForeignListener.Prefix + resource] = StatusWriter.XmlText(text);
         }
 
         var changed = wanted.Keys.Union(_sent.Keys)

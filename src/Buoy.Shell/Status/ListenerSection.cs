@@ -1,0 +1,17 @@
+using Buoy.Cib;
+using Buoy.Control;
+
+namespace Buoy.Shell.Status;
+
+/// <summary>Other processes on a balancer's ports. Printed only while there are some.</summary>
+public static class ListenerSection
+{
+    public static void Print(TextWriter o, CibDocument cib)
+    {
+        if (ForeignListener.All(cib.Root).ToList() is [_, ..] listeners)
+        {
+            o.Write("\nForeign Listeners:\n");
+            listeners.ForEach(l => o.Write($"  * {l.Resource} on {l.Node}: {l.Text}. {ForeignListener.Advice}\n"));
+        }
+    }
+}

@@ -1,0 +1,122 @@
+using Buoy.Agents.OneBalancer;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Lab;
+using Buoy.Linux;
+using Buoy.Setup;
+using Buoy.Shell.Cluster;
+
+namespace Buoy.Install;
+
+/// <summary>What the commands of <see cref="BalancerUnit"/> do where the cluster runs the balancer.</summary>
+internal static class BalancerHandle
+{
+    /// <summary>Set by the unit, so that it also reaches an ExecStart of the administrator's own.</summary>
+    public const string Variable = "BUOY_BALANCER_UNIT";
+
+    /// <summary>The daemon has asked for this start, and nobody for a reload.</summary>
+    private const string ActivationFile = "/run/buoy-balancer.activate";
+
+    private const string StoredCib = "/var/lib/buoy/cib/cib.xml";
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    /// <summary>Whether this is the unit's main process, and would start a second balancer.</summary>
+    public static bool Replaces(string[] args) => Environment.GetEnvironmentVariable(Variable) == "1"
+        && args.Contains("-Ws") && !args.Contains("-c") && File.ReadLines("/proc/self/status").Contains("PPid:\t1")
+        && !args.Contains("-sf")
+        && (File.Exists(ActivationFile) || ClusterRuns([.. args.Skip(1).Where((_, i) => args[i] == "-f")]));
+
+    /// <summary>Reloads the cluster's balancer, and keeps the unit active.</summary>
+    public static int Start()
+    {
+        File.WriteAllText(BalancerUnit.HandleFile, "");
+        bool isActivation = File.Exists(ActivationFile);
+        File.Delete(ActivationFile);
+        if (!isActivation && Reload() is not 0 and var status)
+        {
+            return status;
+        }
+
+        _ = SystemdNotifier.Send("READY=1\nSTATUS=The cluster runs the balancer (buoy status). "
+            + "Reload and restart load its files; stop does not stop it.\n");
+        ProcessControl.Execute(["sleep", "infinity"], []);
+        return 0;
+    }
+
+    public static int Run(string[] args) => args switch
+    {
+        ["activate"] => Activate(),
+        ["reload", _] when BalancerUnit.IsHandle() => Resources().Any(static r => r.IsBalancer) ? Reload()
+            : Fail("the cluster no longer runs the balancer; to start one here: systemctl restart haproxy"),
+        ["reload", var text] when int.TryParse(text, out int pid) => Signal(pid),
+        _ => Fail($"found '{string.Join(' ', args)}', expected activate or reload PID"),
+    };
+
+    private static int Activate()
+    {
+        if (!ClusterRuns(Migrate.InstalledStack.BalancerFiles()) || Systemctl("is-active").Status == 0)
+        {
+            return 0;
+        }
+
+        File.WriteAllText(ActivationFile, "");
+        var started = Systemctl("start");
+        File.Delete(ActivationFile);
+        return started.Status == 0 ? 0 : Fail($"systemctl reload haproxy will not work: {started.Errors.Trim()}");
+    }
+
+    private static int Reload()
+    {
+        using var daemon = new ControlConnection(null, Patience);
+        try
+        {
+            Console.Write(daemon.IsUp ? daemon.Call(ControlCommand.ReloadResource, null, ("local", "1"))
+                : "the cluster daemon does not run; it loads the files when it starts the balancer\n");
+            return 0;
+        }
+        catch (CibException e)
+        {
+            return Fail(e.Message);
+        }
+    }
+
+    private static int Signal(int pid)
+    {
+        using var master = PidFd.Open(pid);
+        return master?.Signal(ProcessControl.SigUsr2) == true ? 0 : Fail($"cannot signal process {pid}");
+    }
+
+    /// <summary>A cluster that has the unit itself as a resource needs a real balancer in it.</summary>
+    private static bool ClusterRuns(List<string> files) => Resources() is var resources
+        && !resources.Any(static r => r.IsBalancerService)
+        && resources.Where(static r => r.IsBalancer)
+            .SelectMany(static r => r.Values("conffile").Select(static v => v.Value).DefaultIfEmpty(NodeFiles.Balancer))
+            .Any(file => files.Exists(f => f == file || f.TrimEnd('/') == Path.GetDirectoryName(file)));
+
+    /// <summary>At a boot this unit can come before the daemon, so the stored CIB counts too.</summary>
+    private static IReadOnlyList<CibPrimitive> Resources()
+    {
+        using var daemon = new ControlConnection(null, Patience);
+        try
+        {
+            string? xml = daemon.IsUp ? daemon.Call(ControlCommand.CibQuery)
+                : File.Exists(StoredCib) && Systemctl("is-enabled", "buoy.service").Status == 0
+                    ? File.ReadAllText(StoredCib) : null;
+            return xml is null ? [] : new CibResources(CibDocument.Parse(xml).Root).Primitives;
+        }
+        catch (Exception e) when (e is CibException or IOException or UnauthorizedAccessException)
+        {
+            Console.Error.WriteLine($"cannot find out whether the cluster runs the balancer: {e.Message}");
+            return [];
+        }
+    }
+
+    private static LabResult Systemctl(string verb, string unit = BalancerUnit.Name) =>
+        LabProcess.Run(["systemctl", verb, unit]);
+
+    private static int Fail(string message)
+    {
+        Console.Error.WriteLine($"{BalancerUnit.Alias}: {message}");
+        return 1;
+    }
+}
