@@ -73,6 +73,22 @@ public sealed class OverviewTests
         Says(Of(Cluster(option: "quorum-witness-lost", value: lost),
             Pair with { Witness = new("w", state, [new("a", state == "together"), new("b", reaches)]) }), title, "");
 
+    [Theory]
+    [InlineData("2", "site", ServiceState.Ok, true, true, "")]
+    [InlineData("2", "standby", ServiceState.Warning, true, false, "crm node online b")]
+    [InlineData("2", "cannot-run-lb", ServiceState.Warning, true, false, "Correct that on b")]
+    [InlineData("1", "#foreign-listener-lb", ServiceState.Warning, true, true, "Stop that process")]
+    [InlineData("1", "cannot-serve-servers-lb", ServiceState.Critical, false, true, "Check the servers")]
+    public void Summary_SaysWhatWorksAndWhatToDo(
+        string node, string attribute, ServiceState state, bool isServed, bool isReady, string advice)
+    {
+        var cib = Cluster();
+        cib.SetTransientAttribute(node, node == "1" ? "a" : "b", attribute, "on");
+        var summary = ServiceSummary.Of(Of(cib), []);
+        Assert.Equal((state, isServed, isReady), (summary.State, summary.Served, summary.FailoverReady));
+        Assert.Equal(advice == "" ? [] : [true], summary.Problems.Select(p => p.Advice!.Contains(advice)));
+    }
+
     private static void Says(ClusterOverview overview, string title, string why)
     {
         var finding = Assert.Single(overview.Takeover);

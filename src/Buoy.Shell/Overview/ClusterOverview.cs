@@ -92,11 +92,11 @@ public sealed class ClusterOverview
         _ => $"{Math.Max(0, t.TotalSeconds):0}\u00a0s",
     };
 
-    private string AddressOf(string resource) => (CibEdits.Resource(Facts.Cib, resource) is { } e
+    internal string AddressOf(string resource) => (CibEdits.Resource(Facts.Cib, resource) is { } e
         ? ResourceQueries.Effective(Facts.Cib, e, "param", "ip") : null) ?? resource;
 
     /// <summary>The node that answers, while the CIB names another or none: that lasts until the token.</summary>
-    private string? Unconfirmed(ResourceView r) => Facts.Membership.Serving?.GetValueOrDefault(r.Id) is { } serving
+    internal string? Unconfirmed(ResourceView r) => Facts.Membership.Serving?.GetValueOrDefault(r.Id) is { } serving
         && r is { On.Count: < 2, Disabled: false } && r.On.All(o => o.Node.Name != serving)
         && !Facts.Drains.Any(d => d.Resource == r.Id && d.Answers) ? serving : null;
 
@@ -112,7 +112,8 @@ public sealed class ClusterOverview
             [_, ..] => new(Health.Critical, nodes, $"hold {address} at the same time."),
             _ when Facts.Drains.FirstOrDefault(d => d.Resource == r.Id && d.Answers) is { } former =>
                 new(Health.Warning, former.Node, $"still answers for {address}: no successor is ready."),
-            _ when r.Disabled => new(Health.Warning, "Stopped", $"{address} has target-role=Stopped."),
+            _ when r.Disabled => new(Health.Warning, "Stopped", $"{address} has target-role=Stopped.")
+            { Advice = $"crm resource start {r.Id}" },
             _ => new(Health.Critical, "No node", $"holds {address}. For the reason: buoy explain {r.Id}"),
         };
     }
@@ -123,7 +124,10 @@ public sealed class ClusterOverview
         if (!ring.Quorate)
         {
             yield return new(Facts.Cib.Property("no-quorum-policy") == "ignore" ? Health.Warning : Health.Critical,
-                "No quorum", $"This partition has {ring.TotalVotes} of the {ring.Quorum} votes that it needs.");
+                "No quorum", $"This partition has {ring.TotalVotes} of the {ring.Quorum} votes that it needs.")
+            {
+                Advice = $"Start the missing nodes. If they are off: corosync-quorumtool -e {ring.TotalVotes}",
+            };
         }
 
         if (ring.Witness is { State: not "unused" } w && (w.State != "together" || w.Members.Any(m => !m.Reaches)))
@@ -135,7 +139,8 @@ public sealed class ClusterOverview
         {
             yield return node.Unclean
                 ? new(Health.Critical, $"{node.Name} is lost", "It has not been fenced yet.")
-                : new(Health.Warning, $"{node.Name} is offline", "");
+                { Advice = $"If it is off: crm node clearstate {node.Name}" }
+                : new(Health.Warning, $"{node.Name} is offline", "") { Advice = TakeoverForecast.BringBack(node) };
         }
 
         foreach (var member in ring.Members.Where(static m => m is { Present: true, Local: false }))
@@ -154,17 +159,24 @@ public sealed class ClusterOverview
             .Where(static r => r is { On.Count: 0, Disabled: false } && !IsAddress(r)).Select(static r =>
                 new Finding(Health.Critical, $"{r.Id} is stopped", $"For the reason: buoy explain {r.Id}")),
         .. View.Failures.Select(f => new Finding(Health.Warning, $"{f.Resource} failed on {f.Node}",
-            $"Its {f.Task} failed {Span(Now - f.LastChange)} ago.") { Quote = f.ExitReason }),
+            $"Its {f.Task} failed {Span(Now - f.LastChange)} ago.")
+            { Quote = f.ExitReason, Advice = $"Once the cause is gone: crm resource cleanup {f.Resource}" }),
+        .. ForeignListener.All(Facts.Cib.Root).Select(static l => new Finding(Health.Warning,
+            $"{l.Resource} shares its ports on {l.Node}", "") { Quote = l.Text, Advice = ForeignListener.Advice }),
         .. ReadinessSection.Grouped(Facts.Cib).Where(g => Takeover.All(t => t.Quote != g.First.Reason)).Select(
             static g => new Finding(Health.Warning, g.First is { Kind: Control.NodeLack.Start } n
-                ? $"{n.Node} could not start {n.Resource} now" : g.Title, "") { Quote = g.First.Reason }),
+                ? $"{n.Node} could not start {n.Resource} now" : g.Title, "")
+            { Quote = g.First.Reason, Advice = ReadinessSection.Advice(g.First) }),
         .. (Facts.Membership.Conflicts ?? []).Select(static c => new Finding(Health.Warning,
             "A configuration change lost in a conflict", ConflictSection.Advice) { Quote = ConflictSection.Line(c) }),
         .. ProtectionSection.Lacks(Facts.Membership).Select(static l => new Finding(Health.Warning,
             $"{l.Node} cannot continue connections", "New connections are not protected.") { Quote = l.Lack }),
         .. SharingSection.Files(Facts.Membership, View).GroupBy(static f => f.Node).Select(static g =>
             new Finding(Health.Warning, $"Files differ on {g.Key}", "buoy diff shows how.")
-            { Quote = string.Join(", ", g.Select(static f => f.File)) }),
+            {
+                Quote = string.Join(", ", g.Select(static f => f.File)),
+                Advice = "On the node with the right files: buoy apply",
+            }),
         .. (Facts.Membership.Sharing?.Problems ?? []).Select(static p =>
             new Finding(Health.Warning, $"{p.Resource} is not in step", "") { Quote = $"{p.Node} {p.Text}" }),
         .. TakeoverSection.Delayed(Facts.Membership).Select(t => new Finding(Health.Warning,

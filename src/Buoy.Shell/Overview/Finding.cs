@@ -16,4 +16,7 @@ public sealed record Finding(Health Health, string Title, string Text)
 {
     /// <summary>An agent's own message. It can quote a configuration file, so not every reader gets it.</summary>
     public string? Quote { get; init; }
+
+    /// <summary>What to do, where the text does not say it.</summary>
+    public string? Advice { get; init; }
 }

@@ -23,7 +23,7 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
         var others = view.Nodes.Where(n => n.Name != holder && n.Kind == "cluster").ToList();
         if (Obstacle(holder, others) is { } obstacle)
         {
-            return No(obstacle);
+            return obstacle;
         }
 
         var ring = facts.Membership;
@@ -46,7 +46,8 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
         var stuck = moving.FindAll(r => !starts.Exists(s => s.Id == r.Id));
         if (stuck.Exists(ClusterOverview.IsAddress))
         {
-            return No(Why(cib, stuck, holder));
+            return No(Why(cib, stuck, holder), !quorate && !tie ? "Bring the missing nodes back, or add a witness."
+                : "crm resource clear RESOURCE lifts a ban; crm resource cleanup RESOURCE forgets failures.");
         }
 
         // A node that only cannot serve would pass the floating IP on to a third one.
@@ -56,7 +57,7 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
         if (lacks.Find(l => l.Kind == NodeLack.Start ? starts.Contains((l.Resource, l.Node))
             : !hasFitNode && starts.Exists(s => s.Node == l.Node)) is { } lack)
         {
-            return No($"{ReadinessSection.Title(lack)}.") with { Quote = lack.Reason };
+            return No($"{ReadinessSection.Title(lack)}.", ReadinessSection.Advice(lack)) with { Quote = lack.Reason };
         }
 
         var heirs = starts.Where(s => moving.Exists(r => r.Id == s.Id)).Select(static s => s.Node).Distinct().ToList();
@@ -68,35 +69,43 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
                 $"to take over if {holder} fails");
     }
 
+    public static string BringBack(NodeView node) => !node.Online ? $"On {node.Name}: systemctl start buoy"
+        : $"crm node {(node.Standby ? "online" : "ready")} {node.Name}";
+
     private static bool IsFenceDevice(ResourceView r) => r.Agent.StartsWith("stonith:", StringComparison.Ordinal);
 
-    private static Finding No(string why) => new(Health.Warning, "No node can take over", why);
+    private static Finding No(string why, string advice) =>
+        new(Health.Warning, "No node can take over", why) { Advice = advice };
 
     /// <summary>Reasons that need no scheduler, and the witness, of which the scheduler knows nothing.</summary>
-    private string? Obstacle(string holder, List<NodeView> others)
+    private Finding? Obstacle(string holder, List<NodeView> others)
     {
         if (view.Status.MaintenanceMode)
         {
-            return "The cluster is in maintenance mode.";
+            return No("The cluster is in maintenance mode.", "crm configure property maintenance-mode=false");
         }
 
         if (!others.Exists(static n => n is { Online: true, Standby: false, Maintenance: false }))
         {
-            return others.Count == 0 ? "The cluster has no other node." : string.Join(' ', others.Select(static n =>
-                $"{n.Name} is {(!n.Online ? "offline" : n.Standby ? "in standby" : "in maintenance")}."));
+            var states = others.Select(static n =>
+                $"{n.Name} is {(!n.Online ? "offline" : n.Standby ? "in standby" : "in maintenance")}.");
+            return others.Count == 0 ? No("The cluster has no other node.", "Add one: buoy invite")
+                : No(string.Join(' ', states), BringBack(others[0]));
         }
 
         if (view.Status.FencingEnabled && facts.Cib.Property("stonith-watchdog-timeout") is null or "0"
             && !view.Resources.SelectMany(static r => r.Primitives()).Any(IsFenceDevice))
         {
-            return "stonith-enabled is on, but no fence device is configured.";
+            return No("stonith-enabled is on, but no fence device is configured.",
+                "Configure one, or: crm configure property stonith-enabled=no");
         }
 
         return facts.Membership.Witness is { } witness
             && (witness.State == "together"
                 || (witness.State == "absent" && facts.Cib.Property("quorum-witness-lost") == "stop"))
             && !witness.Members.Any(m => m.Node != holder && m.Reaches)
-            ? $"{others[0].Name} does not reach the witness {witness.Host}." : null;
+            ? No($"{others[0].Name} does not reach the witness {witness.Host}.",
+                "Check the witness, and the network between the two.") : null;
     }
 
     /// <summary>Each resource's reason: one is often stuck only because another is.</summary>

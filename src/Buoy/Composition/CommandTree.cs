@@ -21,6 +21,8 @@ internal static class CommandTree
     /// <summary>In the order of <c>buoy help</c>.</summary>
     public static IReadOnlyList<CommandEntry> All { get; } =
     [
+        new("status [--json]", "say whether clients are served, and whether a failover would work",
+            Status.StatusCommand.Create, (int)Shell.Overview.ServiceState.Unknown),
         new("top", "watch nodes, floating IPs, resources and servers", ViewCommands.Top),
         new("console", "serve the cluster's state as a web page", Web.ConsoleCommand.Create),
         new("history", "list failovers, step by step", ViewCommands.History),
@@ -29,6 +31,8 @@ internal static class CommandTree
         new("metrics", "print the cluster's metrics for Prometheus", MetricsCommand.Create),
         new("check [--files DIR]", "predict the outage of each failure, and warn of risky settings",
             Check.CheckCommand.Create),
+        new("drill [RESOURCE]", "move the floating IP there and back, and report what a client noticed",
+            Drill.DrillCommand.Create, Drill.DrillCommand.NotStarted),
         new("diff", "show how the other nodes' haproxy.cfg and its files differ",
             ApplyCommand.Diff, ApplyCommand.DiffFailed),
         new("apply [--undo]", "validate and load this node's haproxy.cfg and its files on all nodes",

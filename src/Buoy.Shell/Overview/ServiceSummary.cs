@@ -1,0 +1,149 @@
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Shell.Status;
+using Buoy.Shell.Top;
+
+namespace Buoy.Shell.Overview;
+
+/// <summary>The exit codes of a Nagios plugin.</summary>
+public enum ServiceState
+{
+    Ok,
+    Warning,
+    Critical,
+    Unknown,
+}
+
+/// <param name="Nodes">The nodes that have it now.</param>
+public sealed record FloatingIpSummary(string Resource, string Address, IReadOnlyList<string> Nodes);
+
+/// <param name="Advice">What to do; null: the text says it.</param>
+public sealed record ServiceProblem(ServiceState State, string Text, string? Advice);
+
+/// <summary>What <c>buoy status</c> reports. Its JSON has these properties, so they are never renamed.</summary>
+public sealed record ServiceSummary(ServiceState State, string Summary)
+{
+    /// <summary>Null: unknown.</summary>
+    public bool? Served { get; init; }
+
+    /// <summary>Null: unknown.</summary>
+    public bool? FailoverReady { get; init; }
+
+    public IReadOnlyList<FloatingIpSummary> FloatingIps { get; init; } = [];
+
+    public IReadOnlyList<string> Failover { get; init; } = [];
+
+    public IReadOnlyDictionary<string, string> Nodes { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>As this node's balancer sees them; null: it has none, or the caller may not ask it.</summary>
+    public int? ServersUp { get; init; }
+
+    public int? Servers { get; init; }
+
+    public int DrainingConnections { get; init; }
+
+    public string? LastEvent { get; init; }
+
+    /// <summary>The worst first.</summary>
+    public IReadOnlyList<ServiceProblem> Problems { get; init; } = [];
+
+    /// <param name="rows">The statistics of this node's balancer.</param>
+    public static ServiceSummary Of(ClusterOverview o, IReadOnlyList<ServerRow> rows)
+    {
+        var configured = new CibResources(o.Facts.Cib.Root);
+        List<FloatingIpSummary> ips = [.. o.Resources.Where(ClusterOverview.IsAddress)
+            .GroupBy(static r => r.Id.Split(':')[0]).Select(g =>
+                new FloatingIpSummary(g.Key, o.AddressOf(g.Key), [.. g.SelectMany(r => Owners(o, r)).Distinct()]))];
+        List<string> active = [.. ips.SelectMany(static ip => ip.Nodes).Distinct()];
+        bool isActive = active.Contains(o.Facts.Membership.NodeName);
+        var servers = rows.Where(static r => r.IsServer).ToList();
+
+        // A clone's stopped instance is no outage while another instance has the address.
+        var addresses = o.Resources.Where(ClusterOverview.IsAddress).Zip(o.Addresses)
+            .Where(a => a.Second.Health > Health.Good && !(configured.Find(a.First.Id.Split(':')[0]) is
+                { IsSharedFloatingIp: true } shared && ips.Exists(i => i.Resource == shared.Id && i.Nodes.Count > 0)))
+            .Select(static a => Problem(a.Second with { Title = "", Text = char.IsLower(a.Second.Text[0])
+                ? $"{a.Second.Title} {a.Second.Text}" : a.Second.Text })).ToList();
+        List<ServiceProblem> outages = [.. Outages(o, configured, active, isActive ? rows : [])];
+        bool isServed = active.Count > 0 && addresses.Concat(outages).All(static p => p.State < ServiceState.Critical);
+        bool isReady = active.Count > 0 && o.Takeover.All(static t => t.Health <= Health.Good);
+        List<ServiceProblem> problems = [.. addresses, .. outages];
+        problems.AddRange(o.Takeover.Where(static t => t.Health > Health.Good).Select(Problem));
+        problems.AddRange([.. o.Problems.Select(Problem).Where(p => !problems.Exists(known =>
+            known.Text.Contains(p.Text, StringComparison.Ordinal)))]);
+        if (isActive && isServed && servers.FindAll(IsDown) is [var first, ..] down)
+        {
+            problems.Add(new(ServiceState.Warning, $"Server {first.Proxy}/{first.Name} is down ({first.Check})"
+                + (down.Count > 1 ? $", and {down.Count - 1} more." : "."), "buoy top lists all servers."));
+        }
+
+        if (ips.Count == 0)
+        {
+            problems.Add(new(ServiceState.Warning, "The cluster has no IPaddr2 resource.",
+                "crm configure primitive address IPaddr2 params ip=ADDRESS"));
+        }
+
+        var state = ips.Count > 0 && !isServed ? ServiceState.Critical
+            : problems.Select(static p => p.State).DefaultIfEmpty().Max();
+        string summary = ips.Count == 0 ? "no floating IP is configured"
+            : active.Count == 0 ? "clients are not served"
+            : !isServed ? $"some or all clients are not served; active: {string.Join(" and ", active)}"
+            : $"clients are served by {string.Join(" and ", active)}, "
+                + (!isReady ? "but a failover would not work now"
+                    : o.Files?.Health == Health.Warning ? "but a failover would change the service"
+                    : "and a failover would work");
+        return new ServiceSummary(state, summary)
+        {
+            Served = isServed, FailoverReady = isReady, FloatingIps = ips,
+            Failover = [.. o.Takeover.Select(static t => t.Health == Health.Good ? $"{t.Title} {t.Text}" : t.Title)],
+            Nodes = o.View.Nodes.DistinctBy(static n => n.Name).ToDictionary(static n => n.Name, static n =>
+                !n.Online ? "offline" : n.Standby ? "standby" : n.Maintenance ? "maintenance" : "online"),
+            Servers = servers.Count > 0 ? servers.Count : null,
+            ServersUp = servers.Count > 0 ? servers.Count(static s => s.State is ['U', 'P', ..] or "no check") : null,
+            DrainingConnections = o.Facts.Drains.Sum(static d => d.Connections),
+            LastEvent = o.Facts.Failovers is [.., var last] ? Plain($"{o.LastEvent.Title}: {last.Cause}") : null,
+            Problems = [.. problems.Distinct().OrderByDescending(static p => p.State)],
+        };
+    }
+
+    private static IEnumerable<string> Owners(ClusterOverview o, ResourceView address) =>
+        o.Unconfirmed(address) is { } early ? [early]
+            : address.On.Where(static on => on.Node.Online).Select(static on => on.Node.Name);
+
+    /// <summary>Why a node that has the floating IP still does not serve.</summary>
+    private static IEnumerable<ServiceProblem> Outages(
+        ClusterOverview o, CibResources configured, List<string> active, IReadOnlyList<ServerRow> rows)
+    {
+        var lacks = NodeLack.All(o.Facts.Cib.Root)
+            .Where(l => active.Contains(l.Node) && l.Kind is "servers" or "port" or "carrier").ToList();
+        return
+        [
+            .. from r in o.Resources
+               group r by configured.Find(r.Id.Split(':')[0]) into instances
+               where instances.Key is { IsBalancer: true } or { IsBalancerService: true }
+                   && instances.All(static r => r.On.Count == 0 || r.Failed)
+               select instances.First().Disabled
+                   ? new ServiceProblem(ServiceState.Critical, $"{instances.Key.Id} has target-role=Stopped.",
+                       $"crm resource start {instances.Key.Id}")
+                   : Problem(new(Health.Critical, $"{instances.Key.Id} is stopped",
+                       $"For the reason: buoy explain {instances.Key.Id}")),
+            .. lacks.Select(static l => Problem(new(Health.Critical, ReadinessSection.Title(l), "")
+            {
+                Quote = l.Reason, Advice = l.Kind == "servers" ? CheckServers : ReadinessSection.Advice(l),
+            })),
+            .. rows.Where(r => lacks.Count == 0 && r.Name == "BACKEND" && IsDown(r)).Select(static r =>
+                new ServiceProblem(ServiceState.Critical, $"Backend {r.Proxy} has no server up.", CheckServers)),
+        ];
+    }
+
+    private const string CheckServers = "Check the servers and the way to them; buoy top has each check's result.";
+
+    private static bool IsDown(ServerRow row) => row.State.StartsWith("DOWN", StringComparison.Ordinal);
+
+    private static ServiceProblem Problem(Finding f) => new(
+        f.Health == Health.Critical ? ServiceState.Critical : ServiceState.Warning,
+        Plain($"{(f.Title == "" ? "" : f.Title + ".")} {f.Text}".Trim() + (f.Quote is [_, ..] ? $" ({f.Quote})" : "")),
+        f.Advice);
+
+    private static string Plain(string text) => text.Replace('\u00a0', ' ').ReplaceLineEndings(" ");
+}

@@ -1,0 +1,139 @@
+using System.CommandLine;
+using System.Net;
+using System.Runtime.InteropServices;
+using Buoy.Cib;
+using Buoy.Shell.Cluster;
+using Buoy.Shell.Metrics;
+
+namespace Buoy.Drill;
+
+/// <summary><c>buoy drill</c>: its command line, its question and its report.</summary>
+internal static class DrillCommand
+{
+    public const int NotPassed = 1, NotStarted = 2;
+
+    private static readonly PosixSignal[] Interruptions =
+        [PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP, PosixSignal.SIGQUIT];
+
+    public static Command Create()
+    {
+        var resource = new Argument<string?>("resource")
+        {
+            Description = "the floating IP or its resource (default: the first)", Arity = ArgumentArity.ZeroOrOne,
+        };
+        var yes = new Option<bool>("--yes", "-y") { Description = "do not ask" };
+        var ports = new Option<ushort[]>("--port")
+        {
+            Description = "also probe this TCP port of another service; may be repeated", HelpName = "PORT",
+        };
+        var timeout = new Option<ushort>("--timeout")
+        {
+            Description = "time limit of each move", HelpName = "SECONDS", DefaultValueFactory = static _ => 60,
+        };
+        var root = new Command("drill", "Moves a floating IP to another node and back, probes every frontend "
+            + "meanwhile, and reports what a client noticed. The exit status is 0 if it passed, 1 if not, and 2 if "
+            + "it did not start.") { resource, yes, ports, timeout };
+        root.SetAction(p => Run(p.GetValue(resource), p.GetValue(yes), p.GetValue(ports) ?? [], p.GetValue(timeout)));
+        return root;
+    }
+
+    private static int Run(string? resource, bool isConfirmed, ushort[] ports, int seconds)
+    {
+        using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(30));
+        bool hasStarted = false;
+        try
+        {
+            var plan = seconds > 0 ? DrillPlan.Make(ClusterFacts.Ask(daemon), resource)
+                : throw DrillPlan.Refusal("--timeout is 0, expected at least 1");
+            Say($"The drill moves {plan.Ip.Address} from {plan.From} to {plan.To} and back.");
+            Say($"Resources that move or restart: {string.Join(", ", plan.Stopped)}");
+            var probes = Prepare(plan, ports);
+            if (!isConfirmed && !Confirm())
+            {
+                throw DrillPlan.Refusal("it was not confirmed (--yes does that)");
+            }
+
+            // The question may have been open for long.
+            var present = DrillPlan.Make(ClusterFacts.Ask(daemon), plan.Ip.Resource);
+            if ((present.From, present.To) != (plan.From, plan.To) || !present.Stopped.SequenceEqual(plan.Stopped))
+            {
+                throw DrillPlan.Refusal("the cluster has changed meanwhile");
+            }
+
+            hasStarted = true;
+            var run = new DrillRun(daemon, present, probes, TimeSpan.FromSeconds(seconds), Say);
+            return Report(probes, Perform(run, probes));
+        }
+        catch (CibException e)
+        {
+            Console.Error.WriteLine($"buoy drill: {(hasStarted ? "" : "not started: ")}{ControlConnection.Explain(e)}");
+            return hasStarted ? NotPassed : NotStarted;
+        }
+    }
+
+    private static List<ProbeSeries> Prepare(DrillPlan plan, ushort[] ports)
+    {
+        List<ProbeSeries> probes = [.. plan.Frontends()
+            .Concat(ports.Select(port => new Frontend("port", new IPEndPoint(IPAddress.Parse(plan.Ip.Address), port))))
+            .DistinctBy(static f => f.At)
+            .Select(f => new ProbeSeries(f, plan.AddressOf(plan.Facts.Membership.NodeName)))];
+        Task.WaitAll(probes.Select(static p => p.Calibrate()));
+        Say("Each frontend gets up to 20 connections a second from this node. At present:");
+        probes.ForEach(static p => Say($"  {Label(p)}: {p.Before.Text}"
+            + (p.Before.Reach == Reach.Nothing ? " (left out)" : "")));
+        return probes.FindAll(static p => p.Before.Reach > Reach.Nothing) is [_, ..] usable ? usable
+            : throw DrillPlan.Refusal($"this node reaches no frontend on {plan.Ip.Address}; --port names a service");
+    }
+
+    private static bool Confirm()
+    {
+        Console.Write("Start? [y/N] ");
+        return Console.ReadLine()?.Trim().ToLowerInvariant() is "y" or "yes";
+    }
+
+    private static List<string> Perform(DrillRun run, List<ProbeSeries> probes)
+    {
+        using CancellationTokenSource interrupted = new(), done = new();
+        var handlers = Array.ConvertAll(Interruptions, signal => PosixSignalRegistration.Create(signal, context =>
+        {
+            context.Cancel = true;
+            interrupted.Cancel();
+        }));
+        var probing = probes.ConvertAll(p => p.Run(done.Token));
+        try
+        {
+            return run.Run(interrupted.Token);
+        }
+        finally
+        {
+            done.Cancel();
+            Task.WaitAll(probing);
+            Array.ForEach(handlers, static h => h.Dispose());
+        }
+    }
+
+    private static int Report(List<ProbeSeries> probes, List<string> faults)
+    {
+        int width = probes.Max(static p => Label(p).Length), failed = probes.Sum(static p => p.Failed);
+        Say($"\n{"frontend".PadRight(width)}  probes  failed  longest wait");
+        probes.ForEach(p => Say(
+            $"{Label(p).PadRight(width)}  {p.Count,6}  {p.Failed,6}  {p.LongestWaitMs,9} ms  {p.FirstFailure}"));
+        faults.AddRange(failed > 0 ? [$"{failed} of the probes failed"] : []);
+        Say(faults.Count == 0 ? "\nPassed: no probe failed." : $"\nNot passed: {string.Join("; ", faults)}.");
+        return faults.Count == 0 ? 0 : NotPassed;
+    }
+
+    private static string Label(ProbeSeries p) => $"{p.Frontend.Name} {p.Frontend.At}";
+
+    private static void Say(string line)
+    {
+        try
+        {
+            Console.WriteLine(line.TrimEnd());
+        }
+        catch (IOException)
+        {
+            // The terminal is gone, and the floating IP must still move back.
+        }
+    }
+}

@@ -1,0 +1,85 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Linux;
+using Buoy.Shell.Cluster;
+
+namespace Buoy.Drill;
+
+/// <summary>
+/// The location constraint of a drill. It is a preference and no ban, so a failover stays possible. If the drill is
+/// killed, a helper process deletes it. If the whole node dies, it expires.
+/// </summary>
+internal sealed class DrillConstraint(ControlConnection daemon, string resource, TimeSpan lifetime) : IDisposable
+{
+    public const string Id = "buoy-drill";
+    private const string Reference = $"<rsc_location id=\"{Id}\"/>";
+    private static readonly CibOperation Delete = new(CibOperationKind.Delete, "constraints", Xml: Reference);
+    private Process? _helper;
+
+    /// <summary>Whether another drill's constraint is in force.</summary>
+    public static bool IsIn(CibDocument cib) => cib.Root.Descendants("date_expression").Any(static e =>
+        (string?)e.Attribute("id") == $"{Id}-end" && DateTimeOffset.TryParse(
+            (string?)e.Attribute("end"), CultureInfo.InvariantCulture, out var end) && end > DateTimeOffset.Now);
+
+    public static CibOperation[] Preferring(string resource, string node, TimeSpan lifetime)
+    {
+        static XElement Element(string name, params (string Name, string Value)[] attributes) =>
+            new(name, attributes.Select(static a => new XAttribute(a.Name, a.Value)));
+        var location = Element("rsc_location", ("id", Id), ("rsc", resource));
+        var rule = Element("rule", ("id", $"{Id}-rule"), ("score", "INFINITY"));
+        rule.Add(
+            Element("expression", ("id", $"{Id}-node"), ("attribute", "#uname"), ("operation", "eq"), ("value", node)),
+            Element("date_expression", ("id", $"{Id}-end"), ("operation", "lt"),
+                ("end", $"{DateTimeOffset.UtcNow + lifetime:u}")));
+        location.Add(rule);
+        return [Delete, new(CibOperationKind.Create, "constraints", Xml: CibText.Compact(location))];
+    }
+
+    /// <param name="expected">Fails if the configuration is no longer this one, so two drills cannot begin.</param>
+    public void Prefer(string node, CibVersion? expected = null)
+    {
+        // Its standard input closes when this process exits, however that happens.
+        _helper ??= Process.Start(new ProcessStartInfo("/bin/sh",
+        [
+            "-c", "trap '' INT QUIT HUP TERM; read -r done || exec \"$@\"", "sh",
+            OwnProgram.Path, "cibadmin", "--delete", "--scope", "constraints", "--xml-text", Reference,
+        ]) { RedirectStandardInput = true });
+        try
+        {
+            new LiveCibSource(daemon).Apply(Preferring(resource, node, lifetime), expected, Id);
+        }
+        catch (CibException e) when (e.Status == Control.ControlStatus.OldData)
+        {
+            Dismiss();
+            throw;
+        }
+    }
+
+    public void Dispose()
+    {
+        if (_helper is null)
+        {
+            return;
+        }
+
+        try
+        {
+            new LiveCibSource(daemon).Apply([Delete], null, Id);
+            Dismiss();
+        }
+        catch (CibException e)
+        {
+            throw new CibException(e.Status, $"cannot delete the constraint ({e.Message}). It expires within "
+                + $"{lifetime.TotalSeconds:0} s; on any node: crm configure delete {Id}");
+        }
+    }
+
+    private void Dismiss()
+    {
+        _helper!.StandardInput.WriteLine();
+        _helper.Dispose();
+        _helper = null;
+    }
+}

@@ -1,0 +1,94 @@
+using System.Net;
+using Buoy.Agents;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Loading;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Linux;
+using Buoy.Scheduler;
+using Buoy.Shell.Metrics;
+using Buoy.Shell.Overview;
+
+namespace Buoy.Drill;
+
+/// <summary>What a drill will move, and where to.</summary>
+/// <param name="Stopped">The resources that the move stops, to start them elsewhere or again.</param>
+internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, string To, IReadOnlyList<string> Stopped)
+{
+    public string From => Ip.Nodes[0];
+
+    /// <exception cref="CibException">A drill would be unsafe or would prove nothing.</exception>
+    public static DrillPlan Make(ClusterFacts facts, string? resource)
+    {
+        var overview = new ClusterOverview(facts, DateTimeOffset.Now);
+        var summary = ServiceSummary.Of(overview, []);
+        if (summary is not { Served: true, FailoverReady: true } || overview.Files?.Health == Health.Warning
+            || ForeignListener.All(facts.Cib.Root).Any())
+        {
+            throw Refusal($"the cluster is not fit for it\n\n{string.Join('\n', Status.StatusCommand.Lines(summary))}");
+        }
+
+        if (DrillConstraint.IsIn(facts.Cib))
+        {
+            throw Refusal($"another drill is under way (constraint {DrillConstraint.Id})");
+        }
+
+        var movable = summary.FloatingIps.Where(static ip => ip.Nodes.Count == 1).ToList();
+        var chosen = movable.Find(ip => resource is null || resource == ip.Resource || resource == ip.Address)
+            ?? throw Refusal($"found {resource ?? "none"}, expected a floating IP that runs on one node"
+                + string.Concat(movable.Select(static (ip, i) => $"{(i == 0 ? ':' : ',')} {ip.Resource}")));
+        var unfit = NodeLack.All(facts.Cib.Root).Where(static l => l.PreventsTakeover).Select(static l => l.Node);
+        foreach (string node in summary.Nodes.Keys.Except([.. chosen.Nodes, .. unfit])
+            .OrderBy(n => n != facts.Membership.NodeName))
+        {
+            var cib = facts.Cib.Clone();
+            cib.Apply(DrillConstraint.Preferring(chosen.Resource, node, TimeSpan.FromHours(1)));
+            var actions = Scheduler.Scheduler.Compute(cib.Root, overview.Now, PosixRegex.Match).Synapses
+                .Select(static s => s.Action).Where(static a => a.Kind == ActionKind.Resource)
+                .ToLookup(static a => a.Task, static a => (a.Resource!.Id, a.Node));
+            List<string> stopped = [.. actions["stop"].Select(static a => a.Id).Distinct()];
+            if (actions["start"].Contains((chosen.Resource, node))
+                && !stopped.Except(actions["start"].Select(static a => a.Id)).Any())
+            {
+                return new DrillPlan(facts, chosen, node, stopped);
+            }
+        }
+
+        throw Refusal($"constraints keep {chosen.Resource} on {chosen.Nodes[0]}: buoy explain {chosen.Resource}");
+    }
+
+    public static CibException Refusal(string why) => new(ControlStatus.Error, why);
+
+    /// <summary>A node's own address in the floating IP's family.</summary>
+    public IPAddress? AddressOf(string node) => Facts.Membership.Members.Where(m => m.Name == node)
+        .SelectMany(static m => m.Addresses).Select(static a => IPAddress.TryParse(a, out var ip) ? ip : null)
+        .FirstOrDefault(ip => ip?.AddressFamily == IPAddress.Parse(Ip.Address).AddressFamily);
+
+    /// <summary>The frontends on the addresses that move. Of a range of ports, the first stands for all.</summary>
+    public IEnumerable<Frontend> Frontends()
+    {
+        var resources = new CibResources(Facts.Cib.Root).Primitives;
+        var own = IPAddress.Parse(Ip.Address);
+        List<IPAddress> moving = [own, .. resources.Where(r => Stopped.Contains(r.Id))
+            .SelectMany(static r => r.Addresses).Where(static a => IPAddress.IsValid(a)).Select(IPAddress.Parse)];
+        var sets = resources.Where(static r => r.IsBalancer)
+            .Select(static r =>
+                BalancerSetup.ArgumentsOf(r.Value("conffile") ?? Setup.NodeFiles.Balancer, r.Value("extraconf")))
+            .Select(static words => words.Skip(1).Where((_, i) => words[i] == "-f").ToList())
+            .DefaultIfEmpty(Migrate.InstalledStack.BalancerFiles());
+        return from files in sets
+               where Path.Exists(files[0])
+               let config = ConfigurationLoader.Load(files).Config
+                   ?? throw Refusal($"cannot read the frontends: haproxy -c -f {files[0]} says why")
+               from proxy in config.Proxies
+               where !proxy.Disabled
+               from bind in proxy.Binds.Where(static b => b.EndPoint is not null).DistinctBy(static b => b.Text)
+               let bound = bind.EndPoint!.Address
+               let address = moving.Find(a => a.Equals(bound)
+                   || (a.AddressFamily == bound.AddressFamily ? bound.GetAddressBytes().All(static b => b == 0)
+                       : bound.Equals(IPAddress.IPv6Any) && bind.V6Only != true))
+               where address is not null
+               select new Frontend(proxy.Name, new IPEndPoint(address, bind.EndPoint!.Port),
+                   proxy.Mode == ProxyMode.Http, bind.Tls is not null, bind.AcceptProxy);
+    }
+}

@@ -1,0 +1,102 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+
+namespace Buoy.Drill;
+
+/// <summary>How far a probe got, the worst first.</summary>
+internal enum Reach
+{
+    Nothing,
+    Connection,
+    ServerError,
+    Service,
+}
+
+/// <summary>A port that clients use, and how to probe it.</summary>
+internal sealed record Frontend(
+    string Name, IPEndPoint At, bool IsHttp = false, bool IsTls = false, bool NeedsProxyLine = false)
+{
+    /// <summary>Enough for one repeated SYN.</summary>
+    private const int PatienceMs = 2500;
+
+    /// <summary>A TCP proxy without a server closes at once, so a connection that stays open so long has one.</summary>
+    private const int OpenMs = 50;
+
+    /// <summary>One request on a new connection.</summary>
+    /// <param name="source">Null: the kernel chooses.</param>
+    public async Task<(Reach Reach, string Text)> Probe(IPAddress? source)
+    {
+        using var limit = new CancellationTokenSource(PatienceMs);
+        using var socket = new Socket(At.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        var reach = Reach.Nothing;
+        try
+        {
+            if (source?.AddressFamily == At.AddressFamily)
+            {
+                socket.Bind(new IPEndPoint(source, 0));
+            }
+
+            await socket.ConnectAsync(At, limit.Token);
+            reach = Reach.Connection;
+            await using var plain = new NetworkStream(socket);
+            if (NeedsProxyLine)
+            {
+                await plain.WriteAsync("PROXY UNKNOWN\r\n"u8.ToArray(), limit.Token);
+            }
+
+            await using Stream stream = IsTls ? new SslStream(plain) : plain;
+            if (stream is SslStream tls)
+            {
+                await tls.AuthenticateAsClientAsync(AnyCertificate(), limit.Token);
+            }
+
+            return IsHttp ? await Request(stream, limit.Token) : await StayOpen(stream);
+        }
+        catch (Exception e) when (e is SocketException or IOException or AuthenticationException
+            or OperationCanceledException)
+        {
+            return (reach, e is OperationCanceledException ? "timed out" : e.GetBaseException().Message);
+        }
+    }
+
+    /// <summary>A probe sends nothing secret, and knows no name that the certificate should have.</summary>
+    private static SslClientAuthenticationOptions AnyCertificate() => new()
+    {
+        TargetHost = "",
+        RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate is not null,
+        CertificateChainPolicy = new()
+        {
+            DisableCertificateDownloads = true, RevocationMode = X509RevocationMode.NoCheck,
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+        },
+    };
+
+    private static async Task<(Reach, string)> StayOpen(Stream stream)
+    {
+        using var wait = new CancellationTokenSource(OpenMs);
+        try
+        {
+            return await stream.ReadAsync(new byte[1], wait.Token) > 0 ? (Reach.Service, "connected")
+                : (Reach.Connection, "closed at once");
+        }
+        catch (OperationCanceledException)
+        {
+            return (Reach.Service, "connected");
+        }
+    }
+
+    private async Task<(Reach, string)> Request(Stream stream, CancellationToken limit)
+    {
+        await stream.WriteAsync(Encoding.ASCII.GetBytes(
+            $"HEAD / HTTP/1.1\r\nHost: {At}\r\nUser-Agent: buoy-drill\r\nConnection: close\r\n\r\n"), limit);
+        using var reader = new StreamReader(stream, Encoding.ASCII);
+        string? line = await reader.ReadLineAsync(limit);
+        return line?.Split(' ') is [_, var code, ..] && int.TryParse(code, out int status)
+            ? (status < 500 ? Reach.Service : Reach.ServerError, $"HTTP {status}")
+            : (Reach.Connection, "no HTTP response");
+    }
+}

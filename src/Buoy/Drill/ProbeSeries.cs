@@ -1,0 +1,73 @@
+using System.Diagnostics;
+using System.Net;
+using Buoy.Linux;
+
+namespace Buoy.Drill;
+
+/// <summary>Probes one frontend again and again. A probe fails if it gets less far than before the drill.</summary>
+/// <param name="own">This node's own address.</param>
+internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
+{
+    private const int PauseMs = 50, BaselineProbes = 3;
+    private int _count, _failed, _streak;
+
+    public Frontend Frontend => frontend;
+
+    public (Reach Reach, string Text) Before { get; private set; } = (Reach.Service, "");
+
+    public int Count => Volatile.Read(ref _count);
+
+    public int Failed => Volatile.Read(ref _failed);
+
+    /// <summary>Successes in a row; negative: failures in a row.</summary>
+    public int Streak => Volatile.Read(ref _streak);
+
+    /// <summary>The longest time from a request to the next good response.</summary>
+    public long LongestWaitMs { get; private set; }
+
+    public string? FirstFailure { get; private set; }
+
+    /// <summary>This node has the address, so a probe does not leave it.</summary>
+    public bool IsLocal => UdpAddress.Parse($"{frontend.At.Address}") is { } address
+        && UdpInterfaces.List().Any(i => i.Address.IsSame(address));
+
+    public async Task Calibrate()
+    {
+        for (int i = 0; i < BaselineProbes && Before.Reach > Reach.Nothing; i++)
+        {
+            var result = await Probe();
+            Before = result.Reach <= Before.Reach ? result : Before;
+        }
+    }
+
+    public async Task<bool> RespondsAt(IPAddress node) =>
+        (await (frontend with { At = new(node, frontend.At.Port) }).Probe(null)).Reach >= Before.Reach;
+
+    public async Task Run(CancellationToken end)
+    {
+        var waiting = new Stopwatch();
+        while (!end.IsCancellationRequested)
+        {
+            waiting.Start();
+            var (reach, text) = await Probe();
+            LongestWaitMs = Math.Max(LongestWaitMs, waiting.ElapsedMilliseconds);
+            if (reach >= Before.Reach)
+            {
+                waiting.Reset();
+                _streak = Math.Max(_streak, 0) + 1;
+            }
+            else
+            {
+                FirstFailure ??= text;
+                _streak = Math.Min(_streak, 0) - 1;
+                _failed++;
+            }
+
+            Interlocked.Increment(ref _count);
+            await Task.Delay(PauseMs, CancellationToken.None);
+        }
+    }
+
+    /// <summary>The kernel would choose the floating IP as the source, and that is about to go.</summary>
+    private Task<(Reach Reach, string Text)> Probe() => frontend.Probe(IsLocal ? own : null);
+}

@@ -1,0 +1,94 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Buoy.Cib;
+using Buoy.Shell.Cluster;
+using Buoy.Shell.Metrics;
+using Buoy.Shell.Overview;
+using Buoy.Shell.Top;
+
+namespace Buoy.Status;
+
+/// <summary><c>buoy status</c>. Its first line and its exit status are those of a Nagios plugin.</summary>
+internal static class StatusCommand
+{
+    /// <summary>So many lines of each kind fit one screen.</summary>
+    private const int MostRows = 3, MostProblems = 5;
+
+    public static Command Create()
+    {
+        var json = new Option<bool>("--json") { Description = "print everything as JSON" };
+        var root = new Command("status", "Says whether clients are served, by which node, whether a failover would "
+            + "work now, and what to do if not. The exit status is 0 (OK), 1 (warning), 2 (critical) or 3 (unknown).")
+        {
+            json,
+        };
+        root.SetAction(p =>
+        {
+            var summary = Ask();
+            Console.WriteLine(p.GetValue(json) ? JsonSerializer.Serialize(summary, SummaryJson.Default.ServiceSummary)
+                : string.Join('\n', Lines(summary)));
+            return (int)summary.State;
+        });
+        return root;
+    }
+
+    public static IEnumerable<string> Lines(ServiceSummary s)
+    {
+        yield return $"{s.State.ToString().ToUpperInvariant()}: {s.Summary}";
+        if (s.State == ServiceState.Unknown)
+        {
+            yield break;
+        }
+
+        (string Label, IEnumerable<string> Values)[] rows =
+        [
+            ("Floating IP", s.FloatingIps.GroupBy(static ip => string.Join(" and ", ip.Nodes.DefaultIfEmpty("no node")))
+                .Select(static g => $"{string.Join(", ", Few(g.Select(static ip => ip.Address)))} on {g.Key}")),
+            ("Failover", s.Failover),
+            ("Nodes", [string.Join("; ", s.Nodes.GroupBy(static n => n.Value, static n => n.Key)
+                .Select(static g => $"{string.Join(", ", Few(g))} {g.Key}"))]),
+            ("Servers", s.Servers is null ? [] : [$"{s.ServersUp} of {s.Servers} up, seen from this node"]),
+            ("Draining", s.DrainingConnections == 0 ? [] : [$"{s.DrainingConnections} connections (buoy drain)"]),
+            ("Last event", s.LastEvent is null ? [] : [s.LastEvent]),
+        ];
+        yield return "";
+        foreach (string row in rows.SelectMany(r => Few(r.Values).Select((v, i) => $"{(i > 0 ? "" : r.Label),-13}{v}")))
+        {
+            yield return row;
+        }
+
+        foreach (var (i, problem) in s.Problems.Take(MostProblems).Index())
+        {
+            yield return $"{(i == 0 ? "\n" : "")}{problem.State,-13}{problem.Text}"
+                + (problem.Advice is null ? "" : $"\n{"  To do",-13}{problem.Advice}");
+        }
+
+        if (s.Problems.Count > MostProblems)
+        {
+            yield return $"and {s.Problems.Count - MostProblems} more problems: buoy status --json";
+        }
+    }
+
+    private static IEnumerable<string> Few(IEnumerable<string> values) => values.ToList() is var all
+        && all.Count > MostRows ? [.. all.Take(MostRows - 1), $"and {all.Count - MostRows + 1} more"] : all;
+
+    private static ServiceSummary Ask()
+    {
+        using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(5));
+        try
+        {
+            var facts = ClusterFacts.Ask(daemon);
+            return ServiceSummary.Of(new ClusterOverview(facts, DateTimeOffset.Now), BalancerState.AskAll(facts.Cib));
+        }
+        catch (CibException e)
+        {
+            return new ServiceSummary(ServiceState.Unknown, ControlConnection.Explain(e));
+        }
+    }
+}
+
+[JsonSourceGenerationOptions(
+    WriteIndented = true, UseStringEnumConverter = true, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
+[JsonSerializable(typeof(ServiceSummary))]
+internal sealed partial class SummaryJson : JsonSerializerContext;

@@ -1,0 +1,55 @@
+using Buoy.Composition;
+using Buoy.Lab;
+
+namespace Buoy.LabTests;
+
+/// <summary>What holds for each of Buoy's own commands.</summary>
+public sealed class CommandTreeTests
+{
+    /// <summary>The exit status without a daemon.</summary>
+    private static readonly Dictionary<string, int> Clients = new()
+    {
+        ["status"] = 3, ["top"] = 102, ["history"] = 1, ["explain"] = 66, ["drill"] = 2, ["diff"] = 2, ["apply"] = 1,
+        ["reload"] = 102, ["drain"] = 102,
+    };
+
+    /// <summary>These work without a daemon. A new command must be in one of the two lists.</summary>
+    private static readonly string[] Independent =
+    [
+        "console", "metrics", "check", "init", "invite", "join", "migrate", "cloud-init", "install", "uninstall",
+        "cluster", "witness", "demo", "help", "kubernetes",
+    ];
+
+    public static TheoryData<string> Names => [.. CommandTree.All.Select(static e => e.Name).Where(CommandTree.Has)];
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void Command_HasHelpAndCompletion_AndNamesAnUnknownOptionOrAMissingDaemon(string name)
+    {
+        Assert.Contains($"buoy {name}", Run("help", name).Require("help").Output);
+        Assert.StartsWith("--help\t", Run("complete", $"buoy {name} --hel").Output);
+
+        var wrong = Run(name, "--nonsense");
+        int usage = name switch { "explain" or "help" => 64, "status" => 3, "diff" or "drill" => 2, _ => 1 };
+        Assert.Equal((usage, ""), (wrong.Status, wrong.Output));
+        Assert.StartsWith($"buoy {name}: unknown option '--nonsense'", wrong.Errors);
+
+        if (!Independent.Contains(name))
+        {
+            // Nagios reads only standard output.
+            var alone = Run(name == "explain" ? [name, "address"] : [name]);
+            Assert.Equal(Clients[name], alone.Status);
+            Assert.Contains("to start it: systemctl start buoy", name == "status" ? alone.Output : alone.Errors);
+        }
+    }
+
+    [Theory]
+    [InlineData("buoy cluster --engine c", "corosync\n")]
+    [InlineData("buoy help dri", "drill\n")]
+    [InlineData("buoy migrate ", "")]
+    public void Completion_KnowsValues_AndLeavesFilesToTheShell(string line, string offered) =>
+        Assert.Equal(offered, Run("complete", line).Output);
+
+    private static LabResult Run(params string[] words) =>
+        LabProcess.Run(["env", "BUOY_RUN=/nonexistent", LabCluster.Binary(), .. words]);
+}
