@@ -55,9 +55,10 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
             Resolved = () =>
             {
                 // Not at the next check: a ring can form before it, and would stop everything for lack of quorum.
-                if (Running is not null)
+                if (Running is { } parts)
                 {
                     UpdateDeafness();
+                    parts.Totem.Links.Poll();
                 }
             },
         };
