@@ -11,14 +11,14 @@ namespace Buoy.Drill;
 internal sealed class DrillRun(
     ControlConnection daemon, DrillPlan plan, List<ProbeSeries> probes, TimeSpan limit, Action<string> say)
 {
-    private const int PollMs = 100, ProbesAtRest = 15, FailedInARow = 2;
+    private const int PollMs = 100, DrainMs = 4000, ProbesAtRest = 15, FailedInARow = 2;
 
     /// <summary>What went wrong on the two ways.</summary>
     public List<string> Run(CancellationToken interrupted)
     {
         using var constraint = new DrillConstraint(daemon, plan.Ip.Resource, limit + TimeSpan.FromMinutes(1));
         constraint.Prefer(plan.To, plan.Facts.Cib.Version);
-        string? there = Arrive(plan.To, interrupted) ?? ProveTarget();
+        string? there = Arrive(plan.To, interrupted);
         constraint.Prefer(plan.From);
         return [.. new[] { there, Arrive(plan.From, CancellationToken.None) }.OfType<string>()];
     }
@@ -38,6 +38,11 @@ internal sealed class DrillRun(
                 }
 
                 say($"{node} has {plan.Ip.Address} after {clock.Elapsed.TotalSeconds:0.0} s");
+                if (node != plan.Facts.Membership.NodeName && ConfirmFromAfar(node, interrupted) is { } fault)
+                {
+                    return fault;
+                }
+
                 counts = [.. probes.Select(static p => p.Count)];
             }
 
@@ -62,17 +67,38 @@ internal sealed class DrillRun(
         return "it was interrupted";
     }
 
-    /// <summary>While this node drains it keeps the address, so its own probes say nothing about the target.</summary>
-    private string? ProveTarget()
+    /// <summary>
+    /// While this node drains it answers its own probes, so they say nothing about the new owner. That is probed at its
+    /// own address first. Then the probes pause, because their connections would keep the drain going.
+    /// </summary>
+    private string? ConfirmFromAfar(string node, CancellationToken interrupted)
     {
-        if (plan.To == plan.Facts.Membership.NodeName || !probes.Exists(static p => p.IsLocal))
+        var direct = probes.Where(static p => p.IsLocal()).Select(p => (Probe: p,
+            Result: plan.AddressOf(node) is { } address ? p.ProbeAt(address) : default)).ToList();
+        var worse = direct.FindAll(static d => d.Result.Reach < d.Probe.Before.Reach);
+        if (worse.Find(static d => d.Result.Reach > Reach.Nothing) is ({ } failing, var result))
+        {
+            return $"{failing.Frontend.Name} fails on {node}: {result.Text}";
+        }
+
+        probes.ForEach(static p => p.IsPaused = true);
+        bool Drains() => direct.Exists(static d => d.Probe.IsLocal());
+        for (int waited = 0; waited < DrainMs && Drains() && !interrupted.IsCancellationRequested; waited += PollMs)
+        {
+            Thread.Sleep(PollMs);
+        }
+
+        probes.ForEach(static p => p.IsPaused = false);
+        if (!Drains())
         {
             return null;
         }
 
-        say($"This node still drains and answers its own probes, so {plan.To} is probed at its own address");
-        return probes.Find(p => plan.AddressOf(plan.To) is not { } address || !p.RespondsAt(address).Result) is { } mute
-            ? $"{mute.Frontend.Name} could not be confirmed on {plan.To}; run the drill there" : null;
+        say($"This node still drains and answers its own probes, so {node} was probed at its own address");
+
+        // On the way back, the probes before the drill have confirmed that node.
+        return worse is [var mute, ..] && node == plan.To
+            ? $"{mute.Probe.Frontend.Name} could not be confirmed on {node}; run the drill there" : null;
     }
 
     private IEnumerable<string> Owners() => ResourceQueries.NodesOf(

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Net;
-using Buoy.Linux;
+using Buoy.Network;
 
 namespace Buoy.Drill;
 
@@ -27,9 +27,15 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
 
     public string? FirstFailure { get; private set; }
 
-    /// <summary>This node has the address, so a probe does not leave it.</summary>
-    public bool IsLocal => UdpAddress.Parse($"{frontend.At.Address}") is { } address
-        && UdpInterfaces.List().Any(i => i.Address.IsSame(address));
+    public bool IsPaused { get; set; }
+
+    /// <summary>A probe would not leave this node: it has the address, or a local route while it drains.</summary>
+    public bool IsLocal()
+    {
+        const byte LocalRoute = 2;
+        using var stack = new NetworkStack();
+        return stack.RouteTo(frontend.At.Address)?.Kind == LocalRoute;
+    }
 
     public async Task Calibrate()
     {
@@ -40,14 +46,20 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
         }
     }
 
-    public async Task<bool> RespondsAt(IPAddress node) =>
-        (await (frontend with { At = new(node, frontend.At.Port) }).Probe(null)).Reach >= Before.Reach;
+    public (Reach Reach, string Text) ProbeAt(IPAddress node) =>
+        (frontend with { At = new(node, frontend.At.Port) }).Probe(null).Result;
 
     public async Task Run(CancellationToken end)
     {
         var waiting = new Stopwatch();
         while (!end.IsCancellationRequested)
         {
+            await Task.Delay(PauseMs, CancellationToken.None);
+            if (IsPaused)
+            {
+                continue;
+            }
+
             waiting.Start();
             var (reach, text) = await Probe();
             LongestWaitMs = Math.Max(LongestWaitMs, waiting.ElapsedMilliseconds);
@@ -64,10 +76,9 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
             }
 
             Interlocked.Increment(ref _count);
-            await Task.Delay(PauseMs, CancellationToken.None);
         }
     }
 
     /// <summary>The kernel would choose the floating IP as the source, and that is about to go.</summary>
-    private Task<(Reach Reach, string Text)> Probe() => frontend.Probe(IsLocal ? own : null);
+    private Task<(Reach Reach, string Text)> Probe() => frontend.Probe(IsLocal() ? own : null);
 }
