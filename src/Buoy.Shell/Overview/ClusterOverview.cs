@@ -148,7 +148,10 @@ public sealed class ClusterOverview
             foreach (var link in ring.Links.Where(l =>
                 l.Peers.Any(p => p.NodeId == member.NodeId && p.State == "disconnected")))
             {
-                yield return new(Health.Warning, $"Link {link.LinkId} is down", $"It does not reach {member.Name}.");
+                yield return new(Health.Warning, $"Link {link.LinkId} is down", $"It does not reach {member.Name}.")
+                {
+                    Advice = "Check that network; corosync-cfgtool -s lists the links.",
+                };
             }
         }
     }

@@ -23,6 +23,8 @@ public sealed record ServiceProblem(ServiceState State, string Text, string? Adv
 /// <summary>What <c>buoy status</c> reports. Its JSON has these properties, so they are never renamed.</summary>
 public sealed record ServiceSummary(ServiceState State, string Summary)
 {
+    private const string CheckServers = "Check the servers and the way to them; buoy top has each check's result.";
+
     /// <summary>Null: unknown.</summary>
     public bool? Served { get; init; }
 
@@ -71,12 +73,6 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
         problems.AddRange(o.Takeover.Where(static t => t.Health > Health.Good).Select(Problem));
         problems.AddRange([.. o.Problems.Select(Problem).Where(p => !problems.Exists(known =>
             known.Text.Contains(p.Text, StringComparison.Ordinal)))]);
-        if (isActive && isServed && servers.FindAll(IsDown) is [var first, ..] down)
-        {
-            problems.Add(new(ServiceState.Warning, $"Server {first.Proxy}/{first.Name} is down ({first.Check})"
-                + (down.Count > 1 ? $", and {down.Count - 1} more." : "."), "buoy top lists all servers."));
-        }
-
         if (ips.Count == 0)
         {
             problems.Add(new(ServiceState.Warning, "The cluster has no IPaddr2 resource.",
@@ -136,14 +132,14 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
         ];
     }
 
-    private const string CheckServers = "Check the servers and the way to them; buoy top has each check's result.";
-
     private static bool IsDown(ServerRow row) => row.State.StartsWith("DOWN", StringComparison.Ordinal);
 
     private static ServiceProblem Problem(Finding f) => new(
         f.Health == Health.Critical ? ServiceState.Critical : ServiceState.Warning,
-        Plain($"{(f.Title == "" ? "" : f.Title + ".")} {f.Text}".Trim() + (f.Quote is [_, ..] ? $" ({f.Quote})" : "")),
-        f.Advice);
+        Plain(Quoting($"{(f.Title == "" ? "" : f.Title + ".")} {f.Text}".Trim(), f.Quote)), f.Advice);
+
+    private static string Quoting(string text, string? quote) =>
+        string.IsNullOrEmpty(quote) ? text : $"{text.TrimEnd('.')}: {quote}";
 
     private static string Plain(string text) => text.Replace('\u00a0', ' ').ReplaceLineEndings(" ");
 }
