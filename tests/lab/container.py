@@ -138,6 +138,7 @@ class Container(Machine):
 
     def save_journal(self) -> None:
         """With the machine's state, beside the other logs."""
-        state = self.attempt("crm status; buoy drain; ps -eo pid,stat,args; ip -br a; ss -tno; nft -t list ruleset", 20)
+        state = self.attempt("buoy status; crm status; buoy drain; "
+                             "ps -eo pid,stat,args; ip -br a; ss -tno; nft -t list ruleset", 20)
         journal = sh(f"journalctl -q -m -o short-precise --root={self.root}", check=False)
         (LOGS / f"{self.name}-journal.log").write_text(state[1] + journal)

@@ -11,7 +11,7 @@ def pytest_itemcollected(item):
 @pytest.fixture
 def site(request):
     """A module's IMAGE names another one than plain Debian."""
-    return Site(getattr(request.module, "IMAGE", images.plain)())
+    return Site(getattr(request.module, "IMAGE", images.plain)(), getattr(request.module, "INTERFACES", 1))
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -2,6 +2,7 @@
 import re
 import shutil
 
+from lab.container import packages
 from lab.manual.site import EXAMPLE, FLOATING, HEALTH, INSTALL, UNPACK, on, shows, wait
 from lab.stack import COROSYNC_CONF, HAPROXY_CFG
 from lab.system import REPOSITORY
@@ -72,3 +73,28 @@ def test_mistakes(site):
     shows(node, f"{as_nobody} 'crm status'", "run this as root or as a member of the group haclient")
     shows(node, f"{as_nobody} 'buoy init'", "only root can")
     on(node, "adduser nobody haclient", f"{as_nobody} 'crm status'")
+
+
+def test_rpm(site):
+    """On Debian, so without dnf, SELinux and firewalld."""
+    node, = site.add(1)
+    shutil.copy(next(packages().glob("*.rpm")), node.file("/root"))
+    rpm = "rpm --force-debian --nodeps"
+    on(node, f"{rpm} -i buoy-*.rpm", "rpm -V --nodeps buoy", f"buoy init --address {FLOATING} --no-invite",
+       "systemctl is-active corosync pacemaker", f"{rpm} --reinstall buoy-*.rpm")
+    site.await_response(HEALTH)
+    on(node, "systemctl reload haproxy", f"{rpm} -e buoy", f"test -s {HAPROXY_CFG}",
+       "! find /usr /etc/systemd -iname '*buoy*' -o -lname '*buoy*' | grep .")
+
+
+def test_files_of_roles(site):
+    node, = site.add(1)
+    init = f"buoy init --no-invite --address {FLOATING}"
+    on(node, INSTALL, "ls /etc/default/haproxy /etc/rsyslog.d/49-haproxy.conf", "logrotate -d /etc/logrotate.d/haproxy",
+       init, init, f"! {init}1", "systemctl enable haproxy", "/etc/init.d/haproxy reload")
+
+    # The unit becomes a real balancer again when it is the resource.
+    on(node, "crm -w resource stop haproxy", "crm -w configure delete haproxy",
+       "crm -w configure primitive service lsb:haproxy op monitor interval=5")
+    site.await_response(HEALTH)
+    on(node, "systemctl reload haproxy", "apt remove buoy", "test ! -e /etc/init.d/haproxy")

@@ -208,13 +208,14 @@ def test_switch_from_keepalived(pair):
         on(active, "buoy migrate /etc/keepalived/keepalived.conf other.conf --into /etc/corosync", "corosync-keygen")
         sh(f"cp -p {active.root}/etc/corosync/corosync.conf {active.root}/etc/corosync/authkey "
            f"{passive.root}/etc/corosync")
-        on(active, "systemctl mask buoy-balancer", "systemctl enable --now buoy",
+        on(active, "systemctl enable --now buoy",
            "crm configure < /etc/corosync/cluster.crm", IDLE, "systemctl disable --now keepalived")
-        on(passive, "systemctl mask --now buoy-balancer", "systemctl enable --now buoy")
+        on(passive, "systemctl stop haproxy", "systemctl enable --now buoy")
         wait(active, BOTH_ONLINE, 180)
         on(active, IDLE)
     pair.cluster_fails_over()
-    wait(active, "! systemctl is-active buoy-balancer", 180)
+    wait(active, "! pgrep -f 'haproxy -W[s]' && systemctl is-active haproxy", 180)
+    on(pair.both, "systemctl reload haproxy")
     with pair.measured("back"):
         active, passive = pair.roles()
         on(passive, "apt install haproxy", "systemctl enable --now haproxy")
@@ -226,7 +227,7 @@ def test_switch_from_keepalived(pair):
 
 
 def test_switch_with_debians_files(site):
-    """One machine, with the corosync.conf and the haproxy.cfg that Debian ships."""
+    """One machine, with the corosync.conf and the haproxy.cfg that Debian ships, and its init script."""
     (node,), url = site.add(1), f"http://{FLOATING}:8080/echo/0"
     maintenance = "crm configure property maintenance-mode"
     site.serve()
@@ -237,7 +238,7 @@ def test_switch_with_debians_files(site):
     wait(node, "crm_mon -1 | grep Online:", 120)
     on(node, "crm configure property stonith-enabled=no",
        f"crm configure primitive address IPaddr2 params ip={FLOATING}",
-       "crm configure primitive balancer systemd:haproxy op monitor interval=10", IDLE)
+       "crm configure primitive balancer lsb:haproxy op monitor interval=10", IDLE)
     site.await_response(url)
     with site.load(f"http@{FLOATING}", watches=0):
         on(node, "./buoy migrate", f"{maintenance}=true", IDLE, "cibadmin --query >cib.xml",

@@ -14,6 +14,7 @@ PREFIX6, GATEWAY, ASKER = "fd00:4::", "192.168.4.1", 2
 
 class Network:
     def __init__(self, interfaces: int = 1, ipv6: bool = False) -> None:
+        self.is_bare = False
         self.segments, self.ipv6 = list(SEGMENTS.items())[:interfaces], ipv6
         self.switches = [Switch(f"switch{i}") for i in range(interfaces)]
         self.client, self.servers, self._asker = Host("client"), Host("servers"), Host("asker")
@@ -22,15 +23,24 @@ class Network:
                 self.switches[i].plug(host, f"eth{i}", *(f"{prefix}{n}/27" for n in numbers),
                                       *(f"{PREFIX6}{n}/64" for n in numbers if ipv6 and not i))
 
+    def make_bare(self) -> None:
+        """As in the example, the floating IP's interface gets no address. Nodes use the second segment and a router."""
+        self.is_bare = True
+        self.servers.sysctl("ipv4/ip_forward=1")
+
     def machine(self, number: int, layers: Sequence[Path] = (), bpf: bool = True) -> Container:
         """It is off."""
         node = Container(f"hapx-node0{number}", number, self._wire, layers, bpf)
         node.write("/etc/hosts", "127.0.0.1 localhost\n" + "".join(
-            f"192.168.4.1{i} hapx-node0{i}\n192.168.4.2{i} kube-mast0{i}\n" for i in (1, 2, 3)))
+            f"192.168.{4 + self.is_bare}.1{i} hapx-node0{i}\n192.168.4.2{i} kube-mast0{i}\n" for i in (1, 2, 3)))
         ipv6 = f"iface {self.segments[0][0]} inet6 static\n address {PREFIX6}1{number}/64\n dad-attempts 0\n"
         node.write("/etc/network/interfaces", "".join(
             f"auto {nic}\niface {nic} inet static\n address {prefix}1{number}/27\n"
             for nic, prefix in self.segments) + ipv6 * self.ipv6)
+        if self.is_bare:
+            (front, _), (nic, prefix) = self.segments
+            node.write("/etc/network/interfaces", f"auto {front} {nic}\niface {front} inet manual\n"
+                       f"iface {nic} inet static\n address {prefix}1{number}/27\n gateway {prefix}1\n")
         return node
 
     def _wire(self, node: Machine) -> None:

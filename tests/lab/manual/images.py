@@ -24,11 +24,12 @@ def _offering(offered: str, installed: str, more: str) -> Path:
 
 def plain() -> Path:
     """What a cloud image has, and nothing of a cluster. cloud-init is off, and knows only files as its source."""
-    return _offering("socat containerd bird2", "cloud-init", """cd /etc/cloud; touch cloud-init.disabled
+    return _offering("socat containerd bird2", "cloud-init python3-apt rpm",
+                     """cd /etc/cloud; touch cloud-init.disabled
         printf 'datasource_list: [NoCloud]\\nnetwork: {config: disabled}\\n' >cloud.cfg.d/99-lab.cfg""")
 
 
 def with_rivals() -> Path:
     """apt can install the programs that Buoy replaces, and pcs."""
-    return _offering("haproxy corosync pacemaker pacemaker-cli-utils crmsh keepalived pcs", "fence-agents psmisc",
-                     "systemctl mask pcsd pcsd-ruby")
+    return _offering("haproxy corosync pacemaker pacemaker-cli-utils crmsh keepalived pcs",
+                     "fence-agents psmisc python3-apt", "systemctl mask pcsd pcsd-ruby")

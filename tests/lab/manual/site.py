@@ -56,8 +56,8 @@ def invite(member: Machine, command: str, newcomer: Machine) -> str:
 
 
 class Site(Network):
-    def __init__(self, image: Path) -> None:
-        super().__init__()
+    def __init__(self, image: Path, interfaces: int = 1) -> None:
+        super().__init__(interfaces)
         self.image, self.nodes = image, list[Container]()
 
     def add(self, count: int, booted: bool = True) -> list[Container]:

@@ -1,0 +1,71 @@
+- name: Keep apt from replacing Buoy
+  ansible.builtin.copy:
+    dest: /etc/apt/preferences.d/buoy
+    content: |
+      Package: haproxy corosync pacemaker pacemaker-cli-utils crmsh
+      Pin: version *
+      Pin-Priority: -1
+    mode: "0644"
+
+- name: Copy the package
+  ansible.builtin.copy:
+    src: "{{ buoy_package }}"
+    dest: /var/cache/buoy.deb
+    mode: "0644"
+
+# One node at a time, because an upgrade restarts the daemon.
+- name: Install the package
+  ansible.builtin.apt:
+    deb: /var/cache/buoy.deb
+  throttle: 1
+
+- name: Copy the cluster's key
+  ansible.builtin.copy:
+    src: "{{ buoy_files }}/authkey"
+    dest: /etc/corosync/authkey
+    mode: "0400"
+  diff: false
+  notify: Reload corosync.conf
+
+- name: Copy corosync.conf
+  ansible.builtin.copy:
+    src: "{{ buoy_files }}/corosync.conf"
+    dest: /etc/corosync/corosync.conf
+    mode: "0644"
+    validate: buoy cluster --test --config %s
+  notify: Reload corosync.conf
+
+- name: Copy haproxy.cfg
+  ansible.builtin.copy:
+    src: "{{ buoy_files }}/haproxy.cfg"
+    dest: /etc/haproxy/haproxy.cfg
+    group: haproxy
+    mode: "0640"
+    validate: haproxy -c -f %s
+  notify: Reload the balancer
+
+- name: Copy the resources
+  ansible.builtin.copy:
+    src: "{{ buoy_files }}/cluster.crm"
+    dest: /etc/corosync/cluster.crm
+    mode: "0600"
+
+- name: Start the cluster daemon
+  ansible.builtin.systemd:
+    name: buoy
+    enabled: true
+    state: started
+  register: buoy_service
+
+- name: Load the changed files
+  ansible.builtin.meta: flush_handlers
+
+- name: Update the resources
+  ansible.builtin.shell: |
+    set -e
+    before=$(cibadmin --query --scope configuration)
+    crm --wait configure load update /etc/corosync/cluster.crm
+    [ "$before" = "$(cibadmin --query --scope configuration)" ] || echo changed
+  register: buoy_resources
+  changed_when: "'changed' in buoy_resources.stdout_lines"
+  run_once: true
