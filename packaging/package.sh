@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes the packages from what `buoy install` writes: out/buoy_VERSION_ARCH.deb (all of it), buoy-balancer_… and buoy-cluster_…
-# (for machines that keep the other half of the originals), buoy-VERSION-linux-ARCH.tar.gz, buoy_VERSION_ARCH.oci.tar.gz and SHA256SUMS.
+# (for machines that keep the other half of the originals), buoy-VERSION-linux-ARCH.tar.gz, buoy_VERSION_ARCH.oci.tar.gz, an rpm and SHA256SUMS.
 #   packaging/package.sh [--version VERSION] [--arch amd64|arm64] [--out DIR] [--fast]
 # --arch: for that processor and for glibc from 2.31 on, instead of for this machine. --fast: compressed less.
 set -euo pipefail
@@ -34,7 +34,8 @@ export SOURCE_DATE_EPOCH="${SOURCE_DATE_EPOCH:-$(git -C "$root" log -1 --format=
 notices="$(find "${NUGET_PACKAGES:-$HOME/.nuget/packages}"/runtime.linux-*.microsoft.dotnet.ilcompiler -name 'THIRD-PARTY-NOTICES.TXT' \
   2>/dev/null | sort -V | tail -1)" || notices=
 pages() { # pages FOLDER: the manual
-  mkdir -p "$1/docs"; cp "$root/README.md" "$1/"; cp "$root"/docs/*.md "$1/docs/"
+  mkdir -p "$1/examples"; cp -r "$root"/*.md "$root/docs" "$1/"
+  cp -r "$root"/examples/{ansible,web-acme,postgresql,three-nodes,bgp} "$1/examples/"
   [ -z "$notices" ] || tr -d '\r' <"$notices" >"$1/THIRD-PARTY-NOTICES"
 }
 glibc="$(readelf -V "$program" 2>/dev/null | grep -o 'GLIBC_[0-9.]*' | sort -uV | tail -1 | cut -d_ -f2)"
@@ -53,8 +54,9 @@ deb() { # deb PACKAGE PART
   find "$stage/usr/share/man" -type f -exec gzip -9n {} +
   mkdir -p "$stage/usr/share/lintian/overrides" "$stage/DEBIAN"
   sed "s/@PACKAGE@/$name/" "$here/debian/lintian-overrides" >"$stage/usr/share/lintian/overrides/$name"
-  (cd "$stage" && find etc -type f -printf '/%p\n' | sort) >"$stage/DEBIAN/conffiles"
-  [ -s "$stage/DEBIAN/conffiles" ] || rm "$stage/DEBIAN/conffiles"
+  # postinst copies these to /etc, and says why.
+  [ "$2" = cluster ] || cp -r "$here/debian/etc" "$stage/"
+  (cd "$stage" && find etc -type f -exec cp --parents -t usr/share/buoy {} \; -delete)
   for script in postinst prerm postrm; do install -m 755 "$here/debian/$script" "$stage/DEBIAN/"; done
   sed -e "s/@VERSION@/$version/; s/@ARCH@/$arch/; s/@GLIBC@/${glibc:-2.34}/" \
     -e "s/@SIZE@/$(du -sk --apparent-size --exclude=DEBIAN "$stage" | cut -f1)/" "$here/debian/$name.control" >"$stage/DEBIAN/control"
@@ -74,5 +76,14 @@ pages "$work/$name"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -cf - "$name" | gzip -"$level"n >"$out/$name.tar.gz"
 echo "$out/$name.tar.gz"
 image="buoy_${version}_$arch.oci.tar.gz"; LEVEL=$level bash "$here/image.sh" "$program" "$version" "$arch" "$out/$image" "$libraries"
-(cd "$out" && sha256sum ./buoy*_"$version"_* ./buoy-"$version"-linux-* | sed 's,\./,,' >SHA256SUMS)
+
+if command -v rpmbuild >/dev/null; then
+  "$installer" install --prefix /usr --destdir "$work/rpm" >/dev/null
+  install -m 755 "$program" "$work/rpm/usr/bin/buoy"; pages "$work/rpm/usr/share/doc/buoy"
+  cp "$root/LICENSE" "$here/debian/copyright" "$work/rpm/usr/share/doc/buoy/"
+  bash "$here/rpm/build.sh" "$work/rpm" "$version" "$arch" "$level" "$out"
+else
+  echo "no rpm was made: rpmbuild is missing (package rpm)" >&2
+fi
+(cd "$out" && sha256sum ./buoy*_"$version"_* ./buoy-"$version"-* | sed 's,\./,,' >SHA256SUMS)
 echo "$out/SHA256SUMS"

@@ -12,25 +12,32 @@ public sealed class PackageTests
         try
         {
             string[] made = Make(folder);
-            Assert.Equal(6, made.Length);
+            Assert.Equal(7, made.Length);
             LabProcess.Run(["sh", "-c", $"cd {folder} && sha256sum -c SHA256SUMS"]).Require("checksums");
 
             string all = Files(made[0]), balancer = Files(made[1]), cluster = Files(made[2]);
             foreach (string file in (string[])["usr/bin/buoy", "usr/sbin/haproxy", "usr/sbin/crm",
                 "usr/lib/systemd/system/buoy.service", "usr/lib/sysusers.d/buoy.conf", "usr/lib/tmpfiles.d/buoy.conf",
                 "usr/share/man/man8/crm_mon.8.gz", "usr/share/bash-completion/completions/buoy",
-                "etc/haproxy/errors/503.http", "etc/logrotate.d/corosync", "usr/share/doc/buoy/examples/haproxy.cfg"])
+                "usr/share/buoy/etc/haproxy/errors/503.http", "usr/share/buoy/etc/logrotate.d/corosync",
+                "usr/share/buoy/etc/default/haproxy", "usr/share/doc/buoy/docs/design/ring.md",
+                "usr/share/doc/buoy/examples/haproxy.cfg"])
             {
                 Assert.Contains($"./{file}", all);
             }
 
-            Assert.DoesNotMatch("(?<!examples)/(crm|corosync|pacemaker)", balancer);
+            Assert.DoesNotMatch("(?<!examples.*)/(crm|corosync|pacemaker)", balancer);
             Assert.DoesNotContain("buoy.service", balancer);
             Assert.DoesNotMatch(@"haproxy(\.service|\.1|\.8| ->)", cluster);
             Assert.DoesNotContain("buoy-balancer.service", cluster);
 
             Assert.All(made[..3], p => Assert.Contains("libpcre2-8-0", LabProcess.Run(["dpkg-deb", "-f", p]).Output));
             LabProcess.Run(["zgrep", "-cae", @"-linux-gnu/libpcre2-8\.so\.0", made[4]]).Require("PCRE2 in the image");
+
+            string rpm = LabProcess.Run(["rpm", "--dbpath", folder, "-qpc", "--requires", "--conflicts", made[5]])
+                .Require("rpm").Output;
+            Assert.All((string[])["libssl.so.3", "\npacemaker\n", "/etc/sysconfig/haproxy"],
+                w => Assert.Contains(w, rpm));
 
             if (File.Exists("/usr/bin/lintian"))
             {
@@ -113,6 +120,7 @@ public sealed class PackageTests
     {
         string program = LabCluster.Binary();
         _ = Buoy.Tests.SharedData.RequireProgram("dpkg-deb");
+        _ = Buoy.Tests.SharedData.RequireProgram("rpmbuild");
         string script = Path.Combine(Buoy.Tests.SharedData.Repository, "packaging", "package.sh");
         return LabProcess.Run(
             ["env", $"BUOY_PROGRAM={program}", script, "--out", folder, "--version", "1.2.3", "--fast"], null, 300_000)

@@ -18,5 +18,5 @@ internal static class LabErrorPages
         select (page.Code,
             $"HTTP/1.0 {page.Code} {page.Reason}\r\nCache-Control: no-cache\r\nConnection: close\r\nContent-Type: "
                 + $"text/html\r\n\r\n" +
-            $"<html><body><h1>{page.Code} {page.Reason}</h1>\n{page.Words}\n</body></html>\n");
+            $"<html><body><h1>{page.Code} {page.Reason}</h1>\n{page.Words}\n</body></html>\n\n");
 }
