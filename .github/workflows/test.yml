@@ -1,0 +1,23 @@
+name: test
+on:
+  push:
+    branches: [main]
+  pull_request:
+permissions:
+  contents: read
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    # The tests make namespaces and load BPF programs, and .ci/run names Debian's packages.
+    container:
+      image: debian:12
+      options: --privileged --init
+    env:
+      NuGetAudit: "true"
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git mkdocs
+      - uses: actions/checkout@v4
+      - run: git config --global --add safe.directory "$PWD"
+      - run: mkdocs build --strict
+      - run: .ci/run
