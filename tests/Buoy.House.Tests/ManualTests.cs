@@ -18,7 +18,7 @@ public sealed partial class ManualTests
     [
         "tutorial", "concepts", "comparison", "install", "migrate", "operate", "status", "maintenance", "failover",
         "protection", "witness", "fencing", "tls", "monitoring", "console", "troubleshoot", "security", "ring",
-        "timeouts", "impaired", "changes",
+        "timeouts", "impaired", "changes", "keepalived", "upgrade", "automation", "examples", "drill",
         "settings", "pair", "routed", "clouds", "reference",
     ];
 

@@ -1,0 +1,69 @@
+# mkdocs build --strict
+site_name: Buoy
+site_dir: out/site
+theme:
+  name: readthedocs
+  highlightjs: false
+hooks:
+  - packaging/mkdocs_hooks.py
+nav:
+  - README.md
+  - Start:
+      - docs/tutorial.md
+      - docs/concepts.md
+      - docs/comparison.md
+      - docs/install.md
+      - docs/examples.md
+      - docs/automation.md
+      - docs/migrate.md
+      - docs/keepalived.md
+      - docs/upgrade.md
+  - Operate:
+      - docs/operate.md
+      - docs/status.md
+      - docs/drill.md
+      - docs/console.md
+      - docs/maintenance.md
+      - docs/changes.md
+      - docs/pair.md
+      - docs/monitoring.md
+      - docs/troubleshoot.md
+      - docs/security.md
+  - Failover:
+      - docs/failover.md
+      - docs/impaired.md
+      - docs/protection.md
+      - docs/witness.md
+      - docs/fencing.md
+      - docs/routed.md
+      - docs/clouds.md
+      - docs/ring.md
+  - Balancer:
+      - docs/tls.md
+      - docs/timeouts.md
+      - docs/haproxy-3.2.md
+      - docs/haproxy-keywords.md
+  - Reference:
+      - docs/settings.md
+      - docs/reference.md
+      - docs/limits.md
+      - docs/figures.md
+      - SECURITY.md
+  - Development:
+      - ARCHITECTURE.md
+      - CONTRIBUTING.md
+      - docs/testing.md
+      - docs/lab.md
+      - bench/README.md
+      - docs/design/address.md
+      - docs/design/balancer.md
+      - docs/design/cib.md
+      - docs/design/cluster.md
+      - docs/design/fitness.md
+      - docs/design/pair.md
+      - docs/design/program.md
+      - docs/design/ring.md
+      - docs/design/routed.md
+      - docs/design/scheduler.md
+      - docs/design/splice.md
+      - docs/design/witness.md

@@ -1,0 +1,19 @@
+"""Gives the MkDocs site the repository's layout, so that the same pages and links work in both."""
+import re
+from pathlib import Path
+
+from mkdocs.structure.files import File, Files
+
+
+def on_files(files, config):
+    root = Path(config["config_file_path"]).parent
+    paths = [*root.glob("*.md"), root / "bench/README.md", *root.glob("src/*/*/LIFECYCLE.md"),
+             *root.glob("docs/**/*.*")]
+    theme = [file for file in files if not Path(file.abs_src_path).is_relative_to(config["docs_dir"])]
+    return Files(theme + [File(str(path.relative_to(root)), str(root), config["site_dir"], config["use_directory_urls"])
+                          for path in sorted(paths)])
+
+
+def on_page_markdown(markdown, **_):
+    """Unlike CommonMark, Python-Markdown needs an empty line between a paragraph or heading and a list or table."""
+    return re.sub(r"(?m)^((?![-|\s]|\d+\. ).+\n)(?=- |1\. |\| )", r"\1\n", markdown)
