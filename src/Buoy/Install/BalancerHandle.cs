@@ -49,7 +49,10 @@ internal static class BalancerHandle
         ["reload", _] when BalancerUnit.IsHandle() => Resources().Any(static r => r.IsBalancer) ? Reload()
             : Fail("the cluster no longer runs the balancer; to start one here: systemctl restart haproxy"),
         ["reload", var text] when int.TryParse(text, out int pid) => Signal(pid),
-        _ => Fail($"found '{string.Join(' ', args)}', expected activate or reload PID"),
+        // The HAProxy that this start replaces drains in the unit's control group. systemd would kill it there as soon
+        // as the unit's balancer makes way for the cluster's.
+        ["prepare"] => File.Exists(ServiceUnits.TakeoverFile) ? DrainScope.MoveOthers() : 0,
+        _ => Fail($"found '{string.Join(' ', args)}', expected activate, prepare or reload PID"),
     };
 
     private static int Activate()

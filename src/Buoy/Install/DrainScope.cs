@@ -21,7 +21,7 @@ internal static class DrainScope
     public static int Run()
     {
         // After a crash systemd's report is right.
-        if (Environment.GetEnvironmentVariable("SERVICE_RESULT") != "success" || MembersFile() is not { } file)
+        if (Environment.GetEnvironmentVariable("SERVICE_RESULT") != "success" || MembersFile() is null)
         {
             return 0;
         }
@@ -29,6 +29,17 @@ internal static class DrainScope
         if (IsShuttingDown())
         {
             EndDrains();
+            return 0;
+        }
+
+        return MoveOthers();
+    }
+
+    /// <summary>Moves the other processes of the calling service to a new scope.</summary>
+    public static int MoveOthers()
+    {
+        if (MembersFile() is not { } file)
+        {
             return 0;
         }
 

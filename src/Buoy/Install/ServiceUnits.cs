@@ -154,6 +154,7 @@ internal static class ServiceUnits
             EnvironmentFile=-/etc/default/haproxy
             EnvironmentFile=-/etc/sysconfig/haproxy
             EnvironmentFile=-{TakeoverFile}
+            ExecStartPre=-{prefix}/bin/buoy {BalancerUnit.Command} prepare
             ExecStartPre={prefix}/bin/buoy balancer -c -f $CONFIG $EXTRAOPTS
             # Called haproxy, as ps, pgrep and checks of processes expect.
             ExecStart=@{prefix}/bin/buoy haproxy -Ws -f $CONFIG -p $PIDFILE $EXTRAOPTS $TAKEOVER

@@ -37,7 +37,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
                     select $"{files[0].Name}:{s.Line}: note: {s.Name}: {remark}\n";
         Advice = string.Concat(notes)
             + "Start Buoy on the active node after keepalived has stopped on the others, then stop it there too "
-            + "(docs/migrate.md)." + (resources.HasBalancer
+            + "(docs/keepalived.md)." + (resources.HasBalancer
                 ? "\nThe cluster runs the balancer. On the other nodes, first run: systemctl stop haproxy" : "")
             + (nodes.Count > 2 ? $"\nUnlike keepalived, {nodes.Count} nodes serve only while most of them run Buoy. "
                 + "Run corosync-quorumtool -e 1 on the first one, and load cluster.crm once it has quorum." : "");

@@ -1,7 +1,7 @@
 """A pair of machines goes to Buoy and back by the commands of docs/migrate.md, while a client checks every byte.
 
-Towards Buoy no request may fail, and none may be missing for 0.5 s. Each way ends with a failover, which shows that the
-pair is whole again. The way back may have an outage, which is printed.
+Towards Buoy no request may fail or be missing for 0.5 s, and no TCP connection may end.
+Each way ends with a failover, which shows that the pair is whole again. The way back may have an outage.
 """
 import contextlib
 import os
@@ -119,10 +119,11 @@ class Pair:
         began = now()
         yield
         self.roles()
-        f = verdict.measure(client.end(5), began, lambda _: False, self.owners.overlap(began))
+        f = verdict.measure(client.end(5), began, lambda protocol: protocol == "tcp",
+                            self.owners.overlap(began))
         self.record("figures", f"{way}: {f}")
         assert not f.wrong_bytes and f.two_owners <= verdict.TWO_OWNERS + f.stall
-        assert way == "back" or (not f.failed and f.outage - f.error <= LONGEST_OUTAGE)
+        assert way == "back" or (not f.failed and not f.ended_protected and f.outage - f.error <= LONGEST_OUTAGE)
 
     def fails_over(self, away, back):
         active, passive = self.roles()
