@@ -219,6 +219,20 @@ public sealed class MigrateTests
     public void Script_ThatIsDefinedAfterItsInstance_IsIgnoredAsByKeepalived() =>
         Assert.DoesNotContain("Check", Of(Instance("track_script { c }") + Script("script /bin/false")).ClusterCrm);
 
+    [Theory]
+    [InlineData("enable_script_security\nscript_user root", "", "anybody may change it")]
+    [InlineData("", "user nobody-has-this-name", "has no user")]
+    [InlineData("", "user root mail", "the group mail")]
+    public void Script_ThatWouldRunWithOtherRights_IsNamed(string global, string more, string why)
+    {
+        string path = Path.GetTempFileName();
+        System.IO.File.SetUnixFileMode(path, (UnixFileMode)0b111_000_010);
+        var plan = Of(
+            $"global_defs {{\n{global}\n}}\n" + Script($"script {path}\n{more}") + Instance("track_script { c }"));
+        System.IO.File.Delete(path);
+        Assert.Contains(why, Assert.Single(plan.Left).Text);
+    }
+
     [Fact]
     public void TwoNetworks_AreTwoLinks_AndTheSameFromEachMachine()
     {

@@ -18,9 +18,27 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
 
     public bool Any => _ids.Count > 0;
 
-    /// <summary>Who runs a script that names no user, as keepalived chooses.</summary>
-    public string DefaultUser => KeepalivedScripts.User(file.Find("global_defs")?.Take("script_user"))
-        ?? (ProcessAccounts.FindUser("keepalived_script") is null ? "root" : "keepalived_script");
+    /// <summary>Who runs a script, as keepalived chooses. One that keepalived would disable is named.</summary>
+    /// <param name="given">The script's own user, if it has one.</param>
+    public string UserOf(KeepalivedStatement script, string? given)
+    {
+        var global = file.Find("global_defs");
+        string? user = given ?? KeepalivedScripts.User(global?.Take("script_user"))
+            ?? (ProcessAccounts.FindUser("keepalived_script") is null ? null : "keepalived_script");
+        string program = script.Value.Split(' ')[0];
+        bool isOpen = File.Exists(program) && File.GetUnixFileMode(program).HasFlag(UnixFileMode.OtherWrite);
+        if (global?.Find("enable_script_security") is not null && (user is null || (user == "root" && isOpen)))
+        {
+            script.Refuse("root now runs it. enable_script_security disables it, because "
+                + (user is null ? "this machine has no user keepalived_script" : "anybody may change it"));
+        }
+        else if (user is not null && ProcessAccounts.FindUser(user) is null)
+        {
+            script.Refuse($"this machine has no user {user}. keepalived ignores the script then, but here it fails");
+        }
+
+        return user ?? "root";
+    }
 
     /// <summary>What an instance or a sync group tracks.</summary>
     public List<TrackedCheck> Of(KeepalivedStatement tracker)
@@ -30,6 +48,11 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
         {
             foreach (var entry in tracker.TakeEntries(kind))
             {
+                if (entry.Value is not ("" or "weight"))
+                {
+                    entry.Refuse($"found '{entry.Value}' after it, expected weight or a new line");
+                }
+
                 var definition = file.Inner.Find(s => s.Value == entry.Name
                     && s.Name == (kind == "track_script" ? "vrrp_script" : $"vrrp_{kind}"));
                 if (Resource(kind, entry, definition, tracker) is { } id)
@@ -88,7 +111,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
             + CrmText.Pair("rise", definition.Take("rise")?.Number(1, 1000).ToString())
             + CrmText.Pair("fall", definition.Take("fall")?.Number(1, 1000).ToString())
             + (definition.Take("init_fail") is null ? "" : " init_fail=true")
-            + UserPair(KeepalivedScripts.User(definition.Take("user")) ?? DefaultUser));
+            + UserPair(UserOf(what, KeepalivedScripts.User(definition.Take("user")))));
     }
 
     public static string UserPair(string user) => user == "root" ? "" : CrmText.Pair("user", user);

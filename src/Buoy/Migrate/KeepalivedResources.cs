@@ -279,7 +279,7 @@ internal sealed class KeepalivedResources
 
         // Of two lines with one keyword, keepalived takes the first.
         foreach (var scripts in tracker.TakeAll([.. roles.Select(static r => r.Keyword), "notify"])
-            .DistinctBy(static s => s.Name).GroupBy(s => KeepalivedScripts.User(s, 2) ?? _checks.DefaultUser))
+            .DistinctBy(static s => s.Name).GroupBy(s => _checks.UserOf(s, KeepalivedScripts.User(s, 2))))
         {
             string parameters = string.Concat(roles.Select(role => CrmText.Pair(role.Parameter, string.Join(" & ",
                 scripts.Where(s => s.Name == role.Keyword).Select(KeepalivedScripts.Command)
