@@ -1,4 +1,5 @@
 using Buoy.Cib;
+using Buoy.Shell.Overview;
 using Buoy.Shell.Top;
 using Buoy.Tests;
 

@@ -1,7 +1,6 @@
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Shell.Status;
-using Buoy.Shell.Top;
 
 namespace Buoy.Shell.Overview;
 

@@ -3,18 +3,9 @@ using System.Text;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Shell.Cluster;
+using Buoy.Shell.Overview;
 
 namespace Buoy.Shell.Top;
-
-/// <summary>A server, frontend or backend as the balancer reports it.</summary>
-public sealed record ServerRow(string Proxy, string Name, string State, int Sessions, string Check)
-{
-    /// <summary>New sessions in the last second.</summary>
-    public int Rate { get; init; }
-
-    /// <summary>False for a frontend, a backend and a listening socket.</summary>
-    public bool IsServer { get; init; } = true;
-}
 
 /// <summary>The balancer of this node, asked over the stats socket that its configuration names (runtime API, "show
 /// stat").</summary>

@@ -1,0 +1,11 @@
+namespace Buoy.Shell.Overview;
+
+/// <summary>A server, frontend or backend as the balancer reports it.</summary>
+public sealed record ServerRow(string Proxy, string Name, string State, int Sessions, string Check)
+{
+    /// <summary>New sessions in the last second.</summary>
+    public int Rate { get; init; }
+
+    /// <summary>False for a frontend, a backend and a listening socket.</summary>
+    public bool IsServer { get; init; } = true;
+}
