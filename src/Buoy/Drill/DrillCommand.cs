@@ -77,6 +77,11 @@ internal static class DrillCommand
             .Concat(ports.Select(port => new Frontend("port", new IPEndPoint(IPAddress.Parse(plan.Ip.Address), port))))
             .DistinctBy(static f => f.At)
             .Select(f => new ProbeSeries(f, plan.AddressOf(plan.Facts.Membership.NodeName)))];
+        if (plan.From != plan.Facts.Membership.NodeName && probes.Exists(static p => p.IsAnsweredHere()))
+        {
+            throw DrillPlan.Refusal("this node still drains, and would answer its own probes: see buoy drain");
+        }
+
         Task.WaitAll(probes.Select(static p => p.Calibrate()));
         Say("Each frontend gets up to 20 connections a second from this node. At present:");
         probes.ForEach(static p => Say($"  {Label(p)}: {p.Before.Text}"

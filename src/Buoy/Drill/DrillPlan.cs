@@ -5,6 +5,7 @@ using Buoy.Balancer.Loading;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Linux;
+using Buoy.Network.Local;
 using Buoy.Scheduler;
 using Buoy.Shell.Metrics;
 using Buoy.Shell.Overview;
@@ -71,6 +72,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
         var own = IPAddress.Parse(Ip.Address);
         List<IPAddress> moving = [own, .. resources.Where(r => Stopped.Contains(r.Id))
             .SelectMany(static r => r.Addresses).Where(static a => IPAddress.IsValid(a)).Select(IPAddress.Parse)];
+        var map = PortMap.Parse(resources.First(r => r.Id == Ip.Resource).Value(PortMap.Parameter));
         var sets = resources.Where(static r => r.IsBalancer)
             .Select(static r =>
                 BalancerSetup.ArgumentsOf(r.Value("conffile") ?? Setup.NodeFiles.Balancer, r.Value("extraconf")))
@@ -88,7 +90,8 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
                    || (a.AddressFamily == bound.AddressFamily ? bound.GetAddressBytes().All(static b => b == 0)
                        : bound.Equals(IPAddress.IPv6Any) && bind.V6Only != true))
                where address is not null
-               select new Frontend(proxy.Name, new IPEndPoint(address, bind.EndPoint!.Port),
+               let port = bind.EndPoint!.Port
+               select new Frontend(proxy.Name, new IPEndPoint(address, map?.ListenerPort == port ? map.Port : port),
                    proxy.Mode == ProxyMode.Http, bind.Tls is not null, bind.AcceptProxy);
     }
 }

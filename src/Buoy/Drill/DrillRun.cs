@@ -68,12 +68,12 @@ internal sealed class DrillRun(
     }
 
     /// <summary>
-    /// While this node drains it answers its own probes, so they say nothing about the new owner. That is probed at its
+    /// If this node drains and answers its own probes, they say nothing about the new owner. That is probed at its
     /// own address first. Then the probes pause, because their connections would keep the drain going.
     /// </summary>
     private string? ConfirmFromAfar(string node, CancellationToken interrupted)
     {
-        var direct = probes.Where(static p => p.IsLocal()).Select(p => (Probe: p,
+        var direct = probes.Where(static p => p.IsAnsweredHere()).Select(p => (Probe: p,
             Result: plan.AddressOf(node) is { } address ? p.ProbeAt(address) : default)).ToList();
         var worse = direct.FindAll(static d => d.Result.Reach < d.Probe.Before.Reach);
         if (worse.Find(static d => d.Result.Reach > Reach.Nothing) is ({ } failing, var result))

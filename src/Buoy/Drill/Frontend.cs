@@ -21,7 +21,7 @@ internal sealed record Frontend(
     string Name, IPEndPoint At, bool IsHttp = false, bool IsTls = false, bool NeedsProxyLine = false)
 {
     /// <summary>Enough for one repeated SYN.</summary>
-    private const int PatienceMs = 2500;
+    public const int PatienceMs = 2500;
 
     /// <summary>A TCP proxy without a server closes at once, so a connection that stays open so long has one.</summary>
     private const int OpenMs = 50;

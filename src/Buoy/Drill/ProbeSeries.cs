@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using System.Net;
+using System.Net.NetworkInformation;
+using System.Net.Sockets;
 using Buoy.Network;
 
 namespace Buoy.Drill;
@@ -29,7 +31,36 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
 
     public bool IsPaused { get; set; }
 
-    /// <summary>A probe would not leave this node: it has the address, or a local route while it drains.</summary>
+    /// <summary>
+    /// Whether this node has both ends of a connection. A draining node does, unless its kernel passes its own
+    /// programs on to the active node (address.md, "Programs on the nodes").
+    /// </summary>
+    public bool IsAnsweredHere()
+    {
+        if (!IsLocal())
+        {
+            return false;
+        }
+
+        using var socket = new Socket(frontend.At.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        using var limit = new CancellationTokenSource(Frontend.PatienceMs);
+        try
+        {
+            socket.ConnectAsync(frontend.At, limit.Token).AsTask().GetAwaiter().GetResult();
+        }
+        catch (Exception e) when (e is SocketException or OperationCanceledException)
+        {
+            // Nobody answers, which the probes will report.
+            return false;
+        }
+
+        var client = (IPEndPoint)socket.LocalEndPoint!;
+        return IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpConnections().Any(c =>
+            c.LocalEndPoint.Port == frontend.At.Port && c.RemoteEndPoint.Port == client.Port
+            && c.RemoteEndPoint.Address.MapToIPv6().Equals(client.Address.MapToIPv6()));
+    }
+
+    /// <summary>This node has the address, or a local route while it drains.</summary>
     public bool IsLocal()
     {
         const byte LocalRoute = 2;
