@@ -92,7 +92,11 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
             }
 
             waiting.Start();
-            var (reach, text) = await Probe();
+            if (await ProbeUndisturbed() is not var (reach, text))
+            {
+                continue;
+            }
+
             LongestWaitMs = Math.Max(LongestWaitMs, waiting.ElapsedMilliseconds);
             if (reach >= Before.Reach)
             {
@@ -108,6 +112,26 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
 
             Interlocked.Increment(ref _count);
         }
+    }
+
+    /// <summary>
+    /// Null: the address came to this node or left it meanwhile. That can cut the node's own connection to it, which no
+    /// other client would notice. The wait goes on with the next probe.
+    /// </summary>
+    private async Task<(Reach Reach, string Text)?> ProbeUndisturbed()
+    {
+        bool wasLocal = IsLocal();
+        var probe = Probe();
+        while (await Task.WhenAny(probe, Task.Delay(2 * PauseMs)) != probe)
+        {
+            if (IsLocal() != wasLocal)
+            {
+                return null;
+            }
+        }
+
+        var result = await probe;
+        return result.Reach < Before.Reach && IsLocal() != wasLocal ? null : result;
     }
 
     /// <summary>The kernel would choose the floating IP as the source, and that is about to go.</summary>

@@ -49,7 +49,7 @@ internal static class StatusCommand
             ("Nodes", [string.Join("; ", s.Nodes.GroupBy(static n => n.Value, static n => n.Key)
                 .Select(static g => $"{string.Join(", ", Few(g))} {g.Key}"))]),
             ("Servers", s.Servers is null ? [] : [$"{s.ServersUp} of {s.Servers} up, seen from this node"]),
-            ("Draining", s.DrainingConnections == 0 ? [] : [$"{s.DrainingConnections} connections (buoy drain)"]),
+            ("Draining", s.DrainingConnections == 0 ? [] : [$"{s.DrainingConnections} open; buoy drain lists them"]),
             ("Last event", s.LastEvent is null ? [] : [s.LastEvent]),
         ];
         yield return "";
