@@ -13,6 +13,7 @@ nav:
       - docs/concepts.md
       - docs/comparison.md
       - docs/install.md
+      - docs/kubernetes.md
       - docs/examples.md
       - docs/automation.md
       - docs/migrate.md
