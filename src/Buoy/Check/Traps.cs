@@ -71,7 +71,8 @@ internal static class Traps
                 $"'option tcp-check' without rules only connects: a server of {p.Name} that accepts but does not "
                     + $"respond stays UP",
                 "instead of it, 'option httpchk' with 'check-ssl verify none' on the servers (for Kubernetes: "
-                    + "docs/kubernetes.md); for other TLS servers 'option ssl-hello-chk'. Traffic can stay in mode tcp");
+                    + "docs/kubernetes.md); for other TLS servers 'option ssl-hello-chk'. "
+                    + "Traffic can stay in mode tcp");
         }
 
         if (p is { Redispatch: 0, Retries: > 0 } && p.Servers.Count(static s => !s.Backup) > 1)
