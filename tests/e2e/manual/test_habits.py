@@ -70,7 +70,8 @@ def test_habits(site):
         assert_all_get(site, "role")
 
         for node in both:
-            wait(node, "buoy status")
+            # On this network a node that drains answers its own probes, so a drill does not start there.
+            wait(node, "buoy status && buoy drain | grep 'no address'")
             print(node.shell("buoy drill", 200, "y\n"))
             assert_all_get(site, "role")
 
