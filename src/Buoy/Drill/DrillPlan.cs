@@ -62,8 +62,9 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
 
     /// <summary>A node's own address in the floating IP's family.</summary>
     public IPAddress? AddressOf(string node) => Facts.Membership.Members.Where(m => m.Name == node)
-        .SelectMany(static m => m.Addresses).Select(static a => IPAddress.TryParse(a, out var ip) ? ip : null)
-        .FirstOrDefault(ip => ip?.AddressFamily == IPAddress.Parse(Ip.Address).AddressFamily);
+        .SelectMany(static m => m.Addresses).SelectMany(Setup.ExistingCluster.Resolve)
+        .FirstOrDefault(ip => !IPAddress.IsLoopback(ip)
+            && ip.AddressFamily == IPAddress.Parse(Ip.Address).AddressFamily);
 
     /// <summary>The frontends on the addresses that move. Of a range of ports, the first stands for all.</summary>
     public IEnumerable<Frontend> Frontends()

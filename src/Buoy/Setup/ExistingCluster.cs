@@ -76,7 +76,8 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
     private CibPrimitive? ResourceOf(string floating) => _resources.FirstOrDefault(r =>
         r.Addresses.Any(a => UdpAddress.Parse(a) == UdpAddress.Parse(floating.Split('/')[0])));
 
-    private static IEnumerable<IPAddress> Resolve(string? host)
+    /// <summary>corosync.conf may name a node by its host name. Empty: it is unknown.</summary>
+    public static IEnumerable<IPAddress> Resolve(string? host)
     {
         try
         {
