@@ -68,6 +68,8 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
     public IReadOnlyDictionary<(string, string), SavedServer> SavedServers { get; init; } =
         new Dictionary<(string, string), SavedServer>();
 
+    internal IReadOnlyList<IExtension> Extensions { get; init; } = [];
+
     /// <summary>All servers of all proxies in order; <see cref="ServerConfig.Index"/> is the position here.</summary>
     public required ServerList Servers { get; init; }
 
@@ -664,6 +666,12 @@ public sealed record ServerConfig
 
     /// <summary>It stands for dispatch or option transparent: no list names it.</summary>
     public bool Unseen { get; init; }
+
+    /// <summary>What translates its protocol; null for HTTP and TCP.</summary>
+    internal IExtension? Gateway { get; init; }
+
+    /// <summary>It is a service of this process: its gateway needs no socket.</summary>
+    internal bool IsLocal => Unseen && Gateway is not null;
 
     /// <summary>PROXY protocol sent to the server: 0, 1, 2.</summary>
     public int SendProxy { get; init; }

@@ -220,7 +220,8 @@ public sealed partial class ControlPlane : IDisposable
             Acme.Prepare();
         }
 
-        return [.. _logs.Open(), .. _cli.Bind(), .. _peers.Open()];
+        return [.. _logs.Open(), .. _cli.Bind(), .. _peers.Open(),
+            .. Extensions.Select(e => e.Prepare(this)).OfType<string>()];
     }
 
     /// <summary>
@@ -299,6 +300,11 @@ public sealed partial class ControlPlane : IDisposable
         _logs.Dispose();
     }
 
+    internal List<IControlExtension> Extensions => field ??= [.. State.Config.Extensions.OfType<IControlExtension>()];
+
+    /// <summary>The calling thread may touch the servers' state.</summary>
+    internal bool IsOwner => !_started || Thread.CurrentThread == _thread;
+
     /// <summary>Runs on the control thread, from any.</summary>
     internal void Post(Action work) => _loop.Post(work);
 
@@ -309,6 +315,7 @@ public sealed partial class ControlPlane : IDisposable
         {
             _changed = false;
             _dataPlane?.ServersChanged();
+            Extensions.ForEach(static e => e.OnServersChanged());
         }
     }
 

@@ -32,8 +32,8 @@ internal enum CommandKind
     /// <summary>List the streams into the payload, then answer.</summary>
     Sessions,
 
-    /// <summary>A name that a rule waits for: connection index, generation, question.</summary>
-    NameAnswered,
+    /// <summary>Resumes the rules of the stream with index A and generation B.</summary>
+    Wake,
 
     /// <summary>End a stream, then answer whether it was here.</summary>
     KillSession,

@@ -25,13 +25,14 @@ internal sealed unsafe class Shard<TPoller> : IShard
     private readonly PersistenceCookies _cookies;
     private readonly StickMemory _sticks;
     private readonly ServerChooser _chooser;
-    private readonly NameQuestions _names;
+    private readonly StreamWakeups _wakeups;
+    private readonly SideLinks<TPoller> _sides;
     private readonly SessionList _sessions;
     private readonly SplicedStreams<TPoller> _spliced;
     private readonly Wire<TPoller> _wire;
     private readonly ConnectionPool<TPoller> _pool;
     private readonly Acceptor<TPoller> _acceptor;
-    private readonly Http2Streams<TPoller> _http2;
+    private readonly IMultiplexer _carriers;
     private readonly StreamFlow<TPoller> _flow;
 
     /// <summary>By proxy: the version of its list of servers that tables of this shard were made of.</summary>
@@ -65,26 +66,28 @@ internal sealed unsafe class Shard<TPoller> : IShard
         var filters = new AnswerFilters(_shard, streams);
         var stage = new RuleStage(_shard, _work, destinations, _sticks, _chooser, pages);
         var heads = new HttpHeads(_shard, _work, destinations, streams, accounts, _cookies);
-        _names = new NameQuestions(_shard, streams);
+        _wakeups = new StreamWakeups(_shard, streams, _runQueue);
+        streams.Run?.Wakeups = _wakeups;
         _sessions = new SessionList(_shard, deadlines, destinations);
         _wire = new Wire<TPoller>(_shard, _work, _wheel, _runQueue);
-        _http2 = new Http2Streams<TPoller>(
+        _sides = new SideLinks<TPoller>(_shard, streams, _wheel, _runQueue, _work, _wire);
+        _carriers = new Http2Streams<TPoller>(
             _shard, _work, destinations, streams, deadlines, new Http2Pool(_shard, names, sockets), _wire, _wheel,
             _runQueue);
-        _pool = new ConnectionPool<TPoller>(_shard, destinations, sockets, names, _http2, _wire, _wheel);
+        _pool = new ConnectionPool<TPoller>(_shard, destinations, sockets, names, _carriers, _wire, _wheel);
         _acceptor = new Acceptor<TPoller>(_shard, destinations, sockets, _wire, _wheel, _runQueue);
-        var relay = new Relay<TPoller>(_shard, _work, streams, _wire, _runQueue);
+        var relay = new Relay<TPoller>(_shard, _work, streams, _wire, _runQueue, _wheel);
         var hedges = new Hedges<TPoller>(_shard, _chooser, sockets, names, _wire, _wheel, streams);
         var path = new ServerPath<TPoller>(
             _shard, _work, destinations, streams, accounts, _sticks, _chooser, queue, sockets, names, deadlines, heads,
-            _wire, _pool, _http2, hedges);
+            _wire, _pool, _carriers, hedges, _sides);
         var http = new Http1<TPoller>(
             _shard, _work, streams, accounts, _cookies, _chooser, deadlines, heads, _wire, relay);
         var httpRules = new HttpRules<TPoller>(
-            _shard, _work, streams, accounts, _sticks, _cookies, deadlines, pages, filters, stage, _names, _wire,
+            _shard, _work, streams, accounts, _sticks, _cookies, deadlines, pages, filters, stage, _wire,
             _runQueue);
         var tcpRules = new TcpRules<TPoller>(
-            _shard, _work, streams, accounts, _sticks, _chooser, deadlines, stage, _names, _wire, _runQueue);
+            _shard, _work, streams, accounts, _sticks, deadlines, stage, _wire, _runQueue);
         var replies = new Replies<TPoller>(_shard, _work, streams, accounts, queue, filters, stage, heads, _wire);
         var local = new LocalAnswers<TPoller>(_shard, _work, streams, accounts, deadlines, stage, filters, _wire);
         var spliced = _spliced = new SplicedStreams<TPoller>(_shard, streams, deadlines, _wire, destinations,
@@ -95,7 +98,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
             _shard, _work, destinations, streams, accounts, deadlines, stage, _wire, _runQueue, tcpRules);
         _flow = new StreamFlow<TPoller>(
             _shard, _work, streams, accounts, _chooser, queue, deadlines, filters, _wire, _runQueue, _pool, hedges,
-            relay, path, http, _http2, httpRules, tcpRules, exchange, start, replies, local, spliced, _acceptor);
+            relay, path, http, _carriers, tcpRules, exchange, start, replies, local, spliced, _acceptor);
     }
 
     /// <inheritdoc/>
@@ -165,6 +168,11 @@ internal sealed unsafe class Shard<TPoller> : IShard
         Require(_wire.WatchReadable(mailbox));
         OnServersChanged();
         Require(_acceptor.Watch());
+        foreach (var extension in _config.Extensions)
+        {
+            (extension as IShardExtension)?.Start(_sides);
+        }
+
         var events = stackalloc Readiness[MaxEvents];
         while (!_stop)
         {
@@ -197,7 +205,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
             do
             {
-                while ((gone = _http2.SendAll()) != null)
+                while ((gone = _carriers.SendAll()) != null)
                 {
                     Serve(gone, Cause.Gone);
                 }
@@ -207,7 +215,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     Serve(gone, Cause.Gone);
                 }
             }
-            while (_http2.HasMore);
+            while (_carriers.HasMore);
 
             _wire.FreeDead();
         }
@@ -252,12 +260,16 @@ internal sealed unsafe class Shard<TPoller> : IShard
         {
             switch (cause)
             {
+                case var _ when c->Has(LinkFlags.Side):
+                    Note(c, events);
+                    _sides.Serve(c, failed: cause == Cause.Gone);
+                    break;
                 case Cause.Event:
                     Note(c, events);
                     Work(c, events);
                     break;
                 case Cause.Share:
-                    Work(c, c->Has(LinkFlags.Stream) ? EventsOf(c) : EPOLLIN);
+                    Work(c, c->Has(LinkFlags.Stream | LinkFlags.Gateway) ? EventsOf(c) : EPOLLIN);
                     break;
                 case Cause.Gone:
                     _flow.OnGone(c);
@@ -287,7 +299,11 @@ internal sealed unsafe class Shard<TPoller> : IShard
             return;
         }
 
-        if (c->Kind is LinkKind.Client or LinkKind.Server)
+        if (c->Has(LinkFlags.Side))
+        {
+            _sides.Abandon(c);
+        }
+        else if (c->Kind is LinkKind.Client or LinkKind.Server)
         {
             _flow.Abandon(c);
         }
@@ -352,7 +368,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                 _flow.OnTimer((Stream*)c);
                 break;
             case LinkKind.Server when c->Has(LinkFlags.Carrier):
-                _http2.ExpireServer(c);
+                _carriers.ExpireServer(c);
                 break;
             case LinkKind.Server:
                 _pool.OnTimer(c);
@@ -428,8 +444,8 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     _sessions.AddTo(((SessionQuestion)m.Payload!).Found);
                     ((SessionQuestion)m.Payload!).Answered(true);
                     break;
-                case CommandKind.NameAnswered:
-                    _flow.OnNameAnswered(_names.Asker(m.A, m.B, (Rules.NameQuestion)m.Payload!));
+                case CommandKind.Wake:
+                    _wakeups.Wake(m.A, m.B);
                     break;
                 case CommandKind.KillSession:
                     var question = (SessionQuestion)m.Payload!;

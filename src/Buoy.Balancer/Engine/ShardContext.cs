@@ -31,7 +31,15 @@ internal sealed unsafe class ShardContext(Plane plane, int id)
     public int Errno => *_errno;
 
     /// <summary>The calling thread is the shard's from here on.</summary>
-    public void Begin() => _errno = Linux.DataSyscalls.ErrnoLocation();
+    public void Begin()
+    {
+        _errno = Linux.DataSyscalls.ErrnoLocation();
+        _thread = Environment.CurrentManagedThreadId;
+    }
+
+    private int _thread;
+
+    public bool IsCurrentThread => Environment.CurrentManagedThreadId == _thread;
 
     /// <summary>Soft stop: who is answered is not asked for more.</summary>
     public bool Draining;

@@ -22,11 +22,19 @@ internal sealed class BodyEncoder(EncodedBytes into)
         _ => [],
     };
 
+    public CompressionAlgorithm Algorithm => _algorithm;
+
+    /// <summary>Bytes before and after compression.</summary>
+    public long Taken { get; private set; }
+
+    public long Given { get; private set; }
+
     /// <summary>Begins a body.</summary>
     public void Start(CompressionAlgorithm algorithm)
     {
         (_algorithm, _adler, _length, _begun, _ended) = (algorithm, 1, 0, false, false);
         _crc.Reset();
+        Taken = Given = 0;
     }
 
     /// <summary>Begins a piece of output.</summary>
@@ -36,6 +44,7 @@ internal sealed class BodyEncoder(EncodedBytes into)
     {
         into.Write(_begun ? default : Header);
         _begun = true;
+        Taken += content.Length;
         switch (_algorithm)
         {
             case CompressionAlgorithm.Identity:
@@ -76,7 +85,9 @@ internal sealed class BodyEncoder(EncodedBytes into)
             }
         }
 
-        return into.Chunk(last, trailers);
+        var chunk = into.Chunk(last, trailers);
+        Given += chunk.Length;
+        return chunk;
     }
 
     private void AddToAdler(ReadOnlySpan<byte> content)

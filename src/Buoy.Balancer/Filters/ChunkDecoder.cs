@@ -12,6 +12,7 @@ internal struct ChunkDecoder
     private long _left;
     private byte[] _trailers;
     private int _trailerLength;
+    private bool _skipsTrailers;
 
     /// <summary>Ready for another body.</summary>
     public void Reset() => (_part, _left, _trailerLength) = (Part.Size, 0, 0);
@@ -46,6 +47,20 @@ internal struct ChunkDecoder
         return i;
     }
 
+    /// <summary>Copies the content of a body's beginning, and gives its length.</summary>
+    public static int Decode(ReadOnlySpan<byte> bytes, Span<byte> into)
+    {
+        var (decoder, length) = (new ChunkDecoder { _skipsTrailers = true }, 0);
+        while (!bytes.IsEmpty && !decoder.Done)
+        {
+            bytes = bytes[decoder.Read(bytes, out var content)..];
+            content.CopyTo(into[length..]);
+            length += content.Length;
+        }
+
+        return length;
+    }
+
     private void Step(byte b)
     {
         switch (_part)
@@ -54,7 +69,7 @@ internal struct ChunkDecoder
                 _left = (_left << 4) | (uint)(b <= '9' ? b - '0' : (b & 0xf) + 9);
                 break;
             case Part.Size or Part.Extension:
-                _part = b != '\n' ? Part.Extension : _left == 0 ? Part.Trailer : Part.Data;
+                _part = b != '\n' ? Part.Extension : _left > 0 ? Part.Data : _skipsTrailers ? Part.Done : Part.Trailer;
                 break;
             case Part.DataEnd when b == '\n':
                 _part = Part.Size;

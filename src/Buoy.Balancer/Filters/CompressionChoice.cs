@@ -19,7 +19,7 @@ internal static unsafe class CompressionChoice
     private static readonly SampleArgument Deflate = new(ArgumentType.Text, "deflate");
 
     /// <summary>The algorithm for answers to this request; with offload, the server does not learn of it.</summary>
-    public static CompressionAlgorithm Choose(HttpMessage request, CompressionConfig config)
+    public static CompressionAlgorithm Choose(HttpMessage request, CompressionConfig config, bool offload)
     {
         if (config.Algorithms.Count == 0 || request.Minor == 0 || IsOldBrowser(request))
         {
@@ -44,7 +44,7 @@ internal static unsafe class CompressionChoice
 
         if (best != CompressionAlgorithm.None)
         {
-            if (config.Offload)
+            if (offload)
             {
                 RemoveAll(request, "accept-encoding"u8);
             }
@@ -58,10 +58,12 @@ internal static unsafe class CompressionChoice
     /// <summary>
     /// Changes the answer's head for a compressed body; false, and nothing is changed, where the answer stays as it is.
     /// </summary>
-    public static bool Begin(SampleScope scope, CompressionAlgorithm algorithm, CompressionConfig config)
+    public static bool Begin(
+        SampleScope scope, CompressionAlgorithm algorithm, CompressionConfig config, bool response = true)
     {
-        var m = scope.Response;
-        if (m.Minor == 0 || m.Status is < 200 or > 203 || !IsFramed(m, out bool chunked) || !TypeMatches(m, config)
+        var m = response ? scope.Response : scope.Request;
+        if (m.Minor == 0 || (response && m.Status is < 200 or > 203)
+            || !IsFramed(m, out bool chunked) || !TypeMatches(m, config)
             || IsShort(m, config)
             || m.Find("content-encoding"u8) >= 0 || ForbidsTransform(m) || !TagAllows(m, out int tag))
         {
@@ -79,7 +81,11 @@ internal static unsafe class CompressionChoice
             m.Add(TransferName.Data, TransferName.Length, Chunked.Data, Chunked.Length, KnownField.TransferEncoding);
         }
 
-        AddVary(scope, m);
+        if (response)
+        {
+            AddVary(scope, m);
+        }
+
         if (algorithm != CompressionAlgorithm.Identity)
         {
             var name = algorithm == CompressionAlgorithm.Gzip ? Gzip : Deflate;

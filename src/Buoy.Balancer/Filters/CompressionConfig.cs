@@ -32,4 +32,11 @@ internal sealed record CompressionConfig
 
     /// <summary>Servers are not told that the client takes compressed answers.</summary>
     public bool Offload { get; init; }
+
+    /// <summary><c>algo-req</c>, <c>type-req</c> and <c>minsize-req</c>.</summary>
+    public CompressionConfig? Request { get; init; }
+
+    public bool CompressesRequests { get; init; }
+
+    public bool CompressesResponses { get; init; } = true;
 }

@@ -5,6 +5,7 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.CheckParsers;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.Resolvers;
+using Buoy.Balancer.Rules.Actions;
 
 namespace Buoy.Balancer.Loading;
 
@@ -66,6 +67,17 @@ internal sealed class ConfigurationFinisher(
             built.Add(proxy.Build(ids[proxy], backend, dispatch));
         }
 
+        foreach (var proxy in proxies)
+        {
+            foreach (var rule in proxy.Settings.Rules.Content.Concat(proxy.Settings.Rules.Request))
+            {
+                if (rule.Action is LocalServerAction service)
+                {
+                    servers.Add(service.Adopt(Anywhere(proxy) with { Index = servers.Count }));
+                }
+            }
+        }
+
         return new BalancerConfig
         {
             Global = global, Proxies = built, Servers = servers, Binds = addresses,
@@ -112,7 +124,7 @@ internal sealed class ConfigurationFinisher(
         {
             var rules = proxy.Settings.Rules;
             foreach (var action in rules.Request.Concat(rules.Content).Select(r => r.Action)
-                .OfType<Rules.ResolveAction>())
+                .OfType<Rules.Actions.ResolveAction>())
             {
                 var section = resolvers.Find(r => r.Name == action.Resolvers)?.Build()
                     ?? DefaultResolvers().FirstOrDefault(r => r.Name == action.Resolvers);

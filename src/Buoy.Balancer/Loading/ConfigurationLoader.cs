@@ -37,6 +37,7 @@ public sealed class ConfigurationLoader
         _global =
             new GlobalParser(_context, _context.FindUser, _context.FindGroup) { VariableNames = options.VariableNames };
         _sections = new SectionDispatcher(_context, _global);
+        _context.GlobalLogs = _global.Logs;
     }
 
     /// <summary>
@@ -189,6 +190,7 @@ public sealed class ConfigurationLoader
 
         var caches = _sections.Caches.Select(c => c.Build()).OfType<HttpCache>().ToList();
         FilterParser.Finish(_context, proxies, caches);
+        Array.ForEach(_context.Extensions, e => e.Finish(proxies));
         var config = new ConfigurationFinisher(_context, proxies, _sections.Resolvers, _sections.UserLists)
             .Finish(_global.Build());
         config = config is null ? null : config with
@@ -198,6 +200,7 @@ public sealed class ConfigurationLoader
             Caches = caches, Peers = peers, Mailers = _sections.Mailers.ConvertAll(m => m.Build()),
             Programs = _sections.Programs.ConvertAll(p => p.Build()),
             LogProfiles = _context.LogProfiles,
+            Extensions = [.. _context.Extensions.SelectMany(static e => e.Parts)],
             AcmeSections = _sections.Acme.ConvertAll(a => a.Build()),
             Acme = _context.Ordered.ConvertAll(static o => o.Certificate),
         };

@@ -18,9 +18,11 @@ internal static class FilterParser
 
     public static void Compression(LoadingContext context, ProxyBuilder? proxy, ProxySettings settings)
     {
-        var config = settings.Compression ?? new CompressionConfig();
+        var whole = settings.Compression ?? new CompressionConfig();
+        bool ofRequests = context[1] is "algo-req" or "type-req" or "minsize-req";
+        var config = ofRequests ? whole.Request ?? new() : whole;
         var words = context.Words.Skip(2).ToList();
-        switch (context[1])
+        switch (ofRequests ? context[1].Replace("-req", "-res", StringComparison.Ordinal) : context[1])
         {
             case "algo" or "algo-res" when words.Count == 0:
                 context.Alert($"parsing [{context.Place}] : 'compression' expects <algorithm>.");
@@ -49,12 +51,13 @@ internal static class FilterParser
                 config = config with { Smallest = Math.Min(number, int.MaxValue) << (10 * power) };
                 break;
             case "minsize-res":
-                context.Alert($"'compression minsize-res' expects a size in bytes but got '{context[2]}'.");
+                context.Alert($"'compression {context[1]}' expects a size in bytes but got '{context[2]}'.");
                 return;
-            case "direction" when words is ["response"]:
+            case "direction" when words is [("request" or "response" or "both") and var way]:
+                config = config with { CompressesRequests = way != "response", CompressesResponses = way != "request" };
                 break;
-            case "direction" or "algo-req" or "type-req" or "minsize-req":
-                context.NotSupported(string.Join(' ', context.Words));
+            case "direction":
+                context.Alert($"'compression direction' expects 'request', 'response' or 'both', got '{context[2]}'.");
                 return;
             case "offload" when proxy is null:
                 context.Warning("'compression' : 'offload' ignored in 'defaults' section.");
@@ -67,7 +70,7 @@ internal static class FilterParser
                 return;
         }
 
-        settings.Compression = config;
+        settings.Compression = ofRequests ? whole with { Request = config } : config;
     }
 
     private static CompressionAlgorithm? Algorithm(string name) => name switch

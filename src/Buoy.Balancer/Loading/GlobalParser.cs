@@ -80,6 +80,8 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
 
                 Keep();
                 break;
+            case KeywordStatus.Supported when Array.Exists(context.Extensions, static e => e.ParseGlobal()):
+                break;
             case KeywordStatus.Supported when LenientSettings.Parse(context, _global) is { } changed:
                 _global = changed;
                 break;

@@ -1,7 +1,9 @@
 using Buoy.Balancer.Expressions.Patterns;
+using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.RuleParsers;
 using Buoy.Balancer.Loading.TlsParsers;
+using Buoy.Balancer.Logging;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Loading;
@@ -37,6 +39,20 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
 
     /// <summary>log-profile sections.</summary>
     public Dictionary<string, Logging.LogProfile> LogProfiles { get; } = new(StringComparer.Ordinal);
+
+    public ConfigurationExtension[] Extensions => field ??= ConfigurationExtension.Create(this);
+
+    public AddedSamples Samples { get; } = new();
+
+    /// <summary>The global section's log targets so far.</summary>
+    public IReadOnlyList<LogTargetConfig> GlobalLogs { get; set; } = [];
+
+    /// <summary>The targets of sections that are no proxies, such as a FastCGI application.</summary>
+    public List<IReadOnlyList<LogTargetConfig>> OtherLogs { get; } = [];
+
+    /// <summary>What the first extension that knows it gives.</summary>
+    public T? FromExtensions<T>(Func<ConfigurationExtension, T?> find)
+        where T : class => Extensions.Select(find).FirstOrDefault(static found => found is not null);
 
     /// <summary>What rules of all sections share.</summary>
     public RuleState Rules { get; } = new();

@@ -148,6 +148,7 @@ internal static class LogFormatParser
                 What = what switch { "log-format-sd" => "structured-data log-format string",
                     "unique-id" => "unique-id-format string", _ => $"{what} string" }, Proxy = proxy.Name,
                     Place = text.Place, Patterns = context.Patterns,
+                    Added = context.Samples,
                 Pending = context.Rules.Pending,
                 FindAcl = new RuleParsers.RuleSection(context, proxy, s, namedDefaults: false).FindAcl,
             };

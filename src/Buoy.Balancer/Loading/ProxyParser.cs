@@ -108,6 +108,12 @@ internal sealed class ProxyParser(
 
     private void Directive(string k, string a)
     {
+        var own = new RuleSection(context, proxy, settings, namedDefaults: false);
+        if (Array.Exists(context.Extensions, e => e.ParseProxy(own)))
+        {
+            return;
+        }
+
         switch (k)
         {
             case "bind":

@@ -105,7 +105,7 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
                 BeginAcme(name);
                 break;
             default:
-                _line = Proxies.Proxy(k, name);
+                _line = context.FromExtensions(static e => e.BeginSection()) ?? Proxies.Proxy(k, name);
                 break;
         }
     }

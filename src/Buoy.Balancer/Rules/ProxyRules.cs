@@ -64,6 +64,9 @@ internal sealed class ProxyRules
 
     public RuleList Redirect { get; init; } = RuleList.Empty;
 
+    /// <summary>Hidden rules that prepare a request for this backend's servers, after all others.</summary>
+    public RuleList BeforeServer { get; init; } = RuleList.Empty;
+
     public RuleList Response { get; init; } = RuleList.Empty;
 
     public RuleList AfterResponse { get; init; } = RuleList.Empty;

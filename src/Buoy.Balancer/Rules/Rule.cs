@@ -15,9 +15,6 @@ internal enum RuleResult
     /// <summary>The balancer answers with <see cref="RuleRun.Reply"/>, which stands in the scope's response.</summary>
     Reply,
 
-    /// <summary>As Reply, after timeout tarpit.</summary>
-    Tarpit,
-
     /// <summary>The connection ends without an answer.</summary>
     Reject,
 
@@ -33,7 +30,12 @@ internal enum RuleResult
     /// <summary>A service of the balancer answers: <see cref="RuleRun.Service"/>.</summary>
     Service,
 
-    /// <summary>More bytes are needed before this rule can be run; it comes again.</summary>
+    /// <summary>A service takes the server's place: <see cref="StreamRules.Server"/>.</summary>
+    LocalServer,
+
+    /// <summary>
+    /// The rule waits: for what it gave to <see cref="RuleRun.Wait"/>, or else for more bytes within the inspect delay.
+    /// </summary>
     Wait,
 
     /// <summary>Something failed that must not: answered with 500 (requests) or 502 (responses).</summary>
@@ -45,6 +47,11 @@ internal abstract class RuleAction
 {
     /// <summary>It sets the TOS or the mark of the connection's packets.</summary>
     public bool MarksPackets { get; init; }
+
+    /// <summary>
+    /// Its effects must not be repeated when a later condition waits for bytes and the list restarts.
+    /// </summary>
+    public bool RunsOnce { get; init; }
 
     public abstract RuleResult Run(RuleRun run);
 }

@@ -30,8 +30,9 @@ internal sealed unsafe class RuleRun : IDisposable
 
     public StreamRules Stream { get; set; } = null!;
 
-    /// <summary>Where <see cref="RuleResult.Wait"/> came from.</summary>
-    public int Index { get; private set; }
+    public IStreamWakeups Wakeups { get; set; } = null!;
+
+    public StreamWaker Waker => Wakeups.Current;
 
     /// <summary>
     /// The reply an action asked for; it is written into the scope's response by <see cref="BuildReply"/>.
@@ -50,7 +51,7 @@ internal sealed unsafe class RuleRun : IDisposable
     /// <summary>A field that is added to the reply.</summary>
     public (SampleArgument Name, SampleArgument Value)? ReplyHeader { get; set; }
 
-    /// <summary>Field lines of early hints, each to be sent as a 103 before anything else.</summary>
+    /// <summary>What the client is sent first: in HTTP the field lines of early hints, in TCP plain bytes.</summary>
     public List<byte[]> Hints { get; } = [];
 
     /// <summary>The client, which asked whether to send its body, is told to go on (100).</summary>
@@ -70,14 +71,8 @@ internal sealed unsafe class RuleRun : IDisposable
     /// <summary>The scope's source or destination were changed.</summary>
     public bool AddressChanged { get; set; }
 
-    /// <summary>How long to wait at <see cref="RuleResult.Wait"/>, ms.</summary>
-    public int WaitTime { get; set; }
-
-    /// <summary>The time of a wait is over.</summary>
-    public bool TimedOut { get; set; }
-
-    /// <summary>The time of a wait is over, or no more fits: what waits gives up.</summary>
-    public bool LastChance { get; set; }
+    /// <summary>The deadline of the action that is being resumed has passed.</summary>
+    public bool TimedOut => Stream.Pending is not null && Scope.Now >= Stream.WaitUntil;
 
     /// <summary>No more of the message can come, or fit.</summary>
     public bool NothingMore { get; set; }
@@ -90,7 +85,6 @@ internal sealed unsafe class RuleRun : IDisposable
         Reply = null;
         ReplyStatus = 0;
         Tos = Mark = -1;
-        WaitTime = 0;
         AddressChanged = false;
         Hints.Clear();
         GoOn = ClosesServer = false;
@@ -98,50 +92,92 @@ internal sealed unsafe class RuleRun : IDisposable
         ReplyHeader = null;
     }
 
-    /// <summary>Runs rules from <paramref name="first"/> on until one ends it.</summary>
-    public RuleResult Run(RuleList rules, int first = 0)
+    /// <summary>Parks the stream, for at most that many ms. The action returns the result.</summary>
+    public RuleResult Wait(IPendingAction pending, long ms)
     {
-        if (first == 0)
-        {
-            // Strict at the beginning of each list (manual 4.2, "http-request strict-mode").
-            Stream.Strict = true;
-        }
+        (Stream.Pending, Stream.WaitUntil) = (pending, Scope.Now + ms);
+        return RuleResult.Wait;
+    }
 
-        // A pause goes on whatever its condition says by now.
-        var walk = new ConditionIndex.Walk(rules.Index, stackalloc ulong[rules.Index?.Room ?? 0]);
-        for (Index = first; (Index = Stream.Pause is null ? walk.Next(Scope, Index) : Index) < rules.Length; Index++)
+    /// <summary>Runs a list whose actions cannot wait.</summary>
+    public RuleResult Run(RuleList rules)
+    {
+        int index = 0, restart = 0;
+        return Run(rules, ref index, ref restart);
+    }
+
+    /// <summary>Runs a list from the stream's cursor on.</summary>
+    /// <param name="inspectDelay">How long its conditions may wait for bytes, ms.</param>
+    public RuleResult Continue(RuleList rules, int inspectDelay)
+    {
+        var (st, result) = (Stream, RuleResult.Continue);
+        ref var at = ref st.Cursor;
+        at.InspectUntil = at.InspectUntil > 0 ? at.InspectUntil : Scope.Now + inspectDelay;
+        Scope.Final = NothingMore || Scope.Now >= at.InspectUntil;
+        if (st.Pending is { } pending)
         {
-            var rule = rules[Index];
-            if (rule.Condition is { } condition && Stream.Pause?.Action != rule.Action)
+            if ((result = pending.Resume(this)) == RuleResult.Wait)
             {
-                var verdict = condition.Evaluate(Scope);
-                if (verdict == Verdict.Maybe)
-                {
-                    // With more of the data all of them see it: from the first one on, as in the original.
-                    Index = 0;
-                    return RuleResult.Wait;
-                }
-
-                if (verdict == Verdict.False)
-                {
-                    continue;
-                }
+                return result;
             }
 
+            st.Pending = null;
+            Record(rules[at.Index++], result);
+        }
+
+        result = result == RuleResult.Continue ? Run(rules, ref at.Index, ref at.Restart) : result;
+        if (result != RuleResult.Wait)
+        {
+            (at, st.WaitUntil) = (default, 0);
+        }
+        else if (st.Pending is null)
+        {
+            st.WaitUntil = at.InspectUntil;
+        }
+
+        return result;
+    }
+
+    private RuleResult Run(RuleList rules, ref int index, ref int restart)
+    {
+        // Strict at the beginning of each list (manual 4.2, "http-request strict-mode").
+        Stream.Strict |= index == 0;
+        var walk = new ConditionIndex.Walk(rules.Index, stackalloc ulong[rules.Index?.Room ?? 0]);
+        for (; index < rules.Length && (index = walk.Next(Scope, index)) < rules.Length; index++)
+        {
+            var rule = rules[index];
+            var verdict = rule.Condition?.Evaluate(Scope) ?? Verdict.True;
+            if (verdict == Verdict.Maybe)
+            {
+                // Earlier rules see the new bytes too, as in HAProxy.
+                index = restart;
+                return RuleResult.Wait;
+            }
+
+            if (verdict == Verdict.False)
+            {
+                continue;
+            }
+
+            restart = rule.Action.RunsOnce ? index + 1 : restart;
             var result = rule.Action.Run(this);
             walk.Forget();
             if (result != RuleResult.Continue)
             {
-                if (rule.Recorded && result != RuleResult.Wait)
-                {
-                    Stream.LastRule = rule.Place;
-                }
-
+                Record(rule, result);
                 return result;
             }
         }
 
         return RuleResult.Continue;
+    }
+
+    private void Record(Rule rule, RuleResult result)
+    {
+        if (rule.Recorded && result is not (RuleResult.Continue or RuleResult.Wait))
+        {
+            Stream.LastRule = rule.Place;
+        }
     }
 
     /// <summary>Writes the reply an action asked for into the scope's response; false where that fails.</summary>

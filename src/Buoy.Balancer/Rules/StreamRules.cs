@@ -17,9 +17,25 @@ internal enum RulePhase : byte
     Frontend,
     FrontendRedirect,
     BackendContent,
+    BackendBody,
     Backend,
     BackendRedirect,
-    Done,
+
+    /// <summary>The rules of the statistics page, or else what the backend's servers need.</summary>
+    Last,
+    ResponseContent,
+    BackendResponse,
+    FrontendResponse,
+}
+
+/// <summary>A stream's place in the list of its phase.</summary>
+internal struct RuleCursor
+{
+    /// <summary>The current rule, and the first that runs again when more bytes have come.</summary>
+    public int Index, Restart;
+
+    /// <summary>The end of the list's inspect delay, ms; 0 before the list has begun.</summary>
+    public long InspectUntil;
 }
 
 /// <summary>What rules keep of one client's connection and its current request. Pooled per shard.</summary>
@@ -65,18 +81,52 @@ internal sealed class StreamRules : IDisposable
     public SocketAddressBytes ConnectionDestination;
     public SocketAddressBytes SessionDestination;
 
-    /// <summary>The rule at which it goes on, and since when it waits (ms; 0 = it does not).</summary>
     public RulePhase Phase { get; set; }
 
-    public int Rule { get; set; }
+    public RuleCursor Cursor;
 
-    public long WaitSince { get; set; }
+    /// <summary>What the current rule waits for; null if that is only more bytes, or nothing.</summary>
+    public IPendingAction? Pending { get; set; }
 
-    /// <summary>When patience ends, ms.</summary>
+    /// <summary>When the rules are resumed at the latest, ms; 0 = they do not wait.</summary>
     public long WaitUntil { get; set; }
 
-    /// <summary>The reply to send when a tarpit is over.</summary>
-    public byte[]? Tarpit { get; set; }
+    public bool IsWaiting => WaitUntil != 0;
+
+    /// <summary>Rules wait for something else than bytes, which stay in the socket meanwhile.</summary>
+    public bool IsParked => Pending is { WantsBytes: false };
+
+    private List<(object Owner, StreamAttachment Value)>? _attachments;
+
+    /// <summary>What that owner keeps for the current request.</summary>
+    public T Attachment<T>(object owner)
+        where T : StreamAttachment, new()
+    {
+        foreach (var (key, value) in _attachments ??= [])
+        {
+            if (key == owner)
+            {
+                return (T)value;
+            }
+        }
+
+        var made = new T();
+        _attachments.Add((owner, made));
+        return made;
+    }
+
+    private void EndRules()
+    {
+        var pending = Pending;
+        (Pending, Phase, Cursor, WaitUntil) = (null, RulePhase.None, default, 0);
+        pending?.Cancel();
+        RequestFilters?.Clear();
+        ResponseFilters?.Clear();
+        for (int i = 0; i < _attachments?.Count; i++)
+        {
+            _attachments[i].Value.Reset();
+        }
+    }
 
     /// <summary>The request is for the statistics page.</summary>
     public bool Statistics { get; set; }
@@ -104,9 +154,6 @@ internal sealed class StreamRules : IDisposable
 
     /// <summary>set-retries, and whose rule it was.</summary>
     public (int Section, int Count)? Retries { get; set; }
-
-    /// <summary>The pause that holds it, and until when, ms.</summary>
-    public (RuleAction Action, long Until)? Pause { get; set; }
 
     /// <summary>Its server's connection has served others before.</summary>
     public bool IsReused { get; set; }
@@ -144,14 +191,8 @@ internal sealed class StreamRules : IDisposable
         Counters.Release(now);
         RequestCounted = false;
         ClientTimeout = null;
-        Filter?.Stop();
-        Filter = null;
+        EndRules();
     }
-
-    /// <summary>do-resolve: the name that is waited for, and the one that was asked for last.</summary>
-    public NameQuestion? Question { get; set; }
-
-    public NameQuestion? Asked { get; set; }
 
     /// <summary>force-persist and ignore-persist: a server that is down may be tried; a cookie says nothing.</summary>
     public bool ForcePersist { get; set; }
@@ -204,11 +245,12 @@ internal sealed class StreamRules : IDisposable
 
     public byte[]? ProxyValues { get; set; }
 
-    /// <summary>What the answer's body goes through; null = nothing.</summary>
-    public ResponseFilter? Filter { get; set; }
+    /// <summary>What each body goes through; null until the first filter.</summary>
+    public BodyFilters? RequestFilters { get; private set; }
 
-    /// <summary>The last one, for the next response.</summary>
-    public ResponseFilter? SpareFilter { get; set; }
+    public BodyFilters? ResponseFilters { get; private set; }
+
+    public BodyFilters FiltersOf(bool response) => response ? ResponseFilters ??= new() : RequestFilters ??= new();
 
     /// <summary>disable-l7-retry.</summary>
     public bool NoReplay { get; set; }
@@ -239,22 +281,8 @@ internal sealed class StreamRules : IDisposable
 
     public const int OpenBackend = -2;
 
-    /// <summary>
-    /// tcp-response content: the rule at which it goes on, and when patience ends (ms; 0 = it does not wait).
-    /// </summary>
-    public int ResponseRule { get; set; }
-
-    public long ResponseUntil { get; set; }
-
-    /// <summary>
-    /// http-response wait-for-body: the proxy whose rules wait (-1 = none do), the rule at which they go on, and when
-    /// patience ends, ms. The answer as they left it stands in the server's connection.
-    /// </summary>
-    public int HeldResponse { get; set; } = -1;
-
-    public int HeldRule { get; set; }
-
-    public long HeldUntil { get; set; }
+    /// <summary>The headers of a cache hit as rules left them before they waited.</summary>
+    public Reply? CachedHeaders { get; set; }
 
     /// <summary>The server said all it will.</summary>
     public bool HeldToTheEnd { get; set; }
@@ -265,13 +293,10 @@ internal sealed class StreamRules : IDisposable
         Transaction.Clear();
         Request.Clear();
         Response.Clear();
-        Phase = RulePhase.None;
-        Rule = 0;
-        WaitSince = 0;
-        Tarpit = null;
+        EndRules();
         LogLevel = AnswerMinor = -1;
         ServerTimeout = TunnelTimeout = ClientTimeout = null;
-        (Retries, Pause, ServerStatus) = (null, null, 0);
+        (Retries, CachedHeaders, ServerStatus) = (null, null, 0);
         Server = -1;
         StickKeys.Reset(0);
         Captures.Reset(0, 0);
@@ -279,11 +304,7 @@ internal sealed class StreamRules : IDisposable
         PriorityClass = PriorityOffset = 0;
         RequestCookie?.Clear();
         ResponseCookie?.Clear();
-        ResponseRule = 0;
-        HeldResponse = -1;
-        HeldUntil = 0;
         HeldToTheEnd = false;
-        ResponseUntil = 0;
         Compression = CompressionAlgorithm.None;
         CompressionOf = null;
         CacheRequest = null;
@@ -292,7 +313,6 @@ internal sealed class StreamRules : IDisposable
         Storing = null;
         LastRule = null;
         Line.Forget();
-        Question = Asked = null;
     }
 
     public bool IsJoined => _connection is not null;

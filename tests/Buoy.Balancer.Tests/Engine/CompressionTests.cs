@@ -14,12 +14,12 @@ public sealed class CompressionTests
     {
         var (random, shared) = (new Random(1), new EncodedBytes());
         var algorithm = Enum.Parse<CompressionAlgorithm>(name);
-        var (filter, other) = (new ResponseFilter(shared), new ResponseFilter(shared).Start(false, algorithm, null));
+        var (filter, other) = (new BodyFilters(), new BodyFilters().Compress(algorithm, shared));
         for (int round = 0; round < 300; round++)
         {
             byte[] body = Body(random, round < 40 ? round : random.Next(1 << random.Next(6, 18)));
             var (sent, chunks) = (new MemoryStream(), default(ChunkDecoder));
-            filter.Start(chunked: false, algorithm, null);
+            filter.Compress(algorithm, shared);
             for (int at = 0, left = random.Next(4); left >= 0; left--)
             {
                 int end = left == 0 ? body.Length : random.Next(at, body.Length + 1);
@@ -48,7 +48,7 @@ public sealed class CompressionTests
             gzip.Write(text);
         }
 
-        int ours = new ResponseFilter(new()).Start(false, CompressionAlgorithm.Gzip, null).Take(text, true).Length;
+        int ours = new BodyFilters().Compress(CompressionAlgorithm.Gzip, new()).Take(text, true).Length;
         Assert.InRange(ours, 1, theirs.Length * 1.05);
     }
 
@@ -59,7 +59,7 @@ public sealed class CompressionTests
         long before = GC.GetAllocatedBytesForCurrentThread();
         for (int i = 0; i < 500; i++)
         {
-            _ = new ResponseFilter(shared).Start(false, CompressionAlgorithm.Gzip, null).Take("data: 1\n\n"u8, false);
+            _ = new BodyFilters().Compress(CompressionAlgorithm.Gzip, shared).Take("data: 1\n\n"u8, false);
         }
 
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 500 * 256);

@@ -299,7 +299,8 @@ public static class CliCommands
                 c => words.Length >= c.Path.Length && c.Path.AsSpan().SequenceEqual(words.AsSpan(0, c.Path.Length)));
         if (found is null)
         {
-            return CliReply.Note(Unknown(words).TrimEnd('\n'));
+            return context.Plane.Extensions.Select(e => e.Run(context, words)).FirstOrDefault(static r => r is not null)
+                ?? CliReply.Note(Unknown(words).TrimEnd('\n'));
         }
 
         if (context.Session.Level < found.Level)

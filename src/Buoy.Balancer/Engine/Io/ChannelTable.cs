@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Buoy.Http;
 using Buoy.Tls;
 
@@ -18,8 +19,15 @@ internal sealed unsafe class ChannelTable
     /// <summary>The link's channel. It has one.</summary>
     public IChannel this[Link* link] => TableOf(link)[link->Index].Channel!;
 
-    /// <summary>The channel of a link that is an HTTP/2 stream.</summary>
-    public Http2Channel StreamOf(Link* link) => (Http2Channel)this[link];
+    /// <summary>The channel of a link flagged as a stream. The flag saves the cost of a checked cast.</summary>
+    public IMessageChannel StreamOf(Link* link) => Unsafe.As<IMessageChannel>(this[link]);
+
+    /// <summary>Client and server part: a reset of either stream is passed on with its reason.</summary>
+    public void PassReset(Link* client, Link* server)
+    {
+        StreamOf(client).TakeReasonOf(StreamOf(server));
+        StreamOf(server).TakeReasonOf(StreamOf(client));
+    }
 
     /// <summary>What tells the end of the body that a link sends.</summary>
     public Framing FramingOf(Link* link) => link->Has(LinkFlags.Stream) ? StreamOf(link).Framing : Framing.Fields;

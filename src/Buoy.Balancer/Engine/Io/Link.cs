@@ -96,6 +96,15 @@ internal enum LinkFlags : uint
     /// <summary>A stream whose body has no length. An HTTP/1.1 receiver gets it in chunks.</summary>
     Unsized = 0x1000000,
 
+    /// <summary>A client's: what its rules wait for may have happened.</summary>
+    Woken = 0x2000000,
+
+    /// <summary>It belongs to a <see cref="SideLink"/>, and to no stream.</summary>
+    Side = 0x4000000,
+
+    /// <summary>A server's: its channel is an <see cref="IGatewayChannel"/>.</summary>
+    Gateway = 0x8000000,
+
     // The others are a server's.
 
     /// <summary>The connection is established.</summary>

@@ -34,6 +34,8 @@ internal sealed unsafe partial class Wire<TPoller>
     public bool Connect(Link* s, ServerConfig server, string? name) => _shard.Plane.Channels is { } channels
         && Attach(s, channels.Connect(server, new SocketBelow(this, s->Fd), name));
 
+    public ISocketBelow SocketOf(Link* link) => new SocketBelow(this, link->Fd);
+
     /// <summary>Sends a few bytes past a channel that is not yet open. False where they do not go.</summary>
     public bool SendBelow(Link* s, byte* data, int length) => _poller.Send(s->Fd, data, length) == length;
 

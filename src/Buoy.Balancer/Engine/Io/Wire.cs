@@ -300,15 +300,16 @@ internal sealed unsafe partial class Wire<TPoller>(
         _ = setsockopt(dst->Fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(int));
     }
 
-    private void Append(Link* dst, byte* data, int length) => dst->Out = _buffers.Append(dst->Out, data, length);
+    public void Append(Link* dst, byte* data, int length) => dst->Out = _buffers.Append(dst->Out, data, length);
 
     /// <summary>Sends pending bytes.</summary>
-    public Delivery Flush(Link* dst)
+    /// <param name="keep">So many at their end stay.</param>
+    public Delivery Flush(Link* dst, int keep = 0)
     {
-        while (dst->OutLength > 0)
+        while (dst->OutLength > keep)
         {
             Hurry(dst);
-            nint r = Put(dst, BufferPool.Start(dst->Out), dst->OutLength);
+            nint r = Put(dst, BufferPool.Start(dst->Out), dst->OutLength - keep);
             if (r > 0)
             {
                 dst->LastActivity = _shard.Now;
@@ -325,7 +326,11 @@ internal sealed unsafe partial class Wire<TPoller>(
             }
         }
 
-        ReleaseOut(dst);
+        if (keep == 0)
+        {
+            ReleaseOut(dst);
+        }
+
         return Delivery.Sent;
     }
 

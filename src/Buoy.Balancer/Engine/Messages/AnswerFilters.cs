@@ -20,16 +20,39 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
     private EncodedBytes Encoded => field ??= new();
 
     /// <summary>For bodies that are there as a whole.</summary>
-    private ResponseFilter AtOnce => field ??= new(Encoded);
+    private BodyFilters AtOnce => field ??= new();
+
+    /// <summary>Flags the links whose bytes have filters, so that the others need no look at the rules.</summary>
+    public static void MarkLinks(Stream* c, StreamRules st)
+    {
+        c->Client.Flags |= st.RequestFilters is { IsEmpty: false } ? LinkFlags.Filtered : LinkFlags.None;
+        if (st.ResponseFilters is { IsEmpty: false } && c->ServerLink != null)
+        {
+            c->ServerLink->Flags |= LinkFlags.Filtered;
+        }
+    }
+
+    /// <summary>A request is about to be forwarded: compresses its body if its sections say so.</summary>
+    public void StartRequest(Stream* c, RuleRun run, int backend)
+    {
+        if (backend >= 0 && run.Stream.CompressionOf is { CompressesRequests: true, Request: { } config }
+            && config.Algorithms is [var algorithm, ..] && !run.Stream.Statistics
+            && CompressionChoice.Begin(run.Scope, algorithm, config, response: false))
+        {
+            _ = run.Stream.FiltersOf(response: false).Compress(algorithm, Encoded);
+            MarkLinks(c, run.Stream);
+        }
+    }
 
     /// <summary>The request is ready for its server: how may the answer be compressed?</summary>
     public void ChooseCompression(Stream* c, StreamRules st, HttpMessage request, int backend)
     {
         st.CompressionOf = (backend < 0 ? null : _config.Proxies[backend].Compression)
             ?? _config.Proxies[c->Frontend].Compression;
-        if (st.CompressionOf is { } config)
+        if (st.CompressionOf is { CompressesResponses: true } config)
         {
-            st.Compression = CompressionChoice.Choose(request, config);
+            st.Compression = CompressionChoice.Choose(
+                request, config, config.Offload || _config.Proxies[c->Frontend].Compression is { Offload: true });
         }
     }
 
@@ -38,7 +61,6 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
     /// </summary>
     public void Start(Stream* c, RuleRun run, StreamRules st)
     {
-        var s = c->ServerLink;
         if (c->ResponseBody.Kind == BodyKind.None || c->Has(StreamFlags.HeadRequest)
             || run.Scope.Response.Status is 204 or 304)
         {
@@ -48,16 +70,18 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
 
         bool compress = st.Compression != CompressionAlgorithm.None
             && CompressionChoice.Begin(run.Scope, st.Compression, st.CompressionOf!);
-        if (!compress && st.Storing is null)
+        if (st.Storing is { } store)
         {
-            return;
+            st.FiltersOf(response: true).Add(store);
         }
 
-        st.Compressed = compress;
-        st.Filter = (st.SpareFilter ??= new(Encoded)).Start(
-            c->ResponseBody.Kind == BodyKind.Chunked, compress ? st.Compression : default, st.Storing);
-        st.Storing = null;
-        s->Flags |= LinkFlags.Filtered;
+        if (compress)
+        {
+            _ = st.FiltersOf(response: true).Compress(st.Compression, Encoded);
+        }
+
+        (st.Compressed, st.Storing) = (compress, null);
+        MarkLinks(c, st);
     }
 
     /// <summary>The body of a built-in page as it is sent. Adapts the headers if it is compressed.</summary>
@@ -71,16 +95,15 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
         }
 
         st.Compressed = true;
-        var filter = AtOnce.Start(chunked, st.Compression, null);
-        var output = filter.Take(body, last: true);
-        CountCompression(c->FrontendCounters, st.Compression, filter.Taken, filter.Given);
+        var output = AtOnce.Compress(st.Compression, Encoded).Take(body, last: true, chunked);
+        CountCompression(c->FrontendCounters, st.Compression, AtOnce.Encoder!.Taken, output.Length);
         return output;
     }
 
     /// <summary>A body that ends with its connection is complete.</summary>
     public void End(Link* s, Stream* c)
     {
-        if (s->Has(LinkFlags.Filtered) && _streams.Of(c) is { Filter: { } filter })
+        if (s->Has(LinkFlags.Filtered) && _streams.Of(c) is { ResponseFilters: { } filter })
         {
             filter.Take([], last: true);
         }
@@ -90,6 +113,13 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
     {
         var entry = st.Cached!;
         var m = run.Scope.Response;
+        if (st.CachedHeaders is { } changed)
+        {
+            bool isWritten = changed.Write(run);
+            m.SetBody(st.NotModified ? null : entry.Body, st.NotModified ? 0 : entry.BodyLength, complete: true);
+            return isWritten;
+        }
+
         m.Clear();
         m.Present = true;
         m.Minor = 1;
@@ -136,8 +166,8 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
         }
 
         var algorithm = compress ? st.Compression : CompressionAlgorithm.Identity;
-        var output = AtOnce.Start(chunked: false, algorithm, null)
-            .Take(new(entry.Body, entry.BodyLength), last: true, entry.Trailers);
+        var output = AtOnce.Compress(algorithm, Encoded)
+            .Take(new(entry.Body, entry.BodyLength), last: true, trailers: entry.Trailers);
         st.Compressed = compress;
         if (compress)
         {

@@ -55,9 +55,7 @@ internal sealed unsafe class Http1<TPoller>(
 
             if (!c->Client.Has(LinkFlags.InFresh))
             {
-                // While rules wait for a time or a name, what does not fit stays in the socket.
-                if (!c->Client.Has(LinkFlags.ReadReady) || (c->State == StreamState.Held && _streams.Of(c) is { } st
-                    && (st.Pause is not null || (st.Question is not null && have >= _work.HeadLimit))))
+                if (!c->Client.Has(LinkFlags.ReadReady) || (c->State == StreamState.Held && _streams.Of(c)!.IsParked))
                 {
                     return Next.Wait;
                 }
@@ -65,7 +63,7 @@ internal sealed unsafe class Http1<TPoller>(
                 nint r = _wire.Read(&c->Client, _scratch + have, Math.Max(_work.HeadLimit, have + 1) - have);
                 if (r <= 0)
                 {
-                    if (r != Http2Channel.EndOfBody)
+                    if (r != IMessageChannel.EndOfBody)
                     {
                         return r == -EAGAIN ? Next.Wait : NoRequest(c, have, r);
                     }
@@ -93,7 +91,7 @@ internal sealed unsafe class Http1<TPoller>(
             {
                 case ParseResult.Complete when _work.IsTooLong():
                     return new Outcome(Next.BadRequest, status: 400);
-                case ParseResult.Complete when _chooser.WantsBody(c):
+                case ParseResult.Complete when c->State != StreamState.Held && _chooser.WantsBody(c):
                     if (!AnswerExpect(c, ref have))
                     {
                         return Next.ClientGone;
@@ -286,7 +284,7 @@ internal sealed unsafe class Http1<TPoller>(
         start = _scratch + headLength - written;
         Buffer.MemoryCopy(_headOut, start, written, written);
         c->Client.Mode = c->RequestBody.Done ? InMode.Done : InMode.Body;
-        return written + body;
+        return written + (c->Client.Has(LinkFlags.Filtered) ? _relay.FilterFirst(c, headLength, body) : body);
     }
 
     // Responses.
@@ -304,7 +302,7 @@ internal sealed unsafe class Http1<TPoller>(
 
             if (!s->Has(LinkFlags.InFresh))
             {
-                if (!s->Has(LinkFlags.ReadReady) || (have > 0 && _streams.Of(c)?.Pause is not null))
+                if (!s->Has(LinkFlags.ReadReady) || (have > 0 && _streams.Of(c) is { IsParked: true }))
                 {
                     return Next.Wait;
                 }
@@ -325,9 +323,9 @@ internal sealed unsafe class Http1<TPoller>(
 
                 if (r <= 0)
                 {
-                    if (_streams.Of(c) is not { HeldResponse: >= 0 } held)
+                    if (_streams.Of(c) is not { IsWaiting: true } held)
                     {
-                        bool malformed = r == -EPROTO && s->Has(LinkFlags.Stream);
+                        bool malformed = r == -EPROTO && s->Has(LinkFlags.Stream | LinkFlags.Gateway);
                         return new Outcome(malformed ? Next.Junk : Next.ServerLeft, have);
                     }
 

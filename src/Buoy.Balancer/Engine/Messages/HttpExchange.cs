@@ -37,7 +37,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
     public Outcome TakeRequest(Stream* c, int have)
     {
         var ruled = _streams.Of(c);
-        if (ruled is null || ruled.Phase == RulePhase.None)
+        if (ruled is not { IsWaiting: true })
         {
             _http.TakeRequest(c);
         }
@@ -148,7 +148,7 @@ internal sealed unsafe class HttpExchange<TPoller>(
     {
         int status = _head.Status;
         var ruled = _streams.Of(c);
-        bool held = ruled is { HeldResponse: >= 0 };
+        bool held = ruled is { IsWaiting: true };
         if (!held)
         {
             CountResponseHead(c, _head);

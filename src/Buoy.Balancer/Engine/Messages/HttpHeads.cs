@@ -34,7 +34,7 @@ internal sealed unsafe class HttpHeads(
     /// </summary>
     public int WriteRequest(Stream* c, ProxyConfig frontend, ProxyConfig backend)
     {
-        bool packed = _head.IsPacked && _expectsHttp2[backend.Index];
+        bool packed = _head.IsPacked && _expectsHttp2[backend.Index] && !_head.Chunked;
         var w = new HeadWriter(_headOut, packed);
         var target = new ReadOnlySpan<byte>(_scratch + _head.Target, _head.TargetLength);
         w.RequestLine(
@@ -85,7 +85,7 @@ internal sealed unsafe class HttpHeads(
         var all = new ReadOnlySpan<byte>(request, length);
         if (!StoredHead.BeginsPacked(all) || s->Has(LinkFlags.Stream))
         {
-            return c->RequestBody.Kind != BodyKind.Frames ? request
+            return c->RequestBody.Kind != BodyKind.Frames || _streams.Of(c)?.RequestFilters?.Encoder is not null ? request
                 : _framed.Frame(&c->Client, s, request, new StoredHead(all).Length, ref length, c->RequestBody.Done);
         }
 

@@ -8,14 +8,8 @@ namespace Buoy.Balancer.Engine;
 /// One stream of an HTTP/2 connection as the channel of a link. Headers and the plain body are read and sent as its
 /// bytes. What HTTP/1.1 has no bytes for is kept beside them: the end, the trailers, and the reason for a reset.
 /// </summary>
-internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IChannel
+internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMessageChannel
 {
-    /// <summary>
-    /// What <see cref="Receive"/> returns, once, for the end of a body whose last bytes were read earlier. It is no
-    /// errno.
-    /// </summary>
-    public const int EndOfBody = -4096;
-
     private readonly ByteQueue _received = new(spare);
     private readonly ByteQueue _trailers = new(spare);
     private MessageWriter _writer;
@@ -118,8 +112,13 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, ICh
         return LinkFlags.ReadReady | LinkFlags.ReadHangUp | (_ended ? LinkFlags.None : LinkFlags.Error);
     }
 
-    /// <summary>Should this stream be reset, it is for the reason that the other side gave.</summary>
-    public void TakeReasonOf(Http2Channel other) => _otherReason = other._reason;
+    public void TakeReasonOf(IMessageChannel other) => _otherReason = (ErrorCode?)other.ResetCode;
+
+    public uint? ResetCode => (uint?)_reason;
+
+    public Link* Carrier => Session.Carrier;
+
+    public (int Id, int Open, int Most) Position => (Id, Session.Live, Session.Connection.MostStreams);
 
     public nint Receive(byte* into, nint length)
     {
@@ -130,7 +129,8 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, ICh
         Framing = last ? Framing.Ended : Framing;
         if (given == 0)
         {
-            return last ? EndOfBody : _ended && IsConnect ? 0 : _error != 0 ? -_error : Session.HasEnded ? 0 : -EAGAIN;
+            return last ? IMessageChannel.EndOfBody
+                : _ended && IsConnect ? 0 : _error != 0 ? -_error : Session.HasEnded ? 0 : -EAGAIN;
         }
 
         // Headers count in no window.

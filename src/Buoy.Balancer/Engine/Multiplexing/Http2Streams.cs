@@ -14,7 +14,7 @@ namespace Buoy.Balancer.Engine;
 /// </summary>
 internal sealed unsafe class Http2Streams<TPoller>(
     ShardContext shard, Workspace work, ClientDestinations destinations, RuleStreams rules, Deadlines deadlines,
-    Http2Pool pool, Wire<TPoller> wire, TimerWheel wheel, RunQueue runQueue) : IHttp2Streams
+    Http2Pool pool, Wire<TPoller> wire, TimerWheel wheel, RunQueue runQueue) : IHttp2Streams, IMultiplexer
     where TPoller : struct, IPoller
 {
     /// <summary>Who has so many bytes to take is not asked for more.</summary>
@@ -120,11 +120,8 @@ internal sealed unsafe class Http2Streams<TPoller>(
         return first;
     }
 
-    /// <summary>Has this shard spoken HTTP/2 to any server?</summary>
-    public bool HasServers => !_pool.IsUnused;
-
     /// <summary>A stream of an open connection to the server that was chosen; null = there is none with room.</summary>
-    public Link* Take(Stream* c) => _pool.Take(c) is { } session ? Open(session, c) : null;
+    public Link* Take(Stream* c) => !_pool.IsUnused && _pool.Take(c) is { } session ? Open(session, c) : null;
 
     private Link* Open(Http2Session session, Stream* c)
     {
@@ -179,14 +176,6 @@ internal sealed unsafe class Http2Streams<TPoller>(
         session.Connection.Close(ErrorCode.NoError);
         _runQueue.Add(session.Carrier);
         session.Touch();
-    }
-
-    /// <summary>Client and server part: a reset of either stream is passed on with its reason.</summary>
-    public void PassReset(Link* client, Link* s)
-    {
-        var (ours, theirs) = (_shard.Channels.StreamOf(client), _shard.Channels.StreamOf(s));
-        ours.TakeReasonOf(theirs);
-        theirs.TakeReasonOf(ours);
     }
 
     // Both.
@@ -542,7 +531,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     /// </summary>
     public void Expel(Stream* c)
     {
-        var session = _shard.Channels.StreamOf(&c->Client).Session;
+        var session = Of(_shard.Channels.StreamOf(&c->Client).Carrier);
         session.Connection.Close(ErrorCode.EnhanceYourCalm);
         End(session, reset: true);
     }

@@ -11,20 +11,16 @@ namespace Buoy.Balancer.Engine;
 
 /// <summary>
 /// Step 4: rules stand between a request's head and its backend, and between a response's head and the client, for
-/// frontends that have some. What they say of a stream is told as an outcome. Whoever must wait for more bytes, for a
-/// name or in a tarpit is held: what rules made of the head so far is kept, and <see cref="StreamRules"/> knows the
-/// rule to go on with.
+/// frontends that have some. What they say of a stream is told as an outcome. While a rule waits, the headers are kept
+/// as rules left them, and the stream has a cursor.
 /// </summary>
 internal sealed unsafe class HttpRules<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickMemory sticks,
     PersistenceCookies cookies,
-    Deadlines deadlines, LocalPages pages, AnswerFilters filters, RuleStage stage, NameQuestions names,
+    Deadlines deadlines, LocalPages pages, AnswerFilters filters, RuleStage stage,
     Wire<TPoller> wire, RunQueue runQueue)
     where TPoller : struct, IPoller
 {
-    /// <summary>Tarpit without a time-out of its own nor of connections, ms.</summary>
-    private const int TarpitDefault = 0;
-
     private readonly ShardContext _shard = shard;
     private readonly BalancerConfig _config = shard.Config;
     private readonly Workspace _work = work;
@@ -39,7 +35,6 @@ internal sealed unsafe class HttpRules<TPoller>(
     private readonly LocalPages _pages = pages;
     private readonly AnswerFilters _filters = filters;
     private readonly RuleStage _stage = stage;
-    private readonly NameQuestions _names = names;
     private readonly Wire<TPoller> _wire = wire;
     private readonly RunQueue _runQueue = runQueue;
 
@@ -50,7 +45,12 @@ internal sealed unsafe class HttpRules<TPoller>(
     /// </summary>
     public Outcome RunRequest(Stream* c, int have, StreamRules st)
     {
-        bool again = st.Phase != RulePhase.None;
+        if (st.Phase > RulePhase.Last)
+        {
+            return AnswerFromCache(c, st, have, c->Backend);
+        }
+
+        bool again = st.IsWaiting;
         int headLength = _head.Length;
         c->RequestBody = _head.RequestBody;
         int body = _work.ReadBody(ref c->RequestBody, headLength, have, out byte* content, out int contentLength);
@@ -77,9 +77,7 @@ internal sealed unsafe class HttpRules<TPoller>(
 
             _stage.BeginCaptures(c, st, m);
             st.Line.Keep(m, c->Client.Has(LinkFlags.Stream) ? 2 : 1);
-            st.Rule = 0;
             st.Statistics = false;
-            st.WaitSince = 0;
             st.Phase = st.Upgraded is null ? RulePhase.FrontendContent : RulePhase.Frontend;
             if (_stage.Monitor(c, run, st, m))
             {
@@ -88,18 +86,15 @@ internal sealed unsafe class HttpRules<TPoller>(
             }
         }
 
-        run.TimedOut = again && st.WaitUntil <= _shard.Now;
+        // A wait that refuses the request counts when it begins.
+        char refusedIn = st.Pending?.RefusalPhase ?? '\0';
         run.NothingMore = have >= _work.HeadLimit;
-        run.LastChance = run.TimedOut || run.NothingMore;
-        int backend = _stage.RunPhases(c, run, st, out var result);
-        if (result == RuleResult.Continue && _pages.Asked(c, m.MethodBytes, m.UriBytes, backend) is >= 0 and var page
-            && _config.Proxies[page].Rules is { } rules)
+        var result = _stage.RunRequest(c, run, st);
+        bool replies = refusedIn == 0 && (result == RuleResult.Reply || st.Pending?.RefusalPhase > 0);
+        if (st.Statistics && _stage.AskedPage(c, run) is >= 0 and var page)
         {
-            st.Statistics = true;
-            result = run.Run(rules.StatsRequest);
-            result = result == RuleResult.Stop ? RuleResult.Continue : result;
             c->Client.Flags |= result == RuleResult.Continue ? LinkFlags.None : LinkFlags.CloseAfter;
-            st.StatsAdmin = AnyHolds(rules.StatsAdmin, run.Scope);
+            st.StatsAdmin = AnyHolds(_config.Proxies[page].Rules?.StatsAdmin ?? [], run.Scope);
         }
 
         if ((run.GoOn || run.Hints.Count > 0) && !SendInterim(c, run))
@@ -110,19 +105,33 @@ internal sealed unsafe class HttpRules<TPoller>(
         _stage.ApplySettings(c, run);
         if (st.Phase >= RulePhase.BackendContent && c->Backend >= 0 && c->Backend != c->Frontend
             && !c->Has(StreamFlags.InBackend)
-            && result is RuleResult.Reply or RuleResult.Tarpit or RuleResult.Reject or RuleResult.SilentDrop
-                or RuleResult.Error)
+            && (replies || result is RuleResult.Reject or RuleResult.SilentDrop or RuleResult.Error))
         {
             // The backend's rules ended it: it counts there.
             _accounts.EnterBackend(c, c->Backend);
-            c->BackendCounters[(int)Counter.DeniedRequests] += run.ReplyCause == 'P' || result >= RuleResult.Reject
+            c->BackendCounters[(int)Counter.DeniedRequests] += run.ReplyCause == 'P' || !replies
                 ? 1 : 0;
+        }
+
+        if (replies && run.ReplyCause == 'P')
+        {
+            CountAtEntrance(c, Counter.DeniedRequests);
+        }
+
+        if (replies && (run.ReplyCause == 'P' || run.ReplyHeader is not null))
+        {
+            // Denied, or asked to authenticate.
+            st.Count(StickEvents.Error, _shard.Now);
         }
 
         switch (result)
         {
             case RuleResult.Continue:
-                return Forward(c, run, m, have, backend);
+                _stage.PrepareChoice(run, st, c->Backend);
+                return Forward(c, run, m, have, c->Backend);
+            case RuleResult.LocalServer:
+                c->FrontendCounters[(int)Counter.Intercepted] += run.Scope.CurrentProxy == c->Frontend ? 1 : 0;
+                return Forward(c, run, m, have, run.Scope.CurrentProxy);
             case RuleResult.Wait:
                 return WaitForMore(c, run, st, m, have, headLength);
             case RuleResult.Service:
@@ -138,31 +147,15 @@ internal sealed unsafe class HttpRules<TPoller>(
                 }
 
                 return Outcome.Drop('P', 'R', result == RuleResult.SilentDrop);
-            case RuleResult.Reply or RuleResult.Tarpit:
-                if (run.ReplyCause == 'P')
-                {
-                    CountAtEntrance(c, Counter.DeniedRequests);
-                }
-
-                if (run.ReplyCause == 'P' || run.ReplyHeader is not null)
-                {
-                    // Denied, or asked to authenticate.
-                    st.Count(StickEvents.Error, _shard.Now);
-                }
-
+            case RuleResult.Reply:
                 if (!BuildReply(c, run))
                 {
                     return Outcome.Fail(500, 'P', 'R');
                 }
 
-                if (result == RuleResult.Tarpit)
-                {
-                    return BeginTarpit(c, run, st, have, headLength + body);
-                }
-
                 // Who did not send its body in time has not yet asked for anything, as the log has it.
                 c->RequestAt = run.ReplyCause == 'c' ? 0 : c->RequestAt;
-                return Answer(c, have, headLength + body, run.ReplyCause, 'R');
+                return Answer(c, have, headLength + body, run.ReplyCause, refusedIn > 0 ? refusedIn : 'R');
             case RuleResult.Upgrade:
                 return Outcome.Drop('I', 'R');
             case RuleResult.Error:
@@ -198,7 +191,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         }
 
         if ((backend >= 0 && _config.Proxies[backend].Forwarded?.Run(run) == RuleResult.Error)
-            || !_stage.KeepFraming(run, m) || !_stage.RewriteHead(m, response: false, ref have))
+            || !_stage.KeepFraming(run, m) || !RewriteRequest(c, run, backend, ref have))
         {
             CountAtEntrance(c, Counter.RequestErrors);
             return Outcome.Fail(500, 'P', 'R');
@@ -209,7 +202,6 @@ internal sealed unsafe class HttpRules<TPoller>(
         c->Set(StreamFlags.AskedConnect, method.SequenceEqual("CONNECT"u8));
         c->Set(
             StreamFlags.UpgradeRequest, c->Has(StreamFlags.UpgradeRequest) && _head.HasUpgrade && _head.UpgradeToken);
-        c->RequestBody = _head.RequestBody;
         var target = new ReadOnlySpan<byte>(_scratch + _head.Target, _head.TargetLength);
         if (_pages.Asked(c, method, target, backend) is >= 0 and var page)
         {
@@ -218,6 +210,14 @@ internal sealed unsafe class HttpRules<TPoller>(
 
         c->State = StreamState.Request;
         return new Outcome(Next.Forward, have, backend);
+    }
+
+    /// <summary>The body is read as the client frames it, whatever filters announce to the server.</summary>
+    private bool RewriteRequest(Stream* c, RuleRun run, int backend, ref int have)
+    {
+        c->RequestBody = _head.RequestBody;
+        _filters.StartRequest(c, run, backend);
+        return _stage.RewriteHead(run.Scope.Request, response: false, ref have);
     }
 
     /// <summary>
@@ -271,12 +271,6 @@ internal sealed unsafe class HttpRules<TPoller>(
     /// </summary>
     private Outcome WaitForMore(Stream* c, RuleRun run, StreamRules st, HttpMessage m, int have, int headLength)
     {
-        if (st.WaitSince == 0)
-        {
-            st.WaitSince = _shard.Now;
-            st.WaitUntil = _shard.Now + run.WaitTime;
-        }
-
         int size = RuledHead.Size(m) + RuledHead.Reserve;
         if (!_stage.KeepFraming(run, m) || size + have - headLength > _work.ScratchSize)
         {
@@ -286,51 +280,22 @@ internal sealed unsafe class HttpRules<TPoller>(
         var w = new HeadWriter(_headOut, _head.IsPacked);
         RuledHead.WriteAsReceived(ref w, m);
         w.Raw(_scratch + headLength, have - headLength);
-        _wire.SaveIn(&c->Client, _headOut, w.Length);
-        c->State = StreamState.Held;
-        c->Client.Mode = InMode.Head;
-        _deadlines.Arm(c);
-        if (c->Client.Has(LinkFlags.ReadReady))
-        {
-            _runQueue.Add(&c->Client);
-        }
-
-        _names.Ask(c, st);
-        return Next.Wait;
+        return Hold(c, st, &c->Client, _headOut, w.Length);
     }
 
-    private Outcome BeginTarpit(Stream* c, RuleRun run, StreamRules st, int have, int used)
+    /// <summary>Keeps a link's message while its rules wait.</summary>
+    private Outcome Hold(Stream* c, StreamRules st, Link* from, byte* message, int length)
     {
-        TakeBodySoFar(c, have, used);
-        var m = run.Scope.Response;
-        var w = new HeadWriter(_headOut);
-        if (RuledHead.Size(m) + RuledHead.Reserve + m.BodyLength > _work.ScratchSize)
+        _wire.SaveIn(from, message, length);
+        c->State = from == &c->Client ? StreamState.Held : c->State;
+        from->Mode = InMode.Head;
+        _deadlines.Arm(c);
+        if (from->Has(LinkFlags.ReadReady) && !st.IsParked)
         {
-            return Outcome.Fail(500, 'P', 'R');
+            _runQueue.Add(from);
         }
 
-        RuledHead.WriteResponse(ref w, m);
-        w.Raw(m.Closes ? "connection: close\r\n"u8 : default);
-        w.End();
-        w.Raw(m.Body, m.BodyLength);
-        st.Tarpit = new ReadOnlySpan<byte>(_headOut, w.Length).ToArray();
-        var timeouts = _config.Proxies[c->Frontend].Timeouts;
-        st.WaitSince = _shard.Now;
-        st.WaitUntil = _shard.Now + (timeouts.Tarpit ?? timeouts.Connect ?? TarpitDefault);
-        c->State = StreamState.Held;
-        c->StateSince = _shard.Now;
-        _deadlines.Arm(c);
         return Next.Wait;
-    }
-
-    /// <summary>The time in the tarpit is over: the answer that was kept.</summary>
-    public Outcome EndTarpit(Stream* c, StreamRules st)
-    {
-        var page = Reply.FromFile(st.Tarpit!);
-        st.Tarpit = null;
-        st.Phase = RulePhase.None;
-        return page is not null && RuleStage.WriteTarpit(_streams.FillScope(c, st), page, st)
-            ? Outcome.Reply('P', 'T') : Outcome.Drop('P', 'T');
     }
 
     /// <summary>
@@ -340,9 +305,13 @@ internal sealed unsafe class HttpRules<TPoller>(
     {
         c->RequestBody = _head.RequestBody;
         int used = _head.Length + Math.Max(0, _work.ReadBody(ref c->RequestBody, _head.Length, have, out _, out _));
-        _accounts.EnterBackend(c, backend, withBytes: false);
-        c->QueueAt = c->ConnectAt = c->RequestAt;
-        c->ResponseAt = _shard.Now;
+        if (!st.IsWaiting)
+        {
+            _accounts.EnterBackend(c, backend, withBytes: false);
+            c->QueueAt = c->ConnectAt = c->RequestAt;
+            c->ResponseAt = _shard.Now;
+        }
+
         var run = _streams.FillScope(c, st);
         if (!AnswerFilters.LoadCached(run, st))
         {
@@ -351,17 +320,15 @@ internal sealed unsafe class HttpRules<TPoller>(
 
         run.Scope.IsResponse = true;
         run.Begin(run.Scope.Response, st);
-        var result = RuleResult.Continue;
-        if (backend != c->Frontend && _config.Proxies[backend].Rules is { } own)
+        run.NothingMore = true;
+        var result = _stage.RunResponse(c, run, st);
+        if (result == RuleResult.Wait && RuledHead.Size(run.Message) + RuledHead.Reserve <= _work.ScratchSize)
         {
-            run.Scope.CurrentProxy = backend;
-            result = run.Run(own.Response);
-        }
-
-        if (result is RuleResult.Continue or RuleResult.Stop && _config.Proxies[c->Frontend].Rules is { } frontend)
-        {
-            run.Scope.CurrentProxy = c->Frontend;
-            result = run.Run(frontend.Response);
+            var w = new HeadWriter(_headOut);
+            RuledHead.WriteResponse(ref w, run.Message, hopByHop: true);
+            w.End();
+            st.CachedHeaders = Reply.FromFile(new ReadOnlySpan<byte>(_headOut, w.Length).ToArray());
+            return st.CachedHeaders is null ? Outcome.Fail(502, 'P', 'H') : Hold(c, st, &c->Client, _scratch, have);
         }
 
         return result is RuleResult.Reply && BuildReply(c, run)
@@ -378,7 +345,7 @@ internal sealed unsafe class HttpRules<TPoller>(
     public bool RunResponse(Stream* c, StreamRules st, ref int have, out Outcome next)
     {
         next = Next.Wait;
-        bool again = st.HeldResponse >= 0;
+        bool again = st.IsWaiting;
         if (!again)
         {
             st.Request.Clear();
@@ -403,25 +370,10 @@ internal sealed unsafe class HttpRules<TPoller>(
             _sticks.Store(c);
         }
 
-        run.TimedOut = again && _shard.Now >= st.HeldUntil;
         run.NothingMore = st.HeldToTheEnd || have >= _work.HeadLimit;
-        run.LastChance = run.TimedOut || run.NothingMore;
-        var result = RuleResult.Continue;
-        if (c->Backend != c->Frontend && _config.Proxies[c->Backend].Rules is { } backend
-            && (!again || st.HeldResponse == c->Backend))
-        {
-            run.Scope.CurrentProxy = c->Backend;
-            result = again
-                ? run.Run(backend.Response, st.HeldRule) : RuleStage.RunResponseLists(run, backend, content: true);
-            again = false;
-        }
-
-        if (result is RuleResult.Continue or RuleResult.Stop && frontend is not null)
-        {
-            run.Scope.CurrentProxy = c->Frontend;
-            result = again ? run.Run(frontend.Response, st.HeldRule)
-                : RuleStage.RunResponseLists(run, frontend, content: c->Backend == c->Frontend);
-        }
+        var result = _stage.RunResponse(c, run, st);
+        _stage.ApplySettings(c, run);
+        c->ServerLink->Flags |= run.ClosesServer ? LinkFlags.CloseAfter : LinkFlags.None;
 
         if (result == RuleResult.Wait)
         {
@@ -429,15 +381,12 @@ internal sealed unsafe class HttpRules<TPoller>(
             return false;
         }
 
-        st.HeldResponse = -1;
         if ((st.ClientTimeout ?? st.ServerTimeout ?? st.TunnelTimeout) is not null)
         {
             _deadlines.Arm(c);
         }
 
-        _stage.ApplySettings(c, run);
-        c->ServerLink->Flags |= run.ClosesServer ? LinkFlags.CloseAfter : LinkFlags.None;
-        if (result is not (RuleResult.Continue or RuleResult.Stop))
+        if (result != RuleResult.Continue)
         {
             next = Refuse(c, run, result);
             return false;
@@ -569,25 +518,10 @@ internal sealed unsafe class HttpRules<TPoller>(
             return Outcome.Fail(502, 'P', 'H');
         }
 
-        if (st.HeldUntil == 0)
-        {
-            st.HeldUntil = _shard.Now + run.WaitTime;
-        }
-
-        (st.HeldResponse, st.HeldRule) = (run.Scope.CurrentProxy, run.Index);
         var w = new HeadWriter(_headOut, _head.IsPacked);
         RuledHead.WriteResponse(ref w, m, hopByHop: true);
         w.End();
         w.Raw(_scratch + _head.Length, behind);
-        var s = c->ServerLink;
-        _wire.SaveIn(s, _headOut, w.Length);
-        s->Mode = InMode.Head;
-        _deadlines.Arm(c);
-        if (s->Has(LinkFlags.ReadReady))
-        {
-            _runQueue.Add(s);
-        }
-
-        return Next.Wait;
+        return Hold(c, st, c->ServerLink, _headOut, w.Length);
     }
 }

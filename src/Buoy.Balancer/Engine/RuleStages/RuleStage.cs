@@ -2,6 +2,7 @@ using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Filters;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.Rules.Actions;
@@ -27,7 +28,8 @@ internal sealed unsafe class RuleStage
     private readonly StickMemory _sticks;
     private readonly ServerChooser _chooser;
     private readonly LocalPages _pages;
-    private static readonly WaitForBodyAction AllOfTheBody = new(time: 0, atLeast: 0);
+    /// <summary>By backend: waits for the body, which the frontend did not know to be needed.</summary>
+    private readonly RuleList?[] _bodyWaits;
     private readonly Dictionary<string, int> _backendNames = [];
 
     public RuleStage(
@@ -44,6 +46,7 @@ internal sealed unsafe class RuleStage
         _sticks = sticks;
         _chooser = chooser;
         _pages = pages;
+        _bodyWaits = new RuleList?[_config.Proxies.Count];
         foreach (var p in _config.Proxies.Where(p => p.HasBackend))
         {
             _backendNames.TryAdd(p.Name, p.Index);
@@ -52,6 +55,7 @@ internal sealed unsafe class RuleStage
 
     public void ApplySettings(Stream* c, RuleRun run)
     {
+        AnswerFilters.MarkLinks(c, run.Stream);
         if (run.AddressChanged)
         {
             c->Address = run.Scope.Source;
@@ -90,7 +94,7 @@ internal sealed unsafe class RuleStage
             return false;
         }
 
-        m.SetBody(plain, ChunkReader.Decode(body, length, plain), complete);
+        m.SetBody(plain, ChunkDecoder.Decode(new(body, length), new(plain, length)), complete);
         return true;
     }
 
@@ -198,124 +202,139 @@ internal sealed unsafe class RuleStage
         return ErrorPage(c, fails ? 503 : 200).Write(run);
     }
 
-    /// <summary>Runs the lists in order; returns the backend where they all let the request pass.</summary>
-    public int RunPhases(Stream* c, RuleRun run, StreamRules st, out RuleResult result)
+    /// <summary>
+    /// Runs the request's lists from the stream's cursor on, in HTTP and in TCP. The backend that they choose is the
+    /// stream's.
+    /// </summary>
+    public RuleResult RunRequest(Stream* c, RuleRun run, StreamRules st)
     {
-        var m = run.Scope.Request;
-        var frontend = _config.Proxies[c->Frontend];
-        // What waited in the backend's rules goes on there.
-        int backend = st.Phase >= RulePhase.BackendContent ? c->Backend : -1;
-        run.Begin(m, st);
-        run.Scope.CurrentProxy = backend >= 0 ? backend : frontend.Index;
+        bool http = c->Has(StreamFlags.Http);
+        run.Begin(run.Scope.Request, st);
         while (true)
         {
-            var rules = st.Phase < RulePhase.BackendContent ? frontend.Rules
-                : backend >= 0 ? _config.Proxies[backend].Rules : null;
-            bool content = st.Phase is RulePhase.FrontendContent or RulePhase.BackendContent;
-            var list = rules is null ? RuleList.Empty : st.Phase switch
+            var result = RunPhase(c, run, st);
+            if (result is not (RuleResult.Continue or RuleResult.Stop) && !(http && result == RuleResult.Upgrade))
             {
-                RulePhase.FrontendContent or RulePhase.BackendContent => rules.Content,
-                RulePhase.Frontend or RulePhase.Backend => rules.Request,
-                RulePhase.FrontendRedirect or RulePhase.BackendRedirect => rules.Redirect,
-                _ => RuleList.Empty,
-            };
-            if (list.Length > 0 && st.Phase is RulePhase.FrontendRedirect or RulePhase.BackendRedirect
-                && _pages.Asked(c, m.MethodBytes, m.UriBytes, backend) >= 0)
-            {
-                // The statistics page comes before "redirect" lines, unlike "http-request redirect".
-                list = RuleList.Empty;
+                return result;
             }
 
-            if (st.Phase == RulePhase.Backend && st.Rule == 0 && (_config.Proxies[backend].BufferRequest
-                || (_chooser.LooksAtBody(backend) && c->Has(StreamFlags.PostRequest))))
+            switch (st.Phase)
             {
-                // The frontend did not know that this backend wants the body first (option http-buffer-request,
-                // check_post).
-                result = AllOfTheBody.Run(run);
-                if (result != RuleResult.Continue)
-                {
-                    var timeouts = _config.Proxies[backend].Timeouts;
-                    run.WaitTime = timeouts.HttpRequest ?? timeouts.Client ?? int.MaxValue;
-                    return -1;
-                }
+                case RulePhase.Last:
+                    return RuleResult.Continue;
+                case RulePhase.FrontendContent when http:
+                    st.CountRequest(_shard.Now);
+                    break;
+                case RulePhase.Frontend or RulePhase.Backend
+                    when !RestrictNames(run.Message, _config.Proxies[run.Scope.CurrentProxy].HeaderNames):
+                    (run.Reply, run.ReplyStatus, run.ReplyCause) = (null, 403, 'P');
+                    return RuleResult.Reply;
+                case RulePhase.FrontendContent or RulePhase.FrontendRedirect:
+                    run.Scope.Backend = c->Backend = st.Cached is not null ? c->Frontend
+                        : st.Upgraded is >= 0 and int chosen ? chosen : ChooseBackend(c, run);
+                    st.Upgraded = null;
+                    if (c->Backend >= 0 && (_config.Proxies[c->Backend].Mode == ProxyMode.Http) != http)
+                    {
+                        return RuleResult.Upgrade;
+                    }
+
+                    bool hasOwnRules = c->Backend >= 0 && c->Backend != c->Frontend;
+                    st.Phase = hasOwnRules ? RulePhase.FrontendRedirect : RulePhase.BackendRedirect;
+                    break;
+                case RulePhase.BackendContent when !http:
+                    st.Phase = RulePhase.BackendRedirect;
+                    break;
             }
 
-            run.Scope.Final = !content || rules is null || rules.InspectDelay == 0 || run.LastChance;
-            result = list.Length == 0 ? RuleResult.Continue : run.Run(list, st.Rule);
-            if (content && result == RuleResult.Upgrade)
-            {
-                // It is HTTP already.
-                result = RuleResult.Stop;
-            }
-
-            if (result == RuleResult.Wait)
-            {
-                run.WaitTime = content && st.Question is null ? rules!.InspectDelay : run.WaitTime;
-                st.Rule = run.Index;
-                return -1;
-            }
-
-            if (result is not (RuleResult.Continue or RuleResult.Stop))
-            {
-                return -1;
-            }
-
-            if (st.Phase is RulePhase.Frontend or RulePhase.Backend
-                && !RestrictNames(
-                    m, _config.Proxies[st.Phase == RulePhase.Frontend ? frontend.Index : backend].HeaderNames))
-            {
-                (run.Reply, run.ReplyStatus, run.ReplyCause) = (null, 403, 'P');
-                result = RuleResult.Reply;
-                return -1;
-            }
-
-            result = RuleResult.Continue;
-            run.LastChance = run.TimedOut = false;
-            st.WaitSince = 0;
-            st.Rule = 0;
             st.Phase++;
-            if (st.Phase == RulePhase.Frontend)
-            {
-                st.CountRequest(_shard.Now);
-            }
+        }
+    }
 
-            if (st.Phase == RulePhase.BackendContent)
-            {
-                run.Scope.Final = true;
-                backend = st.Cached is not null ? frontend.Index
-                    : st.Upgraded is >= 0 and int chosen ? chosen : ChooseBackend(c, run);
-                st.Upgraded = null;
-                run.Scope.Backend = c->Backend = backend;
-                if (backend >= 0 && _config.Proxies[backend].Mode == ProxyMode.Tcp)
-                {
-                    // A stream that became HTTP cannot go to a TCP server.
-                    result = RuleResult.Upgrade;
-                    return -1;
-                }
+    /// <summary>The request has passed: notes what the choice of a server needs while the scope is there.</summary>
+    public void PrepareChoice(RuleRun run, StreamRules st, int backend)
+    {
+        _chooser.JudgePersistence(run, st, backend);
+        _chooser.UseServer(run, st, backend);
+        _sticks.NoteRequest(run, st, backend);
+        _chooser.NoteHashKey(run, st, backend);
+    }
 
-                if (backend < 0 || backend == frontend.Index)
-                {
-                    st.Phase = RulePhase.Done;
-                }
-                else
-                {
-                    run.Scope.CurrentProxy = backend;
-                }
-            }
-
-            if (st.Phase == RulePhase.Done)
+    /// <summary>Runs the response's lists from the stream's cursor on.</summary>
+    public RuleResult RunResponse(Stream* c, RuleRun run, StreamRules st)
+    {
+        var last = c->Has(StreamFlags.Http) ? RulePhase.FrontendResponse : RulePhase.ResponseContent;
+        for (st.Phase = st.IsWaiting ? st.Phase : RulePhase.ResponseContent; ; st.Phase++)
+        {
+            var result = RunPhase(c, run, st);
+            run.ClosesServer |= result == RuleResult.Close;
+            bool passes = result is RuleResult.Continue or RuleResult.Stop or RuleResult.Close;
+            if (!passes || st.Phase == last)
             {
-                _chooser.JudgePersistence(run, st, backend);
-                _chooser.UseServer(run, st, backend);
-                _sticks.NoteRequest(run, st, backend);
-                _chooser.NoteHashKey(run, st, backend);
-                return backend;
+                return passes ? RuleResult.Continue : result;
             }
         }
     }
 
+    /// <summary>The one driver of all lists that may wait.</summary>
+    private RuleResult RunPhase(Stream* c, RuleRun run, StreamRules st)
+    {
+        bool ofFrontend = st.Phase is < RulePhase.BackendContent or RulePhase.FrontendResponse || c->Backend < 0;
+        var proxy = _config.Proxies[run.Scope.CurrentProxy = ofFrontend ? c->Frontend : c->Backend];
+        var (rules, http) = (proxy.Rules, c->Has(StreamFlags.Http));
+        var list = st.Phase switch
+        {
+            RulePhase.FrontendContent or RulePhase.BackendContent => rules?.Content,
+            RulePhase.BackendBody => BodyWait(c, proxy),
+            RulePhase.Frontend or RulePhase.Backend => rules?.Request,
+
+            // The statistics page comes before "redirect" lines, unlike "http-request redirect".
+            RulePhase.FrontendRedirect or RulePhase.BackendRedirect
+                when rules?.Redirect.Length > 0 && AskedPage(c, run) < 0 => rules.Redirect,
+            RulePhase.Last when http => LastRules(c, run, st, rules),
+            RulePhase.ResponseContent when st.Cached is null => rules?.ResponseContent,
+            RulePhase.BackendResponse when c->Backend != c->Frontend => rules?.Response,
+            RulePhase.FrontendResponse => rules?.Response,
+            _ => null,
+        };
+        if (list is not { Length: > 0 })
+        {
+            return RuleResult.Continue;
+        }
+
+        var result = run.Continue(list, st.Phase switch
+        {
+            RulePhase.FrontendContent or RulePhase.BackendContent => rules!.InspectDelay,
+            RulePhase.ResponseContent when !http => rules!.ResponseInspectDelay,
+            _ => 0,
+        });
+        run.Scope.Final = true;
+        return result;
+    }
+
+    /// <summary>The section whose statistics page the request asks for, or -1.</summary>
+    public int AskedPage(Stream* c, RuleRun run) =>
+        _pages.Asked(c, run.Scope.Request.MethodBytes, run.Scope.Request.UriBytes, c->Backend);
+
+    private RuleList? LastRules(Stream* c, RuleRun run, StreamRules st, ProxyRules? backend)
+    {
+        int page = AskedPage(c, run);
+        st.Statistics = page >= 0 && _config.Proxies[page].Rules is not null;
+        return page >= 0 ? _config.Proxies[page].Rules?.StatsRequest : backend?.BeforeServer;
+    }
+
+    private RuleList? BodyWait(Stream* c, ProxyConfig backend)
+    {
+        if (!backend.BufferRequest && !(_chooser.LooksAtBody(backend.Index) && c->Has(StreamFlags.PostRequest)))
+        {
+            return null;
+        }
+
+        int time = backend.Timeouts.HttpRequest ?? backend.Timeouts.Client ?? int.MaxValue;
+        return _bodyWaits[backend.Index] ??= new([new Rule(new WaitForBodyAction(time, 0), null, backend.Place)]);
+    }
+
     /// <summary>use_backend, else the default; -1 = none.</summary>
-    public int ChooseBackend(Stream* c, RuleRun run)
+    private int ChooseBackend(Stream* c, RuleRun run)
     {
         var frontend = _config.Proxies[c->Frontend];
         var (rules, index) = (frontend.Rules?.Backends ?? [], frontend.Rules?.BackendIndex);
@@ -406,13 +425,10 @@ internal sealed unsafe class RuleStage
     {
         run.Scope.IsResponse = true;
         run.Begin(run.Scope.Response, st);
-        if (c->Backend >= 0 && c->Backend != c->Frontend && _config.Proxies[c->Backend].Rules is { } backend
-            && run.Run(backend.AfterResponse) == RuleResult.Error)
-        {
-            return false;
-        }
+        return (c->Backend < 0 || c->Backend == c->Frontend || Passes(c->Backend)) && Passes(c->Frontend);
 
-        return _config.Proxies[c->Frontend].Rules is not { } rules || run.Run(rules.AfterResponse) != RuleResult.Error;
+        bool Passes(int proxy) =>
+            _config.Proxies[proxy].Rules is not { } rules || run.Run(rules.AfterResponse) != RuleResult.Error;
     }
 
     public bool HasAfterResponse(Stream* c) => _config.Proxies[c->Frontend].Rules is { AfterResponse: [_, ..] }
@@ -461,20 +477,6 @@ internal sealed unsafe class RuleStage
             : _head.ReadRequest(_scratch, have, _head.Framing)) == ParseResult.Complete && _head.Length == length;
         _head.Trusted = false;
         return good;
-    }
-
-    /// <summary>The lists of one side; tcp-response content rules are the backend's only.</summary>
-    public static RuleResult RunResponseLists(RuleRun run, ProxyRules rules, bool content)
-    {
-        var result = content ? run.Run(rules.ResponseContent) : RuleResult.Continue;
-        run.ClosesServer |= result == RuleResult.Close;
-        return result is RuleResult.Continue or RuleResult.Stop or RuleResult.Close ? run.Run(rules.Response) : result;
-    }
-
-    public static bool WriteTarpit(RuleRun run, Reply page, StreamRules st)
-    {
-        run.Begin(run.Scope.Response, st);
-        return page.Write(run);
     }
 
     /// <summary>

@@ -12,8 +12,7 @@ namespace Buoy.Balancer.Engine;
 /// </summary>
 internal sealed unsafe class TcpRules<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickMemory sticks,
-    ServerChooser chooser,
-    Deadlines deadlines, RuleStage stage, NameQuestions names, Wire<TPoller> wire, RunQueue runQueue)
+    Deadlines deadlines, RuleStage stage, Wire<TPoller> wire, RunQueue runQueue)
     where TPoller : struct, IPoller
 {
     /// <summary>After a client that said nothing at first, so many are not asked.</summary>
@@ -26,10 +25,8 @@ internal sealed unsafe class TcpRules<TPoller>(
     private readonly RuleStreams _streams = streams;
     private readonly SessionAccounting _accounts = accounts;
     private readonly StickMemory _sticks = sticks;
-    private readonly ServerChooser _chooser = chooser;
     private readonly Deadlines _deadlines = deadlines;
     private readonly RuleStage _stage = stage;
-    private readonly NameQuestions _names = names;
     private readonly Wire<TPoller> _wire = wire;
     private readonly RunQueue _runQueue = runQueue;
 
@@ -93,7 +90,13 @@ internal sealed unsafe class TcpRules<TPoller>(
     /// <summary>A stream whose rules wait is readable.</summary>
     public Outcome Read(Stream* c)
     {
-        if (!c->Client.Has(LinkFlags.ReadReady))
+        if (c->Client.Has(LinkFlags.InFresh))
+        {
+            c->Client.Flags &= ~LinkFlags.InFresh;
+            return Run(c, ended: false);
+        }
+
+        if (!c->Client.Has(LinkFlags.ReadReady) || _streams.Of(c)!.IsParked)
         {
             return Next.Wait;
         }
@@ -132,7 +135,7 @@ internal sealed unsafe class TcpRules<TPoller>(
     }
 
     /// <summary>Runs the rules on what is kept of the stream.</summary>
-    public Outcome Run(Stream* c, bool ended)
+    private Outcome Run(Stream* c, bool ended)
     {
         var st = _streams.Of(c)!;
         int have = c->Client.InLength;
@@ -144,53 +147,28 @@ internal sealed unsafe class TcpRules<TPoller>(
         var run = _streams.FillScope(c, st);
         run.Scope.RequestBytes = _scratch;
         run.Scope.RequestLength = have;
-        run.Begin(run.Scope.Request, st);
-        bool last = ended || have >= _work.HeadLimit || (st.WaitSince > 0 && _shard.Now >= st.WaitUntil);
-        run.TimedOut = st.WaitSince > 0 && _shard.Now >= st.WaitUntil;
-        var result = RuleResult.Continue;
-        int backend = st.Phase >= RulePhase.BackendContent ? c->Backend : -1;
-        while (st.Phase is RulePhase.FrontendContent or RulePhase.BackendContent)
+        run.NothingMore = ended || have >= _work.HeadLimit;
+        var result = _stage.RunRequest(c, run, st);
+        int backend = result == RuleResult.LocalServer ? run.Scope.CurrentProxy : c->Backend;
+        if (run.Scope.RequestBytes != _scratch)
         {
-            int proxy = st.Phase == RulePhase.FrontendContent ? c->Frontend : backend;
-            var rules = proxy >= 0 ? _config.Proxies[proxy].Rules : null;
-            run.Scope.Final = last || rules is null || rules.InspectDelay == 0;
-            run.Scope.CurrentProxy = proxy;
-            result = rules is null ? RuleResult.Continue : run.Run(rules.Content, st.Rule);
-            if (result == RuleResult.Wait)
-            {
-                st.Rule = run.Index;
-                Hold(c, st, st.Question is null ? rules!.InspectDelay : run.WaitTime);
-                _names.Ask(c, st);
-                return Next.Wait;
-            }
-
-            if (result is not (RuleResult.Continue or RuleResult.Stop))
-            {
-                break;
-            }
-
-            st.Rule = 0;
-            st.WaitSince = 0;
-            run.Scope.Final = true;
-            if (st.Phase == RulePhase.FrontendContent)
-            {
-                run.Scope.Backend = c->Backend = backend = _stage.ChooseBackend(c, run);
-                if (backend >= 0 && _config.Proxies[backend].Mode == ProxyMode.Http)
-                {
-                    result = RuleResult.Upgrade;
-                    break;
-                }
-
-                st.Phase = backend >= 0 && backend != c->Frontend ? RulePhase.BackendContent : RulePhase.Done;
-                last = ended;
-            }
-            else
-            {
-                st.Phase = RulePhase.Done;
-            }
+            // An action has replaced the bytes.
+            have = run.Scope.RequestLength;
+            Buffer.MemoryCopy(run.Scope.RequestBytes, _scratch, _work.ScratchSize, have);
+            _wire.SaveIn(&c->Client, _scratch, have);
         }
 
-        _stage.ApplySettings(c, run);
+        if (!Apply(c, run))
+        {
+            return Next.ClientGone;
+        }
+
+        if (result == RuleResult.Wait)
+        {
+            Hold(c, st);
+            return Next.Wait;
+        }
+
         if (result == RuleResult.Upgrade)
         {
             return Upgrade(c, st, backend >= 0 ? backend : StreamRules.OpenBackend);
@@ -211,10 +189,11 @@ internal sealed unsafe class TcpRules<TPoller>(
         }
 
         _accounts.Introduce(c);
-        _chooser.JudgePersistence(run, st, backend);
-        _chooser.UseServer(run, st, backend);
-        _sticks.NoteRequest(run, st, backend);
-        _chooser.NoteHashKey(run, st, backend);
+        if (result != RuleResult.LocalServer)
+        {
+            _stage.PrepareChoice(run, st, backend);
+        }
+
         _wire.ReleaseIn(&c->Client);
         c->Client.Mode = InMode.Raw;
         c->Backend = -1;
@@ -227,14 +206,28 @@ internal sealed unsafe class TcpRules<TPoller>(
         return new Outcome(Next.Forward, have, backend);
     }
 
-    private void Hold(Stream* c, StreamRules st, int delay)
+    /// <summary>Does what actions asked of the client's connection. False if that has failed.</summary>
+    private bool Apply(Stream* c, RuleRun run)
+    {
+        _stage.ApplySettings(c, run);
+        foreach (byte[] bytes in run.Hints)
+        {
+            CountOut(c, bytes.Length);
+            fixed (byte* p = bytes)
+            {
+                if (!_wire.Send(&c->Client, p, bytes.Length))
+                {
+                    return false;
+                }
+            }
+        }
+
+        return true;
+    }
+
+    private void Hold(Stream* c, StreamRules st)
     {
         _accounts.Introduce(c);
-        if (st.WaitSince == 0)
-        {
-            st.WaitSince = _shard.Now;
-            st.WaitUntil = _shard.Now + delay;
-        }
 
         if (c->State != StreamState.Held)
         {
@@ -244,7 +237,7 @@ internal sealed unsafe class TcpRules<TPoller>(
         }
 
         _deadlines.Arm(c);
-        if (c->Client.Has(LinkFlags.ReadReady))
+        if (c->Client.Has(LinkFlags.ReadReady) && !st.IsParked)
         {
             _runQueue.Add(&c->Client);
         }
@@ -288,7 +281,16 @@ internal sealed unsafe class TcpRules<TPoller>(
     /// <summary>A server whose first bytes are looked at is readable.</summary>
     public Outcome ReadResponse(Stream* c, Link* s)
     {
-        while (s->Has(LinkFlags.ReadReady))
+        if (s->Has(LinkFlags.InFresh))
+        {
+            s->Flags &= ~LinkFlags.InFresh;
+            if (RunResponse(c, s) is { Next: not Next.Wait } resumed)
+            {
+                return resumed;
+            }
+        }
+
+        while (s->Has(LinkFlags.ReadReady) && !_streams.Of(c)!.IsParked)
         {
             int have = s->InLength;
             if (have > 0)
@@ -329,33 +331,34 @@ internal sealed unsafe class TcpRules<TPoller>(
     public Outcome RunResponse(Stream* c, Link* s)
     {
         var st = _streams.Of(c)!;
-        var rules = _config.Proxies[c->Backend].Rules!;
         var run = _streams.FillScope(c, st);
         run.Scope.CurrentProxy = c->Backend;
         run.Scope.IsResponse = true;
         run.Scope.ResponseBytes = s->In;
         run.Scope.ResponseLength = s->InLength;
-        run.Scope.Final = s->Has(LinkFlags.InEnd) || s->InLength >= _work.HeadLimit || rules.ResponseInspectDelay == 0
-            || (st.ResponseUntil > 0 && _shard.Now >= st.ResponseUntil);
+        run.NothingMore = s->Has(LinkFlags.InEnd) || s->InLength >= _work.HeadLimit;
         run.Begin(run.Scope.Response, st);
-        var result = run.Run(rules.ResponseContent, st.ResponseRule);
-        _stage.ApplySettings(c, run);
+        var result = _stage.RunResponse(c, run, st);
+        if (run.Scope.ResponseBytes != s->In)
+        {
+            _wire.SaveIn(s, run.Scope.ResponseBytes, run.Scope.ResponseLength);
+        }
+
+        if (!Apply(c, run))
+        {
+            return Next.ClientGone;
+        }
+
         switch (result)
         {
             case RuleResult.Wait:
-                st.ResponseRule = run.Index;
-                if (st.ResponseUntil == 0)
-                {
-                    st.ResponseUntil = _shard.Now + rules.ResponseInspectDelay;
-                    _deadlines.Arm(c);
-                }
-
+                _deadlines.Arm(c);
                 return Next.Wait;
             case RuleResult.Reject or RuleResult.SilentDrop:
                 c->BackendCounters[(int)Counter.DeniedResponses]++;
                 c->ServerCounters[(int)Counter.DeniedResponses]++;
                 return Outcome.Drop('P', 'D', result == RuleResult.SilentDrop);
-            case RuleResult.Close:
+            case RuleResult.Continue when run.ClosesServer:
                 s->Flags |= LinkFlags.InEnd | LinkFlags.OutEnd;
                 break;
         }

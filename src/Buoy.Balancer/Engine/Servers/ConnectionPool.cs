@@ -13,7 +13,7 @@ namespace Buoy.Balancer.Engine;
 /// </summary>
 internal sealed unsafe class ConnectionPool<TPoller>(
     ShardContext shard, ClientDestinations destinations, ServerSockets sockets, ServerNames names,
-    Http2Streams<TPoller> http2, Wire<TPoller> wire, TimerWheel wheel)
+    IMultiplexer carriers, Wire<TPoller> wire, TimerWheel wheel)
     where TPoller : struct, IPoller
 {
     /// <summary>How long, in ms, the number of connections once in use says how many are kept.</summary>
@@ -28,7 +28,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     private readonly ClientDestinations _destinations = destinations;
     private readonly ServerSockets _sockets = sockets;
     private readonly ServerNames _names = names;
-    private readonly Http2Streams<TPoller> _http2 = http2;
+    private readonly IMultiplexer _carriers = carriers;
     private readonly Wire<TPoller> _wire = wire;
     private readonly TimerWheel _wheel = wheel;
 
@@ -64,6 +64,11 @@ internal sealed unsafe class ConnectionPool<TPoller>(
             || (server.SendProxy == 2 && (server.ProxyOptions & ProxyHeaderOptions.UniqueId) != 0))
         {
             // The last: its PROXY header named one request.
+            return false;
+        }
+
+        if (c->ServerLink->Has(LinkFlags.Gateway) && !((IGatewayChannel)_shard.Channels[c->ServerLink]).MayKeep)
+        {
             return false;
         }
 
@@ -161,9 +166,10 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     public Link* Take(Stream* c)
     {
         bool webSocket = c->Has(StreamFlags.WebSocketRequest);
-        if (_http2.HasServers && Shares(c) && !(webSocket && _config.Servers[c->Server].WebSocketsInHttp1))
+        if (_config.Servers[c->Server] is { Protocol: not null } or { Tls.IsOn: true } or { WebSockets: "h2" }
+            && Shares(c) && !(webSocket && _config.Servers[c->Server].WebSocketsInHttp1))
         {
-            var stream = _http2.Take(c);
+            var stream = _carriers.Take(c);
             if (stream != null)
             {
                 return stream;
@@ -196,6 +202,12 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         bool first = !c->Has(StreamFlags.NotFirst);
         if (first && (reuse == HttpReuse.Safe || (reuse == HttpReuse.Aggressive && !s->Has(LinkFlags.Reused))))
         {
+            // Behind a gateway an idle connection may hold the worker that the new one needs.
+            if (s->Has(LinkFlags.Gateway))
+            {
+                Close(s);
+            }
+
             return null;
         }
 
@@ -302,7 +314,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     /// <summary>The client left, and with it go the connections that nobody else may use.</summary>
     public void CloseOwned(Stream* c)
     {
-        _http2.CloseOwned(c);
+        _carriers.CloseOwned(c);
         foreach (nint first in _idle)
         {
             for (var s = (Link*)first; s != null;)
@@ -347,7 +359,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         bool first = !c->Has(StreamFlags.NotFirst);
         var server = _config.Servers[c->Server];
         if (!_plane.SharesIdle || IsPrivate(c) || (first && reuse == HttpReuse.Safe)
-            || _sockets.IsClientsOwn(c->Server) || server.Tls.IsOn)
+            || _sockets.IsClientsOwn(c->Server) || server.Gateway is not null || server.Tls.IsOn)
         {
             // The last: a TLS connection stays with the thread that made it.
             return false;

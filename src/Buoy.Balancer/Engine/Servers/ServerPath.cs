@@ -14,7 +14,7 @@ internal sealed unsafe class ServerPath<TPoller>(
     ServerChooser chooser, ServerQueue queue, ServerSockets sockets, ServerNames names, Deadlines deadlines,
     HttpHeads heads,
     Wire<TPoller> wire,
-    ConnectionPool<TPoller> pool, Http2Streams<TPoller> http2, Hedges<TPoller> hedges)
+    ConnectionPool<TPoller> pool, IMultiplexer carriers, Hedges<TPoller> hedges, ShardServices services)
     where TPoller : struct, IPoller
 {
     /// <summary>Retries of a stream that failed for want of something here: more would change nothing.</summary>
@@ -39,7 +39,7 @@ internal sealed unsafe class ServerPath<TPoller>(
     private readonly Wire<TPoller> _wire = wire;
     private readonly ConnectionPool<TPoller> _pool = pool;
     private readonly Hedges<TPoller> _hedges = hedges;
-    private readonly Http2Streams<TPoller> _http2 = http2;
+    private readonly IMultiplexer _carriers = carriers;
 
     // Step 5: a server.
 
@@ -64,6 +64,11 @@ internal sealed unsafe class ServerPath<TPoller>(
             // Like one that persistence wants, before which it goes: it waits where that server is full.
             c->Persist = wanted;
             c->RequestCookie = c->RequestCookie is 0 or (byte)'N' ? c->RequestCookie : (byte)'U';
+        }
+
+        if (c->Persist >= 0 && _config.Servers[c->Persist].IsLocal)
+        {
+            return Assign(c, c->Persist, payload, length);
         }
 
         _sticks.Match(c);
@@ -235,6 +240,11 @@ internal sealed unsafe class ServerPath<TPoller>(
     /// </summary>
     private bool Reuse(Stream* c, Link* s, byte* payload, int length)
     {
+        if (s->Has(LinkFlags.Gateway))
+        {
+            ((IGatewayChannel)_shard.Channels[s]).Begin(_streams.Of(c)!);
+        }
+
         int framedLength = length;
         byte* framed = AsSent(c, s, payload, ref framedLength);
         if (!_wire.SendFirst(s, framed, framedLength, whole: c->Client.Mode == InMode.Done && framed == payload))
@@ -275,6 +285,14 @@ internal sealed unsafe class ServerPath<TPoller>(
     {
         _hedges.End(c);
         c->StateSince = _shard.Now;
+        if (_config.Servers[c->Server].IsLocal)
+        {
+            c->ServerLink = _wire.TakeServer(-1, c->Server, kept: true);
+            c->ServerLink->Peer = &c->Client;
+            c->ServerLink->Flags |= LinkFlags.Hurries;
+            return Connected(c->ServerLink);
+        }
+
         if (_plane.Splices?.IsAboutToKnow(c, _shard.Now) == true)
         {
             c->State = StreamState.SourceWait;
@@ -469,7 +487,21 @@ internal sealed unsafe class ServerPath<TPoller>(
 
         if (http2)
         {
-            s = _http2.Adopt(s, c, single: !_pool.Shares(c));
+            s = _carriers.Adopt(s, c, single: !_pool.Shares(c));
+        }
+        else if (_config.Servers[c->Server] is { Gateway: IGateway gateway } server)
+        {
+            // A PROXY header must leave before the channel is in its way.
+            if (!_wire.Deliver(s))
+            {
+                return Next.ServerGone;
+            }
+
+            var tls = s->Has(LinkFlags.Channeled) ? _shard.Channels[s] : null;
+            var channel = gateway.Open(new GatewayLink(services, s, _wire.SocketOf(s), tls), server);
+            _wire.Carry(s, channel);
+            s->Flags |= LinkFlags.Gateway;
+            channel.Begin(_streams.Of(c)!);
         }
 
         if (c->HoldLength > 0)
@@ -503,6 +535,7 @@ internal sealed unsafe class ServerPath<TPoller>(
         if (_streams.Of(c) is { } st)
         {
             (st.IsConnected, st.IsReused) = (true, reused);
+            AnswerFilters.MarkLinks(c, st);
         }
 
         _accounts.Reach(c, Logging.LogStep.Connect);

@@ -187,7 +187,7 @@ internal sealed unsafe class SplicedStreams<TPoller>(
     {
         const LinkFlags ends = LinkFlags.InEnd | LinkFlags.OutEnd | LinkFlags.Error | LinkFlags.ReadHangUp;
         var both = c->Client.Flags | s->Flags;
-        return (both & (LinkFlags.Channeled | LinkFlags.Filtered)) != 0 || _streams.Of(c)?.Filter is not null
+        return (both & (LinkFlags.Channeled | LinkFlags.Filtered)) != 0
             ? Unprotected.Terminated
             : (both & ends) != 0 ? Unprotected.Closing
             : c->BytesIn + c->BytesOut == 0 ? Unprotected.Silent

@@ -80,6 +80,11 @@ internal sealed unsafe class Deadlines
         int? client = ClientTimeout(c);
         int? server = _streams.Of(c)?.ServerTimeout ?? _config.Proxies[c->Backend].Timeouts.Server;
         due = Math.Min(due, Math.Min(After(_shard.Now, client), After(_shard.Now, server)));
+        if (_streams.Of(c) is { } st)
+        {
+            due = Math.Min(due, Math.Min(st.RequestFilters?.RetryAt ?? Never, st.ResponseFilters?.RetryAt ?? Never));
+        }
+
         if (!c->Has(StreamFlags.MayLeave))
         {
             return due;
@@ -216,13 +221,11 @@ internal sealed unsafe class Deadlines
             case StreamState.Closing:
                 return c->Client.LastActivity + Math.Min(client.ClientFin ?? client.Client
                     ?? LingerDefault, LingerDefault);
-            case StreamState.Joined when _streams.Of(c) is { HeldResponse: >= 0, HeldUntil: var until }:
-                return Math.Min(until, OfHttp(c, client, backend, out server));
+            case StreamState.Joined when _streams.Of(c) is { IsWaiting: true, WaitUntil: var until }:
+                return Math.Min(until, c->Has(StreamFlags.Http) ? OfHttp(c, client, backend, out server)
+                    : OfTunnel(c, client, backend, out server));
             case StreamState.Joined when c->Has(StreamFlags.Http) && !c->Has(StreamFlags.Tunnel):
                 return OfHttp(c, client, backend, out server);
-            case StreamState.Joined when c->ServerLink->Mode == InMode.Inspect
-                && _streams.Of(c) is { ResponseUntil: > 0 and var until }:
-                return Math.Min(until, OfTunnel(c, client, backend, out server));
             case StreamState.Joined:
                 return OfTunnel(c, client, backend, out server);
             case StreamState.Local:

@@ -1,3 +1,4 @@
+using Buoy.Balancer.Filters;
 using Buoy.Http;
 using static Buoy.Balancer.Engine.StreamCounters;
 using static Buoy.Linux.DataSyscalls;
@@ -28,7 +29,7 @@ internal enum Moved : byte
 /// alike. A direction never reads while its receiver has bytes unsent, so memory is bounded by one read per direction.
 /// </summary>
 internal sealed unsafe class Relay<TPoller>(
-    ShardContext shard, Workspace work, RuleStreams streams, Wire<TPoller> wire, RunQueue runQueue)
+    ShardContext shard, Workspace work, RuleStreams streams, Wire<TPoller> wire, RunQueue runQueue, TimerWheel wheel)
     where TPoller : struct, IPoller
 {
     /// <summary>
@@ -78,7 +79,8 @@ internal sealed unsafe class Relay<TPoller>(
         {
             if (dst->OutLength > 0 || src->PipeBytes > 0)
             {
-                var sent = dst->OutLength > 0 ? _wire.Flush(dst) : Delivery.Sent;
+                var sent = dst->OutLength == 0 ? Delivery.Sent
+                    : src->Has(LinkFlags.Filtered) ? FlushFiltered(c, src) : _wire.Flush(dst);
                 if (sent == Delivery.Sent && src->PipeBytes > 0)
                 {
                     sent = _wire.EmptyPipe(src, dst);
@@ -202,7 +204,7 @@ internal sealed unsafe class Relay<TPoller>(
 
         want = _wire.Bounded(dst, want);
         nint r = _wire.Read(src, _scratch, want);
-        if (r <= 0 && r != Http2Channel.EndOfBody)
+        if (r <= 0 && r != IMessageChannel.EndOfBody)
         {
             Wire<TPoller>.NoteEnd(src, r);
             return Moved.All;
@@ -219,7 +221,7 @@ internal sealed unsafe class Relay<TPoller>(
 
         if (src->Mode != InMode.Body)
         {
-            return _wire.Send(dst, _scratch, n) ? Moved.All : Moved.Gone;
+            return Send(c, src, _scratch, 0, n) ? Moved.All : Moved.Gone;
         }
 
         if (_channels.FramingOf(src) == Framing.Ended)
@@ -285,7 +287,7 @@ internal sealed unsafe class Relay<TPoller>(
     /// <summary>A request that may be sent again is held whole, or not at all.</summary>
     private void HoldMore(Stream* c, int length)
     {
-        if (c->HoldLength + length > MostHeld)
+        if (c->HoldLength + length > MostHeld || c->Client.Has(LinkFlags.Filtered))
         {
             _wire.ReleaseHold(c);
         }
@@ -332,41 +334,117 @@ internal sealed unsafe class Relay<TPoller>(
 
         if (src->Has(LinkFlags.Filtered))
         {
-            var st = _streams.Of(c)!;
-
-            // Filters and the cache keep trailers as they stand in the last chunk.
-            var lines = new HeadWriter(_headOut);
-            lines.Fields(new FieldReader(trailers, packed: true));
-            var output = st.Filter!.Take(new(data + headLength, bodyLength), last, new(_headOut, lines.Length));
-            if (last)
+            var output = Filter(c, src, new(data + headLength, bodyLength), trailers);
+            if (FiltersOf(c, src).Encoder is not null)
             {
-                CountFilter(c, st.Compression, st.Filter);
-            }
-
-            if (st.Filter.Compresses)
-            {
-                return SendCompressed(c, data, headLength, output);
+                return SendEncoded(c, src, data, headLength, output);
             }
         }
 
         int length = headLength + bodyLength;
         data = framed ? _framed.Frame(src, src->Peer, data, headLength, ref length, last) : data;
-        return _wire.Send(src->Peer, data, length);
+        return Send(c, src, data, headLength, length);
     }
 
-    private bool SendCompressed(Stream* c, byte* head, int headLength, ReadOnlySpan<byte> chunks)
+    private BodyFilters FiltersOf(Stream* c, Link* src) => _streams.Of(c)!.FiltersOf(response: src != &c->Client);
+
+    private ReadOnlySpan<byte> Filter(Stream* c, Link* src, ReadOnlySpan<byte> bytes, ReadOnlySpan<byte> trailers)
+    {
+        // Filters and the cache keep trailers as they stand in the last chunk.
+        var lines = new HeadWriter(_headOut);
+        lines.Fields(new FieldReader(trailers, packed: true));
+        var (filters, body) = (FiltersOf(c, src), c->BodyOf(src));
+        var output = filters.Take(bytes, body.Done, body.Kind == BodyKind.Chunked, new(_headOut, lines.Length));
+        if (body.Done && src != &c->Client && filters.Encoder is { } encoder)
+        {
+            CountFilter(c, encoder);
+        }
+
+        return output;
+    }
+
+    /// <summary>
+    /// Filters, in the scratch buffer, the part of a request's body that waits for a server with its headers. Gives its
+    /// new length.
+    /// </summary>
+    public int FilterFirst(Stream* c, int at, int length)
+    {
+        var trailers = c->Client.Has(LinkFlags.Stream) ? _channels.StreamOf(&c->Client).Trailers : default;
+        var output = Filter(c, &c->Client, new(_scratch + at, length), trailers);
+        output.CopyTo(new(_scratch + at, _work.ScratchRoom - at));
+        FiltersOf(c, &c->Client).Spend(output.Length, _shard.Now);
+        return output.Length;
+    }
+
+    /// <summary>
+    /// Sends to the link's peer. With pacers, what follows the headers waits there for their consent.
+    /// </summary>
+    private bool Send(Stream* c, Link* src, byte* data, int headLength, int length)
+    {
+        if (!src->Has(LinkFlags.Filtered) || length == 0 || FiltersOf(c, src) is not { IsPaced: true } filters)
+        {
+            return _wire.Send(src->Peer, data, length);
+        }
+
+        int held = src->Peer->OutLength;
+        if (!_wire.Deliver(src->Peer))
+        {
+            return false;
+        }
+
+        filters.Granted += src->Peer->OutLength - held + headLength;
+        _wire.Append(src->Peer, data, length);
+        return FlushFiltered(c, src) != Delivery.Gone;
+    }
+
+    private Delivery FlushFiltered(Stream* c, Link* src)
+    {
+        var (filters, delivery) = (FiltersOf(c, src), Delivery.Sent);
+        var dst = src->Peer;
+        while (delivery == Delivery.Sent && dst->OutLength is > 0 and var held)
+        {
+            if (!filters.Grant(held, _shard.Now))
+            {
+                // The delay is ours, so it does not count against the receiver's time-out.
+                dst->LastActivity = filters.RetryAt;
+                wheel.FileNoLaterThan(&c->Client, filters.RetryAt);
+                return Delivery.Later;
+            }
+
+            delivery = _wire.Flush(dst, keep: held - filters.Granted);
+            filters.Granted -= held - dst->OutLength;
+        }
+
+        return delivery;
+    }
+
+    /// <summary>A link of the stream whose pacers are to be asked again now, or null.</summary>
+    public Link* TakeDelayed(Stream* c)
+    {
+        var src = c->State != StreamState.Joined || _streams.Of(c) is not { } st ? null
+            : st.RequestFilters?.RetryAt <= _shard.Now ? &c->Client
+            : st.ResponseFilters?.RetryAt <= _shard.Now ? c->ServerLink : null;
+        if (src != null)
+        {
+            FiltersOf(c, src).RetryAt = Deadlines.Never;
+        }
+
+        return src;
+    }
+
+    private bool SendEncoded(Stream* c, Link* src, byte* head, int headLength, ReadOnlySpan<byte> chunks)
     {
         fixed (byte* p = chunks)
         {
             if (headLength == 0 || headLength + chunks.Length > _scratchSize)
             {
-                return _wire.Send(&c->Client, head, headLength) && _wire.Send(&c->Client, p, chunks.Length);
+                return Send(c, src, head, headLength, headLength) && Send(c, src, p, 0, chunks.Length);
             }
 
             // The head as it was written lies in the scratch buffer, so that this one is free.
             Buffer.MemoryCopy(head, _headOut, _scratchSize, headLength);
             Buffer.MemoryCopy(p, _headOut + headLength, _scratchSize, chunks.Length);
-            return _wire.Send(&c->Client, _headOut, headLength + chunks.Length);
+            return Send(c, src, _headOut, headLength, headLength + chunks.Length);
         }
     }
 }

@@ -255,8 +255,8 @@ internal sealed unsafe class SessionAccounting
         _shard.Now - c->Begin);
 
     private (int Id, int Open, int Most) Multiplexed(Stream* c) =>
-        c->Client.Has(LinkFlags.Channeled) && _shard.Channels[&c->Client] is Http2Channel { Session: { } session } own
-            ? (own.Id, session.Live, session.Connection.MostStreams) : (0, 1, 1);
+        c->Client.Has(LinkFlags.Channeled) && _shard.Channels[&c->Client] is IMessageChannel own
+            ? own.Position : (0, 1, 1);
 
     private void Send(Stream* c, ref SessionLog log, bool named = true)
     {
@@ -347,7 +347,7 @@ internal sealed unsafe class SessionAccounting
             Backend = c->Backend,
             Server = st is { Cached: not null } ? SessionLog.Cache : st is { UsesExporter: true } ? SessionLog.Exporter
                 : c->State == StreamState.Local || st is { Statistics: true } ? SessionLog.Stats
-                : c->Server >= 0 && _config.Servers[c->Server].Unseen ? -1 : c->Server,
+                : c->Server >= 0 && _config.Servers[c->Server] is { Unseen: true, Name: "" } ? -1 : c->Server,
             Client = LogAddress.Of(c->Address),
             Local = LocalOf(c, needs),
             RequestCookie = st?.RequestCookie,

@@ -27,7 +27,7 @@ internal enum StreamState : byte
     /// <summary>A PROXY header is awaited; nothing is counted or logged as a request yet.</summary>
     Handshake,
 
-    /// <summary>Rules wait: for bytes, or in a tarpit.</summary>
+    /// <summary>A rule of the request waits.</summary>
     Held,
 
     /// <summary>The last bytes go to the client, then the connection is closed.</summary>

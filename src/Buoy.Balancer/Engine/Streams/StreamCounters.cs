@@ -269,13 +269,10 @@ internal static unsafe class StreamCounters
         c->Flags |= StreamFlags.Redispatched;
     }
 
-    public static void CountFilter(Stream* c, CompressionAlgorithm algorithm, ResponseFilter filter)
+    public static void CountFilter(Stream* c, BodyEncoder encoder)
     {
-        if (filter.Compresses)
-        {
-            CountCompression(c->FrontendCounters, algorithm, filter.Taken, filter.Given);
-            CountCompression(c->BackendCounters, algorithm, filter.Taken, filter.Given);
-        }
+        CountCompression(c->FrontendCounters, encoder.Algorithm, encoder.Taken, encoder.Given);
+        CountCompression(c->BackendCounters, encoder.Algorithm, encoder.Taken, encoder.Given);
     }
 
     public static void CountCompression(long* counters, CompressionAlgorithm algorithm, long before, long behind)

@@ -38,7 +38,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
                 }
                 else if (s->Has(LinkFlags.Stream) && c->Client.Has(LinkFlags.Stream))
                 {
-                    _http2.PassReset(&c->Client, s);
+                    _shard.Channels.PassReset(&c->Client, s);
                 }
 
                 _wire.Close(s);
@@ -193,7 +193,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
 
         if (c->Client.Has(LinkFlags.Stream))
         {
-            _http2.Expel(c);
+            _carriers.Expel(c);
         }
         else if (!why.Silent)
         {
@@ -435,7 +435,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             if (c->Client.Kind == LinkKind.Client && !c->Client.Has(LinkFlags.Dead)
                 && c->State == StreamState.Carrier)
             {
-                _http2.BeginLeaving(c);
+                _carriers.BeginLeaving(c);
             }
             else if (c->Client.Kind == LinkKind.Client && !c->Client.Has(LinkFlags.Dead | LinkFlags.ReadReady)
                 && c->State == StreamState.Request && c->Has(StreamFlags.NotFirst) && c->Client.InLength == 0

@@ -157,7 +157,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             {
                 // Its last responses, and which requests it did not process.
                 dst->Flags |= LinkFlags.ReadReady;
-                _http2.Read(dst);
+                _carriers.Read(dst);
             }
 
             CutCarrier(dst);
@@ -225,13 +225,13 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     /// <summary>A connection of many streams is gone: it is closed once each of them has seen that.</summary>
     private void CutCarrier(Link* c)
     {
-        _http2.Fail(c);
-        if (!_http2.IsOver(c))
+        _carriers.Fail(c);
+        if (!_carriers.IsOver(c))
         {
             return;
         }
 
-        _http2.Forget(c);
+        _carriers.Forget(c);
         if (c->Kind == LinkKind.Client)
         {
             CloseClient((Stream*)c);
@@ -302,6 +302,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         c->Client.Mode = InMode.Head;
         c->StateSince = c->IdleFrom = c->Begin = _shard.Now;
         c->HandshakeMs = 0;
+        c->Client.Flags &= ~LinkFlags.Filtered;
         c->LastServer = c->Server + 1;
         c->Backend = c->Server = c->Avoid = c->Persist = -1;
         c->Retries = c->Hedged = 0;

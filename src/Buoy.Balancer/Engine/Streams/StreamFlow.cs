@@ -29,7 +29,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
     ServerQueue queue,
     Deadlines deadlines, AnswerFilters filters, Wire<TPoller> wire, RunQueue runQueue, ConnectionPool<TPoller> pool,
     Hedges<TPoller> hedges, Relay<TPoller> relay, ServerPath<TPoller> path, Http1<TPoller> http,
-    Http2Streams<TPoller> http2, HttpRules<TPoller> httpRules, TcpRules<TPoller> tcpRules,
+    IMultiplexer carriers, TcpRules<TPoller> tcpRules,
     HttpExchange<TPoller> exchange,
     SessionStart<TPoller> start, Replies<TPoller> replies, LocalAnswers<TPoller> local, SplicedStreams<TPoller> spliced,
     Acceptor<TPoller> acceptor)
@@ -55,8 +55,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
     private readonly Relay<TPoller> _relay = relay;
     private readonly ServerPath<TPoller> _path = path;
     private readonly Http1<TPoller> _http = http;
-    private readonly Http2Streams<TPoller> _http2 = http2;
-    private readonly HttpRules<TPoller> _httpRules = httpRules;
+    private readonly IMultiplexer _carriers = carriers;
     private readonly TcpRules<TPoller> _tcpRules = tcpRules;
     private readonly HttpExchange<TPoller> _exchange = exchange;
     private readonly SessionStart<TPoller> _start = start;
@@ -75,7 +74,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                 case Next.Wait:
                     return;
                 case Next.Multiplex:
-                    _http2.Begin(c, outcome.Have);
+                    _carriers.Begin(c, outcome.Have);
                     OnCarrier(c);
                     return;
                 case Next.Request: // Steps 3 and 4: a head, and the rules on it.
@@ -191,6 +190,11 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
 
     public void OnClient(Stream* c, uint events)
     {
+        if (c->Client.Has(LinkFlags.Woken) && !ResumeRules(c))
+        {
+            return;
+        }
+
         if (c->Client.OutLength > 0 && (events & EPOLLOUT) != 0
             && c->State is not (StreamState.Joined or StreamState.Local or StreamState.Closing))
         {
@@ -281,15 +285,15 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
     /// <summary>True where the connection is over, and is left to the caller to close.</summary>
     private bool ReadCarrier(Link* carrier)
     {
-        _http2.Read(carrier);
-        if (!_http2.IsOver(carrier))
+        _carriers.Read(carrier);
+        if (!_carriers.IsOver(carrier))
         {
             return false;
         }
 
         // What it is to read before its end was written in this turn.
         Link* gone;
-        while ((gone = _http2.SendAll()) != null)
+        while ((gone = _carriers.SendAll()) != null)
         {
             OnGone(gone);
         }
@@ -299,7 +303,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
             return false;
         }
 
-        _http2.Forget(carrier);
+        _carriers.Forget(carrier);
         return true;
     }
 
@@ -347,23 +351,32 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
     /// <summary>A stream that waits for rules is readable.</summary>
     private void OnHeld(Stream* c, uint events)
     {
-        if (_streams.Of(c)!.Tarpit is null)
+        if (_streams.Of(c)!.Pending is { WantsBytes: false, RefusalPhase: var phase }
+            && (c->Client.Has(LinkFlags.Error) || (events & EPOLLHUP) != 0))
         {
-            Follow(c, c->Has(StreamFlags.Http) ? _http.ReadRequest(c) : _tcpRules.Read(c));
+            Follow(c, phase > 0 ? Outcome.Drop('P', phase) : Outcome.Fail(0, 'C', 'R'));
+            return;
         }
-        else if (c->Client.Has(LinkFlags.Error) || (events & EPOLLHUP) != 0)
-        {
-            Follow(c, Outcome.Drop('P', 'T'));
-        }
+
+        Follow(c, c->Has(StreamFlags.Http) ? _http.ReadRequest(c) : _tcpRules.Read(c));
     }
 
-    /// <summary>
-    /// What a rule waited for is here, or its time is over: the rules go on with the bytes that are kept.
-    /// </summary>
-    private void GoOn(Stream* c)
+    /// <summary>Rules that wait continue with the bytes that are kept. False if that ended the stream.</summary>
+    private bool ResumeRules(Stream* c)
     {
-        c->Client.Flags |= LinkFlags.InFresh;
-        Follow(c, c->Has(StreamFlags.Http) ? _http.ReadRequest(c) : _tcpRules.Run(c, ended: false));
+        c->Client.Flags &= ~LinkFlags.Woken;
+        if (c->State == StreamState.Held)
+        {
+            c->Client.Flags |= LinkFlags.InFresh;
+            OnHeld(c, 0);
+        }
+        else if (c->State == StreamState.Joined && _streams.Of(c) is { IsWaiting: true })
+        {
+            c->ServerLink->Flags |= LinkFlags.InFresh;
+            OnServerReadable(c->ServerLink);
+        }
+
+        return !c->Client.Has(LinkFlags.Dead);
     }
 
     public void OnServer(Link* s, uint events)
@@ -443,15 +456,6 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         }
     }
 
-    /// <summary>A name that a rule waits for was answered.</summary>
-    public void OnNameAnswered(Stream* c)
-    {
-        if (c != null)
-        {
-            GoOn(c);
-        }
-    }
-
     /// <summary>A page of ours is ready.</summary>
     public void OnLocalReply(int index, int generation, byte[] reply, bool close)
     {
@@ -488,6 +492,13 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
             return;
         }
 
+        if (_relay.TakeDelayed(c) is var delayed && delayed != null)
+        {
+            _deadlines.Arm(c);
+            Pump(delayed);
+            return;
+        }
+
         long due = _deadlines.AtTimer(c, out bool server);
         if (due > _shard.Now)
         {
@@ -512,7 +523,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                 OnGone(&c->Client);
                 break;
             case StreamState.Carrier:
-                _http2.Expire(c);
+                _carriers.Expire(c);
                 OnCarrier(c);
                 break;
             case StreamState.Queued:
@@ -526,29 +537,16 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
             case StreamState.RetryWait or StreamState.SourceWait:
                 Follow(c, _path.Connect(c));
                 break;
-            case StreamState.Joined when c->ServerLink->Mode == InMode.Inspect
-                && _streams.Of(c) is { ResponseUntil: > 0 and var until }
-                && until <= _shard.Now:
-                Follow(c, _tcpRules.RunResponse(c, c->ServerLink));
-                if (!c->Client.Has(LinkFlags.Dead))
+            case StreamState.Held:
+            case StreamState.Joined when _streams.Of(c) is { IsWaiting: true } st && st.WaitUntil <= _shard.Now:
+                if (ResumeRules(c))
                 {
                     _deadlines.Arm(c);
                 }
 
                 break;
-            case StreamState.Joined when _streams.Of(c) is { HeldResponse: >= 0, HeldUntil: var over }
-                && over <= _shard.Now:
-                c->ServerLink->Flags |= LinkFlags.InFresh;
-                Follow(c, _http.ReadResponse(c, c->ServerLink));
-                break;
             case StreamState.Joined:
                 Follow(c, _exchange.TimedOut(c, server));
-                break;
-            case StreamState.Held when _streams.Of(c) is { Tarpit: not null } st:
-                Follow(c, _httpRules.EndTarpit(c, st));
-                break;
-            case StreamState.Held:
-                GoOn(c);
                 break;
             case StreamState.Local:
             case StreamState.Closing:

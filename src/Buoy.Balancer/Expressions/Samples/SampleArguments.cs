@@ -105,6 +105,14 @@ internal sealed class SampleContext
     /// <summary>Maps and lists of patterns of this configuration.</summary>
     public Expressions.Patterns.PatternStore Patterns { get; init; } = new();
 
+    public AddedSamples? Added { get; init; }
+
+    public FetchEntry? FindFetch(string name) =>
+        SampleRegistry.FindFetch(name) ?? Added?.Fetches.GetValueOrDefault(name);
+
+    public ConverterEntry? FindConverter(string name) =>
+        SampleRegistry.FindConverter(name) ?? Added?.Converters.GetValueOrDefault(name);
+
     /// <summary>What is still to be looked up; the loader does it at the end.</summary>
     public List<PendingArgument> Pending { get; init; } = [];
 

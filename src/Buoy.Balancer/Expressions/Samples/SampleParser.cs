@@ -29,7 +29,7 @@ internal static class SampleParser
             return null;
         }
 
-        if (SampleRegistry.FindFetch(name) is not { } fetch)
+        if (context.FindFetch(name) is not { } fetch)
         {
             error = UnsupportedSamples.OfFetch(name);
             return null;
@@ -70,7 +70,7 @@ internal static class SampleParser
                 // Converters may also stand in words of their own; what is none of them is not ours.
                 int start = 0;
                 string next = index < words.Count ? Name(words[index], ref start) : "";
-                if (next.Length == 0 || SampleRegistry.FindConverter(next) is null)
+                if (next.Length == 0 || context.FindConverter(next) is null)
                 {
                     break;
                 }
@@ -111,7 +111,7 @@ internal static class SampleParser
         ref SampleType type, out string error)
     {
         string name = Name(word, ref at);
-        if (SampleRegistry.FindConverter(name) is not { } converter)
+        if (context.FindConverter(name) is not { } converter)
         {
             error = UnsupportedSamples.OfConverter(name);
             return false;

@@ -114,7 +114,7 @@ internal sealed record CacheRequest(
     HttpCache Cache, string Key, ContentCodings Codings, uint Referer, string Origin, bool Safe, bool MayKeep);
 
 /// <summary>Collects one answer, and keeps it when it is complete.</summary>
-internal sealed class CacheWriter(CacheRequest request, CacheHead head, VaryKey vary)
+internal sealed class CacheWriter(CacheRequest request, CacheHead head, VaryKey vary) : IBodyFilter
 {
     private byte[] _body = [];
     private int _length;

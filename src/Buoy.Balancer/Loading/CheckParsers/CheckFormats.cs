@@ -117,5 +117,6 @@ internal sealed class CheckFormats(LoadingContext context, string proxy, bool ht
     {
         Places = SamplePlaces.Check, What = what, Proxy = proxy, Place = context.Place, Pending = context.Rules.Pending,
         Patterns = context.Patterns,
+        Added = context.Samples,
     };
 }

@@ -153,6 +153,7 @@ internal static class CheckTlsParser
             Places = SamplePlaces.ServerSource, What = "sni", Proxy = proxy, Place = context.Place,
             Pending = context.Rules.Pending,
             Patterns = context.Patterns,
+            Added = context.Samples,
         };
         return SampleParser.Parse(text, samples, out string error)
             ?? throw new ConfigurationException($"error detected while parsing sni expression : {error}");

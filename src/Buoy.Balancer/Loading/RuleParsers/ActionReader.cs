@@ -38,6 +38,14 @@ internal sealed class ActionReader(RuleSection section, IReadOnlyList<string> wo
 
     public string Take() => At < Words.Count ? Words[At++] : "";
 
+    /// <summary>Takes all words up to the condition.</summary>
+    public string[] Arguments()
+    {
+        string[] taken = [.. Words.Skip(At).TakeWhile(static w => w is not ("if" or "unless"))];
+        At += taken.Length;
+        return taken;
+    }
+
     /// <summary>Notes the error; always null.</summary>
     public RuleAction? Fail(string error)
     {

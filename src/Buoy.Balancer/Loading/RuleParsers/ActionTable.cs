@@ -91,7 +91,7 @@ internal static class ActionTable
             ["strict-mode"] = (Http, StrictMode),
             ["wait-for-handshake"] = ([Request], _ => new NoAction()),
             ["wait-for-body"] = ([Request, Response], WaitForBody),
-            ["use-service"] = ([Request], Service),
+            ["use-service"] = ([Request, Content], Service),
             ["track-sc"] = ([Request, Response, .. Tcp], StickActionParser.Track),
             ["sc-inc-gpc0"] = (All, StickActionParser.Increment),
             ["sc-inc-gpc1"] = (All, StickActionParser.Increment),
@@ -505,7 +505,12 @@ internal static class ActionTable
         }
 
         string name = r.Take();
-        return name == ServiceAction.Prometheus ? new ServiceAction(name) : r.Fail($"'{name}' unknown service name.");
+        bool http = r.Ruleset == Request;
+        return http && name == ServiceAction.Prometheus ? new ServiceAction(name)
+            : !http && r.Section.Settings.Mode == ProxyMode.Http ? r.Fail("a TCP service needs 'mode tcp'")
+            : r.Section.Context.FromExtensions(e => e.FindService(name, http)) is { } service
+                ? new LocalServerAction(name, service)
+            : r.Fail($"'{name}' unknown service name.");
     }
 
     private static RuleAction? WaitForBody(ActionReader r)

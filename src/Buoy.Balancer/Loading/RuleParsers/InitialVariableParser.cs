@@ -51,6 +51,7 @@ internal static class InitialVariableParser
     {
         Places = SamplePlaces.Configuration, What = "global", Proxy = "", Place = context.Place,
         Patterns = context.Patterns,
+        Added = context.Samples,
     };
 
     private static SetVariableFormatAction? Format(LoadingContext context, VariableName name, out string error)

@@ -15,7 +15,7 @@ internal static class ReplyParser
     {
         var p = new Parts { Status = 200, Least = 200, Most = 599 };
         return Read(r, p) && Build(r, p, always: true, out var reply)
-            ? Late(r, p, new ReplyAction(RuleResult.Reply, p.Status, reply, 'L')) : null;
+            ? Late(r, p, new ReplyAction(tarpit: false, p.Status, reply, 'L')) : null;
     }
 
     public static RuleAction? Deny(ActionReader r)
@@ -39,7 +39,7 @@ internal static class ReplyParser
         }
 
         return Read(r, p) && Build(r, p, always: false, out var reply)
-            ? Late(r, p, new ReplyAction(tarpit ? RuleResult.Tarpit : RuleResult.Reply, p.Status, reply, 'P')) : null;
+            ? Late(r, p, new ReplyAction(tarpit, p.Status, reply, 'P')) : null;
     }
 
     /// <summary>http-error's: null where the section's page is meant.</summary>

@@ -87,7 +87,7 @@ internal sealed partial class RuleParser
             return;
         }
 
-        if (ActionTable.Find(ruleset, name) is not { } parse)
+        if (FindAction(ruleset, name) is not { } parse)
         {
             if (ActionNames.Knows(ruleset, name))
             {

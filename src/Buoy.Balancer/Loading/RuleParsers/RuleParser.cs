@@ -177,7 +177,7 @@ internal sealed partial class RuleParser(RuleSection section)
         }
 
         string name = _context[1];
-        if (ActionTable.Find(ruleset, name) is not { } parse)
+        if (FindAction(ruleset, name) is not { } parse)
         {
             if (ActionNames.Knows(ruleset, name))
             {
@@ -233,6 +233,9 @@ internal sealed partial class RuleParser(RuleSection section)
             && action is not Rules.Actions.RedirectAction { IgnoresEmpty: true };
         list.Add(new Rule(action, condition, _context.Place) { Final = final, Recorded = true });
     }
+
+    private Func<ActionReader, RuleAction?>? FindAction(string ruleset, string name) =>
+        ActionTable.Find(ruleset, name) ?? _context.FromExtensions(e => e.FindAction(ruleset, name));
 
     private void NotYet(string ruleset, string name) => _context.NotSupported($"{ruleset} {name}");
 

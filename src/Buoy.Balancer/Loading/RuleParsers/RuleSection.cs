@@ -48,6 +48,7 @@ internal sealed class RuleSection(
         Places = places, What = what, Proxy = Proxy is null ? Context.Section : Name,
         Defaults = Proxy is null ? Settings : null, Place = Place, Pending = State.Pending,
         Patterns = Context.Patterns, FindAcl = FindAcl,
+        Added = Context.Samples,
     };
 
     /// <summary>The ACL of that name: a declared one, else a predefined one.</summary>

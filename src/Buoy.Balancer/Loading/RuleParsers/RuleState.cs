@@ -93,6 +93,8 @@ internal sealed class RuleSettings
 
     public List<Rule> Redirect { get; private set; } = [];
 
+    public List<Rule> BeforeServer { get; } = [];
+
     public List<Rule> Response { get; private set; } = [];
 
     public List<Rule> AfterResponse { get; private set; } = [];
@@ -150,7 +152,7 @@ internal sealed class RuleSettings
         + ResponseCaptures.Count + Errors.Count > 0 || MonitorUri is not null || InspectDelay > 0
         || ResponseInspectDelay > 0
         || Sticks.Exists(s => !s.Plain)
-        || Cookie is not null || HashKey is not null;
+        || Cookie is not null || HashKey is not null || BeforeServer.Count > 0;
 
     /// <summary>What a section takes over from its defaults: rules, but not their ACLs.</summary>
     public RuleSettings Copy() => new()
@@ -182,5 +184,6 @@ internal sealed class RuleSettings
         Persists = [.. Persists],
         MonitorUri = MonitorUri is null ? null : ByteText.Bytes(MonitorUri),
         RequestCaptures = [.. RequestCaptures], ResponseCaptures = [.. ResponseCaptures], Errors = Errors,
+        BeforeServer = new(BeforeServer),
     };
 }

@@ -132,9 +132,14 @@ internal sealed class NoAction : RuleAction
 }
 
 /// <summary>wait-for-body: until all of it, or so many bytes, or the time is over.</summary>
-internal sealed class WaitForBodyAction(int time, long atLeast) : RuleAction
+internal sealed class WaitForBodyAction(int time, long atLeast) : RuleAction, IPendingAction
 {
-    public override RuleResult Run(RuleRun run)
+    public bool WantsBytes => true;
+
+    public override RuleResult Run(RuleRun run) =>
+        Resume(run) is not RuleResult.Wait and var result ? result : run.Wait(this, time);
+
+    public RuleResult Resume(RuleRun run)
     {
         var m = run.Message;
         m.BodyAwaited = true;
@@ -148,13 +153,7 @@ internal sealed class WaitForBodyAction(int time, long atLeast) : RuleAction
             return RuleResult.Continue;
         }
 
-        if (run.LastChance)
-        {
-            return run.TimedOut ? TooLate(run) : RuleResult.Continue;
-        }
-
-        run.WaitTime = time;
-        return RuleResult.Wait;
+        return run.TimedOut ? TooLate(run) : run.NothingMore ? RuleResult.Continue : RuleResult.Wait;
     }
 
     /// <summary>

@@ -51,20 +51,10 @@ internal sealed class AddCounterAction(int tracked, int index, RuleNumber number
 }
 
 /// <summary>pause: the message is held for so many ms.</summary>
-internal sealed class PauseAction(RuleNumber time) : RuleAction
+internal sealed class PauseAction(RuleNumber time) : RuleAction, IPendingAction
 {
-    public override RuleResult Run(RuleRun run)
-    {
-        var st = run.Stream;
-        long until = st.Pause?.Until ?? (run.Scope.Now + (time.Of(run) ?? 0));
-        bool waits = until > run.Scope.Now;
-        st.Pause = waits ? (this, until) : null;
+    public override RuleResult Run(RuleRun run) =>
+        time.Of(run) is > 0 and var ms ? run.Wait(this, ms) : RuleResult.Continue;
 
-        // Each wait has a time of its own: this one, and what the next rule waits for.
-        st.WaitSince = st.HeldUntil = 0;
-        run.TimedOut = false;
-        run.LastChance = run.NothingMore;
-        run.WaitTime = (int)Math.Max(0, until - run.Scope.Now);
-        return waits ? RuleResult.Wait : RuleResult.Continue;
-    }
+    public RuleResult Resume(RuleRun run) => run.TimedOut ? RuleResult.Continue : RuleResult.Wait;
 }

@@ -2,22 +2,35 @@ using System.Text;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules.Fetches;
+using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Rules.Actions;
 
 /// <summary>deny, tarpit, return: an answer of the balancer.</summary>
 /// <param name="reply">Null: the section's page of <paramref name="status"/>.</param>
-internal sealed class ReplyAction(RuleResult result, int status, Reply? reply, char cause) : RuleAction
+internal sealed class ReplyAction(bool tarpit, int status, Reply? reply, char cause) : RuleAction, IPendingAction
 {
     /// <summary>Set later where it is a page of another section.</summary>
     public Reply? Reply { get; set; } = reply;
 
+    public char RefusalPhase => 'T';
+
     public override RuleResult Run(RuleRun run)
     {
-        run.Reply = Reply;
-        run.ReplyStatus = status;
-        run.ReplyCause = cause;
-        return result;
+        (run.Reply, run.ReplyStatus, run.ReplyCause) = (Reply, status, cause);
+        if (!tarpit)
+        {
+            return RuleResult.Reply;
+        }
+
+        var timeouts = run.Scope.Config!.Proxies[run.Scope.Frontend].Timeouts;
+        return run.Wait(this, timeouts.Tarpit ?? timeouts.Connect ?? 0);
+    }
+
+    public RuleResult Resume(RuleRun run)
+    {
+        (run.Reply, run.ReplyStatus, run.ReplyCause) = (Reply, status, cause);
+        return run.TimedOut ? RuleResult.Reply : RuleResult.Wait;
     }
 }
 

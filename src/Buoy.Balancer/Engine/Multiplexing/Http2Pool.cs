@@ -73,7 +73,7 @@ internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, Se
         || (_config.Servers[session.Carrier->Server].MaxReuse is >= 0 and var most && session.Connection.Opened > most);
 
     private Stream* ConnectionOf(Stream* c) =>
-        c->Client.Has(LinkFlags.Stream) ? (Stream*)shard.Channels.StreamOf(&c->Client).Session.Carrier : c;
+        c->Client.Has(LinkFlags.Stream) ? (Stream*)shard.Channels.StreamOf(&c->Client).Carrier : c;
 
     private void Reserve(Http2Session session, Stream* c)
     {

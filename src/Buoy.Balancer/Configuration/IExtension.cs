@@ -1,0 +1,7 @@
+namespace Buoy.Balancer.Configuration;
+
+/// <summary>
+/// A feature that the lower layers do not name. Each layer asks it for an interface of its own: the engine for
+/// <c>IShardExtension</c> or <c>IGateway</c>, the control plane for <c>IControlExtension</c>.
+/// </summary>
+internal interface IExtension;

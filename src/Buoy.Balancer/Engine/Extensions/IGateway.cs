@@ -1,0 +1,31 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Rules;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// Stands between the engine and a server that does not speak HTTP, or is the server itself. The engine sends HTTP/1.1
+/// to its channels and reads HTTP/1.1 from them, so queues, retries, rules and logs need not know it.
+/// </summary>
+internal interface IGateway : IExtension
+{
+    /// <summary>The channel of a new connection to that server.</summary>
+    IGatewayChannel Open(GatewayLink link, ServerConfig server);
+}
+
+internal interface IGatewayChannel : IChannel
+{
+    /// <summary>The connection may serve another request.</summary>
+    bool MayKeep { get; }
+
+    bool IChannel.MaySplice => false;
+
+    string? IChannel.Protocol => null;
+
+    ConnectionError IChannel.Failure => ConnectionError.None;
+
+    nint IChannel.Open() => 0;
+
+    /// <summary>The next bytes are this stream's request. The first send holds all its headers.</summary>
+    void Begin(StreamRules stream);
+}

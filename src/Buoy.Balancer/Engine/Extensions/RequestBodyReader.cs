@@ -1,0 +1,29 @@
+using Buoy.Balancer.Filters;
+using Buoy.Http;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>Finds the content in the body of an HTTP/1.1 request that the engine has checked.</summary>
+internal struct RequestBodyReader
+{
+    private readonly bool _isChunked;
+    private ChunkDecoder _chunks;
+    private long _left;
+
+    public RequestBodyReader(StoredHead head)
+    {
+        _isChunked = !head.Find("transfer-encoding"u8).IsEmpty;
+        _left = long.TryParse(head.Find("content-length"u8), out long length) ? length : 0;
+    }
+
+    public readonly bool IsComplete => _isChunked ? _chunks.Done : _left == 0;
+
+    /// <summary>Takes some of the bytes, and gives the content among them.</summary>
+    public ReadOnlySpan<byte> Read(scoped ref ReadOnlySpan<byte> bytes)
+    {
+        var content = bytes[..(int)Math.Min(_left, bytes.Length)];
+        _left -= content.Length;
+        bytes = bytes[(_isChunked ? _chunks.Read(bytes, out content) : content.Length)..];
+        return content;
+    }
+}

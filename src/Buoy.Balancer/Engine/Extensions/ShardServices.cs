@@ -1,0 +1,55 @@
+using System.Net;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Balance;
+using Buoy.Http.Http2;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>An extension with work of its own on each shard.</summary>
+internal interface IShardExtension : IExtension
+{
+    /// <summary>On the shard's thread, before its first client.</summary>
+    void Start(ShardServices shard);
+}
+
+/// <summary>What a shard offers to extensions. But for <see cref="Post"/>, only on its own thread.</summary>
+internal abstract unsafe class ShardServices(
+    ShardContext context, RuleStreams streams, TimerWheel wheel, RunQueue runQueue)
+{
+    private uint _seed;
+
+    public ShardContext Context => context;
+
+    public RuleStreams Streams => streams;
+
+    public TimerWheel Wheel => wheel;
+
+    public RunQueue RunQueue => runQueue;
+
+    public long Now => context.Now;
+
+    public SpareBuffers Spare => field ??= new();
+
+    public void Post(Action work) =>
+        context.Plane.Mailboxes[context.Id].Post(new Command(CommandKind.Ping, Payload: work));
+
+    /// <summary>
+    /// A server with room, by the backend's algorithm and other than <c>avoid</c> if possible; or negative.
+    /// </summary>
+    public int PickServer(int backend, int avoid) => context.Plane.Pickers.Current[backend] is { Any: true } picker
+        ? picker.Pick(context.Plane, new PickKey(false, 0, avoid, _seed += 0x9E3779B9)) : -1;
+
+    /// <summary>Begins to connect to a server of the configuration, with its TLS.</summary>
+    public void Connect(SideLink owner, ServerConfig server, string? serverName)
+    {
+        owner.Secure = below => context.Plane.Channels?.Connect(server, below, serverName);
+        Connect(owner, context.Servers.AddressOf(server.Index), context.Servers[server.Index].Port, server.UnixPath);
+    }
+
+    /// <summary>Begins to connect to an address or a Unix socket. The owner gets a turn with the result.</summary>
+    public abstract void Connect(SideLink owner, IPAddress? address, int port, string? path);
+
+    public abstract Link* LinkOf(SideLink owner);
+
+    public abstract void Close(SideLink owner);
+}

@@ -1,0 +1,47 @@
+using Buoy.Http.Http2;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// A timer, and perhaps a connection, that belongs to no client's stream. It does not keep a stopping process alive.
+/// Everything happens on its shard's thread.
+/// </summary>
+internal abstract unsafe class SideLink(ShardServices shard)
+{
+    public ShardServices Shard => shard;
+
+    /// <summary>What has arrived. Reading pauses at <see cref="InputLimit"/>, until the next turn.</summary>
+    public ByteQueue Input { get; } = new(shard.Spare);
+
+    /// <summary>What is sent in its next turn, once it is connected.</summary>
+    public ByteQueue Output { get; } = new(shard.Spare);
+
+    public int InputLimit { get; init; } = 65536;
+
+    public int Unsent => Output.Length + (Link == null ? 0 : Link->OutLength);
+
+    public int Descriptor => Link == null ? -1 : Link->Fd;
+
+    public bool WasConnected { get; set; }
+
+    /// <summary>The connection failed, or the peer has closed it. The owner is to call <see cref="Close"/>.</summary>
+    public bool HasEnded { get; set; }
+
+    /// <summary>Makes the channel, for TLS, once the socket is connected.</summary>
+    public Func<ISocketBelow, IChannel?>? Secure { get; set; }
+
+    /// <summary>The engine's. Null before the first use and after the close.</summary>
+    public Link* Link { get; set; }
+
+    /// <summary>The time that <see cref="WakeAt"/> was last given, until it has come.</summary>
+    public long Due { get; set; } = long.MaxValue;
+
+    /// <summary>Something may have changed: bytes, room, the connection's state or the time.</summary>
+    public abstract void OnTurn();
+
+    public void WakeSoon() => shard.RunQueue.Add(shard.LinkOf(this));
+
+    public void WakeAt(long due) => shard.Wheel.FileNoLaterThan(shard.LinkOf(this), Due = due);
+
+    public void Close() => shard.Close(this);
+}

@@ -1,0 +1,121 @@
+using System.Net;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>Moves the bytes of a shard's side links, and gives their owners their turns.</summary>
+internal sealed unsafe class SideLinks<TPoller>(
+    ShardContext context, RuleStreams streams, TimerWheel wheel, RunQueue runQueue, Workspace work, Wire<TPoller> wire)
+    : ShardServices(context, streams, wheel, runQueue)
+    where TPoller : struct, IPoller
+{
+    private readonly Dictionary<int, SideLink> _owners = [];
+
+    public override Link* LinkOf(SideLink owner)
+    {
+        if (owner.Link == null)
+        {
+            owner.Link = wire.TakeServer(-1, -1, kept: true);
+            owner.Link->Flags = LinkFlags.Side;
+            _owners[owner.Link->Index] = owner;
+        }
+
+        return owner.Link;
+    }
+
+    public override void Connect(SideLink owner, IPAddress? address, int port, string? path)
+    {
+        var link = LinkOf(owner);
+        SocketAddressBytes target = default;
+        uint size = address is null ? 0 : Sockets.Write(address, port, &target);
+        int fd = socket(path is null ? *(ushort*)&target : AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        link->Fd = fd;
+        if (fd >= 0 && ((path is null ? connect(fd, &target, size) : Sockets.ConnectUnix(fd, path)) == 0
+            || Context.Errno == EINPROGRESS) && wire.Watch(link, connecting: true))
+        {
+            return;
+        }
+
+        _ = fd < 0 ? 0 : close(fd);
+        link->Fd = -1;
+        owner.HasEnded = true;
+        owner.WakeSoon();
+    }
+
+    public override void Close(SideLink owner)
+    {
+        if (owner.Link != null)
+        {
+            _ = _owners.Remove(owner.Link->Index);
+            wire.Close(owner.Link);
+            owner.Link = null;
+        }
+
+        owner.Output.Clear();
+        (owner.HasEnded, owner.Due) = (true, long.MaxValue);
+    }
+
+    /// <summary>An event, a timer or a turn.</summary>
+    /// <param name="failed">Bytes that were posted could not be sent.</param>
+    public void Serve(Link* link, bool failed)
+    {
+        var owner = _owners[link->Index];
+        if (link->Fd >= 0 && !owner.HasEnded && (owner.WasConnected || Open(owner, link)))
+        {
+            Read(owner, link);
+            owner.HasEnded |= failed || !Write(owner, link);
+        }
+
+        if (owner.Due <= Now)
+        {
+            owner.Due = long.MaxValue;
+        }
+        else if (owner.Due != long.MaxValue)
+        {
+            Wheel.FileNoLaterThan(link, owner.Due);
+        }
+
+        owner.OnTurn();
+    }
+
+    public void Abandon(Link* link) => Close(_owners[link->Index]);
+
+    private bool Open(SideLink owner, Link* link)
+    {
+        owner.HasEnded = link->Has(LinkFlags.Error);
+        if (owner.HasEnded || !link->Has(LinkFlags.WriteReady))
+        {
+            return false;
+        }
+
+        if (!link->Has(LinkFlags.Channeled) && owner.Secure?.Invoke(wire.SocketOf(link)) is { } channel)
+        {
+            wire.Carry(link, channel);
+        }
+
+        nint result = link->Has(LinkFlags.Channeled) ? wire.Open(link) : 0;
+        owner.HasEnded = result is not (0 or -EAGAIN);
+        link->Flags |= LinkFlags.ReadReady;
+        return owner.WasConnected = result == 0;
+    }
+
+    private void Read(SideLink owner, Link* link)
+    {
+        while (link->Has(LinkFlags.ReadReady) && !owner.HasEnded && owner.Input.Length < owner.InputLimit)
+        {
+            nint read = wire.Read(link, work.Scratch, work.ScratchSize);
+            owner.Input.Append(new(work.Scratch, (int)Math.Max(0, read)));
+            owner.HasEnded = read is <= 0 and not (-EAGAIN or -EINTR);
+        }
+    }
+
+    private bool Write(SideLink owner, Link* link)
+    {
+        fixed (byte* p = owner.Output.Bytes)
+        {
+            bool lives = wire.Flush(link) != Delivery.Gone && wire.Send(link, p, owner.Output.Length);
+            owner.Output.Clear();
+            return lives;
+        }
+    }
+}

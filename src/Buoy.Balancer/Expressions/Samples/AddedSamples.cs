@@ -1,0 +1,9 @@
+namespace Buoy.Balancer.Expressions.Samples;
+
+/// <summary>Fetches and converters that one configuration defines for itself.</summary>
+internal sealed class AddedSamples
+{
+    public Dictionary<string, FetchEntry> Fetches { get; } = [];
+
+    public Dictionary<string, ConverterEntry> Converters { get; } = [];
+}

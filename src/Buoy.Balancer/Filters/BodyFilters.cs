@@ -1,0 +1,110 @@
+namespace Buoy.Balancer.Filters;
+
+/// <summary>
+/// The filters of one direction of a stream. All see the content as it came. The encoder, if any, replaces it, and
+/// pacers decide when the result is sent.
+/// </summary>
+internal sealed class BodyFilters
+{
+    private IBodyFilter?[] _filters = [];
+    private int _count;
+    private BodyEncoder? _spareEncoder;
+    private ChunkDecoder _chunks;
+
+    public bool IsEmpty => _count == 0 && Encoder is null;
+
+    public bool IsPaced { get; private set; }
+
+    public BodyEncoder? Encoder { get; private set; }
+
+    /// <summary>When held bytes are offered to the pacers again.</summary>
+    public long RetryAt { get; set; } = long.MaxValue;
+
+    /// <summary>Bytes that the pacers have let pass, and the receiver has not taken yet.</summary>
+    public int Granted { get; set; }
+
+    public void Add(IBodyFilter filter)
+    {
+        if (Array.IndexOf(_filters, filter) < 0)
+        {
+            Array.Resize(ref _filters, Math.Max(_filters.Length, _count + 1));
+            _filters[_count++] = filter;
+            IsPaced |= filter is IBodyPacer;
+        }
+    }
+
+    public BodyFilters Compress(CompressionAlgorithm algorithm, EncodedBytes into)
+    {
+        (Encoder = _spareEncoder ??= new(into)).Start(algorithm);
+        _chunks.Reset();
+        return this;
+    }
+
+    /// <summary>
+    /// Takes the next bytes as they came, and gives those to send, which are valid until the next call.
+    /// </summary>
+    /// <param name="trailers">Those of a body that is not chunked.</param>
+    public ReadOnlySpan<byte> Take(
+        ReadOnlySpan<byte> bytes, bool last, bool chunked = false, ReadOnlySpan<byte> trailers = default)
+    {
+        Encoder?.Begin();
+        for (var rest = bytes; !rest.IsEmpty && !_chunks.Done;)
+        {
+            var content = rest;
+            rest = chunked ? rest[_chunks.Read(rest, out content)..] : default;
+            for (int i = 0; i < _count; i++)
+            {
+                _filters[i]!.Add(content);
+            }
+
+            if (!content.IsEmpty)
+            {
+                Encoder?.Add(content);
+            }
+        }
+
+        trailers = chunked ? _chunks.Trailers : trailers;
+        for (int i = 0; last && i < _count; i++)
+        {
+            _filters[i]!.Complete(trailers);
+        }
+
+        return Encoder is null ? bytes : Encoder.End(last, trailers);
+    }
+
+    /// <summary>Asks the pacers for up to that many bytes, unless some are still granted. False: none yet.</summary>
+    public bool Grant(int bytes, long now)
+    {
+        if (Granted > 0)
+        {
+            return true;
+        }
+
+        for (int i = 0; i < _count; i++)
+        {
+            if (_filters[i] is IBodyPacer pacer && (bytes = pacer.Allow(bytes, now, out long retryAt)) == 0)
+            {
+                RetryAt = retryAt;
+                return false;
+            }
+        }
+
+        Spend(Granted = bytes, now);
+        return true;
+    }
+
+    public void Spend(int bytes, long now)
+    {
+        for (int i = 0; i < _count; i++)
+        {
+            (_filters[i] as IBodyPacer)?.Spend(bytes, now);
+        }
+    }
+
+    public void Clear()
+    {
+        Array.Clear(_filters);
+        (_count, Encoder, IsPaced, Granted, RetryAt) = (0, null, false, 0, long.MaxValue);
+        _chunks.Reset();
+    }
+}

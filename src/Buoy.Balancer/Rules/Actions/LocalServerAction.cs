@@ -1,0 +1,25 @@
+using Buoy.Balancer.Configuration;
+
+namespace Buoy.Balancer.Rules.Actions;
+
+/// <summary>
+/// use-service with an extension's service. Each section has a hidden server for it, so that bodies stream both ways
+/// and response rules, filters and logs apply.
+/// </summary>
+internal sealed class LocalServerAction(string name, IExtension service) : RuleAction
+{
+    /// <summary>By section: a rule of <c>defaults</c> is in several.</summary>
+    private readonly Dictionary<int, int> _servers = [];
+
+    public ServerConfig Adopt(ServerConfig hidden)
+    {
+        _servers[hidden.Proxy] = hidden.Index;
+        return hidden with { Name = $"<{name}>", Gateway = service, NonStick = true };
+    }
+
+    public override RuleResult Run(RuleRun run)
+    {
+        (run.Stream.Server, run.Stream.NoReplay) = (_servers[run.Scope.CurrentProxy], true);
+        return RuleResult.LocalServer;
+    }
+}
