@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Fuzzes the parsers of HTTP/1, HPACK, HTTP/2 frames and TLS hellos, guided by coverage, with spare CPU time.
-#   tests/fuzz.sh MINUTES [http1] [hpack] [frames] [hello]     CPU minutes for each; Ctrl-C ends it sooner
+# Fuzzes the parsers of protocols and of the extensions' lines, guided by coverage, with spare CPU time.
+#   tests/fuzz.sh MINUTES [http1] [hpack] [frames] [hello] [fastcgi] [spop] [lines]     CPU minutes for each
 # Inputs that take a new branch, or fail, are added to tests/Buoy.Balancer.Tests/Fuzz/seeds, which the tests play.
 # It works on a copy of the build. BUOY_FUZZ_BUILD names a folder with built tests to copy instead of building them.
 set -euo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
-usage() { echo "usage: tests/fuzz.sh MINUTES [http1] [hpack] [frames] [hello]" >&2; exit 2; }
+usage() { echo "usage: tests/fuzz.sh MINUTES [http1] [hpack] [frames] [hello] [fastcgi] [spop] [lines]" >&2; exit 2; }
 [[ "${1:-}" =~ ^[0-9]+(\.[0-9]+)?$ ]] || usage
 export BUOY_FUZZ_MINUTES="$1" BUOY_SEED_FROM="${BUOY_SEED_FROM:-$RANDOM$((RANDOM % 10000))}"; shift
-[ $# -gt 0 ] || set -- http1 hpack frames hello
+[ $# -gt 0 ] || set -- http1 hpack frames hello fastcgi spop lines
 for name; do [ -e "$root/tests/Buoy.Balancer.Tests/Fuzz/seeds/$name.txt" ] || usage; done
 
 copy="$(mktemp -d)"
@@ -24,7 +24,8 @@ tool="$root/out/sharpfuzz"
 [ -x "$tool/sharpfuzz" ] || dotnet tool install SharpFuzz.CommandLine --version 2.3.0 --tool-path "$tool"
 export DOTNET_ROLL_FORWARD=Major
 "$tool/sharpfuzz" "$copy/Buoy.Http.dll" Buoy.Http
-"$tool/sharpfuzz" "$copy/Buoy.Balancer.dll" Buoy.Balancer.Expressions.Samples.{Tls,Hello}
+"$tool/sharpfuzz" "$copy/Buoy.Balancer.dll" Buoy.Balancer.Expressions.Samples.{Tls,Hello} Buoy.Balancer.Health.Spop \
+  Buoy.Balancer.Extensions.{Spoe,FastCgi,Bandwidth}
 "$tool/sharpfuzz" "$copy/Buoy.Tls.dll" Buoy.Tls.{TlsEntrance,TlsNames,TlsConnection,ConnectionFacts,ProtocolList}
 
 echo "How far they are stands in $copy/*.progress"

@@ -68,6 +68,8 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
     public IReadOnlyDictionary<(string, string), SavedServer> SavedServers { get; init; } =
         new Dictionary<(string, string), SavedServer>();
 
+    public IReadOnlyList<IReadOnlyList<LogTargetConfig>> OtherLogs { get; init; } = [];
+
     internal IReadOnlyList<IExtension> Extensions { get; init; } = [];
 
     /// <summary>All servers of all proxies in order; <see cref="ServerConfig.Index"/> is the position here.</summary>

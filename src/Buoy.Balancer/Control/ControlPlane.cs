@@ -248,6 +248,7 @@ public sealed partial class ControlPlane : IDisposable
 
         _operations.Begin(now);
         State.Resolve = AskName;
+        Extensions.ForEach(static e => e.OnServersChanged());
         Flush();
         _logs.Start();
         _loop.Post(Begin);

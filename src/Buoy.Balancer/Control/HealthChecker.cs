@@ -5,6 +5,7 @@ using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
+using Buoy.Http;
 using Buoy.Http.Http2;
 using Buoy.Linux;
 using Buoy.Tls;
@@ -81,7 +82,7 @@ public sealed partial class HealthChecker : IDisposable
         public TlsClientSession? Tls { get; set; }
 
         /// <summary>What HTTP becomes on the connection; null = it stays HTTP/1.</summary>
-        public SingleExchange? Http2 { get; set; }
+        public ITranslatedExchange? Exchange { get; set; }
 
         /// <summary>The rule that it connected by; null = the server line.</summary>
         public CheckConnect? Rule { get; set; }
@@ -303,7 +304,7 @@ public sealed partial class HealthChecker : IDisposable
                     effect = failed;
                     break;
                 case CheckAct.Send:
-                    Say(c, c.Http2?.Send(effect.Data) ?? effect.Data!);
+                    Say(c, c.Exchange?.Send(effect.Data) ?? effect.Data!);
                     c.TellSent = true;
                     if (Flush(c) is not { } after)
                     {
@@ -344,7 +345,7 @@ public sealed partial class HealthChecker : IDisposable
         c.TellSent = c.Connected = c.Ended = false;
         c.Rule = rule;
         c.Tls = c.IsAgent ? null : s.Config.Tls.Open(rule, s.Backend.Config.Check == CheckKind.Http);
-        c.Http2 = null;
+        c.Exchange = null;
         var t = s.Backend.Config.Timeouts;
         if (t.Check is not null)
         {
@@ -442,10 +443,12 @@ public sealed partial class HealthChecker : IDisposable
             Extend(c, read);
         }
 
-        if (SpeaksHttp2(c))
+        c.Exchange = ProtocolOf(c) switch
         {
-            c.Http2 = new SingleExchange(_tools ??= new Http2Tools(new Http2Limits()), c.Tls is not null);
-        }
+            "h2" => new SingleExchange(_tools ??= new Http2Tools(new Http2Limits()), c.Tls is not null),
+            null or "h1" => null,
+            _ => (c.Server.Config.Gateway as ICheckedGateway)?.OpenCheck(),
+        };
 
         Act(c, run.OnConnected());
     }
@@ -453,25 +456,25 @@ public sealed partial class HealthChecker : IDisposable
     /// <summary>
     /// A rule says so, or what both ends agreed on; else the line, where the check goes the way of the traffic.
     /// </summary>
-    private static bool SpeaksHttp2(Check c)
+    private static string? ProtocolOf(Check c)
     {
         var server = c.Server.Config;
         string? line = c.Rule is null or { Default: true }
             ? server.CheckProtocol ?? (server.CheckPort is null ? server.Protocol : null) : null;
         return !c.IsAgent && c.Server.Backend.Config.Check == CheckKind.Http
-            && (c.Rule?.Protocol ?? (c.Tls is { Protocol: { Length: > 0 } agreed } ? agreed : line)) == "h2";
+            ? c.Rule?.Protocol ?? (c.Tls is { Protocol: { Length: > 0 } agreed } ? agreed : line) : null;
     }
 
     /// <summary>Clear bytes came from the server: the run hears what they say.</summary>
     private void Tell(Check c, CheckRun run, ReadOnlySpan<byte> clear)
     {
-        if (c.Http2 is not { } http2)
+        if (c.Exchange is not { } exchange)
         {
             Act(c, run.OnData(clear));
             return;
         }
 
-        byte[] text = http2.Receive(clear, out byte[] reply);
+        byte[] text = exchange.Receive(clear, out byte[] reply);
         if (reply.Length > 0)
         {
             Say(c, reply);
@@ -481,12 +484,12 @@ public sealed partial class HealthChecker : IDisposable
             }
         }
 
-        if (text.Length > 0 && ReferenceEquals(c.Run, run) && ReferenceEquals(c.Http2, http2))
+        if (text.Length > 0 && ReferenceEquals(c.Run, run) && ReferenceEquals(c.Exchange, exchange))
         {
             Act(c, run.OnData(text));
         }
 
-        if (http2.IsOver && ReferenceEquals(c.Run, run) && ReferenceEquals(c.Http2, http2))
+        if (exchange.IsOver && ReferenceEquals(c.Run, run) && ReferenceEquals(c.Exchange, exchange))
         {
             Act(c, run.OnClosed(null));
         }
@@ -541,7 +544,7 @@ public sealed partial class HealthChecker : IDisposable
     private CheckEffect? Flush(Check c)
     {
         int n = ControlSocket.Send(c.Fd, c.Out.AsSpan(c.Sent));
-        if (n < 0 && n != -ControlSocket.EAgain && c is { Http2: not null, TellSent: false })
+        if (n < 0 && n != -ControlSocket.EAgain && c is { Exchange: not null, TellSent: false })
         {
             // Only an acknowledgement is lost. The server may have responded before it closed: reading will tell.
             n = c.Out.Length - c.Sent;

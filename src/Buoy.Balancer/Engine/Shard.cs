@@ -15,6 +15,9 @@ internal sealed unsafe class Shard<TPoller> : IShard
     private const int MaxEvents = 256;
     private const int TellEveryMs = 1000;
 
+    /// <summary>Libraries of extensions expect the usual stack of a C program. Unused pages cost nothing.</summary>
+    private int StackBytes => _config.Extensions.Count > 0 ? 8 << 20 : 512 << 10;
+
     private readonly ShardContext _shard;
     private readonly BalancerConfig _config;
     private readonly int _cpu;
@@ -109,7 +112,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
     public void Start()
     {
-        _thread = new Thread(Run, 512 * 1024) { IsBackground = true, Name = $"shard {_shard.Id}" };
+        _thread = new Thread(Run, StackBytes) { IsBackground = true, Name = $"shard {_shard.Id}" };
         _thread.Start();
     }
 

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Health;
@@ -51,13 +52,9 @@ internal static class SpopReply
             return Bad("fragmentation not supported");
         }
 
-        var frame = data.Slice(9, (int)length - 5);
-        if (!Number(ref frame, out _) || !Number(ref frame, out _))
-        {
-            return Bad("invalid frame received");
-        }
-
-        return Judge(data[4], frame);
+        var frame = new SpopReader(data.Slice(9, (int)length - 5));
+        _ = (frame.Number(), frame.Number());
+        return frame.HasFailed ? Bad("invalid frame received") : Judge(data[4], frame);
     }
 
     /// <summary>What the status codes of a disconnection mean (SPOE specification 3.3).</summary>
@@ -75,14 +72,18 @@ internal static class SpopReply
     /// <summary>
     /// Each value is judged where it stands: the first that is wrong is named, and what is missing only at the end.
     /// </summary>
-    private static CheckReport Judge(byte type, ReadOnlySpan<byte> frame)
+    private static CheckReport Judge(byte type, SpopReader frame)
     {
         string? message = null;
         bool version = false, size = false;
         ulong? status = null;
-        while (frame.Length > 0)
+        while (!frame.Rest.IsEmpty)
         {
-            if (!Bytes(ref frame, out var name) || !Value(ref frame, out var text, out ulong? number))
+            var name = frame.Text();
+            var value = frame.Value();
+            string? text = value.Type is SampleType.Str or SampleType.Bin ? ByteText.Of(value.Bytes) : null;
+            ulong? number = value.Type == SampleType.Sint ? (ulong)value.Number : null;
+            if (frame.HasFailed)
             {
                 return Bad("invalid frame received");
             }
@@ -124,82 +125,4 @@ internal static class SpopReply
     private static CheckReport Bad(string why) => new(CheckStatus.L7Response, 0, why);
 
     private static byte[] Text(string text) => [(byte)text.Length, .. ByteText.Bytes(text)];
-
-    /// <summary>
-    /// A typed value: 0 nothing, 1 boolean (in the flag bits), 2–5 numbers, 6 and 7 addresses, 8 and 9 bytes.
-    /// </summary>
-    private static bool Value(ref ReadOnlySpan<byte> from, out string? text, out ulong? number)
-    {
-        (text, number) = (null, null);
-        if (from.Length == 0)
-        {
-            return false;
-        }
-
-        int type = from[0] & 15;
-        from = from[1..];
-        switch (type)
-        {
-            case 0 or 1:
-                return true;
-            case <= 5:
-                bool read = Number(ref from, out ulong n);
-                number = n;
-                return read;
-            case 6 or 7:
-                int size = type == 6 ? 4 : 16;
-                bool there = from.Length >= size;
-                from = there ? from[size..] : from;
-                return there;
-            case 8 or 9:
-                bool whole = Bytes(ref from, out var bytes);
-                text = ByteText.Of(bytes);
-                return whole;
-            default:
-                return false;
-        }
-    }
-
-    private static bool Bytes(ref ReadOnlySpan<byte> from, out ReadOnlySpan<byte> bytes)
-    {
-        bytes = default;
-        if (!Number(ref from, out ulong length) || length > (ulong)from.Length)
-        {
-            return false;
-        }
-
-        bytes = from[..(int)length];
-        from = from[(int)length..];
-        return true;
-    }
-
-    /// <summary>A varint: one byte below 240, else groups that add up (4 bits, then 7 at a time).</summary>
-    private static bool Number(ref ReadOnlySpan<byte> from, out ulong number)
-    {
-        number = 0;
-        if (from.Length == 0)
-        {
-            return false;
-        }
-
-        number = from[0];
-        from = from[1..];
-        for (int shift = 4; number >= 240; shift += 7)
-        {
-            if (from.Length == 0 || shift > 60)
-            {
-                return false;
-            }
-
-            byte next = from[0];
-            from = from[1..];
-            number += (ulong)next << shift;
-            if (next < 128)
-            {
-                break;
-            }
-        }
-
-        return true;
-    }
 }

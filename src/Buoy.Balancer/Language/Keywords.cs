@@ -23,15 +23,18 @@ public static class Keywords
 {
     /// <summary>Sections of the language.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Sections { get; } = Table(
-        "ring log-forward crt-store acme log-profile "
+        "fcgi-app "
+        + "ring log-forward crt-store acme log-profile "
         + "global defaults frontend backend listen resolvers userlist http-errors cache peers mailers program",
         "",
-        "fcgi-app "
-        + "traces healthcheck");
+        "traces healthcheck");
 
     /// <summary>Keywords of the global section.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Global { get; } = Table(
-        "max-spread-checks external-check server-state-file "
+        "lua-load lua-load-per-thread lua-prepend-path tune.lua.forced-yield tune.lua.maxmem "
+        + "tune.lua.service-timeout tune.lua.session-timeout tune.lua.task-timeout tune.lua.burst-timeout "
+        + "tune.lua.bool-sample-conversion tune.lua.log.loggers tune.lua.log.stderr "
+        + "max-spread-checks external-check server-state-file "
         + "unix-bind default-path "
         + "grace master-worker mworker-max-reloads log log-tag log-send-hostname chroot user group uid gid daemon "
         + "pidfile nbthread maxconn ulimit-n stats ca-base "
@@ -59,8 +62,8 @@ public static class Keywords
         "ssl-mode-async maxpipes maxzlibmem no-memory-trimming noevports nogetaddrinfo nokqueue nopoll "
         + "profiling.tasks busy-polling insecure-setuid-wanted numa-cpu-mapping thread-group thread-groups "
         + "tune.buffers.reserve tune.chksize tune.comp.maxlevel tune.fd.edge-triggered tune.idletimer "
-        + "tune.listener.multi-queue tune.lua.forced-yield tune.lua.maxmem tune.lua.service-timeout "
-        + "tune.lua.session-timeout tune.lua.task-timeout tune.maxaccept tune.maxpollevents "
+        + "tune.listener.multi-queue "
+        + "tune.maxaccept tune.maxpollevents "
         + "tune.peers.max-updates-at-once tune.pipesize tune.pool-high-fd-ratio tune.pool-low-fd-ratio "
         + "tune.recv_enough tune.runqueue-depth tune.sched.low-latency tune.ssl.force-private-cache "
         + "tune.ssl.ssl-ctx-cache-size tune.zlib.memlevel tune.zlib.windowsize cluster-secret "
@@ -71,8 +74,8 @@ public static class Keywords
         + "tune.h2.fe.max-frames-at-once tune.h2.fe.max-rst-at-once tune.h2.log-errors tune.h2.zero-copy-fwd-send "
         + "tune.listener.default-shards tune.max-rules-at-once tune.memory.hot-size tune.pt.zero-copy-forwarding "
         + "tune.ring.queues tune.takeover-other-tg-connections warn-blocked-traffic-after profiling.memory "
-        + "debug.counters lua-prepend-path tune.lua.bool-sample-conversion tune.lua.burst-timeout "
-        + "tune.lua.log.loggers tune.lua.log.stderr limited-quic no-quic tune.quic.cc-hystart "
+        + "debug.counters "
+        + "limited-quic no-quic tune.quic.cc-hystart "
         + "tune.quic.cc.cubic.min-losses tune.quic.disable-tx-pacing tune.quic.disable-udp-gso "
         + "tune.quic.frontend.conn-tx-buffers.limit tune.quic.frontend.default-max-window-size "
         + "tune.quic.frontend.glitches-threshold tune.quic.frontend.max-data-size "
@@ -90,8 +93,8 @@ public static class Keywords
         + "tune.quic.fe.stream.max-total tune.quic.fe.stream.rxbuf tune.quic.fe.tx.pacing tune.quic.fe.tx.udp-gso "
         + "tune.quic.listen tune.quic.mem.tx-max",
         "51degrees-cache-size 51degrees-data-file 51degrees-property-name-list 51degrees-property-separator "
-        + "deviceatlas-json-file deviceatlas-log-level deviceatlas-properties-cookie deviceatlas-separator lua-load "
-        + "lua-load-per-thread ssl-engine ssl-propquery ssl-provider ssl-provider-path nbproc wurfl-cache-size "
+        + "deviceatlas-json-file deviceatlas-log-level deviceatlas-properties-cookie deviceatlas-separator "
+        + "ssl-engine ssl-propquery ssl-provider ssl-provider-path nbproc wurfl-cache-size "
         + "wurfl-data-file wurfl-information-list wurfl-information-list-separator 51degrees-use-performance-graph "
         + "51degrees-use-predictive-graph 51degrees-drift 51degrees-difference 51degrees-allow-unmatched "
         + "wurfl-patch-file stats-file anonkey quick-exit "
@@ -103,7 +106,8 @@ public static class Keywords
 
     /// <summary>Keywords of defaults, frontend, backend and listen.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Proxy { get; } = Table(
-        "acl capture declare errorfiles errorloc errorloc302 errorloc303 http-after-response http-error "
+        "use-fcgi-app "
+        + "acl capture declare errorfiles errorloc errorloc302 errorloc303 http-after-response http-error "
         + "http-request http-response monitor monitor-uri redirect tcp-request tcp-response use_backend use-server "
         + "tcp-check http-check external-check server-template load-server-state-from-file server-state-file-name "
         + "log-format log-format-sd error-log-format unique-id-format unique-id-header log-tag bind server "
@@ -116,7 +120,7 @@ public static class Keywords
         + "max-keep-alive-queue clitcpka-cnt clitcpka-idle clitcpka-intvl srvtcpka-cnt srvtcpka-idle srvtcpka-intvl",
         "bind-process guid "
         + "quic-initial",
-        "appsession block clitimeout contimeout grace monitor-net srvtimeout use-fcgi-app max-session-srv-conns "
+        "appsession block clitimeout contimeout grace monitor-net srvtimeout max-session-srv-conns "
         + "be-unpublished force-be-switch");
 
     /// <summary>What may follow <c>option</c>.</summary>

@@ -73,6 +73,9 @@ internal partial class ParseContext(Func<string, string?> environment)
     /// <summary>An alert with HAProxy's usual head.</summary>
     public void Alert(string text) => Add(Severity.Alert, $"config : parsing [{Place}] : {text}");
 
+    /// <summary>For a line that was read earlier.</summary>
+    public void AlertAt(SourcePlace place, string text) => Add(Severity.Alert, $"config : parsing [{place}] : {text}");
+
     /// <summary>An alert with the head some directives have, without the space.</summary>
     public void AlertTight(string text) => Add(Severity.Alert, $"config : parsing [{Place}]: {text}");
 

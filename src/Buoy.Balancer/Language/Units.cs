@@ -39,6 +39,12 @@ internal static class Units
             ? v : text[start] == '-' ? long.MinValue : long.MaxValue;
     }
 
+    /// <summary>A size in bytes, with <c>k</c>, <c>m</c> or <c>g</c>; null if it is none, or beyond 32 bits.</summary>
+    public static long? Size(string text) =>
+        text is [>= '0' and <= '9', ..] && Atol(text, out string unit) is <= uint.MaxValue and var number
+        && Array.IndexOf(["", "k", "m", "g"], unit.ToLowerInvariant()) is >= 0 and var power
+        && number << (10 * power) is <= uint.MaxValue and var size ? size : null;
+
     /// <summary>Permission bits in octal digits; null where the text is not that.</summary>
     public static int? Octal(string text)
     {

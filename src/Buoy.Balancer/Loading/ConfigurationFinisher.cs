@@ -275,7 +275,7 @@ internal sealed class ConfigurationFinisher(
     /// <summary>proto and check-proto: each mode and kind of check has those that it can use.</summary>
     private void Protocols(ProxyBuilder proxy)
     {
-        string[] usable = proxy.Settings.Mode == ProxyMode.Http ? ["h1", "h2"] : ["none"];
+        string[] usable = proxy.Settings.Mode == ProxyMode.Http ? ["h1", "h2", "fcgi"] : ["none"];
         foreach (var bind in proxy.Binds.Where(b => b.Protocol is { } given && !usable.Contains(given)))
         {
             context.Add(Severity.Alert,
@@ -283,7 +283,7 @@ internal sealed class ConfigurationFinisher(
                 + $"for 'bind {bind.Text}' at [{bind.Place}].");
         }
 
-        string[] checks = proxy.Settings.Check == CheckKind.Http ? ["h1", "h2"] : ["none"];
+        string[] checks = proxy.Settings.Check == CheckKind.Http ? ["h1", "h2", "fcgi"] : ["none"];
         foreach (var server in proxy.Servers)
         {
             if (server.Protocol is { } given && !usable.Contains(given))

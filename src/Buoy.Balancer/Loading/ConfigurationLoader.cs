@@ -200,6 +200,7 @@ public sealed class ConfigurationLoader
             Caches = caches, Peers = peers, Mailers = _sections.Mailers.ConvertAll(m => m.Build()),
             Programs = _sections.Programs.ConvertAll(p => p.Build()),
             LogProfiles = _context.LogProfiles,
+            OtherLogs = _context.OtherLogs,
             Extensions = [.. _context.Extensions.SelectMany(static e => e.Parts)],
             AcmeSections = _sections.Acme.ConvertAll(a => a.Build()),
             Acme = _context.Ordered.ConvertAll(static o => o.Certificate),

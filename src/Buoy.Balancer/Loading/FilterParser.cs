@@ -122,7 +122,7 @@ internal static class FilterParser
                 }
 
                 break;
-            case "fcgi-app" or "opentracing" or "spoe" or "bwlim-in" or "bwlim-out" or "comp-req" or "comp-res":
+            case "opentracing" or "comp-req" or "comp-res":
                 context.NotSupported($"filter {kind}");
                 return;
             default:

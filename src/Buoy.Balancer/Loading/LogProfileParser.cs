@@ -80,7 +80,7 @@ internal sealed class LogProfileParser
         var among = new SampleContext
         {
             Places = SamplePlaces.Log, What = "log-profile", Place = _context.Place, Patterns = _context.Patterns,
-            Pending = _context.Rules.Pending,
+            Pending = _context.Rules.Pending, Added = _context.Samples,
         };
         var format = LogFormat.Parse(text, http: true, among, out string error);
         if (format is null)

@@ -469,7 +469,13 @@ internal sealed class ProxyParser(
             case "tcp" or "http":
                 settings.Mode = a == "tcp" ? ProxyMode.Tcp : ProxyMode.Http;
                 break;
-            case "log" or "spop" or "haterm":
+            case "spop" when proxy is { HasFrontend: true }:
+                context.Alert($"'mode {a}' is only allowed in a backend.");
+                break;
+            case "spop":
+                settings.Mode = ProxyMode.Tcp;
+                break;
+            case "log" or "haterm":
                 context.NotSupported($"mode {a}");
                 break;
             case "health":

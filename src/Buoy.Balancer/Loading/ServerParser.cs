@@ -287,6 +287,8 @@ internal static class ServerParser
                 return a switch
                 {
                     "h1" or "h2" or "none" => server with { Protocol = a },
+                    "fcgi" when !server.Dynamic => server with { Protocol = a },
+                    "spop" => server with { Protocol = "none" },
                     "" => throw new ConfigurationException("'proto' : missing value."),
                     "fcgi" or "qmux" => throw new ConfigurationException($"'proto {a}' is not supported yet"),
                     _ => throw new ConfigurationException($"'proto' :  unknown MUX protocol '{a}'."),

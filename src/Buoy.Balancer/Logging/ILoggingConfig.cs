@@ -22,6 +22,9 @@ internal interface ILoggingConfig : ILogNames
     /// <summary>All sections, by their indexes.</summary>
     IReadOnlyList<ILoggedSection> Sections { get; }
 
+    /// <summary>Targets of what is no proxy. Their numbers follow those of the sections.</summary>
+    IReadOnlyList<IReadOnlyList<LogTargetConfig>> OtherLogs => [];
+
     /// <summary>The log-tag of a log-profile; null = it has none.</summary>
     string? TagOf(string profile);
 

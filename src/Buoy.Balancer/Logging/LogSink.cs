@@ -74,7 +74,8 @@ public sealed class LogSink : ILogSink, IDisposable
             return known.TryGetValue(key, out var t) ? t : known[key] =
                 new LogTarget(l, identity, Ring(l.Address), Descriptor(l.Address)) { Index = known.Count };
         })];
-        _routes = [new(null, Of(config.GlobalLogs)), .. config.Sections.Select(p => new LogRoute(p, Of(p.Logs)))];
+        _routes = [new(null, Of(config.GlobalLogs)), .. config.Sections.Select(p => new LogRoute(p, Of(p.Logs))),
+            .. config.OtherLogs.Select(lines => new LogRoute(null, Of(lines)))];
         _context = new LogContext(config, HostName.Full, identity.Pid);
         _perForward = [.. config.LogForwards.Select(f => Of(f.Logs))];
         _forwarder = config.LogForwards.Count > 0 ? new LogForwarder(config.LogForwards, Forward) : null;

@@ -19,6 +19,8 @@ internal sealed class StickTableSet
     /// <summary>The table of a section, null = it has none; those of peers sections come behind the proxies.</summary>
     public StickTable? this[int index] => (uint)index < (uint)_tables.Length ? _tables[index] : null;
 
+    public int IndexOf(string name) => Array.FindIndex(_tables, t => t?.Name == name);
+
     /// <summary>The table of a section by name, null = there is none.</summary>
     public StickTable? Find(string name) => Array.Find(_tables, t => t?.Name == name);
 

@@ -6,7 +6,7 @@ namespace Buoy.Http.Http2;
 /// </summary>
 /// <param name="tools">Of the thread.</param>
 /// <param name="secure">The connection is encrypted.</param>
-public sealed class SingleExchange(Http2Tools tools, bool secure)
+public sealed class SingleExchange(Http2Tools tools, bool secure) : ITranslatedExchange
 {
     private readonly Http2Connection _connection = new(tools, static () => new Http2Stream(), 0, 0, client: true);
     private readonly ByteQueue _came = new();

@@ -26,6 +26,15 @@ public sealed class FuzzTests
         Run("hello", target);
     }
 
+    [Fact]
+    public void Fastcgi_OfAnyBytes_HasOneReading() => Run("fastcgi", new FastCgiTarget());
+
+    [Fact]
+    public void Spop_OfAnyBytes_HasOneReading() => Run("spop", new SpopTarget());
+
+    [Fact]
+    public void Lines_OfExtensions_AreTakenOrRefusedWithTheirPlace() => Run("lines", new ExtensionLinesTarget());
+
     private static void Run(string name, IFuzzTarget target, [CallerFilePath] string here = "")
     {
         string seeds = Path.Combine(Path.GetDirectoryName(here)!, "seeds", name + ".txt");

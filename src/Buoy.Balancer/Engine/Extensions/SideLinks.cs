@@ -44,7 +44,8 @@ internal sealed unsafe class SideLinks<TPoller>(
 
     public override void Close(SideLink owner)
     {
-        if (owner.Link != null)
+        // A shard that ends frees its links in any order.
+        if (owner.Link != null && owner.Link->Kind != LinkKind.Free)
         {
             _ = _owners.Remove(owner.Link->Index);
             wire.Close(owner.Link);

@@ -242,6 +242,7 @@ internal sealed unsafe class ServerPath<TPoller>(
     {
         if (s->Has(LinkFlags.Gateway))
         {
+            s->Flags &= ~LinkFlags.ReadReady;
             ((IGatewayChannel)_shard.Channels[s]).Begin(_streams.Of(c)!);
         }
 

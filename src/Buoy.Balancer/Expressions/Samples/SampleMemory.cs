@@ -49,6 +49,13 @@ internal sealed unsafe class SampleMemory : IDisposable
         return p;
     }
 
+    /// <summary>How much is taken. Setting an earlier value frees what was taken since.</summary>
+    public (int Block, int Used, int Total) Mark
+    {
+        get => (_block, _used, _total);
+        set => (_block, _used, _total) = value;
+    }
+
     /// <summary>All that was taken is free again.</summary>
     public void Reset()
     {

@@ -19,7 +19,8 @@ internal readonly record struct VariableName(VariableScope Scope, int Id)
     private static readonly Dictionary<string, int> Ids = new(StringComparer.Ordinal);
 
     /// <summary>Reads <c>txn.name</c>; null and an error in the original's words where it is not one.</summary>
-    public static VariableName? Parse(string text, out string error)
+    /// <param name="mostNames">Names are kept for ever. Beyond so many, a new one gives null and no error.</param>
+    public static VariableName? Parse(string text, out string error, int mostNames = int.MaxValue)
     {
         int dot = text.IndexOf('.');
         VariableScope? scope = dot < 0 ? null : text[..dot] switch
@@ -61,6 +62,11 @@ internal readonly record struct VariableName(VariableScope Scope, int Id)
         {
             if (!Ids.TryGetValue(name, out int id))
             {
+                if (Ids.Count >= mostNames)
+                {
+                    return null;
+                }
+
                 id = Ids.Count;
                 Ids.Add(name, id);
             }

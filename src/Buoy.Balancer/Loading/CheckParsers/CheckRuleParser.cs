@@ -159,7 +159,7 @@ internal static class CheckRuleParser
                 case "via-socks4":
                     connect = connect with { ViaSocks4 = true };
                     break;
-                case "proto" when a is "h1" or "none" || (a == "h2" && context.Keyword == "http-check"):
+                case "proto" when a is "h1" or "none" || (a is "h2" or "fcgi" && context.Keyword == "http-check"):
                     connect = connect with { Protocol = a };
                     i++;
                     break;

@@ -23,9 +23,8 @@ internal static class ServerCheckParser
             case "check-via-socks4":
                 return server with { CheckViaSocks4 = true };
             case "check-proto":
-                return context[++i] is "h1" or "h2" or "none" ? server with { CheckProtocol = context[i] }
+                return context[++i] is "h1" or "h2" or "fcgi" or "none" ? server with { CheckProtocol = context[i] }
                     : throw new ConfigurationException(context[i].Length == 0 ? "'check-proto' : missing value."
-                        : context[i] == "fcgi" ? $"'check-proto {context[i]}' is not supported yet"
                         : $"'check-proto' :  unknown MUX protocol '{context[i]}'.");
             case "agent-check":
                 return server with { Agent = server.AgentSettings };

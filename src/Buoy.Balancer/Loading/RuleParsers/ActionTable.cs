@@ -126,6 +126,9 @@ internal static class ActionTable
         return Table.TryGetValue(key, out var entry) && entry.Rulesets.Contains(ruleset) ? entry.Parse : null;
     }
 
+    /// <summary>The ruleset belongs to a stream, which can be parked.</summary>
+    public static bool MayWait(string ruleset) => ruleset is Request or Response or Content or TcpResponse;
+
     private static CacheReference? Cache(ActionReader r)
     {
         if (r.Ended)

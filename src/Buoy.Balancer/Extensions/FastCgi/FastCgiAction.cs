@@ -1,0 +1,98 @@
+using Buoy.Balancer.Expressions.Conditions;
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Rules;
+using Buoy.Balancer.Rules.Actions;
+using Buoy.Balancer.State;
+using Buoy.Http.FastCgi;
+
+namespace Buoy.Balancer.Extensions.FastCgi;
+
+/// <summary>The parameters that were made while the request's rules ran.</summary>
+internal sealed class FastCgiRequest : StreamAttachment
+{
+    public CgiParameters Parameters { get; } = new();
+
+    public override void Reset() => Parameters.Clear();
+}
+
+/// <summary>A backend's hidden last rule: finds the body's length, and the parameters that need the stream.</summary>
+internal sealed class FastCgiAction(FastCgiApplication application) : RuleAction, IPendingAction
+{
+    private static readonly SampleExpression Source = Fetch("src"), SourcePort = Fetch("src_port"),
+        Destination = Fetch("dst"), Port = Fetch("dst_port"), User = Fetch("http_auth_user"),
+        Scheme = Fetch("http_auth_type");
+
+    private static readonly WaitForBodyAction Body = new(time: 0, atLeast: 0);
+
+    public bool WantsBytes => true;
+
+    public override RuleResult Run(RuleRun run) => Resume(run) is not RuleResult.Wait and var result ? result
+        : run.Wait(this, run.Scope.Config!.Proxies[run.Scope.Frontend].Timeouts.Client ?? int.MaxValue);
+
+    public RuleResult Resume(RuleRun run)
+    {
+        var (scope, request) = (run.Scope, run.Message);
+
+        // This also answers "Expect: 100-continue", which an application cannot.
+        var awaited = request.HasBody ? Body.Resume(run) : RuleResult.Continue;
+        if (request.BodySize < 0 && !request.BodyComplete)
+        {
+            return awaited != RuleResult.Continue ? awaited : RequireLength(run);
+        }
+
+        var parameters = run.Stream.Attachment<FastCgiRequest>(application).Parameters;
+        AddConfigured(run, parameters);
+        if (!application.AddTarget(parameters, request.PathAndQuery))
+        {
+            return RuleResult.Error;
+        }
+
+        Span<byte> digits = stackalloc byte[20];
+        _ = Math.Max(request.BodySize, request.BodyLength).TryFormat(digits, out int length, default, null);
+        parameters.Add("CONTENT_LENGTH"u8, digits[..length]);
+        parameters.Add("SERVER_PROTOCOL"u8, "HTTP/"u8,
+            [(byte)('0' + scope.ClientMajor), (byte)'.', (byte)('0' + (scope.ClientMajor > 1 ? 0 : request.Minor))]);
+        parameters.Add("SERVER_NAME"u8,
+            request.Find("host"u8) is >= 0 and var host ? request.Lines[host].ValueBytes : Text(scope, Destination));
+        parameters.Add("SERVER_PORT"u8, Text(scope, Port));
+        parameters.Add("REMOTE_ADDR"u8, Text(scope, Source));
+        parameters.Add("REMOTE_PORT"u8, Text(scope, SourcePort));
+        if (Text(scope, User) is [_, ..] user)
+        {
+            parameters.Add("REMOTE_USER"u8, user);
+            parameters.Add("AUTH_TYPE"u8, Text(scope, Scheme));
+        }
+
+        if (scope.ClientTls is not null)
+        {
+            parameters.Add("HTTPS"u8, "on"u8);
+        }
+
+        return RuleResult.Continue;
+    }
+
+    private void AddConfigured(RuleRun run, CgiParameters parameters)
+    {
+        foreach (var rule in application.Rules)
+        {
+            var value = rule.When?.Evaluate(run.Scope) is not (null or Verdict.True) ? default
+                : rule.Format is { } format ? run.FormatOnce(format)
+                : run.Message.Find(rule.Header) is >= 0 and var line ? run.Message.Lines[line].ValueBytes : default;
+            if (!value.IsEmpty)
+            {
+                parameters.Override(rule.Name, value);
+            }
+        }
+    }
+
+    private static RuleResult RequireLength(RuleRun run)
+    {
+        (run.Reply, run.ReplyStatus, run.ReplyCause) = (new Reply { Status = 411 }, 411, 'P');
+        return RuleResult.Reply;
+    }
+
+    private static ReadOnlySpan<byte> Text(SampleScope scope, SampleExpression expression) =>
+        expression.Evaluate(scope, SampleType.Str, out var sample) ? sample.Bytes : default;
+
+    private static SampleExpression Fetch(string name) => SampleParser.Parse(name, new(), out _)!;
+}

@@ -1,0 +1,173 @@
+using Buoy.Balancer.Engine;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Rules;
+using Buoy.Http;
+using Buoy.Http.FastCgi;
+using Buoy.Http.Http2;
+using Buoy.Tls;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Extensions.FastCgi;
+
+/// <summary>A connection to a FastCGI application, with one request at a time.</summary>
+internal sealed unsafe class FastCgiChannel : IGatewayChannel
+{
+    /// <summary>
+    /// How long a connection is kept idle, and how long at all. Health checks and other balancers need a worker too,
+    /// and <see cref="WorkerDemand"/> does not see them.
+    /// </summary>
+    public const int IdleMs = 20, LifetimeMs = 250;
+
+    [ThreadStatic]
+    private static CgiParameters? _parameters;
+
+    private readonly FastCgiApplication _application;
+    private readonly GatewayLink _link;
+    private readonly WorkerDemand _demand;
+    private readonly FastCgiResponse _response;
+    private readonly ByteQueue _unsent;
+    private readonly long _openedAt;
+    private LinkedListNode<long>? _unanswered;
+    private FastCgiRequest? _next;
+    private RequestBodyReader _body;
+    private bool _isReusable, _hasDelivered, _mayHaveMore;
+
+    public FastCgiChannel(FastCgiApplication application, GatewayLink link, WorkerDemand demand)
+    {
+        (_application, _link, _demand, _openedAt) = (application, link, demand, link.Shard.Now);
+        _unanswered = demand.Add(_openedAt);
+        _unsent = new(link.Shard.Spare);
+        _response = new(link.Shard.Context.Config.Global.BufferSize, StatusTexts.Reason,
+            application.Logs.Count > 0 ? Log : null, link.Shard.Spare);
+    }
+
+    public TlsConnection? Tls => _link.Inner?.Tls;
+
+    public bool HasMore => _mayHaveMore || _response.HasFailed || _response.IsComplete || !_response.Output.IsEmpty;
+
+    public bool MayKeep => _isReusable && _response.IsComplete && !_demand.IsStarving(_link.Shard.Now);
+
+    public void Begin(StreamRules stream)
+    {
+        _next = stream.Attachment<FastCgiRequest>(_application);
+        _response.Begin(isHead: false, takesChunks: true);
+    }
+
+    /// <summary>
+    /// While records wait for the socket, the last byte is reported as not taken. So the engine calls again when there
+    /// is room, with that byte first.
+    /// </summary>
+    public nint Send(byte* data, nint length, bool more)
+    {
+        var bytes = new ReadOnlySpan<byte>(data, (int)length);
+        if (_unsent.Length > 0)
+        {
+            if (Flush() is < 0 and var blocked)
+            {
+                return blocked;
+            }
+
+            bytes = bytes[1..];
+        }
+
+        if (!bytes.IsEmpty)
+        {
+            Encode(bytes);
+        }
+
+        nint result = Flush();
+        return result == 0 ? length : result == -EAGAIN && length > 1 ? length - 1 : result;
+    }
+
+    private void Encode(ReadOnlySpan<byte> bytes)
+    {
+        if (_next is { } request)
+        {
+            var head = new StoredHead(bytes);
+            _isReusable = _application.KeepsConnections && _link.Shard.Now - _openedAt < LifetimeMs;
+
+            // The stream's parameters stay as they are, for a retry.
+            (_parameters ??= new()).CopyFrom(request.Parameters);
+            FastCgiApplication.WriteStart(_unsent, _parameters, head, _isReusable);
+            _response.Begin(head.First.SequenceEqual("HEAD"u8), takesChunks: !head.Start.EndsWith("1.0\r\n"u8));
+            (_next, _body, _hasDelivered) = (null, new(head), false);
+            bytes = bytes[head.Length..];
+        }
+
+        while (!bytes.IsEmpty && !_body.IsComplete)
+        {
+            if (_body.Read(ref bytes) is [_, ..] content)
+            {
+                FastCgiRecords.Write(_unsent, RecordType.Input, content);
+            }
+        }
+
+        if (_body.IsComplete)
+        {
+            FastCgiRecords.Write(_unsent, RecordType.Input, default);
+        }
+    }
+
+    private nint Flush()
+    {
+        while (_unsent.Length > 0)
+        {
+            fixed (byte* p = _unsent.Bytes)
+            {
+                nint sent = _link.Send(p, _unsent.Length);
+                if (sent < 0)
+                {
+                    return sent;
+                }
+
+                _unsent.Skip((int)sent);
+            }
+        }
+
+        return 0;
+    }
+
+    public nint Receive(byte* into, nint length)
+    {
+        const int ReadSize = 32768;
+        byte* records = stackalloc byte[ReadSize];
+        while (_response is { Output.IsEmpty: true, IsComplete: false, HasFailed: false })
+        {
+            nint read = _link.Receive(records, ReadSize);
+            if (read <= 0)
+            {
+                return read == 0 ? -ECONNRESET : read;
+            }
+
+            _demand.Remove(ref _unanswered);
+            _mayHaveMore = read == ReadSize || _link.Inner?.HasMore == true;
+            _isReusable &= _response.Read(new(records, (int)read)) == 0;
+
+            // An application that has responded early would take the rest of the body for a new request.
+            _isReusable &= !_response.IsComplete || (_body.IsComplete && _unsent.Length == 0);
+        }
+
+        if (_response.HasFailed && (!_hasDelivered || _response.Output.IsEmpty))
+        {
+            return -EPROTO;
+        }
+
+        int given = (int)Math.Min(length, _response.Output.Length);
+        _response.Output[..given].CopyTo(new(into, given));
+        _response.Skip(given);
+        _hasDelivered = true;
+        return given;
+    }
+
+    private void Log(ReadOnlySpan<byte> text) => _link.Shard.Context.Logs.Message(
+        _application.LogRoute, level: 3, ByteText.Of(text).TrimEnd().ReplaceLineEndings(" "));
+
+    public void End() => _isReusable = false;
+
+    public void Close()
+    {
+        _demand.Remove(ref _unanswered);
+        _unsent.Clear();
+        _link.Inner?.Close();
+    }
+}

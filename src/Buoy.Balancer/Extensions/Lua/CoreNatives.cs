@@ -1,0 +1,96 @@
+using System.Net;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Rules;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Extensions.Lua;
+
+/// <summary>What api/core.lua builds on: registration, time, waits, logs and files.</summary>
+internal static class CoreNatives
+{
+    public static readonly (string, LuaNative)[] All =
+    [
+        ("register", Register),
+        ("task", StartTask),
+        ("wait", Wait),
+        ("exit", static (call, s) => s.Push((call.ExitCode = s.Integer(1)).Value)),
+        ("log", Log),
+        ("clock", static (_, s) => s.Push(DataSyscalls.MonotonicMs())),
+        ("time", static (_, s) => s.Push((DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond)),
+        ("http_date", static (_, s) => HttpDates.Read(s.Text(1)) is { } date ? s.Push(date) : s.PushNil()),
+        ("address", static (_, s) => IPAddress.TryParse(s.Bytes(1), out var a) ? s.Push(a.GetAddressBytes()) : 0),
+        ("reason", static (_, s) => s.Push(StatusTexts.Reason((int)s.Integer(1)))),
+        ("page", static (_, s) => s.Push(StatusTexts.Page((int)s.Integer(1)).Body?.Text)),
+        ("getenv", static (call, s) => s.Push(call.State.Runtime.Loading is { } loading ? loading.Variable(s.Text(1))
+            : Environment.GetEnvironmentVariable(s.Text(1)) is { } value ? ByteText.FromSystem(value) : null)),
+        ("source", static (_, s) => ByteText.ToSystem(s.Text(1)) is var path && NamedFiles.Exists(path)
+            ? s.Push(LuaRuntime.Source(NamedFiles.ReadAllBytes(path))) : s.PushNil()),
+    ];
+
+    /// <summary>Arguments: kind, name, function, and how many arguments a rule gives it.</summary>
+    private static int Register(LuaCall call, LuaStack s)
+    {
+        var (state, runtime) = (call.State, call.State.Runtime);
+        var function = new LuaFunction(
+            runtime, s.Text(1), s.Text(2), state.Thread == 0, s.IsTrue(4) ? (int)s.Integer(4) : 0);
+        bool isFirst = function.Kind != "api" && state.Thread <= 1;
+        if (!call.IsStartup || (isFirst && runtime.Loading is null))
+        {
+            throw new LuaException($"the {function.Key} must be registered while its file is loaded");
+        }
+
+        if (isFirst && !runtime.Functions.TryAdd(function.Key, function))
+        {
+            throw new LuaException($"the {function.Key} is registered more than once");
+        }
+
+        state.Functions[function.Key] = s.Keep(3);
+        if (isFirst && function.Kind is "fetch" or "converter")
+        {
+            new LuaSample(function).AddTo(runtime.Samples);
+        }
+
+        return 0;
+    }
+
+    private static int StartTask(LuaCall call, LuaStack s)
+    {
+        if (call.IsStartup)
+        {
+            call.State.EarlyTasks.Add(s.Keep(1));
+        }
+        else
+        {
+            var shard = call.Shard ?? throw new LuaException("a health check cannot register a task");
+            new LuaTask(shard, call.State, s.Keep(1)).WakeSoon();
+        }
+
+        return 0;
+    }
+
+    public static void RequireWait(LuaCall call)
+    {
+        if (call.Wake is null)
+        {
+            throw new LuaException("cannot wait here: only tasks, services, commands and most actions can");
+        }
+    }
+
+    /// <summary>
+    /// Says what the yield that follows waits for: at most so many ms, and perhaps bytes of the stream.
+    /// </summary>
+    private static int Wait(LuaCall call, LuaStack s)
+    {
+        RequireWait(call);
+        (call.WaitMs, call.WantsBytes) = (Math.Clamp(s.Integer(1), 0, int.MaxValue), s.IsTrue(2));
+        return 0;
+    }
+
+    /// <summary>Arguments: level, text, and whether it goes to the targets of the stream's section.</summary>
+    private static int Log(LuaCall call, LuaStack s)
+    {
+        int level = s.Integer(1) is >= 0 and <= 7 and var given ? (int)given : throw new LuaException("Invalid loglevel");
+        call.State.Runtime.Log(call, s.IsTrue(3) ? call.Scope?.Section ?? -1 : -1, level, s.Text(2));
+        return 0;
+    }
+}

@@ -1,0 +1,191 @@
+using System.Runtime.InteropServices;
+using Buoy.Balancer.Engine;
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Rules;
+using Buoy.Linux;
+using static Buoy.Linux.LuaLibrary;
+
+namespace Buoy.Balancer.Extensions.Lua;
+
+internal enum LuaProgress { Done, Waiting, Failed }
+
+/// <summary>
+/// One run of a script's function, on a coroutine of its own. Scripts run only under lua_resume, so their errors and
+/// yields end there. The object is used again for later runs.
+/// </summary>
+internal sealed unsafe class LuaCall
+{
+    /// <summary>CPU time after which a script that can yield lets other clients have their turn.</summary>
+    private const int SliceMicroseconds = 1000;
+    private const int CountHook = 8, Yielded = 1;
+
+    [ThreadStatic]
+    private static LuaCall? _current;
+
+    private (LuaStack Stack, int Reference) _coroutine;
+    private long _limit, _used, _sliceStart;
+    private bool _hasStarted, _isLate, _hasReturned;
+
+    public static LuaCall? Current => _current;
+
+    public LuaState State { get; private set; } = null!;
+
+    public LuaStack Stack => _coroutine.Stack;
+
+    public bool IsActive => _coroutine.Reference != 0;
+
+    public bool IsStartup { get; init; }
+
+    /// <summary>Has it resumed in a later turn of its shard; null if it cannot wait.</summary>
+    public Action? Wake { get; set; }
+
+    public ShardServices? Shard { get; set; }
+
+    /// <summary>The stream's scope, set before each resume; null without a stream.</summary>
+    public SampleScope? Scope { get; set; }
+
+    /// <summary>An action's rules.</summary>
+    public RuleRun? Run { get; set; }
+
+    public LuaApplet? Applet { get; set; }
+
+    /// <summary>After a yield: how long it waits at most. With 0 it continues in the next turn.</summary>
+    public long WaitMs { get; set; }
+
+    public bool WantsBytes { get; set; }
+
+    /// <summary>What <c>core.done</c> has ended it with.</summary>
+    public long? ExitCode { get; set; }
+
+    public string? Error { get; private set; }
+
+    /// <summary>Sockets that it has opened and not closed.</summary>
+    public int OpenSockets { get; set; }
+
+    /// <summary>Locks the state. Any use of it may run a finalizer, whose natives need a current call.</summary>
+    public Entered Enter(LuaState state)
+    {
+        state.Gate.Enter();
+        var entered = new Entered(state, _current);
+        (State, _current) = (state, this);
+        return entered;
+    }
+
+    public readonly ref struct Entered(LuaState state, LuaCall? outer)
+    {
+        public void Dispose()
+        {
+            _current = outer;
+            state.Gate.Exit();
+        }
+    }
+
+    /// <summary>Gives the stack on which the caller pushes the arguments.</summary>
+    /// <param name="limitMs">Of CPU time; 0 = none.</param>
+    public LuaStack Begin(int function, int limitMs)
+    {
+        (_coroutine, _limit, _used) = (State.TakeCoroutine(), limitMs > 0 ? limitMs * 1000L : long.MaxValue, 0);
+        (_hasStarted, _isLate, _hasReturned, ExitCode, Error, OpenSockets) = (false, false, false, null, null, 0);
+        _ = lua_checkstack(Stack.Handle, LineReader.MaxWords + 4);
+        _ = Stack.PushKept(function);
+        return Stack;
+    }
+
+    /// <summary>Runs until it waits or ends. Its results are on the stack until <see cref="End"/>.</summary>
+    public LuaProgress Resume()
+    {
+        // Most calls end before their first hook, and never read the clock.
+        (_sliceStart, WaitMs, WantsBytes) = (_hasStarted && _limit != long.MaxValue ? ThreadMicroseconds() : 0, 0, false);
+        int arguments = _hasStarted ? 0 : Stack.Count - 1;
+        _hasStarted = State.IsInScript = true;
+        int status = lua_resume(Stack.Handle, 0, arguments, out int results);
+        State.IsInScript = false;
+        _hasReturned = status == 0 && !_isLate;
+        if (_hasReturned || ExitCode is not null)
+        {
+            return LuaProgress.Done;
+        }
+
+        _used += _sliceStart == 0 ? 0 : ThreadMicroseconds() - _sliceStart;
+        _isLate |= status == Yielded && _used > _limit;
+        if (status == Yielded && !_isLate && Wake is not null)
+        {
+            lua_settop(Stack.Handle, -results - 1);
+            return LuaProgress.Waiting;
+        }
+
+        Error = Describe(_isLate ? "execution timeout" : status == Yielded ? "yield not allowed"
+            : Stack.TypeOf(-1) == LuaType.String ? $"runtime error: {Stack.Text(-1)}" : "an error that is no string");
+        return LuaProgress.Failed;
+    }
+
+    /// <summary>Adds the script's own frames, so that a time-out or a full heap has its file and line too.</summary>
+    private string Describe(string error)
+    {
+        luaL_traceback(State.Main.Handle, Stack.Handle, 0, 0);
+        var frames = State.Main.Text(-1).Split("\n\t").Skip(1)
+            .Where(static f => f is not ['[' or '(', ..] && !f.StartsWith("buoy.", StringComparison.Ordinal));
+        lua_settop(State.Main.Handle, -2);
+        return $"{error} from {string.Join(", ", frames.Take(8).DefaultIfEmpty("its last statement"))}";
+    }
+
+    public void End()
+    {
+        State.Return(_coroutine, _hasReturned);
+        _coroutine = default;
+        if (OpenSockets > 0)
+        {
+            // Only the collector knows whether the script has kept them for a later call.
+            State.Collect();
+        }
+    }
+
+    /// <summary>Ends it in the middle, if it runs.</summary>
+    public void Cancel()
+    {
+        if (IsActive)
+        {
+            using var entered = Enter(State);
+            End();
+        }
+    }
+
+    public static void InstallHook(nint l, int instructions) =>
+        lua_sethook(l, (nint)(delegate* unmanaged<nint, nint, void>)&Hook, CountHook, instructions);
+
+    /// <summary>
+    /// In a hook lua_yieldk returns normally. Where it cannot be used, lua_error itself becomes the hook, at every
+    /// instruction so that no pcall holds it. A script's own coroutine is never made to yield: that would change its
+    /// results.
+    /// </summary>
+    [UnmanagedCallersOnly]
+    private static void Hook(nint l, nint activation)
+    {
+        if (_current is not { IsStartup: false, IsActive: true } call)
+        {
+            return;
+        }
+
+        long now = ThreadMicroseconds(), slice = now - (call._sliceStart = call._sliceStart == 0 ? now : call._sliceStart);
+        call._isLate |= call._used + slice > call._limit
+            || (call.State.Runtime.Settings.BurstMs is > 0 and var burst && slice > burst * 1000L);
+        if (l == call.Stack.Handle && lua_isyieldable(l) != 0)
+        {
+            _ = call._isLate || (call.Wake is not null && slice >= SliceMicroseconds) ? lua_yieldk(l, 0, 0, 0) : 0;
+        }
+        else if (call._isLate)
+        {
+            lua_sethook(l, ErrorFunction, CountHook, 1);
+            lua_sethook(call.Stack.Handle, ErrorFunction, CountHook, 1);
+        }
+    }
+
+    /// <summary>Pushes a new <c>txn</c>. Its methods find the stream through the current call.</summary>
+    public void PushTransaction()
+    {
+        lua_createtable(Stack.Handle, 0, 0);
+        _ = Stack.PushKept(State.TransactionClass);
+        _ = lua_setmetatable(Stack.Handle, -2);
+    }
+}

@@ -1,0 +1,106 @@
+using System.Text;
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Rules;
+using Buoy.Balancer.State;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Extensions.Lua;
+
+/// <summary>One state's compiled fetches and converters, by name and arguments.</summary>
+internal sealed class LuaExpressions(LuaRuntime runtime)
+{
+    /// <summary>Arguments may come from clients.</summary>
+    private const int MostCached = 2048;
+    private readonly Dictionary<string, SampleExpression> _cached = [], _maps = [];
+
+    /// <summary>For converters and process variables where there is no stream.</summary>
+    public StreamScope Bare => field ??= new();
+
+    /// <summary>The name in rules of what scripts call so: they have <c>_</c> for each dot, dash and plus.</summary>
+    public string? NameOf(string method, bool isConverter) =>
+        (isConverter ? SampleRegistry.AllConverters.Select(static c => c.Name).Concat(runtime.Samples.Converters.Keys)
+            : SampleRegistry.AllFetches.Select(static f => f.Name).Concat(runtime.Samples.Fetches.Keys))
+        .FirstOrDefault(name => name.Replace('.', '_').Replace('-', '_').Replace('+', '_') == method);
+
+    /// <summary>The expression for the name at 1 of the stack, with the arguments from <c>first</c> on.</summary>
+    public SampleExpression Find(LuaCall call, LuaStack s, int first, bool isConverter)
+    {
+        int count = s.Count, length = s.Bytes(1).Length + 2;
+        while (count >= first && s.TypeOf(count) == LuaType.Nil)
+        {
+            count--;
+        }
+
+        for (int i = first; i <= count; i++)
+        {
+            length += s.Bytes(i).Length + 2;
+        }
+
+        // A table or a backend that is left out is that of the current section.
+        var key = length <= 256 ? stackalloc char[length] : new char[length];
+        int section = isConverter ? -2 : call.Scope!.CurrentProxy, at = Append(key, section, s.Bytes(1));
+        for (int i = first; i <= count; i++)
+        {
+            at += Append(key[at..], -1, s.Bytes(i));
+        }
+
+        if (_cached.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(key, out var known)
+            || _maps.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(key, out known))
+        {
+            return known;
+        }
+
+        bool isMap = isConverter && s.Bytes(1).StartsWith("map"u8);
+        if (isMap && !call.IsStartup)
+        {
+            throw new LuaException("Cannot load map at runtime");
+        }
+
+        if (_cached.Count == MostCached)
+        {
+            _cached.Clear();
+        }
+
+        return (isMap ? _maps : _cached)[new(key)] = Compile(call, s, first..(count + 1), isConverter);
+    }
+
+    private static int Append(Span<char> key, int mark, ReadOnlySpan<byte> text)
+    {
+        (key[0], key[1]) = ((char)mark, (char)(mark >> 16));
+        return 2 + Encoding.Latin1.GetChars(text, key[2..]);
+    }
+
+    private SampleExpression Compile(LuaCall call, LuaStack s, Range arguments, bool isConverter)
+    {
+        var quoted = Enumerable.Range(arguments.Start.Value, Math.Max(0, arguments.End.Value - arguments.Start.Value))
+            .Select(i => $"\"{s.Text(i).Replace("\\", "\\\\").Replace("\"", "\\\"")}\"");
+        var context = new SampleContext
+        {
+            Patterns = runtime.Patterns, Added = runtime.Samples, Place = runtime.Loading?.Place ?? new("Lua", 0),
+        };
+
+        // A variable has any type, so each converter may follow it.
+        string text = $"{(isConverter ? "var(txn.input)," : "")}{s.Text(1)}({string.Join(',', quoted)})";
+        var expression = SampleParser.Parse(text, context, out string error) ?? throw new LuaException(error);
+        context.Pending.ForEach(pending => Resolve(pending.Argument, call.Scope!));
+        return expression;
+    }
+
+    private static void Resolve(SampleArgument argument, SampleScope scope)
+    {
+        var config = scope.Config!;
+        string own = config.Proxies[scope.CurrentProxy].Name, name = argument.Text.Length > 0 ? argument.Text : own;
+        string[] server = name.Contains('/') ? name.Split('/', 2) : [own, name];
+        argument.Resolved = argument.Type == ArgumentType.UserList
+            ? config.UserLists.FirstOrDefault(u => u.Name == name) : null;
+        argument.Index = argument.Type switch
+        {
+            ArgumentType.Frontend => config.Proxies.FirstOrDefault(p => p.HasFrontend && p.Name == name)?.Index,
+            ArgumentType.Backend => config.Proxies.FirstOrDefault(p => p.HasBackend && p.Name == name)?.Index,
+            ArgumentType.Server => config.Proxies.FirstOrDefault(p => p.HasBackend && p.Name == server[0])
+                ?.Servers.FirstOrDefault(s => s.Name == server[1])?.Index,
+            ArgumentType.Table => scope.State!.Tables.IndexOf(name) is >= 0 and var table ? table : null,
+            _ => argument.Resolved is null ? null : -1,
+        } ?? throw new LuaException($"unable to find {ArgumentSignature.Name(argument.Type)} '{name}'");
+    }
+}

@@ -1,0 +1,88 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Loading;
+using Buoy.Balancer.Loading.RuleParsers;
+using Buoy.Balancer.Rules;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Extensions.Lua;
+
+/// <summary><c>lua-load</c> and its settings, and the actions and services named <c>lua.NAME</c>.</summary>
+internal sealed class LuaParser(LoadingContext context) : ConfigurationExtension
+{
+    private const string Prefix = "lua.", Tuning = "tune.lua.";
+    private readonly LuaRuntime _runtime = new(context.Patterns, context.Samples) { Loading = context };
+
+    public override IEnumerable<IExtension> Parts => _runtime.States.Count > 0 ? [_runtime] : [];
+
+    public override bool ParseGlobal()
+    {
+        switch (context.Words)
+        {
+            case ["lua-load" or "lua-load-per-thread", ..]:
+                Load(context.FilePath(context[1]));
+                return true;
+            case ["lua-prepend-path", _] or ["lua-prepend-path", _, "path" or "cpath"]:
+                string pattern = ByteText.FromSystem(context.FilePath(context[1]));
+                _runtime.PrependPath(pattern, context.Words.ElementAtOrDefault(2) ?? "path");
+                return true;
+
+            // Earlier releases took any arguments on these lines, so bad ones are only warned of.
+            case ["lua-prepend-path", ..]:
+                context.Ignored(context.Keyword, "it expects a pattern, and then perhaps 'path' or 'cpath'");
+                return true;
+            case [var keyword, ..] when keyword.StartsWith(Tuning, StringComparison.Ordinal):
+                if (_runtime.Settings.Set(keyword[Tuning.Length..], context[1]) is { } expected)
+                {
+                    context.Ignored(keyword, $"it expects {expected}, but got '{context[1]}'");
+                }
+
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    private void Load(string path)
+    {
+        string? error = !NamedFiles.Exists(path) ? "there is no such file" : LuaLibrary.Load() ?? _runtime.Load(
+            path, NamedFiles.ReadAllBytes(path), [.. context.Words.Skip(2)], context.Keyword != "lua-load");
+        if (error is not null)
+        {
+            context.Abort($"error in Lua file '{ByteText.FromSystem(path)}': {error}.");
+        }
+    }
+
+    public override Func<ActionReader, RuleAction?>? FindAction(string ruleset, string name) =>
+        name.StartsWith(Prefix, StringComparison.Ordinal) ? ReadAction : null;
+
+    private RuleAction? ReadAction(ActionReader r)
+    {
+        string place = r.Ruleset switch
+        {
+            "http-request" => "http-req",
+            "http-response" => "http-res",
+            "http-after-response" => "http-after-res",
+            "tcp-request content" => "tcp-req",
+            "tcp-response content" => "tcp-res",
+            var other => other,
+        };
+        if (Find($"{place} action", r.Name) is not { } function)
+        {
+            return r.Fail($"no script that is loaded before this line registers '{r.Name}' for '{place}'");
+        }
+
+        byte[][] arguments = [.. r.Words.Skip(r.At).Take(function.Arguments).Select(static w => ByteText.Bytes(w))];
+        r.At += arguments.Length;
+        return arguments.Length < function.Arguments ? r.Fail($"expect {function.Arguments} arguments")
+            : new LuaAction(function, arguments, ActionTable.MayWait(r.Ruleset)) { RunsOnce = true };
+    }
+
+    public override IExtension? FindService(string name, bool http) =>
+        Find(http ? "http service" : "tcp service", name) is { } function ? new LuaService(function, http) : null;
+
+    private LuaFunction? Find(string kind, string name) => name.StartsWith(Prefix, StringComparison.Ordinal)
+        ? _runtime.Functions.GetValueOrDefault($"{kind} {name[Prefix.Length..]}") : null;
+
+    public override void Finish(IReadOnlyList<ProxyBuilder> proxies) => _runtime.Loading = null;
+}

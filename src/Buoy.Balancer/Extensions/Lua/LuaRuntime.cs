@@ -1,0 +1,151 @@
+using System.Text;
+using Buoy.Balancer.Control;
+using Buoy.Balancer.Control.Cli;
+using Buoy.Balancer.Engine;
+using Buoy.Balancer.Expressions.Patterns;
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Loading;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Extensions.Lua;
+
+/// <summary>
+/// The scripts of one configuration: their states, what they registered, and their way to the balancer.
+/// </summary>
+internal sealed class LuaRuntime(PatternStore patterns, AddedSamples samples) : IShardExtension, IControlExtension
+{
+    private static readonly string[] Levels = ["emerg", "alert", "crit", "err", "warning", "notice", "info", "debug"];
+
+    /// <summary>What each further shard's state repeats: paths and per-thread scripts, in order.</summary>
+    private readonly List<Func<LuaState, string?>> _perThread = [];
+    private readonly List<Func<LuaState, string?>> _paths = [];
+
+    public LuaSettings Settings { get; } = new();
+
+    public PatternStore Patterns => patterns;
+
+    public AddedSamples Samples => samples;
+
+    /// <summary>By <c>core.thread</c>. It does not change once the shards run, nor do the functions.</summary>
+    public Dictionary<int, LuaState> States { get; } = [];
+
+    public Dictionary<string, LuaFunction> Functions { get; } = [];
+
+    /// <summary>Set while the files are read.</summary>
+    public LoadingContext? Loading { get; set; }
+
+    /// <summary>Set from then on.</summary>
+    public ControlPlane? Control { get; private set; }
+
+    public ShardServices?[] Shards { get; private set; } = [];
+
+    public ServerEvents Events { get; } = new();
+
+    public LuaTls Tls { get; private set; } = null!;
+
+    public void PrependPath(string pattern, string variable)
+    {
+        _paths.Add(state => state.Run(state.Functions["api prepend"], s => s.Push(pattern) + s.Push(variable)));
+        foreach (var state in States.Values)
+        {
+            _ = _paths[^1](state);
+        }
+    }
+
+    /// <summary>Runs a script. Gives its error, or null.</summary>
+    public string? Load(string path, byte[] code, string[] arguments, bool isPerThread)
+    {
+        LuaLibrary.ExportEnvironment();
+        if (isPerThread)
+        {
+            _perThread.Add(Run);
+        }
+
+        return Run(StateFor(isPerThread ? 1 : 0));
+
+        string? Run(LuaState state)
+        {
+            state.LimitMemory(Settings.MemoryBytes);
+            return state.Run(Source(code), "@" + ByteText.FromSystem(path), s => arguments.Sum(a => s.Push(a)));
+        }
+    }
+
+    /// <summary>A file without its byte-order mark and its <c>#!</c> line, as Lua's own loader reads it.</summary>
+    public static ReadOnlySpan<byte> Source(ReadOnlySpan<byte> file)
+    {
+        file = file.StartsWith(Encoding.UTF8.Preamble) ? file[3..] : file;
+        return file is [(byte)'#', ..] ? file[Math.Max(0, file.IndexOf((byte)'\n'))..] : file;
+    }
+
+    private LuaState StateFor(int thread)
+    {
+        if (!States.TryGetValue(thread, out var state))
+        {
+            States[thread] = state = new LuaState(this, thread);
+            _paths.ForEach(prepend => prepend(state));
+        }
+
+        return state;
+    }
+
+    public string? Prepare(ControlPlane plane)
+    {
+        (Control, Shards, Tls) = (plane, new ShardServices?[plane.State.Shards], new(plane.State.Config));
+        LuaLibrary.ExportEnvironment();
+        string? error = null;
+        for (int thread = 2; thread <= Shards.Length && _perThread.Count > 0 && error is null; thread++)
+        {
+            var state = StateFor(thread);
+            error = _perThread.Select(run => run(state)).FirstOrDefault(static e => e is not null)
+                ?? States[1].Functions.Keys.Except(state.Functions.Keys)
+                    .Select(key => $"thread {state.Thread} has not registered the {key}").FirstOrDefault();
+        }
+
+        foreach (var state in States.Values)
+        {
+            state.LimitMemory(Settings.MemoryBytes);
+            error ??= state.Run(state.Functions["api init"], static _ => 0);
+        }
+
+        return error is null ? null : $"Lua init: {error}.";
+    }
+
+    public void Start(ShardServices shard)
+    {
+        Shards[shard.Context.Id] = shard;
+        foreach (var state in States.Values.Where(s => Math.Max(0, s.Thread - 1) == shard.Context.Id))
+        {
+            state.EarlyTasks.ForEach(task => new LuaTask(shard, state, task).WakeSoon());
+        }
+    }
+
+    public void OnServersChanged() => Events.Compare(Control!);
+
+    public CliReply? Run(CliContext context, string[] words) => LuaCommand.Run(this, context, words);
+
+    public void Report(string subject, LuaCall call)
+    {
+        string text = $"Lua {subject}: {Printable(call.Error!)}.";
+        (call.Shard?.Context.Logs ?? Control?.Logs)?.Message(call.Scope?.Section ?? -1, level: 3, text);
+        Control?.State.Console?.Invoke(Severity.Alert, text);
+    }
+
+    public void Log(LuaCall call, int proxy, int level, string text)
+    {
+        var config = call.IsStartup || !Settings.UsesLoggers ? null : Control?.State.Config;
+        bool isLogged = (proxy < 0 ? config?.Global.Logs : config?.Proxies[proxy].Logs)?.Count > 0;
+        if (isLogged)
+        {
+            (call.Shard?.Context.Logs ?? Control!.Logs).Message(proxy, level, Printable(text));
+        }
+
+        if ((Settings.UsesStderr ?? !isLogged) && level < Levels.Length - 1)
+        {
+            ProcessControl.Write(2, ByteText.Bytes($"[{Levels[level]}] ({Environment.ProcessId}) : {Printable(text)}\n"));
+        }
+    }
+
+    /// <summary>Scripts log what clients send, which must not start a line of its own.</summary>
+    private static string Printable(string text) => string.Concat(text.Select(static c => c < ' ' ? '.' : c));
+}

@@ -1,0 +1,79 @@
+using Buoy.Balancer.Expressions.Samples;
+
+namespace Buoy.Balancer.Extensions.Lua;
+
+/// <summary>A fetch or a converter that a script has registered. It cannot wait.</summary>
+internal sealed class LuaSample(LuaFunction function)
+{
+    private static readonly string Signature = $"[{string.Join(',', Enumerable.Repeat("string", 12))}]";
+
+    [ThreadStatic]
+    private static LuaCall? _spare;
+
+    [ThreadStatic]
+    private static int _depth;
+
+    public void AddTo(AddedSamples samples)
+    {
+        string name = $"lua.{function.Name}";
+        if (function.Kind == "fetch")
+        {
+            samples.Fetches[name] = new(name, Signature, SampleType.Str, SampleSource.InternalState, Run)
+            {
+                NeedsStream = true,
+            };
+        }
+        else
+        {
+            samples.Converters[name] = new(name, Signature, SampleType.Str, SampleType.Str, Run);
+        }
+    }
+
+    private bool Run(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        // Each level has Lua's whole allowance of C stack for itself.
+        if (_depth > 1)
+        {
+            throw new LuaException("Lua fetches and converters are nested too deeply");
+        }
+
+        var (state, call, iterates) = (function.StateOf(scope.Shard), _spare ?? new(), scope.Iterate);
+        (_spare, call.Scope) = (null, scope);
+        call.Shard = state.Runtime.Shards.ElementAtOrDefault(scope.Shard) is { Context.IsCurrentThread: true } own
+            ? own : null;
+        using var entered = call.Enter(state);
+        var stack = call.Begin(state.Functions[function.Key], state.Runtime.Settings.SessionMs);
+        if (function.Kind == "fetch")
+        {
+            call.PushTransaction();
+        }
+        else
+        {
+            _ = stack.Push(sample.Bytes);
+        }
+
+        for (int i = 0; i < arguments.Count; i++)
+        {
+            _ = stack.Push(arguments[i]!.Bytes);
+        }
+
+        _depth++;
+        bool exists = call.Resume() == LuaProgress.Done && call.ExitCode is null && stack.Count > 0;
+        _depth--;
+        if (exists)
+        {
+            var value = stack.SampleAt(-1);
+            (sample.Type, sample.Integer) = (value.Type, value.Integer);
+            exists = !value.IsText || sample.SetCopy(scope, value.Bytes);
+        }
+
+        call.End();
+        if (call.Error is not null)
+        {
+            state.Runtime.Report($"{function.Kind} '{function.Name}'", call);
+        }
+
+        (_spare, scope.Iterate) = (call, iterates);
+        return exists;
+    }
+}

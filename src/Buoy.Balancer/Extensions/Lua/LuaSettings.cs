@@ -1,0 +1,58 @@
+using System.Globalization;
+using Buoy.Balancer.Language;
+
+namespace Buoy.Balancer.Extensions.Lua;
+
+/// <summary>The <c>tune.lua</c> lines. Times are CPU time, and 0 is no limit.</summary>
+internal sealed class LuaSettings
+{
+    public int SessionMs { get; private set; } = 4000;
+
+    public int ServiceMs { get; private set; } = 4000;
+
+    public int TaskMs { get; private set; }
+
+    public int BurstMs { get; private set; } = 1000;
+
+    public int Instructions { get; private set; } = 10_000;
+
+    public long MemoryBytes { get; private set; }
+
+    public bool HasBooleans { get; private set; }
+
+    public bool UsesLoggers { get; private set; } = true;
+
+    /// <summary>Null: only if no logger gets the message.</summary>
+    public bool? UsesStderr { get; private set; }
+
+    /// <summary>Gives what was expected in place of the value, or null.</summary>
+    public string? Set(string name, string value)
+    {
+        bool isTime = Units.Time(value, out int ms, out _) == Units.TimeError.None;
+        bool isNumber = int.TryParse(value, NumberStyles.None, null, out int number);
+        switch (name)
+        {
+            case "session-timeout" or "service-timeout" or "task-timeout" or "burst-timeout" when isTime:
+                SessionMs = name == "session-timeout" ? ms : SessionMs;
+                ServiceMs = name == "service-timeout" ? ms : ServiceMs;
+                TaskMs = name == "task-timeout" ? ms : TaskMs;
+                BurstMs = name == "burst-timeout" ? ms : BurstMs;
+                return null;
+            case "maxmem" or "forced-yield":
+                MemoryBytes = name == "maxmem" ? (long)number << 20 : MemoryBytes;
+                Instructions = name == "forced-yield" && number > 0 ? number : Instructions;
+                return isNumber ? null : "a number";
+            case "bool-sample-conversion":
+                HasBooleans = value == "normal";
+                return value is "normal" or "pre-3.1-bug" ? null : "'normal' or 'pre-3.1-bug'";
+            case "log.loggers":
+                UsesLoggers = value != "off";
+                return value is "on" or "off" ? null : "'on' or 'off'";
+            case "log.stderr":
+                UsesStderr = value == "auto" ? null : value == "on";
+                return value is "on" or "off" or "auto" ? null : "'on', 'off' or 'auto'";
+            default:
+                return "a time, such as 4s";
+        }
+    }
+}

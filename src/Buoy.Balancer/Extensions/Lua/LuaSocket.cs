@@ -1,0 +1,143 @@
+using System.Net;
+using Buoy.Balancer.Engine;
+
+namespace Buoy.Balancer.Extensions.Lua;
+
+/// <summary>A connection of <c>core.tcp</c> or <c>core.httpclient</c>, on the shard that opened it.</summary>
+internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
+{
+    private const int LingerMs = 5000;
+    private static long _lastId;
+    private Action? _waiter;
+    private bool _isClosing;
+
+    public static readonly (string, LuaNative)[] Natives =
+    [
+        ("socket_open", Open),
+        ("socket_close", Release),
+        ("socket_connected", static (call, s) => Of(call, s) is var socket && (socket.WasConnected || socket.HasEnded)
+            ? s.Push(socket.WasConnected) : s.PushNil()),
+        ("socket_read", static (call, s) => Of(call, s).Read(s)),
+        ("socket_write", static (call, s) => Of(call, s).Write(s)),
+        ("socket_name", static (call, s) => s.Push(Sockets.Local(Of(call, s).Descriptor)?.ToString())),
+    ];
+
+    private LuaCall Opener => opener;
+
+    /// <summary>Arguments: address, port, TLS, and the host name of an HTTP request, which may need DNS.</summary>
+    private static int Open(LuaCall call, LuaStack s)
+    {
+        CoreNatives.RequireWait(call);
+        var (target, port, host) = (s.Text(1), (int)s.Integer(2), s.IsTrue(4) ? s.Text(4) : null);
+        string? path = target is ['/' or '\0', ..] ? target : null;
+        if (path is null & !IPAddress.TryParse(target, out var address) && host is null)
+        {
+            throw new LuaException($"connect: cannot parse destination address '{target}'");
+        }
+
+        var socket = new LuaSocket(call) { Secure = s.IsTrue(3) ? call.State.Runtime.Tls.For(host) : null };
+        if (address is null && path is null)
+        {
+            socket.Resolve(target, port);
+        }
+        else
+        {
+            socket.Shard.Connect(socket, address, port, path);
+        }
+
+        long id = Interlocked.Increment(ref _lastId);
+        call.State.Sockets[id] = socket;
+        call.OpenSockets++;
+        return s.Push(id);
+    }
+
+    private void Resolve(string name, int port)
+    {
+        var settings = Shard.Context.Config.Global.Kept;
+        Shard.Context.Plane.State.Resolve!(settings.GetValueOrDefault("httpclient.resolvers.id", "default"), name,
+            settings.GetValueOrDefault("httpclient.resolvers.prefer") != "ipv6", found => Shard.Post(() => Connect(found)));
+
+        void Connect(IPAddress? address)
+        {
+            if (!_isClosing)
+            {
+                Shard.Connect(this, address, port, null);
+            }
+        }
+    }
+
+    /// <summary>The finalizer of a shared state may run on any thread.</summary>
+    private static int Release(LuaCall call, LuaStack s)
+    {
+        if (call.State.Sockets.Remove(s.Integer(1), out var socket))
+        {
+            socket.Opener.OpenSockets = Math.Max(0, socket.Opener.OpenSockets - 1);
+            if (socket.Shard.Context.IsCurrentThread)
+            {
+                socket.CloseWhenSent();
+            }
+            else
+            {
+                socket.Shard.Post(socket.CloseWhenSent);
+            }
+        }
+
+        return 0;
+    }
+
+    private void CloseWhenSent()
+    {
+        (_isClosing, _waiter) = (true, null);
+        Input.Clear();
+        if (Unsent == 0 || !WasConnected)
+        {
+            Close();
+        }
+        else
+        {
+            WakeAt(Shard.Now + LingerMs);
+        }
+    }
+
+    private static LuaSocket Of(LuaCall call, LuaStack s)
+    {
+        var socket = call.State.Sockets.GetValueOrDefault(s.Integer(1)) ?? throw new LuaException("socket is closed");
+        socket._waiter = socket.Shard == call.Shard ? call.Wake : throw new LuaException("cannot use socket on other thread");
+        return socket;
+    }
+
+    private int Read(LuaStack s)
+    {
+        if (Input.Length >= InputLimit && !HasEnded)
+        {
+            WakeSoon();
+        }
+
+        _ = Input.Length > 0 ? s.Push(Input.Bytes) : HasEnded ? s.Push(false) : s.PushNil();
+        Input.Clear();
+        return 1;
+    }
+
+    private int Write(LuaStack s)
+    {
+        if (HasEnded || Unsent >= InputLimit)
+        {
+            return HasEnded ? s.Push(false) : s.PushNil();
+        }
+
+        Output.Append(s.Bytes(2));
+        WakeSoon();
+        return s.Push(true);
+    }
+
+    public override void OnTurn()
+    {
+        if (HasEnded || (_isClosing && (Unsent == 0 || Due == long.MaxValue)))
+        {
+            Close();
+        }
+
+        _waiter?.Invoke();
+        _waiter = null;
+    }
+}

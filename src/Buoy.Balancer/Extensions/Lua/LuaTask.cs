@@ -1,0 +1,60 @@
+using Buoy.Balancer.Engine;
+
+namespace Buoy.Balancer.Extensions.Lua;
+
+/// <summary>A function that runs by itself on a shard, and may wait: <c>core.register_task</c>.</summary>
+internal class LuaTask : SideLink
+{
+    private readonly int _function;
+
+    public LuaTask(ShardServices shard, LuaState state, int function)
+        : base(shard) => (State, _function, Call) = (state, function, new() { Shard = shard, Wake = WakeIfActive });
+
+    protected LuaState State { get; }
+
+    protected LuaCall Call { get; }
+
+    protected virtual string Subject => "task";
+
+    public override void OnTurn()
+    {
+        using var entered = Call.Enter(State);
+        if (!Call.IsActive)
+        {
+            Begin(_function);
+        }
+
+        var progress = Call.Resume();
+        if (progress != LuaProgress.Waiting)
+        {
+            Call.End();
+            Close();
+            if (progress == LuaProgress.Failed)
+            {
+                State.Runtime.Report(Subject, Call);
+            }
+        }
+        else if (Call.WaitMs == 0)
+        {
+            WakeSoon();
+        }
+        else
+        {
+            WakeAt(Shard.Now + Call.WaitMs);
+        }
+    }
+
+    protected virtual void Begin(int function)
+    {
+        _ = Call.Begin(function, State.Runtime.Settings.TaskMs);
+        State.Release(function);
+    }
+
+    protected void WakeIfActive()
+    {
+        if (!HasEnded)
+        {
+            WakeSoon();
+        }
+    }
+}

@@ -1,0 +1,45 @@
+using Buoy.Balancer.Rules;
+
+namespace Buoy.Balancer.Extensions.Lua;
+
+/// <summary>
+/// What one state keeps of a request: the action that runs or waits, and the value of <c>set_priv</c>.
+/// </summary>
+internal sealed class LuaTransaction : StreamAttachment, IPendingAction
+{
+    private readonly LuaCall _call = new();
+    private LuaAction _action = null!;
+    private StreamWaker _waker;
+    private Action? _wake;
+
+    public (LuaState State, int Reference)? Private { get; set; }
+
+    public bool WantsBytes => _call.WantsBytes;
+
+    public LuaCall Begin(LuaAction action, RuleRun run, bool mayWait)
+    {
+        // The rules of an error page may run while an earlier action still waits.
+        _call.Cancel();
+        (_action, _waker, _call.Run, _call.Scope) = (action, run.Waker, run, run.Scope);
+        _call.Wake = mayWait ? _wake ??= () => _waker.Wake() : null;
+        return _call;
+    }
+
+    public RuleResult Resume(RuleRun run)
+    {
+        using var entered = _call.Enter(_call.State);
+        return _action.Continue(run, this, _call);
+    }
+
+    public void Cancel() => _call.Cancel();
+
+    public override void Reset()
+    {
+        if (Private is var (state, reference))
+        {
+            using var entered = _call.Enter(state);
+            state.Release(reference);
+            Private = null;
+        }
+    }
+}

@@ -1,0 +1,113 @@
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Rules;
+
+namespace Buoy.Balancer.Extensions.Lua;
+
+/// <summary>Fetches, converters, variables and the private value of a transaction.</summary>
+internal static class SampleNatives
+{
+    public static readonly (string, LuaNative)[] All =
+    [
+        ("sample_name", static (call, s) => s.Push(call.State.Samples.NameOf(s.Text(1), s.IsTrue(2)))),
+        ("fetch", Fetch),
+        ("convert", Convert),
+        ("get_var", GetVariable),
+        ("set_var", SetVariable),
+        ("unset_var", UnsetVariable),
+        ("get_priv", static (call, s) => TransactionOf(call).Private is { } kept ? s.PushKept(kept.Reference) : s.PushNil()),
+        ("set_priv", SetPrivate),
+    ];
+
+    public static SampleScope StreamOf(LuaCall call) =>
+        call.Scope ?? throw new LuaException("there is no transaction here");
+
+    private static SampleScope AnyScope(LuaCall call)
+    {
+        if (call.Scope is { } own)
+        {
+            return own;
+        }
+
+        var bare = call.State.Samples.Bare;
+        bare.Temporary.Reset();
+        bare.ProcessVariables = call.State.Runtime.Control?.State.Variables;
+        return bare;
+    }
+
+    /// <summary>Arguments: name, whether the result is a string, and those of the fetch.</summary>
+    private static int Fetch(LuaCall call, LuaStack s)
+    {
+        var scope = StreamOf(call);
+        bool exists = call.State.Samples.Find(call, s, 3, isConverter: false).Evaluate(scope, out var sample);
+        return Push(call, s, scope, exists, ref sample, asText: s.IsTrue(2));
+    }
+
+    /// <summary>Likewise, with the input before the converter's arguments.</summary>
+    private static int Convert(LuaCall call, LuaStack s)
+    {
+        var (entry, arguments) = call.State.Samples.Find(call, s, 4, isConverter: true).Converters[0];
+        var (scope, sample) = (AnyScope(call), s.SampleAt(3));
+        var mark = scope.Temporary.Mark;
+
+        // Lua's strings must not be changed in place.
+        bool exists = (!sample.IsText || sample.SetCopy(scope, sample.Bytes))
+            && SampleCasts.Apply(scope, ref sample, entry.Input) && entry.Run(scope, arguments, ref sample);
+        _ = Push(call, s, scope, exists, ref sample, asText: s.IsTrue(2));
+        scope.Temporary.Mark = mark;
+        return 1;
+    }
+
+    private static int Push(LuaCall call, LuaStack s, SampleScope scope, bool exists, ref Sample sample, bool asText)
+    {
+        if (exists && !asText && sample.Type is SampleType.Bool or SampleType.Sint)
+        {
+            return sample.Type == SampleType.Bool && call.State.Runtime.Settings.HasBooleans
+                ? s.Push(sample.Integer != 0) : s.Push(sample.Integer);
+        }
+
+        return exists && (sample.IsText || SampleCasts.Apply(scope, ref sample, SampleType.Str)) ? s.Push(sample.Bytes)
+            : asText ? s.Push(""u8) : s.PushNil();
+    }
+
+    private static int GetVariable(LuaCall call, LuaStack s)
+    {
+        var (scope, sample) = (AnyScope(call), default(Sample));
+        bool exists = call.State.Variables.Find("", s.Bytes(2), create: false, out _) is { } name
+            && scope.TryGetVariable(name, ref sample);
+        return Push(call, s, scope, exists, ref sample, asText: false);
+    }
+
+    /// <summary>
+    /// As in HAProxy, an invalid name gives false, and <c>ifexist</c> matters only for the process's scope.
+    /// </summary>
+    private static int SetVariable(LuaCall call, LuaStack s)
+    {
+        var text = s.Count >= 3 ? s.Bytes(2) : throw new LuaException("'set_var' needs a name and a value");
+        bool creates = !s.IsTrue(4) || !text.StartsWith("proc."u8);
+        return s.Push(call.State.Variables.Find("", text, creates, out _) is { } name
+            && StreamOf(call).SetVariable(name, s.SampleAt(3)));
+    }
+
+    private static int UnsetVariable(LuaCall call, LuaStack s)
+    {
+        var name = call.State.Variables.Find("", s.Bytes(2), create: false, out _);
+        if (name is not null)
+        {
+            StreamOf(call).UnsetVariable(name.Value);
+        }
+
+        return s.Push(name is not null);
+    }
+
+    private static int SetPrivate(LuaCall call, LuaStack s)
+    {
+        var transaction = s.Count == 2 ? TransactionOf(call) : throw new LuaException("'set_priv' needs one value");
+        transaction.Reset();
+        transaction.Private = (call.State, s.Keep(2));
+        return 0;
+    }
+
+    private static LuaTransaction TransactionOf(LuaCall call) =>
+        (call.Scope as StreamScope)?.Stream?.Attachment<LuaTransaction>(call.State)
+        ?? throw new LuaException("there is no transaction here");
+}

@@ -1,0 +1,51 @@
+using System.Collections.Concurrent;
+using Buoy.Balancer.Control;
+using Buoy.Balancer.Health;
+
+namespace Buoy.Balancer.Extensions.Lua;
+
+/// <summary>
+/// Finds the events of <c>event_sub</c> on the control thread, and queues them for each state that subscribes.
+/// </summary>
+internal sealed class ServerEvents
+{
+    private readonly ConcurrentDictionary<LuaState, Subscriber> _subscribers = new();
+    private Dictionary<ServerRuntime, bool>? _wasUp;
+
+    private sealed class Subscriber
+    {
+        public ConcurrentQueue<(string, object?)[]> Events { get; } = new();
+
+        public volatile LuaCall? Reader;
+    }
+
+    /// <summary>True the first time: the state is to start a task that reads them.</summary>
+    public bool Subscribe(LuaState state) => _subscribers.TryAdd(state, new());
+
+    public (string, object?)[]? Next(LuaCall call)
+    {
+        var subscriber = _subscribers[call.State];
+        _ = Interlocked.Exchange(ref subscriber.Reader, call);
+        return subscriber.Events.TryDequeue(out var next) ? next : null;
+    }
+
+    public void Compare(ControlPlane plane)
+    {
+        var isUp = plane.Servers.ToDictionary(static s => s, static s => s.Health.State != OperationalState.Stopped);
+        foreach (var server in _wasUp?.Keys.Union(isUp.Keys) ?? [])
+        {
+            string? type = !isUp.TryGetValue(server, out bool now) ? "SERVER_DEL"
+                : !_wasUp!.TryGetValue(server, out bool before) ? "SERVER_ADD"
+                : now == before ? null : now ? "SERVER_UP" : "SERVER_DOWN";
+            foreach (var subscriber in type is null ? [] : _subscribers.Values)
+            {
+                subscriber.Events.Enqueue([
+                    ("type", type), ("name", server.Config.Name), ("puid", server.Config.Id),
+                    ("proxy_name", server.Backend.Config.Name), ("proxy_uuid", server.Backend.Config.Id)]);
+                subscriber.Reader?.Shard!.Post(subscriber.Reader.Wake!);
+            }
+        }
+
+        _wasUp = isUp;
+    }
+}

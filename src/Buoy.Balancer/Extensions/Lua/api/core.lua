@@ -1,0 +1,200 @@
+-- The `core` and `act` objects of HAProxy's Lua API. `native` has the balancer's functions, and what these files share.
+local native, thread = ...
+local yield, getinfo, pack, unpack, type = coroutine.yield, debug.getinfo, table.pack, table.unpack, type
+
+-- Raises an error at the script's own line.
+local function fail(message)
+  local level = 2
+  for frame in function() return getinfo(level, "S") end do
+    if frame.what ~= "C" and not frame.source:find("^=buoy%.") then break end
+    level = level + 1
+  end
+  error(message, level - 1)
+end
+native.fail = fail
+setmetatable(native, {__close = function() fail(native[1]) end})
+
+function native.expect(value, wanted)
+  if type(value) ~= wanted then fail(("bad argument (%s expected, got %s)"):format(wanted, type(value))) end
+  return value
+end
+local expect = native.expect
+
+function native.refuse(class, title, names)
+  for name in names:gmatch("%S+") do
+    class[name] = function() fail(("'%s.%s' is not supported yet"):format(title, name)) end
+  end
+  return class
+end
+
+function native.class(methods)
+  methods.__index = methods
+  return methods
+end
+
+-- A wait passes through a script's own coroutines, up to the balancer. It may end early.
+local function wait(ms, for_bytes)
+  native.wait(ms, for_bytes)
+  yield(native)
+end
+native.pause = wait
+
+local resume = coroutine.resume
+local function pass_waits(co, ok, ...)
+  if not ok or not rawequal((...), native) then return ok, ... end
+  yield(native)
+  return pass_waits(co, resume(co))
+end
+local function unwrap(ok, ...)
+  if not ok then error((...), 0) end
+  return ...
+end
+function coroutine.resume(co, ...) return pass_waits(co, resume(co, ...)) end
+function coroutine.wrap(f)
+  local co = coroutine.create(f)
+  return function(...) return unwrap(pass_waits(co, resume(co, ...))) end
+end
+
+-- Repeats an attempt until it gives something else than nil, or the time is over.
+function native.await(ms, attempt, ...)
+  local result = attempt(...)
+  local deadline = result == nil and native.clock() + math.ceil(ms or 1 << 50)
+  while result == nil and native.clock() < deadline do
+    wait(deadline - native.clock())
+    result = attempt(...)
+  end
+  return result
+end
+
+core = {thread = thread, silent = -1, emerg = 0, alert = 1, crit = 2, err = 3, warning = 4, notice = 5, info = 6, debug = 7}
+act = {CONTINUE = 0, STOP = 1, YIELD = 2, ERROR = 3, DONE = 4, DENY = 5, ABORT = 6, INVALID = 7}
+native.levels = {Alert = core.alert, Warning = core.warning, Info = core.info, Debug = core.debug}
+
+function core.log(level, text) native.log(level, text) end
+for name, level in pairs(native.levels) do core[name] = function(text) native.log(level, text) end end
+
+function core.yield() wait(0) end
+function core.msleep(ms)
+  if ms + 0 > 0 then native.await(ms + 0, function() end) else wait(0) end
+end
+function core.sleep(seconds) core.msleep(seconds * 1000) end
+
+function core.done(code)
+  native.exit(math.type(code) == "integer" and code or act.CONTINUE)
+  yield(native)
+end
+
+-- A hint for HAProxy's scheduler. Tasks take equal turns here.
+function core.set_nice(nice) expect(nice, "number") end
+
+function core.now()
+  local time = native.time()
+  return {sec = time // 1000000, usec = time % 1000000}
+end
+for form in ("http imf rfc850 asctime"):gmatch("%S+") do core[form .. "_date"] = native.http_date end
+
+function core.get_var(name) return native.get_var(nil, name) end
+
+function core.tokenize(text, separators, skip_empty)
+  local tokens = {}
+  local pattern = separators == "" and ".*" or "[^" .. separators:gsub("%W", "%%%0") .. "]*"
+  for token in string.gmatch(text, pattern) do
+    if token ~= "" or not skip_empty then tokens[#tokens + 1] = token end
+  end
+  return tokens
+end
+
+local Concat = native.class {dump = function(self) return table.concat(self) end}
+Concat.__tostring = Concat.dump
+function Concat:add(text) self[#self + 1] = text .. "" end
+function core.concat() return setmetatable({}, Concat) end
+
+function core.parse_addr(text)
+  local host, suffix = text:match("^([^/]*)/?(.*)")
+  local bytes = native.address(host)
+  if not bytes then return nil end
+  local bits, mask = suffix == "" and 128 or tonumber(suffix:match("^%d+$") or ""), ""
+  for i = 1, bits and #bytes or 0 do mask = mask .. string.char(0xff00 >> math.max(0, math.min(8, bits - 8 * i + 8)) & 0xff) end
+  mask = bits and mask or native.address(suffix)
+  return mask and #mask == #bytes and {bytes = bytes, mask = mask} or nil
+end
+
+function core.match_addr(a, b)
+  if #a.bytes ~= #b.bytes then return false end
+  for i = 1, #a.bytes do
+    if (a.bytes:byte(i) ~ b.bytes:byte(i)) & a.mask:byte(i) & b.mask:byte(i) ~= 0 then return false end
+  end
+  return true
+end
+
+local wake_times = setmetatable({}, {__mode = "k"})
+function act.wake_time(ms, after_colon) wake_times[coroutine.running()] = after_colon or ms end
+
+local rulesets = {["tcp-req"] = 1, ["tcp-res"] = 1, ["http-req"] = 1, ["http-res"] = 1, ["http-after-res"] = 1}
+function core.register_action(name, places, action, count)
+  expect(action, "function")
+  local YIELD = act.YIELD
+  local function run(...)
+    local code = action(...)
+    while code == YIELD do
+      local co = coroutine.running()
+      wait(wake_times[co] or 0)
+      wake_times[co] = nil
+      code = action(...)
+    end
+    return code
+  end
+  for _, place in pairs(expect(places, "table")) do
+    if not rulesets[place] then
+      fail(("'%s' is none of tcp-req, tcp-res, http-req, http-res and http-after-res"):format(place))
+    end
+    native.register(place .. " action", name, run, count)
+  end
+end
+
+function core.register_fetches(name, f) native.register("fetch", name, expect(f, "function")) end
+function core.register_converters(name, f) native.register("converter", name, expect(f, "function")) end
+
+function core.register_task(f, ...)
+  expect(f, "function")
+  local arguments = pack(...)
+  native.task(function() f(unpack(arguments, 1, arguments.n)) end)
+end
+
+local initializers = {}
+function core.register_init(f)
+  if not initializers then fail("'register_init' must be called while the file is loaded") end
+  initializers[#initializers + 1] = expect(f, "function")
+end
+native.register("api", "init", function()
+  for _, f in ipairs(initializers) do f() end
+  initializers = nil
+end)
+
+native.refuse(core, "core", "register_filter queue wait get_patref disable_legacy_mailers use_native_mailers_config")
+Regex = native.refuse({}, "Regex", "new")
+CertCache = native.refuse({}, "CertCache", "set")
+filter = native.refuse({}, "filter", "register_data_filter unregister_data_filter wake_time")
+
+os.getenv = native.getenv
+native.register("api", "prepend", function(pattern, kind) package[kind] = pattern .. ";" .. package[kind] end)
+
+-- Modules outside the system's directories are read as files of the configuration, so `buoy apply` carries them.
+local system_path = ";" .. package.path .. ";"
+table.insert(package.searchers, 2, function(name)
+  for pattern in package.path:gmatch("[^;]+") do
+    local path = pattern:gsub("%?", {["?"] = name:gsub("%.", "/")})
+    if system_path:find(";" .. pattern .. ";", 1, true) then
+      if package.searchpath(name, pattern) then return end
+    else
+      local source = native.source(path)
+      if source then return assert(load(source, "@" .. path)), path end
+    end
+  end
+end)
+
+-- Debian 12's HAProxy has Lua 5.3, so its users' modules are installed for that.
+table.insert(package.searchers, function(name)
+  local old = package.searchpath(name, ((package.path .. ";" .. package.cpath):gsub("5%.4", "5.3")))
+  return old and ("'%s' is for Lua 5.3: install that module for Lua 5.4"):format(old)
+end)

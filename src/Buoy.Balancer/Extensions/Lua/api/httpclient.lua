@@ -1,0 +1,98 @@
+-- core.httpclient: one HTTP/1.1 request on a socket of its own.
+local native = ...
+local fail = native.fail
+local LONGEST_HEADERS = 65536
+
+-- Gives the lines, and a value for each lower-case name. Those that `omitted` names get no line.
+function native.header_lines(headers, omitted)
+  local lines, seen = {}, {}
+  native.each_header(headers, function(name, value)
+    if not string.find(name, "^[%w!#$%%&'*+.^_`|~-]+$") or string.find(value, "[\r\n%z]") then
+      fail(("the header %q has an invalid name or value"):format(name))
+    end
+    name = string.lower(name)
+    seen[name] = value
+    if not (omitted and omitted[name]) then lines[#lines + 1] = name .. ": " .. value .. "\r\n" end
+  end)
+  return table.concat(lines), seen
+end
+
+function native.parse_headers(lines)
+  local headers = {}
+  for line in lines:gmatch("[^\r\n]+") do
+    local name, value = line:match("^([^:]+):[ \t]*(.*)")
+    if name then
+      name, value = name:lower(), value:match("^.*[^ \t]") or ""
+      if headers[name] then table.insert(headers[name], value) else headers[name] = {[0] = value} end
+    end
+  end
+  return headers
+end
+
+local function read_headers(reader)
+  local status, reason = reader:read(LONGEST_HEADERS, true):match("^HTTP/1%.%d ([1-9]%d%d) ?([^\r\n]*)\r?\n")
+  local lines = ""
+  while status and #lines < LONGEST_HEADERS do
+    local line, is_whole = reader:read(LONGEST_HEADERS, true)
+    if not is_whole then return end
+    if line:find("^\r?\n") then return {status = tonumber(status), reason = reason, headers = native.parse_headers(lines)} end
+    lines = lines .. line
+  end
+end
+
+-- Nil for a body that is malformed or cut short.
+local function read_body(reader, headers)
+  if headers["transfer-encoding"] then
+    local chunks = {}
+    while true do
+      local digits = reader:read(LONGEST_HEADERS, true):match("^(%x+)")
+      if not digits or #digits > 12 or reader.ended then return end
+      if tonumber(digits, 16) == 0 then return table.concat(chunks) end
+      chunks[#chunks + 1] = reader:read(tonumber(digits, 16))
+      if not reader:read(2, true):find("^\r?\n") then return end
+    end
+  end
+  local length = headers["content-length"] and headers["content-length"][0]
+  if length and (#length > 15 or not length:find("^%d+$")) then return end
+  local body, is_whole = reader:read(length and tonumber(length))
+  return (is_whole or not length and reader.ended == "closed") and body or nil
+end
+
+local function failure(status)
+  return {status = status, reason = native.reason(status), headers = {}, body = native.page(status)}
+end
+
+local framing = {["content-length"] = true, ["transfer-encoding"] = true, connection = true}
+local function send(method, request)
+  local url = native.expect(native.expect(request, "table").url, "string")
+  local scheme, authority, target = url:match("^(https?)://([^/?#]+)([^#]*)")
+  if not scheme or url:find("[%c ]") or authority:find("@") then fail(("invalid URL %q"):format(url)) end
+  local lines, seen = native.header_lines(request.headers, framing)
+  for name, value in pairs {host = authority, accept = "*/*", ["user-agent"] = "HAProxy"} do
+    if not seen[name] then lines = name .. ": " .. value .. "\r\n" .. lines end
+  end
+  local body = tostring(request.body or "")
+  if body ~= "" or method == "POST" or method == "PUT" then lines = lines .. "content-length: " .. #body .. "\r\n" end
+
+  local socket <close> = core.tcp()
+  local host, port = native.split_address(authority)
+  local tls = scheme == "https"
+  socket:settimeout((request.timeout or 5000) / 1000)
+  if not native.connect(socket, request.dst or host, port or tls and 443 or 80, tls, host) then return failure(503) end
+  socket:settimeout((request.timeout or 0) / 1000)
+  socket:send(("%s /%s HTTP/1.1\r\n%sconnection: close\r\n\r\n"):format(method, target:gsub("^/", ""), lines) .. body)
+
+  local response
+  repeat response = read_headers(socket.reader) until not response or response.status >= 200
+  if response then
+    local is_empty = method == "HEAD" or response.status == 204 or response.status == 304
+    response.body = is_empty and "" or read_body(socket.reader, response.headers)
+  end
+  return response and response.body and response or failure(socket.reader.ended == "timeout" and 504 or 502)
+end
+
+local Client = native.class {}
+for method in ("get head put post delete"):gmatch("%S+") do
+  Client[method] = function(_, request) return send(method:upper(), request) end
+end
+function core.httpclient() return setmetatable({}, Client) end

@@ -1,0 +1,35 @@
+using System.Text;
+using Buoy.Balancer.Expressions.Samples;
+
+namespace Buoy.Balancer.Extensions;
+
+/// <summary>One thread's cache of variable names that scripts and agents give at run time.</summary>
+internal sealed class RuntimeVariables
+{
+    private const int LongestName = 512;
+    private readonly Dictionary<string, VariableName> _known = [];
+
+    /// <summary>Null and no error: the name is new, and <c>create</c> is false.</summary>
+    public VariableName? Find(string prefix, ReadOnlySpan<byte> name, bool create, out string error)
+    {
+        error = name.Length > LongestName ? $"a variable's name has at most {LongestName} characters" : "";
+        if (error.Length > 0)
+        {
+            return null;
+        }
+
+        Span<char> text = stackalloc char[prefix.Length + name.Length];
+        prefix.CopyTo(text);
+        _ = Encoding.Latin1.GetChars(name, text[prefix.Length..]);
+        if (_known.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(text, out var known))
+        {
+            return known;
+        }
+
+        const int MostNames = 100_000;
+        string whole = new(text);
+        var found = VariableName.Parse(whole, out error, create ? MostNames : 0);
+        error = found is null && create && error.Length == 0 ? $"there are {MostNames} variable names already" : error;
+        return found is { } value ? _known[whole] = value : null;
+    }
+}

@@ -1,0 +1,159 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine;
+using Buoy.Balancer.State;
+
+namespace Buoy.Balancer.Extensions.Spoe;
+
+/// <summary>A connection to an agent, and the requests that it carries. A turn's frames leave in one send.</summary>
+internal sealed class AgentConnection : SideLink
+{
+    /// <summary>Some agents serve a connection's frames one after the other.</summary>
+    private const int MostPipelined = 20;
+    private readonly List<SpoeExchange> _exchanges = [];
+    private readonly AgentPool _pool;
+    private readonly ServerConfig _server;
+    private readonly SpopSession _session;
+    private readonly int _epoch;
+    private readonly long _connectUntil;
+    private ulong _lastId;
+    private long _usedAt;
+    private bool _isRetired;
+
+    public AgentConnection(AgentPool pool, ServerConfig server)
+        : base(pool.Shard)
+    {
+        (_pool, _server, _epoch) = (pool, server, Shard.Context.Servers[server.Index].Epoch);
+        int frameSize = Math.Min(pool.Agent.FrameSize, Shard.Context.Config.Global.BufferSize - 4);
+        InputLimit += frameSize;
+        _session = new(Output, frameSize, pool.Agent.Pipelines);
+        _session.SendHello(pool.Agent.EngineId);
+        pool.Count(server.Index, Counter.ConnectAttempts, 1);
+        Shard.Connect(this, server, server.Tls.TrafficName?.Arguments[0]?.Text);
+        WakeAt(_connectUntil = Shard.Now + (pool.Backend.Timeouts.Connect ?? int.MaxValue));
+    }
+
+    public bool HasRoomFor(int server) => server == _server.Index && !_isRetired
+        && _exchanges.Count < ((_session.IsOpen ? _session.Pipelines : _pool.Pipelines) ? MostPipelined : 1)
+        && _epoch == Volatile.Read(ref Shard.Context.Servers[server].Epoch);
+
+    public void Add(SpoeExchange exchange)
+    {
+        (exchange.Connection, exchange.Id, _usedAt) = (this, 0, Shard.Now);
+        _exchanges.Add(exchange);
+        if (_session.IsOpen)
+        {
+            Notify(exchange);
+        }
+    }
+
+    private void Notify(SpoeExchange exchange)
+    {
+        if (!_session.SendNotify(exchange.Id = ++_lastId, exchange.Bytes.Bytes))
+        {
+            Take(exchange).Complete(SpoeExchange.ProtocolError + SpopStatus.TooBig);
+        }
+
+        WakeSoon();
+    }
+
+    /// <summary>A request waits no longer. The agent may be stuck with it or gone, so no new one comes here.</summary>
+    public void Abandon(SpoeExchange exchange)
+    {
+        _isRetired |= Take(exchange).Id != 0 || Shard.Now >= _connectUntil;
+        WakeSoon();
+    }
+
+    private SpoeExchange Take(SpoeExchange exchange)
+    {
+        _ = _exchanges.Remove(exchange);
+        exchange.Connection = null;
+        _pool.Release(_server.Index);
+        return exchange;
+    }
+
+    public override void OnTurn()
+    {
+        bool wasOpen = _session.IsOpen;
+        ReadAcks();
+        if (HasEnded || _session.Status is not null || (!WasConnected && Shard.Now >= _connectUntil))
+        {
+            End();
+            return;
+        }
+
+        if (_session.IsOpen && !wasOpen)
+        {
+            SendWaiting();
+        }
+
+        if (_exchanges.Count == 0 && (_isRetired || Shard.Now >= _usedAt + _server.PoolPurgeDelay))
+        {
+            _isRetired = true;
+            _session.SendDisconnect();
+            WakeSoon();
+        }
+        else if (_exchanges.Count == 0 && WasConnected)
+        {
+            WakeAt(_usedAt + _server.PoolPurgeDelay);
+        }
+    }
+
+    private void ReadAcks()
+    {
+        if (Input.Length >= InputLimit)
+        {
+            WakeSoon();
+        }
+
+        var input = Input.Bytes;
+        while (_session.NextAck(ref input, out ulong id, out var actions))
+        {
+            // An ACK that nobody waits for came too late.
+            for (int i = 0; i < _exchanges.Count && id != 0; i++)
+            {
+                if (_exchanges[i].Id == id)
+                {
+                    Take(_exchanges[i]).Complete(0, actions);
+                    break;
+                }
+            }
+        }
+
+        Input.Skip(Input.Length - input.Length);
+    }
+
+    private void SendWaiting()
+    {
+        _pool.Pipelines = _session.Pipelines;
+        foreach (var exchange in _exchanges.ToArray())
+        {
+            if (_session.Pipelines || exchange == _exchanges[0])
+            {
+                Notify(exchange);
+            }
+            else
+            {
+                _pool.Send(Take(exchange));
+            }
+        }
+    }
+
+    private void End()
+    {
+        Close();
+        Input.Clear();
+        _pool.Remove(this);
+        foreach (var exchange in _exchanges.ToArray())
+        {
+            if (!WasConnected && exchange.Retries++ < _pool.Backend.Retries)
+            {
+                _pool.Send(Take(exchange), avoid: _server.Index);
+                continue;
+            }
+
+            _pool.Count(_server.Index, WasConnected ? Counter.ResponseErrors : Counter.ConnectErrors, 1);
+            Take(exchange).Complete(!WasConnected ? SpoeExchange.NoResponse
+                : SpoeExchange.ProtocolError + (_session.Status ?? SpopStatus.InputOutput));
+        }
+    }
+}

@@ -1,0 +1,61 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Expressions.Conditions;
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Health;
+using Buoy.Balancer.Rules;
+using Buoy.Http.Http2;
+
+namespace Buoy.Balancer.Extensions.Spoe;
+
+/// <summary>Sends messages to an agent and waits: <c>send-spoe-group</c>, or an event as a hidden first rule.</summary>
+/// <param name="subject">For the log: GROUP:name or EVENT:name.</param>
+internal sealed class SpoeAction(string subject) : RuleAction
+{
+    public SpoeAgent Agent { get; set; } = null!;
+
+    public SpoeMessage[] Messages { get; set; } = [];
+
+    /// <summary>An event's: the section with the filter, through which the stream must pass.</summary>
+    public int? Section { get; init; }
+
+    /// <summary>The role in which its list must be run; Listen = either.</summary>
+    public ProxyKind Side { get; init; } = ProxyKind.Listen;
+
+    public override RuleResult Run(RuleRun run)
+    {
+        var scope = run.Scope;
+        if ((Section is { } own && own != scope.Frontend && own != scope.Backend)
+            || Side == (scope.Backend < 0 ? ProxyKind.Backend : ProxyKind.Frontend))
+        {
+            return RuleResult.Continue;
+        }
+
+        var exchange = run.Stream.Attachment<SpoeExchange>(Agent);
+        bool wasFinal = scope.Final;
+        scope.Final = true;
+        exchange.Bytes.Clear();
+        foreach (var message in Messages)
+        {
+            if (Section is null || message.Condition?.Evaluate(scope) is null or Verdict.True)
+            {
+                Write(exchange.Bytes, message, scope);
+            }
+        }
+
+        scope.Final = wasFinal;
+        return exchange.Bytes.Length == 0 ? RuleResult.Continue : exchange.Begin(run, Agent, subject);
+    }
+
+    private static void Write(ByteQueue into, SpoeMessage message, SampleScope scope)
+    {
+        SpopWriter.Text(into, message.Name);
+        into.Append([(byte)message.Arguments.Count]);
+        foreach (var (name, expression) in message.Arguments)
+        {
+            bool exists = expression.Evaluate(scope, out var s)
+                && (s.Type != SampleType.Method || SampleCasts.Apply(scope, ref s, SampleType.Str));
+            SpopWriter.Pair(into, name, !exists ? default : new SpopValue(
+                s.Type, s.Integer, s.IsText ? s.Bytes : s.Type is SampleType.Ipv4 or SampleType.Ipv6 ? s.AddressSpan : []));
+        }
+    }
+}

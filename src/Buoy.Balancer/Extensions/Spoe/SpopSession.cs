@@ -1,0 +1,136 @@
+using System.Buffers.Binary;
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Health;
+using Buoy.Balancer.Language;
+using Buoy.Http.Http2;
+
+namespace Buoy.Balancer.Extensions.Spoe;
+
+/// <summary>The status codes of SPOP (SPOE.txt, 3.5).</summary>
+internal static class SpopStatus
+{
+    public const int Normal = 0, InputOutput = 1, TooBig = 3, Invalid = 4, NoVersion = 5, NoFrameSize = 6,
+        BadVersion = 8, BadFrameSize = 9, Fragmented = 10, Unknown = 99;
+}
+
+/// <summary>The protocol of one connection to an agent, without I/O. Each request is a stream of one frame.</summary>
+internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipelines)
+{
+    public const int SmallestFrame = 256;
+    private const byte Hello = 1, Disconnect = 2, Notify = 3, AgentHello = 101, AgentDisconnect = 102, Ack = 103;
+    private readonly ByteQueue _header = new();
+
+    public bool IsOpen { get; private set; }
+
+    public int FrameSize { get; private set; } = frameSize;
+
+    public bool Pipelines { get; private set; } = pipelines;
+
+    /// <summary>Why it is over; null while it is not.</summary>
+    public int? Status { get; private set; }
+
+    public void SendHello(ReadOnlySpan<byte> engineId)
+    {
+        var pairs = new ByteQueue();
+        SpopWriter.Pair(pairs, "supported-versions"u8, new SpopValue(SampleType.Str, 0, "2.0"u8));
+        SpopWriter.Pair(pairs, "max-frame-size"u8, FrameSize);
+        SpopWriter.Pair(pairs, "capabilities"u8, new SpopValue(SampleType.Str, 0, Pipelines ? "pipelining"u8 : []));
+        SpopWriter.Pair(pairs, "engine-id"u8, new SpopValue(SampleType.Str, 0, engineId));
+        _ = Send(Hello, 0, pairs.Bytes);
+    }
+
+    public void SendDisconnect()
+    {
+        var pairs = new ByteQueue();
+        SpopWriter.Pair(pairs, "status-code"u8, SpopStatus.Normal);
+        SpopWriter.Pair(pairs, "message"u8, new SpopValue(SampleType.Str, 0, "normal"u8));
+        _ = Send(Disconnect, 0, pairs.Bytes);
+        Status = SpopStatus.Normal;
+    }
+
+    /// <summary>False, and nothing is sent, if the frame would be too big for the agent.</summary>
+    public bool SendNotify(ulong stream, ReadOnlySpan<byte> messages) => Send(Notify, stream, messages);
+
+    private bool Send(byte type, ulong stream, ReadOnlySpan<byte> payload)
+    {
+        _header.Clear();
+        _header.Append([type, 0, 0, 0, 1]);
+        SpopWriter.Number(_header, stream);
+        SpopWriter.Number(_header, Math.Min(stream, 1));
+        if (_header.Length + payload.Length > FrameSize)
+        {
+            return false;
+        }
+
+        BinaryPrimitives.WriteInt32BigEndian(output.Room(4), _header.Length + payload.Length);
+        output.Add(4);
+        output.Append(_header.Bytes);
+        output.Append(payload);
+        return true;
+    }
+
+    /// <summary>Takes whole frames from the input, up to the next ACK. False if there is none.</summary>
+    public bool NextAck(scoped ref ReadOnlySpan<byte> input, out ulong stream, out ReadOnlySpan<byte> actions)
+    {
+        while (Status is null && BinaryPrimitives.TryReadUInt32BigEndian(input, out uint length))
+        {
+            Status = length > FrameSize ? SpopStatus.TooBig : null;
+            if (Status is not null || input.Length - 4 < length)
+            {
+                break;
+            }
+
+            var frame = new SpopReader(input.Slice(4, (int)length));
+            input = input[(4 + (int)length)..];
+            var (type, isWhole) = (frame.Byte(), frame.Take(4) is [.., var flags] && (flags & 3) == 1);
+            (stream, ulong number) = (frame.Number(), frame.Number());
+            Status = frame.HasFailed ? SpopStatus.Invalid : type == AgentDisconnect ? ReadDisconnect(frame)
+                : !isWhole ? SpopStatus.Fragmented : (type == AgentHello) == IsOpen ? SpopStatus.Invalid
+                : type == AgentHello ? ReadHello(frame) : null;
+            IsOpen |= Status is null;
+            if (Status is null && type == Ack && number == 1)
+            {
+                actions = frame.Rest;
+                return true;
+            }
+        }
+
+        stream = 0;
+        actions = default;
+        return false;
+    }
+
+    private int? ReadHello(SpopReader frame)
+    {
+        var (version, size, capabilities) = ((string?)null, (long?)null, "");
+        while (!frame.Rest.IsEmpty)
+        {
+            string name = ByteText.Of(frame.Text());
+            var value = frame.Value();
+            version = name == "version" ? ByteText.Of(value.Bytes).Trim() : version;
+            size = name == "max-frame-size" ? value.Number : size;
+            capabilities = name == "capabilities" ? ByteText.Of(value.Bytes) : capabilities;
+        }
+
+        int? status = frame.HasFailed ? SpopStatus.Invalid : version is null ? SpopStatus.NoVersion
+            : version != "2.0" ? SpopStatus.BadVersion : size is null ? SpopStatus.NoFrameSize
+            : size < SmallestFrame || size > FrameSize ? SpopStatus.BadFrameSize : null;
+        Pipelines &= capabilities.Split(',', StringSplitOptions.TrimEntries).Contains("pipelining");
+        FrameSize = status is null ? (int)size!.Value : FrameSize;
+        return status;
+    }
+
+    private static int ReadDisconnect(SpopReader frame)
+    {
+        while (!frame.Rest.IsEmpty)
+        {
+            bool isStatus = frame.Text().SequenceEqual("status-code"u8);
+            if (frame.Value() is { Type: SampleType.Sint, Number: >= 0 and <= ushort.MaxValue } code && isStatus)
+            {
+                return (int)code.Number;
+            }
+        }
+
+        return SpopStatus.Unknown;
+    }
+}

@@ -1,0 +1,138 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Text;
+using Buoy.Http.Http2;
+
+namespace Buoy.Http.FastCgi;
+
+/// <summary>The parameters of one request (RFC 3875, section 4.1), encoded for FastCGI.</summary>
+public sealed class CgiParameters
+{
+    private static readonly SearchValues<byte> NameBytes =
+        SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-"u8);
+
+    private readonly ArrayBufferWriter<byte> _pairs = new();
+
+    /// <summary>Bytes at the beginning that hold what <see cref="Override"/> has set.</summary>
+    private int _overrides;
+
+    public void Clear()
+    {
+        _pairs.ResetWrittenCount();
+        _overrides = 0;
+    }
+
+    public void CopyFrom(CgiParameters other)
+    {
+        Clear();
+        _pairs.Write(other._pairs.WrittenSpan);
+        _overrides = other._overrides;
+    }
+
+    /// <summary>
+    /// Adds a parameter that hides all later ones of its name: applications differ in which they take.
+    /// </summary>
+    public void Override(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    {
+        Add(name, value);
+        _overrides = _pairs.WrittenCount;
+    }
+
+    /// <summary>Adds a parameter whose value is the three parts together.</summary>
+    public void Add(
+        ReadOnlySpan<byte> name, ReadOnlySpan<byte> a, ReadOnlySpan<byte> b = default, ReadOnlySpan<byte> c = default)
+    {
+        for (var rest = _pairs.WrittenSpan[.._overrides]; !rest.IsEmpty;)
+        {
+            if (TakePair(ref rest).SequenceEqual(name))
+            {
+                return;
+            }
+        }
+
+        int length = a.Length + b.Length + c.Length;
+        var into = _pairs.GetSpan(8 + name.Length + length);
+        int at = WriteLength(into, name.Length);
+        at += WriteLength(into[at..], length);
+        name.CopyTo(into[at..]);
+        a.CopyTo(into[(at += name.Length)..]);
+        b.CopyTo(into[(at + a.Length)..]);
+        c.CopyTo(into[(at + a.Length + b.Length)..]);
+        _pairs.Advance(at + length);
+    }
+
+    /// <summary>
+    /// The headers, but for credentials and those of the connection. <c>Proxy</c> would become the variable that HTTP
+    /// libraries read (httpoxy), and <c>X_User</c> the same one as <c>X-User</c>.
+    /// </summary>
+    public void AddHeaders(FieldReader fields)
+    {
+        Span<byte> buffer = stackalloc byte[261];
+        "HTTP_"u8.CopyTo(buffer);
+        while (fields.Next(out var field, out var value))
+        {
+            if (field.ContainsAnyExcept(NameBytes)
+                || Ascii.ToUpper(field, buffer[5..], out int length) != OperationStatus.Done)
+            {
+                continue;
+            }
+
+            var name = buffer.Slice(5, length);
+            name.Replace((byte)'-', (byte)'_');
+            if (!IsWithheld(name))
+            {
+                Add(name.SequenceEqual("CONTENT_TYPE"u8) ? name : buffer[..(5 + length)], value);
+            }
+        }
+    }
+
+    private static bool IsWithheld(ReadOnlySpan<byte> name) =>
+        name.SequenceEqual("AUTHORIZATION"u8) || name.SequenceEqual("PROXY_AUTHORIZATION"u8)
+        || name.SequenceEqual("PROXY"u8) || name.SequenceEqual("PROXY_CONNECTION"u8)
+        || name.SequenceEqual("CONNECTION"u8) || name.SequenceEqual("KEEP_ALIVE"u8) || name.SequenceEqual("TE"u8)
+        || name.SequenceEqual("UPGRADE"u8) || name.SequenceEqual("TRANSFER_ENCODING"u8)
+        || name.SequenceEqual("CONTENT_LENGTH"u8);
+
+    /// <summary>Writes their stream. Records end between pairs, since PHP parses each record alone.</summary>
+    public void WriteTo(ByteQueue into)
+    {
+        for (var rest = _pairs.WrittenSpan; !rest.IsEmpty;)
+        {
+            var record = rest;
+            if (rest.Length > ushort.MaxValue)
+            {
+                _ = TakePair(ref rest);
+            }
+            else
+            {
+                rest = default;
+            }
+
+            FastCgiRecords.Write(into, RecordType.Parameters, record[..^rest.Length]);
+        }
+
+        FastCgiRecords.Write(into, RecordType.Parameters, default);
+    }
+
+    /// <summary>Skips a pair, and gives its name.</summary>
+    private static ReadOnlySpan<byte> TakePair(scoped ref ReadOnlySpan<byte> pairs)
+    {
+        int nameLength = TakeLength(ref pairs), valueLength = TakeLength(ref pairs);
+        var name = pairs[..nameLength];
+        pairs = pairs[(nameLength + valueLength)..];
+        return name;
+    }
+
+    private static int TakeLength(ref ReadOnlySpan<byte> pairs)
+    {
+        int length = pairs[0] < 128 ? pairs[0] : BinaryPrimitives.ReadInt32BigEndian(pairs) & int.MaxValue;
+        pairs = pairs[(length < 128 ? 1 : 4)..];
+        return length;
+    }
+
+    private static int WriteLength(Span<byte> into, int length)
+    {
+        BinaryPrimitives.WriteInt32BigEndian(into, length < 128 ? length << 24 : length | int.MinValue);
+        return length < 128 ? 1 : 4;
+    }
+}

@@ -1,0 +1,185 @@
+using System.Globalization;
+using System.Text;
+using Buoy.Http.Http2;
+
+namespace Buoy.Http.FastCgi;
+
+/// <summary>
+/// Reads an application's records, and writes its CGI response (RFC 3875, section 6) as HTTP/1.1. Only END_REQUEST
+/// completes it: the last byte is held back until then, so a worker's death always shows.
+/// </summary>
+/// <param name="reasonOf">The reason phrase of a status.</param>
+/// <param name="onErrors">Gets what the application writes to STDERR.</param>
+public sealed class FastCgiResponse(
+    int headerLimit, Func<int, string> reasonOf, Action<ReadOnlySpan<byte>>? onErrors, SpareBuffers? spare = null)
+{
+    private readonly ByteQueue _headers = new(spare), _output = new(spare);
+    private readonly byte[] _record = new byte[FastCgiRecords.HeaderSize];
+    private int _recordFilled, _content, _padding;
+    private bool _hasHeaders, _isBodiless, _takesChunks;
+
+    /// <summary>Bytes of the body that its length still promises; -1 = it has none.</summary>
+    private long _left;
+
+    public bool IsComplete { get; private set; }
+
+    /// <summary>The records or the response are malformed.</summary>
+    public bool HasFailed { get; private set; }
+
+    /// <summary>The part of the response that may be passed on.</summary>
+    public ReadOnlySpan<byte> Output => _hasHeaders && !IsComplete && (_isBodiless || _left == 0)
+        ? _output.Bytes[..Math.Max(0, _output.Length - 1)] : _output.Bytes;
+
+    public void Skip(int bytes) => _output.Skip(bytes);
+
+    public void Begin(bool isHead, bool takesChunks)
+    {
+        _headers.Clear();
+        _output.Clear();
+        (_isBodiless, _takesChunks, _left, _recordFilled) = (isHead, takesChunks, -1, 0);
+        _hasHeaders = IsComplete = HasFailed = false;
+    }
+
+    /// <summary>Takes bytes of the connection. Gives how many were beyond the response's end.</summary>
+    public int Read(ReadOnlySpan<byte> bytes)
+    {
+        while (!bytes.IsEmpty && !IsComplete && !HasFailed)
+        {
+            int taken;
+            if (_recordFilled < _record.Length)
+            {
+                taken = Math.Min(bytes.Length, _record.Length - _recordFilled);
+                bytes[..taken].CopyTo(_record.AsSpan(_recordFilled));
+                _recordFilled += taken;
+                (_content, _padding, HasFailed) = ((_record[4] << 8) | _record[5], _record[6], _record[0] != 1);
+            }
+            else if (_content > 0)
+            {
+                taken = Math.Min(bytes.Length, _content);
+                _content -= taken;
+                TakeContent(bytes[..taken]);
+            }
+            else
+            {
+                _padding -= taken = Math.Min(bytes.Length, _padding);
+            }
+
+            bytes = bytes[taken..];
+            if (_recordFilled == _record.Length && _content + _padding == 0 && !HasFailed)
+            {
+                EndRecord();
+            }
+        }
+
+        return bytes.Length;
+    }
+
+    /// <summary>Management records, and those of other requests, have none.</summary>
+    private RecordType? Type => _record is [_, var type, 0, 1, ..] ? (RecordType)type : null;
+
+    private void EndRecord()
+    {
+        _recordFilled = 0;
+        if (Type == RecordType.EndRequest)
+        {
+            IsComplete = _hasHeaders;
+            HasFailed = !_hasHeaders;
+            _output.Append(_hasHeaders && IsChunked ? "0\r\n\r\n"u8 : default);
+        }
+    }
+
+    private bool IsChunked => _left < 0 && _takesChunks && !_isBodiless;
+
+    private void TakeContent(ReadOnlySpan<byte> content)
+    {
+        if (Type == RecordType.Errors)
+        {
+            onErrors?.Invoke(content);
+        }
+
+        while (Type == RecordType.Output && !content.IsEmpty && !HasFailed)
+        {
+            if (_hasHeaders)
+            {
+                TakeBody(content);
+                return;
+            }
+
+            int line = content.IndexOf((byte)'\n') is >= 0 and var end ? end + 1 : content.Length;
+            _headers.Append(content[..line]);
+            content = content[line..];
+            HasFailed = _headers.Length > headerLimit;
+            if (!HasFailed && _headers.Bytes is [.., 10, 10] or [.., 10, 13, 10] or [10] or [13, 10])
+            {
+                HasFailed = !WriteHeaders(_headers.Bytes);
+                _headers.Clear();
+            }
+        }
+    }
+
+    private void TakeBody(ReadOnlySpan<byte> content)
+    {
+        if (IsChunked)
+        {
+            _ = content.Length.TryFormat(_output.Room(8), out int digits, "x", null);
+            _output.Add(digits);
+            WriteLine(default);
+            WriteLine(content);
+        }
+        else if (!_isBodiless && !(HasFailed = _left >= 0 && content.Length > _left))
+        {
+            _left -= _left < 0 ? 0 : content.Length;
+            _output.Append(content);
+        }
+    }
+
+    private bool WriteHeaders(ReadOnlySpan<byte> lines)
+    {
+        ReadOnlySpan<byte> status = default;
+        var (redirects, count) = (false, 0);
+        for (var fields = new FieldReader(lines, packed: false); fields.Next(out var name, out var value); count++)
+        {
+            status = Ascii.EqualsIgnoreCase(name, "status"u8) ? value : status;
+            redirects |= Ascii.EqualsIgnoreCase(name, "location"u8);
+            if (name.ContainsAnyExceptInRange((byte)'!', (byte)'~') || value.ContainsAny((byte)'\r', (byte)0)
+                || (Ascii.EqualsIgnoreCase(name, "content-length"u8)
+                    && !long.TryParse(value, NumberStyles.None, null, out _left)))
+            {
+                return false;
+            }
+        }
+
+        status = !status.IsEmpty ? status : redirects ? "302 Found"u8 : "200 OK"u8;
+        if (count != lines.Count((byte)'\n') - 1 || status is not ([_, _, _] or [_, _, _, (byte)' ', ..])
+            || !int.TryParse(status[..3], NumberStyles.None, null, out int code) || code is < 100 or 101)
+        {
+            return false;
+        }
+
+        _output.Append("HTTP/1.1 "u8);
+        _output.Append(status);
+        WriteLine(status.Length > 3 ? default : Encoding.ASCII.GetBytes(" " + reasonOf(code)));
+        for (var fields = new FieldReader(lines, packed: false); fields.Next(out var name, out var value);)
+        {
+            // The framing is ours to choose (RFC 3875, 6.3.4).
+            if (!Ascii.EqualsIgnoreCase(name, "status"u8) && !Ascii.EqualsIgnoreCase(name, "transfer-encoding"u8))
+            {
+                _output.Append(name);
+                _output.Append(": "u8);
+                WriteLine(value);
+            }
+        }
+
+        _hasHeaders = code >= 200;
+        _isBodiless |= code is 204 or 304;
+        _left = _hasHeaders ? _left : -1;
+        WriteLine(_hasHeaders && IsChunked ? "transfer-encoding: chunked\r\n"u8 : default);
+        return true;
+    }
+
+    private void WriteLine(ReadOnlySpan<byte> text)
+    {
+        _output.Append(text);
+        _output.Append("\r\n"u8);
+    }
+}
