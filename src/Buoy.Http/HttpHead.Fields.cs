@@ -79,7 +79,7 @@ public sealed unsafe partial class HttpHead
                 return Bad("malformed field name", i);
             }
 
-            if (Count == Fields.Length)
+            if (IsFull)
             {
                 return Bad("too many fields");
             }

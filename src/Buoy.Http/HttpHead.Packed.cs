@@ -69,9 +69,9 @@ public sealed unsafe partial class HttpHead
             var (name, value) = Length - at < PackedHead.RecordSize ? default
                 : PackedHead.LengthsOf(*(uint*)(data + at));
             at += PackedHead.RecordSize;
-            if (name == 0 || name + value > Length - at || Count == Fields.Length)
+            if (name == 0 || name + value > Length - at || IsFull)
             {
-                return Bad(Count == Fields.Length ? "too many fields" : "field too long");
+                return Bad(IsFull ? "too many fields" : "field too long");
             }
 
             ref var f = ref Fields[Count++];

@@ -53,7 +53,12 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
 
     private static readonly byte[] TokenTable = BuildTokenTable();
 
-    public HeaderField[] Fields { get; } = new HeaderField[fields];
+    public HeaderField[] Fields { get; } = new HeaderField[2 * fields];
+
+    /// <summary>Rules have added to the headers. <c>tune.http.maxhdr</c> counts only what was received.</summary>
+    public bool HasAddedFields { get; set; }
+
+    private bool IsFull => Count >= Fields.Length / 2 && (Count == Fields.Length || !(Trusted || HasAddedFields));
 
     public int Count { get; private set; }
 

@@ -72,7 +72,8 @@ public static unsafe class ConnectionFacts
             get
             {
                 nint certificate = SSL_get1_peer_certificate(tls.Pointer);
-                var facts = certificate == 0 ? null : TlsCertificate.FactsOf(certificate);
+                nint shown = certificate != 0 ? certificate : tls.RefusedCertificate;
+                var facts = shown == 0 ? null : TlsCertificate.FactsOf(shown);
                 OpenSsl.X509_free(certificate);
                 return facts;
             }

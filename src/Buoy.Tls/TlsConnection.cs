@@ -32,6 +32,9 @@ public sealed unsafe class TlsConnection : IDisposable
     /// <summary>What OpenSSL said of the last failure, as its number; 0 = nothing failed.</summary>
     public ulong Error { get; private set; }
 
+    /// <summary>For the error log. OpenSSL keeps only a certificate that it has accepted.</summary>
+    internal nint RefusedCertificate { get; private set; }
+
     /// <summary>The first error in the verification of the peer's certificate; 0 = none.</summary>
     public int CertificateError { get; private set; }
 
@@ -141,6 +144,12 @@ public sealed unsafe class TlsConnection : IDisposable
             told.Clear();
         }
 
+        if (notes->Refused != 0)
+        {
+            RefusedCertificate = notes->Refused;
+            notes->Refused = 0;
+        }
+
         if (notes->CertificateError != 0 || notes->AuthorityError != 0)
         {
             (CertificateError, AuthorityError, AuthorityDepth) =
@@ -204,6 +213,8 @@ public sealed unsafe class TlsConnection : IDisposable
         if (_ssl != 0)
         {
             OpenSsl.SSL_free(_ssl);
+            OpenSsl.X509_free(RefusedCertificate);
+            RefusedCertificate = 0;
             _ssl = 0;
         }
     }

@@ -121,6 +121,7 @@ public sealed unsafe class TlsEntrance(
         name = named ? name[..NameIn(new ReadOnlySpan<byte>(extension, (int)length), name)] : [];
         if (name.Length > 0 && (names.Find(name) ?? entrance.Make(name)) is { } found)
         {
+            found = names.ForEcdsa(found) is { } preferred && OffersEcdsa(ssl) ? preferred : found;
             if (found.Pointer != SSL_get_SSL_CTX(ssl))
             {
                 found.TakeOver(ssl, names.Default);
@@ -137,6 +138,23 @@ public sealed unsafe class TlsEntrance(
 
         *alert = UnrecognizedName;
         return HelloEnds;
+    }
+
+    private static bool OffersEcdsa(nint ssl)
+    {
+        const int SignatureAlgorithms = 13, Ecdsa = 3;
+        byte* list;
+        nuint length;
+        bool hasList = SSL_client_hello_get0_ext(ssl, SignatureAlgorithms, &list, &length) == 1;
+        for (nuint i = 3; hasList && i < length; i += 2)
+        {
+            if (list[i] == Ecdsa)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>

@@ -31,6 +31,11 @@ public sealed class TlsNames
         _wildBy = _wild.GetAlternateLookup<ReadOnlySpan<char>>();
     }
 
+    /// <summary>Where a name's ECDSA certificate has other options than its RSA one: the context with those.</summary>
+    private readonly Dictionary<TlsServerContext, TlsServerContext> _forEcdsa = [];
+
+    public TlsServerContext? ForEcdsa(TlsServerContext found) => _forEcdsa.GetValueOrDefault(found);
+
     /// <summary>For clients that name nobody, or nobody here. It may be without a certificate.</summary>
     public TlsServerContext Default { get; private set; } = null!;
 
@@ -90,10 +95,29 @@ public sealed class TlsNames
 
         TlsServerContext? Context(TlsServerSettings settings, List<CertificateUse> all)
         {
-            // The first of each kind of key, as far as they are used alike.
-            var certificates = all.Where(u => u.Settings == settings).Select(u => u.Certificate)
-                .DistinctBy(c => c.KeyKind).ToList();
-            string key = string.Join(' ', certificates.Select(Number));
+            // The first of each kind of key. A client must not escape verification by the kind that it asks for.
+            var kinds = all.Where(u => u.Settings == settings || (!Verifies(u.Settings) && !Verifies(settings)))
+                .DistinctBy(u => u.Certificate.KeyKind).ToList();
+            var certificates = kinds.ConvertAll(u => u.Certificate);
+            if (kinds.Count < 2 || kinds.Find(u => u.Certificate.KeyKind == "EC") is not { } ecdsa)
+            {
+                return Make(settings, certificates, "");
+            }
+
+            var other = kinds.First(u => u != ecdsa);
+            string pair = other.Settings == ecdsa.Settings ? "" : $"{made._forEcdsa.Count}:";
+            var usual = Make(EcdsaFirst(other.Settings), certificates, pair);
+            if (pair != "" && usual is not null && Make(EcdsaFirst(ecdsa.Settings), certificates, "") is { } preferred)
+            {
+                made._forEcdsa[usual] = preferred;
+            }
+
+            return usual;
+        }
+
+        TlsServerContext? Make(TlsServerSettings settings, List<TlsCertificate> certificates, string pair)
+        {
+            string key = pair + string.Join(' ', certificates.Select(Number));
             if (contexts.TryGetValue((settings, key), out var known))
             {
                 return known;
@@ -131,6 +155,17 @@ public sealed class TlsNames
 
         return null;
     }
+
+    private static bool Verifies(TlsServerSettings settings) => settings.Verification != ClientVerification.None;
+
+    /// <summary>
+    /// As in HAProxy, a client that can use ECDSA gets it, even if the list names RSA's ciphers first.
+    /// </summary>
+    private static TlsServerSettings EcdsaFirst(TlsServerSettings settings) =>
+        settings.Ciphers is not { } list || list.StartsWith("DEFAULT", StringComparison.Ordinal) ? settings : settings with
+        {
+            Ciphers = string.Join(':', list.Split(':').OrderBy(c => !c.StartsWith("ECDHE-ECDSA-", StringComparison.Ordinal))),
+        };
 
     private static string Number(TlsCertificate certificate) =>
         certificate.Pointer.ToString(CultureInfo.InvariantCulture);

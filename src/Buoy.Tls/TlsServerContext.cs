@@ -340,6 +340,13 @@ public sealed unsafe class TlsServerContext : SafeHandle
             notes->CertificateError = error;
         }
 
-        return ContextNotes.Of(ssl)->Ignores(error, depth) ? 1 : 0;
+        if (ContextNotes.Of(ssl)->Ignores(error, depth))
+        {
+            return 1;
+        }
+
+        nint refused = X509_STORE_CTX_get0_cert(verification);
+        notes->Refused = notes->Refused == 0 && X509_up_ref(refused) == 1 ? refused : notes->Refused;
+        return 0;
     }
 }

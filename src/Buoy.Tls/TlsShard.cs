@@ -57,6 +57,9 @@ public sealed unsafe class TlsShard : IDisposable
         public int AuthorityError;
         public int AuthorityDepth;
 
+        /// <summary>A reference to the peer's certificate, if its verification has failed.</summary>
+        public nint Refused;
+
         /// <summary>What is left of the connection's <see cref="LateMessages"/>.</summary>
         public int MessagesLeft;
     }

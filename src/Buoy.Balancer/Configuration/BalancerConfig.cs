@@ -70,6 +70,9 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
 
     public IReadOnlyList<IReadOnlyList<LogTargetConfig>> OtherLogs { get; init; } = [];
 
+    /// <summary>When the first file was opened, ms.</summary>
+    internal long LoadBegunAt { get; init; } = Linux.EventLoop.Now;
+
     internal IReadOnlyList<IExtension> Extensions { get; init; } = [];
 
     /// <summary>All servers of all proxies in order; <see cref="ServerConfig.Index"/> is the position here.</summary>
@@ -150,6 +153,17 @@ public sealed record GlobalConfig
 
     /// <summary>external-check: programs may be run as checks.</summary>
     public bool ExternalCheck { get; init; }
+
+    /// <summary><c>external-check preserve-env</c>.</summary>
+    public bool ChecksKeepEnvironment { get; init; }
+
+    /// <summary>Where the counters' first values are.</summary>
+    public string? StatsFile { get; init; }
+
+    /// <summary>Protocol errors after which an HTTP/2 connection is closed; 0 = no limit.</summary>
+    public int ClientGlitches { get; init; }
+
+    public int ServerGlitches { get; init; }
 
     /// <summary>insecure-fork-wanted.</summary>
     public bool InsecureForkWanted { get; init; }
@@ -372,6 +386,16 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     /// <summary>option checkcache.</summary>
     public bool CheckCache { get; init; }
 
+    /// <summary>Its name in a stats file.</summary>
+    public string? Guid { get; init; }
+
+    /// <summary><c>mode log</c>: its servers take log lines. In all else it is a TCP backend.</summary>
+    public bool IsForLogs { get; init; }
+
+    public bool DropsRequestTrailers { get; init; }
+
+    public bool DropsResponseTrailers { get; init; }
+
     /// <summary>dynamic-cookie-key; null = none.</summary>
     public string? DynamicCookieKey { get; init; }
 
@@ -446,10 +470,13 @@ public sealed record BalanceConfig(string Algorithm, string? Argument)
 
     /// <summary>hdr: only the main label of the domain.</summary>
     public bool DomainOnly { get; init; }
+
+    /// <summary><c>log-hash</c>: its converters make the key of a line.</summary>
+    internal SampleExpression? LogKey { get; init; }
 }
 
 /// <summary>Functions of hash-type.</summary>
-public enum HashFunction { Sdbm, Djb2, Crc32 }
+public enum HashFunction { Sdbm, Djb2, Crc32, None }
 
 /// <summary>hash-type METHOD FUNCTION MODIFIER.</summary>
 public sealed record HashTypeConfig(bool Consistent, HashFunction Function, bool Avalanche);
@@ -508,6 +535,9 @@ public sealed record BindConfig
     public int? Backlog { get; init; }
     public bool TcpFastOpen { get; init; }
     public bool DeferAccept { get; init; }
+
+    /// <summary>With its number among the addresses of its line, its name in a stats file.</summary>
+    public string? GuidPrefix { get; init; }
     public bool AcceptProxy { get; init; }
 
     /// <summary>accept-netscaler-cip: the magic number of its header; null = none is awaited.</summary>
@@ -659,6 +689,27 @@ public sealed record ServerConfig
 
     /// <summary>non-stick: stick tables do not remember it.</summary>
     public bool NonStick { get; init; }
+
+    /// <summary>Its name in a stats file.</summary>
+    public string? Guid { get; init; }
+
+    /// <summary>What places it on the ring of consistent hashing: id, addr or addr-port.</summary>
+    public string HashKey { get; init; } = "id";
+
+    /// <summary>Only requests with the same value share a connection.</summary>
+    internal SampleExpression? PoolName { get; init; }
+
+    /// <summary><c>set-proxy-v2-tlv-fmt</c>.</summary>
+    internal (byte Type, IFormatString Format)[] ProxyValues { get; init; } = [];
+
+    /// <summary>
+    /// In <c>mode log</c>: it takes datagrams; or else its framing, and the bytes that may wait for it.
+    /// </summary>
+    public bool TakesDatagrams { get; init; }
+
+    public bool CountsOctets { get; init; }
+
+    public int? LogBuffer { get; init; }
 
     /// <summary>tcp-ut, ms; null = the system's.</summary>
     public int? TcpUserTimeout { get; init; }

@@ -41,6 +41,7 @@ public sealed partial class ControlPlane : IDisposable
     private bool _stopping;
     private bool _changed;
     private bool _started;
+    private List<string> _statsProblems = [];
 
     /// <summary>Builds the runtime state; opens nothing.</summary>
     /// <param name="state">Configuration, counters and slots.</param>
@@ -54,7 +55,8 @@ public sealed partial class ControlPlane : IDisposable
         MaxConn = options.MaxConn;
         var g = state.Config.Global;
         string? host = g.LogSendHostname is { } h ? (h.Length > 0 ? h : HostName.Full) : null;
-        _logs = new LogSink(state.Config, new LogIdentity(g.LogTag ?? "haproxy", host, options.Pid));
+        _logs = new LogSink(state.Config, new LogIdentity(g.LogTag ?? "haproxy", host, options.Pid),
+            name => new LogBackend(state, name));
         state.Events = _logs.Event;
         foreach (var p in state.Config.Proxies)
         {
@@ -220,6 +222,7 @@ public sealed partial class ControlPlane : IDisposable
             Acme.Prepare();
         }
 
+        _statsProblems = State.Config.Global.StatsFile is { } path ? StatsFile.Load(State, path) : [];
         return [.. _logs.Open(), .. _cli.Bind(), .. _peers.Open(),
             .. Extensions.Select(e => e.Prepare(this)).OfType<string>()];
     }
@@ -234,6 +237,7 @@ public sealed partial class ControlPlane : IDisposable
     public void Start(IDataPlane dataPlane)
     {
         _dataPlane = dataPlane;
+        _statsProblems.ForEach(problem => State.Console?.Invoke(Severity.Warning, problem));
         (ConnectionRateLimit, SessionRateLimit) = (State.Config.Global.ConnectionRate, State.Config.Global.SessionRate);
         if (ConnectionRateLimit + SessionRateLimit > 0)
         {

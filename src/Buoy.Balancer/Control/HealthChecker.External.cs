@@ -21,7 +21,8 @@ public sealed partial class HealthChecker
     {
         var s = c.Server;
         var rules = s.Backend.Config.CheckRules;
-        string command = Find(rules.Command ?? "", rules.Path ?? "");
+        string command = Find(rules.Command ?? "", rules.Path
+            ?? (_config.Global.ChecksKeepEnvironment ? Environment.GetEnvironmentVariable("PATH") : null) ?? "");
         var bind = _config.Binds.FirstOrDefault(
             b => b.Proxy == s.Backend.Config.Index && (b.EndPoint ?? (object?)b.UnixPath) is not null);
         string proxyAddress = bind?.EndPoint?.Address.ToString() ?? bind?.UnixPath ?? "";
@@ -43,6 +44,13 @@ public sealed partial class HealthChecker
             FormattableString.Invariant($"HAPROXY_SERVER_CURCONN={Connections(s)}"), "HAPROXY_SERVER_SSL=0",
             $"HAPROXY_SERVER_PROTO={(s.Backend.Config.Mode == ProxyMode.Http ? "h1" : "tcp")}",
         ];
+        if (_config.Global.ChecksKeepEnvironment)
+        {
+            var inherited = Environment.GetEnvironmentVariables().Cast<System.Collections.DictionaryEntry>();
+            environment = [.. environment.Where(static v => v != "PATH=")
+                .UnionBy(inherited.Select(static v => $"{v.Key}={v.Value}"), static v => v.Split('=')[0])];
+        }
+
         try
         {
             c.Process = SpawnedProcess.Start(command, arguments, environment, 1, 2);

@@ -11,7 +11,9 @@ internal sealed class BodyFilters
     private BodyEncoder? _spareEncoder;
     private ChunkDecoder _chunks;
 
-    public bool IsEmpty => _count == 0 && Encoder is null;
+    public bool IsEmpty => _count == 0 && Encoder is null && !DropsTrailers;
+
+    public bool DropsTrailers { get; set; }
 
     public bool IsPaced { get; private set; }
 
@@ -69,7 +71,7 @@ internal sealed class BodyFilters
             _filters[i]!.Complete(trailers);
         }
 
-        return Encoder is null ? bytes : Encoder.End(last, trailers);
+        return Encoder is null ? bytes : Encoder.End(last, DropsTrailers ? default : trailers);
     }
 
     /// <summary>Asks the pacers for up to that many bytes, unless some are still granted. False: none yet.</summary>
@@ -104,6 +106,7 @@ internal sealed class BodyFilters
     public void Clear()
     {
         Array.Clear(_filters);
+        DropsTrailers = false;
         (_count, Encoder, IsPaced, Granted, RetryAt) = (0, null, false, 0, long.MaxValue);
         _chunks.Reset();
     }

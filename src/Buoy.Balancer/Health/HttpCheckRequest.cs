@@ -39,9 +39,9 @@ internal static class HttpCheckRequest
         }
 
         string? body = send.Body?.Evaluate(samples);
-        if (body is { Length: > 0 })
+        if (body is { Length: > 0 } || send.Method is "POST" or "PUT" or "PATCH")
         {
-            s.Append(CultureInfo.InvariantCulture, $"content-length: {body.Length}\r\n");
+            s.Append(CultureInfo.InvariantCulture, $"content-length: {body?.Length ?? 0}\r\n");
         }
 
         if (!connection && version == "HTTP/1.1")

@@ -47,6 +47,7 @@ internal sealed class BalancerProcess : IDisposable
     {
         (_state, _plane, _control, _messages) = (state, plane, control, messages);
         _notify = notify;
+        state.Warnings = () => messages.Warnings;
         state.StandsBy = Environment.GetEnvironmentVariable("BUOY_STANDBY") == "1";
 
         // Whoever reads the standard error slowly must hold up neither checks nor shards.

@@ -15,6 +15,8 @@ internal sealed class Messages(TextWriter output, bool quiet)
     /// <summary>The process that speaks: a worker speaks for its master until it runs.</summary>
     public int ProcessId { get; set; } = Environment.ProcessId;
 
+    public int Warnings { get; private set; }
+
     /// <summary>Were there warnings?</summary>
     public bool HasWarnings { get; private set; }
 
@@ -41,6 +43,7 @@ internal sealed class Messages(TextWriter output, bool quiet)
     public void Write(Severity severity, string text)
     {
         HasWarnings |= severity == Severity.Warning;
+        Warnings += severity == Severity.Warning ? 1 : 0;
         if (quiet)
         {
             return;
@@ -59,6 +62,7 @@ internal sealed class Messages(TextWriter output, bool quiet)
     /// <summary>A message of the running process, which is none of its start's.</summary>
     public void Tell(Severity severity, string text)
     {
+        Warnings += severity == Severity.Warning ? 1 : 0;
         if (!quiet)
         {
             output.WriteLine(new Diagnostic(severity, text).Format(ProcessId));

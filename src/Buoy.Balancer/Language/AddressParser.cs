@@ -63,6 +63,14 @@ internal static class AddressParser
                     return new("", null, 0, 0, "") { UnixPath = rest };
                 case "abns" or "stream+abns":
                     return new("", null, 0, 0, "") { UnixPath = "\0" + rest };
+                case "abnsz" when offsets:
+                    // The NUL at its end says that the name is not padded.
+                    return new("", null, 0, 0, "") { UnixPath = $"\0{rest}\0" };
+                case "mptcp" or "mptcp4" or "mptcp6":
+                    context.Ignored($"{prefix}@", "plain TCP is used");
+                    family = prefix[^1] == '4' ? AddressFamily.InterNetwork
+                        : prefix[^1] == '6' ? AddressFamily.InterNetworkV6 : family;
+                    break;
                 case "fd" when !descriptors:
                     throw new ConfigurationException($"a file descriptor is not acceptable here in '{text}'");
                 case "fd":
@@ -78,7 +86,7 @@ internal static class AddressParser
                         + $"{(prefix == "quic4" ? 2 : 10)} address '{text}'; QUIC is not compiled in if this is what "
                         + "you were "
                         + "looking for.");
-                case "abnsz" or "mptcp" or "mptcp4" or "mptcp6" or "rhttp" or "backend":
+                case "abnsz" or "rhttp" or "backend":
                     throw new ConfigurationException($"'{prefix}@' is not supported yet");
                 case "sockpair" when int.TryParse(rest, out int pair):
                     throw new ConfigurationException(OpenSocket(pair) < 0 ? "" : $"'{text}' is not supported yet");

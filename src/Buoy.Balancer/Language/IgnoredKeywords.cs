@@ -6,6 +6,9 @@ namespace Buoy.Balancer.Language;
 /// </summary>
 internal static class IgnoredKeywords
 {
+    private const string NoKtls = "TLS records are never made by the kernel";
+    private const string NoCongestion = "the kernel's congestion control applies";
+
     private const string NoNpn = "NPN is not negotiated; use 'alpn'";
 
     /// <summary>Options of the command line.</summary>
@@ -30,8 +33,16 @@ internal static class IgnoredKeywords
         ("tune.max-checks-per-thread", "the number of concurrent checks is not limited"),
         ("tune.vars.check-max-size tune.vars.global-max-size tune.vars.proc-max-size tune.vars.reqres-max-size "
             + "tune.vars.sess-max-size tune.vars.txn-max-size", "this limit on variables is not enforced"),
-        ("tune.h2.be.glitches-threshold tune.h2.fe.glitches-threshold tune.glitches.kill.cpu-usage",
-            "glitches are not counted"),
+        ("tune.glitches.kill.cpu-usage", "the glitch thresholds apply at any load"),
+        ("tune.h1.be.glitches-threshold tune.h1.fe.glitches-threshold", "glitches are counted in HTTP/2 only"),
+        ("cpu-affinity max-threads-per-group", "threads have no groups; use systemd's CPUAffinity="),
+        ("noktls", NoKtls),
+        ("shm-stats-file shm-stats-file-max-objects", "use 'stats-file' to keep counters across a reload"),
+        ("tune.bufsize.large", "'tune.bufsize' limits what rules see of a body"),
+        ("tune.cli.max-payload-size", "a command may have 4 MB"),
+        ("tune.ssl.keyupdate-rate-limit", "the built-in limit applies"),
+        ("tune.defaults.purge tune.streams-elasticity quick-exit", "it tunes HAProxy's use of memory"),
+        ("anonkey", "the runtime API does not anonymize its output"),
         ("tune.h2.fe.max-total-streams", "a connection is not closed after that many streams"),
         ("tune.h2.header-table-size tune.h2.max-frame-size tune.h2.be.initial-window-size "
             + "tune.h2.be.max-concurrent-streams tune.h2.be.rxbuf tune.h2.fe.rxbuf", "HTTP/2 keeps its default"),
@@ -41,17 +52,25 @@ internal static class IgnoredKeywords
             + "tune.sndbuf.backend tune.sndbuf.frontend", "the kernel's default applies"),
         ("tune.fail-alloc stress-level force-cfg-parser-pause", "it is for debugging HAProxy"));
 
+    public static IReadOnlyDictionary<string, string> Proxy { get; } = Table(
+        ("max-session-srv-conns", "'pool-max-conn' alone limits idle connections"));
+
     public static IReadOnlyDictionary<string, string> Options { get; } = Table(
+        ("use-small-buffers", "buffers are always sized by need"),
         ("independent-streams", "traffic in either direction restarts the timeouts"));
 
     public static IReadOnlyDictionary<string, string> Stats { get; } = Table(
         ("show-modules", "the page has no counters of modules"));
 
     public static IReadOnlyDictionary<string, string> Bind { get; } = Table(
-        ("idle-ping", "idle connections are not probed"), ("npn", NoNpn));
+        ("idle-ping", "idle connections are not probed"), ("cc", NoCongestion),
+        ("ktls", NoKtls),
+        ("npn", NoNpn));
 
     public static IReadOnlyDictionary<string, string> Server { get; } = Table(
-        ("idle-ping", "idle connections are not probed"), ("npn", NoNpn),
+        ("idle-ping", "idle connections are not probed"), ("cc", NoCongestion),
+        ("ktls", NoKtls),
+        ("npn", NoNpn),
         ("check-reuse-pool check-pool-conn-name", "each check opens a new connection"),
         ("strict-maxconn", "'maxconn' limits requests, and idle connections are not counted"));
 

@@ -31,7 +31,8 @@ public static class Keywords
 
     /// <summary>Keywords of the global section.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Global { get; } = Table(
-        "lua-load lua-load-per-thread lua-prepend-path tune.lua.forced-yield tune.lua.maxmem "
+        "stats-file tune.h2.fe.glitches-threshold tune.h2.be.glitches-threshold "
+        + "lua-load lua-load-per-thread lua-prepend-path tune.lua.forced-yield tune.lua.maxmem "
         + "tune.lua.service-timeout tune.lua.session-timeout tune.lua.task-timeout tune.lua.burst-timeout "
         + "tune.lua.bool-sample-conversion tune.lua.log.loggers tune.lua.log.stderr "
         + "max-spread-checks external-check server-state-file "
@@ -97,16 +98,15 @@ public static class Keywords
         + "ssl-engine ssl-propquery ssl-provider ssl-provider-path nbproc wurfl-cache-size "
         + "wurfl-data-file wurfl-information-list wurfl-information-list-separator 51degrees-use-performance-graph "
         + "51degrees-use-predictive-graph 51degrees-drift 51degrees-difference 51degrees-allow-unmatched "
-        + "wurfl-patch-file stats-file anonkey quick-exit "
-        + "cpu-affinity jwt.allow_none_alg jwt.decrypt_alg_list jwt.decrypt_enc_list max-threads-per-group noktls "
-        + "shm-stats-file shm-stats-file-max-objects ssl-passphrase-cmd tune.bufsize.large "
-        + "tune.cli.max-payload-size tune.defaults.purge tune.h1.be.glitches-threshold "
-        + "tune.h1.fe.glitches-threshold tune.ssl.keyupdate-rate-limit tune.streams-elasticity",
+        + "wurfl-patch-file "
+        + "jwt.allow_none_alg jwt.decrypt_alg_list jwt.decrypt_enc_list "
+        + "ssl-passphrase-cmd",
         IgnoredKeywords.Global.Keys);
 
     /// <summary>Keywords of defaults, frontend, backend and listen.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Proxy { get; } = Table(
-        "use-fcgi-app "
+        "guid "
+        + "use-fcgi-app "
         + "acl capture declare errorfiles errorloc errorloc302 errorloc303 http-after-response http-error "
         + "http-request http-response monitor monitor-uri redirect tcp-request tcp-response use_backend use-server "
         + "tcp-check http-check external-check server-template load-server-state-from-file server-state-file-name "
@@ -118,14 +118,16 @@ public static class Keywords
         + "transparent "
         + "ssl-f-use log-steps hash-preserve-affinity "
         + "max-keep-alive-queue clitcpka-cnt clitcpka-idle clitcpka-intvl srvtcpka-cnt srvtcpka-idle srvtcpka-intvl",
-        "bind-process guid "
+        "bind-process "
         + "quic-initial",
-        "appsession block clitimeout contimeout grace monitor-net srvtimeout max-session-srv-conns "
-        + "be-unpublished force-be-switch");
+        "appsession block clitimeout contimeout grace monitor-net srvtimeout "
+        + "be-unpublished force-be-switch",
+        IgnoredKeywords.Proxy.Keys);
 
     /// <summary>What may follow <c>option</c>.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Options { get; } = Table(
-        "ssl-hello-chk mysql-check pgsql-check redis-check smtpchk ldap-check spop-check external-check "
+        "http-drop-request-trailers http-drop-response-trailers "
+        + "ssl-hello-chk mysql-check pgsql-check redis-check smtpchk ldap-check spop-check external-check "
         + "httpslog forwarded accept-unsafe-violations-in-http-request accept-unsafe-violations-in-http-response "
         + "log-separate-errors abortonclose allbackups clitcpka srvtcpka tcpka dontlog-normal dontlognull logasap "
         + "log-health-checks splice-auto splice-request splice-response redispatch httplog tcplog httpchk "
@@ -136,26 +138,28 @@ public static class Keywords
         + "h1-case-adjust-bogus-client h1-case-adjust-bogus-server http-restrict-req-hdr-names "
         + "http-use-proxy-header contstats socket-stats disable-h2-upgrade",
         "tcp-smart-accept tcp-smart-connect",
-        "http-drop-request-trailers http-drop-response-trailers use-small-buffers",
+        "",
         IgnoredKeywords.Options.Keys);
 
     /// <summary>Options of a <c>bind</c> line.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Bind { get; } = Table(
-        "accept-proxy accept-netscaler-cip mss tcp-ut proto id namespace "
+        "guid-prefix "
+        + "accept-proxy accept-netscaler-cip mss tcp-ut proto id namespace "
         + "name interface v4v6 v6only transparent maxconn backlog tfo defer-accept mode user group uid gid "
         + "ssl alpn ca-file ca-ignore-err ca-verify-file ciphers ciphersuites crl-file crt crt-ignore-err crt-list "
         + "curves ecdhe force-sslv3 force-tlsv10 force-tlsv11 force-tlsv12 force-tlsv13 no-ca-names no-sslv3 "
         + "no-tls-tickets no-tlsv10 no-tlsv11 no-tlsv12 no-tlsv13 prefer-client-ciphers ssl-max-ver ssl-min-ver "
         + "strict-sni verify tls-ticket-keys ca-sign-file ca-sign-pass generate-certificates default-crt sigalgs "
         + "client-sigalgs no-alpn tls-tickets no-strict-sni",
-        "level expose-fd severity-output nice shards thread process allow-0rtt guid-prefix label",
+        "level expose-fd severity-output nice shards thread process allow-0rtt label",
         "quic-cc-algo quic-force-retry quic-socket "
-        + "nbconn cc ech ktls tcp-md5sig tcp-ss",
+        + "nbconn ech tcp-md5sig tcp-ss",
         IgnoredKeywords.Bind.Keys);
 
     /// <summary>Options of a <c>server</c> or <c>default-server</c> line.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Server { get; } = Table(
-        "agent-addr agent-check agent-inter agent-port agent-send no-agent-check check-send-proxy "
+        "hash-key log-bufsize pool-conn-name set-proxy-v2-tlv-fmt guid "
+        + "agent-addr agent-check agent-inter agent-port agent-send no-agent-check check-send-proxy "
         + "no-check-send-proxy track observe error-limit on-error resolve-net resolve-opts "
         + "no-send-proxy-v2-ssl no-send-proxy-v2-ssl-cn "
         + "send-proxy send-proxy-v2 send-proxy-v2-ssl send-proxy-v2-ssl-cn proxy-v2-options addr backup check "
@@ -169,16 +173,16 @@ public static class Keywords
         + "curves sigalgs client-sigalgs init-state "
         + "sni ssl no-ssl ssl-reuse no-ssl-reuse ssl-max-ver ssl-min-ver verify verifyhost "
         + "no-tls-tickets tls-tickets",
-        "allow-0rtt no-tfo tfo guid no-check-reuse-pool",
-        "hash-key log-bufsize pool-conn-name set-proxy-v2-tlv-fmt shard "
+        "allow-0rtt no-tfo tfo no-check-reuse-pool",
+        "shard "
         + "no-verifyhost "
-        + "cc check-sni-auto no-check-sni-auto healthcheck ktls quic-cc-algo renegotiate no-renegotiate sni-auto "
+        + "check-sni-auto no-check-sni-auto healthcheck quic-cc-algo renegotiate no-renegotiate sni-auto "
         + "no-sni-auto tcp-md5sig",
         IgnoredKeywords.Server.Keys);
 
     /// <summary>Options of a server line that take a value; the others of <see cref="Server"/> are switches.</summary>
     internal static IReadOnlySet<string> ServerWithValue { get; } = new HashSet<string>(
-        "check-pool-conn-name guid idle-ping max-reuse npn pool-low-conn pool-max-conn pool-purge-delay".Split(' '));
+        "cc check-pool-conn-name ktls idle-ping max-reuse npn pool-low-conn pool-max-conn pool-purge-delay".Split(' '));
 
     /// <summary>
     /// Options that a server may have that is added at run time (management manual 9.3 <c>add server</c>).
@@ -186,7 +190,7 @@ public static class Keywords
     internal static IReadOnlySet<string> DynamicServer { get; } = new HashSet<string>((
         "agent-addr agent-check agent-inter agent-port agent-send allow-0rtt alpn addr backup ca-file check check-alpn "
         + "check-proto check-send-proxy check-sni check-ssl check-via-socks4 ciphers ciphersuites crl-file crt curves "
-        + "sigalgs client-sigalgs guid cookie init-state "
+        + "sigalgs client-sigalgs guid cookie init-state hash-key "
         + "disabled "
         + "downinter enabled error-limit fall fastinter force-sslv3 force-tlsv10 force-tlsv11 force-tlsv12 "
         + "force-tlsv13 id "
@@ -199,7 +203,7 @@ public static class Keywords
 
     /// <summary>Accepted options of a bind line that take a value.</summary>
     internal static IReadOnlySet<string> BindWithValue { get; } = new HashSet<string>(
-        "guid-prefix idle-ping label level severity-output nice shards thread process".Split(' '));
+        "cc ktls idle-ping label level severity-output nice shards thread process".Split(' '));
 
     /// <summary>Keywords of a resolvers section.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Resolvers { get; } = Table(
@@ -217,8 +221,9 @@ public static class Keywords
 
     /// <summary>Algorithms of <c>balance</c>.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Balance { get; } = Table(
-        "roundrobin static-rr leastconn first source random hash uri url_param hdr rdp-cookie", "",
-        "log-hash sticky");
+        "log-hash sticky "
+        + "roundrobin static-rr leastconn first source random hash uri url_param hdr rdp-cookie", "",
+        "");
 
     /// <summary>All tables with their titles, in the order of the document.</summary>
     public static IReadOnlyList<(string Title, IReadOnlyDictionary<string, KeywordStatus> Table)> All { get; } =

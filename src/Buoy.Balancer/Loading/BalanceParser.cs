@@ -36,6 +36,7 @@ internal static class BalanceParser
         {
             "random" => Random(context, balance),
             "hash" => Hash(context, balance),
+            "log-hash" => LogHash(context, balance),
             "uri" => Uri(context, balance),
             "url_param" => UrlParameter(context, balance),
             "hdr" => Header(context, balance, a.EndsWith(')')),
@@ -43,6 +44,18 @@ internal static class BalanceParser
             _ => balance,
         };
         settings.Balance = parsed ?? settings.Balance;
+    }
+
+    private static BalanceConfig? LogHash(LoadingContext context, BalanceConfig balance)
+    {
+        var samples = new SampleContext { Patterns = context.Patterns, Place = context.Place };
+        if (SampleParser.Parse($"str(),{context[2]}", samples, out string error) is { } key && samples.Pending is [])
+        {
+            return balance with { LogKey = key };
+        }
+
+        context.Alert($"'balance log-hash' expects converters that need no table : {error}.");
+        return null;
     }
 
     public static void HashType(LoadingContext context, ProxySettings settings)
@@ -72,13 +85,10 @@ internal static class BalanceParser
 
         HashFunction? function = context[2] switch
         {
-            "sdbm" => HashFunction.Sdbm, "djb2" => HashFunction.Djb2, "crc32" => HashFunction.Crc32, _ => null,
+            "sdbm" => HashFunction.Sdbm, "djb2" => HashFunction.Djb2, "crc32" => HashFunction.Crc32,
+            "none" => HashFunction.None, _ => null,
         };
-        if (context[2] == "none")
-        {
-            context.NotSupported($"hash-type {context[1]} none");
-        }
-        else if (function is null)
+        if (function is null)
         {
             context.Alert("'hash-type' only supports 'sdbm', 'djb2', 'crc32', or 'wt6' hash functions.");
         }

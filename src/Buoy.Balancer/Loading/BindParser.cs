@@ -189,7 +189,6 @@ internal static class BindParser
                 throw new ConfigurationException($"{head} : 'id' : expects an integer argument");
             }
 
-
             int id =
                 Units.Atol(value, out string rest) is > 0 and <= int.MaxValue and var n && rest.Length == 0 ? (int)n
                 : throw new ConfigurationException(value.Length > 0 && char.IsAsciiDigit(value[0])
@@ -227,6 +226,8 @@ internal static class BindParser
                 return context.Time(value, out int patience, out _) == Units.TimeError.None
                     ? bind with { TcpUserTimeout = patience }
                     : throw new ConfigurationException($"{head} : 'tcp-ut' : expects a positive delay in milliseconds");
+            case "guid-prefix":
+                return bind with { GuidPrefix = value };
             case "proto" when value is "h1" or "h2" or "none":
                 return bind with { Protocol = value };
             case "proto":

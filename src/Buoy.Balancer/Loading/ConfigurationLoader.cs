@@ -2,6 +2,7 @@ using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Filters.Caching;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Loading.RuleParsers;
 using Buoy.Linux;
 
 namespace Buoy.Balancer.Loading;
@@ -16,6 +17,7 @@ public sealed class ConfigurationLoader
 
     private readonly LoadingContext _context;
     private readonly GlobalParser _global;
+    private readonly long _begunAt = EventLoop.Now;
     private readonly SectionDispatcher _sections;
 
     private ConfigurationLoader(LoadOptions options, VersionBlocks blocks)
@@ -38,6 +40,11 @@ public sealed class ConfigurationLoader
             new GlobalParser(_context, _context.FindUser, _context.FindGroup) { VariableNames = options.VariableNames };
         _sections = new SectionDispatcher(_context, _global);
         _context.GlobalLogs = _global.Logs;
+
+        // Earlier releases looked in the current directory, whatever default-path said.
+        _context.Patterns.Locate = path => _context.FilePath(ByteText.FromSystem(path)) is var based
+            && (based == path || !File.Exists(path) || NamedFiles.Exists(based)) ? based : path;
+        InternalSamples.AddTo(_context);
     }
 
     /// <summary>
@@ -88,6 +95,10 @@ public sealed class ConfigurationLoader
         ReleasedPatterns.Warn = text => context.Advise($"config : parsing [{context.Place}] : {text}");
         var result = loader.LoadAll(paths, options);
         ReleasedPatterns.Warn = null;
+
+        // These would keep all of the parser alive.
+        context.Patterns.Locate = static path => path;
+        InternalSamples.RemoveFrom(context);
         while (result.Config is null && undo.TryPop(out var variable))
         {
             options.Export?.Invoke(variable.Name, variable.Value);
@@ -200,7 +211,7 @@ public sealed class ConfigurationLoader
             Caches = caches, Peers = peers, Mailers = _sections.Mailers.ConvertAll(m => m.Build()),
             Programs = _sections.Programs.ConvertAll(p => p.Build()),
             LogProfiles = _context.LogProfiles,
-            OtherLogs = _context.OtherLogs,
+            OtherLogs = _context.OtherLogs, LoadBegunAt = _begunAt,
             Extensions = [.. _context.Extensions.SelectMany(static e => e.Parts)],
             AcmeSections = _sections.Acme.ConvertAll(a => a.Build()),
             Acme = _context.Ordered.ConvertAll(static o => o.Certificate),
@@ -208,6 +219,7 @@ public sealed class ConfigurationLoader
         if (config is not null)
         {
             LogProfileParser.Finish(_context, config);
+            LogBackendFinisher.Finish(_context, config);
             TlsParsers.StatusUpdateParser.Finish(_context, new(config.Global.Kept));
         }
 

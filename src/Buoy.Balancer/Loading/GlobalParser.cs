@@ -233,8 +233,23 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
             case "max-spread-checks":
                 MaxSpread(a);
                 break;
-            case "external-check" when a == "preserve-env":
-                context.NotSupported("external-check preserve-env");
+            case "stats-file" when context.Words.Count != 2:
+                context.Alert("'stats-file' expects one argument: a file path.");
+                break;
+            case "stats-file":
+                _global = _global with { StatsFile = ByteText.ToSystem(a) };
+                break;
+            case "tune.h2.fe.glitches-threshold" or "tune.h2.be.glitches-threshold" when !uint.TryParse(a, out _):
+                context.Ignored(k, $"it expects a number, but got '{a}'");
+                break;
+            case "tune.h2.fe.glitches-threshold":
+                _global = _global with { ClientGlitches = Units.Atoi(a) };
+                break;
+            case "tune.h2.be.glitches-threshold":
+                _global = _global with { ServerGlitches = Units.Atoi(a) };
+                break;
+            case "external-check" when context.Words is [_, "preserve-env"]:
+                _global = _global with { ExternalCheck = true, ChecksKeepEnvironment = true };
                 break;
             case "external-check" when context.AtMost(0):
                 _global = _global with { ExternalCheck = true };
@@ -500,7 +515,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 StatsSocket();
                 break;
             case "calculate-max-counters":
-                context.NotSupported($"stats {a}");
+                context.Ignored($"stats {a}", "maxima are always kept");
                 break;
             case "timeout":
                 var error = context.Time(context[2], out int ms, out string bad);

@@ -7,7 +7,7 @@ namespace Buoy.Balancer.Loading;
 internal sealed class HeaderCaseParser(LoadingContext context)
 {
     private readonly Dictionary<string, string> _names = new(StringComparer.Ordinal);
-    private string? _file;
+    private string? _file, _path;
 
     public void Name(string from, string to)
     {
@@ -30,7 +30,7 @@ internal sealed class HeaderCaseParser(LoadingContext context)
             return;
         }
 
-        _file = path;
+        (_file, _path) = (path, context.FilePath(path));
     }
 
     private string? Problem(string from, string to)
@@ -54,7 +54,8 @@ internal sealed class HeaderCaseParser(LoadingContext context)
         string[] lines;
         try
         {
-            lines = NamedFiles.ReadAllLines(context.FilePath(_file), System.Text.Encoding.Latin1);
+            lines = NamedFiles.ReadAllLines(
+                NamedFiles.Exists(_path!) ? _path! : context.FilePath(_file), System.Text.Encoding.Latin1);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -57,8 +57,17 @@ internal sealed class LogForwardParser(
                 break;
             case "backlog":
                 break;
-            case "option" when a is "assume-rfc6587-ntf" or "dont-parse-log" or "host":
-                context.NotSupported($"option {a}");
+            case "option" when a == "assume-rfc6587-ntf":
+                _section = _section with { ReadsLines = !context.Negated };
+                break;
+            case "option" when a == "dont-parse-log":
+                _section = _section with { KeepsText = !context.Negated };
+                break;
+            case "option" when context.Words is [_, "host", "keep" or "fill" or "replace" or "append"]:
+                _section = _section with { Host = context[2] };
+                break;
+            case "option" when a == "host":
+                context.Alert($"'option host' expects 'keep', 'fill', 'replace' or 'append' but got '{context[2]}'.");
                 break;
             case "timeout" when a != "client":
                 context.Alert($"unknown keyword 'timeout {a}' in log-forward section.");

@@ -75,9 +75,14 @@ internal sealed class ProxySettings
     /// <summary>dispatch; option transparent stands for any address.</summary>
     public ServerConfig? Dispatch { get; set; }
 
+    public string? Guid { get; set; }
+
+    public bool IsForLogs { get; set; }
+
     /// <summary>Traffic must be looked at whatever the rules are.</summary>
     public bool Inspected => IsFollowed || (Mode == ProxyMode.Http && (Forwarded is not null
-        || Compression is not null || HeaderNames != HeaderNamePolicy.Preserve || Switch("checkcache")));
+        || Compression is not null || HeaderNames != HeaderNamePolicy.Preserve || Switch("checkcache")
+            || Switch("http-drop-request-trailers") || Switch("http-drop-response-trailers")));
     public List<Loading.FilterLine> Filters { get; private set; } = [];
     public Loading.RuleParsers.RuleSettings Rules { get; private set; } = new();
     public ServerConfig DefaultServer { get; set; } = new()
@@ -96,6 +101,7 @@ internal sealed class ProxySettings
         copy.ErrorFiles = new(ErrorFiles);
         copy.Rules = Rules.Copy();
         copy.Filters = [];
+        copy.Guid = null;
         return copy;
     }
 
@@ -163,7 +169,8 @@ internal sealed class ProxyBuilder(string name, ProxyKind kind, SourcePlace plac
             SpliceResponse = s.Switch("splice-response"), SpliceAuto = s.Switch("splice-auto"),
             AbortOnClose = s.Switch("abortonclose"), AllBackups = s.Switch("allbackups"), ErrorFiles = s.ErrorFiles,
             Stats = s.Mode == ProxyMode.Http ? s.Stats : null, HttpConnection = s.HttpConnection,
-            HttpReuse = s.HttpReuse, Rules = s.Rules.Build(s.Inspected), Compression = s.Compression,
+            HttpReuse = s.HttpReuse, Rules = s.Rules.Build(s.Inspected || Servers.Exists(static v => v.ProxyValues.Length > 0)),
+ Compression = s.Compression,
             ForwardFor = s.Mode == ProxyMode.Http ? s.ForwardFor : null,
             OriginalTo = s.Mode == ProxyMode.Http ? s.OriginalTo : null,
             ForwardForExcept = s.ForwardFor?.Except, OriginalToExcept = s.OriginalTo?.Except,
@@ -178,6 +185,9 @@ internal sealed class ProxyBuilder(string name, ProxyKind kind, SourcePlace plac
             PersistRdpCookie = s.PersistRdpCookie,
             DispatchServer = dispatch, EmailAlert = s.EmailAlert,
             NoLinger = s.Switch("nolinger"), IgnoreProbes = s.Switch("http-ignore-probes"), SessionRate = s.SessionRate,
+            Guid = s.Guid, IsForLogs = s.IsForLogs,
+            DropsRequestTrailers = s.Switch("http-drop-request-trailers"),
+            DropsResponseTrailers = s.Switch("http-drop-response-trailers"),
         };
     }
 }

@@ -68,6 +68,10 @@ internal sealed class ProxyParser(
         {
             Directive(k, context[1]);
         }
+        else if (status == KeywordStatus.Warned)
+        {
+            IgnoredKeywords.Warn(context, IgnoredKeywords.Proxy, k);
+        }
         else if (status == KeywordStatus.Refused)
         {
             Refuse(k);
@@ -262,6 +266,9 @@ internal sealed class ProxyParser(
                 break;
             case "email-alert":
                 settings.EmailAlert = Mailers.MailersParser.Alert(context, settings.EmailAlert);
+                break;
+            case "guid":
+                settings.Guid = a;
                 break;
             case "compression":
                 Loading.FilterParser.Compression(context, proxy, settings);
@@ -464,18 +471,19 @@ internal sealed class ProxyParser(
 
     private void Mode(string a)
     {
+        settings.IsForLogs = a == "log";
         switch (a)
         {
             case "tcp" or "http":
                 settings.Mode = a == "tcp" ? ProxyMode.Tcp : ProxyMode.Http;
                 break;
-            case "spop" when proxy is { HasFrontend: true }:
+            case "spop" or "log" when proxy is { HasFrontend: true }:
                 context.Alert($"'mode {a}' is only allowed in a backend.");
                 break;
-            case "spop":
+            case "spop" or "log":
                 settings.Mode = ProxyMode.Tcp;
                 break;
-            case "log" or "haterm":
+            case "haterm":
                 context.NotSupported($"mode {a}");
                 break;
             case "health":

@@ -1,8 +1,12 @@
+using System.Globalization;
 using System.Net;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.CheckParsers;
+using Buoy.Balancer.Loading.RuleParsers;
+using Buoy.Balancer.Logging;
 
 namespace Buoy.Balancer.Loading;
 
@@ -92,6 +96,11 @@ internal static class ServerParser
     private static ServerConfig Address(LoadingContext context, ProxyBuilder proxy, ServerConfig defaults)
     {
         string text = context[2];
+        if (proxy.Settings.IsForLogs && text.Split('@', 2) is [("udp" or "udp4" or "udp6" or "uxdg") and var kind, var to])
+        {
+            (text, defaults) = (kind == "uxdg" ? $"unix@{to}" : $"tcp{kind[3..]}@{to}", defaults with { TakesDatagrams = true });
+        }
+
         var a = AddressParser.Parse(
             context, text, range: false, names: true, portNeeded: false, descriptors: false, offsets: true);
         if (a.UnixPath is { } path)
@@ -205,6 +214,19 @@ internal static class ServerParser
                 return weight is >= 0 and <= MaxWeight ? server with { Weight = (int)weight }
                     : throw new ConfigurationException($"weight of server {server.Name} is not within 0 and 256"
                         + $" ({weight})..");
+            case "guid":
+                return server with { Guid = a };
+            case "hash-key":
+                return a is "id" or "addr" or "addr-port" ? server with { HashKey = a }
+                    : throw new ConfigurationException($"'hash-key' expects 'id', 'addr' or 'addr-port' but got '{a}'.");
+            case "log-bufsize":
+                return Units.Size(a) is > 0 and <= int.MaxValue and var size ? server with { LogBuffer = (int)size }
+                    : throw new ConfigurationException($"'log-bufsize' expects a size but got '{a}'.");
+            case "pool-conn-name":
+                return SampleParser.Parse(a, Samples(context, proxy, o), out string error) is { } name
+                    ? server with { PoolName = name } : throw new ConfigurationException($"'{o}' : {error}.");
+            case var _ when o.StartsWith("set-proxy-v2-tlv-fmt", StringComparison.Ordinal):
+                return WithProxyValue(Samples(context, proxy, o), server, o, a);
             case "proxy-v2-options":
                 return server with
                 {
@@ -299,8 +321,7 @@ internal static class ServerParser
                 return a is "auto" or "h1" or "h2" ? server with { WebSockets = a }
                     : throw new ConfigurationException("'ws' has to be 'auto', 'h1' or 'h2'.");
             case "log-proto":
-                // It counts for servers of rings.
-                return a is "legacy" or "octet-count" ? server
+                return a is "legacy" or "octet-count" ? server with { CountsOctets = a != "legacy" }
                     : throw new ConfigurationException(
                         $"'log-proto' expects one of 'legacy' or 'octet-count' but got '{a}'.");
             case "on-marked-down":
@@ -313,6 +334,23 @@ internal static class ServerParser
             default:
                 return server with { Id = Id(proxy!, a), ForcedId = true };
         }
+    }
+
+    private static SampleContext Samples(LoadingContext context, ProxyBuilder? proxy, string what) =>
+        new RuleSection(context, proxy, proxy?.Settings ?? new(), false).Samples(SamplePlaces.ServerSource, what);
+
+    private static ServerConfig WithProxyValue(SampleContext samples, ServerConfig server, string option, string text)
+    {
+        string id = option.Split('(', ')') is [_, var inside, ""] ? inside : "";
+        bool hex = id.StartsWith("0x", StringComparison.OrdinalIgnoreCase);
+        if (!byte.TryParse(id.AsSpan(hex ? 2 : 0), hex ? NumberStyles.HexNumber : NumberStyles.None, null, out byte type))
+        {
+            throw new ConfigurationException($"'{option}' expects a type from 0 to 255 in parentheses.");
+        }
+
+        var format = LogFormat.Parse(text, http: true, samples, out string error)
+            ?? throw new ConfigurationException($"'{option}' : {error}.");
+        return server with { ProxyValues = [.. server.ProxyValues, (type, format)] };
     }
 
     private static InitialState InitialStateOf(string a) => a switch

@@ -69,7 +69,8 @@ internal sealed unsafe partial class LogFormat : IFormatString
         {
             LogJson.Write(ref into, _samples[p.Sample], scope, p.Label.Type);
         }
-        else if (scope is not null && _samples[p.Sample].Evaluate(scope, SampleType.Str, out var sample))
+        else if (scope is not null && _samples[p.Sample].Evaluate(scope, SampleType.Str, out var sample)
+            && (sample.Length > 0 || ((p.Flags | all) & LogFlags.Quote) != 0))
         {
             into.AddValue(p.Flags | all, sample.Bytes[..Math.Min(sample.Length, LongestSample)]);
         }

@@ -1,5 +1,7 @@
+using System.Net;
 using System.Net.Sockets;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Language;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Logging;
@@ -120,13 +122,27 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
         {
             try
             {
-                sink(section, SyslogMessage.Parse(buffer.AsSpan(0, socket.Receive(buffer))));
+                var sender = sections[section].Host == "keep" ? null : socket.LocalEndPoint;
+                int length = sender is null ? socket.Receive(buffer) : socket.ReceiveFrom(buffer, ref sender);
+                Pass(section, buffer.AsSpan(0, length), sender);
             }
             catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused)
             {
                 // An answer to something sent before; it says nothing of what is received.
             }
         }
+    }
+
+    private void Pass(int section, ReadOnlySpan<byte> bytes, System.Net.EndPoint? sender)
+    {
+        var message = !sections[section].KeepsText ? SyslogMessage.Parse(bytes)
+            : new(-1, false, null, null, null, null, null, null, ByteText.Of(bytes).TrimEnd('\n'));
+        sink(section, (sections[section].Host, message.Host, (sender as IPEndPoint)?.Address) switch
+        {
+            ("keep", _, _) or (_, _, null) or ("fill", not null, _) => message,
+            ("append", { } host, var address) => message with { Host = $"{host},{address}" },
+            (_, _, var address) => message with { Host = address.ToString() },
+        });
     }
 
     private void Accept(Socket listener, int section, LinkTls? tls)
@@ -213,14 +229,15 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
 
             have += n;
             int used = 0;
-            while (Next(buffer.AsSpan(used, have - used), out int start, out int length, out int next))
+            while (Next(buffer.AsSpan(used, have - used), out int start, out int length, out int next,
+                sections[section].ReadsLines))
             {
                 if (next < 0)
                 {
                     return; // neither framing: nothing behind it can be trusted
                 }
 
-                sink(section, SyslogMessage.Parse(buffer.AsSpan(used + start, length)));
+                Pass(section, buffer.AsSpan(used + start, length), socket.RemoteEndPoint);
                 used += next;
             }
 
@@ -232,7 +249,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
     /// <summary>
     /// Finds the next complete message; <paramref name="next"/> is -1 where the stream is not understood.
     /// </summary>
-    internal static bool Next(ReadOnlySpan<byte> data, out int start, out int length, out int next)
+    internal static bool Next(ReadOnlySpan<byte> data, out int start, out int length, out int next, bool lines = false)
     {
         (start, length, next) = (0, 0, 0);
         if (data.IsEmpty)
@@ -240,7 +257,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
             return false;
         }
 
-        if (data[0] == '<')
+        if (lines || data[0] == '<')
         {
             length = data.IndexOf((byte)'\n');
             next = length + 1;

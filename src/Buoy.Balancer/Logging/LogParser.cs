@@ -111,7 +111,7 @@ internal static class LogParser
             return text;
         }
 
-        if (text.StartsWith("ring@", StringComparison.Ordinal))
+        if (text.Split('@') is ["ring" or "backend", _, ..])
         {
             return text;
         }

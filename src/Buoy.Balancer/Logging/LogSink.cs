@@ -33,7 +33,7 @@ public sealed class LogSink : ILogSink, IDisposable
     private bool _closed;
 
     /// <summary>Prepares the targets of a configuration; equal targets share one socket.</summary>
-    internal LogSink(ILoggingConfig config, LogIdentity identity)
+    internal LogSink(ILoggingConfig config, LogIdentity identity, Func<string, ILogBackend>? backends = null)
     {
         _config = config;
         var known = new Dictionary<LogTargetConfig, LogTarget>();
@@ -62,18 +62,36 @@ public sealed class LogSink : ILogSink, IDisposable
             }
 
             return address.StartsWith("ring@", StringComparison.Ordinal)
-                ? _rings.GetValueOrDefault(address[5..]) : null;
+                ? _rings.GetValueOrDefault(address[5..])
+                : _hidden.GetValueOrDefault(address);
         }
 
         LogDescriptor? Descriptor(string address) => LogTarget.DescriptorOf(address) is not (>= 0 and var fd) ? null
             : _descriptors.GetValueOrDefault(fd) ?? (_descriptors[fd] = new(fd));
 
-        LogTarget[] Of(IEnumerable<LogTargetConfig> lines) => [.. lines.Select(l =>
+        LogTarget[] Of(IEnumerable<LogTargetConfig> lines) => [.. lines.Select(One)];
+
+        LogTarget One(LogTargetConfig l)
         {
             var key = l with { Place = default };
-            return known.TryGetValue(key, out var t) ? t : known[key] =
-                new LogTarget(l, identity, Ring(l.Address), Descriptor(l.Address)) { Index = known.Count };
-        })];
+            return known.TryGetValue(key, out var t) ? t
+                : known[key] = new LogTarget(l, identity, Ring(l.Address), Descriptor(l.Address))
+                {
+                    Balanced = l.Backend is { } name ? Members(l, backends!(name)) : null,
+                    Index = known.Count,
+                };
+        }
+
+        (ILogBackend, LogTarget[]) Members(LogTargetConfig l, ILogBackend backend)
+        {
+            foreach (var ring in backend.Servers.Select(static s => s.Ring).OfType<RingConfig>())
+            {
+                _ = _hidden.TryAdd(ring.Name, new LogRing(ring));
+            }
+
+            return (backend, Of(backend.Servers.Select(s => l with { Address = s.Ring?.Name ?? s.Address })));
+        }
+
         _routes = [new(null, Of(config.GlobalLogs)), .. config.Sections.Select(p => new LogRoute(p, Of(p.Logs))),
             .. config.OtherLogs.Select(lines => new LogRoute(null, Of(lines)))];
         _context = new LogContext(config, HostName.Full, identity.Pid);

@@ -56,12 +56,28 @@ internal sealed class LogTarget(
         _ => null,
     };
 
+    /// <summary>A backend, with a target for each of its servers.</summary>
+    public (ILogBackend Backend, LogTarget[] Members)? Balanced { get; init; }
+
+    /// <summary>Where that line goes. Null if it is dropped, since no server is up.</summary>
+    public LogTarget? For(ReadOnlySpan<byte> line)
+    {
+        if (Balanced is not var (backend, members))
+        {
+            return this;
+        }
+
+        int chosen = backend.Choose(line);
+        Interlocked.Add(ref _dropped, chosen < 0 ? 1 : 0);
+        return chosen < 0 ? null : members[chosen];
+    }
+
     /// <summary>Opens the target. Null, or why it will never work; one that is merely not there is tried again
     /// later.</summary>
     public string? Connect()
     {
         string a = config.Address;
-        if (ring is not null || a.StartsWith("ring@", StringComparison.Ordinal))
+        if (ring is not null || Balanced is not null || a.StartsWith("ring@", StringComparison.Ordinal))
         {
             return null; // a ring nobody declared takes nothing, as in the original
         }

@@ -19,6 +19,9 @@ public sealed record LogTargetConfig(
     /// <summary>The name of its log-profile; null = none.</summary>
     public string? Profile { get; init; }
 
+    /// <summary>The name behind <c>backend@</c>; null for other targets.</summary>
+    public string? Backend => Address.Split('@', 2) is ["backend", var name] ? name : null;
+
     /// <summary><c>sample</c>; null = every message.</summary>
     public Logging.LogSampling? Sampling { get; init; }
 }

@@ -71,7 +71,7 @@ internal sealed class LogWriter(
             {
                 int level = Math.Max(message.Level, t.Config.MinLevel);
                 byte[] line = ByteText.Bytes(message.Write(t.Format, t.Config.Facility, level, DateTimeOffset.UtcNow));
-                Send(t, t.Finish(line, line.Length - 1));
+                Send(t.Balanced is null ? t : t.For(ByteText.Bytes(message.Text)), line, line.Length - 1);
             }
         }
     }
@@ -125,17 +125,17 @@ internal sealed class LogWriter(
                 ref line, level, at, (profile is null ? null : config.TagOf(profile)) ?? route.Section?.LogTag,
                 own?.Structured is null ? data : Format(own.Structured, log, number, OwnData));
             line.Add(body);
-            Send(t, t.Finish(Line, line.Length));
+            Send(t.For(body), Line, line.Length);
         }
     }
 
-    private void Send(LogTarget target, ReadOnlySpan<byte> line)
+    private void Send(LogTarget? target, Span<byte> line, int length)
     {
         const int WaitMs = 5, PauseMs = 1000;
         long now = DataSyscalls.MonotonicMs();
-        if (!_closed)
+        if (!_closed && target is not null)
         {
-            batches.Add(target, line, now);
+            batches.Add(target, target.Finish(line, length), now);
         }
 
         // A shard's batch may have filled the socket for a moment, and "server is DOWN" must not be lost to that.

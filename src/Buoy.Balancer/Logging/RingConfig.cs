@@ -51,6 +51,15 @@ public sealed record LogForwardConfig
 
     public int MaxConn { get; init; } = 10;
 
+    /// <summary><c>option dont-parse-log</c>.</summary>
+    public bool KeepsText { get; init; }
+
+    /// <summary><c>option assume-rfc6587-ntf</c>: each line is a message, whatever it begins with.</summary>
+    public bool ReadsLines { get; init; }
+
+    /// <summary><c>option host</c>: keep, fill, replace or append.</summary>
+    public string Host { get; init; } = "keep";
+
     public SourcePlace Place { get; init; }
 }
 

@@ -53,6 +53,7 @@ internal static class MetricTable
         current_tasks|g|Tasks|Tasks, whether they run or wait
         current_run_queue|g|Run_queue|Tasks that are ready to run
         idle_time_percent|g|Idle_pct|Share of time without work, in percent
+        node|g|node|Always 1; the label has the node's name
         stopping|g|Stopping|1 during a soft stop, else 0
         jobs|g|Jobs|Open client connections and listeners
         unstoppable_jobs|g|Unstoppable Jobs|Jobs that a soft stop does not wait for
@@ -71,6 +72,7 @@ internal static class MetricTable
         pool_allocated_bytes|g|PoolAlloc_bytes|Bytes that buffer pools hold
         pool_used_bytes|g|PoolUsed_bytes|Bytes of buffer pools that are in use
         start_time_seconds|g|Start_time_sec|When the process started, as Unix time
+        total_warnings|c|TotalWarnings|Warnings that the process has printed
         """;
 
     /// <summary>The metrics of frontends, backends and servers; which of them a scope has is told below.</summary>
@@ -146,13 +148,20 @@ internal static class MetricTable
         safe_idle_connections_current|g|safe_conn_cur|Pooled connections that have been reused before
         used_connections_current|g|used_conn_cur|Connections that carry a request now
         need_connections_current|g|need_conn_est|Connections that the recent load calls for
+        current_session_rate|g|rate|Sessions begun in the past second
+        active|g|act|1 for a server that is no backup, else 0
+        backup|g|bck|1 for a backup server, else 0
+        agent_status|g|!agent_status|1 for the result of the latest agent check, 0 for the others
+        agent_code|g|?agent_code|Status code of the latest agent check
+        agent_duration_seconds|g|?/agent_duration|Time that the latest agent check took
         """;
 
     /// <summary>Scope frontend: names in the order in which they are told.</summary>
     public const string Frontend =
         """
         current_sessions max_sessions limit_sessions sessions_total bytes_in_total bytes_out_total
-        requests_denied_total responses_denied_total request_errors_total status limit_session_rate max_session_rate
+        requests_denied_total responses_denied_total request_errors_total status
+        current_session_rate limit_session_rate max_session_rate
         http_responses_total http_requests_rate_max http_requests_total http_comp_bytes_in_total
         http_comp_bytes_out_total http_comp_bytes_bypassed_total http_comp_responses_total connections_rate_max
         connections_total intercepted_requests_total denied_connections_total denied_sessions_total
@@ -163,7 +172,8 @@ internal static class MetricTable
     public const string Listener =
         """
         current_sessions max_sessions limit_sessions sessions_total bytes_in_total bytes_out_total
-        requests_denied_total responses_denied_total request_errors_total status denied_connections_total
+        requests_denied_total responses_denied_total request_errors_total status
+        connections_total denied_connections_total
         denied_sessions_total failed_header_rewriting_total internal_errors_total
         """;
 
@@ -173,7 +183,8 @@ internal static class MetricTable
         current_queue max_queue current_sessions max_sessions limit_sessions sessions_total bytes_in_total
         bytes_out_total requests_denied_total responses_denied_total connection_errors_total response_errors_total
         retry_warnings_total redispatch_warnings_total status weight active_servers backup_servers
-        check_up_down_total check_last_change_seconds downtime_seconds_total loadbalanced_total max_session_rate
+        check_up_down_total check_last_change_seconds downtime_seconds_total loadbalanced_total
+        current_session_rate max_session_rate
         http_responses_total http_requests_total client_aborts_total server_aborts_total http_comp_bytes_in_total
         http_comp_bytes_out_total http_comp_bytes_bypassed_total http_comp_responses_total last_session_seconds
         queue_time_average_seconds connect_time_average_seconds response_time_average_seconds
@@ -188,11 +199,14 @@ internal static class MetricTable
         """
         current_queue max_queue current_sessions max_sessions limit_sessions sessions_total bytes_in_total
         bytes_out_total responses_denied_total connection_errors_total response_errors_total retry_warnings_total
-        redispatch_warnings_total status weight check_failures_total check_up_down_total check_last_change_seconds
-        downtime_seconds_total queue_limit current_throttle loadbalanced_total max_session_rate check_status
-        check_code check_duration_seconds http_responses_total client_aborts_total server_aborts_total
-        last_session_seconds queue_time_average_seconds connect_time_average_seconds response_time_average_seconds
-        total_time_average_seconds failed_header_rewriting_total connection_attempts_total connection_reuses_total
+        redispatch_warnings_total status weight
+        active backup check_failures_total check_up_down_total check_last_change_seconds
+        downtime_seconds_total queue_limit current_throttle loadbalanced_total
+        current_session_rate max_session_rate check_status
+        check_code check_duration_seconds http_responses_total
+        http_requests_total client_aborts_total server_aborts_total last_session_seconds queue_time_average_seconds
+        connect_time_average_seconds response_time_average_seconds total_time_average_seconds
+        agent_status agent_code agent_duration_seconds failed_header_rewriting_total connection_attempts_total connection_reuses_total
         idle_connections_current idle_connections_limit max_queue_time_seconds max_connect_time_seconds
         max_response_time_seconds max_total_time_seconds internal_errors_total unsafe_idle_connections_current
         safe_idle_connections_current used_connections_current need_connections_current uweight

@@ -56,7 +56,8 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         Server = 8,
         StickTable = 16,
         Listener = 32,
-        OfTheOriginal = 63,
+        Resolver = 128,
+        OfTheOriginal = 63 | Resolver,
         Own = 64,
     }
 
@@ -73,6 +74,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
                 .. scope switch { "process" => (string[])[], "server" or "listener" => ["proxy", scope],
                     _ => ["proxy"] },
                 .. Source switch { "code" => (string[])["code"], "Build info" => ["version"],
+                    "node" => ["node"],
                     _ => Sign == '!' ? ["state"] : [] },
             ];
             Metric = new Metric(
@@ -128,6 +130,11 @@ internal sealed class PrometheusExporter(ControlPlane plane)
                 servers);
         }
 
+        if ((scopes & Scopes.Resolver) != 0)
+        {
+            WriteResolvers(to);
+        }
+
         if ((scopes & Scopes.StickTable) != 0)
         {
             WriteTables(to, plane.State.Tables);
@@ -139,6 +146,23 @@ internal sealed class PrometheusExporter(ControlPlane plane)
         }
 
         return to.ToString();
+    }
+
+    private void WriteResolvers(MetricText to)
+    {
+        var values = from section in plane.Resolvers.Sections
+                     from server in section.NameServers
+                     from counter in server.Counters.All()
+                     group (Section: section.Config.Name, Server: server.Name, counter.Value) by counter.Name;
+        foreach (var counter in values)
+        {
+            var metric = new Metric($"haproxy_resolver_{(counter.Key == "snd_error" ? "send_error" : counter.Key)}",
+                MetricKind.Gauge, $"The counter {counter.Key} of show resolvers", "resolver", "nameserver");
+            foreach (var (section, server, value) in counter)
+            {
+                to.Add(metric, value, section, server);
+            }
+        }
     }
 
     /// <summary>Size and use of all stick tables.</summary>
@@ -188,6 +212,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
                 "sticktable" => Scopes.StickTable,
                 "listener" => Scopes.Listener,
                 "buoy" => Scopes.Own,
+                "resolver" => Scopes.Resolver,
                 _ => null,
             };
             if (one is null)
@@ -268,6 +293,7 @@ internal sealed class PrometheusExporter(ControlPlane plane)
     /// <summary>Is there a line of the metric for this row?</summary>
     private static bool Concerns(Exported m, StatRow r) =>
         m.Sign == '^' || m.Source == "code" ? r.Proxy.Mode == ProxyMode.Http
+        : m.Source.StartsWith("agent_", StringComparison.Ordinal) ? r["agent_status"] is not null
         : m.Sign == '?' || (m.Source == "check_status" && r.Type == StatObject.Server)
             ? r.Checked : true;
 
@@ -286,8 +312,8 @@ internal sealed class PrometheusExporter(ControlPlane plane)
                         : r.Type == StatObject.Listener ? ListenerStates : ProxyStates,
                     state => StateOf(r) == state ? 1 : 0);
                 break;
-            case "check_status":
-                Write(CheckStates, state => CheckOf(r) == state ? 1 : 0);
+            case "check_status" or "agent_status":
+                Write(CheckStates, state => r[m.Source]?.TrimStart('*', ' ') == state ? 1 : 0);
                 break;
             case "agg_status":
                 Write(ServerStates, state => all[r.Proxy.Index].Count(x => StateOf(x) == state));

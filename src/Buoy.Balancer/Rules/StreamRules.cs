@@ -255,6 +255,11 @@ internal sealed class StreamRules : IDisposable
     /// <summary>disable-l7-retry.</summary>
     public bool NoReplay { get; set; }
 
+    /// <summary>set-bc-mark and set-bc-tos.</summary>
+    public uint? ServerMark { get; set; }
+
+    public byte? ServerTos { get; set; }
+
     /// <summary>
     /// The place in a queue: lower classes first, and in a class who came first, later by the offset (ms).
     /// </summary>
@@ -305,6 +310,7 @@ internal sealed class StreamRules : IDisposable
         RequestCookie?.Clear();
         ResponseCookie?.Clear();
         HeldToTheEnd = false;
+        (ServerMark, ServerTos) = (null, null);
         Compression = CompressionAlgorithm.None;
         CompressionOf = null;
         CacheRequest = null;

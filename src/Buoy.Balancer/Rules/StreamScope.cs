@@ -19,8 +19,8 @@ internal sealed class StreamScope : SampleScope, ILoggedScope
     /// <summary>How far the stream has come; null where there is none.</summary>
     public Func<SessionLog>? Progress { get; set; }
 
-    /// <summary>Its number in the client's connection, how many that has, and how many it may have.</summary>
-    public Func<(int Id, int Open, int Most)>? Multiplexed { get; set; }
+    /// <summary>On the server's connection if asked so, else on the client's.</summary>
+    public Func<bool, StreamPosition?>? Multiplexed { get; set; }
 
     /// <summary>What the connection and its stream track; null where there are no streams.</summary>
     public TrackedCounters? SessionCounters { get; set; }
@@ -34,6 +34,11 @@ internal sealed class StreamScope : SampleScope, ILoggedScope
     /// <summary>Why the client's connection failed.</summary>
     public ConnectionError ClientError { get; set; }
 }
+
+/// <summary>
+/// A stream's number; how many its connection has, and may have; the peer's protocol errors in HTTP/2.
+/// </summary>
+internal readonly record struct StreamPosition(int Id, int Open, int Most, int? Glitches);
 
 /// <summary>The stream of a scope, for fetches: they are given any scope, and most have one.</summary>
 internal static class ScopeOfStream

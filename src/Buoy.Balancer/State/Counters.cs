@@ -92,6 +92,9 @@ public enum Counter
     /// <summary>Rules whose change of a head did not fit.</summary>
     FailedRewrites,
 
+    /// <summary>A listener of the frontend was paused because of the global maxconn.</summary>
+    MaxConnReached,
+
     /// <summary>Not a counter: all stand before it.</summary>
     End,
 

@@ -37,6 +37,9 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
     /// </summary>
     internal Action<string, string, bool, Action<System.Net.IPAddress?>>? Resolve { get; set; }
 
+    /// <summary>How many warnings the process has printed.</summary>
+    public Func<int> Warnings { get; set; } = static () => 0;
+
     /// <summary>What the process said while it started.</summary>
     public Func<string> StartupLogs { get; init; } = () => "";
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Control;
 using Buoy.Balancer.State;
 using Buoy.Linux;
@@ -14,6 +15,7 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
     private readonly FrequencyCounter _handshakes = new(), _agreements = new();
     private readonly FrequencyCounter _compressedIn = new(), _compressedOut = new(), _processor = new();
     private readonly long _begun = EventLoop.Now;
+    private readonly long _bootMs = EventLoop.Now - state.Config.LoadBegunAt;
     private readonly long _startTime = DateTimeOffset.UtcNow.ToUnixTimeSeconds();
 
     /// <summary>What lies outside: asked on every print.</summary>
@@ -177,6 +179,17 @@ public sealed class ProcessInfo(BalancerState state, ControlOptions options, str
         Number(69, "PoolUsed_bytes", "MGP", heap, "Managed memory in use", "u64");
         Number(70, "Start_time_sec", "MDP", _startTime, "Unix time of the start");
         Text(71, "Tainted", "SGP", "0", "Experimental features in use");
+        Number(72, "TotalWarnings", "MCP", state.Warnings(), "Warnings since the start");
+        Number(73, "MaxconnReached", "MCP", Sum(Counter.MaxConnReached), "Times that the global maxconn was reached");
+        Number(74, "BootTime_ms", "MDP", _bootMs, "Time that the start took");
+        Absent("MGP", 75, "Niced_tasks");
+        Number(76, "CurrStreams", "MGP", state.Config.Proxies.Sum(
+            p => state.Counters.Sum(state.Counters.Backend(p.Index), Counter.SessionsCurrent)),
+            "Requests and TCP sessions that are in a backend now", "u64");
+        Number(77, "CumStreams", "MGP", at.ControlSessions + state.Config.Proxies.Sum(p => state.Counters.Sum(
+            state.Counters.Frontend(p.Index), p.Mode == ProxyMode.Http ? Counter.Requests : Counter.SessionsTotal)),
+            "Requests and TCP sessions since the start", "u64");
+        Absent("MGP", 78, "BlockedTrafficWarnings");
         return list;
     }
 

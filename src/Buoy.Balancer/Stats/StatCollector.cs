@@ -36,7 +36,7 @@ public sealed class StatRow(StatObject type, ProxyConfig proxy, int id)
     public void Set(string name, long value) => this[name] = value.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Sets the modules' columns to 0.</summary>
-    public void ZeroModules() => _values.AsSpan(StatFields.FirstOfModules).Fill("0");
+    public void ZeroModules() => _values.AsSpan(StatFields.FirstOfModules..StatFields.Position["srid"]).Fill("0");
 
     /// <summary>A server with health checks.</summary>
     public bool Checked { get; init; }
@@ -121,6 +121,8 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("req_tot", c.Sum(e, Counter.Requests));
         r.Set("conn_rate", p.ConnectionRate.Read(c.Sum(e, Counter.ConnectionsTotal), now));
         r.Set("conn_rate_max", p.ConnectionRate.Max);
+        Versions(r, "sess", http, c.Sum(e, Counter.SessionsTotal), c.Sum(e, Counter.Http2Connections));
+        Versions(r, "req", http, c.Sum(e, Counter.Requests), c.Sum(e, Counter.Http2Streams));
         r.Set("conn_tot", c.Sum(e, Counter.ConnectionsTotal));
         r.Set("dcon", c.Sum(e, Counter.DeniedConnections));
         r.Set("dses", c.Sum(e, Counter.DeniedSessions));
@@ -163,6 +165,9 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("dcon", c.Sum(e, Counter.DeniedConnections));
         r.Set("dses", c.Sum(e, Counter.DeniedSessions));
         Zero(r, "wrew", "eint");
+        r.Set("conn_tot", c.Sum(e, Counter.SessionsTotal));
+        r["proto"] = bind.EndPoint is { } end ? end.AddressFamily == AddressFamily.InterNetwork ? "tcpv4" : "tcpv6"
+            : bind.UnixPath is null ? null : "unix_stream";
         Tls(r, e);
         r["status"] = p.Stopped || p.Paused ? "WAITING" : "OPEN";
         if (details)
@@ -171,6 +176,15 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         }
 
         return r;
+    }
+
+    private static void Versions(StatRow r, string what, bool http, long all, long http2)
+    {
+        long rest = Math.Max(0, all - http2);
+        r.Set($"{what}_other", http ? 0 : rest);
+        r.Set($"h1{what}", http ? rest : 0);
+        r.Set($"h2{what}", http2);
+        r.Set($"h3{what}", 0);
     }
 
     /// <summary>The modules' columns that stand for HTTP/2.</summary>
@@ -255,6 +269,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         Traffic(r, e, requests: false);
         Errors(r, e);
         r["status"] = Status(s);
+        r["srid"] = s.Config.Dynamic ? null : "0";
         r.Set("weight", (Math.Max(0, s.UserWeight * h.Throttle(now)) + 15) / 16);
         r.Set("uweight", s.UserWeight);
         r.Set("act", s.Config.Backup ? 0 : 1);
@@ -502,7 +517,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("iid", p.Id);
         r.Set("sid", sid);
         r.Set("type", (int)type);
-        r["mode"] = p.Mode == ProxyMode.Http ? "http" : "tcp";
+        r["mode"] = p.IsForLogs ? "syslog" : p.Mode == ProxyMode.Http ? "http" : "tcp";
         return r;
     }
 

@@ -68,5 +68,9 @@ public static class StatFields
         "h2_backend_total_streams MCP u64", "h1_open_connections MGP u64", "h1_open_streams MGP u64",
         "h1_total_connections MCP u64", "h1_total_streams MCP u64", "h1_bytes_in MCP u64", "h1_bytes_out MCP u64",
         "h1_spliced_bytes_in MCP u64", "h1_spliced_bytes_out MCP u64",
+
+        // HAProxy 3.2 has these before the modules' columns. Released columns keep their positions.
+        "srid MCP u32", "sess_other MCP u64", "h1sess MCP u64", "h2sess MCP u64", "h3sess MCP u64", "req_other MCP u64",
+        "h1req MCP u64", "h2req MCP u64", "h3req MCP u64", "proto SGP str",
     ];
 }

@@ -12,6 +12,7 @@ internal static class StickDataTypes
         "sess_rate", "http_req_cnt", "http_req_rate", "http_err_cnt", "http_err_rate", "bytes_in_cnt",
         "bytes_in_rate", "bytes_out_cnt", "bytes_out_rate", "gpc1", "gpc1_rate", "server_key",
         "http_fail_cnt", "http_fail_rate", "gpt", "gpc", "gpc_rate",
+        "glitch_cnt", "glitch_rate",
     ];
 
     public static int Count => Names.Length;
@@ -25,7 +26,8 @@ internal static class StickDataTypes
     /// <summary>Frequencies: measured over a period.</summary>
     public static bool IsRate(this StickData data) => data is StickData.GpcRate
         or StickData.Gpc0Rate or StickData.Gpc1Rate or StickData.ConnRate or StickData.SessRate or StickData.HttpReqRate
-        or StickData.HttpErrRate or StickData.HttpFailRate or StickData.BytesInRate or StickData.BytesOutRate;
+        or StickData.HttpErrRate or StickData.HttpFailRate or StickData.BytesInRate or StickData.BytesOutRate
+        or StickData.GlitchRate;
 
     /// <summary>It is set, not counted.</summary>
     public static bool IsTag(this StickData data) => data is StickData.Gpt or StickData.Gpt0;

@@ -67,8 +67,7 @@ internal static class StickStoreParser
     {
         if (StickDataTypes.Find(name) is not { } type)
         {
-            return name is "glitch_cnt" or "glitch_rate" ? $"'store {name}' is not supported yet"
-                : $"unknown store option '{name}'.";
+            return $"unknown store option '{name}'.";
         }
 
         string[] given = arguments?.Split(',') ?? [];

@@ -31,6 +31,8 @@ public enum StickData
     Gpt,
     Gpc,
     GpcRate,
+    GlitchCnt,
+    GlitchRate,
 }
 
 /// <summary>One data type of a <c>store</c> list.</summary>

@@ -71,6 +71,12 @@ internal sealed class TrackedCounters
         Apply(now, ref change);
     }
 
+    public void CountGlitches(int count, long now)
+    {
+        var change = new Glitches(count);
+        Apply(now, ref change);
+    }
+
     /// <summary>Ends tracking.</summary>
     public void Release(long now)
     {
@@ -100,6 +106,15 @@ internal sealed class TrackedCounters
             {
                 table.Apply(entry, now, ref change);
             }
+        }
+    }
+
+    private readonly struct Glitches(int count) : IStickVisitor
+    {
+        public void Visit(StickEntry e, StickLayout layout, long now)
+        {
+            layout.Add(e, StickData.GlitchCnt, 0, count, now);
+            layout.Add(e, StickData.GlitchRate, 0, count, now);
         }
     }
 

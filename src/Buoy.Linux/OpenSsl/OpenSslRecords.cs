@@ -231,5 +231,11 @@ internal static unsafe partial class OpenSslRecords
     public static partial int X509_STORE_CTX_get_error_depth(nint context);
 
     [LibraryImport(OpenSsl.Crypto), SuppressGCTransition]
+    public static partial nint X509_STORE_CTX_get0_cert(nint context);
+
+    [LibraryImport(OpenSsl.Crypto)]
+    public static partial int X509_up_ref(nint certificate);
+
+    [LibraryImport(OpenSsl.Crypto), SuppressGCTransition]
     public static partial void X509_STORE_CTX_set_error(nint context, int error);
 }

@@ -334,12 +334,12 @@ public static unsafe partial class ControlSocket
 
     private static byte[] UnixAddress(string path)
     {
-        // An abstract name is as long as the address can be, filled up with zeros, as the original writes it.
+        // An abstract name is padded with zeros, as in HAProxy, unless it ends in a NUL (abnsz@).
         int n = Encoding.UTF8.GetByteCount(path);
         var a = new byte[path.StartsWith('\0') ? 110 : n + 3];
         BinaryPrimitives.WriteUInt16LittleEndian(a, 1);
         Encoding.UTF8.GetBytes(path, a.AsSpan(2));
-        return a;
+        return path is ['\0', .., '\0'] ? a[..(n + 1)] : a;
     }
 
     private struct PollFd

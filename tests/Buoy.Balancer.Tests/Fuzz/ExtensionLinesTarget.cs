@@ -4,6 +4,8 @@ using Buoy.Balancer.Extensions.FastCgi;
 using Buoy.Balancer.Extensions.Spoe;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
+using Buoy.Balancer.State;
+using Buoy.Balancer.Stats;
 
 namespace Buoy.Balancer.Tests.Fuzz;
 
@@ -19,7 +21,16 @@ internal sealed class ExtensionLinesTarget : IFuzzTarget
         "acl x path /", "args a=src,ipmask(24) path", "event on-http-response if x", "spoe-group g", "messages m",
         "docroot /a", "index i", "path-info ^(.+)$", "set-param A %[src] if x", "pass-header b", "option keep-conn",
         "filter bwlim-in a default-limit 1k default-period 1s", "filter bwlim-out b limit 1m key src table t min-size 9",
+        "#fe guid,stot,rate,bin,", "#be guid,econ,", "g,1,2,3,",
     ];
+
+    private static readonly BalancerState Running = new(
+        new()
+        {
+            Global = new(), Servers = [], Binds = [],
+            Proxies = [new() { Index = 0, Id = 1, Name = "p", Kind = ProxyKind.Listen, Mode = 0, Place = default, Guid = "g" }],
+        },
+        new(1, 1, 0, 0), new(0), 1);
 
     public IEnumerable<byte[]> Examples() =>
         [ByteText.Bytes(string.Join('\n', Lines[..17])), ByteText.Bytes(string.Join('\n', Lines[17..]))];
@@ -51,6 +62,7 @@ internal sealed class ExtensionLinesTarget : IFuzzTarget
         }
 
         bandwidth.Finish([proxy]);
+        Assert.All(StatsFile.Read(Running, text.Split('\n')), static problem => Assert.StartsWith("line ", problem));
         Assert.All(context.Diagnostics.Where(static d => d.Severity == Severity.Alert), static d => Assert.Contains("[file:", d.Text));
     }
 }

@@ -22,6 +22,7 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
     {
         RequireTools();
         RequireCiphers(script);
+        RequirePackages(script);
         string ours = VtcRuns.Ours();
         runs.Require($"ours {Files.IsRealTime(script)}", Files.InTierOf(script), script, s => AsHaproxy(s, ours));
     }
@@ -52,6 +53,7 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
         static bool IsNew(string name) => Path.GetFileName(name).StartsWith("new_", StringComparison.Ordinal);
         RequireTools();
         RequireCiphers(script);
+        RequirePackages(script);
         string haproxy = IsNew(script) ? NewestOriginal.Require() : SharedData.RequireProgram("haproxy");
         runs.Require(haproxy, Common.Where(s => IsNew(s) == IsNew(script)), script, s => Difference(s, haproxy));
     }
@@ -62,6 +64,18 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
         foreach (string needed in (string[])["unshare", "curl", "openssl", "socat", "python3", "prlimit", "setpriv"])
         {
             _ = SharedData.RequireProgram(needed);
+        }
+    }
+
+    /// <summary>Those that a line <c># Needs: …</c> names.</summary>
+    private static void RequirePackages(string script)
+    {
+        foreach (string name in File.ReadLines(Files[script]).Where(static l => l.StartsWith("# Needs: "))
+            .SelectMany(static l => l.Split(' ')[2..]))
+        {
+            const string Installed = "/var/lib/dpkg/info";
+            Assert.SkipUnless(Directory.Exists(Installed) && Directory.GetFiles(Installed, $"{name}*.list") is [_, ..],
+                $"the package {name} is not installed");
         }
     }
 

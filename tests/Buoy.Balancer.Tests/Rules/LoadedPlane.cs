@@ -17,12 +17,12 @@ internal sealed class LoadedPlane : IDisposable
     private readonly Counters _counters;
     private readonly ServerTable _table;
 
-    public LoadedPlane(string file, string text)
+    public LoadedPlane(string file, string text, Func<BalancerConfig, BalancerConfig>? change = null)
     {
         File.WriteAllText(file, text.Replace("@BIND@", $"127.0.0.1:{Port}") + "\n");
         var result = ConfigurationLoader.Load([file]);
         Assert.True(result.Config is not null, string.Join('\n', result.Diagnostics.Select(static d => d.Text)));
-        Config = result.Config;
+        Config = change?.Invoke(result.Config) ?? result.Config;
         _table = new ServerTable(Config.Servers.Count);
         foreach (var s in Config.Servers)
         {

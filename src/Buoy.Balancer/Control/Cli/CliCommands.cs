@@ -65,6 +65,8 @@ public static class CliCommands
             Authorities.Set),
         Reads("dump ssl cert", "dump ssl cert <certfile>", "print a certificate with its key", CliLevel.Admin,
             CliServedCertificates.Dump),
+        Reads("dump stats-file", "dump stats-file", "print the counters for 'stats-file'",
+            CliLevel.User, (c, _) => new(Stats.StatsFile.Dump(c.Plane.State))),
         Reads("echo", "echo <text>", "print the text", CliLevel.User, (_, w) => new(string.Join(' ', w[1..]))),
         Reads("show ssl ocsp-updates", "show ssl ocsp-updates", "show how OCSP responses are renewed",
             CliLevel.Operator, CliStatuses.Updates),

@@ -183,7 +183,8 @@ internal static class CliTables
             }
         }
 
-        s.Append('\n');
+        // HAProxy has it behind "exp". There it would move the fields that scripts read by position.
+        s.Append(" shard=0\n");
     }
 
     /// <summary>Elements of arrays are called as the single ones: gpc0, gpc1, gpc2 …</summary>
@@ -224,13 +225,19 @@ internal static class CliTables
         {
             for (int i = 5; i < words.Length && Error is null; i += 2)
             {
+                var (name, index) = words[i].Split('[', ']') is [var array, var digits, ""]
+                    ? (array, int.TryParse(digits, out int at) ? at : -1) : (words[i], 0);
                 if (!words[i].StartsWith("data.", StringComparison.Ordinal))
                 {
                     Error = "\"data.<type>\" followed by a value expected";
                 }
-                else if (CliTableFilters.Stored(layout, words[i], out var type) is { } wrong)
+                else if (CliTableFilters.Stored(layout, name, out var type) is { } wrong)
                 {
                     Error = wrong;
+                }
+                else if (name != words[i] && (!type.IsArray() || layout.PlaceOf(type, index) is null))
+                {
+                    Error = "index out of range in this data array";
                 }
                 else if (i + 1 >= words.Length || !CliTableFilters.Number(words[i + 1], out long value))
                 {
@@ -238,7 +245,7 @@ internal static class CliTables
                 }
                 else
                 {
-                    _ = layout.Write(e, type, 0, value, now);
+                    _ = layout.Write(e, type, index, value, now);
                 }
             }
         }

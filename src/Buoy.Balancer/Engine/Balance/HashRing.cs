@@ -1,3 +1,7 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.State;
+using Buoy.Linux;
+
 namespace Buoy.Balancer.Engine.Balance;
 
 /// <summary>
@@ -48,6 +52,18 @@ internal sealed class HashRing
 
         int length = members.Sum(static m => m.Placed);
         return new HashRing(length == Length ? _points : Merge(_points, NewPoints(members, length)), [.. members]);
+    }
+
+    /// <summary><c>hash-key</c>: the server's ID, or a negative hash of its address.</summary>
+    public static unsafe int KeyOf(ServerConfig server, ServerSlot slot)
+    {
+        if (server.HashKey == "id" || slot.Family == ServerTable.UnixFamily)
+        {
+            return server.Id;
+        }
+
+        uint address = Hashes.Crc32(new(slot.Address, slot.Family == DataSyscalls.AF_INET ? 4 : 16));
+        return (int)Hashes.Avalanche(address + (server.HashKey == "addr" ? 0 : (uint)slot.Port)) | int.MinValue;
     }
 
     public uint PositionAt(int at) => (uint)(_points[at] >> 32);
@@ -108,7 +124,8 @@ internal sealed class HashRing
         {
             for (int i = m < _members.Length ? _members[m].Placed : 0; i < members[m].Placed; i++)
             {
-                uint position = Hashes.Avalanche(unchecked(((uint)members[m].Key.Id * PointsPerServer) + (uint)i));
+                int id = members[m].Key.Id;
+                uint position = Hashes.Avalanche(unchecked((uint)(id < 0 ? id : id * PointsPerServer) + (uint)i));
                 added[at++] = ((ulong)position << 32) | ((uint)m << OrdinalBits) | (uint)i;
             }
         }

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Expressions.Samples;
 
 namespace Buoy.Balancer.Engine.Balance;
 
@@ -17,6 +18,7 @@ internal static class Hashes
         {
             HashFunction.Djb2 => Djb2(key),
             HashFunction.Crc32 => Crc32(key),
+            HashFunction.None => (uint)SampleCasts.Number(key),
             _ => Sdbm(key),
         };
         return type.Avalanche ? Avalanche(h) : h;

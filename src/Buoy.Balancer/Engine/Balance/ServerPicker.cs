@@ -116,7 +116,7 @@ internal abstract class ServerPicker
             if (Volatile.Read(ref slot.Eligible) == 1 && slot is { Family: not 0, Weight: > 0 and var weight }
                 && slot.Backup != 0 == backups && (!backups || backend.AllBackups || into.Count == 0))
             {
-                into.Add(new Candidate(s.Index, weight, s.Id));
+                into.Add(new Candidate(s.Index, weight, HashRing.KeyOf(s, slot)));
             }
         }
     }

@@ -125,6 +125,8 @@ internal sealed unsafe class Acceptor<TPoller>(
         {
             if (_room-- <= 0)
             {
+                bool isFull = _plane.MaxConn > 0 && _plane.ActiveConnections >= _plane.MaxConn;
+                l->Entrance.FrontendCounters[(int)Counter.MaxConnReached] += isFull ? 1 : 0;
                 Pause(l);
                 Volatile.Write(ref _plane.PausedOf(_id), 1);
                 if (_plane.AcceptRate > 0 || _config.Proxies[l->Entrance.Frontend].SessionRate > 0

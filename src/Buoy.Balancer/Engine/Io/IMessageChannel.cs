@@ -1,3 +1,4 @@
+using Buoy.Balancer.Rules;
 using Buoy.Http;
 
 namespace Buoy.Balancer.Engine;
@@ -16,8 +17,7 @@ internal unsafe interface IMessageChannel : IChannel
     /// <summary>The link of its connection.</summary>
     Link* Carrier { get; }
 
-    /// <summary>Its number, how many streams the connection has, and how many it may have.</summary>
-    (int Id, int Open, int Most) Position { get; }
+    StreamPosition Position { get; }
 
     /// <summary>Bytes that can be sent now.</summary>
     int Room { get; }
@@ -48,6 +48,8 @@ internal unsafe interface IMessageChannel : IChannel
 
     /// <summary>The next headers are followed by a plain body, which <see cref="EndAfter"/> ends.</summary>
     void BeginPlainBody();
+
+    void DropTrailers();
 
     /// <summary>The message ends after so many more bytes were sent.</summary>
     void EndAfter(int bytes, ReadOnlySpan<byte> trailers);

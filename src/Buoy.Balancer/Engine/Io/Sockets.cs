@@ -107,6 +107,22 @@ internal static unsafe class Sockets
         _ = setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(long));
     }
 
+    /// <summary>Sets the TOS byte and the mark, unless they are negative.</summary>
+    public static void MarkPackets(int fd, long tos, long mark)
+    {
+        var (tosValue, markValue) = ((int)tos, (uint)mark);
+        if (tos >= 0)
+        {
+            _ = setsockopt(fd, IPPROTO_IP, IP_TOS, &tosValue, sizeof(int));
+            _ = setsockopt(fd, IPPROTO_IPV6, IPV6_TCLASS, &tosValue, sizeof(int));
+        }
+
+        if (mark >= 0)
+        {
+            _ = setsockopt(fd, SOL_SOCKET, SO_MARK, &markValue, sizeof(uint));
+        }
+    }
+
     /// <summary>
     /// The close that follows sends nothing: the socket is put into repair mode; without the privilege its packets get
     /// a time to live that does not reach the client.
@@ -114,13 +130,16 @@ internal static unsafe class Sockets
     public static void DropSilently(int fd)
     {
         int one = 1;
-        if (setsockopt(fd, IPPROTO_TCP, TCP_REPAIR, &one, sizeof(int)) == 0)
+        if (setsockopt(fd, IPPROTO_TCP, TCP_REPAIR, &one, sizeof(int)) != 0)
         {
-            return;
+            LimitHops(fd, 1);
         }
+    }
 
-        _ = setsockopt(fd, IPPROTO_IP, IP_TTL, &one, sizeof(int));
-        _ = setsockopt(fd, IPPROTO_IPV6, IPV6_UNICAST_HOPS, &one, sizeof(int));
+    public static void LimitHops(int fd, int hops)
+    {
+        _ = setsockopt(fd, IPPROTO_IP, IP_TTL, &hops, sizeof(int));
+        _ = setsockopt(fd, IPPROTO_IPV6, IPV6_UNICAST_HOPS, &hops, sizeof(int));
     }
 
     /// <summary>
@@ -135,6 +154,7 @@ internal static unsafe class Sockets
         room.Clear();
         *(ushort*)address = AF_UNIX;
         int n = Encoding.Latin1.GetBytes(path.AsSpan(0, Math.Min(path.Length, PathRoom - 1)), room[PathOffset..]);
-        return connect(fd, address, (uint)(PathOffset + (path.StartsWith('\0') ? PathRoom : n + 1)));
+        int length = path is ['\0', .., '\0'] ? n - 1 : path.StartsWith('\0') ? PathRoom : n + 1;
+        return connect(fd, address, (uint)(PathOffset + length));
     }
 }

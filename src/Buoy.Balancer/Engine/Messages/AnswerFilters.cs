@@ -40,7 +40,23 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
             && CompressionChoice.Begin(run.Scope, algorithm, config, response: false))
         {
             _ = run.Stream.FiltersOf(response: false).Compress(algorithm, Encoded);
-            MarkLinks(c, run.Stream);
+            }
+
+        if (backend >= 0 && _config.Proxies[backend].DropsRequestTrailers)
+        {
+            DropTrailers(run.Stream.FiltersOf(response: false), c->RequestBody);
+        }
+
+        MarkLinks(c, run.Stream);
+    }
+
+    /// <summary>Chunks are written again to lose them.</summary>
+    private void DropTrailers(BodyFilters filters, in BodyTracker body)
+    {
+        filters.DropsTrailers = body.Kind is BodyKind.Chunked or BodyKind.Frames;
+        if (body.Kind == BodyKind.Chunked && filters.Encoder is null)
+        {
+            _ = filters.Compress(CompressionAlgorithm.Identity, Encoded);
         }
     }
 
@@ -78,6 +94,11 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
         if (compress)
         {
             _ = st.FiltersOf(response: true).Compress(st.Compression, Encoded);
+        }
+
+        if (_config.Proxies[c->Frontend].DropsResponseTrailers)
+        {
+            DropTrailers(st.FiltersOf(response: true), c->ResponseBody);
         }
 
         (st.Compressed, st.Storing) = (compress, null);

@@ -87,6 +87,7 @@ internal sealed unsafe class Http1<TPoller>(
 
             c->Client.Flags &= ~LinkFlags.InFresh;
             _head.Relaxed = _config.Proxies[c->Frontend].AcceptsInvalidRequests;
+            _head.HasAddedFields = c->State == StreamState.Held;
             switch (_head.ReadRequest(_scratch, have, _channels.FramingOf(&c->Client)))
             {
                 case ParseResult.Complete when _work.IsTooLong():
@@ -350,6 +351,7 @@ internal sealed unsafe class Http1<TPoller>(
             }
 
             _head.Relaxed = _config.Proxies[c->Backend].AcceptsInvalidResponses;
+            _head.HasAddedFields = _streams.Of(c) is { IsWaiting: true };
             switch (_head.ReadResponse(_scratch, have, _channels.FramingOf(s)))
             {
                 case ParseResult.Complete when _head.Status < 200 && _head.Status != 101:

@@ -1,3 +1,4 @@
+using Buoy.Balancer.Rules;
 using Buoy.Http;
 using Buoy.Http.Http2;
 using static Buoy.Linux.DataSyscalls;
@@ -118,7 +119,9 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
 
     public Link* Carrier => Session.Carrier;
 
-    public (int Id, int Open, int Most) Position => (Id, Session.Live, Session.Connection.MostStreams);
+    public StreamPosition Position => new(Id, Session.Live, Session.Connection.MostStreams, Session.Glitches);
+
+    public void DropTrailers() => _trailers.Clear();
 
     public nint Receive(byte* into, nint length)
     {

@@ -30,6 +30,9 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     /// <summary>Streams whose links are not closed.</summary>
     public int Live { get; set; }
 
+    /// <summary>The peer's protocol errors so far.</summary>
+    public int Glitches { get; set; }
+
     /// <summary>The peer sends nothing more.</summary>
     public bool HasEnded { get; set; }
 

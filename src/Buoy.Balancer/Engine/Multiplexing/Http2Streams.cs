@@ -247,6 +247,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
             switch (met.Kind)
             {
                 case Http2EventKind.None:
+                    CountGlitches(session);
                     Count(c, ref connection.Counts);
                     session.Touch();
                     if (input.IsEmpty)
@@ -260,6 +261,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
                     return;
                 case Http2EventKind.Failed:
+                    CountGlitches(session);
                     Count(c, ref connection.Counts);
                     _wire.ReleaseIn(c);
                     End(session, reset: true);
@@ -382,6 +384,33 @@ internal sealed unsafe class Http2Streams<TPoller>(
             {
                 Wake(channel, LinkFlags.WriteReady);
             }
+        }
+    }
+
+    private void CountGlitches(Http2Session session)
+    {
+        int added = session.Connection.Counts.StreamErrors + session.Connection.Counts.ConnectionErrors;
+        if (added == 0)
+        {
+            return;
+        }
+
+        bool ofClient = session.Carrier->Kind == LinkKind.Client;
+        if (ofClient)
+        {
+            _rules.Of((Stream*)session.Carrier)?.SessionCounters.CountGlitches(added, _shard.Now);
+        }
+        else
+        {
+            session.Connection.Counts = default;
+        }
+
+        session.Glitches += added;
+        int most = ofClient ? _shard.Config.Global.ClientGlitches : _shard.Config.Global.ServerGlitches;
+        if (most > 0 && session.Glitches >= most && !session.Connection.IsOver)
+        {
+            session.Connection.Close(ErrorCode.EnhanceYourCalm);
+            End(session, reset: true);
         }
     }
 

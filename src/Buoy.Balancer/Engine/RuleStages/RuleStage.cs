@@ -65,18 +65,7 @@ internal sealed unsafe class RuleStage
             }
         }
 
-        if (run.Tos >= 0)
-        {
-            int tos = (int)run.Tos;
-            _ = setsockopt(c->Client.Fd, IPPROTO_IP, IP_TOS, &tos, sizeof(int));
-            _ = setsockopt(c->Client.Fd, IPPROTO_IPV6, IPV6_TCLASS, &tos, sizeof(int));
-        }
-
-        if (run.Mark >= 0)
-        {
-            uint mark = (uint)run.Mark;
-            _ = setsockopt(c->Client.Fd, SOL_SOCKET, SO_MARK, &mark, sizeof(uint));
-        }
+        Sockets.MarkPackets(c->Client.Fd, run.Tos, run.Mark);
     }
 
     public static bool LoadBody(

@@ -28,8 +28,8 @@ internal sealed unsafe class RuleStreams
         }
 
         Run = new RuleRun { CountFailure = CountFailure };
-        Run.Scope.Request.Reserve(work.Head.Fields.Length);
-        Run.Scope.Response.Reserve(work.Head.Fields.Length);
+        Run.Scope.Request.Reserve(work.Head.Fields.Length / 2);
+        Run.Scope.Response.Reserve(work.Head.Fields.Length / 2);
         Run.Scope.Config = shard.Config;
         Run.Scope.State = shard.Plane.State;
         Run.Scope.Shard = shard.Id;

@@ -61,6 +61,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         var server = _config.Servers[c->Server];
         if (_servers[c->Server].Eligible == 0 || c->ServerLink->Has(LinkFlags.Stream)
             || _sockets.IsRetired(c->ServerLink)
+            || server.ProxyValues.Length > 0
             || (server.SendProxy == 2 && (server.ProxyOptions & ProxyHeaderOptions.UniqueId) != 0))
         {
             // The last: its PROXY header named one request.
@@ -359,7 +360,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         bool first = !c->Has(StreamFlags.NotFirst);
         var server = _config.Servers[c->Server];
         if (!_plane.SharesIdle || IsPrivate(c) || (first && reuse == HttpReuse.Safe)
-            || _sockets.IsClientsOwn(c->Server) || server.Gateway is not null || server.Tls.IsOn)
+            || _sockets.IsClientsOwn(c->Server) || _names.HasKey(&c->Client) || server.Gateway is not null || server.Tls.IsOn)
         {
             // The last: a TLS connection stays with the thread that made it.
             return false;
@@ -402,7 +403,8 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     {
         for (var s = (Link*)_idle[loan.Server]; s != null; s = s->ListNext)
         {
-            if (s->Owner != 0 || _sockets.IsRetired(s) || (loan.Proven && !s->Has(LinkFlags.Reused))
+            if (s->Owner != 0 || _names.HasKey(s)
+                || _sockets.IsRetired(s) || (loan.Proven && !s->Has(LinkFlags.Reused))
                 || !_wire.Release(s))
             {
                 continue;
@@ -429,6 +431,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
 
         var s = _wire.TakeServer(loan.Fd, loan.Server, kept: true);
         s->Uses = loan.Uses;
+        _names.Forget(s);
         _sockets.SetEpoch(s, loan.Epoch);
         s->Flags = LinkFlags.Connected | LinkFlags.WriteReady | LinkFlags.Reused | LinkFlags.Spoke;
         if (_wire.Watch(s))

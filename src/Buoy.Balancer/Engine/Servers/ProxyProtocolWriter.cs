@@ -4,6 +4,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Numerics;
 using System.Text;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Expressions.Samples;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Engine;
@@ -63,7 +65,7 @@ internal static class ProxyProtocolWriter
     /// <summary>A header of version 2; without addresses it is LOCAL.</summary>
     public static int WriteBinary(
         Span<byte> into, IPEndPoint? source, IPEndPoint? destination, ProxyHeaderOptions options, string? uniqueId,
-        TlsConnection? tls = null)
+        TlsConnection? tls = null, ReadOnlySpan<byte> values = default)
     {
         "\r\n\r\n\0\r\nQUIT\n"u8.CopyTo(into);
         int at = 16;
@@ -90,6 +92,8 @@ internal static class ProxyProtocolWriter
             at += Value(into[at..], 3, [0, 0, 0, 0]);
         }
 
+        values.CopyTo(into[at..]);
+        at += values.Length;
         at += Text(into[at..], 1, tls?.Protocol);
         if ((options & ProxyHeaderOptions.Authority) != 0)
         {
@@ -114,6 +118,21 @@ internal static class ProxyProtocolWriter
         }
 
         return at;
+    }
+
+    /// <summary>The server's own TLVs. One that does not fit is cut.</summary>
+    public static unsafe byte[] Values(ServerConfig server, SampleScope scope)
+    {
+        const int Room = 16384;
+        byte* all = stackalloc byte[Room + (3 * server.ProxyValues.Length)];
+        int at = 0;
+        foreach (var (type, format) in server.ProxyValues)
+        {
+            int length = format.Write(scope, all + at + 3, Math.Max(0, Room - at));
+            at += Value(new(all + at, 3 + length), type, new(all + at + 3, length));
+        }
+
+        return new ReadOnlySpan<byte>(all, at).ToArray();
     }
 
     /// <summary>

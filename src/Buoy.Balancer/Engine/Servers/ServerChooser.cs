@@ -104,7 +104,8 @@ internal sealed unsafe class ServerChooser
         run.Scope.Final = true;
         run.Scope.CurrentProxy = backend;
         if (_config.Proxies[backend].Rules!.HashKey!.Evaluate(run.Scope, out var sample)
-            && SampleCasts.Apply(run.Scope, ref sample, SampleType.Bin))
+            && SampleCasts.Apply(run.Scope, ref sample,
+                _config.Proxies[backend].HashType.Function == HashFunction.None ? SampleType.Str : SampleType.Bin))
         {
             st.KeyHash = Hashes.Of(_config.Proxies[backend].HashType, sample.Bytes);
         }

@@ -9,7 +9,8 @@ namespace Buoy.Balancer.Engine;
 /// The names that servers are asked for over TLS (<c>sni</c>), which may come from the client's request. A connection
 /// that is kept serves requests for its own name only. Where no server has such an expression nothing is looked at.
 /// </summary>
-internal sealed unsafe class ServerNames(ShardContext shard, Workspace work, SessionAccounting accounts)
+internal sealed unsafe class ServerNames(
+ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams streams)
 {
     private readonly BalancerConfig _config = shard.Config;
     private readonly SessionAccounting _accounts = accounts;
@@ -18,53 +19,79 @@ internal sealed unsafe class ServerNames(ShardContext shard, Workspace work, Ses
     private readonly HttpHead _head = new(work.Head.Fields.Length) { Relaxed = true };
 
     /// <summary>By stream, and by connection to a server.</summary>
-    private string?[] _wanted = [];
-    private string?[] _given = [];
+    private Key[] _wanted = [];
+    private Key[] _given = [];
+
+    /// <summary>What requests must have in common to share a connection.</summary>
+    private readonly record struct Key(string? Sni, string? PoolName, uint? Mark, byte? Tos);
 
     /// <summary>A stream has a server: which name is it asked for? The request as it will be sent tells.</summary>
     public void Choose(Stream* c, byte* payload, int length)
     {
-        if (_config.Servers[c->Server].Tls.TrafficName is not { } expression)
+        var server = _config.Servers[c->Server];
+        var key = streams.Of(c) is { } st ? new Key(null, null, st.ServerMark, st.ServerTos) : default;
+        if ((server.Tls.TrafficName ?? server.PoolName) is not null)
         {
-            if (c->Client.Index < _wanted.Length)
-            {
-                _wanted[c->Client.Index] = null;
-            }
-
-            return;
+            var scope = ScopeOf(c, payload, length);
+            key = key with { Sni = Text(server.Tls.TrafficName, scope), PoolName = Text(server.PoolName, scope) };
+            scope.Request.Present = false;
         }
 
+        if (key is not (null, null, null, null) || c->Client.Index < _wanted.Length)
+        {
+            Set(ref _wanted, c->Client.Index, key);
+        }
+    }
+
+    /// <summary>The stream's scope, with the request that it has for its server.</summary>
+    public SampleScope ScopeOf(Stream* c, byte* payload, int length)
+    {
         var scope = _accounts.ScopeOf(c);
         if (c->Has(StreamFlags.Http) && _head.ReadStoredRequest(payload, length) == ParseResult.Complete)
         {
             scope.Request.LoadRequest(_head, payload);
         }
 
-        bool named = expression.Evaluate(scope, out var sample)
-            && SampleCasts.Apply(scope, ref sample, SampleType.Str) && sample.Length > 0;
-        Set(ref _wanted, c->Client.Index, named ? ByteText.Of(sample.Bytes) : null);
-        scope.Request.Present = false;
+        return scope;
+    }
+
+    private static string? Text(SampleExpression? expression, SampleScope scope) =>
+        expression is not null && expression.Evaluate(scope, SampleType.Str, out var sample) && sample.Length > 0
+            ? ByteText.Of(sample.Bytes) : null;
+
+    /// <summary>
+    /// Keys do not travel between shards, so neither a stream nor a connection with one takes part in loans.
+    /// </summary>
+    public bool HasKey(Link* link) => Of(link->Kind == LinkKind.Client ? _wanted : _given, link->Index) != default;
+
+    /// <summary>A borrowed connection has no key, whatever its link had before.</summary>
+    public void Forget(Link* s)
+    {
+        if (s->Index < _given.Length)
+        {
+            _given[s->Index] = default;
+        }
     }
 
     /// <summary>The stream's connection to its server is made for this name.</summary>
     public string? Note(Stream* c, Link* s)
     {
-        string? name = Of(_wanted, c->Client.Index);
+        var name = Of(_wanted, c->Client.Index);
         if (!s->Has(LinkFlags.Plain) && name != Of(_given, s->Index))
         {
             Set(ref _given, s->Index, name);
         }
 
-        return name;
+        return name.Sni;
     }
 
     /// <summary>Was the connection made for the name that the stream wants?</summary>
     public bool Serves(Link* s, Stream* c) =>
         _wanted.Length == 0 || Of(_given, s->Index) == Of(_wanted, c->Client.Index);
 
-    private static string? Of(string?[] names, int index) => index < names.Length ? names[index] : null;
+    private static Key Of(Key[] names, int index) => index < names.Length ? names[index] : default;
 
-    private static void Set(ref string?[] names, int index, string? name)
+    private static void Set(ref Key[] names, int index, Key name)
     {
         if (names.Length <= index)
         {

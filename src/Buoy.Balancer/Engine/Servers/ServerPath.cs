@@ -551,15 +551,17 @@ internal sealed unsafe class ServerPath<TPoller>(
             return true;
         }
 
-        byte* header = stackalloc byte[ProxyProtocolWriter.Longest];
-        var into = new Span<byte>(header, ProxyProtocolWriter.Longest);
+        byte[] values = server.ProxyValues.Length == 0 ? []
+            : ProxyProtocolWriter.Values(server, _names.ScopeOf(c, c->Hold, c->HoldLength));
+        byte* header = stackalloc byte[ProxyProtocolWriter.Longest + values.Length];
+        var into = new Span<byte>(header, ProxyProtocolWriter.Longest + values.Length);
         var source = Sockets.Read(&c->Address);
         var destination = source is null ? null : _destinations.Of(c);
         string? id = (server.ProxyOptions & ProxyHeaderOptions.UniqueId) != 0 ? _accounts.UniqueId(c)?.ToString()
             : null;
         int length = server.SendProxy == 1 ? ProxyProtocolWriter.WriteLine(into, source, destination)
             : ProxyProtocolWriter.WriteBinary(into, source, destination, server.ProxyOptions, id,
-                _shard.Channels.TlsOf(&c->Client));
+                _shard.Channels.TlsOf(&c->Client), values);
 
         // It stands before the channel's first byte.
         return s->Has(LinkFlags.Channeled) ? _wire.SendBelow(s, header, length) : _wire.Send(s, header, length);

@@ -10,7 +10,7 @@ namespace Buoy.Balancer.Engine;
 /// Sockets on their way to servers: where they go to and come from, when that is not the server's address and the
 /// kernel's choice: the client's port or destination (configuration manual 4.2 "server"), and <c>source</c>.
 /// </summary>
-internal sealed unsafe class ServerSockets(ShardContext shard, ClientDestinations destinations)
+internal sealed unsafe class ServerSockets(ShardContext shard, ClientDestinations destinations, RuleStreams streams)
 {
     private readonly ShardContext _shard = shard;
     private readonly Plane _plane = shard.Plane;
@@ -157,6 +157,11 @@ internal sealed unsafe class ServerSockets(ShardContext shard, ClientDestination
             if ((_config.Global.Tuning.ServerReceive | _config.Global.Tuning.ServerSend) != 0)
             {
                 ListenerFactory.Buffers(fd, _config.Global.Tuning.ServerReceive, _config.Global.Tuning.ServerSend);
+            }
+
+            if (streams.Of(c) is { } st)
+            {
+                Sockets.MarkPackets(fd, st.ServerTos ?? -1L, st.ServerMark ?? -1L);
             }
 
             if (_config.Proxies[c->Backend].NoLinger)

@@ -355,7 +355,12 @@ internal sealed unsafe class Relay<TPoller>(
         lines.Fields(new FieldReader(trailers, packed: true));
         var (filters, body) = (FiltersOf(c, src), c->BodyOf(src));
         var output = filters.Take(bytes, body.Done, body.Kind == BodyKind.Chunked, new(_headOut, lines.Length));
-        if (body.Done && src != &c->Client && filters.Encoder is { } encoder)
+        if (body.Done && filters.DropsTrailers && src->Has(LinkFlags.Stream))
+        {
+            _channels.StreamOf(src).DropTrailers();
+        }
+
+        if (body.Done && src != &c->Client && filters.Encoder is { } encoder && _streams.Of(c)!.Compressed)
         {
             CountFilter(c, encoder);
         }

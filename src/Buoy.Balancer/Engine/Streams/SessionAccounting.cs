@@ -100,7 +100,7 @@ internal sealed unsafe class SessionAccounting
         {
             scope.Session = DescribeNow;
             scope.Progress = () => SoFar(_streams.Described) with { Status = StatusIn(scope) };
-            scope.Multiplexed = () => Multiplexed(_streams.Described);
+            scope.Multiplexed = server => Multiplexed(_streams.Described, server);
             _streams.Run.Log = step => LogNow(_streams.Described, step, StatusIn(scope));
             scope.MakeUniqueId = () => UniqueId(_streams.Described, scope);
         }
@@ -254,9 +254,10 @@ internal sealed unsafe class SessionAccounting
         c, needs, Since(c->RequestAt, c->QueueAt), Since(c->QueueAt, c->ConnectAt), Since(c->ConnectAt, c->ResponseAt),
         _shard.Now - c->Begin);
 
-    private (int Id, int Open, int Most) Multiplexed(Stream* c) =>
-        c->Client.Has(LinkFlags.Channeled) && _shard.Channels[&c->Client] is IMessageChannel own
-            ? own.Position : (0, 1, 1);
+    private StreamPosition? Multiplexed(Stream* c, bool server) => (server ? c->ServerLink : &c->Client) is var link
+        && link == null ? null
+        : link->Has(LinkFlags.Channeled) && _shard.Channels[link] is IMessageChannel own ? own.Position
+        : new(0, 1, 1, null);
 
     private void Send(Stream* c, ref SessionLog log, bool named = true)
     {
@@ -503,7 +504,7 @@ internal sealed unsafe class SessionAccounting
         var scope = _logScope ??= new StreamScope
         {
             Config = _config, State = _plane.State, Shard = _id, Progress = () => SoFar(_logged),
-            Multiplexed = () => Multiplexed(_logged),
+            Multiplexed = server => Multiplexed(_logged, server),
         };
         _logged = c;
         scope.Temporary.Reset();

@@ -184,6 +184,7 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
         string relation = "";
         foreach (string word in words)
         {
+
             if (numbers && (word is "eq" or "ge" or "gt" or "le" or "lt" or "ne"))
             {
                 relation = word;
@@ -191,7 +192,8 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
             }
 
             // The original leaves ranges and negative numbers as they are, whatever stands before them.
-            string? text = word;
+            // People write "eq -- 200", and HAProxy reads the dashes as a range from 0 to 0.
+            string? text = numbers && word == "--" ? "0:0" : word;
             if (numbers && relation.Length > 0 && !word.AsSpan().ContainsAny(':', '-'))
             {
                 text = Compared(word, relation, method);

@@ -15,6 +15,9 @@ internal sealed class PatternStore
     /// <summary>All in the order of their numbers.</summary>
     public IReadOnlyList<PatternReference> References => _byId ??= Number();
 
+    /// <summary>Where a relative name leads (<c>default-path</c>).</summary>
+    public Func<string, string> Locate { get; set; } = static path => path;
+
     /// <summary>
     /// The list of a file, read at its first use; null and an error in the original's words where that fails.
     /// </summary>
@@ -104,13 +107,14 @@ internal sealed class PatternStore
             !values ? null : end < 0 ? [] : text[end..].Trim(" \t"u8).ToArray(), line: number);
     }
 
-    private static byte[]? Read(string file, out string error)
+    private byte[]? Read(string file, out string error)
     {
         // Prefixes of 3.2: a list without a file, one whose file may be missing, and any other.
         int at = file.IndexOf('@');
         string kind = at == 4 ? file[..4] : file.StartsWith("opt@", StringComparison.Ordinal) ? "opt" : "";
         error = $"failed to open pattern file <{file}>";
         string path = Language.ByteText.ToSystem(kind is "virt" or "file" or "opt" ? file[(at + 1)..] : file);
+        path = kind == "virt" ? path : Locate(path);
         if (kind == "virt" || (kind == "opt" && !NamedFiles.Exists(path)))
         {
             error = "";

@@ -71,6 +71,12 @@ internal sealed class SampleExpression(
             return false;
         }
 
+        return Convert(scope, ref sample);
+    }
+
+    /// <summary>Runs only its converters, on that sample.</summary>
+    public bool Convert(SampleScope scope, ref Sample sample)
+    {
         foreach (var (entry, arguments) in _converters)
         {
             if (!SampleCasts.Apply(scope, ref sample, entry.Input) || !entry.Run(scope, arguments, ref sample))

@@ -13,15 +13,13 @@ internal static partial class UnsupportedSamples
     public static string OfConverter(string name) =>
         Converters().IsMatch(name) ? $"converter '{name}' is not supported yet" : $"unknown converter '{name}'";
 
-    [GeneratedRegex(@"^(bc_(err_name|nb_streams|settings_streams_limit)|[bf]c_glitches|bs\.id"
-        + @"|[bf]s\.(aborted|debug_str|rst_code)|spoe\.engine-id|internal\.htx(_blk)?\.\w+"
-        + @"|(last|waiting)_entity|quic_enabled|term_events|txn\.id32|(sc[012]?|src)_glitch_(cnt|rate)"
+    [GeneratedRegex(@"^(bc_err_name|[bf]s\.(aborted|rst_code)|spoe\.engine-id|internal\.htx(_blk)?\.\w+|quic_enabled"
         + @"|(be|cur)_(connect|queue|tarpit)_timeout|fe_tarpit_timeout|cpu_usage_(grp|proc|thr)|dump_all_vars"
         + @"|fc_saved_syn|re[qs]\.bytes_(in|out)|ssl_fc_crtname|tgroup"
         + @"|ssl_bc_\w+_secret(_0)?|51d\.all|wurfl-get(-all)?|da-csv-fetch)$")]
     private static partial Regex Fetches();
 
-    [GeneratedRegex(@"^(table_glitch_(cnt|rate)|wt6|51d\.single|da-csv-conv|aes_cbc_(dec|enc)|fe_exists"
+    [GeneratedRegex(@"^(wt6|51d\.single|da-csv-conv|aes_cbc_(dec|enc)|fe_exists"
         + @"|jwt_decrypt_(cert|jwk|secret)|jwt_verify_cert|reverse(_dom)?|eth\.(data|dst|hdr|proto|src|vlan)"
         + @"|ip\.(data|df|dst|fp|hdr|proto|src|tos|ttl|ver)"
         + @"|tcp\.(dst|flags|options\.(mss|sack|tsopt|tsval|wscale|wsopt)|options_list|seq|src|win))$")]

@@ -39,7 +39,7 @@ internal static class ActionTable
             ["reject"] = ([Request, .. Tcp, TcpResponse], _ => new EndAction(RuleResult.Reject)),
             ["close"] = ([TcpResponse], _ => new EndAction(RuleResult.Close)),
             ["silent-drop"] = ([Request, Response, .. Tcp, TcpResponse], r => r[0] == "rst-ttl"
-                ? r.Fail("'rst-ttl' is not supported yet") : new EndAction(RuleResult.SilentDrop)),
+                ? NumberActionParser.ShortReset(r) : new EndAction(RuleResult.SilentDrop)),
             ["deny"] = ([Request, Response], ReplyParser.Deny),
             ["tarpit"] = ([Request], ReplyParser.Deny),
             ["return"] = ([Request, Response], ReplyParser.Return),
@@ -78,6 +78,8 @@ internal static class ActionTable
             ["set-tos"] = ([Request, Response, .. Tcp, TcpResponse], r => Packet(r, mark: false)),
             ["set-fc-mark"] = (Marking, NumberActionParser.Mark),
             ["set-fc-tos"] = (Marking, NumberActionParser.Tos),
+            ["set-bc-mark"] = ([Request, Content], NumberActionParser.ServerMark),
+            ["set-bc-tos"] = ([Request, Content], NumberActionParser.ServerTos),
             ["set-timeout"] = ([Request, Response], Timeout),
             ["set-retries"] = ([Request, Content], NumberActionParser.Retries),
             ["pause"] = ([Request, Response], NumberActionParser.Pause),

@@ -24,6 +24,16 @@ internal static class NumberActionParser
     public static RuleAction? Tos(ActionReader r) =>
         Set(Number(r, byte.MaxValue), static (run, n) => run.Tos = n, marks: true);
 
+    public static RuleAction? ServerMark(ActionReader r) =>
+        Set(Number(r, uint.MaxValue), static (run, n) => run.Stream.ServerMark = (uint)n, marks: true);
+
+    public static RuleAction? ServerTos(ActionReader r) =>
+        Set(Number(r, byte.MaxValue), static (run, n) => run.Stream.ServerTos = (byte)n, marks: true);
+
+    public static RuleAction? ShortReset(ActionReader r) =>
+        r.Arguments() is [_, var text] && byte.TryParse(text, out byte hops) && hops > 0
+            ? new ShortResetAction(hops) : r.Fail("'rst-ttl' expects a number from 1 to 255");
+
     /// <summary>Decimal, or hexadecimal behind 0x; null after a failure.</summary>
     public static RuleNumber? Number(ActionReader r, long most)
     {

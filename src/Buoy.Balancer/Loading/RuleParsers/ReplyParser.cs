@@ -146,7 +146,7 @@ internal static class ReplyParser
                     break;
                 case "lf-string":
                     p.Any = true;
-                    if ((p.Format = r.Format(r.Take())) is null)
+                    if ((p.Format = r.Format(r.Take(), raw: true)) is null)
                     {
                         return false;
                     }
@@ -191,7 +191,7 @@ internal static class ReplyParser
             return true;
         }
 
-        p.Format = r.Format(text);
+        p.Format = r.Format(text, raw: true);
         return p.Format is not null;
     }
 

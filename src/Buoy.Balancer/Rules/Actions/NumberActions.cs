@@ -50,6 +50,17 @@ internal sealed class AddCounterAction(int tracked, int index, RuleNumber number
     }
 }
 
+/// <summary>silent-drop rst-ttl: a reset that reaches only the routers and firewalls nearby.</summary>
+internal sealed class ShortResetAction(int hops) : RuleAction
+{
+    public override RuleResult Run(RuleRun run)
+    {
+        Engine.Sockets.LimitHops(run.Scope.ClientFd, hops);
+        Engine.Sockets.ResetAtClose(run.Scope.ClientFd);
+        return RuleResult.Reject;
+    }
+}
+
 /// <summary>pause: the message is held for so many ms.</summary>
 internal sealed class PauseAction(RuleNumber time) : RuleAction, IPendingAction
 {

@@ -37,6 +37,12 @@ internal static class ProgressFetches
         Number("fs.id", ClientConnection, static c => Streams(c)?.Id),
         Number("fc_nb_streams", ClientAddress, static c => Streams(c)?.Open),
         Number("fc_settings_streams_limit", ClientConnection, static c => Streams(c)?.Most),
+        Number("fc_glitches", ClientAddress, static c => Streams(c)?.Glitches),
+        Number("bc_glitches", ServerAddress, static c => Streams(c, server: true)?.Glitches),
+        Number("bs.id", ServerConnection, static c => Streams(c, server: true)?.Id),
+        Number("bc_nb_streams", ServerConnection, static c => Streams(c, server: true)?.Open),
+        Number("bc_settings_streams_limit", ServerConnection, static c => Streams(c, server: true)?.Most),
+        Number("txn.id32", InternalState, static c => c.RequestNumber),
         Number("act_conn", Constant, static c => Of(c)?.ActiveConnections),
         Number("pid", Constant, static _ => Environment.ProcessId),
         Number("uptime", Constant, static c => (Linux.EventLoop.Now - c.State?.Begun) / 1000 ?? 0),
@@ -52,8 +58,8 @@ internal static class ProgressFetches
     /// <summary>Null where there is no stream.</summary>
     public static SessionLog? Of(SampleScope scope) => (scope as StreamScope)?.Progress?.Invoke();
 
-    private static (int Id, int Open, int Most)? Streams(SampleScope scope) =>
-        (scope as StreamScope)?.Multiplexed?.Invoke();
+    private static StreamPosition? Streams(SampleScope scope, bool server = false) =>
+        (scope as StreamScope)?.Multiplexed?.Invoke(server);
 
     private static FetchEntry Timer(string name, SampleSource source, LogVariable variable) =>
         Number(name, source, c => Of(c) is { } log ? LogFormat.Time(variable, log) : null);

@@ -32,6 +32,7 @@ internal static class StickFetches
         new("clr_gpc1", StickData.Gpc1, StickQuery.Clear), new("clr_gpc", StickData.Gpc, StickQuery.Clear, true),
         new("trackers", StickData.ConnCur, StickQuery.Trackers),
         new("updt_conn_cnt", StickData.ConnCnt, StickQuery.CountConnection),
+        new("glitch_cnt", StickData.GlitchCnt), new("glitch_rate", StickData.GlitchRate),
     ];
 
     public static IEnumerable<FetchEntry> Entries()

@@ -1,0 +1,94 @@
+using System.Net;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Balance;
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Logging;
+using Buoy.Balancer.State;
+
+namespace Buoy.Balancer.Control;
+
+/// <summary>Balances log lines over the servers of a backend in <c>mode log</c>, by their health and weights.</summary>
+internal sealed class LogBackend : ILogBackend
+{
+    private readonly BalancerState _state;
+    private readonly ProxyConfig _proxy;
+    private readonly ServerConfig[] _servers;
+    private readonly int[] _weights;
+    private readonly SampleScope _scope = new();
+    private uint _turn;
+    private int _current;
+
+    public LogBackend(BalancerState state, string name)
+    {
+        (_state, _proxy) = (state, state.Config.Proxies.First(p => p.IsForLogs && p.HasBackend && p.Name == name));
+        (_servers, _weights) = ([.. _proxy.Servers], new int[_proxy.Servers.Count]);
+    }
+
+    public IEnumerable<(string Address, RingConfig? Ring)> Servers =>
+        from server in _servers
+        let end = _state.Servers.AddressOf(server.Index) is { } ip ? new IPEndPoint(ip, server.Port) : null
+        let address = end?.ToString() ?? $"unix@{server.UnixPath}"
+        select (address, server.TakesDatagrams || (end ?? (object?)server.UnixPath) is null ? null : new RingConfig
+        {
+            Name = $"{_proxy.Name}/{server.Name}", Size = server.LogBuffer ?? 1 << 20, MaxLength = SessionLine.Longest,
+            ConnectTimeout = _proxy.Timeouts.Connect, ServerTimeout = _proxy.Timeouts.Server,
+            Servers = [new(server.Name, end, server.UnixPath, server.CountsOctets)],
+        });
+
+    public int Choose(ReadOnlySpan<byte> line)
+    {
+        lock (_weights)
+        {
+            int total = Weigh(backups: false) is > 0 and var active ? active : Weigh(backups: true);
+            if (total == 0)
+            {
+                return -1;
+            }
+
+            if (_proxy.Balance.Algorithm == "sticky")
+            {
+                while (_weights[_current] == 0)
+                {
+                    _current = (_current + 1) % _servers.Length;
+                }
+
+                return _current;
+            }
+
+            long point = (_proxy.Balance.Algorithm == "random" ? _scope.NextRandom() : Hash(line) ?? _turn++) % total;
+            int chosen = 0;
+            while ((point -= _weights[chosen]) >= 0)
+            {
+                chosen++;
+            }
+
+            return chosen;
+        }
+    }
+
+    private int Weigh(bool backups)
+    {
+        int total = 0;
+        for (int i = 0; i < _servers.Length; i++)
+        {
+            ref var slot = ref _state.Servers[_servers[i].Index];
+            bool takes = slot.Eligible != 0 && _servers[i].Backup == backups && (!backups || _proxy.AllBackups || total == 0);
+            total += _weights[i] = takes ? slot.Weight : 0;
+        }
+
+        return total;
+    }
+
+    private uint? Hash(ReadOnlySpan<byte> line)
+    {
+        var sample = default(Sample);
+        _scope.Temporary.Reset();
+        if (_proxy.Balance.LogKey is not { } key || !sample.SetCopy(_scope, line))
+        {
+            return null;
+        }
+
+        return key.Convert(_scope, ref sample) && SampleCasts.Apply(_scope, ref sample, SampleType.Str)
+            ? Hashes.Of(_proxy.HashType, sample.Bytes) : null;
+    }
+}
