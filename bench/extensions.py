@@ -46,7 +46,8 @@ def start(port: int, *command: str) -> subprocess.Popen[bytes]:
 def load(pid: int, clients: int, requests: int) -> float:
     """Gives the process's CPU time so far, in microseconds."""
     report = subprocess.check_output(["h2load", "--h1", f"-c{clients}", f"-n{requests}", "-Haccept: */*",
-                                      "-Haccept-language: en", "-Hcookie: a=1", "http://127.0.0.1:8000/a.php"], text=True)
+                                      "-Haccept-language: en", "-Hcookie: a=1", "http://127.0.0.1:8000/a.php"],
+                                     text=True)
     if f" {requests} 2xx" not in report:
         raise SystemExit(f"buoy bench: requests failed:\n{report}")
     return sum(int(f.read_text().split()[0]) for f in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1000

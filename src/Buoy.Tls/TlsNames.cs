@@ -162,9 +162,11 @@ public sealed class TlsNames
     /// As in HAProxy, a client that can use ECDSA gets it, even if the list names RSA's ciphers first.
     /// </summary>
     private static TlsServerSettings EcdsaFirst(TlsServerSettings settings) =>
-        settings.Ciphers is not { } list || list.StartsWith("DEFAULT", StringComparison.Ordinal) ? settings : settings with
+        settings.Ciphers is not { } list || list.StartsWith("DEFAULT", StringComparison.Ordinal)
+            ? settings : settings with
         {
-            Ciphers = string.Join(':', list.Split(':').OrderBy(c => !c.StartsWith("ECDHE-ECDSA-", StringComparison.Ordinal))),
+            Ciphers = string.Join(
+                ':', list.Split(':').OrderBy(c => !c.StartsWith("ECDHE-ECDSA-", StringComparison.Ordinal))),
         };
 
     private static string Number(TlsCertificate certificate) =>

@@ -25,6 +25,7 @@ public sealed partial class BalancerFloorTests
         ["Loading", "Loading.CheckParsers", "Loading.RuleParsers", "Loading.TlsParsers"],
         ["Engine", "Engine.Balance", "Engine.Tls"],
         ["Control", "Control.Cli", "Control.Replication", "Stats", "Metrics"],
+        ["Extensions", "Extensions.Bandwidth", "Extensions.FastCgi", "Extensions.Lua", "Extensions.Spoe"],
         ["Host", "Host.Master"],
     ];
 

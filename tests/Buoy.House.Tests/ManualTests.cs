@@ -20,6 +20,7 @@ public sealed partial class ManualTests
         "protection", "witness", "fencing", "tls", "monitoring", "console", "troubleshoot", "security", "ring",
         "timeouts", "impaired", "changes",
         "settings", "pair", "routed", "clouds", "reference",
+        "lua", "spoe", "fastcgi",
     ];
 
     /// <summary>Commands that a test outside the lab runs: its file, and words of it that show this.</summary>

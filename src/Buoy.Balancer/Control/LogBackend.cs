@@ -72,7 +72,8 @@ internal sealed class LogBackend : ILogBackend
         for (int i = 0; i < _servers.Length; i++)
         {
             ref var slot = ref _state.Servers[_servers[i].Index];
-            bool takes = slot.Eligible != 0 && _servers[i].Backup == backups && (!backups || _proxy.AllBackups || total == 0);
+            bool takes = slot.Eligible != 0 && _servers[i].Backup == backups
+                && (!backups || _proxy.AllBackups || total == 0);
             total += _weights[i] = takes ? slot.Weight : 0;
         }
 

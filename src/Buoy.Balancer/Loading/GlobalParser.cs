@@ -69,6 +69,8 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
             case KeywordStatus.Refused:
                 context.NotSupported(k);
                 break;
+            case var _ when Array.Exists(context.Extensions, static e => e.ParseGlobal()):
+                break;
             case KeywordStatus.Accepted:
                 Keep();
                 break;
@@ -79,8 +81,6 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 }
 
                 Keep();
-                break;
-            case KeywordStatus.Supported when Array.Exists(context.Extensions, static e => e.ParseGlobal()):
                 break;
             case KeywordStatus.Supported when LenientSettings.Parse(context, _global) is { } changed:
                 _global = changed;

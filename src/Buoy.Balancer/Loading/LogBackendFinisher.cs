@@ -8,7 +8,8 @@ internal static class LogBackendFinisher
     public static void Finish(LoadingContext context, BalancerConfig config)
     {
         var targets = config.Global.Logs.Concat(config.Proxies.SelectMany(static p => p.Logs))
-            .Concat(config.LogForwards.SelectMany(static f => f.Logs)).Concat(config.OtherLogs.SelectMany(static l => l));
+            .Concat(config.LogForwards.SelectMany(static f => f.Logs))
+                .Concat(config.OtherLogs.SelectMany(static l => l));
         foreach (var target in targets.Distinct().Where(static t => t.Backend is not null))
         {
             if (!config.Proxies.Any(p => p.IsForLogs && p.HasBackend && p.Name == target.Backend))
@@ -20,10 +21,12 @@ internal static class LogBackendFinisher
         foreach (var proxy in config.Proxies.Where(static p => p.HasBackend))
         {
             string algorithm = proxy.Balance.Algorithm;
-            if (algorithm is not ("roundrobin" or "static-rr" or "random") && algorithm is "sticky" or "log-hash" != proxy.IsForLogs)
+            if (algorithm is not ("roundrobin" or "static-rr" or "random")
+                && algorithm is "sticky" or "log-hash" != proxy.IsForLogs)
             {
                 context.AlertAt(proxy.Place,
-                    $"'balance {algorithm}' is not supported yet {(proxy.IsForLogs ? "in" : "outside of")} 'mode log'.");
+                    $"'balance {algorithm}' is not supported yet "
+                    + $"{(proxy.IsForLogs ? "in" : "outside of")} 'mode log'.");
             }
 
             foreach (var server in proxy.IsForLogs ? proxy.Servers : [])
@@ -31,7 +34,7 @@ internal static class LogBackendFinisher
                 if (server is { Tls.IsOn: true } or { Resolvers: not null } or { SendProxy: > 0 } or { MapPort: true })
                 {
                     context.AlertAt(server.Place,
-                        "a log server needs a port, and 'ssl', 'resolvers' and 'send-proxy' are not supported yet for it.");
+                        "a log server needs a port; 'ssl', 'resolvers' and 'send-proxy' are not supported yet.");
                 }
             }
         }

@@ -15,7 +15,8 @@ internal static class ServerParser
 {
     private const int MaxWeight = 256;
     private static readonly string[] Names =
-        [.. Keywords.Server.Where(static k => k.Value != KeywordStatus.Refused).Select(static k => k.Key)];
+        [.. Keywords.Server.Where(static k => k.Value is KeywordStatus.Supported or KeywordStatus.Accepted)
+            .Select(static k => k.Key)];
 
     public static void Parse(LoadingContext context, ProxyBuilder? proxy, ProxySettings settings)
     {
@@ -96,9 +97,11 @@ internal static class ServerParser
     private static ServerConfig Address(LoadingContext context, ProxyBuilder proxy, ServerConfig defaults)
     {
         string text = context[2];
-        if (proxy.Settings.IsForLogs && text.Split('@', 2) is [("udp" or "udp4" or "udp6" or "uxdg") and var kind, var to])
+        if (proxy.Settings.IsForLogs
+            && text.Split('@', 2) is [("udp" or "udp4" or "udp6" or "uxdg") and var kind, var to])
         {
-            (text, defaults) = (kind == "uxdg" ? $"unix@{to}" : $"tcp{kind[3..]}@{to}", defaults with { TakesDatagrams = true });
+            (text, defaults) =
+                (kind == "uxdg" ? $"unix@{to}" : $"tcp{kind[3..]}@{to}", defaults with { TakesDatagrams = true });
         }
 
         var a = AddressParser.Parse(
@@ -218,7 +221,8 @@ internal static class ServerParser
                 return server with { Guid = a };
             case "hash-key":
                 return a is "id" or "addr" or "addr-port" ? server with { HashKey = a }
-                    : throw new ConfigurationException($"'hash-key' expects 'id', 'addr' or 'addr-port' but got '{a}'.");
+                    : throw new ConfigurationException(
+                        $"'hash-key' expects 'id', 'addr' or 'addr-port' but got '{a}'.");
             case "log-bufsize":
                 return Units.Size(a) is > 0 and <= int.MaxValue and var size ? server with { LogBuffer = (int)size }
                     : throw new ConfigurationException($"'log-bufsize' expects a size but got '{a}'.");
@@ -343,7 +347,8 @@ internal static class ServerParser
     {
         string id = option.Split('(', ')') is [_, var inside, ""] ? inside : "";
         bool hex = id.StartsWith("0x", StringComparison.OrdinalIgnoreCase);
-        if (!byte.TryParse(id.AsSpan(hex ? 2 : 0), hex ? NumberStyles.HexNumber : NumberStyles.None, null, out byte type))
+        if (!byte.TryParse(id.AsSpan(hex ? 2 : 0), hex
+            ? NumberStyles.HexNumber : NumberStyles.None, null, out byte type))
         {
             throw new ConfigurationException($"'{option}' expects a type from 0 to 255 in parentheses.");
         }

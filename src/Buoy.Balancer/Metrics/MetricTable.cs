@@ -206,7 +206,8 @@ internal static class MetricTable
         check_code check_duration_seconds http_responses_total
         http_requests_total client_aborts_total server_aborts_total last_session_seconds queue_time_average_seconds
         connect_time_average_seconds response_time_average_seconds total_time_average_seconds
-        agent_status agent_code agent_duration_seconds failed_header_rewriting_total connection_attempts_total connection_reuses_total
+        agent_status agent_code agent_duration_seconds failed_header_rewriting_total connection_attempts_total
+        connection_reuses_total
         idle_connections_current idle_connections_limit max_queue_time_seconds max_connect_time_seconds
         max_response_time_seconds max_total_time_seconds internal_errors_total unsafe_idle_connections_current
         safe_idle_connections_current used_connections_current need_connections_current uweight

@@ -51,15 +51,17 @@ internal static class StatsFile
             string[] cells = line.TrimEnd(',', ' ').Split(',', StringSplitOptions.TrimEntries);
             if (cells[0] is "#fe guid" or "#be guid")
             {
-                (names, entities) = (cells, Named(state, cells[0][..3]).ToLookup(static n => n.Guid, static n => n.Entity));
+                (names, entities) =
+                    (cells, Named(state, cells[0][..3]).ToLookup(static n => n.Guid, static n => n.Entity));
                 continue;
             }
 
             var values = names.Zip(cells).Where(static c => c.Second != "" && Columns.ContainsKey(c.First))
-                .Select(static c => (Column: Columns[c.First], Value: long.TryParse(c.Second, out long n) ? n : -1)).ToList();
+                .Select(static c => (Column: Columns[c.First], Value: long.TryParse(c.Second, out long n) ? n : -1))
+                    .ToList();
             if (entities is null || values.Exists(static v => v.Value < 0))
             {
-                problems.Add($"line {index + 1} is skipped: expected '#fe guid,…', '#be guid,…' or a GUID with numbers");
+                problems.Add($"line {index + 1} is skipped: expected '#fe guid', '#be guid' or a GUID with numbers");
                 continue;
             }
 
@@ -77,10 +79,12 @@ internal static class StatsFile
         var (proxies, counters) = (state.Config.Proxies, state.Counters);
         var all = side == "#be"
             ? proxies.Where(static p => p.HasBackend).SelectMany(
-                p => p.Servers.Select(s => (s.Guid, counters.Server(s.Index))).Append((p.Guid, counters.Backend(p.Index))))
+                p => p.Servers.Select(s => (s.Guid, counters.Server(s.Index)))
+                    .Append((p.Guid, counters.Backend(p.Index))))
             : proxies.Where(static p => p.HasFrontend).Select(p => (p.Guid, counters.Frontend(p.Index))).Concat(
                 state.Config.Binds.GroupBy(static b => b.GuidPrefix).SelectMany(
-                    line => line.Select((b, i) => (line.Key is null ? null : $"{line.Key}-{i}", counters.Bind(b.Index)))));
+                    line => line.Select((b, i) =>
+                        (line.Key is null ? null : $"{line.Key}-{i}", counters.Bind(b.Index)))));
         return all.Where(static one => one.Item1 is not null).Select(static one => (one.Item1!, one.Item2));
     }
 }

@@ -26,7 +26,14 @@ public sealed class NewerLineTests
     [InlineData("http-request set-var(txn.a) path,bytes", "expects an offset")]
     [InlineData("http-request set-var(txn.a) path,bytes(x)", "expects an integer or a variable")]
     [InlineData("backend b\n http-request set-timeout client 10", "no frontend capability")]
-    [InlineData("compression direction both", "not supported")]
+    [InlineData("compression direction up", "'request', 'response' or 'both'")]
+    [InlineData("filter bwlim-in a limit 1k", "'limit' and 'key'")]
+    [InlineData("filter spoe config /absent", "there is no file '/absent'")]
+    [InlineData("http-request send-spoe-group e g", "no SPOE engine 'e'")]
+    [InlineData("http-request set-bandwidth-limit a", "bandwidth filter 'a'")]
+    [InlineData("log backend@b local0", "no backend 'b' in 'mode log'")]
+    [InlineData("server f 127.0.0.1:1 proto fcgi", "'use-fcgi-app'")]
+    [InlineData("server f 127.0.0.1:1 set-proxy-v2-tlv-fmt(256) a", "from 0 to 255")]
     public void Line_WithAMistake_IsRefusedWithWhatIsExpected(string line, string said)
     {
         string path = Path.GetTempFileName();

@@ -10,6 +10,8 @@ namespace Buoy.Balancer.Tests.Control;
 [Long(Tier.Compare)]
 public sealed class DifferentialTests
 {
+    private static string Ask(string socket, string command) => NewerOutput.Removed(CliClient.Ask(socket, command));
+
     private const string Defaults = """
         defaults
           log global
@@ -116,7 +118,7 @@ public sealed class DifferentialTests
     private static string Resting(string socket, string command) =>
         command.Contains("servers state", StringComparison.Ordinal)
         ? CliClient.AskUntil(socket, command, t => !t.Contains(" 7 0 0 0 ", StringComparison.Ordinal))
-        : CliClient.Ask(socket, command);
+        : Ask(socket, command);
 
     [Theory]
     [InlineData("show info typed desc")]
@@ -126,7 +128,7 @@ public sealed class DifferentialTests
     public void Descriptions_OfFigures_StandWhereHaproxysDo(string command)
     {
         using var pair = new Pair();
-        Assert.Equal(Described(CliClient.Ask(pair.Haproxy, command)), Described(CliClient.Ask(pair.Ours, command)));
+        Assert.Equal(Described(Ask(pair.Haproxy, command)), Described(Ask(pair.Ours, command)));
     }
 
     /// <summary>Names without values. The descriptions are Buoy's own.</summary>
@@ -139,7 +141,7 @@ public sealed class DifferentialTests
     public void Stat_WithoutSomeServers_TellsHowManyAreThere(string command)
     {
         using var pair = new Pair();
-        Assert.Equal(States(CliClient.Ask(pair.Haproxy, command)), States(CliClient.Ask(pair.Ours, command)));
+        Assert.Equal(States(Ask(pair.Haproxy, command)), States(Ask(pair.Ours, command)));
     }
 
     private static string[] States(string csv) => [.. csv.Split('\n').Where(l => l.Length > 0 && l[0] != '#')
@@ -267,8 +269,8 @@ public sealed class DifferentialTests
         static string Lines(string text) => Regex.Replace(text, @" - 5000 \d+ \d+ \d+ ", " - 5000 U U U ");
         var pair = Shared.Value;
         Assert.Equal(
-            Lines(CliClient.Ask(pair.Haproxy, "show servers conn")),
-                Lines(CliClient.Ask(pair.Ours, "show servers conn")));
+            Lines(Ask(pair.Haproxy, "show servers conn")),
+                Lines(Ask(pair.Ours, "show servers conn")));
     }
 
     [Theory]
@@ -285,15 +287,15 @@ public sealed class DifferentialTests
     public void Command_OfAnUnprivilegedUser_AnswersTheSame(string command)
     {
         var pair = Shared.Value;
-        Assert.Equal(CliClient.Ask(pair.HaproxyUser, command), CliClient.Ask(pair.OursUser, command));
+        Assert.Equal(Ask(pair.HaproxyUser, command), Ask(pair.OursUser, command));
     }
 
     [Fact]
     public void Statistics_OfBoth_HaveTheSameColumnsAndHoles()
     {
         using var pair = new Pair();
-        string[] expected = CliClient.Ask(pair.Haproxy, "show stat").Split('\n');
-        string[] actual = CliClient.Ask(pair.Ours, "show stat").Split('\n');
+        string[] expected = Ask(pair.Haproxy, "show stat").Split('\n');
+        string[] actual = Ask(pair.Ours, "show stat").Split('\n');
         Assert.Equal(expected[0], actual[0]);
         Assert.Equal(expected.Select(Shape), actual.Select(Shape));
 
@@ -305,7 +307,7 @@ public sealed class DifferentialTests
     {
         using var pair = new Pair();
         string[] Of(string socket) =>
-            [.. CliClient.Ask(socket, "show stat").Split('\n').Select(l => Regex.Replace(l, @"\* ", ""))
+            [.. Ask(socket, "show stat").Split('\n').Select(l => Regex.Replace(l, @"\* ", ""))
             .Select(Still)];
         Assert.Equal(Of(pair.Haproxy), Of(pair.Ours));
 
@@ -332,9 +334,9 @@ public sealed class DifferentialTests
         static IEnumerable<string> Tags(string text) =>
             text.Split('\n').Select(l => Regex.Replace(l, @"^([^:]*:[^:]*:[^:]*:).*$", "$1"));
         Assert.Equal(
-            Tags(CliClient.Ask(pair.Haproxy, "show stat typed")), Tags(CliClient.Ask(pair.Ours, "show stat typed")));
+            Tags(Ask(pair.Haproxy, "show stat typed")), Tags(Ask(pair.Ours, "show stat typed")));
         Assert.Equal(
-            Tags(CliClient.Ask(pair.Haproxy, "show info typed")), Tags(CliClient.Ask(pair.Ours, "show info typed")));
+            Tags(Ask(pair.Haproxy, "show info typed")), Tags(Ask(pair.Ours, "show info typed")));
     }
 
     [Fact]
@@ -343,9 +345,9 @@ public sealed class DifferentialTests
         using var pair = new Pair();
         static string Shape(string text) => Regex.Replace(text, "\"value\":(\"[^\"]*\"|-?\\d+)\\}", "\"value\":V}");
         Assert.Equal(
-            Shape(CliClient.Ask(pair.Haproxy, "show stat json")), Shape(CliClient.Ask(pair.Ours, "show stat json")));
+            Shape(Ask(pair.Haproxy, "show stat json")), Shape(Ask(pair.Ours, "show stat json")));
         Assert.Equal(
-            Shape(CliClient.Ask(pair.Haproxy, "show info json")), Shape(CliClient.Ask(pair.Ours, "show info json")));
+            Shape(Ask(pair.Haproxy, "show info json")), Shape(Ask(pair.Ours, "show info json")));
     }
 
     [Fact]
@@ -353,7 +355,7 @@ public sealed class DifferentialTests
     {
         var pair = Shared.Value;
         static IEnumerable<string> Keys(string text) => text.Split('\n').Select(l => l.Split(':')[0]);
-        Assert.Equal(Keys(CliClient.Ask(pair.Haproxy, "show info")), Keys(CliClient.Ask(pair.Ours, "show info")));
+        Assert.Equal(Keys(Ask(pair.Haproxy, "show info")), Keys(Ask(pair.Ours, "show info")));
     }
 
     [Theory]
@@ -385,7 +387,7 @@ public sealed class DifferentialTests
         using var pair = new Pair();
         void Both(string command, string? log)
         {
-            Assert.Equal(CliClient.Ask(pair.Haproxy, command), CliClient.Ask(pair.Ours, command));
+            Assert.Equal(Ask(pair.Haproxy, command), Ask(pair.Ours, command));
             if (log is not null)
             {
                 int seenH = pair.HaproxyLog.Lines.Count, seenO = pair.OurLog.Lines.Count;

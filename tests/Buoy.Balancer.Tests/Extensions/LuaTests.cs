@@ -24,7 +24,8 @@ public sealed class LuaTests : IDisposable
     [InlineData("while true do end", @"execution timeout from \S*a.lua:2:")]
     [InlineData("while true do core.yield() end", "execution timeout")]
     [InlineData("while true do pcall(function() while true do end end) end", "execution timeout")]
-    [InlineData("table.sort({1, 2}, function() while true do pcall(load('while 1 do end')) end end)", "execution timeout")]
+    [InlineData("table.sort({1, 2}, function() while true do pcall(load('while 1 do end')) end end)",
+        "execution timeout")]
     [InlineData("while true do pcall(coroutine.wrap(function() while true do end end)) end", "execution timeout")]
     [InlineData("local t = {} while true do t[#t + 1] = ('x'):rep(9999) end", @"not enough memory from \S*a.lua:2:")]
     [InlineData("local function f() ('a'):gsub('.', f) end f()", "stack overflow")]
@@ -33,7 +34,7 @@ public sealed class LuaTests : IDisposable
     [InlineData("setmetatable({}, {__gc = txn.set_var}) collectgarbage() error('survived')", "a.lua:2: survived")]
     public void Failure_OfAnAction_EndsOnlyThatCall(string code, string expected)
     {
-        var runtime = new LuaRuntime(new(), new());
+        var runtime = new LuaRuntime(new(), new()) { Loading = new(static _ => null) };
         _ = runtime.Settings.Set("maxmem", "2");
         Assert.Null(runtime.Load("a.lua", ByteText.Bytes($"core.register_fetches('bad', function(txn)\n{code}\nend) "
             + "core.register_fetches('good', function() return ('x'):rep(99999) end)"), [], isPerThread: false));

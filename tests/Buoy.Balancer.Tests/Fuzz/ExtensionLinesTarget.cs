@@ -16,11 +16,14 @@ internal sealed class ExtensionLinesTarget : IFuzzTarget
 {
     private static readonly string[] Lines =
     [
-        "[e]", "spoe-agent a", "messages m", "groups g", "use-backend b", "timeout processing 1s", "no option pipelining",
-        "option set-on-error e", "option var-prefix p", "register-var-names a b", "max-frame-size 300", "spoe-message m",
+        "[e]", "spoe-agent a", "messages m", "groups g", "use-backend b", "timeout processing 1s",
+        "no option pipelining",
+        "option set-on-error e", "option var-prefix p", "register-var-names a b", "max-frame-size 300",
+        "spoe-message m",
         "acl x path /", "args a=src,ipmask(24) path", "event on-http-response if x", "spoe-group g", "messages m",
         "docroot /a", "index i", "path-info ^(.+)$", "set-param A %[src] if x", "pass-header b", "option keep-conn",
-        "filter bwlim-in a default-limit 1k default-period 1s", "filter bwlim-out b limit 1m key src table t min-size 9",
+        "filter bwlim-in a default-limit 1k default-period 1s",
+        "filter bwlim-out b limit 1m key src table t min-size 9",
         "#fe guid,stot,rate,bin,", "#be guid,econ,", "g,1,2,3,",
     ];
 
@@ -28,14 +31,16 @@ internal sealed class ExtensionLinesTarget : IFuzzTarget
         new()
         {
             Global = new(), Servers = [], Binds = [],
-            Proxies = [new() { Index = 0, Id = 1, Name = "p", Kind = ProxyKind.Listen, Mode = 0, Place = default, Guid = "g" }],
+            Proxies = [new() { Index = 0, Id = 1, Name = "p", Kind = ProxyKind.Listen, Mode = 0, Place = default,
+                Guid = "g" }],
         },
         new(1, 1, 0, 0), new(0), 1);
 
     public IEnumerable<byte[]> Examples() =>
         [ByteText.Bytes(string.Join('\n', Lines[..17])), ByteText.Bytes(string.Join('\n', Lines[17..]))];
 
-    public byte[] Grow(byte[] input, Random random) => [.. input, 10, .. ByteText.Bytes(Lines[random.Next(Lines.Length)])];
+    public byte[] Grow(byte[] input, Random random) =>
+        [.. input, 10, .. ByteText.Bytes(Lines[random.Next(Lines.Length)])];
 
     public void Check(byte[] input)
     {
@@ -63,6 +68,7 @@ internal sealed class ExtensionLinesTarget : IFuzzTarget
 
         bandwidth.Finish([proxy]);
         Assert.All(StatsFile.Read(Running, text.Split('\n')), static problem => Assert.StartsWith("line ", problem));
-        Assert.All(context.Diagnostics.Where(static d => d.Severity == Severity.Alert), static d => Assert.Contains("[file:", d.Text));
+        Assert.All(context.Diagnostics.Where(static d => d.Severity == Severity.Alert), static d =>
+            Assert.Contains("[file:", d.Text));
     }
 }

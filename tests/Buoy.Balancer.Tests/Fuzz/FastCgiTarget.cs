@@ -27,13 +27,15 @@ internal sealed class FastCgiTarget : IFuzzTarget
         .Append("/a/%2e%2e/../b/./c%20d"u8.ToArray());
 
     public byte[] Grow(byte[] input, Random random) => Pieces[random.Next(Pieces.Length)] is var piece
-        && input is [(byte)'/', ..] ? [.. input, .. ByteText.Bytes(piece)] : [.. Record(RecordType.Output, piece), .. input];
+        && input is [(byte)'/', ..]
+            ? [.. input, .. ByteText.Bytes(piece)] : [.. Record(RecordType.Output, piece), .. input];
 
     public void Check(byte[] input)
     {
         var (whole, cut) = (Read(input, 1 << 20), Read(input, 1 + (input.Length % 5)));
         Assert.Equal(whole, cut);
-        Assert.True(whole is not (_, IsComplete: true) || whole.Value.Text.StartsWith("HTTP/1.1 ", StringComparison.Ordinal));
+        Assert.True(whole is not (_, IsComplete: true)
+            || whole.Value.Text.StartsWith("HTTP/1.1 ", StringComparison.Ordinal));
         byte[] path = new byte[input.Length];
         if (CgiPath.Decode(input, path) is >= 0 and var length)
         {

@@ -20,7 +20,8 @@ internal sealed class SpopTarget : IFuzzTarget
     ];
 
     private static byte[] Frame(byte type, byte stream, string payload) =>
-        [0, 0, 0, (byte)(7 + payload.Length), type, 0, 0, 0, 1, stream, Math.Min(stream, (byte)1), .. ByteText.Bytes(payload)];
+        [0, 0, 0, (byte)(7 + payload.Length), type, 0, 0, 0, 1, stream, Math.Min(stream, (byte)1),
+            .. ByteText.Bytes(payload)];
 
     public IEnumerable<byte[]> Examples() => Frames.Select(static frame => (byte[])[.. Frames[0], .. frame]);
 

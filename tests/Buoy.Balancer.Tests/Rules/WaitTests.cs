@@ -77,7 +77,8 @@ public sealed class WaitTests : IDisposable
         var list = new RuleList([new Rule(waiter, null, default)]);
         var rules = new ProxyRules { Content = list, Request = list, ResponseContent = list, Response = list };
         return new(_files["haproxy.cfg"],
-            $"defaults\nmode {mode}\nfrontend f\nbind @BIND@\ndefault_backend b\nbackend b\nserver s 127.0.0.1:{_server.Port}",
+            $"defaults\nmode {mode}\nfrontend f\nbind @BIND@\ndefault_backend b\n"
+            + $"backend b\nserver s 127.0.0.1:{_server.Port}",
             config => config with { Proxies = [.. config.Proxies.Select(p => p with { Rules = rules })] });
     }
 }

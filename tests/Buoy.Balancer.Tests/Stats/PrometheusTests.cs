@@ -68,7 +68,7 @@ public sealed partial class PrometheusTests
         var config = ConfigurationLoader.Load([file]).Config!;
         using var ours = new ControlRig(config, maxConn: 100).Start();
         CliClient.AskUntil(scratch["o.sock"], "show stat bb 4 1", a => a.Contains("DOWN"));
-        Assert.Equal(Comparable(Get(port, target)), Comparable(Ask(ours, target)));
+        Assert.Equal(Comparable(Get(port, target)), Comparable(NewerOutput.Removed(Ask(ours, target))));
     }
 
     [Fact]

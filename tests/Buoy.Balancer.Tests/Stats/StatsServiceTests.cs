@@ -78,7 +78,7 @@ public sealed class StatsServiceTests
         using var d = new Scratch();
         using var rig = new ControlRig(Seed(d)).Start();
         var (head, body, close) = Ask(rig, "/;csv", Admin);
-        string[] lines = body.Split('\n');
+        string[] lines = NewerOutput.Removed(body).Split('\n');
         Assert.Contains("content-type: text/plain\r\n", head);
         Assert.False(close);
         Assert.Equal(sample[0], lines[0]);

@@ -35,7 +35,8 @@ public sealed class StickRuleTwinTests
     }
 
     private static string Plain(string answer) => Regex.Replace(Regex.Replace(
-        Regex.Replace(answer, "0x[0-9a-f]+: ", ""), @"exp=[1-9]\d*", "exp=N"), "server_key=127.0.0.1:[0-9]+",
+        Regex.Replace(NewerOutput.Removed(answer), "0x[0-9a-f]+: ", ""), @"exp=[1-9]\d*", "exp=N"),
+            "server_key=127.0.0.1:[0-9]+",
         "server_key=ADDRESS");
 
     public static TheoryData<string, string> Rules => new()
@@ -187,7 +188,8 @@ public sealed class StickRuleTwinTests
             backend b
             {farm.Lines()}
             backend t
-              stick-table type ip size 2 nopurge store gpc0,conn_cnt,conn_rate(10m),bytes_in_cnt,http_fail_cnt,server_key,conn_cur
+              stick-table type ip size 2 nopurge store gpc0,conn_cnt,conn_rate(
+                  10m),bytes_in_cnt,http_fail_cnt,server_key,conn_cur
             backend e
               stick-table type ip size 10 expire 1m store gpt0
             backend g

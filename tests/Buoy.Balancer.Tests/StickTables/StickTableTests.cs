@@ -156,7 +156,7 @@ public sealed class StickTableTests
     }
 
     private static string Plain(string answer) =>
-        Regex.Replace(Regex.Replace(answer, "0x[0-9a-f]+", "0xP"), @"exp=[1-9]\d*", "exp=N");
+        Regex.Replace(Regex.Replace(NewerOutput.Removed(answer), "0x[0-9a-f]+", "0xP"), @"exp=[1-9]\d*", "exp=N");
 
     [Theory]
     [InlineData("stick on src", 1)]

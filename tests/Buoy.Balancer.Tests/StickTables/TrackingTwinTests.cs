@@ -97,7 +97,7 @@ public sealed partial class TrackingTwinTests
     }
 
     private static string Plain(string text) =>
-        Regex.Replace(Regex.Replace(text, "0x[0-9a-f]+: ", ""), @"exp=[1-9]\d*", "exp=N");
+        Regex.Replace(Regex.Replace(NewerOutput.Removed(text), "0x[0-9a-f]+: ", ""), @"exp=[1-9]\d*", "exp=N");
 
     [Theory]
     [InlineData(1)]

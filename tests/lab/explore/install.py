@@ -6,6 +6,7 @@ from ..machine import Machine
 from ..stack import COROSYNC_CONF, HAPROXY_CFG, RUNTIME_API, Keepalived, Rival, corosync_conf, keepalived_conf
 from ..system import HERE, REPOSITORY, WORK, Failure, certificate, require, sh
 from ..traffic import PORTS
+from . import extensions
 from .site import FLOATING, NODE_AS, ROUTER, ROUTER_AS, SERVER_PORTS, WITNESS, Site
 
 MAP, NOTES = "/etc/haproxy/runtime.map", "/etc/haproxy/applied.map"
@@ -21,6 +22,7 @@ def install(site: Site) -> None:
     for node in site.nodes:
         for path, text in {HAPROXY_CFG: _haproxy_cfg(site), "/etc/haproxy/site.pem": pem, MAP: "", NOTES: ""}.items():
             node.write(path, text)
+        extensions.install(site, node)
         if "disk_hangs" in s.steps:
             node.write("/etc/disk.so", (WORK / "disk.so").read_bytes())
             node.write("/etc/ld.so.preload", "/etc/disk.so\n")
@@ -37,12 +39,12 @@ def install(site: Site) -> None:
 
 
 def _haproxy_cfg(site: Site) -> str:
-    protocol = site.situation.protocol
+    protocol, extension = site.situation.protocol, site.situation.extension
     mode = "http" if protocol in ("http", "h2") else "tcp"
     return f"""global
   stats socket {RUNTIME_API} level admin
   maxconn 1000
-defaults
+{extensions.GLOBAL.get(extension, "")}defaults
   timeout connect 5s
   timeout client 1m
   timeout server 1m
@@ -50,7 +52,8 @@ listen service
   mode {mode}
   bind {'::' * site.ipv6}:{PORTS[protocol]} {'ssl crt /etc/haproxy/site.pem' * (protocol in ('tls', 'h2'))}
   acl listed src,map({MAP}),map({NOTES}) -m found
-""" + "".join(f"  server s{i} {a}:{SERVER_PORTS[mode]} check inter 1s\n" for i, a in enumerate(site.server_addresses))
+""" + "".join(f"  server s{i} {a}:{SERVER_PORTS[mode]} check inter 1s\n"
+              for i, a in enumerate(site.server_addresses)) + extensions.LINES.get(extension, "")
 
 
 def _keepalived_conf(site: Site, node: Machine) -> str:

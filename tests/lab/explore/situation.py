@@ -14,7 +14,8 @@ CHOICES: dict[str, tuple[object, ...]] = dict(
     long_arp=(False, True), nat=(False, False, True), clients=(*PLACES, "routed"), servers=(*PLACES, "segment"),
     nodes=(2, 2, 2, 2, 2, 3, 3, 3, 5), witness=(False, False, True), ips=(*[1] * 14, 3, 3, 3, 3, 12, 40),
     files=("init", "example", "migrate"), released=(False, False, False, True), protocol=("tcp", "http", "tls", "h2"),
-    peers=("echo", "slow", "pausing", "idle"), automation=(False, False, True))
+    peers=("echo", "slow", "pausing", "idle"), automation=(False, False, True),
+    extension=("none", "none", "none", "lua", "spoe", "fastcgi"))
 # A node is alive but impaired, for long enough that an outage counts as lasting.
 HALF_FAILURES = ("port_dead", "gateway_lost", "route_lost", "server_link_lost", "peers_lost", "announcements_missed",
                  "boot_behind_blocked_port", "switch_restarts", "dies_with_router", "disk_read_only", "disk_hangs",
@@ -50,6 +51,7 @@ class Situation:
     protocol: str = "tcp"
     peers: str = "echo"
     automation: bool = False
+    extension: str = "none"
     server_gateway: bool = False  # not drawn: releases lack that option of buoy init
 
     @property
@@ -67,6 +69,8 @@ class Situation:
             return str(error)
         return next((why for is_wrong, why in [
             (not (2 <= self.nodes <= 5 and 1 <= self.ips <= 40), "expected 2 to 5 nodes and 1 to 40 floating IPs"),
+            (self.extension != "none" and self.released, "the releases have no extensions"),
+            (self.extension == "fastcgi" and self.protocol in ("tcp", "tls"), "FastCGI needs HTTP"),
             (self.witness and self.nodes != 2, "a witness is for two nodes"),
             (self.is_routed and self.files == "migrate", "keepalived has no BGP to migrate"),
             (self.network == "bare" and self.files == "init", "buoy init needs a node address on the segment"),

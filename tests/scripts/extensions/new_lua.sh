@@ -1,5 +1,5 @@
 # Lua's API, as scripts use it.
-# Needs: liblua5.4-0 lua-cjson
+# Needs: liblua5.4-0 lua-cjson lua-socket
 . "$0/extensions/lib.bash"
 mkdir lib; echo 'return {word = "module"}' >lib/own.lua; echo '/a first' >m.map
 cat >a.lua <<'X'
@@ -27,6 +27,7 @@ local cases = {
     return s:receive("*l"), s:receive(2), s:receive("*a"), core.tcp():connect("127.0.0.1:9") end,
   client = function() local r = core.httpclient():post {url = "http://127.0.0.1:8002/echo?q", body = ("x"):rep(300000)}
     return r.status, r.headers["x-request"][0], #r.body end,
+  luasocket = function() return (select(2, require("socket.http").request {url = "http://127.0.0.1:8001/", create = core.tcp})) end,
   table = function() local t = core.frontends.f.stktable return t:lookup("a b").http_req_cnt, t:lookup("no"), t:info().size, (next(t:dump())) end,
   server = function() local s = core.backends.b.servers.s s:set_weight("7") s:set_maint()
     while not events[1] do core.msleep(1) end
@@ -75,7 +76,7 @@ listen b
   http-response lua.mark set
   server s 127.0.0.1:8001
 X
-for c in start samples variables headers map text socket client table server reply fails deny fetch service; do
+for c in start samples variables headers map text socket client luasocket table server reply fails deny fetch service; do
   echo "$c: $(show 8002/$c -H 'X-Two: a, b')"
 done
 show 8002/echo -d chunks -H 'Transfer-Encoding: chunked'
@@ -94,6 +95,7 @@ grep -o 'a.lua:[0-9]*: on purpose' log | sort -u
 #> text: a||b|c| 784111777 true false [200 0]
 #> socket: one tw o  nil Can't connect [200 0]
 #> client: 200 POST /echo q 300000 [200 0]
+#> luasocket: 200 [200 0]
 #> table: 1 nil 9 a b [200 0]
 #> server: 7 MAINT SERVER_DOWN s proxy 1 [200 0]
 #> reply: tea [418 0]

@@ -69,7 +69,8 @@ internal abstract class ServerPicker
         var b = backend.Balance;
         return b.Algorithm switch
         {
-            "roundrobin" => new RoundRobinPicker(),
+            // Log lines are balanced by LogBackend.
+            "roundrobin" or "sticky" or "log-hash" => new RoundRobinPicker(),
             "static-rr" => new MapPicker(),
             "leastconn" => new LeastConnPicker(),
             "first" => new FirstPicker(),

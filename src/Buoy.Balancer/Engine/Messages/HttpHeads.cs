@@ -85,7 +85,8 @@ internal sealed unsafe class HttpHeads(
         var all = new ReadOnlySpan<byte>(request, length);
         if (!StoredHead.BeginsPacked(all) || s->Has(LinkFlags.Stream))
         {
-            return c->RequestBody.Kind != BodyKind.Frames || _streams.Of(c)?.RequestFilters?.Encoder is not null ? request
+            return c->RequestBody.Kind != BodyKind.Frames || _streams.Of(c)?.RequestFilters?.Encoder is not null
+                ? request
                 : _framed.Frame(&c->Client, s, request, new StoredHead(all).Length, ref length, c->RequestBody.Done);
         }
 

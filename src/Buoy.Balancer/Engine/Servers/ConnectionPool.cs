@@ -360,7 +360,8 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         bool first = !c->Has(StreamFlags.NotFirst);
         var server = _config.Servers[c->Server];
         if (!_plane.SharesIdle || IsPrivate(c) || (first && reuse == HttpReuse.Safe)
-            || _sockets.IsClientsOwn(c->Server) || _names.HasKey(&c->Client) || server.Gateway is not null || server.Tls.IsOn)
+            || _sockets.IsClientsOwn(c->Server) || _names.HasKey(&c->Client) || server.Gateway is not null
+            || server.Tls.IsOn)
         {
             // The last: a TLS connection stays with the thread that made it.
             return false;

@@ -31,7 +31,8 @@ internal static class ControlNatives
     private static ControlPlane ControlOf(LuaCall call) => call.State.Runtime.Control
         ?? throw new LuaException("proxies do not exist while the file is loaded: use core.register_init");
 
-    private static ProxyConfig ProxyAt(LuaCall call, LuaStack s) => ControlOf(call).State.Config.Proxies[(int)s.Integer(1)];
+    private static ProxyConfig ProxyAt(LuaCall call, LuaStack s) =>
+        ControlOf(call).State.Config.Proxies[(int)s.Integer(1)];
 
     private static (string, object?) Describe(ProxyConfig p) => ($"{p.Index}", new (string, object?)[]
     {

@@ -89,7 +89,8 @@ internal static class CoreNatives
     /// <summary>Arguments: level, text, and whether it goes to the targets of the stream's section.</summary>
     private static int Log(LuaCall call, LuaStack s)
     {
-        int level = s.Integer(1) is >= 0 and <= 7 and var given ? (int)given : throw new LuaException("Invalid loglevel");
+        int level = s.Integer(1) is >= 0 and <= 7 and var given
+            ? (int)given : throw new LuaException("Invalid loglevel");
         call.State.Runtime.Log(call, s.IsTrue(3) ? call.Scope?.Section ?? -1 : -1, level, s.Text(2));
         return 0;
     }

@@ -65,6 +65,7 @@ internal sealed class LuaAction(LuaFunction function, byte[][] arguments, bool m
 
         (run.Reply, run.ReplyCause) = (null, 'P');
         run.ReplyStatus = run.Scope.IsResponse ? 502 : code == Deny ? 403 : 400;
-        return !run.Scope.Http || code == Abort ? RuleResult.Reject : code == Error ? RuleResult.Error : RuleResult.Reply;
+        return !run.Scope.Http || code == Abort ? RuleResult.Reject : code == Error
+            ? RuleResult.Error : RuleResult.Reply;
     }
 }

@@ -96,7 +96,8 @@ internal sealed unsafe class LuaCall
     public LuaProgress Resume()
     {
         // Most calls end before their first hook, and never read the clock.
-        (_sliceStart, WaitMs, WantsBytes) = (_hasStarted && _limit != long.MaxValue ? ThreadMicroseconds() : 0, 0, false);
+        (_sliceStart, WaitMs, WantsBytes) =
+            (_hasStarted && _limit != long.MaxValue ? ThreadMicroseconds() : 0, 0, false);
         int arguments = _hasStarted ? 0 : Stack.Count - 1;
         _hasStarted = State.IsInScript = true;
         int status = lua_resume(Stack.Handle, 0, arguments, out int results);
@@ -167,7 +168,8 @@ internal sealed unsafe class LuaCall
             return;
         }
 
-        long now = ThreadMicroseconds(), slice = now - (call._sliceStart = call._sliceStart == 0 ? now : call._sliceStart);
+        long now = ThreadMicroseconds(),
+            slice = now - (call._sliceStart = call._sliceStart == 0 ? now : call._sliceStart);
         call._isLate |= call._used + slice > call._limit
             || (call.State.Runtime.Settings.BurstMs is > 0 and var burst && slice > burst * 1000L);
         if (l == call.Stack.Handle && lua_isyieldable(l) != 0)

@@ -13,6 +13,8 @@ internal sealed class LuaParser(LoadingContext context) : ConfigurationExtension
     private const string Prefix = "lua.", Tuning = "tune.lua.";
     private readonly LuaRuntime _runtime = new(context.Patterns, context.Samples) { Loading = context };
 
+    private SourcePlace? _restriction;
+
     public override IEnumerable<IExtension> Parts => _runtime.States.Count > 0 ? [_runtime] : [];
 
     public override bool ParseGlobal()
@@ -30,6 +32,9 @@ internal sealed class LuaParser(LoadingContext context) : ConfigurationExtension
             // Earlier releases took any arguments on these lines, so bad ones are only warned of.
             case ["lua-prepend-path", ..]:
                 context.Ignored(context.Keyword, "it expects a pattern, and then perhaps 'path' or 'cpath'");
+                return true;
+            case ["tune.lua.openlibs", ..]:
+                _restriction = context[1] == "all" ? null : context.Place;
                 return true;
             case [var keyword, ..] when keyword.StartsWith(Tuning, StringComparison.Ordinal):
                 if (_runtime.Settings.Set(keyword[Tuning.Length..], context[1]) is { } expected)
@@ -84,5 +89,12 @@ internal sealed class LuaParser(LoadingContext context) : ConfigurationExtension
     private LuaFunction? Find(string kind, string name) => name.StartsWith(Prefix, StringComparison.Ordinal)
         ? _runtime.Functions.GetValueOrDefault($"{kind} {name[Prefix.Length..]}") : null;
 
-    public override void Finish(IReadOnlyList<ProxyBuilder> proxies) => _runtime.Loading = null;
+    public override void Finish(IReadOnlyList<ProxyBuilder> proxies)
+    {
+        _runtime.Loading = null;
+        if (_restriction is not null && _runtime.States.Count > 0)
+        {
+            context.Ignored("tune.lua.openlibs", "scripts get all of Lua's libraries", _restriction);
+        }
+    }
 }

@@ -142,7 +142,8 @@ internal sealed class LuaRuntime(PatternStore patterns, AddedSamples samples) : 
 
         if ((Settings.UsesStderr ?? !isLogged) && level < Levels.Length - 1)
         {
-            ProcessControl.Write(2, ByteText.Bytes($"[{Levels[level]}] ({Environment.ProcessId}) : {Printable(text)}\n"));
+            ProcessControl.Write(
+                2, ByteText.Bytes($"[{Levels[level]}] ({Environment.ProcessId}) : {Printable(text)}\n"));
         }
     }
 

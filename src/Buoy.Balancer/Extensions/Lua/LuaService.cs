@@ -46,7 +46,8 @@ internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
             if (Call.Error is not null && isHttp && !_hasDelivered)
             {
                 var page = ErrorReplies.Get(
-                    Shard.Context.Config.Proxies[Call.Scope.Section], Shard.Context.Config.Proxies[Call.Scope.Frontend], 500);
+                    Shard.Context.Config.Proxies[Call.Scope.Section],
+                        Shard.Context.Config.Proxies[Call.Scope.Frontend], 500);
                 _response.Clear();
                 _response.Append([.. page.Head, .. "\r\n"u8, .. page.Body]);
             }

@@ -55,7 +55,8 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
     {
         var settings = Shard.Context.Config.Global.Kept;
         Shard.Context.Plane.State.Resolve!(settings.GetValueOrDefault("httpclient.resolvers.id", "default"), name,
-            settings.GetValueOrDefault("httpclient.resolvers.prefer") != "ipv6", found => Shard.Post(() => Connect(found)));
+            settings.GetValueOrDefault("httpclient.resolvers.prefer") != "ipv6", found =>
+                Shard.Post(() => Connect(found)));
 
         void Connect(IPAddress? address)
         {
@@ -102,7 +103,8 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
     private static LuaSocket Of(LuaCall call, LuaStack s)
     {
         var socket = call.State.Sockets.GetValueOrDefault(s.Integer(1)) ?? throw new LuaException("socket is closed");
-        socket._waiter = socket.Shard == call.Shard ? call.Wake : throw new LuaException("cannot use socket on other thread");
+        socket._waiter = socket.Shard == call.Shard
+            ? call.Wake : throw new LuaException("cannot use socket on other thread");
         return socket;
     }
 

@@ -38,7 +38,8 @@ internal static unsafe class MessageNatives
             is { Present: true } message ? message
             : throw new LuaException($"the HTTP {(s.IsTrue(1) ? "response" : "request")} is not available here");
 
-    private static ReadOnlySpan<byte> Line(LuaStack s, int at) => s.Bytes(at) is var text && !text.ContainsAny("\r\n\0"u8)
+    private static ReadOnlySpan<byte> Line(LuaStack s, int at) =>
+        s.Bytes(at) is var text && !text.ContainsAny("\r\n\0"u8)
         ? text : throw new LuaException("a line break or a NUL is not allowed in HTTP headers");
 
     private static byte* Keep(LuaCall call, ReadOnlySpan<byte> bytes)

@@ -14,7 +14,8 @@ internal static class SampleNatives
         ("get_var", GetVariable),
         ("set_var", SetVariable),
         ("unset_var", UnsetVariable),
-        ("get_priv", static (call, s) => TransactionOf(call).Private is { } kept ? s.PushKept(kept.Reference) : s.PushNil()),
+        ("get_priv", static (call, s) =>
+            TransactionOf(call).Private is { } kept ? s.PushKept(kept.Reference) : s.PushNil()),
         ("set_priv", SetPrivate),
     ];
 

@@ -55,7 +55,8 @@ internal sealed class SpoeAction(string subject) : RuleAction
             bool exists = expression.Evaluate(scope, out var s)
                 && (s.Type != SampleType.Method || SampleCasts.Apply(scope, ref s, SampleType.Str));
             SpopWriter.Pair(into, name, !exists ? default : new SpopValue(
-                s.Type, s.Integer, s.IsText ? s.Bytes : s.Type is SampleType.Ipv4 or SampleType.Ipv6 ? s.AddressSpan : []));
+                s.Type, s.Integer, s.IsText ? s.Bytes : s.Type is SampleType.Ipv4 or SampleType.Ipv6
+                    ? s.AddressSpan : []));
         }
     }
 }

@@ -117,7 +117,8 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
 
         fixed (byte* p = value.Bytes)
         {
-            var sample = new Sample { Type = value.Type, Integer = value.Number, Data = p, Length = value.Bytes.Length };
+            var sample = new Sample { Type = value.Type, Integer = value.Number, Data = p,
+                Length = value.Bytes.Length };
             if (value.Type is SampleType.Ipv4 or SampleType.Ipv6)
             {
                 sample.SetAddress(value.Bytes);

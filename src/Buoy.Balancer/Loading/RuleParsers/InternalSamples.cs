@@ -25,5 +25,6 @@ internal static class InternalSamples
         }
     }
 
-    public static void RemoveFrom(LoadingContext context) => Array.ForEach(Names, n => context.Samples.Fetches.Remove(n));
+    public static void RemoveFrom(LoadingContext context) =>
+        Array.ForEach(Names, n => context.Samples.Fetches.Remove(n));
 }

@@ -66,7 +66,8 @@ function native.await(ms, attempt, ...)
   return result
 end
 
-core = {thread = thread, silent = -1, emerg = 0, alert = 1, crit = 2, err = 3, warning = 4, notice = 5, info = 6, debug = 7}
+core = {silent = -1, emerg = 0, alert = 1, crit = 2, err = 3, warning = 4, notice = 5, info = 6, debug = 7}
+core.thread = thread
 act = {CONTINUE = 0, STOP = 1, YIELD = 2, ERROR = 3, DONE = 4, DENY = 5, ABORT = 6, INVALID = 7}
 native.levels = {Alert = core.alert, Warning = core.warning, Info = core.info, Debug = core.debug}
 
@@ -114,7 +115,9 @@ function core.parse_addr(text)
   local bytes = native.address(host)
   if not bytes then return nil end
   local bits, mask = suffix == "" and 128 or tonumber(suffix:match("^%d+$") or ""), ""
-  for i = 1, bits and #bytes or 0 do mask = mask .. string.char(0xff00 >> math.max(0, math.min(8, bits - 8 * i + 8)) & 0xff) end
+  for i = 1, bits and #bytes or 0 do
+    mask = mask .. string.char(0xff00 >> math.max(0, math.min(8, bits - 8 * i + 8)) & 0xff)
+  end
   mask = bits and mask or native.address(suffix)
   return mask and #mask == #bytes and {bytes = bytes, mask = mask} or nil
 end

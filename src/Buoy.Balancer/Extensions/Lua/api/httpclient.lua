@@ -35,7 +35,9 @@ local function read_headers(reader)
   while status and #lines < LONGEST_HEADERS do
     local line, is_whole = reader:read(LONGEST_HEADERS, true)
     if not is_whole then return end
-    if line:find("^\r?\n") then return {status = tonumber(status), reason = reason, headers = native.parse_headers(lines)} end
+    if line:find("^\r?\n") then
+      return {status = tonumber(status), reason = reason, headers = native.parse_headers(lines)}
+    end
     lines = lines .. line
   end
 end

@@ -153,7 +153,8 @@ local function dispatch()
     local event = native.await(nil, native.next_event)
     event.reference, event.when = core.backends[event.proxy_name].servers[event.name], os.time()
     for s in pairs(subscriptions) do
-      if (s.types.SERVER or s.types[event.type]) and (not s.server or s.server == event.proxy_name .. "/" .. event.name) then
+      local is_its_server = not s.server or s.server == event.proxy_name .. "/" .. event.name
+      if is_its_server and (s.types.SERVER or s.types[event.type]) then
         s[#s + 1] = event
         if #s == 1 then core.register_task(deliver, s) end
       end
@@ -164,7 +165,9 @@ end
 local known = {SERVER = true, SERVER_ADD = true, SERVER_DEL = true, SERVER_UP = true, SERVER_DOWN = true}
 local function subscribe(types, handler, server)
   local s = setmetatable({types = {}, handler = native.expect(handler, "function"), server = server}, Subscription)
-  for _, name in ipairs(types) do s.types[name] = known[name] or fail(("the event '%s' is not supported yet"):format(name)) end
+  for _, name in ipairs(types) do
+    s.types[name] = known[name] or fail(("the event '%s' is not supported yet"):format(name))
+  end
   subscriptions[s] = true
   if native.subscribe() then core.register_task(dispatch) end
   return s

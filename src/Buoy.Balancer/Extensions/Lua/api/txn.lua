@@ -1,4 +1,4 @@
--- TXN with its fetches, converters, HTTP, channels and replies, and Map. None holds a stream: each acts on the current one.
+-- TXN with its fetches, converters, HTTP, channels and replies, and Map. Each acts on the current stream.
 local native = ...
 local fail, class = native.fail, native.class
 
@@ -25,7 +25,9 @@ for side, is_response in pairs {req = false, res = true} do
   http[side .. "_set_header"] = function(_, name, value) return native.add_header(is_response, name, value, true) end
   http[side .. "_del_header"] = function(_, name) native.del_header(is_response, name) end
   for _, part in ipairs {"header", "value"} do
-    http[side .. "_rep_" .. part] = function(_, name, regex, text) native.rewrite(is_response, part, text, name, regex) end
+    http[side .. "_rep_" .. part] = function(_, name, regex, text)
+      native.rewrite(is_response, part, text, name, regex)
+    end
   end
 end
 for _, part in ipairs {"method", "path", "query", "uri"} do
@@ -115,7 +117,8 @@ function Reply:del_header(name) self.headers[name] = nil end
 function Reply:set_body(body) self.body = body end
 native.Reply = Reply
 
-local TXN = {http = http, req = setmetatable({response = false}, Channel), res = setmetatable({response = true}, Channel)}
+local TXN = {http = http}
+TXN.req, TXN.res = setmetatable({response = false}, Channel), setmetatable({response = true}, Channel)
 for name, member in pairs(native.stream) do TXN[name] = member end
 native.register("api", "TXN", class(TXN))
 
@@ -150,7 +153,9 @@ for setting in ("loglevel tos mark fc_tos fc_mark priority_class priority_offset
 end
 
 Map = class {}
-for method in ("str beg sub dir dom end reg ip int"):gmatch("%S+") do Map[method], Map["_" .. method] = method, method end
+for method in ("str beg sub dir dom end reg ip int"):gmatch("%S+") do
+  Map[method], Map["_" .. method] = method, method
+end
 function Map:lookup(key) return native.convert(self.converter, false, key, self.file) end
 function Map:slookup(key) return native.convert(self.converter, true, key, self.file) end
 function Map.new(file, method)
