@@ -109,7 +109,6 @@ internal sealed unsafe class LuaCall
         }
 
         _used += _sliceStart == 0 ? 0 : ThreadMicroseconds() - _sliceStart;
-        _isLate |= status == Yielded && _used > _limit;
         if (status == Yielded && !_isLate && Wake is not null)
         {
             lua_settop(Stack.Handle, -results - 1);
@@ -135,9 +134,10 @@ internal sealed unsafe class LuaCall
     {
         State.Return(_coroutine, _hasReturned);
         _coroutine = default;
-        if (OpenSockets > 0)
+        // Only the collector knows whether the script has kept its sockets for a later call. And Lua's string buffers
+        // fail without a collection, so a full heap would fail the next call too.
+        if (OpenSockets > 0 || Error?.Contains("not enough memory", StringComparison.Ordinal) == true)
         {
-            // Only the collector knows whether the script has kept them for a later call.
             State.Collect();
         }
     }
@@ -156,7 +156,7 @@ internal sealed unsafe class LuaCall
         lua_sethook(l, (nint)(delegate* unmanaged<nint, nint, void>)&Hook, CountHook, instructions);
 
     /// <summary>
-    /// In a hook lua_yieldk returns normally. Where it cannot be used, lua_error itself becomes the hook, at every
+    /// In a hook lua_yieldk returns normally. After a time-out, lua_error itself becomes the hook, at every
     /// instruction so that no pcall holds it. A script's own coroutine is never made to yield: that would change its
     /// results.
     /// </summary>
@@ -172,14 +172,15 @@ internal sealed unsafe class LuaCall
             slice = now - (call._sliceStart = call._sliceStart == 0 ? now : call._sliceStart);
         call._isLate |= call._used + slice > call._limit
             || (call.State.Runtime.Settings.BurstMs is > 0 and var burst && slice > burst * 1000L);
-        if (l == call.Stack.Handle && lua_isyieldable(l) != 0)
-        {
-            _ = call._isLate || (call.Wake is not null && slice >= SliceMicroseconds) ? lua_yieldk(l, 0, 0, 0) : 0;
-        }
-        else if (call._isLate)
+        if (call._isLate)
         {
             lua_sethook(l, ErrorFunction, CountHook, 1);
             lua_sethook(call.Stack.Handle, ErrorFunction, CountHook, 1);
+        }
+        else if (call.Wake is not null && slice >= SliceMicroseconds && l == call.Stack.Handle
+            && lua_isyieldable(l) != 0)
+        {
+            _ = lua_yieldk(l, 0, 0, 0);
         }
     }
 
