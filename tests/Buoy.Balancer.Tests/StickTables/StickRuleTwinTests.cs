@@ -188,8 +188,7 @@ public sealed class StickRuleTwinTests
             backend b
             {farm.Lines()}
             backend t
-              stick-table type ip size 2 nopurge store gpc0,conn_cnt,conn_rate(
-                  10m),bytes_in_cnt,http_fail_cnt,server_key,conn_cur
+              stick-table type ip size 2 nopurge store gpc0,conn_cnt,conn_rate(10m),bytes_in_cnt,http_fail_cnt,server_key,conn_cur
             backend e
               stick-table type ip size 10 expire 1m store gpt0
             backend g

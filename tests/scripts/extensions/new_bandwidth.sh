@@ -1,5 +1,6 @@
 # Bandwidth limits slow bodies down in HTTP/1.1, HTTP/2 and TCP, and lose no byte.
 # RealTime: each transfer takes a second
+# shellcheck shell=bash
 seq 150000 >file; python3 -m http.server -b 127.0.0.1 9000 >/dev/null 2>&1 & up 9000
 socat TCP-LISTEN:9001,fork EXEC:cksum & until_true eval 'ss -Hltn | grep -q :9001'
 serve <<'X'

@@ -1,7 +1,9 @@
 # The examples work, also for a request that is open during a reload. The previous process ends afterwards.
 # Needs: liblua5.4-0 php-fpm
+# shellcheck shell=bash
+# shellcheck source=lib.bash
 . "$0/extensions/lib.bash"
-echo '<?php echo "PHP\n";' >index.php
+printf '%s\n' '<?php echo "PHP\n";' >index.php
 fpm; export DOCROOT=$PWD PHP_SOCKET=127.0.0.1:9000
 for name in fastcgi lua spoe; do
   cp -r "$examples/$name" .; sed -i s/:9000/:9001/ $name/haproxy.cfg

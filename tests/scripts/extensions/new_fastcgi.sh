@@ -1,5 +1,7 @@
 # FastCGI with real applications: parameters, bodies, CGI responses and health checks.
 # Needs: php-fpm fcgiwrap
+# shellcheck shell=bash
+# shellcheck source=lib.bash
 . "$0/extensions/lib.bash"
 cat >index.php <<'X'
 <?php if (isset($_GET['die'])) { echo str_repeat(' ', 9000); flush(); while (!file_exists('seen')) usleep(1000); posix_kill(getmypid(), 9); }
@@ -7,6 +9,7 @@ if (isset($_GET['big'])) { error_log('a warning'); exit(str_repeat('x', 3000000)
 foreach (explode(',', $_GET['k'] ?? '') as $k) if ($k) echo str_replace(__DIR__, '', $_SERVER[$k] ?? '-'), ' ';
 echo strlen(file_get_contents('php://input'));
 X
+# shellcheck disable=SC2016 # expanded by the program that reads it
 printf '#!/bin/sh\ncase $QUERY_STRING in there) printf "Location: /there\\n\\n";; bare) printf "Status: 404\\n\\nno";; esac\n' >a.cgi
 chmod +x a.cgi; head -c 3000000 /dev/zero >big
 fpm; /usr/sbin/fcgiwrap -s tcp:127.0.0.1:9001 2>/dev/null & listens 9001

@@ -1,5 +1,7 @@
 # Lua's API, as scripts use it.
 # Needs: liblua5.4-0 lua-cjson lua-socket
+# shellcheck shell=bash
+# shellcheck source=lib.bash
 . "$0/extensions/lib.bash"
 mkdir lib; echo 'return {word = "module"}' >lib/own.lua; echo '/a first' >m.map
 cat >a.lua <<'X'
@@ -111,5 +113,5 @@ grep -o 'a.lua:[0-9]*: on purpose' log | sort -u
 #> hello
 #> QUIET
 #> say it now
-#> a.lua:31: on purpose
-#> a.lua:43: on purpose
+#> a.lua:32: on purpose
+#> a.lua:44: on purpose

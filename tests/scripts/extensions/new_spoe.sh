@@ -1,4 +1,6 @@
 # SPOE: types, events, errors, and agents with and without pipelining.
+# shellcheck shell=bash
+# shellcheck source=lib.bash
 . "$0/extensions/lib.bash"
 cat >spoe.conf <<'X'
 [e]
@@ -45,7 +47,7 @@ show '8002/?do=well' -d body
 show '8002/?do=well' --http2-prior-knowledge
 show '8002/?do=close'
 show '8002/?do=bye'
-show 8002/ -d "$(printf %5000s)"
+show 8002/ -d "$(printf %5000s '')"
 get -Z --parallel-immediate '127.0.0.1:8002/?do=[10-69]' -o 'got#1' 2>/dev/null
 echo "$(grep -H . got* | grep -cE "^got(..):error= .b'\1'") requests got their own verdict"
 #> error= [b'well', 18446744073709551615, 1, b'\x7f\x00\x00\x01', b'POST', 0, b'body'] [8002] [b'/'] [200]   [200 0]

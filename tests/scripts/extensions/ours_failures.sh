@@ -1,10 +1,12 @@
 # Where Buoy does more than HAProxy: PHP's workers are not starved, and each SPOE failure sets the error variable.
 # Needs: php-fpm
+# shellcheck shell=bash
+# shellcheck source=lib.bash
 . "$0/extensions/lib.bash"
-echo '<?php usleep(20000); echo strlen(file_get_contents("php://input")), "\n";' >a.php
-for e in 'slow 30s' 'quick 50ms'; do set -- $e
+printf '%s\n' '<?php usleep(20000); echo strlen(file_get_contents("php://input")), "\n";' >a.php
+for e in 'slow 30s' 'quick 50ms'; do set -- "${e% *}" "${e#* }"
   printf '[%s]\nspoe-agent a\ngroups g\noption set-on-error error\ntimeout processing %s\ntimeout hello 1s\nuse-backend agents
-spoe-message m\nargs do=query\nspoe-group g\nmessages m\n' $1 $2
+spoe-message m\nargs do=query\nspoe-group g\nmessages m\n' "$1" "$2"
 done >spoe.conf
 fpm; agent 9001 pipelining
 serve <<X
@@ -28,7 +30,7 @@ backend agents
 X
 get -Z --parallel-immediate --parallel-max 6 '127.0.0.1:8002/a.php?[1-18]' 2>/dev/null | uniq -c
 show 8002/a.php -H 'Transfer-Encoding: chunked' -d abc
-show 8002/a.php -H 'Transfer-Encoding: chunked' -d "$(printf %20000s)"
+show 8002/a.php -H 'Transfer-Encoding: chunked' -d "$(printf %20000s '')"
 show "8002/../..$PWD/a.php"
 show '8003/?retried'; show '8003/?junk'; show '8003/quick?stranger'
 api disable server agents/dead

@@ -1,4 +1,6 @@
 # stats-file, the columns and metrics of 3.2, glitches, log backends and preserve-env.
+# shellcheck shell=bash
+# shellcheck disable=SC2016 # expanded by the program that reads it
 printf '#fe guid,stot,unknown,\nfront,100,1,\ngone,1,1,\n#be guid,econ,\nserver,7,\n' >counters
 printf '#!/bin/sh\necho "$WORD $HAPROXY_SERVER_NAME" >%s/checked\n' "$PWD" >check; chmod +x check
 socat -u UDP-RECV:9001 - >udp & socat -u UDP-RECV:9002 - >other & socat -u TCP-LISTEN:9003 - >tcp &

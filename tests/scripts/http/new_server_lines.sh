@@ -1,4 +1,5 @@
 # What 3.x added for the way to a server: TLVs, named pools, hash keys, compressed requests and dropped trailers.
+# shellcheck shell=bash
 cat >echo.py <<'X'
 import gzip, socketserver
 class Echo(socketserver.StreamRequestHandler):

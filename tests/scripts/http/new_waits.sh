@@ -1,4 +1,5 @@
 # Each wait has its own deadline, a condition is evaluated once, and a cache hit can wait.
+# shellcheck shell=bash
 serve <<'X'
 cache c
   total-max-size 1

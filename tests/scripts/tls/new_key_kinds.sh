@@ -1,4 +1,6 @@
 # A client that can use ECDSA gets it, and any other RSA. The error log names a refused certificate.
+# shellcheck shell=bash
+# shellcheck disable=SC2086 # several options in one variable
 for kind in rsa 'ec -pkeyopt ec_paramgen_curve:P-256'; do
   openssl req -x509 -nodes -newkey $kind -subj /CN=a.x -keyout key -out crt 2>/dev/null; cat key crt >"${kind%% *}.pem"
 done
