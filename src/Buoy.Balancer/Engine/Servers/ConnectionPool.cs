@@ -58,6 +58,12 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     /// <summary>Is the connection of a stream that has its answer worth keeping?</summary>
     public bool MayKeep(Stream* c)
     {
+        // First, because a local server's link has no socket and so no epoch.
+        if (c->ServerLink->Has(LinkFlags.Gateway) && !((IGatewayChannel)_shard.Channels[c->ServerLink]).MayKeep)
+        {
+            return false;
+        }
+
         var server = _config.Servers[c->Server];
         if (_servers[c->Server].Eligible == 0 || c->ServerLink->Has(LinkFlags.Stream)
             || _sockets.IsRetired(c->ServerLink)
@@ -65,11 +71,6 @@ internal sealed unsafe class ConnectionPool<TPoller>(
             || (server.SendProxy == 2 && (server.ProxyOptions & ProxyHeaderOptions.UniqueId) != 0))
         {
             // The last: its PROXY header named one request.
-            return false;
-        }
-
-        if (c->ServerLink->Has(LinkFlags.Gateway) && !((IGatewayChannel)_shard.Channels[c->ServerLink]).MayKeep)
-        {
             return false;
         }
 
