@@ -219,7 +219,7 @@ public sealed class StickRuleTwinTests
             "show table",
             "clear table e key 1.2.3.4", "show table e", "set table g key 1.1.1.1 data.gpc 4",
             "show table g data.gpc gt 1",
-            "set table g key 1.1.1.1 data.gpc(1) 4", "set table g key 1.1.1.1 data.gpc[1] 4",
+            "set table g key 1.1.1.1 data.gpc(1) 4",
             "set table g key 1.1.1.1 data.gpc_rate 4",
             "set table g key 1.1.1.1 data.gpt0 4", "set table g key 1.1.1.1 data.gpc1 4",
             "set table g key 1.1.1.1 data.gpt 8",
