@@ -45,6 +45,11 @@ internal static partial class InstalledStack
                        let disk = Setting("SBD_DEVICE", [file])
                        where !string.IsNullOrEmpty(disk)
                        select Report(file, [$"SBD_DEVICE={disk}: {SbdDisks.Refusal}"]));
+        foreach (string change in Path.Exists(balancerFiles[0]) ? NewerDefaults.OfInstalledHaproxy() : [])
+        {
+            Console.Error.WriteLine($"{balancerFiles[0]}: note: {change}");
+        }
+
         if (keepsHaproxy && found.Max() == 0)
         {
             KeepHaproxy(balancerFiles);
