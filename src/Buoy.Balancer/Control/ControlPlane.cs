@@ -41,6 +41,7 @@ public sealed partial class ControlPlane : IDisposable
     private bool _stopping;
     private bool _changed;
     private bool _started;
+    private List<string> _statsProblems = [];
 
     /// <summary>Builds the runtime state; opens nothing.</summary>
     /// <param name="state">Configuration, counters and slots.</param>
@@ -54,7 +55,8 @@ public sealed partial class ControlPlane : IDisposable
         MaxConn = options.MaxConn;
         var g = state.Config.Global;
         string? host = g.LogSendHostname is { } h ? (h.Length > 0 ? h : HostName.Full) : null;
-        _logs = new LogSink(state.Config, new LogIdentity(g.LogTag ?? "haproxy", host, options.Pid));
+        _logs = new LogSink(state.Config, new LogIdentity(g.LogTag ?? "haproxy", host, options.Pid),
+            name => new LogBackend(state, name));
         state.Events = _logs.Event;
         foreach (var p in state.Config.Proxies)
         {
@@ -220,7 +222,9 @@ public sealed partial class ControlPlane : IDisposable
             Acme.Prepare();
         }
 
-        return [.. _logs.Open(), .. _cli.Bind(), .. _peers.Open()];
+        _statsProblems = State.Config.Global.StatsFile is { } path ? StatsFile.Load(State, path) : [];
+        return [.. _logs.Open(), .. _cli.Bind(), .. _peers.Open(),
+            .. Extensions.Select(e => e.Prepare(this)).OfType<string>()];
     }
 
     /// <summary>
@@ -233,6 +237,7 @@ public sealed partial class ControlPlane : IDisposable
     public void Start(IDataPlane dataPlane)
     {
         _dataPlane = dataPlane;
+        _statsProblems.ForEach(problem => State.Console?.Invoke(Severity.Warning, problem));
         (ConnectionRateLimit, SessionRateLimit) = (State.Config.Global.ConnectionRate, State.Config.Global.SessionRate);
         if (ConnectionRateLimit + SessionRateLimit > 0)
         {
@@ -247,6 +252,7 @@ public sealed partial class ControlPlane : IDisposable
 
         _operations.Begin(now);
         State.Resolve = AskName;
+        Extensions.ForEach(static e => e.OnServersChanged());
         Flush();
         _logs.Start();
         _loop.Post(Begin);
@@ -299,6 +305,11 @@ public sealed partial class ControlPlane : IDisposable
         _logs.Dispose();
     }
 
+    internal List<IControlExtension> Extensions => field ??= [.. State.Config.Extensions.OfType<IControlExtension>()];
+
+    /// <summary>The calling thread may touch the servers' state.</summary>
+    internal bool IsOwner => !_started || Thread.CurrentThread == _thread;
+
     /// <summary>Runs on the control thread, from any.</summary>
     internal void Post(Action work) => _loop.Post(work);
 
@@ -309,6 +320,7 @@ public sealed partial class ControlPlane : IDisposable
         {
             _changed = false;
             _dataPlane?.ServersChanged();
+            Extensions.ForEach(static e => e.OnServersChanged());
         }
     }
 

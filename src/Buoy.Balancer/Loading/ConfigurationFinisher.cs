@@ -5,6 +5,7 @@ using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.CheckParsers;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.Resolvers;
+using Buoy.Balancer.Rules.Actions;
 
 namespace Buoy.Balancer.Loading;
 
@@ -66,6 +67,17 @@ internal sealed class ConfigurationFinisher(
             built.Add(proxy.Build(ids[proxy], backend, dispatch));
         }
 
+        foreach (var proxy in proxies)
+        {
+            foreach (var rule in proxy.Settings.Rules.Content.Concat(proxy.Settings.Rules.Request))
+            {
+                if (rule.Action is LocalServerAction service)
+                {
+                    servers.Add(service.Adopt(Anywhere(proxy) with { Index = servers.Count }));
+                }
+            }
+        }
+
         return new BalancerConfig
         {
             Global = global, Proxies = built, Servers = servers, Binds = addresses,
@@ -112,7 +124,7 @@ internal sealed class ConfigurationFinisher(
         {
             var rules = proxy.Settings.Rules;
             foreach (var action in rules.Request.Concat(rules.Content).Select(r => r.Action)
-                .OfType<Rules.ResolveAction>())
+                .OfType<Rules.Actions.ResolveAction>())
             {
                 var section = resolvers.Find(r => r.Name == action.Resolvers)?.Build()
                     ?? DefaultResolvers().FirstOrDefault(r => r.Name == action.Resolvers);
@@ -263,7 +275,7 @@ internal sealed class ConfigurationFinisher(
     /// <summary>proto and check-proto: each mode and kind of check has those that it can use.</summary>
     private void Protocols(ProxyBuilder proxy)
     {
-        string[] usable = proxy.Settings.Mode == ProxyMode.Http ? ["h1", "h2"] : ["none"];
+        string[] usable = proxy.Settings.Mode == ProxyMode.Http ? ["h1", "h2", "fcgi"] : ["none"];
         foreach (var bind in proxy.Binds.Where(b => b.Protocol is { } given && !usable.Contains(given)))
         {
             context.Add(Severity.Alert,
@@ -271,7 +283,7 @@ internal sealed class ConfigurationFinisher(
                 + $"for 'bind {bind.Text}' at [{bind.Place}].");
         }
 
-        string[] checks = proxy.Settings.Check == CheckKind.Http ? ["h1", "h2"] : ["none"];
+        string[] checks = proxy.Settings.Check == CheckKind.Http ? ["h1", "h2", "fcgi"] : ["none"];
         foreach (var server in proxy.Servers)
         {
             if (server.Protocol is { } given && !usable.Contains(given))

@@ -65,6 +65,8 @@ public static class CliCommands
             Authorities.Set),
         Reads("dump ssl cert", "dump ssl cert <certfile>", "print a certificate with its key", CliLevel.Admin,
             CliServedCertificates.Dump),
+        Reads("dump stats-file", "dump stats-file", "print the counters for 'stats-file'",
+            CliLevel.User, (c, _) => new(Stats.StatsFile.Dump(c.Plane.State))),
         Reads("echo", "echo <text>", "print the text", CliLevel.User, (_, w) => new(string.Join(' ', w[1..]))),
         Reads("show ssl ocsp-updates", "show ssl ocsp-updates", "show how OCSP responses are renewed",
             CliLevel.Operator, CliStatuses.Updates),
@@ -299,7 +301,8 @@ public static class CliCommands
                 c => words.Length >= c.Path.Length && c.Path.AsSpan().SequenceEqual(words.AsSpan(0, c.Path.Length)));
         if (found is null)
         {
-            return CliReply.Note(Unknown(words).TrimEnd('\n'));
+            return context.Plane.Extensions.Select(e => e.Run(context, words)).FirstOrDefault(static r => r is not null)
+                ?? CliReply.Note(Unknown(words).TrimEnd('\n'));
         }
 
         if (context.Session.Level < found.Level)

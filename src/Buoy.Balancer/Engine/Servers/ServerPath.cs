@@ -14,7 +14,7 @@ internal sealed unsafe class ServerPath<TPoller>(
     ServerChooser chooser, ServerQueue queue, ServerSockets sockets, ServerNames names, Deadlines deadlines,
     HttpHeads heads,
     Wire<TPoller> wire,
-    ConnectionPool<TPoller> pool, Http2Streams<TPoller> http2, Hedges<TPoller> hedges)
+    ConnectionPool<TPoller> pool, IMultiplexer carriers, Hedges<TPoller> hedges, ShardServices services)
     where TPoller : struct, IPoller
 {
     /// <summary>Retries of a stream that failed for want of something here: more would change nothing.</summary>
@@ -39,7 +39,7 @@ internal sealed unsafe class ServerPath<TPoller>(
     private readonly Wire<TPoller> _wire = wire;
     private readonly ConnectionPool<TPoller> _pool = pool;
     private readonly Hedges<TPoller> _hedges = hedges;
-    private readonly Http2Streams<TPoller> _http2 = http2;
+    private readonly IMultiplexer _carriers = carriers;
 
     // Step 5: a server.
 
@@ -64,6 +64,11 @@ internal sealed unsafe class ServerPath<TPoller>(
             // Like one that persistence wants, before which it goes: it waits where that server is full.
             c->Persist = wanted;
             c->RequestCookie = c->RequestCookie is 0 or (byte)'N' ? c->RequestCookie : (byte)'U';
+        }
+
+        if (c->Persist >= 0 && _config.Servers[c->Persist].IsLocal)
+        {
+            return Assign(c, c->Persist, payload, length);
         }
 
         _sticks.Match(c);
@@ -235,6 +240,12 @@ internal sealed unsafe class ServerPath<TPoller>(
     /// </summary>
     private bool Reuse(Stream* c, Link* s, byte* payload, int length)
     {
+        if (s->Has(LinkFlags.Gateway))
+        {
+            s->Flags &= ~LinkFlags.ReadReady;
+            ((IGatewayChannel)_shard.Channels[s]).Begin(_streams.Of(c)!);
+        }
+
         int framedLength = length;
         byte* framed = AsSent(c, s, payload, ref framedLength);
         if (!_wire.SendFirst(s, framed, framedLength, whole: c->Client.Mode == InMode.Done && framed == payload))
@@ -275,6 +286,14 @@ internal sealed unsafe class ServerPath<TPoller>(
     {
         _hedges.End(c);
         c->StateSince = _shard.Now;
+        if (_config.Servers[c->Server].IsLocal)
+        {
+            c->ServerLink = _wire.TakeServer(-1, c->Server, kept: true);
+            c->ServerLink->Peer = &c->Client;
+            c->ServerLink->Flags |= LinkFlags.Hurries;
+            return Connected(c->ServerLink);
+        }
+
         if (_plane.Splices?.IsAboutToKnow(c, _shard.Now) == true)
         {
             c->State = StreamState.SourceWait;
@@ -469,7 +488,21 @@ internal sealed unsafe class ServerPath<TPoller>(
 
         if (http2)
         {
-            s = _http2.Adopt(s, c, single: !_pool.Shares(c));
+            s = _carriers.Adopt(s, c, single: !_pool.Shares(c));
+        }
+        else if (_config.Servers[c->Server] is { Gateway: IGateway gateway } server)
+        {
+            // A PROXY header must leave before the channel is in its way.
+            if (!_wire.Deliver(s))
+            {
+                return Next.ServerGone;
+            }
+
+            var tls = s->Has(LinkFlags.Channeled) ? _shard.Channels[s] : null;
+            var channel = gateway.Open(new GatewayLink(services, s, _wire.SocketOf(s), tls), server);
+            _wire.Carry(s, channel);
+            s->Flags |= LinkFlags.Gateway;
+            channel.Begin(_streams.Of(c)!);
         }
 
         if (c->HoldLength > 0)
@@ -503,6 +536,7 @@ internal sealed unsafe class ServerPath<TPoller>(
         if (_streams.Of(c) is { } st)
         {
             (st.IsConnected, st.IsReused) = (true, reused);
+            AnswerFilters.MarkLinks(c, st);
         }
 
         _accounts.Reach(c, Logging.LogStep.Connect);
@@ -517,15 +551,17 @@ internal sealed unsafe class ServerPath<TPoller>(
             return true;
         }
 
-        byte* header = stackalloc byte[ProxyProtocolWriter.Longest];
-        var into = new Span<byte>(header, ProxyProtocolWriter.Longest);
+        byte[] values = server.ProxyValues.Length == 0 ? []
+            : ProxyProtocolWriter.Values(server, _names.ScopeOf(c, c->Hold, c->HoldLength));
+        byte* header = stackalloc byte[ProxyProtocolWriter.Longest + values.Length];
+        var into = new Span<byte>(header, ProxyProtocolWriter.Longest + values.Length);
         var source = Sockets.Read(&c->Address);
         var destination = source is null ? null : _destinations.Of(c);
         string? id = (server.ProxyOptions & ProxyHeaderOptions.UniqueId) != 0 ? _accounts.UniqueId(c)?.ToString()
             : null;
         int length = server.SendProxy == 1 ? ProxyProtocolWriter.WriteLine(into, source, destination)
             : ProxyProtocolWriter.WriteBinary(into, source, destination, server.ProxyOptions, id,
-                _shard.Channels.TlsOf(&c->Client));
+                _shard.Channels.TlsOf(&c->Client), values);
 
         // It stands before the channel's first byte.
         return s->Has(LinkFlags.Channeled) ? _wire.SendBelow(s, header, length) : _wire.Send(s, header, length);

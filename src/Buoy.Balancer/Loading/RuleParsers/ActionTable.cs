@@ -39,7 +39,7 @@ internal static class ActionTable
             ["reject"] = ([Request, .. Tcp, TcpResponse], _ => new EndAction(RuleResult.Reject)),
             ["close"] = ([TcpResponse], _ => new EndAction(RuleResult.Close)),
             ["silent-drop"] = ([Request, Response, .. Tcp, TcpResponse], r => r[0] == "rst-ttl"
-                ? r.Fail("'rst-ttl' is not supported yet") : new EndAction(RuleResult.SilentDrop)),
+                ? NumberActionParser.ShortReset(r) : new EndAction(RuleResult.SilentDrop)),
             ["deny"] = ([Request, Response], ReplyParser.Deny),
             ["tarpit"] = ([Request], ReplyParser.Deny),
             ["return"] = ([Request, Response], ReplyParser.Return),
@@ -78,6 +78,8 @@ internal static class ActionTable
             ["set-tos"] = ([Request, Response, .. Tcp, TcpResponse], r => Packet(r, mark: false)),
             ["set-fc-mark"] = (Marking, NumberActionParser.Mark),
             ["set-fc-tos"] = (Marking, NumberActionParser.Tos),
+            ["set-bc-mark"] = ([Request, Content], NumberActionParser.ServerMark),
+            ["set-bc-tos"] = ([Request, Content], NumberActionParser.ServerTos),
             ["set-timeout"] = ([Request, Response], Timeout),
             ["set-retries"] = ([Request, Content], NumberActionParser.Retries),
             ["pause"] = ([Request, Response], NumberActionParser.Pause),
@@ -91,7 +93,7 @@ internal static class ActionTable
             ["strict-mode"] = (Http, StrictMode),
             ["wait-for-handshake"] = ([Request], _ => new NoAction()),
             ["wait-for-body"] = ([Request, Response], WaitForBody),
-            ["use-service"] = ([Request], Service),
+            ["use-service"] = ([Request, Content], Service),
             ["track-sc"] = ([Request, Response, .. Tcp], StickActionParser.Track),
             ["sc-inc-gpc0"] = (All, StickActionParser.Increment),
             ["sc-inc-gpc1"] = (All, StickActionParser.Increment),
@@ -125,6 +127,9 @@ internal static class ActionTable
 
         return Table.TryGetValue(key, out var entry) && entry.Rulesets.Contains(ruleset) ? entry.Parse : null;
     }
+
+    /// <summary>The ruleset belongs to a stream, which can be parked.</summary>
+    public static bool MayWait(string ruleset) => ruleset is Request or Response or Content or TcpResponse;
 
     private static CacheReference? Cache(ActionReader r)
     {
@@ -505,7 +510,12 @@ internal static class ActionTable
         }
 
         string name = r.Take();
-        return name == ServiceAction.Prometheus ? new ServiceAction(name) : r.Fail($"'{name}' unknown service name.");
+        bool http = r.Ruleset == Request;
+        return http && name == ServiceAction.Prometheus ? new ServiceAction(name)
+            : !http && r.Section.Settings.Mode == ProxyMode.Http ? r.Fail("a TCP service needs 'mode tcp'")
+            : r.Section.Context.FromExtensions(e => e.FindService(name, http)) is { } service
+                ? new LocalServerAction(name, service)
+            : r.Fail($"'{name}' unknown service name.");
     }
 
     private static RuleAction? WaitForBody(ActionReader r)
