@@ -42,6 +42,9 @@ nav:
   - Balancer:
       - docs/tls.md
       - docs/timeouts.md
+      - docs/lua.md
+      - docs/spoe.md
+      - docs/fastcgi.md
       - docs/haproxy-3.2.md
       - docs/haproxy-keywords.md
   - Reference:

@@ -31,7 +31,7 @@ class Endpoint:
             if not (head := connection.recv(4096)).startswith(b"HTTP/1.1 200"):
                 raise ConnectionError(f"the response is {head[:40]!r}")
             on_failure.pop_all()
-            return connection
+        return connection
 
     def server(self, host: Host) -> str:
         """The node whose API server responds; empty: none does."""
