@@ -22,6 +22,7 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
         var p = new Parameters(reader.Given("script"), reader.Given("process"), reader.Number("rise", 1, MostInARow),
             reader.Number("fall", 1, MostInARow), reader.Flag("init_fail"),
             (int)reader.Time("timeout", LongestTimeoutMs, "a time up to 1h"), reader.Text("user")!);
+        long dampenMs = reader.Time("dampen", LongestTimeoutMs, "a time up to 1h");
         if ((p.Script is null) == (p.Process is null))
         {
             reader.Missing("script", "either script or process");
@@ -38,6 +39,7 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
             "monitor" => reader.Failure is { } failure ? failure with { Rc = Ocf.NotRunning } : null,
             _ => new Outcome(Ocf.Unimplemented, $"Check has no action {request.Task}"),
         };
+        state.DampenMs = dampenMs;
         state.IsStarted = request.Task == "start" ? answer is null : state.IsStarted && request.Task != "stop";
         if (answer is { } given)
         {
@@ -111,8 +113,10 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
 
         options.Log(new AgentLogLine(request.ResourceId, request.Task, !isGood,
             isGood ? "the check succeeds" : $"the check has failed: {reason}"));
+        string[] update = state.DampenMs == 0 ? ["--update"]
+            : ["--delay", $"{(state.Published is null ? 0 : state.DampenMs)}ms", "--update-both"];
         _ = ProgramRunner.Run(loop, options, request, Path.Combine(options.ToolFolder ?? "/usr/sbin", "attrd_updater"),
-            ["--name", request.ResourceId, "--update", isGood ? "1" : "0"], AgentEnvironment.Inherited(),
+            ["--name", request.ResourceId, .. update, isGood ? "1" : "0"], AgentEnvironment.Inherited(),
             static r => new Outcome(r.End.Code), outcome =>
             {
                 state.Published = outcome.Rc == Ocf.Ok ? isGood : null;
@@ -129,6 +133,8 @@ internal sealed class CheckAgent(EventLoop loop, AgentExecutorOptions options) :
         private int _contrary;
 
         public bool IsStarted { get; set; }
+
+        public long DampenMs { get; set; }
 
         public bool? IsGood { get; private set; }
 

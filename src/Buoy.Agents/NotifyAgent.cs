@@ -80,7 +80,8 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
             .Contains(request.Attributes.GetValueOrDefault("CRM_meta_on_node"));
 
     private string Passive(ParameterReader reader) => (reader.Given("checks") ?? "").Split(' ').Any(hasFailed)
-        || (reader.Given("nic") is { } nic && KeptDrain.TextOf($"/sys/class/net/{nic}/operstate").Contains("down"))
+        || (reader.Given("nic")?.Split(' ') ?? [])
+            .Any(static nic => KeptDrain.TextOf($"/sys/class/net/{nic}/operstate").Contains("down"))
             ? "on_fault" : "on_passive";
 
     private void AfterKeepalived(string resource, Action action) => _ = Task.Run(() =>

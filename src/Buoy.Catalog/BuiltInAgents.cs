@@ -155,6 +155,8 @@ public static class BuiltInAgents
             Text("process", null, "Process name", "In place of script: a process of this name must run."),
             Number("rise", 1, "Successes in a row", "So many successes in a row set the attribute to 1."),
             Number("fall", 1, "Failures in a row", "So many failures in a row set the attribute to 0."),
+            Time("dampen", "0", "Time that a change must last",
+                "The attribute changes when no node's result has changed for so long. A first result counts at once."),
             Flag("init_fail", false, "Begin as failed", "The attribute begins at 0. Else the first result decides."),
             Time("timeout", "10s", "Time limit of the script", "A script that takes longer is killed, and has failed."),
             Text("user", "root", "User", "The user who runs the script."),
@@ -177,7 +179,7 @@ public static class BuiltInAgents
             Text("on_fault", null, "Command of a faulty node", "Runs in place of on_passive while a check has failed."),
             Text("on_stop", null, "Command at the stop", "Runs when the resource stops on this node."),
             Text("checks", null, "Checks that mean a fault", "Resources of ocf:buoy:Check, separated by blanks."),
-            Text("nic", null, "Interface", "It is a fault too while this interface is down."),
+            Text("nic", null, "Interface", "It is a fault too while one of these, separated by blanks, is down."),
             Text("address", null, "Floating IP",
                 "A node that has this address at the first probe is active, and does not run on_passive. If keepalived "
                     + "still runs there, on_active waits for its exit."),

@@ -148,7 +148,9 @@ public sealed class MigrateTests
     {
         var plan = Of(Script($"script /bin/true\ninterval 2\nfall 3\nuser daemon\n{defined}")
             + Instance($"track_script {{\n{tracked}\n}}"));
-        Assert.Contains("script=\"/bin/true\" timeout=2s fall=3 user=daemon op monitor interval=2s\n", plan.ClusterCrm);
+        string dampen = rule.Contains("-weight") ? " dampen=3s" : "";
+        Assert.Contains(
+            $"script=\"/bin/true\" timeout=2s fall=3 user=daemon{dampen} op monitor interval=2s\n", plan.ClusterCrm);
         Assert.Contains($"rule -inf: {rule}\n", plan.ClusterCrm);
         Assert.Empty(plan.Left);
     }

@@ -55,9 +55,13 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
 
                 var definition = file.Inner.Find(s => s.Value == entry.Name
                     && s.Name == (kind == "track_script" ? "vrrp_script" : $"vrrp_{kind}"));
-                if (Resource(kind, entry, definition, tracker) is { } id)
+                var weight = entry.After("weight") is null ? definition?.Find("weight") : entry;
+
+                // A backup preempts only after three advertisements with the lower priority. A fault counts at once.
+                string dampen = weight?.After("weight") is null or "0" ? ""
+                    : $" dampen={Time(3 * (tracker.Find("advert_int")?.Milliseconds() ?? 1000))}";
+                if (Resource(kind, entry, definition, tracker, dampen) is { } id)
                 {
-                    var weight = entry.After("weight") is null ? definition?.Take("weight") : entry;
                     definition?.Take("weight");
                     found.Add(new TrackedCheck(id, weight?.Number(-254, 254, weight.After("weight")) ?? 0,
                         weight?.Words.Contains("reverse") == true));
@@ -69,13 +73,14 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
     }
 
     private string? Resource(
-        string kind, KeepalivedStatement entry, KeepalivedStatement? definition, KeepalivedStatement tracker)
+        string kind, KeepalivedStatement entry, KeepalivedStatement? definition, KeepalivedStatement tracker,
+        string dampen)
     {
         if (kind == "track_interface")
         {
             // The address agent watches its own interface.
             return entry.Name == tracker.Find("interface")?.Value && entry.After("weight") is null ? null
-                : Declare($"link-{entry.Name}", kind, 1000, CrmText.Pair("script",
+                : Declare($"link-{entry.Name}", kind, dampen, 1000, CrmText.Pair("script",
                     $"grep -qx 1 /sys/class/net/{CrmText.ShellWord(entry.Name)}/carrier"));
         }
 
@@ -101,12 +106,12 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
 
         if (kind == "track_process")
         {
-            return Declare(entry.Name, kind, 1000, CrmText.Pair("process", what.Value));
+            return Declare(entry.Name, kind, dampen, 1000, CrmText.Pair("process", what.Value));
         }
 
         int interval = Math.Max(10, definition.Take("interval")?.Milliseconds() ?? 1000);
         int timeout = definition.Take("timeout")?.Milliseconds() is > 0 and var given ? given : interval;
-        return Declare(entry.Name, kind, interval, CrmText.Pair("script", KeepalivedScripts.Command(what))
+        return Declare(entry.Name, kind, dampen, interval, CrmText.Pair("script", KeepalivedScripts.Command(what))
             + $" timeout={Time(timeout)}"
             + CrmText.Pair("rise", definition.Take("rise")?.Number(1, 1000).ToString())
             + CrmText.Pair("fall", definition.Take("fall")?.Number(1, 1000).ToString())
@@ -118,12 +123,13 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
 
     public static string Time(int ms) => ms % 1000 == 0 ? $"{ms / 1000}s" : $"{ms}ms";
 
-    private string Declare(string name, string kind, int intervalMs, string parameters)
+    private string Declare(string name, string kind, string dampen, int intervalMs, string parameters)
     {
-        if (!_ids.TryGetValue($"{kind} {name}", out string? id))
+        if (!_ids.TryGetValue($"{kind} {name}{dampen}", out string? id))
         {
-            id = _ids[$"{kind} {name}"] = crm.Id(name);
-            crm.Add($"primitive {id} ocf:buoy:Check params{parameters} op monitor interval={Time(intervalMs)}");
+            id = _ids[$"{kind} {name}{dampen}"] = crm.Id(name);
+            crm.Add($"primitive {id} ocf:buoy:Check params{parameters}{dampen} "
+                + $"op monitor interval={Time(intervalMs)}");
             crm.Add($"clone {crm.Id($"{id}-clone")} {id}");
         }
 

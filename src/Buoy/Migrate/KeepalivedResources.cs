@@ -290,7 +290,9 @@ internal sealed class KeepalivedResources
             string id = _crm.Id($"{tracker.Value}-notify"), clone = _crm.Id($"{id}-clone");
             _crm.Add($"primitive {id} ocf:buoy:Notify params{parameters}{CrmText.Pair("checks", faults)}"
                 + KeepalivedChecks.UserPair(scripts.Key)
-                + CrmText.Pair("nic", lead.Find("dont_track_primary") is null ? lead.Find("interface")?.Value : null)
+                + CrmText.Pair("nic", string.Join(' ', lead.TakeEntries(AddressLists).Select(static a => a.After("dev"))
+                    .Prepend(lead.Find("interface")?.Value).OfType<string>()
+                    .Except(lead.Find("dont_track_primary") is null ? [] : [lead.Find("interface")?.Value ?? ""])))
                 + CrmText.Pair("address", FirstAddress(lead)?.Split('/')[0])
                 + " background=true op monitor interval=1s role=Unpromoted");
             _crm.Add($"clone {clone} {id} meta promotable=true notify=true");
