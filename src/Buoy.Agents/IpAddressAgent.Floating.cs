@@ -171,7 +171,9 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         foreach (var (id, p) in _known.Where(k => HostOf(k.Key) is not { } host
             || (host is { IsOpen: false, Machine.IsStarted: false } && mayHaveChanged(k.Value))).ToList())
         {
-            if (Place(p, out var link, out byte prefix) is null && IsGuarded(p, link))
+            var nowhere = Place(p, out var link, out byte prefix);
+            _announcers!.NotePlace(id, nowhere?.Reason);
+            if (nowhere is null && IsGuarded(p, link))
             {
                 Configure(id, p, link, prefix);
             }
@@ -186,6 +188,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         // The guard has probed already.
         address = p.IsIPv4 ? address : address with { Flags = address.Flags | AddressFlags.NoDad };
         var terms = _announcers!.TermsOf(id, p);
+        _announcers.NotePlace(id, null);
         address = Announcers.Fit(address, terms);
         var settings = new AddressSettings(
             new GuardParameters { Probes = p.GuardProbes }, p.DrainMs, p.DrainIdleMs, p.IsDrainAsked)

@@ -51,9 +51,11 @@ public static class ClusterProperties
     /// "always" relies on that guard with any number of nodes.
     /// </summary>
     public static bool ServesAlone(XElement cib) =>
-        ((AsksToServeAlone(cib) && !HasThirdVote(cib)) || Value(cib, "serve-alone")?.ToLowerInvariant() == "always")
+        ((AsksToServeAlone(cib) && !HasThirdVote(cib)) || AlwaysServesAlone(cib))
         && new CibResources(cib).Primitives.All(static p => p.IsBuiltInFloatingIp || p.IsBalancer
             || p.IsBalancerService || p is { Class: "ocf", Provider: "buoy", Type: "Check" or "Notify" });
+
+    public static bool AlwaysServesAlone(XElement cib) => Value(cib, "serve-alone")?.ToLowerInvariant() == "always";
 
     public static bool AsksToServeAlone(XElement cib) =>
         Value(cib, "serve-alone")?.ToLowerInvariant() is "true" or "on" or "yes" or "y" or "1";

@@ -15,7 +15,7 @@ internal sealed class Announcers(
 {
     /// <summary>What each host's kernel was made with.</summary>
     private readonly Dictionary<string, AnnounceTerms> _terms = [];
-    private readonly Dictionary<string, string> _obstacles = [];
+    private readonly Dictionary<string, string> _obstacles = [], _unplaced = [];
     private BgpSessions? _sessions;
     private bool _disposed;
 
@@ -41,9 +41,18 @@ internal sealed class Announcers(
     /// <summary>Whether a resource's kernel was made with these terms.</summary>
     public bool Has(string id, AnnounceTerms terms) => _terms.GetValueOrDefault(id) == terms;
 
+    /// <param name="problem">Why the address has no interface on this node; null: it has one.</param>
+    public void NotePlace(string id, string? problem)
+    {
+        if (problem is null ? _unplaced.Remove(id) : _unplaced.TryAdd(id, problem))
+        {
+            loop.Post(LookAtAnnouncers);
+        }
+    }
+
     public void Forget(string id)
     {
-        _ = _terms.Remove(id);
+        _ = _terms.Remove(id) | _unplaced.Remove(id);
         loop.Post(LookAtAnnouncers);
     }
 
@@ -99,9 +108,9 @@ internal sealed class Announcers(
             _sessions?.Dispose();
         }
 
-        foreach (string id in _terms.Keys.Union(_obstacles.Keys).ToList())
+        foreach (string id in _terms.Keys.Union(_obstacles.Keys).Union(_unplaced.Keys).ToList())
         {
-            string? obstacle = node.Find(id)?.Kernel?.Announcer switch
+            string? obstacle = _unplaced.GetValueOrDefault(id) ?? node.Find(id)?.Kernel?.Announcer switch
             {
                 RouteAnnouncer => _sessions!.ProblemOf(node.Find(id)!.Kernel!.Address),
                 CommandAnnouncer command => command.Obstacle,

@@ -91,6 +91,8 @@ internal sealed class GuardStanding
     /// <summary>Another verdict on quorum.</summary>
     public void OnQuorum(bool quorate)
     {
+        _node.Yield.MayBeOutvoted = !quorate
+            && (_node.Yield.MayBeOutvoted || (_quorate && ClusterProperties.AlwaysServesAlone(_controller.Cib)));
         _quorate = quorate;
         Judge();
     }

@@ -13,10 +13,18 @@ public sealed class SplitRingYield
 
     private long? _since;
 
-    /// <summary>This node has lost all servers, and one outside its view probes for its floating IP.</summary>
-    public void Begin(long now) => _since = now - _since < PauseMs ? _since : now;
+    /// <summary>
+    /// This node has lost quorum and serves on, so the node that probes may have a majority, and with it etcd. It gets
+    /// one chance: two minorities must not take turns.
+    /// </summary>
+    public bool MayBeOutvoted { get; set; }
+
+    /// <summary>This node has lost all servers or quorum, and one outside its view probes for its floating IP.
+    /// </summary>
+    public void Begin(long now) =>
+        (_since, MayBeOutvoted) = (now - _since < PauseMs && !MayBeOutvoted ? _since : now, false);
 
     /// <summary>Why no lease is renewed; null: nothing is against it.</summary>
     public string? Reason(long now) =>
-        now - _since < SilentMs ? "this node has lost its servers and the ring, and another node may have them" : null;
+        now - _since < SilentMs ? "this node has lost the ring, and its servers or quorum; another node may have them" : null;
 }

@@ -322,7 +322,7 @@ public sealed partial class AddressNode
     internal void OnProbe(LinkAddress from)
     {
         if (Members.TryGetValue(from, out var member) && !member.InView && HoldsAny
-            && Array.TrueForAll(_all, h => !h.IsOwn
+            && Array.TrueForAll(_all, h => !h.IsOwn || Yield.MayBeOutvoted
                 || (PlanOf(h.Resource) is { MovesToFittest: true, Balancer: { } b } && Fitness.HasNoServer(b))))
         {
             Yield.Begin(Clock.Now);

@@ -1,15 +1,21 @@
+using System.Security.Cryptography;
 using System.Text;
 using Buoy.Composition;
+using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Setup;
 using Buoy.Shell;
+using Buoy.Shell.Cluster;
 
 namespace Buoy.Kubernetes;
 
 /// <summary>The manifest's container. Its files are at the usual places, so crm and buoy check work inside.</summary>
 internal static class Pod
 {
-    private const int RetryMs = 5000;
+    private const int RetryMs = 3000;
+    private const string Attribute = "#manifest";
+
+    private static string s_differing = "";
 
     /// <summary>Returns the daemon's exit status.</summary>
     public static int Run(ControlPlane plane, string secretPath)
@@ -42,8 +48,8 @@ internal static class Pod
     }
 
     /// <summary>
-    /// Loads the resources into a cluster that has none, and again when this node's manifest has changed them. So
-    /// neither a restart nor a new node undoes what an operator has configured since.
+    /// Loads the resources into a cluster that has none, and again when this node's manifest has changed them and
+    /// all online nodes agree. So one wrong manifest moves nothing, and a restart undoes no operator's change.
     /// </summary>
     private static bool Configure(string lines)
     {
@@ -52,7 +58,7 @@ internal static class Pod
         try
         {
             string? before = File.Exists(path) ? File.ReadAllText(path) : null;
-            if (!ClusterStart.Configure("kubernetes run", lines)
+            if (!ClusterStart.Configure("kubernetes run", lines, isQuiet: true) || !AllAgree(lines)
                 || ((before ?? lines) != lines && !Shell(lines, "configure", "load", "update", "-")))
             {
                 return false;
@@ -72,6 +78,26 @@ internal static class Pod
             Report(e.Message);
             return false;
         }
+    }
+
+    private static bool AllAgree(string lines)
+    {
+        string own = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(lines))[..8]);
+        using var daemon = new ControlConnection(null);
+        daemon.Call(AttributeCommand.Update, null, ("name", Attribute), ("value", own));
+        var theirs = new LiveCibSource(daemon).Query().Root.Descendants("node_state").ToLookup(
+            static n => (string?)n.Attribute("uname"),
+            static n => NodeLack.AttributesOf(n).GetValueOrDefault(Attribute));
+        var others = daemon.Membership().Members.Where(m => m.Present && !m.Local && !theirs[m.Name].Contains(own))
+            .Select(static m => m.Name).ToList();
+        string differing = string.Join(" and ", others.Where(n => theirs[n].Any(static value => value is not null)));
+        if (differing != s_differing && (s_differing = differing).Length > 0)
+        {
+            Report($"the manifest on {differing} has another --address, --interface or --port. The floating IP stays "
+                + "as it is until all online nodes agree");
+        }
+
+        return others.Count == 0;
     }
 
     private static bool Shell(string input, params string[] arguments) => Crm.Run(arguments, new StringReader(input),

@@ -35,7 +35,7 @@ internal static class ClusterStart
     /// Commits lines for <c>crm configure</c> if the cluster has no resources. Several nodes may do that at once with
     /// the same lines. False: they were refused.
     /// </summary>
-    public static bool Configure(string word, string lines)
+    public static bool Configure(string word, string lines, bool isQuiet = false)
     {
         using var connection = new ControlConnection(null, Patience);
         try
@@ -43,7 +43,7 @@ internal static class ClusterStart
             connection.Call(ControlCommand.WaitIdle, null, ("timeout", "60"));
             if (HasResources(connection))
             {
-                Console.WriteLine("the cluster has resources already; they are left as they are");
+                Console.Write(isQuiet ? "" : "the cluster has resources already; they are left as they are\n");
                 return true;
             }
 

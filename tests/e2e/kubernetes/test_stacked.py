@@ -107,6 +107,41 @@ def test_port_behind_nat():
     assert (outcome.ended, outcome.hanging) == ([], [])
 
 
+def test_one_wrong_manifest():
+    site = Site()
+    clients, node = site.clients(), next(node for node in site.nodes if node is not site.active())
+    site.options = site.options.replace(site.address, "192.168.5.20")
+    site.stop(node)
+    site.start(node)
+    require(20, lambda: "until all online nodes agree" in node.log.read_text(), "the pod names the difference")
+    time.sleep(3)
+    outcome = clients.finish()
+    assert (outcome.failed, outcome.ended, outcome.hanging) == ([], [], [])
+
+
+def test_standby_without_the_interface():
+    site = Site()
+    *others, node = sorted(site.nodes, key=lambda node: node is not site.active())
+    for other in others:
+        other.ip("link add eth1 up type bridge")
+    node.shell("crm configure primitive other IPaddr2 params ip=10.9.0.1 cidr_netmask=24 nic=eth1 "
+               "meta target-role=Stopped")
+    require(20, lambda: "cannot run it: parameter nic" in node.log.read_text(), "the node reports it")
+    node.ip("link add eth1 up type bridge")
+    require(20, lambda: "other check: this node can run it" in node.log.read_text(), "the report ends")
+
+
+def test_majority_gets_the_address():
+    """The active node reaches its clients, but neither the other nodes nor their etcd."""
+    site = Site()
+    node = site.active()
+    others = "{" + ",".join(site.address_of(other) for other in site.nodes if other is not node) + "}"
+    with site.switch.dropping(f"iifname {node.name} ip daddr {others}", f"oifname {node.name} ip saddr {others}"):
+        require(30, lambda: site.endpoint.server(site.outside) not in ("", node.name), "the majority serves")
+        time.sleep(10)
+        assert site.endpoint.server(site.outside) not in ("", node.name)
+
+
 def test_last_node_serves():
     site = Site()
     for _ in range(2):
@@ -120,6 +155,7 @@ def test_address_of_kube_vip():
     site = Site()
     each(site.stop, site.nodes)
     (owner := site.nodes[2]).ip(f"address add {site.address}/32 dev eth0")
+    site.outside.ip("neighbour flush dev eth0")  # as its announcement does
     for node in site.nodes:
         node.shell("rm -r /var/lib/buoy/*")
     clients = Clients(site.endpoint, {site.outside: ""})
