@@ -84,7 +84,7 @@ internal static unsafe class BodyFetches
         var name = arguments[0] is { } a ? a.Bytes : default;
         bool found = QueryParameters.Find(
             m.Body, m.BodyLength, (int)sample.Cursor, (byte)'&', name, anyCase: arguments[1]?.Text == "i", ref sample);
-        sample.Type = SampleType.Bin;
+        sample.Type = SampleType.Str;
         Note(scope, m, ref sample);
         return found;
     }

@@ -220,7 +220,9 @@ internal static unsafe class UrlFetches
         }
 
         "\r\n"u8.CopyTo(into);
-        sample.SetText(p, length, SampleType.Bin);
+
+        // Declared as binary, but HAProxy gives its SPOE agents a string.
+        sample.SetText(p, length, SampleType.Str);
         return true;
     }
 }
