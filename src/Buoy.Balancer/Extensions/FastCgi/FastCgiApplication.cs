@@ -58,14 +58,17 @@ internal sealed class FastCgiApplication(SourcePlace place) : IGateway, IChecked
 
         Span<ByteGroup> groups = stackalloc ByteGroup[3];
         int count = PathInfo?.Match(path[..length], 0, groups) ?? 0;
-        var script = count > 1 && groups[1].Length > 0 ? path.Slice(groups[1].Start, groups[1].Length) : path[..length];
-        byte[] index = script[^1] == '/' ? Index : [];
+
+        // The script may be empty: "^()(.*)$" hands the whole path to one front controller.
+        bool isSplit = count > 1 && groups[1].Start >= 0;
+        var script = isSplit ? path.Slice(groups[1].Start, groups[1].Length) : path[..length];
+        byte[] index = script.EndsWith("/"u8) ? Index : [];
         parameters.Add("DOCUMENT_ROOT"u8, DocumentRoot);
         parameters.Add("REQUEST_URI"u8, target);
         parameters.Add("QUERY_STRING"u8, mark < 0 ? default : target[(mark + 1)..]);
         parameters.Add("SCRIPT_NAME"u8, script, index);
         parameters.Add("SCRIPT_FILENAME"u8, DocumentRoot, script, index);
-        if (count > 2 && groups[2] is { Length: > 0 } info)
+        if (isSplit && count > 2 && groups[2] is { Length: > 0 } info)
         {
             parameters.Add("PATH_INFO"u8, path.Slice(info.Start, info.Length));
             parameters.Add("PATH_TRANSLATED"u8, DocumentRoot, path.Slice(info.Start, info.Length));
