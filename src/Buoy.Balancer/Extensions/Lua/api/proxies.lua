@@ -67,7 +67,15 @@ local function entries(...)
   end
   return found, text
 end
-function StickTable:lookup(key) return (select(2, next((entries(self.name, "key", key))))) end
+function StickTable:lookup(key)
+  local found, text = entries(self.name, "key", key)
+  local _, entry = next(found)
+  if entry then
+    local use, expire = text:match(" use=(%d+) exp=(%d+)")
+    entry.use, entry.expire = tonumber(use), tonumber(expire)
+  end
+  return entry
+end
 function StickTable:dump(filters)
   local words = {}
   for _, f in ipairs(filters or {}) do table.move({"data." .. f[1], f[2], f[3]}, 1, 3, #words + 1, words) end
