@@ -16,6 +16,9 @@ internal sealed class StreamScope : SampleScope, ILoggedScope
     /// <inheritdoc/>
     public bool FromCache => Stream is { Cached: not null };
 
+    /// <inheritdoc/>
+    public override ReadOnlySpan<byte> ClientMethod => Stream?.Line is { Present: true } line ? line.Method : default;
+
     /// <summary>How far the stream has come; null where there is none.</summary>
     public Func<SessionLog>? Progress { get; set; }
 

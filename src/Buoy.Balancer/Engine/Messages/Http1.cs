@@ -223,6 +223,9 @@ internal sealed unsafe class Http1<TPoller>(
         c->Flags |= StreamFlags.InTransaction;
         c->StateSince = c->Begin = _shard.Now;
         _accounts.NumberRequest(c);
+
+        // A malformed request never reaches the rules, and must not be logged with the previous method.
+        _streams.Of(c)?.Line.Forget();
     }
 
     /// <summary>A new request's head stands in the scratch buffer: what it says of the exchange.</summary>

@@ -86,6 +86,9 @@ internal unsafe class SampleScope : IDisposable
 
     public HttpMessage Request { get; } = new();
 
+    /// <summary>The method that the client sent, which outlasts <see cref="Request"/>; empty = unknown.</summary>
+    public virtual ReadOnlySpan<byte> ClientMethod => default;
+
     public HttpMessage Response { get; } = new();
 
     /// <summary>Made for the first TCP rule that looks at HTTP.</summary>

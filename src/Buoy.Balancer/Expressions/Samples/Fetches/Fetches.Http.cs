@@ -65,11 +65,25 @@ internal static unsafe class HttpFetches
         var m = scope.Request;
         if (!Ready(scope, m, ref sample))
         {
-            return false;
+            return ForwardedMethod(scope, ref sample);
         }
 
         sample.SetText(m.Method, m.MethodLength, SampleType.Method);
         sample.Integer = (long)SampleCasts.FindMethod(m.MethodBytes);
+        return true;
+    }
+
+    /// <summary>As in HAProxy, only the eight methods of RFC 9110 are still known once the request is gone.</summary>
+    private static bool ForwardedMethod(SampleScope scope, ref Sample sample)
+    {
+        var method = SampleCasts.FindMethod(scope.ClientMethod);
+        if (method == HttpMethod.Other || !sample.SetCopy(scope, scope.ClientMethod, SampleType.Method))
+        {
+            return false;
+        }
+
+        sample.Integer = (long)method;
+        sample.Flags &= ~SampleFlags.MayChange;
         return true;
     }
 
