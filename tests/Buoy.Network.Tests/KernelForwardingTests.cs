@@ -206,11 +206,19 @@ public sealed class KernelForwardingTests
             using var young = ConnectFrom(b);
             Assert.Equal(["c", "c"], new[] { old, young }.Select(Ask));
 
-            Socket ConnectFrom(Holder holder)
+            // Each node gets the responses to its own SYNs, whatever their ports are.
+            if (b.Nft.HasEgress)
+            {
+                a.ForwardTo(b, isActive: false);
+                using Socket ofDraining = ConnectFrom(a, 10), ofActive = ConnectFrom(b, 10);
+                Assert.Equal(["c", "c"], new[] { ofDraining, ofActive }.Select(Ask));
+            }
+
+            Socket ConnectFrom(Holder holder, int offset = 0)
             {
                 var s = holder.Host.Do(() => new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp));
                 s.ReceiveTimeout = s.SendTimeout = 60_000;
-                s.Bind(new IPEndPoint(address, holder == a ? 4000 : 4001));
+                s.Bind(new IPEndPoint(address, (holder == a ? 4000 : 4001) + offset));
                 s.Connect(IPAddress.Parse(server), 80);
                 return s;
             }

@@ -26,5 +26,6 @@ public sealed class SplitRingYield
 
     /// <summary>Why no lease is renewed; null: nothing is against it.</summary>
     public string? Reason(long now) =>
-        now - _since < SilentMs ? "this node has lost the ring, and its servers or quorum; another node may have them" : null;
+        now - _since < SilentMs
+            ? "this node has lost the ring, and its servers or quorum; another node may have them" : null;
 }

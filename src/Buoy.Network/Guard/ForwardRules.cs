@@ -11,6 +11,7 @@ namespace Buoy.Network.Guard;
 /// table netdev buoy-vip-from-1 {
 ///   set here { client, ports; timeout }
 ///   chain learn   { hook ingress; a SYN, or a SYN-ACK to a source port of this node: add it to @here }
+///   chain connect { hook egress; in place of those SYN-ACKs: a SYN from the address }
 ///   chain forward { hook ingress; TCP to the address, and ICMP errors about it:
 ///     another node's probe: back to its sender       an own probe that is back: count, drop
 ///     a SYN, or in @here: accept                     a later fragment: accept, and a copy to the next node
@@ -66,9 +67,9 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
 
     /// <summary>First step: connections that begin from now on are in the set.</summary>
     /// <param name="ownPorts">
-    /// From these this node connects to servers. Any other SYN-ACK may answer a SYN of another node in the circle.
+    /// SYN-ACKs to these ports count as this node's. Null: it learns its own SYNs as they leave.
     /// </param>
-    public NftBatch Begin(uint sequence, uint flags, (int First, int Last) ownPorts)
+    public NftBatch Begin(uint sequence, uint flags, (int First, int Last)? ownPorts)
     {
         var b = new NftBatch(sequence);
         b.AddTable(Family, _table);
@@ -77,7 +78,15 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
         b.AddChangingSet(Family, _table, Here, (uint)_address.Length + 8, MostFlows, OpenMs);
         b.AddIngressChain(_table, Learn, entrances, -1);
         LearnFrom(Syn, (0, ushort.MaxValue));
-        LearnFrom(Syn | Ack, ownPorts);
+        if (ownPorts is { } share)
+        {
+            LearnFrom(Syn | Ack, share);
+        }
+        else
+        {
+            LearnOwnSyns(b);
+        }
+
         return b;
 
         void LearnFrom(byte handshake, (int First, int Last) ports) => b.AddRule(Family, _table, Learn, () =>
@@ -223,6 +232,30 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
         }
 
         return b;
+    }
+
+    /// <summary>
+    /// Where the floating IP is the interface's only address, health checks come from it, and from any port. Some
+    /// kernels miss the transport header at this hook, so all offsets count from the IP header.
+    /// </summary>
+    private void LearnOwnSyns(NftBatch b)
+    {
+        const string chain = "connect";
+        uint tcp = IsV4 ? 20u : 40u;
+        b.AddEgressChain(_table, chain, entrances);
+        b.AddRule(Family, _table, chain, () =>
+        {
+            Ip(b, isOurs: true);
+            Match(b, NftBase.Network, IsV4 ? 12u : 8u, _address);
+            Match(b, NftBase.Network, IsV4 ? 9u : 6u, [Tcp]);
+            b.Load(NftBase.Network, tcp + FlagsAt, 1, 0);
+            b.Mask(0, [Syn | Ack]);
+            b.Compare(0, [Syn]);
+            b.Load(NftBase.Network, IsV4 ? 16u : 24u, (uint)_address.Length, 0);
+            b.Load(NftBase.Network, tcp + 2, 2, Ports);
+            b.Load(NftBase.Network, tcp, 2, Ports + 1);
+            b.Update(Here, 0, OpenMs);
+        });
     }
 
     /// <summary>What a node without the lease sends itself goes straight to the active node.</summary>

@@ -44,13 +44,20 @@ internal sealed partial class NftBatch
     /// <summary>
     /// Adds a base chain on what comes in at some interfaces, before anything else of the kernel sees it.
     /// </summary>
-    public void AddIngressChain(string table, string chain, IReadOnlyList<string> links, int priority)
+    public void AddIngressChain(string table, string chain, IReadOnlyList<string> links, int priority) =>
+        AddNetdevChain(table, chain, links, hook: 0, priority);
+
+    /// <summary>The same on what leaves. Linux 5.16 and later.</summary>
+    public void AddEgressChain(string table, string chain, IReadOnlyList<string> links) =>
+        AddNetdevChain(table, chain, links, hook: 1, priority: 0);
+
+    private void AddNetdevChain(string table, string chain, IReadOnlyList<string> links, uint hook, int priority)
     {
         int at = Begin(Command(NewChain), Create, FamilyNetdev, 0);
         Text(1, table);
         Text(3, chain);
         int nest = BeginNest(4);
-        Number(1, 0);
+        Number(1, hook);
         Number(2, unchecked((uint)priority));
         if (links is [var link])
         {

@@ -33,6 +33,13 @@ public sealed class KernelForwarding(
     /// <summary>The ports from which this node connects to servers as the floating IP; null: any.</summary>
     public Func<(int First, int Last)?>? OwnPorts { get; init; }
 
+    /// <summary>Connections come from any port of the floating IP. That takes a second hook, which is slow to add.
+    /// </summary>
+    public Func<bool> IsSourceOfAll { get; init; } = static () => true;
+
+    /// <summary>There is no rule yet, only the set of a drain that is to come.</summary>
+    public bool IsOnlyPreparing => _laid is null && _next is { IsForDrain: true };
+
     /// <summary>Further interfaces at which clients' packets may come in.</summary>
     public Func<IEnumerable<string>> Entrances { get; init; } = static () => [];
 
@@ -183,7 +190,13 @@ public sealed class KernelForwarding(
         string[] entrances = [.. Entrances().Prepend(link.Name).Distinct().Take(mostEntrances)];
         var rules = Enumerable.Range(1, before.Count + 1).Select(n => new ForwardRules(resource, address, n, entrances))
             .First(r => !before.Contains(r.Table.Table));
-        Must(session.Run(s => rules.Begin(s, session.TableFlags, OwnPorts?.Invoke() ?? (0, ushort.MaxValue))));
+        bool usesEgress = session.HasEgress && IsSourceOfAll();
+        if (!usesEgress || session.Run(s => rules.Begin(s, session.TableFlags, null)) != 0)
+        {
+            Must(session.Run(s => rules.Begin(s, session.TableFlags, OwnPorts?.Invoke() ?? (0, ushort.MaxValue))));
+            session.HasEgress &= !usesEgress;
+        }
+
         return _next = new Table(rules, before, isForDrain);
     }
 

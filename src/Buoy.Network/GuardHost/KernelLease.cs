@@ -121,6 +121,9 @@ public sealed class NftSession : IDisposable
     /// <summary>Rules may change packets. Recent kernels refuse that in a user namespace.</summary>
     public bool Rewrites { get; internal set; } = true;
 
+    /// <summary>False: the kernel has refused a chain at the egress hook.</summary>
+    internal bool HasEgress { get; set; } = true;
+
     /// <summary>This session, if the kernel takes the rules for such an address; else null.</summary>
     public NftSession? For(IPAddress address) => _families.Contains(address.AddressFamily) ? this : null;
 

@@ -94,6 +94,8 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
             ? new KernelForwarding(session, options.Stack, options.Sockets, options.Resource, Address)
             {
                 OwnPorts = options.OwnPorts,
+                IsSourceOfAll = () => options.Kind == AnnounceKind.Arp
+                    && options.Stack.OwnAddress(Address, Link.Index) is null,
                 ReadFlows = read => _shared.Reader.Read(Address, flows => () => read(flows.All), Run, isUrgent: true),
                 Later = action => loop.Schedule(0, () => Run(action)),
                 Prepared = () => _host?.Turn(),
@@ -353,7 +355,11 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
             tunnel.Connect(Link, _host?.Peers.Select(static p => p.Status.Mac) ?? []);
         }
 
-        _forwarding?.Apply(plan, Link, _options.Tunnel?.Index);
+        // A repair must not make the preparation begin again.
+        if (plan is not null || _forwarding?.IsOnlyPreparing != true)
+        {
+            _forwarding?.Apply(plan, Link, _options.Tunnel?.Index);
+        }
     }
 
     public bool ProbeForwarding(LinkAddress to, FlowKey? sample)
