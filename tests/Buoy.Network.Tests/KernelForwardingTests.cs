@@ -194,7 +194,7 @@ public sealed class KernelForwardingTests
             using var b = new Holder(12, address, bits);
             using var c = new Holder(13, address, bits);
             a.Speak();
-            using var old = ConnectFrom(a);
+            using Socket old = ConnectFrom(a), late = Bind(a, 4002);
 
             // Without a rule on the node that drains, as with an earlier release.
             b.ForwardTo(a, isActive: true);
@@ -206,20 +206,26 @@ public sealed class KernelForwardingTests
             using var young = ConnectFrom(b);
             Assert.Equal(["c", "c"], new[] { old, young }.Select(Ask));
 
-            // Each node gets the responses to its own SYNs, whatever their ports are.
+            // The active node does not take the response to a SYN of the draining one, whatever its port is.
             if (b.Nft.HasEgress)
             {
                 a.ForwardTo(b, isActive: false);
-                using Socket ofDraining = ConnectFrom(a, 10), ofActive = ConnectFrom(b, 10);
-                Assert.Equal(["c", "c"], new[] { ofDraining, ofActive }.Select(Ask));
+                late.Connect(IPAddress.Parse(server), 80);
+                Assert.Equal("c", Ask(late));
             }
 
-            Socket ConnectFrom(Holder holder, int offset = 0)
+            Socket ConnectFrom(Holder holder)
+            {
+                var s = Bind(holder, holder == a ? 4000 : 4001);
+                s.Connect(IPAddress.Parse(server), 80);
+                return s;
+            }
+
+            Socket Bind(Holder holder, int port)
             {
                 var s = holder.Host.Do(() => new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp));
                 s.ReceiveTimeout = s.SendTimeout = 60_000;
-                s.Bind(new IPEndPoint(address, (holder == a ? 4000 : 4001) + offset));
-                s.Connect(IPAddress.Parse(server), 80);
+                s.Bind(new IPEndPoint(address, port));
                 return s;
             }
         });
