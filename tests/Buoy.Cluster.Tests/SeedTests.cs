@@ -233,6 +233,19 @@ public sealed class SeedTests
         c.AssertReplicasEqual();
     }
 
+    [Theory]
+    [InlineData("standby", 1)]
+    [InlineData("unused", 0)]
+    public void Attribute_IsInTheHistory_IfItMovesSomething(string name, int records)
+    {
+        var c = Start();
+        _ = c.Ask(1, AttributeCommand.Update, null, ("name", name), ("value", "on"));
+        Rest(c);
+        long history = c.Ask(2, ControlCommand.History);
+        Assert.Equal(records, JsonSerializer.Deserialize(c.Answers[history].Output,
+            ControlJson.Default.ListFailoverRecord)!.Count(r => r.Cause == $"attribute {name} changed"));
+    }
+
     [Fact]
     public void ParameterChanges_RestartTheResourceInPlace()
     {

@@ -71,6 +71,7 @@ internal sealed class ControllerParts : IFencingCluster, IAttributeCluster
 
     void IAttributeCluster.StatusChanged(string why)
     {
+        Failovers.OnAttributeChanged(why);
         Planner.Abort(why);
         Planner.Changed();
     }

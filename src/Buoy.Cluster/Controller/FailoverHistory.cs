@@ -20,6 +20,7 @@ internal sealed class FailoverHistory(ControllerDesk desk)
     private long _failovers;
     private double _failoverMs;
     private OpenedRecord? _open;
+    private (string Cause, double AtMs)? _change;
 
     /// <summary>The record closed last, and until when a client's first response still belongs to it.</summary>
     private (OpenedRecord Record, long Until)? _closed;
@@ -61,6 +62,19 @@ internal sealed class FailoverHistory(ControllerDesk desk)
 
     /// <summary>A failover may begin now. The record is dropped if nothing has to be done.</summary>
     public void OpenTentative(string cause) => Open(cause, desk.Now.ExactMs, tentative: true);
+
+    /// <summary>Attributes change often, so one is the cause of a failover only if a resource is stopped.</summary>
+    public void OnAttributeChanged(string cause) => _change ??= (cause, desk.Now.ExactMs);
+
+    public void OnScheduled(bool isStop)
+    {
+        if (isStop && _open is null && _change is var (cause, atMs))
+        {
+            Open(cause, atMs, tentative: true);
+        }
+
+        Step("scheduled");
+    }
 
     public void Step(string what)
     {
@@ -106,7 +120,7 @@ internal sealed class FailoverHistory(ControllerDesk desk)
             _outages.Clear();
         }
 
-        _open = null;
+        (_open, _change) = (null, null);
     }
 
     /// <param name="cause">What happened.</param>

@@ -21,7 +21,7 @@ internal sealed class ActionReceiver(
         }
 
         state.SaidIdle = false;
-        failovers.Step("scheduled");
+        failovers.OnScheduled(isStop: m.Action.Task == "stop");
         var a = m.Action;
         if (TransitionDispatcher.IsAgentOperation(a))
         {
