@@ -72,7 +72,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
         problems.AddRange(o.Takeover.Where(static t => t.Health > Health.Good).Select(Problem));
         problems.AddRange([.. o.Problems.Select(Problem).Where(p => !problems.Exists(known =>
             known.Text.Contains(p.Text, StringComparison.Ordinal)))]);
-        problems.AddRange(FailedChecks(o, configured, active));
+        problems.AddRange(FailedChecks(o, active));
         if (ips.Count == 0)
         {
             problems.Add(new(ServiceState.Warning, "The cluster has no IPaddr2 resource.",
@@ -133,14 +133,12 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
     }
 
     /// <summary>On a standby a failed check can be normal, as that for a database's primary is.</summary>
-    private static IEnumerable<ServiceProblem> FailedChecks(ClusterOverview o, CibResources all, List<string> active) =>
-        from state in o.Facts.Cib.Root.Descendants("node_state")
-        let node = (string?)state.Attribute("uname")
-        from attribute in NodeLack.AttributesOf(state)
-        where active.Contains(node) && attribute.Value == "0"
-            && all.Find(attribute.Key) is { Provider: "buoy", Type: "Check" }
-        select new ServiceProblem(ServiceState.Warning, $"The check {attribute.Key} fails on the active node {node}.",
-            $"crm configure show {attribute.Key} has its command, and that node's log the reason.");
+    private static IEnumerable<ServiceProblem> FailedChecks(ClusterOverview o, List<string> active) =>
+        from failed in TakeoverForecast.FailedChecks(o.Facts.Cib)
+        where active.Contains(failed.Node!)
+        select new ServiceProblem(ServiceState.Warning,
+            $"The check {failed.Check} fails on the active node {failed.Node}.",
+            TakeoverForecast.CheckAdvice(failed.Check));
 
     private static bool IsDown(ServerRow row) => row.State.StartsWith("DOWN", StringComparison.Ordinal);
 

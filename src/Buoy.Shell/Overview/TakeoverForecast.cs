@@ -47,6 +47,8 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
         if (stuck.Exists(ClusterOverview.IsAddress))
         {
             return No(Why(cib, stuck, holder), !quorate && !tie ? "Bring the missing nodes back, or add a witness."
+                : FailedChecks(facts.Cib).FirstOrDefault(c => c.Node != holder) is ({ } node, var check)
+                    ? $"The check {check} fails on {node}. {CheckAdvice(check)}"
                 : "crm resource clear RESOURCE lifts a ban; crm resource cleanup RESOURCE forgets failures.");
         }
 
@@ -69,8 +71,21 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
                 $"to take over if {holder} fails");
     }
 
-    public static string BringBack(NodeView node) => !node.Online ? $"On {node.Name}: systemctl start buoy"
+    public static string BringBack(NodeView node) => !node.Online
+        ? $"On {node.Name}: systemctl start buoy. If it runs there, a firewall may block the cluster's UDP ports."
         : $"crm node {(node.Standby ? "online" : "ready")} {node.Name}";
+
+    public static IEnumerable<(string? Node, string Check)> FailedChecks(CibDocument cib)
+    {
+        var all = new CibResources(cib.Root);
+        return from state in cib.Root.Descendants("node_state")
+               from attribute in NodeLack.AttributesOf(state)
+               where attribute.Value == "0" && all.Find(attribute.Key) is { Provider: "buoy", Type: "Check" }
+               select ((string?)state.Attribute("uname"), attribute.Key);
+    }
+
+    public static string CheckAdvice(string check) =>
+        $"crm configure show {check} has its command, and that node's log the reason.";
 
     private static bool IsFenceDevice(ResourceView r) => r.Agent.StartsWith("stonith:", StringComparison.Ordinal);
 

@@ -86,6 +86,20 @@ def test_status_in_faults(pair):
         status(node, 2, "ackend api")
 
 
+def test_status_with_failed_checks(pair):
+    first, second = pair.values()
+    second.shell("touch /run/sick")
+    first.shell("crm -w configure", text="""
+        primitive well ocf:buoy:Check params script="/usr/bin/test ! -e /run/sick" op monitor interval=1s
+        clone wells well
+        location needs-well address rule -inf: well eq 0\n""")
+    status(first, 1, "The check well fails on n2")
+    second.shell("rm /run/sick")
+    first.shell("touch /run/sick")
+    status(second, 1, "The check well fails on n1")
+    status(second, 1, "attribute well changed")
+
+
 def test_drill(pair):
     first, second = pair.values()
     drill(first, 2, "not confirmed", "buoy drill")
