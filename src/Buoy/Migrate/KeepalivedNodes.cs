@@ -82,7 +82,8 @@ internal static class KeepalivedNodes
     [
         .. file.Inner.Where(static s => s.Name == "vrrp_instance").Select(static instance =>
         {
-            string? own = instance.Take("unicast_src_ip", "mcast_src_ip") is { } s ? $"{s.Address(s.Value)}" : null;
+            string? own = instance.TakeAll("unicast_src_ip", "mcast_src_ip") is [.., var s]
+                ? $"{s.Address(s.Value)}" : null;
             return (Own: own, Peers: instance.TakeEntries("unicast_peer").Select(static p => $"{p.Address(p.Name)}")
                 .Where(p => p != own).Distinct().ToArray());
         }).Where(static n => n.Own is not null || n.Peers.Length > 0),
