@@ -13,6 +13,9 @@ public sealed class BalancerContext
     /// <summary>The resources of the built-in balancer that this node has been asked about.</summary>
     public IReadOnlyCollection<BalancerSetup> Setups => _setups.Values;
 
+    /// <summary>The addresses behind <c>source</c>. None is forgotten: a former process may still use it.</summary>
+    public HashSet<string> Sources { get; } = [];
+
     /// <summary>Says that a resource's process has read files that have changed since.</summary>
     public Action<string> Outdated { get; set; } = static _ => { };
 

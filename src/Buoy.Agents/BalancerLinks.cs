@@ -15,6 +15,7 @@ internal sealed class BalancerLinks : IDisposable
     private readonly EventLoop _loop;
     private readonly ReplicaHub _hub;
     private readonly Roster _roster;
+    private readonly HashSet<string> _sources;
     private readonly string _resource, _socket;
     private Link? _current, _next, _sender;
     private EventLoop.LoopTimer? _comparison;
@@ -24,6 +25,7 @@ internal sealed class BalancerLinks : IDisposable
     public BalancerLinks(EventLoop loop, BalancerContext shared, string resource, string socket)
     {
         (_loop, _hub, _roster, _resource, _socket) = (loop, shared.Hub, shared.RosterOf(resource), resource, socket);
+        _sources = shared.Sources;
         _hub.Received += OnReceived;
         _hub.Changed += OnHubChanged;
         _roster.Changed += OnRosterChanged;
@@ -190,6 +192,9 @@ internal sealed class BalancerLinks : IDisposable
                 _sender = link;
                 _hub.Publish(frame with { Scope = _resource });
                 _sender = null;
+                break;
+            case FrameKind.Hello:
+                _sources.UnionWith(frame.Key.Split(' '));
                 break;
             case FrameKind.Sync:
                 _hub.Confirm(() => link.Frames.Send(new Frame(FrameKind.Synced, Stamp: frame.Stamp)));

@@ -197,7 +197,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         };
         var host = _node!.Host(id);
         if (host.Kernel is LinuxAddressKernel there && there.Info == address && _announcers.Has(id, terms)
-            && there.PortMap == p.PortMap
+            && there.PortMaps.SequenceEqual(p.PortMaps)
             && (host.IsOpen || host.Settings!.Guard == settings.Guard))
         {
             host.Settings = settings;
@@ -229,8 +229,9 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             Shared = _shared ??= new(loop, Stack, _sockets, mac => _node.Members.ContainsKey(mac)),
             IsAlone = () => _node.ServesAlone,
             OwnPorts = () => options.Splice?.Ports,
+            IsSource = () => options.Balancers?.Sources.Contains($"{p.Address}") == true,
             WantsLocalRules = () => !terms.IsShared && _known.Count <= LocalAddresses.MostWithRules,
-            PortMap = p.PortMap,
+            PortMaps = p.PortMaps,
             IsInContainer = Environment.ProcessId == 1,
         }, terms)), this, settings, drain);
         _links!.Watch(link, p.Address.AddressFamily, _nft);

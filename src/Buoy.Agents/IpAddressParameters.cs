@@ -75,7 +75,7 @@ internal sealed record IpAddressParameters
 
     public required AnnounceTerms Announce { get; init; }
 
-    public PortMap? PortMap { get; init; }
+    public IReadOnlyList<PortMap> PortMaps { get; init; } = [];
 
     /// <summary>Fails validate-all only. The daemon takes a wrong value for off; the address starts.</summary>
     public Outcome? WrongProtection { get; init; }
@@ -120,7 +120,7 @@ internal sealed record IpAddressParameters
             PrefixLength = ReadPrefix(r, address),
             Broadcast = ReadBroadcast(r, address),
             Flags = (nodad ? AddressFlags.NoDad : 0) | (noPrefixRoute ? AddressFlags.NoPrefixRoute : 0),
-            PortMap = ReadPortMap(r),
+            PortMaps = ReadPortMaps(r),
 
             // IPv6 takes the newest preferred address as the source of all that the node sends.
             PreferredLifetime = address?.AddressFamily == AddressFamily.InterNetworkV6
@@ -299,16 +299,16 @@ internal sealed record IpAddressParameters
         return text;
     }
 
-    private static PortMap? ReadPortMap(ParameterReader r)
+    private static PortMap[] ReadPortMaps(ParameterReader r)
     {
         string? text = r.Text(PortMap.Parameter);
-        var map = PortMap.Parse(text);
-        if (text is not null && (map is null || !r.Flag("guard")))
+        var maps = PortMap.Parse(text);
+        if (text is not null && (maps is [] || !r.Flag("guard")))
         {
-            r.Wrong(PortMap.Parameter, text, map is null ? PortMap.Expected : "nothing, because guard is off");
+            r.Wrong(PortMap.Parameter, text, maps is [] ? PortMap.Expected : "nothing, because guard is off");
         }
 
-        return map;
+        return maps;
     }
 
     private static uint ReadLifetime(ParameterReader r)

@@ -85,7 +85,7 @@ public static class BuiltInAgents
             },
             Text("port_map", null, "Share a port with a program that has it on all addresses",
                 "PORT:LISTENER. Clients of the floating IP's TCP port PORT reach the balancer's \"bind IP:LISTENER "
-                    + "transparent\". While nothing listens there, they reach the other program."),
+                    + "transparent\". While nothing listens there, they reach the other program. Commas separate pairs."),
             Time("drain_limit", "30min", "How long connections drain after a move",
                 "After a planned move, connections drain on the previous owner for at most this long. 0: the move "
                     + "closes them. The default is for the built-in balancer; any other service drains "

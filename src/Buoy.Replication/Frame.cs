@@ -16,7 +16,7 @@ public enum FrameKind : byte
 
     Synced = 4,
 
-    /// <summary>A daemon takes part in this view.</summary>
+    /// <summary>A daemon takes part in this view. From a balancer: the key has its source addresses.</summary>
     Hello = 5,
 
     /// <summary>A daemon has sent all its entries.</summary>

@@ -31,6 +31,7 @@ public sealed class KubernetesTests
         Assert.Equal(["192.0.2.20", "fd00::20/64"], parsed.GetValue<string[]>("--address")!);
         Assert.Equal(["a=192.0.2.21", "b=192.0.2.22"], parsed.GetValue<string[]>("--node")!);
         Assert.Equal("443", parsed.GetValue<string>("--port"));
+        Assert.Equal(distribution[0] == 'r' ? "9345" : null, parsed.GetValue<string>("--join-port"));
     }
 
     [Theory]
@@ -48,6 +49,7 @@ public sealed class KubernetesTests
     [InlineData(Good + " --node c=fd00::1", "--node has IPv4 and IPv6")]
     [InlineData(Good + " --port 65536", "--port is '65536'")]
     [InlineData(Good + " --interface $(A)", "--interface is '$(A)'")]
+    [InlineData(Good + " --join-port 6444", "--join-port is '6444'")]
     [InlineData(Good + " --key sa.key", "--key is 'sa.key'")]
     [InlineData(Good + " --image a\"b", "--image is")]
     [InlineData(Good + " --distribution talos", "--distribution is 'talos'")]
@@ -89,7 +91,8 @@ public sealed class KubernetesTests
         Assert.EndsWith(section, Plane(Nodes).HaproxyCfg);
         Assert.Equal("", servers.MissingIn(section));
         Assert.Throws<FormatException>(() => servers.MissingIn(section.Replace("4.23", "4.24")));
-        Assert.Contains(string.Join("\n    ", section.Split('\n')[..^3].Where(static l => !l.Contains('#'))),
+        Assert.Contains(string.Join("\n    ", section.Split('\n').Where(static l =>
+                l != "" && !l.Contains('#') && !l.Contains("cp2") && !l.Contains("cp3"))),
             File.ReadAllText(Path.Combine(Buoy.Tests.SharedData.Repository, "docs", "kubernetes.md")));
     }
 
@@ -97,7 +100,7 @@ public sealed class KubernetesTests
     public void Files_GetNoWarningFromCheck()
     {
         using var c = LabCluster.Bare(nodes: 1);
-        var plane = Plane(Nodes);
+        var plane = new ControlPlane(["192.168.4.20"], Nodes, null, null, null, "9345");
         foreach (var (name, text) in new[]
         {
             ("corosync.conf", plane.CorosyncConf), ("haproxy.cfg", plane.HaproxyCfg), ("cluster.crm", plane.ClusterCrm),

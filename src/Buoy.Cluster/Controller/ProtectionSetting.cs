@@ -31,7 +31,8 @@ public sealed record ProtectionSetting(
     /// <summary>All nodes have the address.</summary>
     public bool IsShared { get; init; }
 
-    public PortMap? PortMap { get; init; }
+    /// <summary>As text, so that equal settings compare equal.</summary>
+    public string? PortMaps { get; init; }
 
     /// <summary>It has guard=false, and so no rules in the kernel.</summary>
     public bool IsUnguarded { get; init; }
@@ -62,7 +63,7 @@ public sealed record ProtectionSetting(
                 {
                     IsShared = primitive.IsSharedFloatingIp,
                     IsUnguarded = primitive.Value("guard")?.ToLowerInvariant() is "false" or "no" or "off" or "0",
-                    PortMap = PortMap.Parse(primitive.Value(PortMap.Parameter)),
+                    PortMaps = primitive.Value(PortMap.Parameter),
                 }));
         }
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Buoy.Cluster.Controller;
+using Buoy.Network.Local;
 using Buoy.Splice;
 
 namespace Buoy.Cluster.Host;
@@ -46,9 +47,9 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
             Shared = [.. here.Where(static s => s.IsShared).Select(static s => s.Address).Distinct()],
             Nodes = ledger.AllRouteLocally ? [.. all.Except(colocated)] : all,
             Colocated = colocated,
-            Mapped = [.. Settings.Where(static s => s.PortMap is not null).Select(static s => (
-                Endpoint.Of(new IPEndPoint(s.Address, s.PortMap!.Port)),
-                Endpoint.Of(new IPEndPoint(s.Address, s.PortMap.ListenerPort))))],
+            Mapped = [.. Settings.SelectMany(static s => PortMap.Parse(s.PortMaps), static (s, map) => (
+                Endpoint.Of(new IPEndPoint(s.Address, map.Port)),
+                Endpoint.Of(new IPEndPoint(s.Address, map.ListenerPort))))],
             Paused = !ledger.AllAble,
             IsWanted = NeedsService(ledger),
         };

@@ -81,8 +81,8 @@ public sealed class PortWatch : IDisposable
         .Select(TcpNumbers.Listener)
         .Where(l => l.At?.Address is { } a && (a.Equals(IPAddress.IPv6Any) || a.Equals(Any)
             || hosts.Exists(h => h.Kernel!.Address.Equals(a))))
-        .ToLookup(l => _segment.Of(_node).Select(static a => a.Kernel.PortMap)
-            .FirstOrDefault(m => m?.ListenerPort == l.At!.Port)?.Port ?? (ushort)l.At!.Port, static l => l.Waiting);
+        .ToLookup(l => _segment.Of(_node).SelectMany(static a => a.Kernel.PortMaps)
+            .FirstOrDefault(m => m.ListenerPort == l.At!.Port)?.Port ?? (ushort)l.At!.Port, static l => l.Waiting);
 
     private IPAddress Any => _segment.Family == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any;
 

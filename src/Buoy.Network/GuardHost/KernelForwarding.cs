@@ -190,10 +190,12 @@ public sealed class KernelForwarding(
         string[] entrances = [.. Entrances().Prepend(link.Name).Distinct().Take(mostEntrances)];
         var rules = Enumerable.Range(1, before.Count + 1).Select(n => new ForwardRules(resource, address, n, entrances))
             .First(r => !before.Contains(r.Table.Table));
-        bool usesEgress = session.HasEgress && IsSourceOfAll();
+        bool isSource = IsSourceOfAll(), usesEgress = session.HasEgress && isSource;
         if (!usesEgress || session.Run(s => rules.Begin(s, session.TableFlags, null)) != 0)
         {
-            Must(session.Run(s => rules.Begin(s, session.TableFlags, OwnPorts?.Invoke() ?? (0, ushort.MaxValue))));
+            // Where the port does not tell whose a SYN-ACK is, the active node keeps all: it has the new clients.
+            var ports = (isSource ? null : OwnPorts?.Invoke()) ?? (0, ushort.MaxValue);
+            Must(session.Run(s => rules.Begin(s, session.TableFlags, ports)));
             session.HasEgress &= !usesEgress;
         }
 

@@ -45,12 +45,15 @@ public sealed record AddressKernelOptions
     /// <inheritdoc cref="KernelForwarding.OwnPorts"/>
     public Func<(int First, int Last)?>? OwnPorts { get; init; }
 
+    /// <summary>Whether a balancer has the address behind <c>source</c>.</summary>
+    public Func<bool> IsSource { get; init; } = static () => false;
+
     public AnnounceKind Kind { get; init; }
 
     /// <summary>Whether the address is to get <see cref="LocalRules"/>.</summary>
     public Func<bool> WantsLocalRules { get; init; } = static () => false;
 
-    public PortMap? PortMap { get; init; }
+    public IReadOnlyList<PortMap> PortMaps { get; init; } = [];
 
     /// <summary>Other containers are clients, and no daemon may follow that would remove the address.</summary>
     public bool IsInContainer { get; init; }
@@ -95,7 +98,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
             {
                 OwnPorts = options.OwnPorts,
                 IsSourceOfAll = () => options.Kind == AnnounceKind.Arp
-                    && options.Stack.OwnAddress(Address, Link.Index) is null,
+                    && (options.IsSource() || options.Stack.OwnAddress(Address, Link.Index) is null),
                 ReadFlows = read => _shared.Reader.Read(Address, flows => () => read(flows.All), Run, isUrgent: true),
                 Later = action => loop.Schedule(0, () => Run(action)),
                 Prepared = () => _host?.Turn(),
@@ -128,7 +131,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
 
     public IAnnouncer? Announcer => _options.Announcer;
 
-    public PortMap? PortMap => _options.PortMap;
+    public IReadOnlyList<PortMap> PortMaps => _options.PortMaps;
 
     /// <summary>This node's own programs can keep their connections when the address comes or goes.</summary>
     public bool CanRouteLocally => _local?.IsPossible == true;

@@ -31,7 +31,7 @@ internal sealed class LocalTraffic(AddressKernelOptions options, NftSession sess
     public void Lay(long drainMs)
     {
         (_rules, _isOpen, _drainsUntil) = (null, true, drainMs > 0 ? EventLoop.Now + drainMs : 0);
-        if (options.PortMap is { } map)
+        foreach (var map in options.PortMaps)
         {
             session.Must(s => map.Lay(s, options.Resource, _address.Address, session.Rewrites),
                 $"{PortMap.Parameter} needs the kernel module nft_tproxy");

@@ -11,12 +11,19 @@ namespace Buoy.Network.Local;
 /// </summary>
 public sealed record PortMap(ushort Port, ushort ListenerPort)
 {
-    public const string Parameter = "port_map", Expected = "two different ports, as in 6443:6442";
+    public const string Parameter = "port_map", Expected = "pairs of different ports, as in 6443:6442,9345:9344";
 
-    /// <summary>Null: the text is not PORT:PORT.</summary>
-    public static PortMap? Parse(string? text) => text?.Split(':')
-        .Select(static p => ushort.TryParse(p, NumberStyles.None, CultureInfo.InvariantCulture, out ushort n) ? n : 0)
-        .ToList() is [> 0 and var from, > 0 and var to] && from != to ? new((ushort)from, (ushort)to) : null;
+    /// <summary>Empty: the text is no list of PORT:PORT, or has a port twice.</summary>
+    public static PortMap[] Parse(string? text)
+    {
+        ushort[][] pairs = [.. (text ?? "").Split(',').Select(static p => p.Split(':').Select(Number).ToArray())];
+        return pairs.All(static p => p is [> 0, > 0])
+            && pairs.SelectMany(static p => p).Distinct().Count() == 2 * pairs.Length
+            ? [.. pairs.Select(static p => new PortMap(p[0], p[1]))] : [];
+
+        static ushort Number(string text) =>
+            ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ushort n) ? n : default;
+    }
 
     /// <summary>Into the table of the <see cref="LeaseRules"/>.</summary>
     internal NftBatch Lay(uint sequence, string resource, IPAddress address, bool rewrites)

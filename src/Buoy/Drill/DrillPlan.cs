@@ -73,7 +73,8 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
         var own = IPAddress.Parse(Ip.Address);
         List<IPAddress> moving = [own, .. resources.Where(r => Stopped.Contains(r.Id))
             .SelectMany(static r => r.Addresses).Where(static a => IPAddress.IsValid(a)).Select(IPAddress.Parse)];
-        var map = PortMap.Parse(resources.First(r => r.Id == Ip.Resource).Value(PortMap.Parameter));
+        var map = PortMap.Parse(resources.First(r => r.Id == Ip.Resource).Value(PortMap.Parameter))
+            .ToDictionary(static m => (int)m.ListenerPort, static m => (int)m.Port);
         var sets = resources.Where(static r => r.IsBalancer)
             .Select(static r =>
                 BalancerSetup.ArgumentsOf(r.Value("conffile") ?? Setup.NodeFiles.Balancer, r.Value("extraconf")))
@@ -92,7 +93,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
                        : bound.Equals(IPAddress.IPv6Any) && bind.V6Only != true))
                where address is not null
                let port = bind.EndPoint!.Port
-               select new Frontend(proxy.Name, new IPEndPoint(address, map?.ListenerPort == port ? map.Port : port),
+               select new Frontend(proxy.Name, new IPEndPoint(address, map.GetValueOrDefault(port, port)),
                    proxy.Mode == ProxyMode.Http, bind.Tls is not null, bind.AcceptProxy);
     }
 }

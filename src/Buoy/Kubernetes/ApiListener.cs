@@ -11,20 +11,7 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
     public const int DefaultPort = 6443;
     public const string Name = "kubernetes";
 
-    /// <summary>k3s has 6444, k0s 7443, Talos 7445 and MicroK8s 16443.</summary>
-    private int ListenerPort => !SharesPort ? Port : Port == 6442 ? 6441 : 6442;
-
-    /// <summary>What the floating IPs need, with a blank before it.</summary>
-    public string Parameters => SharesPort ? $" port_map={Port}:{ListenerPort}" : "";
-
-    public static string Endpoint(string host, int port) => host.Contains(':') ? $"[{host}]:{port}" : $"{host}:{port}";
-
-    /// <param name="servers">Names, and addresses with ports.</param>
-    public string Text(IEnumerable<(string Name, string Endpoint)> servers) => $"listen {Name}\n"
-        + (SharesPort ? $"  # Clients use port {Port}, which the floating IP's port_map leads here.\n" : "")
-        + string.Concat(Addresses.Select(a =>
-            $"  bind {Endpoint($"{a}", ListenerPort)}{(SharesPort ? " transparent" : "")}\n"))
-        + """
+    private const string Common = """
           mode tcp
           balance roundrobin
           # A server whose machine has just died costs a new connection one short wait.
@@ -33,14 +20,53 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
           option redispatch 1
           # Watches and kubectl exec are silent for long.
           timeout tunnel 4h
+
+        """;
+
+    /// <summary>k3s has 6444, k0s 7443, Talos 7445 and MicroK8s 16443.</summary>
+    private int ListenerPort => !SharesPort ? Port : Port == 6442 ? 6441 : 6442;
+
+    /// <summary>RKE2's port for joining nodes, which its servers have on all addresses.</summary>
+    public int? JoinPort { get; init; }
+
+    /// <summary>What the floating IPs need, with a blank before it.</summary>
+    public string Parameters => PortMaps.Length > 0 ? $" port_map={string.Join(',', PortMaps)}" : "";
+
+    /// <summary>The ports that clients use or that the balancer listens on.</summary>
+    public int[] ApiPorts => [Port, ListenerPort];
+
+    private string[] PortMaps =>
+    [
+        .. SharesPort ? [$"{Port}:{ListenerPort}"] : (string[])[],
+        .. JoinPort is null ? (string[])[] : [$"{JoinPort}:{JoinPort - 1}"],
+    ];
+
+    public static string Endpoint(string host, int port) => host.Contains(':') ? $"[{host}]:{port}" : $"{host}:{port}";
+
+    /// <param name="servers">Names, and addresses with ports.</param>
+    public string Text(IReadOnlyList<(string Name, string Endpoint)> servers) => $"listen {Name}\n"
+        + (SharesPort ? $"  # Clients use port {Port}, which the floating IP's port_map leads here.\n" : "")
+        + Binds(ListenerPort, SharesPort) + Common + $"""
           # When etcd stalls, it does so for all servers, and their watches can go on.
           option httpchk GET /readyz?exclude=etcd&exclude=etcd-readiness
           # 401 and 403: anonymous access is off. L7OKC: a server that is not ready keeps its connections.
           http-check expect error-status L7OKC status 200,401,403
+          # While only some servers reach etcd, those get the new connections.
+          acl some_have_etcd nbsrv({Name}-etcd),set-var(sess.with_etcd) gt 0
+          acl some_lack_etcd nbsrv({Name}),sub(sess.with_etcd) gt 0
+          use_backend {Name}-etcd if some_have_etcd some_lack_etcd
           default-server check check-ssl verify none inter 2s fastinter 500ms on-marked-down shutdown-sessions
 
-        """
-        + string.Concat(servers.Select(static s => $"  server {s.Name} {s.Endpoint}\n"));
+        """ + Servers(servers) + $"\nbackend {Name}-etcd\n" + Common + """
+          option httpchk GET /readyz
+          http-check expect status 200,401,403
+          # A server that stops or starts leaves this backend last, and is back first.
+          default-server check check-ssl verify none inter 2s downinter 500ms rise 1
+
+        """ + Servers(servers)
+        + (JoinPort is not { } join ? "" : $"\nlisten {Name}-join\n" + Binds(join - 1, isTransparent: true) + Common
+            + "  default-server check inter 2s fastinter 500ms on-marked-down shutdown-sessions\n"
+            + Servers(servers.Select(s => (s.Name, $"{s.Endpoint[..s.Endpoint.LastIndexOf(':')]}:{join}"))));
 
     /// <summary>The balancer and its floating IPs, for <c>crm configure</c>.</summary>
     /// <param name="more">Further parameters of an address, each with a blank before it.</param>
@@ -56,4 +82,10 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
                 + $"op monitor interval=20s timeout=20s\ncolocation {id}-with-haproxy inf: {id} haproxy\n"
                 + $"order {id}-then-haproxy inf: {id} haproxy\n";
         }));
+
+    private static string Servers(IEnumerable<(string Name, string Endpoint)> servers) =>
+        string.Concat(servers.Select(static s => $"  server {s.Name} {s.Endpoint}\n"));
+
+    private string Binds(int port, bool isTransparent) => string.Concat(
+        Addresses.Select(a => $"  bind {Endpoint($"{a}", port)}{(isTransparent ? " transparent" : "")}\n"));
 }

@@ -40,7 +40,7 @@ internal sealed class ApiServers
         string[][] lines = [.. config.Split('\n')
             .Select(static l => l.Split('#')[0].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))];
         return !lines.Any(static l => l is ["listen" or "frontend" or "backend", ApiListener.Name, ..])
-            ? "\n" + Listener.Text(_servers.Select(static s => (s.Name, $"{s.At}")))
+            ? "\n" + Listener.Text([.. _servers.Select(static s => (s.Name, $"{s.At}"))])
             : _servers.Find(s => !lines.Any(l => l is ["server", _, var at, ..] && at == $"{s.At}")).At is { } absent
                 ? throw new FormatException($"{Option} names {absent}, but haproxy.cfg has a section "
                     + $"'{ApiListener.Name}' without it: edit the file, and run 'buoy apply'")

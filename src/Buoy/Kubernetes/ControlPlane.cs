@@ -22,13 +22,17 @@ internal sealed class ControlPlane
     private readonly int _serverPort;
 
     /// <exception cref="FormatException">It names the option that is wrong.</exception>
-    public ControlPlane(string[] addresses, string[] nodes, string? nic, string? port, string? serverPort)
+    public ControlPlane(
+        string[] addresses, string[] nodes, string? nic, string? port, string? serverPort, string? joinPort = null)
     {
         _addresses = [.. addresses.Select(ReadFloating)];
         _nodes = [.. nodes.Select(ReadNode)];
         _serverPort = ReadPort("--server-port", serverPort) ?? ApiListener.DefaultPort;
         int front = ReadPort("--port", port) ?? _serverPort;
-        _listener = new([.. _addresses.Select(static a => a.Address)], front, SharesPort: front == _serverPort);
+        _listener = new([.. _addresses.Select(static a => a.Address)], front, SharesPort: front == _serverPort)
+        {
+            JoinPort = ReadPort("--join-port", joinPort),
+        };
         _interface = nic is null || (IsName(nic) && nic.Length <= LongestInterface) ? nic
             : throw Wrong("--interface", nic, "the name of an interface");
         if (Conflict() is { } conflict)
@@ -39,7 +43,7 @@ internal sealed class ControlPlane
         Arguments =
         [
             .. addresses.Select(static a => $"--address={a}"), .. nodes.Select(static n => $"--node={n}"),
-            .. new[] { ("interface", nic), ("port", port), ("server-port", serverPort) }
+            .. new[] { ("interface", nic), ("port", port), ("server-port", serverPort), ("join-port", joinPort) }
                 .Where(static o => o.Item2 is not null).Select(static o => $"--{o.Item1}={o.Item2}"),
         ];
     }
@@ -66,7 +70,7 @@ internal sealed class ControlPlane
           timeout server 1m
 
 
-        """ + _listener.Text(_nodes.Select(n => (n.Name, ApiListener.Endpoint($"{n.Address}", _serverPort))));
+        """ + _listener.Text([.. _nodes.Select(n => (n.Name, ApiListener.Endpoint($"{n.Address}", _serverPort)))]);
 
     public string ClusterCrm => _listener.Resources(address =>
         (_addresses.Find(a => a.Address.Equals(address)).Length is { } length ? $" cidr_netmask={length}" : "")
@@ -109,6 +113,8 @@ internal sealed class ControlPlane
     private string? Conflict() =>
         _addresses.Count == 0 ? "--address is missing: expected the floating IP, as in --address 192.0.2.20"
         : _nodes.Count == 0 ? "--node is missing: name each control-plane node, as in --node cp1=192.0.2.21"
+        : _listener.JoinPort is { } join && _listener.ApiPorts.Concat([0, _serverPort]).Any(p => join - p is 0 or 1)
+            ? $"--join-port is '{join}', expected one that, like the port below it, is not the API's"
         : _nodes.Count > MostNodes ? $"--node is given {_nodes.Count} times, expected at most {MostNodes}"
         : _addresses.CountBy(static a => a.Address.AddressFamily).Any(static c => c.Value > 1)
             ? "--address is given twice for one family, expected at most one of IPv4 and one of IPv6"

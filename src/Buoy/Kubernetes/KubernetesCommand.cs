@@ -7,6 +7,8 @@ namespace Buoy.Kubernetes;
 /// </summary>
 internal static class KubernetesCommand
 {
+    private const string Rke2JoinPort = "9345";
+
     public static Command Create()
     {
         var distribution = Text("--distribution", "kubeadm|k3s|rke2",
@@ -28,7 +30,8 @@ internal static class KubernetesCommand
                     p.InvocationConfiguration.Output.Write(Manifest.Text(
                         plane, p.GetValue(distribution) ?? "kubeadm", p.GetValue(image) ?? local, p.GetValue(key)));
                     return 0;
-                }),
+                },
+                p => p.GetValue(distribution) == "rke2" ? Rke2JoinPort : null),
             WithOptions(
                 new("run", "Runs in the manifest's pod: writes the configuration, and runs the daemon.") { mounted },
                 (plane, p) => Pod.Run(plane, p.GetValue(mounted) ?? Manifest.KeyPath)),
@@ -38,7 +41,8 @@ internal static class KubernetesCommand
     private static Option<string?> Text(string name, string value, string description) =>
         new(name) { HelpName = value, Description = description };
 
-    private static Command WithOptions(Command command, Func<ControlPlane, ParseResult, int> run)
+    private static Command WithOptions(
+        Command command, Func<ControlPlane, ParseResult, int> run, Func<ParseResult, string?>? usualJoinPort = null)
     {
         var address = new Option<string[]>("--address")
         {
@@ -52,7 +56,8 @@ internal static class KubernetesCommand
         var nic = Text("--interface", "NAME", "the floating IP's interface (default: that of its subnet)");
         var port = Text("--port", "PORT", "the port that clients use (default: that of the API servers)");
         var serverPort = Text("--server-port", "PORT", $"the API servers' port (default: {ApiListener.DefaultPort})");
-        foreach (var (index, option) in new Option[] { address, node, nic, port, serverPort }.Index())
+        var joinPort = Text("--join-port", "PORT", $"a second port to balance (default with rke2: {Rke2JoinPort})");
+        foreach (var (index, option) in new Option[] { address, node, nic, port, serverPort, joinPort }.Index())
         {
             command.Options.Insert(index, option);
         }
@@ -62,7 +67,7 @@ internal static class KubernetesCommand
             try
             {
                 return run(new ControlPlane(p.GetValue(address) ?? [], p.GetValue(node) ?? [], p.GetValue(nic),
-                    p.GetValue(port), p.GetValue(serverPort)), p);
+                    p.GetValue(port), p.GetValue(serverPort), p.GetValue(joinPort) ?? usualJoinPort?.Invoke(p)), p);
             }
             catch (Exception e) when (e is FormatException or IOException or UnauthorizedAccessException)
             {

@@ -57,7 +57,7 @@ internal sealed class KubeVipPlan : IMigrationPlan
         BirdConf = !hasBgp ? null : new KubeVipBgp(Find, IsOn).BirdConf(addresses,
             [.. nodes.Select(static n => IPAddress.TryParse(n.Address, out var a) ? a : null).OfType<IPAddress>()]);
         HaproxyCfg = StarterFiles.HaproxyDefaults
-            + listener.Text(nodes.Select(n => (n.Name, ApiListener.Endpoint(n.Address, port))));
+            + listener.Text([.. nodes.Select(n => (n.Name, ApiListener.Endpoint(n.Address, port)))]);
         Advice = (front != port ? "" : $"The API servers keep port {port}: port_map in cluster.crm leads clients to "
                 + "the balancer.\n")
             + "Without anonymous access /readyz responds with 401, which counts as ready.\n"

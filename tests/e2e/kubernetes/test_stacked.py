@@ -1,13 +1,15 @@
 """A program on a node is a client or a server like any other. The API servers are stand-ins."""
+import contextlib
 import dataclasses
 import socket
+import ssl
 import time
 
 import pytest
 
 from lab import stack
 from lab.kubernetes.clients import Clients
-from lab.kubernetes.standin import Site
+from lab.kubernetes.standin import ApiServer, Site
 from lab.system import each, require
 
 ADDRESSES = {"subnet": {}, "host": {"length": "/32"}, "ipv6": {"v6": True}}
@@ -178,6 +180,43 @@ def test_readyz():
     assert (outcome.failed, outcome.ended, outcome.hanging) == ([], [], [])
     assert {site.endpoint.server(site.outside) for _ in range(6)} == {"cp1", "cp2"}
     assert "cp3 is stopping" in site.active().log.read_text()
+
+
+def test_one_server_loses_etcd():
+    site = Site()
+    clients = site.clients()
+    site.servers[site.nodes[2]].etcd = 500
+    require(15, lambda: {site.endpoint.server(site.outside) for _ in range(6)} == {"cp1", "cp2"}, "cp3 is avoided")
+    for server in site.servers.values():
+        server.etcd = 500
+    require(15, lambda: "kubernetes-etcd' has no server" in site.active().log.read_text(), "all lack etcd")
+    for server in site.servers.values():
+        server.etcd = 200
+    site.await_ready()
+    outcome = clients.finish()
+    assert (outcome.ended, outcome.hanging) == ([], [])
+
+
+def test_active_node_loses_only_the_servers_network():
+    site = Site()
+    node = site.active()
+    others = "{" + ",".join(site.address_of(other) for other in site.nodes if other is not node) + "}"
+    site.servers[node].etcd = 500
+    with site.switch.dropping(f"iifname {node.name} ip daddr {others} tcp dport 6443"):
+        require(30, lambda: not {site.endpoint.server(site.outside) for _ in range(6)} & {"", node.name},
+                "only servers with etcd respond")
+
+
+def test_join_port():
+    """RKE2 is down on the active node."""
+    site = Site(options="--join-port 9345")
+    for node in set(site.nodes) - {site.active()}:
+        ApiServer(node, 9345)
+
+    def certificates():
+        with site.outside.entered(), contextlib.suppress(OSError):
+            return {ssl.get_server_certificate((site.address, 9345), timeout=2) for _ in range(6)}
+    require(15, lambda: len(certificates() or ()) == 2, "both other servers respond")
 
 
 def test_spoofed_source():

@@ -15,13 +15,13 @@ from .clients import PORT, Clients, Endpoint, client_context
 class ApiServer:
     """As the real one, it has its port on all addresses."""
 
-    def __init__(self, node: Machine) -> None:
-        self.readyz = 200
+    def __init__(self, node: Machine, port: int = PORT) -> None:
+        self.readyz, self.etcd = 200, 200
         (pem := WORK / f"{node.name}.pem").write_text(certificate(node.name))
         self._tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self._tls.load_cert_chain(pem)
         with node.entered():
-            self._listener = socket.create_server(("::", PORT), family=socket.AF_INET6, dualstack_ipv6=True)
+            self._listener = socket.create_server(("::", port), family=socket.AF_INET6, dualstack_ipv6=True)
         threading.Thread(target=self._accept, daemon=True).start()
 
     def _accept(self) -> None:
@@ -32,7 +32,8 @@ class ApiServer:
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         with contextlib.suppress(OSError), self._tls.wrap_socket(plain, server_side=True) as client:
             request = client.recv(4096)
-            client.sendall(b"HTTP/1.1 %d -\r\n\r\n" % (self.readyz if b"/readyz" in request else 200))
+            status = max(self.readyz if b"/readyz" in request else 200, 200 if b"=etcd" in request else self.etcd)
+            client.sendall(b"HTTP/1.1 %d -\r\n\r\n" % status)
             while b"watch" in request:
                 # Several segments on the wire, and one on lo.
                 client.sendall(b"event" * 1000)
@@ -42,7 +43,7 @@ class ApiServer:
 class Site:
     """It serves when it is made. The nodes have kube-proxy's firewall rule and strict reverse-path filters."""
 
-    def __init__(self, v6: bool = False, length: str = "") -> None:
+    def __init__(self, v6: bool = False, length: str = "", options: str = "") -> None:
         self.prefix, self._length = ("fd04::", 64) if v6 else ("192.168.4.", 24)
         self.address, self.switch, self.outside = f"{self.prefix}20", Switch(), Host("outside")
         self.endpoint = Endpoint(self.address, client_context())
@@ -52,7 +53,7 @@ class Site:
         each(Machine.power_on, self.nodes)
         self.servers = {node: ApiServer(node) for node in self.nodes}
         self.pods = {node: self._pod(node, v6) for node in self.nodes}
-        self.options = f"--address {self.address}{length} " + " ".join(
+        self.options = f"--address {self.address}{length} {options} " + " ".join(
             f"--node {node.name}={self.address_of(node)}" for node in self.nodes)
         each(self.start, self.nodes)
         self.await_ready()

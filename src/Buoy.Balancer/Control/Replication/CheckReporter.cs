@@ -1,4 +1,5 @@
 using System.Net;
+using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Health;
 using Buoy.Linux;
 using Buoy.Replication;
@@ -18,6 +19,10 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
     private readonly Dictionary<ProxyRuntime, long> _failed = [];
     private long _sentAt;
     private bool _isPlanned, _hasPassed;
+
+    /// <summary>The addresses behind <c>source</c>.</summary>
+    public IEnumerable<IPAddress> Sources =>
+        plane.Servers.Select(static s => SourceOf(s)?.Address).OfType<IPAddress>().Distinct();
 
     public void OnChecked(ServerRuntime server, long durationMs)
     {
@@ -63,7 +68,9 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
     }
 
     /// <summary>That address may be the floating IP, so a standby's failure says nothing.</summary>
-    private static bool HasSource(ServerRuntime s) => (s.Config.Source ?? s.Backend.Config.Source) is not null;
+    private static bool HasSource(ServerRuntime s) => SourceOf(s) is not null;
+
+    private static SourceConfig? SourceOf(ServerRuntime s) => s.Config.Source ?? s.Backend.Config.Source;
 
     /// <summary>A server on loopback is another one on each node. One whose name does not resolve is out of reach.
     /// </summary>

@@ -94,7 +94,7 @@ internal sealed class RuntimeReplica : IDisposable
         EndSyncs();
         _hasReported = false;
         _link = new FrameLink(_loop, fd, OnFrame) { Ended = EndSyncs };
-        _link.Send(new Frame(FrameKind.Hello));
+        _link.Send(new Frame(FrameKind.Hello, string.Join(' ', _checks.Sources)));
         foreach (var entry in _journal.Entries)
         {
             _link.Send(entry);
