@@ -1,3 +1,4 @@
+using Buoy.Network.GuardHost;
 using Buoy.Replication;
 
 namespace Buoy.Agents;
@@ -15,6 +16,11 @@ public sealed class BalancerContext
 
     /// <summary>The addresses behind <c>source</c>. None is forgotten: a former process may still use it.</summary>
     public HashSet<string> Sources { get; } = [];
+
+    public IQuicConnections? Quic { get; set; }
+
+    /// <summary>The key of QUIC's reset and Retry tokens, the same on all nodes; null: the cluster has none.</summary>
+    public string? QuicKey { get; init; }
 
     /// <summary>Says that a resource's process has read files that have changed since.</summary>
     public Action<string> Outdated { get; set; } = static _ => { };

@@ -210,6 +210,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         environment["BUOY_FLOATING_IPS"] = string.Join(',',
             options.Addresses?.Hosts.Select(static h => h.Kernel?.Address).OfType<System.Net.IPAddress>() ?? []);
         Directory.CreateDirectory(options.StateDirectory);
+        AddQuicTerms(environment, Log);
         using var requests = File.OpenHandle(PathOf(resource, RequestEnd), FileMode.OpenOrCreate, FileAccess.Write,
             FileShare.ReadWrite | FileShare.Delete);
         WatchRequests(resource);
@@ -218,6 +219,25 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
             [.. FirstArguments, .. p.FileArguments(), "-db", .. terms.Inherits ? (string[])["-x", socket] : []],
             environment, options.BalancerName, requests.DangerousGetHandle().ToInt32(), options.Splice?.Connect(),
             terms.Replica, terms.Listeners, options.HeartbeatLimitMs, Log);
+    }
+
+    /// <summary>The key is in a file, because the runtime API and external checks can show the environment.</summary>
+    private void AddQuicTerms(IDictionary<string, string> environment, Action<string> log)
+    {
+        environment["BUOY_NODE_ID"] = $"{options.Addresses?.Node ?? 0}";
+        string path = Path.Combine(options.StateDirectory, "quic.key");
+        try
+        {
+            if (options.Balancers?.QuicKey is { } key)
+            {
+                AtomicFile.Write(path, key, AtomicFile.OwnerOnly);
+                environment["BUOY_QUIC_KEY_FILE"] = path;
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            log($"it gets no key for QUIC: {e.Message}");
+        }
     }
 
     private void KeepFileList(string resource)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Runtime.InteropServices;
+using Buoy.Agents.Quic;
 using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.Announcing;
@@ -102,15 +103,18 @@ public static class DrainKeeper
                     .KeepReturning(present, Tunnel.Find(stack, args[1])?.Index);
             }
         });
+        using var quic = new QuicLinks(loop, args[0]);
+        quic.Find();
         int alive;
-        while ((alive = sockets.Flows(address).Alive) > 0 && EventLoop.Now < until && !relieved)
+        while ((alive = quic.AddTo(sockets.Flows(address), address).Alive) > 0 && EventLoop.Now < until && !relieved)
         {
             if (EventLoop.Now >= idleFrom)
             {
                 idle.Close(address);
+                quic.Close(address, onlyIdle: true);
             }
 
-            loop.RunOnce(LookMs);
+            Wait(LookMs);
             (idleFrom, until) = DrainTerms.Read(PathOf(args[0], args[1])) ?? new(idleFrom, until);
         }
 
@@ -122,11 +126,7 @@ public static class DrainKeeper
 
         Array.ForEach(balancers, b => b.Signal(alive > 0 ? ProcessControl.SigTerm : ProcessControl.SigUsr1));
         // Their last words to clients need the address.
-        for (long end = EventLoop.Now + (alive > 0 ? EndMs : 0); EventLoop.Now < end && !relieved;)
-        {
-            loop.RunOnce((int)(end - EventLoop.Now));
-        }
-
+        Wait(alive > 0 ? EndMs : 0);
         watch?.Dispose();
         if (relieved)
         {
@@ -145,6 +145,14 @@ public static class DrainKeeper
         File.Delete(PathOf(args[0], args[1]));
         DrainTerms.Delete(PathOf(args[0], args[1]));
         return 0;
+
+        void Wait(int ms)
+        {
+            for (long end = EventLoop.Now + ms; end - EventLoop.Now is > 0 and var rest && !relieved;)
+            {
+                loop.RunOnce((int)rest);
+            }
+        }
     }
 
     /// <summary>Notices that somebody removed rules or routes; null: the kernel has none.</summary>

@@ -232,6 +232,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             IsSource = () => options.Balancers?.Sources.Contains($"{p.Address}") == true,
             WantsLocalRules = () => !terms.IsShared && _known.Count <= LocalAddresses.MostWithRules,
             PortMaps = p.PortMaps,
+            Quic = options.Balancers?.Quic,
             IsInContainer = Environment.ProcessId == 1,
         }, terms)), this, settings, drain);
         _links!.Watch(link, p.Address.AddressFamily, _nft);

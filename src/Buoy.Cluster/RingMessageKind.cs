@@ -36,6 +36,9 @@ internal enum RingMessageKind : byte
     /// <summary>The balancers' runtime state, their files, and the history of failovers.</summary>
     Replica = 13,
 
+    /// <summary>The QUIC clients of a node.</summary>
+    Quic = 14,
+
     /// <summary>The controller's messages, which are JSON objects.</summary>
     Controller = (byte)'{',
 }

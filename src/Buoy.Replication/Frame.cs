@@ -36,6 +36,12 @@ public enum FrameKind : byte
 
     /// <summary>From a balancer: it still has what a reload on another node has dropped.</summary>
     Outdated = 11,
+
+    /// <summary>From a balancer: <see cref="QuicChange"/>s. The first frame has all its connections.</summary>
+    QuicClients = 12,
+
+    /// <summary>To a balancer: close the QUIC connections of the key's address. Stamp 1: only idle ones.</summary>
+    QuicClose = 13,
 }
 
 /// <summary>The unit of replication, between a balancer and its daemon and between daemons.</summary>

@@ -125,7 +125,7 @@ public sealed class AddressHostTests
     public void NodeWithoutTheAddress_CanSendAsIt(string address, string client) => Run(IPAddress.Parse(address), t =>
     {
         NetNamespace.Ip($"route add {client} dev v0");
-        using var socket = new RawTcpSocket(t.Kernel.Address);
+        using var socket = new RawSocket(t.Kernel.Address);
         Assert.Equal(0, socket.Provoke(80, IPAddress.Parse(client), 1000));
     });
 

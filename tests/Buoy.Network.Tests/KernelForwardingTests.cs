@@ -99,7 +99,7 @@ public sealed class KernelForwardingTests
         {
             b.Forwarding.Apply(null, b.Link);
             Assert.Empty(NetNamespace.Ip("neigh show nud permanent"));
-            using var socket = new RawTcpSocket(address);
+            using var socket = new RawSocket(address);
             Assert.All(lost, f => Assert.Equal(0, socket.Provoke(f.Port, f.Address(bits == 24), f.ClientPort)));
         });
         Assert.Equal(SocketError.ConnectionReset,
@@ -110,7 +110,7 @@ public sealed class KernelForwardingTests
         b.ForwardTo(a, isActive: true);
         a.Host.Do(() =>
         {
-            using var socket = new RawTcpSocket(address, inbound: true);
+            using var socket = new RawSocket(address, inbound: true);
             Assert.All(lost, f => Assert.Equal(0, socket.Provoke(f.Port, f.Address(bits == 24), f.ClientPort)));
         });
         Assert.True(SpinWait.SpinUntil(() => a.Host.Do(() => a.Sockets.Flows(address).Open).Count == 0, 30_000));
@@ -229,6 +229,41 @@ public sealed class KernelForwardingTests
                 return s;
             }
         });
+
+    [Theory]
+    [MemberData(nameof(Families))]
+    public void QuicPacket_GoesToTheNodeInItsId_AndOtherDatagramsStay(
+        string text, int bits, bool rewrites) => Segment.Run(() =>
+    {
+        var to = new IPEndPoint(IPAddress.Parse(text), 443);
+        using var a = new Holder(11, to.Address, bits, rewrites: rewrites);
+        using var b = new Holder(12, to.Address, bits, rewrites: rewrites);
+        a.Speak();
+        b.Host.Do(() => b.Forwarding.Apply(Plan(a, isActive: true, 2) with { Node = 2 }, b.Link));
+        a.Host.Do(() => a.Forwarding.Apply(Plan(b, isActive: false, 2) with { Node = 1 }, a.Link));
+        a.Drain();
+        b.Speak();
+        using UdpClient atA = a.Host.Do(Listen), atB = b.Host.Do(Listen), client = new(to.AddressFamily);
+        foreach (var entry in (Holder[])[a, b])
+        {
+            Point(to.Address, entry);
+            Arrives("41B07900000001FF", atA);
+            Arrives("41B07900000002FF", atB);
+            Arrives("E00000000112B07900000001FF", atA);
+            Arrives("E00000000112B07900000002FF", atB);
+        }
+
+        Assert.All(["41B07900000003FF", "41B07800000001FF", "C1B07900000001FF", "41B079", ""], s => Arrives(s, atB));
+
+        UdpClient Listen() => new(to.Port, to.AddressFamily) { Client = { ReceiveTimeout = 60_000 } };
+
+        void Arrives(string hex, UdpClient at)
+        {
+            IPEndPoint? from = null;
+            client.Send(Convert.FromHexString(hex), to);
+            Assert.Equal(hex, Convert.ToHexString(at.Receive(ref from)));
+        }
+    });
 
     [Fact]
     public void RulesAndEntryChange_WhileConnectionsBegin_NoneFails() => Segment.Run(() =>

@@ -8,6 +8,7 @@ using Buoy.Cib.Persistence;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Alerts;
 using Buoy.Cluster.Daemon;
+using Buoy.Cluster.Quic;
 using Buoy.Cluster.Sharing;
 using Buoy.Cluster.Witness;
 using Buoy.Control;
@@ -47,6 +48,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     private readonly RunFolderKeeper _folder;
     private readonly ReloadHost _reload;
     private readonly AcmeHost _acme;
+    private readonly QuicHost? _quic;
     private readonly ReplicaHost? _replica;
     private readonly SharingHost? _sharing;
     private readonly CibWriter _writer;
@@ -110,6 +112,9 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _reload = new ReloadHost(loop, engine, executor, _controller.Knows, _core.Send,
             (id, response) => _control.Answer(id, response));
         _acme = new AcmeHost(loop, engine, options, _core.Send);
+        _quic = options is not { Addresses: { } addresses, Balancers: not null } ? null
+            : new QuicHost(loop, addresses, options.RunFolder, _core.Send, text => Log.Guard(_log, text));
+        options.Balancers?.Quic = _quic?.Links;
         _replica = options.Balancers is null ? null : new ReplicaHost(loop, engine, options.Balancers.Hub, _core.Send);
         _sharing = options.Balancers is null ? null
             : new SharingHost(loop, engine, executor, _controller, options, id => NameOf(id, null));
@@ -120,6 +125,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             _control.Listen();
             _services.Listen();
             _acme.Listen();
+            _quic?.Listen();
             _watchdog?.WriteMark();
             options.RunFolderMade?.Invoke();
         }, text => Log.Control(_log, text));
@@ -239,6 +245,10 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         {
             _acme.OnMessage(payload);
         }
+        else if (QuicHost.Owns(payload))
+        {
+            _quic?.OnMessage(sender, payload);
+        }
         else if (ReplicaHost.Owns(payload))
         {
             _replica?.OnMessage(sender, payload);
@@ -264,6 +274,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _folder.Dispose();
         _control.Dispose();
         _acme.Dispose();
+        _quic?.Dispose();
         _sharing?.Dispose();
         _services.Dispose();
         _core.Dispose();
@@ -303,6 +314,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _guard?.OnView();
         _reload.OnView(view);
         _acme.OnView(view);
+        _quic?.OnView(view);
         _replica?.OnView(view);
         _sharing?.OnView(view);
         _splice?.OnView(view);

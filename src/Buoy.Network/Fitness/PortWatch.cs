@@ -135,7 +135,7 @@ public sealed class PortWatch : IDisposable
             using var finder = new Socket(to.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
             finder.Connect(to);
             var from = (IPEndPoint)finder.LocalEndPoint!;
-            using var socket = new RawTcpSocket(from.Address);
+            using var socket = new RawSocket(from.Address);
             return socket.SendSyn((ushort)from.Port, to.Address, (ushort)to.Port) != NotPermitted;
         }
         catch (Exception e) when (e is LinuxException or SocketException)

@@ -34,6 +34,9 @@ public sealed partial class AddressHost
         }
     }
 
+    /// <summary>Packets for that node's connections come here now, and are not passed on.</summary>
+    public bool HasReplaced(uint node) => _parts is { } p && _clients.HasReplaced(p.Machine, p.Kernel, PeerOf(node));
+
     internal AddressPeer PeerOf(uint node)
     {
         foreach (var peer in _peers)

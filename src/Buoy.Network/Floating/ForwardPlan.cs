@@ -19,6 +19,9 @@ public sealed record ForwardPlan(LinkAddress? Next, int Hops, bool IsActive, IRe
     /// <summary>A node that has missed so many is not probed any more.</summary>
     private const int HopelessMisses = 250;
 
+    /// <summary>This node's id, which its QUIC connection IDs hold.</summary>
+    public uint Node { get; init; }
+
     /// <summary>All nodes are active, so the rule stays.</summary>
     public bool IsShared { get; init; }
 
@@ -59,6 +62,7 @@ public sealed record ForwardPlan(LinkAddress? Next, int Hops, bool IsActive, IRe
         return next is null && probed is null && !machine.Drains ? null
             : new ForwardPlan(next?.Status.Mac, hops, machine.Role != AddressRole.Passive, probed ?? [])
             {
+                Node = node,
                 IsShared = machine.IsShared,
                 HasNoConnections = machine is { Role: AddressRole.Requesting, Drains: false, IsShared: false },
             };

@@ -149,6 +149,11 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         return taken;
     }
 
+    /// <inheritdoc cref="AddressHost.HasReplaced"/>
+    public bool HasReplaced(AddressMachine m, IAddressKernel kernel, AddressPeer peer) =>
+        !m.IsUnproven && peer.Status.Mac != default
+        && Server(m, kernel) is { } server && server.Node == node.Node && IsLost(m, peer, server);
+
     private void Tell(AddressMachine m, IAddressKernel kernel, bool youngToo)
     {
         long asked = Now;

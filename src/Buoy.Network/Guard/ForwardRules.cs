@@ -12,7 +12,7 @@ namespace Buoy.Network.Guard;
 ///   set here { client, ports; timeout }
 ///   chain learn   { hook ingress; a SYN, or a SYN-ACK to a source port of this node: add it to @here }
 ///   chain connect { hook egress; in place of those SYN-ACKs: a SYN from the address }
-///   chain forward { hook ingress; TCP to the address, and ICMP errors about it:
+///   chain forward { hook ingress; TCP to the address, ICMP errors about it, and other nodes' QUIC:
 ///     another node's probe: back to its sender       an own probe that is back: count, drop
 ///     a SYN, or in @here: accept                     a later fragment: accept, and a copy to the next node
 ///     TTL 1: accept, it has been round the circle    TTL 2 to 8: one less, to the next node
@@ -181,6 +181,7 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
             return b;
         }
 
+        QuicRules.Mark(b, Rule, plan.Node);
         AcceptOwn(b, Accept);
         if (IsV4)
         {
@@ -324,7 +325,7 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
         }
     }
 
-    /// <summary>A SYN, an error about a connection of this node, and what belongs to no TCP connection.</summary>
+    /// <summary>A SYN, an error about a connection of this node, and what belongs to no connection.</summary>
     private void AcceptOwn(NftBatch b, Action<Action> accept)
     {
         // "Destination unreachable" has "fragmentation needed"; IPv6 has "packet too big".
@@ -339,6 +340,7 @@ internal sealed class ForwardRules(string resource, IPAddress address, int gener
         {
             Transport(b, Tcp, equal: false);
             Transport(b, icmp, equal: false);
+            b.Exclude(NftMatch.Priority(QuicRules.Foreign));
         });
         accept(() =>
         {

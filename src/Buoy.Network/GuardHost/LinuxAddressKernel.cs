@@ -48,6 +48,9 @@ public sealed record AddressKernelOptions
     /// <summary>Whether a balancer has the address behind <c>source</c>.</summary>
     public Func<bool> IsSource { get; init; } = static () => false;
 
+    /// <summary>Null: there is no built-in balancer.</summary>
+    public IQuicConnections? Quic { get; init; }
+
     public AnnounceKind Kind { get; init; }
 
     /// <summary>Whether the address is to get <see cref="LocalRules"/>.</summary>
@@ -384,7 +387,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
     public SocketFlows Connections() => _options.Sockets.Flows(Address);
 
     public void CountConnections(Action<SocketFlows> counted) =>
-        _shared.Reader.Read(Address, flows => () => counted(flows), Run);
+        _shared.Reader.Read(Address, flows => () => counted(_options.Quic?.AddTo(flows, Address) ?? flows), Run);
 
     public IReadOnlyCollection<FlowKey> Established() => Connections().Open;
 
@@ -397,11 +400,15 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
     public IReadOnlyCollection<ushort> OpenPorts() =>
         [.. _shared.Reader.OpenPorts(Address).Where(port => port != _options.AnnouncerPort)];
 
-    public void CloseConnections(bool onlyIdle) => _idle.Close(Address, onlyIdle);
+    public void CloseConnections(bool onlyIdle)
+    {
+        _options.Quic?.Close(Address, onlyIdle);
+        _idle.Close(Address, onlyIdle);
+    }
 
     public void ResetClients(IEnumerable<FlowKey> flows)
     {
-        using var socket = new RawTcpSocket(Address);
+        using var socket = new RawSocket(Address);
         bool v4 = _wire.Protocol == PacketSocket.ProtocolArp;
         foreach (var flow in flows)
         {
@@ -413,7 +420,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
 
     public void ProbeClients(IEnumerable<FlowKey> flows)
     {
-        using var socket = new RawTcpSocket(Address, inbound: true);
+        using var socket = new RawSocket(Address, inbound: true);
         bool v4 = _wire.Protocol == PacketSocket.ProtocolArp;
         foreach (var flow in flows)
         {

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using System.Security.Cryptography;
+using System.Text;
 using Buoy.Agents;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Host;
@@ -108,7 +110,7 @@ internal static class ClusterCommand
         string? fatal = null;
         var addresses = new Network.Floating.AddressNode();
         var splice = new SpliceContext { Variable = SpliceVariable(logger) };
-        var balancers = new BalancerContext();
+        var balancers = new BalancerContext { QuicKey = QuicKey(config, authkey) };
         Web.OverviewPublisher? overview = null;
         try
         {
@@ -181,6 +183,22 @@ internal static class ClusterCommand
             or System.Net.Sockets.SocketException)
         {
             return Fail(e.Message);
+        }
+    }
+
+    /// <summary>Derived, so that a balancer, which faces the clients, does not hold the ring's key.</summary>
+    private static string? QuicKey(CorosyncConfig config, string? authkey)
+    {
+        try
+        {
+            byte[] key = authkey is null && config is { Key: { } text, KeyFile: null } ? Encoding.UTF8.GetBytes(text)
+                : File.ReadAllBytes(authkey ?? config.KeyFile ?? Setup.NodeFiles.Key);
+            return Convert.ToHexString(HKDF.DeriveKey(HashAlgorithmName.SHA256, key, 32, info: [.. "buoy quic"u8]));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // A ring that needs the key reports that itself.
+            return null;
         }
     }
 

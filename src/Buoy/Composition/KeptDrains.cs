@@ -1,5 +1,7 @@
 using Buoy.Agents;
+using Buoy.Agents.Quic;
 using Buoy.Control;
+using Buoy.Linux;
 using Buoy.Network;
 
 namespace Buoy.Composition;
@@ -7,6 +9,8 @@ namespace Buoy.Composition;
 /// <summary>Completes the daemon's list of drains with those that a former daemon left on this node.</summary>
 internal static class KeptDrains
 {
+    private const int PatienceMs = 500;
+
     /// <param name="known">The daemon's list.</param>
     /// <param name="node">This node's name.</param>
     public static List<DrainReport> AddTo(IEnumerable<DrainReport> known, string node) =>
@@ -16,7 +20,15 @@ internal static class KeptDrains
     private static DrainReport Report(KeptDrain kept, string node)
     {
         using var sockets = new SocketTable();
-        var flows = sockets.Flows(kept.Address);
+        using var loop = new EventLoop();
+        using var quic = new QuicLinks(loop, ControlPaths.RunFolder);
+        quic.Find();
+        for (long end = EventLoop.Now + PatienceMs; !quic.HaveAllReported && EventLoop.Now < end;)
+        {
+            loop.RunOnce(PatienceMs);
+        }
+
+        var flows = quic.AddTo(sockets.Flows(kept.Address), kept.Address);
         bool v4 = kept.Address.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork;
         return new DrainReport(kept.Resource, node, flows.Alive, kept.LeftMs, Answers: false,
             [.. flows.Clients.Select(c => c.Address(v4).ToString())]);

@@ -4,10 +4,10 @@ using System.Runtime.InteropServices;
 
 namespace Buoy.Linux;
 
-/// <summary>Sends single TCP segments (raw(7)) from any address; receives nothing.</summary>
-public sealed unsafe partial class RawTcpSocket : IDisposable
+/// <summary>Sends single TCP segments or UDP datagrams (raw(7)) from any address; receives nothing.</summary>
+public sealed unsafe partial class RawSocket : IDisposable
 {
-    private const int SockRaw = 3, SockCloexec = 0x80000, SockNonblock = 0x800, Tcp = 6, HeaderBytes = 20;
+    private const int SockRaw = 3, SockCloexec = 0x80000, SockNonblock = 0x800, Tcp = 6, Udp = 17, HeaderBytes = 20;
     private const int WithIPHeader = 255, LongestIPHeader = 40, Ttl = 64;
     private const int SolIP = 0, IPFreeBind = 15, IPTransparent = 19;
     private const int SolIPv6 = 41, IPv6FreeBind = 78, IPv6Transparent = 75;
@@ -19,11 +19,12 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
 
     /// <summary>Opens it as <paramref name="from"/>. Throws <see cref="LinuxException"/>.</summary>
     /// <param name="inbound">The segments go to this node's own sockets, as if from their clients.</param>
-    public RawTcpSocket(IPAddress from, bool inbound = false)
+    /// <param name="isUdp">For <see cref="SendDatagram"/>.</param>
+    public RawSocket(IPAddress from, bool inbound = false, bool isUdp = false)
     {
         (_from, _inbound) = (from.GetAddressBytes(), inbound);
         _fd = socket(_from.Length == 4 ? FamilyIPv4 : FamilyIPv6, SockRaw | SockCloexec | SockNonblock,
-            inbound ? WithIPHeader : Tcp);
+            inbound ? WithIPHeader : isUdp ? Udp : Tcp);
         if (_fd < 0)
         {
             throw new LinuxException("socket(SOCK_RAW)", Marshal.GetLastPInvokeError());
@@ -61,6 +62,19 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
     /// <summary>Returns 0 or an errno(3). The kernel resets the response.</summary>
     public int SendSyn(ushort port, IPAddress to, ushort toPort) => Send(port, to, toPort, SynFlag);
 
+    /// <summary>Returns 0 or an errno(3). The port may be another program's.</summary>
+    /// <param name="payload">An even number of bytes.</param>
+    public int SendDatagram(ushort port, IPEndPoint client, ReadOnlySpan<byte> payload)
+    {
+        byte[] to = client.Address.GetAddressBytes(), datagram = [.. new byte[8], .. payload];
+        BinaryPrimitives.WriteUInt16BigEndian(datagram, port);
+        BinaryPrimitives.WriteUInt16BigEndian(datagram.AsSpan(2), (ushort)client.Port);
+        BinaryPrimitives.WriteUInt16BigEndian(datagram.AsSpan(4), (ushort)datagram.Length);
+        BinaryPrimitives.WriteUInt16BigEndian(
+            datagram.AsSpan(6), Checksum(Udp, datagram, _from, to) is not 0 and var sum ? sum : ushort.MaxValue);
+        return SendTo(to, datagram);
+    }
+
     private int Send(ushort port, IPAddress client, ushort clientPort, byte flags)
     {
         byte[] from = _from, to = client.GetAddressBytes();
@@ -79,10 +93,18 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
         BinaryPrimitives.WriteUInt16BigEndian(segment[2..], clientPort);
         segment[12] = HeaderBytes / 4 << 4;
         segment[13] = flags;
-        BinaryPrimitives.WriteUInt16BigEndian(segment[16..], Checksum(segment, from, to));
+        BinaryPrimitives.WriteUInt16BigEndian(segment[16..], Checksum(Tcp, segment, from, to));
+        return SendTo(to, packet[..(before + HeaderBytes)]);
+    }
+
+    private int SendTo(byte[] to, ReadOnlySpan<byte> packet)
+    {
         byte* address = stackalloc byte[28];
         int length = Address(address, to);
-        return sendto(_fd, b, before + HeaderBytes, 0, address, length) < 0 ? Marshal.GetLastPInvokeError() : 0;
+        fixed (byte* b = packet)
+        {
+            return sendto(_fd, b, packet.Length, 0, address, length) < 0 ? Marshal.GetLastPInvokeError() : 0;
+        }
     }
 
     /// <inheritdoc/>
@@ -105,9 +127,10 @@ public sealed unsafe partial class RawTcpSocket : IDisposable
     }
 
     /// <summary>RFC 9293 section 3.1, over the pseudo-header and the segment.</summary>
-    private static ushort Checksum(ReadOnlySpan<byte> segment, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
+    private static ushort Checksum(
+        uint protocol, ReadOnlySpan<byte> segment, ReadOnlySpan<byte> from, ReadOnlySpan<byte> to)
     {
-        uint sum = Tcp + (uint)segment.Length;
+        uint sum = protocol + (uint)segment.Length;
         Add(from);
         Add(to);
         Add(segment);

@@ -1,0 +1,123 @@
+using System.Net;
+using Buoy.Linux;
+using Buoy.Network;
+using Buoy.Network.Guard;
+using Buoy.Network.GuardHost;
+using Buoy.Replication;
+
+namespace Buoy.Agents.Quic;
+
+/// <summary>
+/// Knows the QUIC clients of all balancer processes on this node. Each process has a socket of its own for that,
+/// because its connections outlive a reload and a daemon.
+/// </summary>
+public sealed class QuicLinks(EventLoop loop, string folder) : IQuicConnections, IDisposable
+{
+    private const int NamedClients = 8, ConnectionRefused = 111;
+    private readonly Dictionary<string, Link> _links = [];
+    private FileChanges? _watch;
+
+    public Action<IReadOnlyList<QuicChange>> Changed { get; init; } = static _ => { };
+
+    /// <summary>A process has ended with these clients. No kernel tells them, as it would with TCP.</summary>
+    public Action<IReadOnlyList<QuicClient>> Lost { get; init; } = static _ => { };
+
+    public bool HaveAllReported => _links.Values.All(static l => l.HasReported);
+
+    public IEnumerable<QuicClient> All => _links.Values.SelectMany(static l => l.All);
+
+    /// <summary>Finds the balancers, now and later. Call it again when the folder was replaced.</summary>
+    public void Listen()
+    {
+        _ = (_watch ??= new FileChanges(loop, Connect)).Add(folder);
+        Find();
+    }
+
+    /// <summary>Finds those that run now.</summary>
+    public void Find() => Array.ForEach(Directory.Exists(folder) ? Directory.GetFiles(folder) : [], Connect);
+
+    /// <summary>A process that has not reported yet counts as one connection: the drain must not end meanwhile.
+    /// </summary>
+    public SocketFlows AddTo(SocketFlows flows, IPAddress address) => flows with
+    {
+        Alive = flows.Alive + _links.Values.Sum(l => l.HasReported ? l.Of(address).Count : 1),
+        Clients = [.. flows.Clients, .. _links.Values.SelectMany(l => l.Of(address))
+            .Take(NamedClients - flows.Clients.Count).DistinctBy(static c => c.Remote.Address)
+            .Select(static c =>
+                FlowKey.Of(c.Remote.Address.GetAddressBytes(), (ushort)c.Remote.Port, (ushort)c.Local.Port))
+            .ExceptBy(flows.Clients.Select(static f => f.Client), static f => f.Client)],
+    };
+
+    public void Close(IPAddress address, bool onlyIdle)
+    {
+        foreach (var link in _links.Values)
+        {
+            link.Frames.Send(new Frame(FrameKind.QuicClose, $"{address}", onlyIdle ? 1 : 0));
+        }
+    }
+
+    public void Dispose()
+    {
+        _watch?.Dispose();
+        _links.Values.ToList().ForEach(static l => l.Frames.Dispose());
+    }
+
+    private static void Remove(string path)
+    {
+        try
+        {
+            File.Delete(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The next daemon tries again.
+        }
+    }
+
+    private void Connect(string path)
+    {
+        if (!path.EndsWith(QuicClient.SocketEnd, StringComparison.Ordinal) || _links.ContainsKey(path))
+        {
+            return;
+        }
+
+        int fd = ControlSocket.ConnectUnix(path);
+        if (fd == -ConnectionRefused)
+        {
+            Remove(path);
+        }
+        else if (fd >= 0)
+        {
+            var link = _links[path] = new Link(loop, fd, Changed);
+            link.Frames.Ended = () =>
+            {
+                _links.Remove(path);
+                Remove(path);
+                Changed([.. link.All.Select(static c => new QuicChange(c, IsOpen: false))]);
+                Lost([.. link.All]);
+            };
+        }
+    }
+
+    private sealed class Link
+    {
+        private readonly Dictionary<IPAddress, HashSet<QuicClient>> _clients = [];
+
+        public Link(EventLoop loop, int fd, Action<IReadOnlyList<QuicChange>> changed) => Frames = new(loop, fd, f =>
+        {
+            var changes = f.Kind == FrameKind.QuicClients ? QuicChange.Read(f.Body.Span) : [];
+            changes.ForEach(c => c.ApplyTo(Of(c.Client.Local.Address)));
+            HasReported = true;
+            changed(changes);
+        });
+
+        public FrameLink Frames { get; }
+
+        public bool HasReported { get; private set; }
+
+        public IEnumerable<QuicClient> All => _clients.Values.SelectMany(static c => c);
+
+        public HashSet<QuicClient> Of(IPAddress address) =>
+            _clients.GetValueOrDefault(address) ?? (_clients[address] = []);
+    }
+}

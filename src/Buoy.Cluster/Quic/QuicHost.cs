@@ -1,0 +1,136 @@
+using System.Net;
+using Buoy.Agents.Quic;
+using Buoy.Linux;
+using Buoy.Membership;
+using Buoy.Network.Floating;
+using Buoy.Replication;
+
+namespace Buoy.Cluster.Quic;
+
+/// <summary>
+/// Tells the other nodes of this node's QUIC clients, and resets those whose node or balancer has died. A client that
+/// waits for a response sends nothing for 15 s, so no packet of its own would bring it a reset.
+/// </summary>
+internal sealed class QuicHost : IDisposable
+{
+    private const byte Mark = (byte)RingMessageKind.Quic;
+    private const int LookMs = AddressTimes.HeartbeatMs, InOneMessage = 1000;
+
+    /// <summary>Where all nodes are active, one that has just joined the ring looks passive for a moment.</summary>
+    private const int SharedWaitMs = 500;
+
+    private readonly EventLoop _loop;
+    private readonly AddressNode _node;
+    private readonly Action<byte[]> _send;
+    private readonly Action<string> _problem;
+    private readonly QuicLedger _ledger;
+    private readonly Dictionary<QuicClient, bool> _untold = [];
+    private EventLoop.LoopTimer? _look;
+
+    /// <summary>The next message begins the whole list.</summary>
+    private bool _replaces = true;
+
+    /// <param name="send">Into the total order.</param>
+    public QuicHost(EventLoop loop, AddressNode node, string folder, Action<byte[]> send, Action<string> problem)
+    {
+        (_loop, _node, _send, _problem, _ledger) = (loop, node, send, problem, new QuicLedger(WaitMs));
+        Links = new QuicLinks(loop, folder) { Changed = Tell, Lost = clients => _ledger.Hear(null, Opened(clients)) };
+        Listen();
+    }
+
+    public QuicLinks Links { get; }
+
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, _, ..];
+
+    /// <inheritdoc cref="QuicLinks.Listen"/>
+    public void Listen()
+    {
+        try
+        {
+            Links.Listen();
+        }
+        catch (Exception e) when (e is IOException or LinuxException)
+        {
+            _problem($"QUIC connections will not drain on this node: {e.Message}");
+        }
+    }
+
+    public void OnView(ClusterView view)
+    {
+        if (view.Came.Count > 0)
+        {
+            _untold.Clear();
+            _replaces = true;
+            Tell(Opened(Links.All));
+        }
+    }
+
+    public void OnMessage(uint sender, ReadOnlySpan<byte> message)
+    {
+        if (sender != _node.Node)
+        {
+            _ledger.Hear(sender, QuicChange.Read(message[2..]), replaces: message[1] == 1);
+            Plan();
+        }
+    }
+
+    public void Dispose()
+    {
+        _look?.Cancel();
+        Links.Dispose();
+    }
+
+    private static IEnumerable<QuicChange> Opened(IEnumerable<QuicClient> clients) =>
+        clients.Select(static c => new QuicChange(c, IsOpen: true));
+
+    private int? WaitMs(uint node, IPAddress address) =>
+        _node.Hosts.FirstOrDefault(h => address.Equals(h.Kernel?.Address)) is { } host && host.HasReplaced(node)
+            ? host.Machine!.IsShared ? SharedWaitMs : 0 : null;
+
+    private void Tell(IEnumerable<QuicChange> changes)
+    {
+        // A client that comes and goes between two looks costs the ring nothing.
+        foreach (var (client, isOpen) in changes)
+        {
+            _ = _untold.Remove(client) || _untold.TryAdd(client, isOpen);
+        }
+
+        Plan();
+    }
+
+    private void Plan() => _look ??= _loop.ScheduleAligned(LookMs, Look);
+
+    private void Look()
+    {
+        _look = null;
+        List<QuicChange> told = [.. _untold.Take(InOneMessage).Select(static c => new QuicChange(c.Key, c.Value))];
+        told.ForEach(c => _untold.Remove(c.Client));
+        if (told.Count > 0 && _node.Nodes.Count > 1)
+        {
+            _send([Mark, (byte)(_replaces ? 1 : 0), .. QuicChange.Write(told)]);
+            _replaces = false;
+        }
+
+        Reset(_ledger.Due(EventLoop.Now));
+        if (!_ledger.IsEmpty || _untold.Count > 0)
+        {
+            Plan();
+        }
+    }
+
+    private void Reset(List<QuicClient> clients)
+    {
+        foreach (var same in clients.GroupBy(static c => c.Local.Address))
+        {
+            try
+            {
+                using var socket = new RawSocket(same.Key, isUdp: true);
+                same.ToList().ForEach(c => socket.SendDatagram((ushort)c.Local.Port, c.Remote, c.Reset()));
+            }
+            catch (LinuxException e)
+            {
+                _problem($"cannot reset the QUIC clients of {same.Key}: {e.Message}");
+            }
+        }
+    }
+}

@@ -1,0 +1,100 @@
+using System.Net;
+using Buoy.Network.Floating;
+using Buoy.Replication;
+
+namespace Buoy.Cluster.Quic;
+
+/// <summary>
+/// The QUIC clients of other nodes and of dead balancers, and when each gets a stateless reset. Unlike the ACK that
+/// <see cref="LostClients"/> sends, a reset also ends a healthy connection. So only the node that has replaced another
+/// one sends it, and only for as long as that holds. Pure.
+/// </summary>
+/// <param name="waitMs">
+/// How long a node must have lost an address before the first reset. Null: it has not lost it to this one.
+/// </param>
+internal sealed class QuicLedger(Func<uint, IPAddress, int?> waitMs)
+{
+    /// <summary>Resets that take a few milliseconds.</summary>
+    public const int AtOnce = 500;
+
+    /// <summary>Between rounds. Nothing confirms a reset, and the network may still be learning the new way.</summary>
+    private static readonly int[] Pauses = [100, 400, 1500, 5000];
+
+    /// <summary>No node: of this node's dead balancers.</summary>
+    private readonly Dictionary<(uint? Node, IPAddress Address), Group> _groups = [];
+
+    public bool IsEmpty => _groups.Count == 0;
+
+    /// <param name="node">Null: they are certain to be lost.</param>
+    /// <param name="replaces">The node begins its whole list.</param>
+    public void Hear(uint? node, IEnumerable<QuicChange> changes, bool replaces = false)
+    {
+        foreach (var key in _groups.Keys.Where(k => replaces && k.Node == node))
+        {
+            _groups.Remove(key);
+        }
+
+        foreach (var change in changes)
+        {
+            var key = (node, change.Client.Local.Address);
+            var group = _groups.GetValueOrDefault(key) ?? (_groups[key] = new Group());
+            if (!change.IsOpen || group.Clients.Count < ClientLedger.Most)
+            {
+                change.ApplyTo(group.Clients);
+                group.DueAt = change.IsOpen ? null : group.DueAt;
+            }
+        }
+    }
+
+    public List<QuicClient> Due(long now)
+    {
+        List<QuicClient> due = [];
+        foreach (var (key, group) in _groups)
+        {
+            int? wait = key.Node is { } node ? waitMs(node, key.Address) : 0;
+            if (wait is null || group.DueAt is null)
+            {
+                (group.DueAt, group.Round, group.Left) = (now + wait, 0, null);
+            }
+
+            if (now >= group.DueAt)
+            {
+                group.Take(due, now);
+            }
+
+            _ = group.Clients.Count == 0 && _groups.Remove(key);
+        }
+
+        return due;
+    }
+
+    private sealed class Group
+    {
+        public HashSet<QuicClient> Clients { get; } = [];
+
+        /// <summary>The rest of the round that is under way.</summary>
+        public Queue<QuicClient>? Left { get; set; }
+
+        public long? DueAt { get; set; }
+
+        public int Round { get; set; }
+
+        public void Take(List<QuicClient> due, long now)
+        {
+            Left ??= new(Clients);
+            while (due.Count < AtOnce && Left.TryDequeue(out var client))
+            {
+                due.Add(client);
+            }
+
+            if (Left.Count == 0 && Round == Pauses.Length)
+            {
+                Clients.Clear();
+            }
+            else if (Left.Count == 0)
+            {
+                (Left, DueAt) = (null, now + Pauses[Round++]);
+            }
+        }
+    }
+}
