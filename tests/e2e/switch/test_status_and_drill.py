@@ -89,7 +89,7 @@ def test_status_in_faults(pair):
 def test_status_with_failed_checks(pair):
     first, second = pair.values()
     second.shell("touch /run/sick")
-    first.shell("crm -w configure", text="""
+    first.shell("buoy crm -w configure", text="""
         primitive well ocf:buoy:Check params script="/usr/bin/test ! -e /run/sick" op monitor interval=1s
         clone wells well
         location needs-well address rule -inf: well eq 0\n""")
