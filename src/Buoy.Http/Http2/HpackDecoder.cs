@@ -112,7 +112,7 @@ public sealed class HpackDecoder
     }
 
     /// <summary>RFC 7541, 5.1.</summary>
-    private static bool Number(scoped ref ReadOnlySpan<byte> block, int bits, out int number)
+    internal static bool Number(scoped ref ReadOnlySpan<byte> block, int bits, out int number)
     {
         int most = (1 << bits) - 1;
         number = block[0] & most;
@@ -145,9 +145,9 @@ public sealed class HpackDecoder
         return true;
     }
 
-    /// <summary>RFC 7541, 5.2.</summary>
-    private static bool Text(
-        scoped ref ReadOnlySpan<byte> block, scoped ref Span<byte> scratch, out ReadOnlySpan<byte> text)
+    /// <summary>RFC 7541, 5.2. QPACK also has lengths of fewer bits.</summary>
+    internal static bool Text(
+        scoped ref ReadOnlySpan<byte> block, scoped ref Span<byte> scratch, out ReadOnlySpan<byte> text, int bits = 7)
     {
         text = default;
         if (block.IsEmpty)
@@ -155,8 +155,8 @@ public sealed class HpackDecoder
             return false;
         }
 
-        bool packed = (block[0] & 0x80) != 0;
-        if (!Number(ref block, 7, out int length) || length > block.Length)
+        bool packed = (block[0] & (1 << bits)) != 0;
+        if (!Number(ref block, bits, out int length) || length > block.Length)
         {
             return false;
         }

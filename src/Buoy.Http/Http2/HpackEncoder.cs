@@ -67,14 +67,14 @@ public static class HpackEncoder
         return at + WriteText(into[at..], value);
     }
 
-    private static int WriteText(Span<byte> into, ReadOnlySpan<byte> text)
+    internal static int WriteText(Span<byte> into, ReadOnlySpan<byte> text, int bits = 7)
     {
-        int at = WriteNumber(into, 7, text.Length);
+        int at = WriteNumber(into, bits, text.Length);
         text.CopyTo(into[at..]);
         return at + text.Length;
     }
 
-    private static int WriteNumber(Span<byte> into, int bits, int number)
+    internal static int WriteNumber(Span<byte> into, int bits, int number)
     {
         int most = (1 << bits) - 1;
         if (number < most)

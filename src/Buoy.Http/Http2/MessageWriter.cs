@@ -53,12 +53,12 @@ public struct MessageWriter
     /// <summary>
     /// Takes bytes; gives how many, less than there are where there is no room for more; -1 where they are no answer.
     /// </summary>
-    /// <param name="connection">Where frames go.</param>
-    /// <param name="stream">Whose answer it is.</param>
+    /// <param name="frames">Where frames go.</param>
     /// <param name="data">Of the answer.</param>
     /// <param name="most">Bytes of a body that may be written, besides what windows allow.</param>
     /// <param name="scratch">For field blocks: twice the longest head.</param>
-    public int Take(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> data, int most, byte[] scratch)
+    public int Take<T>(T frames, ReadOnlySpan<byte> data, int most, byte[] scratch)
+        where T : struct, IFrameWriter
     {
         int all = data.Length;
         while (!data.IsEmpty)
@@ -67,7 +67,7 @@ public struct MessageWriter
             switch (_part)
             {
                 case Part.Head:
-                    taken = TakeHead(connection, stream, data, scratch);
+                    taken = TakeHead(frames, data, scratch);
                     if (taken == 0)
                     {
                         return all - data.Length;
@@ -75,7 +75,7 @@ public struct MessageWriter
 
                     break;
                 case Part.Length or Part.ChunkData or Part.Rest:
-                    int room = Math.Min(most, connection.RoomFor(stream));
+                    int room = Math.Min(most, frames.Room);
                     taken = (int)Math.Min(Math.Min(data.Length, room), _part == Part.Rest ? int.MaxValue : _left);
                     if (taken == 0)
                     {
@@ -83,12 +83,12 @@ public struct MessageWriter
                     }
 
                     most -= taken;
-                    TakeBody(connection, stream, data[..taken]);
+                    TakeBody(frames, data[..taken]);
                     break;
                 case Part.Done:
                     return all; // whoever wrote it says more than it had announced
                 default:
-                    taken = TakeLine(connection, stream, data, scratch);
+                    taken = TakeLine(frames, data, scratch);
                     break;
             }
 
@@ -100,18 +100,19 @@ public struct MessageWriter
             data = data[taken..];
             if (_untilEnd > 0 && (_untilEnd -= taken) == 0)
             {
-                End(connection, stream, scratch);
+                End(frames, scratch);
             }
         }
 
         return all;
     }
 
-    private void TakeBody(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> data)
+    private void TakeBody<T>(T frames, ReadOnlySpan<byte> data)
+        where T : struct, IFrameWriter
     {
         _left -= data.Length;
         bool last = (_part == Part.Length && _left == 0) || EndsWith(data.Length);
-        connection.SendData(stream, data, last);
+        frames.SendData(data, last);
         _part = last ? Part.Done : _part == Part.ChunkData && _left == 0 ? Part.ChunkEnd : _part;
     }
 
@@ -120,8 +121,8 @@ public struct MessageWriter
 
     /// <summary>A plain body ends after so many more bytes were taken, those of its headers included.</summary>
     /// <param name="trailers">Packed fields.</param>
-    public void EndAfter(
-        Http2Connection connection, Http2Stream stream, int bytes, ReadOnlySpan<byte> trailers, byte[] scratch)
+    public void EndAfter<T>(T frames, int bytes, ReadOnlySpan<byte> trailers, byte[] scratch)
+        where T : struct, IFrameWriter
     {
         if (!trailers.IsEmpty)
         {
@@ -131,20 +132,22 @@ public struct MessageWriter
         _untilEnd = bytes;
         if (bytes == 0)
         {
-            End(connection, stream, scratch);
+            End(frames, scratch);
         }
     }
 
     /// <summary>Nothing more comes: that ends a body whose end no field tells. Others stay unfinished.</summary>
-    public void End(Http2Connection connection, Http2Stream stream, byte[] scratch)
+    public void End<T>(T frames, byte[] scratch)
+        where T : struct, IFrameWriter
     {
         if (_part == Part.Rest)
         {
-            EndBody(connection, stream, _line is null ? default : _line.Bytes, packed: true, scratch);
+            EndBody(frames, _line is null ? default : _line.Bytes, packed: true, scratch);
         }
     }
 
-    private int TakeHead(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> data, byte[] scratch)
+    private int TakeHead<T>(T frames, ReadOnlySpan<byte> data, byte[] scratch)
+        where T : struct, IFrameWriter
     {
         var head = new StoredHead(data);
         int end = head.Length;
@@ -153,7 +156,7 @@ public struct MessageWriter
             return -1;
         }
 
-        if (connection.IsClient)
+        if (frames is Http2Frames { Connection: { IsClient: true } connection, Stream: var stream })
         {
             var protocol = stream.IsUpgrade ? UpgradeOf(head.Find("upgrade"u8)) : default;
             if (!protocol.IsEmpty && !connection.TakesUpgrades
@@ -170,23 +173,23 @@ public struct MessageWriter
         }
 
         var status = head.First;
-        bool switches = stream.IsUpgrade && status.SequenceEqual("101"u8);
-        bool tunnel = switches || (stream.IsConnect && !stream.IsUpgrade && status[0] == '2');
-        int at = connection.BeginBlock(scratch);
-        at += HpackEncoder.WriteStatus(scratch.AsSpan(at), switches ? "200"u8 : status);
+        bool switches = frames.IsUpgrade && status.SequenceEqual("101"u8);
+        bool tunnel = switches || (frames.IsConnect && !frames.IsUpgrade && status[0] == '2');
+        int at = frames.BeginBlock(scratch);
+        at += T.WriteStatus(scratch.AsSpan(at), switches ? "200"u8 : status);
         (_part, _left) = (Part.Rest, 0);
-        at += WriteFields(head.Fields, scratch.AsSpan(at), switches ? "sec-websocket-accept"u8 : default);
+        at += WriteFields<T>(head.Fields, scratch.AsSpan(at), switches ? "sec-websocket-accept"u8 : default);
         if (status[0] == '1' && !switches)
         {
-            connection.SendBlock(stream, scratch.AsSpan(0, at), ended: false);
+            frames.SendBlock(scratch.AsSpan(0, at), ended: false);
             _part = Part.Head;
             return end;
         }
 
-        bool empty = !tunnel && (stream.IsHead || status.SequenceEqual("204"u8) || status.SequenceEqual("304"u8)
+        bool empty = !tunnel && (frames.IsHead || status.SequenceEqual("204"u8) || status.SequenceEqual("304"u8)
             || (_part == Part.Length && _left == 0) || EndsWith(end));
         _part = empty ? Part.Done : tunnel ? Part.Rest : _part;
-        connection.SendBlock(stream, scratch.AsSpan(0, at), empty);
+        frames.SendBlock(scratch.AsSpan(0, at), empty);
         return end;
     }
 
@@ -232,7 +235,7 @@ public struct MessageWriter
         }
 
         (_part, _left) = (Part.Rest, 0);
-        at += WriteFields(head.Fields, scratch.AsSpan(at), "host"u8);
+        at += WriteFields<Http2Frames>(head.Fields, scratch.AsSpan(at), "host"u8);
         bool empty = !stream.IsConnect
             && (IsPlain ? EndsWith(head.Length) : _part == Part.Rest || (_part == Part.Length && _left == 0));
         _part = empty ? Part.Done : stream.IsConnect ? Part.Rest : _part;
@@ -255,7 +258,8 @@ public struct MessageWriter
     /// Fields of a head or of trailers, but for those that are about an HTTP/1.1 connection (RFC 9113, 8.2.2). What
     /// they say of the body is noted.
     /// </summary>
-    private int WriteFields(FieldReader fields, Span<byte> into, ReadOnlySpan<byte> without)
+    private int WriteFields<T>(FieldReader fields, Span<byte> into, ReadOnlySpan<byte> without)
+        where T : struct, IFrameWriter
     {
         int written = 0;
         Span<byte> lower = stackalloc byte[PackedHead.LongestName];
@@ -281,7 +285,7 @@ public struct MessageWriter
 
             if (!IsOfConnection(name, value) && !name.SequenceEqual(without))
             {
-                written += HpackEncoder.Write(into[written..], name, value);
+                written += T.WriteField(into[written..], name, value);
             }
         }
 
@@ -309,7 +313,8 @@ public struct MessageWriter
     /// <summary>
     /// What stands between chunks, and behind the last one. It is of our own making: CR LF, no extensions.
     /// </summary>
-    private int TakeLine(Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> data, byte[] scratch)
+    private int TakeLine<T>(T frames, ReadOnlySpan<byte> data, byte[] scratch)
+        where T : struct, IFrameWriter
     {
         int end = data.IndexOf((byte)'\n') + 1;
         _line ??= new ByteQueue();
@@ -324,7 +329,7 @@ public struct MessageWriter
         {
             if (lines.SequenceEqual("\r\n"u8) || lines.EndsWith("\n\r\n"u8))
             {
-                EndBody(connection, stream, lines[..^2], packed: false, scratch);
+                EndBody(frames, lines[..^2], packed: false, scratch);
             }
 
             return end;
@@ -348,19 +353,19 @@ public struct MessageWriter
         return end;
     }
 
-    private void EndBody(
-        Http2Connection connection, Http2Stream stream, ReadOnlySpan<byte> trailers, bool packed, byte[] scratch)
+    private void EndBody<T>(T frames, ReadOnlySpan<byte> trailers, bool packed, byte[] scratch)
+        where T : struct, IFrameWriter
     {
         _part = Part.Done;
         if (trailers.IsEmpty)
         {
-            connection.SendData(stream, default, ended: true);
+            frames.SendData(default, ended: true);
         }
         else
         {
-            int at = connection.BeginBlock(scratch);
-            at += WriteFields(new FieldReader(trailers, packed), scratch.AsSpan(at), default);
-            connection.SendBlock(stream, scratch.AsSpan(0, at), ended: true);
+            int at = frames.BeginBlock(scratch);
+            at += WriteFields<T>(new FieldReader(trailers, packed), scratch.AsSpan(at), default);
+            frames.SendBlock(scratch.AsSpan(0, at), ended: true);
         }
 
         _line?.Clear();

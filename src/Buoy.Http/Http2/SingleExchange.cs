@@ -19,7 +19,8 @@ public sealed class SingleExchange(Http2Tools tools, bool secure) : ITranslatedE
     public byte[] Send(ReadOnlySpan<byte> request)
     {
         var writer = default(MessageWriter);
-        _ = writer.Take(_connection, new Http2Stream { IsSecure = secure }, request, int.MaxValue, tools.Scratch);
+        var frames = new Http2Frames(_connection, new Http2Stream { IsSecure = secure });
+        _ = writer.Take(frames, request, int.MaxValue, tools.Scratch);
         IsOver = false;
         return TakeOutput();
     }

@@ -147,6 +147,8 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
         return given;
     }
 
+    private Http2Frames Frames => new(Session.Connection, this);
+
     private bool MaySend => _error is 0 or EMSGSIZE && !Session.Connection.IsOver;
 
     /// <summary>The next headers are followed by a plain body, which <see cref="EndAfter"/> ends.</summary>
@@ -157,7 +159,7 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
     {
         if (MaySend)
         {
-            _writer.EndAfter(Session.Connection, this, bytes, trailers, Session.Scratch);
+            _writer.EndAfter(Frames, bytes, trailers, Session.Scratch);
             Session.Touch();
         }
     }
@@ -169,8 +171,7 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
             return -EPIPE;
         }
 
-        int taken = _writer.Take(
-            Session.Connection, this, new ReadOnlySpan<byte>(data, (int)length), Session.Room, Session.Scratch);
+        int taken = _writer.Take(Frames, new ReadOnlySpan<byte>(data, (int)length), Session.Room, Session.Scratch);
         Session.Touch();
         if (Session.Connection.IsClient && Id == 0)
         {
@@ -193,7 +194,7 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
     {
         if (MaySend)
         {
-            _writer.End(Session.Connection, this, Session.Scratch);
+            _writer.End(Frames, Session.Scratch);
             Session.Touch();
         }
     }

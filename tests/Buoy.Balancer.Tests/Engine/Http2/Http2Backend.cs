@@ -48,7 +48,8 @@ internal sealed class Http2Backend : IDisposable
             foreach (var exchange in open.Where(e => e.Answer.Length > 0).ToArray())
             {
                 exchange.Sent += exchange.Writer.Take(
-                    connection, exchange, exchange.Answer.AsSpan(exchange.Sent), 1 << 20, tools.Scratch);
+                    new Http2Frames(connection, exchange), exchange.Answer.AsSpan(exchange.Sent), 1 << 20,
+                    tools.Scratch);
                 _ = exchange.Sent == exchange.Answer.Length && open.Remove(exchange);
             }
 

@@ -120,17 +120,18 @@ public sealed class MessageTests
                     : $"HEADERS 1 END_STREAM get -:method :method={method}");
             var stream = connection.Streams[0];
             var writer = default(MessageWriter);
+            var frames = new Http2Frames(connection, stream);
             byte[] scratch = new byte[1000];
             int first = Math.Min(data.Length, head + 4 + cuts[0] - 1);
-            Assert.Equal(first, writer.Take(connection, stream, data.AsSpan(0, first), 1000, scratch));
+            Assert.Equal(first, writer.Take(frames, data.AsSpan(0, first), 1000, scratch));
             for (int at = first, i = 0; at < data.Length; i++)
             {
                 int length = Math.Min(cuts[i % cuts.Length], data.Length - at);
-                Assert.Equal(length, writer.Take(connection, stream, data.AsSpan(at, length), 1000, scratch));
+                Assert.Equal(length, writer.Take(frames, data.AsSpan(at, length), 1000, scratch));
                 at += length;
             }
 
-            writer.End(connection, stream, scratch);
+            writer.End(frames, scratch);
             Assert.True(stream.LocalEnded);
             Assert.Equal(expected, Tell(connection.Output.Bytes));
         });
@@ -172,17 +173,18 @@ public sealed class MessageTests
         var connection = Connect(text, "SETTINGS INITIAL_WINDOW_SIZE=3", "HEADERS 1 END_STREAM get");
         var stream = connection.Streams[0];
         var writer = default(MessageWriter);
+        var frames = new Http2Frames(connection, stream);
         var answer = "HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nhello"u8;
-        int taken = writer.Take(connection, stream, answer, 1000, new byte[100]);
+        int taken = writer.Take(frames, answer, 1000, new byte[100]);
         Assert.Equal(answer.Length - 2, taken);
-        Assert.Equal(0, writer.Take(connection, stream, answer[taken..], 1000, new byte[100]));
+        Assert.Equal(0, writer.Take(frames, answer[taken..], 1000, new byte[100]));
 
         // Smaller windows make it negative (6.9.2).
         ReadOnlySpan<byte> input =
             [.. text.Write("SETTINGS INITIAL_WINDOW_SIZE=0"), .. text.Write("WINDOW_UPDATE 1 4")];
         Assert.Equal(Http2EventKind.Room, connection.Next(ref input, 0).Kind);
         Assert.Equal(1, stream.SendWindow);
-        Assert.Equal(1, writer.Take(connection, stream, answer[taken..], 1000, new byte[100]));
+        Assert.Equal(1, writer.Take(frames, answer[taken..], 1000, new byte[100]));
         Assert.False(stream.LocalEnded);
     }
 

@@ -1,0 +1,160 @@
+namespace Buoy.Http.Http3;
+
+/// <summary>
+/// Checks a client's unidirectional streams (RFC 9114, 6.2), and writes ours. A server without push and without a
+/// dynamic table needs none of their values.
+/// </summary>
+public sealed class ControlStreams
+{
+    /// <summary>Three are needed. The others are for types that clients send to see that they are ignored.</summary>
+    public const int Most = 16;
+
+    /// <summary>In a GOAWAY: open no more requests, but all that are on their way are served.</summary>
+    public const long AnyRequest = (1L << 62) - 4;
+
+    private const int Control = 0, Push = 1, Encoder = 2, Decoder = 3, MostSettings = 64;
+
+    private readonly Dictionary<long, (VarInt Prefix, long? Type)> _streams = [];
+    private readonly List<long> _numbers = [];
+    private FrameReader _frames;
+    private VarInt _number;
+    private int _seenTypes;
+    private bool _hasSettings, _inCancellation;
+    private long _pushLimit, _goAway = long.MaxValue;
+
+    /// <summary>The stream's type, and SETTINGS. Returns the bytes written.</summary>
+    public static int WriteOpening(Span<byte> into, int longestSection)
+    {
+        const byte MaxFieldSectionSize = 6;
+        int length = 1 + VarInt.Write(into[4..], longestSection);
+        (into[0], into[1], into[2], into[3]) = (Control, Http3Frames.Settings, (byte)length, MaxFieldSectionSize);
+        return 3 + length;
+    }
+
+    /// <summary>Returns the bytes written.</summary>
+    public static int WriteGoAway(Span<byte> into, long firstRefused)
+    {
+        int length = VarInt.Write(into[2..], firstRefused);
+        return Http3Frames.WriteHeader(into, Http3Frames.GoAway, length) + length;
+    }
+
+    /// <summary>Takes a stream's next bytes. Any error ends the connection.</summary>
+    /// <param name="last">The stream ends with them, or was reset.</param>
+    /// <param name="idle">Counts what made work and carried nothing.</param>
+    public Http3Error Read(long stream, ReadOnlySpan<byte> input, bool last, ref int idle)
+    {
+        var state = _streams.GetValueOrDefault(stream);
+        if (state.Type is null && state.Prefix.Read(ref input, out long type))
+        {
+            int bit = type <= Decoder ? 1 << (int)type : 0;
+            if (type == Push || (_seenTypes & bit) != 0)
+            {
+                return Http3Error.StreamCreation;
+            }
+
+            _seenTypes |= bit;
+            state.Type = type;
+        }
+
+        _streams[stream] = state;
+        idle += state.Type == Control ? 0 : 1;
+        var error = state.Type switch
+        {
+            Control => ReadControl(input, ref idle),
+
+            // It may only set the table's capacity to 0.
+            Encoder when input.ContainsAnyExcept((byte)0x20) => Http3Error.EncoderStream,
+            Decoder => ReadDecoder(input),
+            _ => Http3Error.None,
+        };
+        _ = last && _streams.Remove(stream);
+        return error == Http3Error.None && last && state.Type <= Decoder ? Http3Error.ClosedCriticalStream : error;
+    }
+
+    /// <summary>We insert nothing, so nothing can be acknowledged. Only cancellations remain (RFC 9204, 4.4).</summary>
+    private Http3Error ReadDecoder(ReadOnlySpan<byte> input)
+    {
+        foreach (byte next in input)
+        {
+            if (!_inCancellation && (next & 0xc0) != 0x40)
+            {
+                return Http3Error.DecoderStream;
+            }
+
+            _inCancellation = _inCancellation ? next >= 0x80 : next == 0x7f;
+        }
+
+        return Http3Error.None;
+    }
+
+    private Http3Error ReadControl(ReadOnlySpan<byte> input, ref int idle)
+    {
+        var error = Http3Error.None;
+        while (error == Http3Error.None && _frames.Next(ref input, out var piece, out _))
+        {
+            idle++;
+            error = _frames.Type switch
+            {
+                Http3Frames.Settings when !_hasSettings => ReadNumbers(piece),
+                _ when !_hasSettings => Http3Error.MissingSettings,
+                Http3Frames.GoAway or Http3Frames.MaxPushId or Http3Frames.CancelPush => ReadNumbers(piece),
+                var type => Http3Frames.IsKnown(type) ? Http3Error.FrameUnexpected : Http3Error.None,
+            };
+        }
+
+        return error;
+    }
+
+    private Http3Error ReadNumbers(ReadOnlySpan<byte> piece)
+    {
+        while (_number.Read(ref piece, out long number))
+        {
+            _numbers.Add(number);
+            if (_numbers.Count > 2 * MostSettings)
+            {
+                return Http3Error.ExcessiveLoad;
+            }
+        }
+
+        if (_frames.Left > 0)
+        {
+            return Http3Error.None;
+        }
+
+        var error = _number.IsPartial || (_hasSettings ? _numbers.Count != 1 : _numbers.Count % 2 != 0)
+            ? Http3Error.Frame : _hasSettings ? CheckPushId(_numbers[0]) : CheckSettings();
+        _numbers.Clear();
+        return error;
+    }
+
+    private Http3Error CheckSettings()
+    {
+        _hasSettings = true;
+        var names = new HashSet<long>();
+        for (int i = 0; i < _numbers.Count; i += 2)
+        {
+            // Those of HTTP/2 are forbidden (RFC 9114, 7.2.4.1).
+            if (_numbers[i] is 0 or (>= 2 and <= 5) || !names.Add(_numbers[i]))
+            {
+                return Http3Error.Settings;
+            }
+        }
+
+        return Http3Error.None;
+    }
+
+    private Http3Error CheckPushId(long id)
+    {
+        switch (_frames.Type)
+        {
+            case Http3Frames.GoAway when id <= _goAway:
+                _goAway = id;
+                return Http3Error.None;
+            case Http3Frames.MaxPushId when id >= _pushLimit:
+                _pushLimit = id;
+                return Http3Error.None;
+            default:
+                return Http3Error.Id;
+        }
+    }
+}
