@@ -12,7 +12,9 @@ public sealed partial class NetworkNamespace
 
     private readonly int _fd;
 
-    private NetworkNamespace(int fd) => _fd = fd;
+    private NetworkNamespace(int fd, string name) => (_fd, Name) = (fd, name);
+
+    public string Name { get; }
 
     /// <summary>
     /// Null where there is none of that name, or it may not be opened. It stays open as long as the process.
@@ -20,7 +22,7 @@ public sealed partial class NetworkNamespace
     public static NetworkNamespace? Open(string name)
     {
         int fd = name.Contains('/') ? -1 : open($"{Folder}/{name}", ReadOnlyCloseOnExec);
-        return fd < 0 ? null : new NetworkNamespace(fd);
+        return fd < 0 ? null : new NetworkNamespace(fd, name);
     }
 
     /// <summary>socket(2) there: this thread goes and comes back. A negative errno on failure.</summary>

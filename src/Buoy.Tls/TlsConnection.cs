@@ -11,7 +11,7 @@ namespace Buoy.Tls;
 /// </summary>
 public sealed unsafe class TlsConnection : IDisposable
 {
-    private static readonly string[] UsualProtocols = ["h2", "http/1.1"];
+    private static readonly string[] UsualProtocols = ["h2", "http/1.1", "h3"];
     private readonly TlsShard _shard;
     private nint _ssl;
     private LateMessages _late = new();
@@ -71,7 +71,7 @@ public sealed unsafe class TlsConnection : IDisposable
     /// <summary>
     /// Lines of a key log, a label first and the secret last; none unless the settings say that they are kept.
     /// </summary>
-    public IReadOnlyList<string> Secrets { get; private set; } = [];
+    public IReadOnlyList<string> Secrets { get; internal set; } = [];
 
     /// <summary>What the handshake that is under way on this thread has told.</summary>
     [ThreadStatic]

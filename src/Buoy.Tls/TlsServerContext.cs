@@ -140,7 +140,11 @@ public sealed unsafe class TlsServerContext : SafeHandle
         }
 
         LimitSessions();
-        if (Settings.KeepsSecrets)
+        if (Settings.IsQuic)
+        {
+            QuicHandshake.Prepare(handle, Settings.KeepsSecrets);
+        }
+        else if (Settings.KeepsSecrets)
         {
             SSL_CTX_set_keylog_callback(
                 handle, (nint)(delegate* unmanaged<nint, byte*, void>)&TlsConnection.OnSecret);

@@ -58,6 +58,9 @@ public sealed record TlsServerSettings
     /// <summary>Root certificates in a chain are not sent.</summary>
     public bool SkipsRoots { get; init; }
 
+    /// <summary>The handshake travels in QUIC packets (<see cref="QuicHandshake"/>).</summary>
+    public bool IsQuic { get; init; }
+
     /// <summary>No session tickets.</summary>
     public bool NoTickets { get; init; }
 
