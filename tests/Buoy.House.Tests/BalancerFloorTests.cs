@@ -25,7 +25,8 @@ public sealed partial class BalancerFloorTests
         ["Loading", "Loading.CheckParsers", "Loading.RuleParsers", "Loading.TlsParsers"],
         ["Engine", "Engine.Balance", "Engine.Tls"],
         ["Control", "Control.Cli", "Control.Replication", "Stats", "Metrics"],
-        ["Extensions", "Extensions.Bandwidth", "Extensions.FastCgi", "Extensions.Lua", "Extensions.Spoe"],
+        ["Extensions", "Extensions.Bandwidth", "Extensions.FastCgi", "Extensions.Lua", "Extensions.Quic",
+            "Extensions.Spoe"],
         ["Host", "Host.Master"],
     ];
 

@@ -75,6 +75,9 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
 
     internal IReadOnlyList<IExtension> Extensions { get; init; } = [];
 
+    /// <summary>QUIC binds that are left out, each with the reason.</summary>
+    public IReadOnlyList<string> SkippedQuic { get; init; } = [];
+
     /// <summary>All servers of all proxies in order; <see cref="ServerConfig.Index"/> is the position here.</summary>
     public required ServerList Servers { get; init; }
 
@@ -545,6 +548,8 @@ public sealed record BindConfig
 
     /// <summary>What it says of TLS; null = nothing.</summary>
     public BindTls? Tls { get; init; }
+
+    public QuicBind? Quic { get; init; }
 
     /// <summary>mss; null = the system's.</summary>
     public int? Mss { get; init; }

@@ -16,7 +16,8 @@ internal static class BalancerVersion
     public static string BuildOptions =>
         "Build options :\n  TARGET  = linux-glibc\n\n"
         + "Feature list : +ACCEPT4 +BACKTRACE +CPU_AFFINITY +CRYPT_H +EPOLL +GETADDRINFO +LIBCRYPT +LINUX_SPLICE "
-        + "+LINUX_TPROXY -LUA -NS +OPENSSL +PCRE2 +PRCTL +PROMEX -QUIC +RT +SLZ +SYSTEMD +TFO +THREAD +TPROXY\n\n"
+        + $"+LINUX_TPROXY -LUA -NS +OPENSSL +PCRE2 +PRCTL +PROMEX {(Linux.Ngtcp2.Problem is null ? '+' : '-')}QUIC "
+        + "+RT +SLZ +SYSTEMD +TFO +THREAD +TPROXY\n\n"
         + $"Built with multi-threading support (default={Environment.ProcessorCount}).\n"
         + $"Running on OpenSSL version : {(Tls.TlsLibrary.Version is { } tls ? $"OpenSSL {tls}" : "none is installed")}"
         + "\n\n"

@@ -85,7 +85,8 @@ public sealed class DataPlane : IDataPlane
     /// <inheritdoc/>
     public IReadOnlyList<(ProxyConfig Proxy, BindConfig Bind, string Error)> Bind()
     {
-        var failed = Bind(_state.Config.Binds);
+        var failed = Bind(_state.Config.Binds.Where(static b => b.Quic is null));
+        failed = _plane.Transport is { } transport ? [.. failed, .. Bind(transport)] : failed;
         _inherited?.CloseRest();
         return failed;
     }
@@ -101,8 +102,25 @@ public sealed class DataPlane : IDataPlane
                    select (config.Proxies[bind.Proxy], bind, error)];
     }
 
+    /// <summary>Clients fall back to TCP, so a QUIC bind fails the start only if nothing else listens.</summary>
+    private List<(ProxyConfig, BindConfig, string)> Bind(ITransport transport)
+    {
+        var config = _state.Config;
+        var failed = transport.Bind(_plane, _inherited);
+        _listening.AddRange(transport.Listening);
+        _state.Quic.Unbound = failed;
+        return failed.Count < config.Binds.Count(b => !config.Proxies[b.Proxy].Disabled) ? []
+            : failed.ConvertAll(f => (config.Proxies[f.Bind.Proxy], f.Bind, f.Error));
+    }
+
     private string Bind(BindConfig bind)
     {
+        if (bind.Quic is not null)
+        {
+            // An older process frees no UDP port when it pauses, so a second attempt would end the same way.
+            return _state.Quic.Unbound.Find(f => f.Bind == bind).Error;
+        }
+
         var config = _state.Config;
         var inherited = _inherited?.Take(config, bind) ?? [];
         _listening.AddRange(inherited.Select(fd => new ListeningSocket(fd, bind.Interface ?? "")));

@@ -108,6 +108,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         State = state;
         Pickers = new PickerTable(state, this);
         Channels = channels;
+        Transport = state.Config.Extensions.OfType<ITransport>().SingleOrDefault();
         MaxConn = state.Config.Global.MaxConn ?? 0;
         SharesIdle = state.Shards > 1
             && !(state.Config.Global.Kept.TryGetValue("tune.idle-pool.shared", out string? shared)
@@ -215,6 +216,9 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
 
     /// <summary>What carries connections that are no plain sockets; null = all are.</summary>
     public IChannels? Channels { get; private set; }
+
+    /// <summary>Serves the binds whose clients arrive in datagrams; null = there are none.</summary>
+    public ITransport? Transport { get; }
 
     public IMailbox[] Mailboxes { get; set; } = [];
 
@@ -356,6 +360,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
 
     public void Dispose()
     {
+        Transport?.Dispose();
         (Channels as IDisposable)?.Dispose();
         NativeMemory.AlignedFree(_active);
         NativeMemory.AlignedFree(Waiting);

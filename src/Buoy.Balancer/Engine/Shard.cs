@@ -37,6 +37,8 @@ internal sealed unsafe class Shard<TPoller> : IShard
     private readonly Acceptor<TPoller> _acceptor;
     private readonly IMultiplexer _carriers;
     private readonly StreamFlow<TPoller> _flow;
+    private readonly TransportHost _host;
+    private IShardTransport? _transport;
 
     /// <summary>By proxy: the version of its list of servers that tables of this shard were made of.</summary>
     private readonly int[] _listed;
@@ -74,9 +76,10 @@ internal sealed unsafe class Shard<TPoller> : IShard
         _sessions = new SessionList(_shard, deadlines, destinations);
         _wire = new Wire<TPoller>(_shard, _work, _wheel, _runQueue);
         _sides = new SideLinks<TPoller>(_shard, streams, _wheel, _runQueue, _work, _wire);
+        var carried = new CarriedStreams(_shard, _work, destinations, streams, deadlines, _runQueue);
         _carriers = new Http2Streams<TPoller>(
-            _shard, _work, destinations, streams, deadlines, new Http2Pool(_shard, names, sockets), _wire, _wheel,
-            _runQueue);
+            _shard, _work, carried, deadlines, new Http2Pool(_shard, names, sockets), _wire, _wheel, _runQueue);
+        _carriers = plane.Transport is null ? _carriers : new MixedCarriers(_carriers);
         _pool = new ConnectionPool<TPoller>(_shard, destinations, sockets, names, _carriers, _wire, _wheel);
         _acceptor = new Acceptor<TPoller>(_shard, destinations, sockets, _wire, _wheel, _runQueue);
         var relay = new Relay<TPoller>(_shard, _work, streams, _wire, _runQueue, _wheel);
@@ -102,6 +105,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         _flow = new StreamFlow<TPoller>(
             _shard, _work, streams, accounts, _chooser, queue, deadlines, filters, _wire, _runQueue, _pool, hedges,
             relay, path, http, _carriers, tcpRules, exchange, start, replies, local, spliced, _acceptor);
+        _host = new TransportHost<TPoller>(_shard, carried, destinations, _wire, _acceptor, _flow);
     }
 
     /// <inheritdoc/>
@@ -176,10 +180,12 @@ internal sealed unsafe class Shard<TPoller> : IShard
             (extension as IShardExtension)?.Start(_sides);
         }
 
+        (_carriers as MixedCarriers)?.Transport = _transport = _shard.Plane.Transport!.Start(_host);
         var events = stackalloc Readiness[MaxEvents];
         while (!_stop)
         {
-            int n = _wire.Wait(events, MaxEvents, _shard.Logs.Flush(_shard.Now));
+            uint longest = Math.Min((uint)_shard.Logs.Flush(_shard.Now), (uint)(_transport?.WaitMs ?? -1));
+            int n = _wire.Wait(events, MaxEvents, (int)longest);
             _shard.Now = MonotonicMs();
             Link* gone;
             while ((gone = _wire.Delivered()) != null)
@@ -225,6 +231,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
         _acceptor.Close(watched: true);
         _wire.CloseAll();
+        _transport?.Dispose();
         _wire.End();
     }
 
@@ -351,6 +358,9 @@ internal sealed unsafe class Shard<TPoller> : IShard
             case LinkKind.Server:
                 _flow.OnServer(c, events);
                 break;
+            case LinkKind.Transport:
+                _transport!.OnReadable(c->Fd);
+                break;
             case LinkKind.Listener:
                 _ = Accept((Listener*)c);
                 break;
@@ -429,6 +439,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     break;
                 case CommandKind.SetFrontend:
                     _acceptor.Set(m.A, m.Flag);
+                    _transport?.SetFrontend(m.A, m.Flag);
                     break;
                 case CommandKind.Ping:
                     ((Action?)m.Payload)?.Invoke();
@@ -497,6 +508,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         }
 
         _acceptor.Close(watched: true);
+        _transport?.StopListening();
         _flow.EndKeptClients();
     }
 

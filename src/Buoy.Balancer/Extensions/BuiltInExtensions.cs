@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Buoy.Balancer.Extensions.Bandwidth;
 using Buoy.Balancer.Extensions.FastCgi;
 using Buoy.Balancer.Extensions.Lua;
+using Buoy.Balancer.Extensions.Quic;
 using Buoy.Balancer.Extensions.Spoe;
 using Buoy.Balancer.Loading;
 
@@ -17,6 +18,7 @@ internal static class BuiltInExtensions
     [
         new BandwidthParser(context),
         new FastCgiParser(context),
+        new QuicParser(context),
         new SpoeParser(context),
         new LuaParser(context),
     ];

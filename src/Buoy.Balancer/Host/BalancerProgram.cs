@@ -248,6 +248,13 @@ public static class BalancerProgram
             return 1;
         }
 
+        foreach (var (bind, why) in state.Quic.Unbound)
+        {
+            messages.Write(
+                Severity.Warning,
+                $"Binding [{bind.Place}]: 'bind {bind.Text}' is ignored: {why}, so clients must use TCP.");
+        }
+
         try
         {
             control.Prepare();

@@ -67,7 +67,8 @@ public static class Limits
 
         // Each shard has its own socket for a port. Files are written for one socket, so the others come on top of
         // ulimit-n, as far as the hard limit allows.
-        long copies = (shards - 1L) * config.Binds.Count(b => Engine.ListenerFactory.PerShard(config, b));
+        long copies = (shards - 1L) * config.Binds.Count(b => b.Quic is not null
+            || Engine.ListenerFactory.PerShard(config, b));
         long ceiling = Math.Min(ProcessControl.OpenFilesHardLimit(), most);
         long room = Math.Clamp(ceiling - copies, hard - copies, hard) - own;
         int max = maxConn is > 0 ? maxConn.Value

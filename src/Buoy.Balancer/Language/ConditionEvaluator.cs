@@ -199,6 +199,8 @@ internal sealed class ConditionEvaluator
         return name switch
         {
             "defined" => a.Length > 0 && _variable(a) is not null,
+            "feature" when a == "QUIC" => Compare(VersionBlocks.ReleasedVersion, _version) < 0
+                && Linux.Ngtcp2.Problem is null,
             "feature" => a.Length == 0 || Features.Contains(a),
             "enabled" => _options.IsEnabled(a),
             "strstr" => a.Contains(arguments[1], StringComparison.Ordinal),

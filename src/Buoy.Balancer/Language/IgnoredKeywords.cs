@@ -36,6 +36,10 @@ internal static class IgnoredKeywords
         ("tune.glitches.kill.cpu-usage", "the glitch thresholds apply at any load"),
         ("tune.h1.be.glitches-threshold tune.h1.fe.glitches-threshold", "glitches are counted in HTTP/2 only"),
         ("cpu-affinity max-threads-per-group", "threads have no groups; use systemd's CPUAffinity="),
+        ("tune.quic.cc-hystart tune.quic.cc.cubic.min-losses tune.quic.frontend.conn-tx-buffers.limit "
+            + "tune.quic.max-frame-loss tune.quic.reorder-ratio tune.quic.fe.cc.cubic-min-losses "
+            + "tune.quic.fe.cc.hystart tune.quic.fe.cc.max-frame-loss tune.quic.fe.cc.reorder-ratio",
+            "ngtcp2's own loss detection and congestion control apply"),
         ("noktls", NoKtls),
         ("shm-stats-file shm-stats-file-max-objects", "use 'stats-file' to keep counters across a reload"),
         ("tune.bufsize.large", "'tune.bufsize' limits what rules see of a body"),

@@ -32,6 +32,15 @@ public static class Keywords
     /// <summary>Keywords of the global section.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Global { get; } = Table(
         "stats-file tune.h2.fe.glitches-threshold tune.h2.be.glitches-threshold "
+        + "cluster-secret harden.reject-privileged-ports.quic no-quic tune.quic.disable-tx-pacing "
+        + "tune.quic.disable-udp-gso tune.quic.frontend.default-max-window-size "
+        + "tune.quic.frontend.glitches-threshold tune.quic.frontend.max-data-size "
+        + "tune.quic.frontend.max-idle-timeout tune.quic.frontend.max-streams-bidi tune.quic.frontend.max-tx-mem "
+        + "tune.quic.frontend.stream-data-ratio tune.quic.retry-threshold tune.quic.fe.cc.max-win-size "
+        + "tune.quic.fe.max-idle-timeout tune.quic.fe.sec.glitches-threshold tune.quic.fe.sec.retry-threshold "
+        + "tune.quic.fe.stream.data-ratio tune.quic.fe.stream.max-concurrent tune.quic.fe.stream.max-total "
+        + "tune.quic.fe.stream.rxbuf tune.quic.fe.tx.pacing tune.quic.fe.tx.udp-gso tune.quic.listen "
+        + "tune.quic.mem.tx-max "
         + "lua-load lua-load-per-thread lua-prepend-path tune.lua.forced-yield tune.lua.maxmem "
         + "tune.lua.service-timeout tune.lua.session-timeout tune.lua.task-timeout tune.lua.burst-timeout "
         + "tune.lua.bool-sample-conversion tune.lua.log.loggers tune.lua.log.stderr "
@@ -67,8 +76,8 @@ public static class Keywords
         + "tune.maxaccept tune.maxpollevents "
         + "tune.peers.max-updates-at-once tune.pipesize tune.pool-high-fd-ratio tune.pool-low-fd-ratio "
         + "tune.recv_enough tune.runqueue-depth tune.sched.low-latency tune.ssl.force-private-cache "
-        + "tune.ssl.ssl-ctx-cache-size tune.zlib.memlevel tune.zlib.windowsize cluster-secret "
-        + "expose-deprecated-directives harden.reject-privileged-ports.quic prealloc-fd "
+        + "tune.ssl.ssl-ctx-cache-size tune.zlib.memlevel tune.zlib.windowsize "
+        + "expose-deprecated-directives prealloc-fd "
         + "tune.applet.zero-copy-forwarding tune.bufsize.small "
         + "tune.epoll.mask-events tune.events.max-events-at-once "
         + "tune.h1.zero-copy-fwd-recv tune.h1.zero-copy-fwd-send tune.h2.be.max-frames-at-once "
@@ -76,23 +85,11 @@ public static class Keywords
         + "tune.listener.default-shards tune.max-rules-at-once tune.memory.hot-size tune.pt.zero-copy-forwarding "
         + "tune.ring.queues tune.takeover-other-tg-connections warn-blocked-traffic-after profiling.memory "
         + "debug.counters "
-        + "limited-quic no-quic tune.quic.cc-hystart "
-        + "tune.quic.cc.cubic.min-losses tune.quic.disable-tx-pacing tune.quic.disable-udp-gso "
-        + "tune.quic.frontend.conn-tx-buffers.limit tune.quic.frontend.default-max-window-size "
-        + "tune.quic.frontend.glitches-threshold tune.quic.frontend.max-data-size "
-        + "tune.quic.frontend.max-idle-timeout tune.quic.frontend.max-streams-bidi tune.quic.frontend.max-tx-mem "
-        + "tune.quic.frontend.stream-data-ratio tune.quic.max-frame-loss tune.quic.reorder-ratio "
-        + "tune.quic.retry-threshold tune.quic.socket-owner tune.quic.zero-copy-fwd-send "
-        + "tune.lua.openlibs tune.quic.be.cc.cubic-min-losses tune.quic.be.cc.hystart "
-        + "tune.quic.be.cc.max-frame-loss tune.quic.be.cc.max-win-size tune.quic.be.cc.reorder-ratio "
-        + "tune.quic.be.max-idle-timeout tune.quic.be.sec.glitches-threshold tune.quic.be.stream.data-ratio "
-        + "tune.quic.be.stream.max-concurrent tune.quic.be.stream.rxbuf tune.quic.be.tx.pacing "
-        + "tune.quic.be.tx.udp-gso tune.quic.fe.cc.cubic-min-losses tune.quic.fe.cc.hystart "
-        + "tune.quic.fe.cc.max-frame-loss tune.quic.fe.cc.max-win-size tune.quic.fe.cc.reorder-ratio "
-        + "tune.quic.fe.max-idle-timeout tune.quic.fe.sec.glitches-threshold tune.quic.fe.sec.retry-threshold "
-        + "tune.quic.fe.sock-per-conn tune.quic.fe.stream.data-ratio tune.quic.fe.stream.max-concurrent "
-        + "tune.quic.fe.stream.max-total tune.quic.fe.stream.rxbuf tune.quic.fe.tx.pacing tune.quic.fe.tx.udp-gso "
-        + "tune.quic.listen tune.quic.mem.tx-max",
+        + "limited-quic tune.quic.socket-owner tune.quic.zero-copy-fwd-send tune.lua.openlibs "
+        + "tune.quic.be.cc.cubic-min-losses tune.quic.be.cc.hystart tune.quic.be.cc.max-frame-loss "
+        + "tune.quic.be.cc.max-win-size tune.quic.be.cc.reorder-ratio tune.quic.be.max-idle-timeout "
+        + "tune.quic.be.sec.glitches-threshold tune.quic.be.stream.data-ratio tune.quic.be.stream.max-concurrent "
+        + "tune.quic.be.stream.rxbuf tune.quic.be.tx.pacing tune.quic.be.tx.udp-gso tune.quic.fe.sock-per-conn",
         "51degrees-cache-size 51degrees-data-file 51degrees-property-name-list 51degrees-property-separator "
         + "deviceatlas-json-file deviceatlas-log-level deviceatlas-properties-cookie deviceatlas-separator "
         + "ssl-engine ssl-propquery ssl-provider ssl-provider-path nbproc wurfl-cache-size "
@@ -116,10 +113,9 @@ public static class Keywords
         + "stick-table source http-send-name-header rate-limit compression filter force-persist ignore-persist "
         + "dynamic-cookie-key persist dispatch email-alert "
         + "transparent "
-        + "ssl-f-use log-steps hash-preserve-affinity "
+        + "quic-initial ssl-f-use log-steps hash-preserve-affinity "
         + "max-keep-alive-queue clitcpka-cnt clitcpka-idle clitcpka-intvl srvtcpka-cnt srvtcpka-idle srvtcpka-intvl",
-        "bind-process "
-        + "quic-initial",
+        "bind-process",
         "appsession block clitimeout contimeout grace monitor-net srvtimeout "
         + "be-unpublished force-be-switch",
         IgnoredKeywords.Proxy.Keys);
@@ -150,10 +146,9 @@ public static class Keywords
         + "curves ecdhe force-sslv3 force-tlsv10 force-tlsv11 force-tlsv12 force-tlsv13 no-ca-names no-sslv3 "
         + "no-tls-tickets no-tlsv10 no-tlsv11 no-tlsv12 no-tlsv13 prefer-client-ciphers ssl-max-ver ssl-min-ver "
         + "strict-sni verify tls-ticket-keys ca-sign-file ca-sign-pass generate-certificates default-crt sigalgs "
-        + "client-sigalgs no-alpn tls-tickets no-strict-sni",
-        "level expose-fd severity-output nice shards thread process allow-0rtt label",
-        "quic-cc-algo quic-force-retry quic-socket "
-        + "nbconn ech tcp-md5sig tcp-ss",
+        + "client-sigalgs no-alpn tls-tickets no-strict-sni quic-cc-algo quic-force-retry",
+        "level expose-fd severity-output nice shards thread process allow-0rtt label quic-socket",
+        "nbconn ech tcp-md5sig tcp-ss",
         IgnoredKeywords.Bind.Keys);
 
     /// <summary>Options of a <c>server</c> or <c>default-server</c> line.</summary>

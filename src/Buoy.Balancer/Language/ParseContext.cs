@@ -152,6 +152,30 @@ internal partial class ParseContext(Func<string, string?> environment)
         }
     }
 
+    /// <summary>
+    /// Reads what a release skipped, and so must not fail a start. Returns the first error, which is not reported.
+    /// </summary>
+    public string? Attempt(Action read)
+    {
+        var (before, alerts) = (Diagnostics.Count, Alerts);
+        try
+        {
+            read();
+        }
+        catch (ConfigurationException e)
+        {
+            Add(Severity.Alert, e.Message);
+        }
+
+        var added = Diagnostics[before..];
+        Diagnostics.RemoveRange(before, added.Count);
+        Diagnostics.AddRange(added.Where(static d => d.Severity != Severity.Alert)
+            .Select(static d => d with { Advisory = true }));
+        Alerts = alerts;
+        return added.Find(static d => d.Severity == Severity.Alert)?.Text.Replace("config : ", "")
+            .Replace($"parsing [{Place}] : ", "").TrimEnd('.', '\n');
+    }
+
     public void NotSupported(string what) => Alert($"'{what}' is not supported yet");
 
     /// <summary>Lines that end with options, and the word from which on an empty one cannot be a value.</summary>

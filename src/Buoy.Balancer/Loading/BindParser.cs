@@ -28,7 +28,8 @@ internal static class BindParser
             {
                 if (QuicBinds.IsQuic(one))
                 {
-                    quic.Add(Addresses(context, proxy, QuicBinds.AsTcp(one)).First() with { Text = one });
+                    quic.AddRange(Addresses(context, proxy, QuicBinds.AsTcp(one))
+                        .Select(b => b with { Text = one, EndPoint = null, Quic = new(b.EndPoint!) }));
                 }
                 else
                 {
@@ -44,11 +45,12 @@ internal static class BindParser
 
         try
         {
-            var binds = found.Count > 0 ? found : quic;
+            List<BindConfig> binds = [.. found, .. quic];
             for (int i = 2; i < context.Words.Count; i++)
             {
-                if (quic.Count > 0 && QuicBinds.OptionLength(context, i) is > 0 and var length)
+                if (quic.Count > 0 && context.Quic.OptionLength(i) is > 0 and var length)
                 {
+                    binds = binds.ConvertAll(b => b.Quic is null ? b : context.Quic.Option(b, i));
                     i += length - 1;
                     continue;
                 }
@@ -58,6 +60,12 @@ internal static class BindParser
                     i = at;
                     binds[b] = Option(context, binds[b], ref i, $"'bind {text}' in section '{section}'");
                 }
+            }
+
+            (found, quic) = (binds[..found.Count], binds[found.Count..]);
+            if (quic.Count > 0 && context.Words.Contains("allow-0rtt"))
+            {
+                context.Ignored("allow-0rtt", "QUIC clients send their first request after the handshake");
             }
         }
         catch (ConfigurationException e)
@@ -83,7 +91,8 @@ internal static class BindParser
         }
 
         proxy.Binds.AddRange(found);
-        proxy.QuicAddresses.AddRange(quic.Select(static b => (b.Text, b.Place)));
+        string? problem = quic.Count == 0 ? null : context.Attempt(() => Certificates(context, quic, "'ssl'"));
+        proxy.QuicBinds.AddRange(quic.Select(b => (b, problem)));
     }
 
     /// <summary>Reads the certificates of a line with TLS. False, with an alert, where one cannot be had.</summary>
@@ -148,6 +157,11 @@ internal static class BindParser
         if (status == KeywordStatus.Refused)
         {
             throw new ConfigurationException($"{head} : '{option}' is not supported yet");
+        }
+
+        if (option.StartsWith("quic-", StringComparison.Ordinal))
+        {
+            throw new ConfigurationException($"{head} : '{option}' needs a quic4@ or quic6@ address");
         }
 
         IgnoredKeywords.Warn(context, IgnoredKeywords.Bind, option);

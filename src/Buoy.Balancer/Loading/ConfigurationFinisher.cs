@@ -20,7 +20,6 @@ internal sealed class ConfigurationFinisher(
 
     public BalancerConfig? Finish(GlobalConfig global)
     {
-        QuicBinds.Finish(context, proxies);
         context.Links.Finish(global);
         var ids = ProxyIds();
         var tls = new CheckTlsFinisher(context, global);
@@ -35,6 +34,7 @@ internal sealed class ConfigurationFinisher(
 
         CheckFinisher.Tracking(context, proxies);
         new Loading.RuleParsers.RuleFinisher(context, proxies, userLists).Finish();
+        context.Quic.Finish(proxies, binds);
         userLists.ForEach(list => list.Check());
         FindResolvers();
         if (context.Alerts > 0)
@@ -191,7 +191,7 @@ internal sealed class ConfigurationFinisher(
             return;
         }
 
-        if (proxy.HasFrontend && proxy.Binds.Count + proxy.QuicAddresses.Count == 0 && proxy.Kind == ProxyKind.Frontend)
+        if (proxy.HasFrontend && proxy.Binds.Count + proxy.QuicBinds.Count == 0 && proxy.Kind == ProxyKind.Frontend)
         {
             context.Add(Severity.Warning, $"config : {proxy.TypeName} '{proxy.Name}' has no 'bind' directive. "
                 + "Please declare it as a backend if this was intended.");

@@ -28,6 +28,7 @@ public sealed class ConfigurationLoader
             FindGroup = name =>
                 options.FindGroup(ByteText.ToSystem(name)), Diagnosing = options.Diagnosing, CanHash = options.CanHash,
             Export = options.Export, PeerNamed = options.LocalPeer is not null, VersionBlocks = blocks,
+            QuicProblem = options.QuicProblem,
         };
         _context.SetVariable("HAPROXY_BRANCH", CompatibleRelease.Branch);
         _context.SetVariable("HAPROXY_LOCALPEER", options.LocalPeer ?? HostName.Full);
@@ -212,7 +213,7 @@ public sealed class ConfigurationLoader
             Programs = _sections.Programs.ConvertAll(p => p.Build()),
             LogProfiles = _context.LogProfiles,
             OtherLogs = _context.OtherLogs, LoadBegunAt = _begunAt,
-            Extensions = [.. _context.Extensions.SelectMany(static e => e.Parts)],
+            Extensions = [.. _context.Extensions.SelectMany(static e => e.Parts)], SkippedQuic = _context.Quic.Skipped,
             AcmeSections = _sections.Acme.ConvertAll(a => a.Build()),
             Acme = _context.Ordered.ConvertAll(static o => o.Certificate),
         };

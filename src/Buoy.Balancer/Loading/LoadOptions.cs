@@ -6,6 +6,9 @@ public sealed record LoadOptions
     /// <summary>Environment variables.</summary>
     public Func<string, string?> Variable { get; init; } = System.Environment.GetEnvironmentVariable;
 
+    /// <summary>Why this machine has no QUIC, or null.</summary>
+    public Func<string?> QuicProblem { get; init; } = static () => Linux.Ngtcp2.Problem;
+
     /// <summary>Number of a user by name, null = unknown.</summary>
     public Func<string, int?> FindUser { get; init; } = Linux.ProcessAccounts.FindUser;
 

@@ -37,6 +37,11 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
     /// <summary>TLS of peers, rings and log-forward sections.</summary>
     public LinkTlsReader Links => field ??= new(this);
 
+    public QuicBinds Quic => field ??= new(this);
+
+    /// <inheritdoc cref="LoadOptions.QuicProblem"/>
+    public Func<string?> QuicProblem { get; init; } = static () => Linux.Ngtcp2.Problem;
+
     /// <summary>log-profile sections.</summary>
     public Dictionary<string, Logging.LogProfile> LogProfiles { get; } = new(StringComparer.Ordinal);
 

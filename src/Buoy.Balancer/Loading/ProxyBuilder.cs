@@ -85,6 +85,8 @@ internal sealed class ProxySettings
             || Switch("http-drop-request-trailers") || Switch("http-drop-response-trailers")));
     public List<Loading.FilterLine> Filters { get; private set; } = [];
     public Loading.RuleParsers.RuleSettings Rules { get; private set; } = new();
+
+    public InitialRule[] InitialRules { get; set; } = [];
     public ServerConfig DefaultServer { get; set; } = new()
     {
         Index = -1, Proxy = -1, Id = 0, Name = "", Host = "", Port = 0, Place = default,
@@ -121,7 +123,9 @@ internal sealed class ProxyBuilder(string name, ProxyKind kind, SourcePlace plac
     /// <summary>A default_backend of a section without frontend: checked, and never used.</summary>
     public string? StrayBackend { get; set; }
     public List<BindConfig> Binds { get; } = [];
-    public List<(string Address, SourcePlace Place)> QuicAddresses { get; } = [];
+
+    /// <summary>Those that can work join <see cref="Binds"/> when all files are read.</summary>
+    public List<(BindConfig Bind, string? Problem)> QuicBinds { get; } = [];
 
     /// <summary>ssl-f-use: for all binds with TLS.</summary>
     public List<NamedCertificates> Certificates { get; } = [];

@@ -1,21 +1,49 @@
+using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Loading.TlsParsers;
 
 namespace Buoy.Balancer.Loading;
 
 /// <summary>
-/// <c>bind quic4@…</c> and <c>quic6@…</c>. QUIC is not supported, but HTTP/3 clients fall back to TCP. So these are
-/// left out with a warning, unless nothing else would listen.
+/// <c>bind quic4@…</c> and <c>quic6@…</c>. Releases started without them, and HTTP/3 clients fall back to TCP. So one
+/// that cannot work is left out with a warning, unless nothing else would listen.
 /// </summary>
-internal static class QuicBinds
+internal sealed class QuicBinds(LoadingContext context)
 {
+    private readonly List<(BindConfig Bind, string Why)> _skipped = [];
+
+    /// <summary>no-quic.</summary>
+    public bool IsOff { get; set; }
+
+    /// <summary>At least one of them is to listen. Known after <see cref="Finish"/>.</summary>
+    public bool Any { get; private set; }
+
+    public IReadOnlyList<string> Skipped => _skipped.ConvertAll(static s => $"bind {s.Bind.Text}: {s.Why}");
+
+    public Dictionary<SourcePlace, InitialRule> Rules { get; } = [];
+
+    /// <summary>Works on the line at a place. If that is a <c>quic-initial</c> rule, an error only marks it.</summary>
+    public void Resolve(SourcePlace place, Action work)
+    {
+        if (!Rules.TryGetValue(place, out var rule))
+        {
+            work();
+        }
+        else if (context.Attempt(work) is { } problem)
+        {
+            rule.Action = null;
+            context.Ignored("quic-initial", problem, place);
+        }
+    }
+
     public static bool IsQuic(string address) => address.StartsWith("quic4@", StringComparison.Ordinal)
         || address.StartsWith("quic6@", StringComparison.Ordinal);
 
-    /// <summary>The same address for TCP, by which the line is checked for mistakes.</summary>
+    /// <summary>The same address for TCP, which the address parser knows.</summary>
     public static string AsTcp(string address) => "ipv" + address["quic".Length..];
 
     /// <summary>The words of the option at <paramref name="i"/>, if only QUIC has it; else 0.</summary>
-    public static int OptionLength(ParseContext context, int i) => context[i] switch
+    public int OptionLength(int i) => context[i] switch
     {
         "quic-force-retry" => 1,
         "quic-cc-algo" or "quic-socket" => 2,
@@ -23,21 +51,89 @@ internal static class QuicBinds
         _ => 0,
     };
 
-    public static void Finish(ParseContext context, List<ProxyBuilder> proxies)
+    /// <summary>Applies such an option.</summary>
+    public BindConfig Option(BindConfig bind, int i)
+    {
+        string value = context[i + 1];
+        if (context[i] == "quic-socket" && value is not ("connection" or "listener"))
+        {
+            context.Ignored($"quic-socket {value}", "it expects 'connection' or 'listener'");
+        }
+
+        return context[i] switch
+        {
+            "quic-force-retry" => bind with { Quic = bind.Quic! with { ForcesRetry = true } },
+            "quic-cc-algo" => bind with { Quic = Congestion(bind.Quic!, value) },
+            _ => bind,
+        };
+    }
+
+    private QuicBind Congestion(QuicBind quic, string text)
+    {
+        string[] parts = text.EndsWith(')') ? text[..^1].Split('(', 2) : [text];
+        int algorithm = Array.IndexOf(["newreno", "cubic", "bbr"], parts[0]);
+        long? window = parts is [_, [_, ..] size] ? SendWindow(size) ?? 0 : null;
+        if (algorithm >= 0 && window != 0)
+        {
+            return quic with { Congestion = (QuicCongestion)algorithm, SendWindow = window };
+        }
+
+        context.Ignored($"quic-cc-algo {text}", "it expects cubic, newreno or bbr, and a window from 10k to 4g");
+        return quic;
+    }
+
+    /// <summary>Null unless it is a size from 10k to 4g.</summary>
+    public static long? SendWindow(string text) =>
+        text == "4g" ? 1L << 32 : Units.Size(text) is >= 10240 and var size ? size : null;
+
+    /// <summary>Adds them behind the other binds, whose numbers in logs and statistics so stay as they were.</summary>
+    public void Finish(List<ProxyBuilder> proxies, BindTlsFinisher tls)
     {
         var enabled = proxies.FindAll(static p => !p.Settings.Disabled);
+        foreach (var proxy in IsOff ? [] : enabled)
+        {
+            foreach (var (bind, problem) in proxy.QuicBinds)
+            {
+                if ((problem ?? Obstacle(proxy, bind) ?? context.Attempt(() => Add(proxy, bind, tls))) is { } why)
+                {
+                    _skipped.Add((bind, why));
+                }
+            }
+        }
+
         bool listens = enabled.Exists(static p => p.Binds.Count > 0);
-        foreach (var (address, place) in enabled.SelectMany(static p => p.QuicAddresses))
+        foreach (var (bind, why) in _skipped)
         {
             if (listens)
             {
-                context.Ignored($"bind {address}", "QUIC is not supported yet, so clients must use TCP", place);
+                context.Ignored($"bind {bind.Text}", $"{why}, so clients must use TCP", bind.Place);
             }
             else
             {
-                context.Add(Severity.Alert, $"config : parsing [{place}] : 'bind {address}' : QUIC is not supported "
-                    + "yet, and there is no 'bind' for TCP.");
+                context.AlertAt(bind.Place, $"'bind {bind.Text}' : {why}, and there is no 'bind' for TCP.");
             }
         }
+    }
+
+    private string? Obstacle(ProxyBuilder proxy, BindConfig bind) => bind switch
+    {
+        { Tls: not { IsOn: true } } => "QUIC needs 'ssl' and a certificate",
+        _ when proxy.Settings.Mode != ProxyMode.Http => "QUIC needs 'mode http'",
+        { Tls.Settings.Protocols: { } alpn } when !alpn.Split(',').Contains("h3") => "QUIC needs 'h3' in 'alpn'",
+        { Protocol: { } protocol } => $"QUIC cannot carry 'proto {protocol}'",
+        { AcceptProxy: true } or { NetScalerMagic: not null } => "QUIC has no place for a PROXY or NetScaler header",
+        { Id: > 0 } when proxy.Binds.Exists(b => b.Id == bind.Id && b.Place != bind.Place) =>
+            $"another bind has the id {bind.Id}",
+
+        // Without the rule it would serve clients that are to be kept out.
+        _ when proxy.Settings.InitialRules.FirstOrDefault(static r => r.Action is null) is { } bad =>
+            $"the 'quic-initial' rule at {bad.Place} is wrong",
+        _ => context.QuicProblem(),
+    };
+
+    private void Add(ProxyBuilder proxy, BindConfig bind, BindTlsFinisher tls)
+    {
+        proxy.Binds.Add(tls.FinishQuic(proxy, bind));
+        Any = true;
     }
 }

@@ -39,6 +39,8 @@ internal sealed class OwnMetrics(ControlPlane plane) : IMetricSource
         {
             to.Add(metric, value(plane));
         }
+
+        plane.Extensions.ForEach(extension => (extension as IMetricSource)?.Write(to));
     }
 
     /// <summary>proc_pid_statm(5), which a chroot hides from the runtime.</summary>

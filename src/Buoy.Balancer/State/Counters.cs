@@ -83,6 +83,9 @@ public enum Counter
     Http2StreamsOpen,
     Http2Connections,
     Http2Streams,
+    Http3ConnectionsOpen,
+    Http3Connections,
+    Http3Streams,
 
     /// <summary>TLS: handshakes, those that went on with an earlier session, and those that failed.</summary>
     TlsSessions,

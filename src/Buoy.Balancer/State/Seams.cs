@@ -20,6 +20,8 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
     /// <summary>When the process began, on the clock of the event loop.</summary>
     internal long Begun { get; } = Linux.EventLoop.Now;
 
+    public QuicHooks Quic { get; } = new(Config.SkippedQuic);
+
     /// <summary>Pipes for splice.</summary>
     public PipeGauge Pipes { get; } = new(Shards);
 

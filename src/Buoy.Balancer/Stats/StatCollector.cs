@@ -121,8 +121,10 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("req_tot", c.Sum(e, Counter.Requests));
         r.Set("conn_rate", p.ConnectionRate.Read(c.Sum(e, Counter.ConnectionsTotal), now));
         r.Set("conn_rate_max", p.ConnectionRate.Max);
-        Versions(r, "sess", http, c.Sum(e, Counter.SessionsTotal), c.Sum(e, Counter.Http2Connections));
-        Versions(r, "req", http, c.Sum(e, Counter.Requests), c.Sum(e, Counter.Http2Streams));
+        Versions(r, "sess", http, c.Sum(e, Counter.SessionsTotal), c.Sum(e, Counter.Http2Connections),
+            c.Sum(e, Counter.Http3Connections));
+        Versions(r, "req", http, c.Sum(e, Counter.Requests), c.Sum(e, Counter.Http2Streams),
+            c.Sum(e, Counter.Http3Streams));
         r.Set("conn_tot", c.Sum(e, Counter.ConnectionsTotal));
         r.Set("dcon", c.Sum(e, Counter.DeniedConnections));
         r.Set("dses", c.Sum(e, Counter.DeniedSessions));
@@ -143,8 +145,10 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
             Http2(r, e);
             Http1(
                 r, Counter.SessionsCurrent, e, Counter.ConnectionsTotal,
-                c.Sum(e, Counter.Requests) - c.Sum(e, Counter.Http2Streams), Counter.BytesIn, Counter.BytesOut);
-            r.Set("h1_open_connections", c.Sum(e, Counter.SessionsCurrent) - c.Sum(e, Counter.Http2ConnectionsOpen));
+                c.Sum(e, Counter.Requests) - c.Sum(e, Counter.Http2Streams) - c.Sum(e, Counter.Http3Streams),
+                Counter.BytesIn, Counter.BytesOut);
+            r.Set("h1_open_connections", c.Sum(e, Counter.SessionsCurrent) - c.Sum(e, Counter.Http2ConnectionsOpen)
+                - c.Sum(e, Counter.Http3ConnectionsOpen));
         }
 
         return r;
@@ -167,24 +171,25 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         Zero(r, "wrew", "eint");
         r.Set("conn_tot", c.Sum(e, Counter.SessionsTotal));
         r["proto"] = bind.EndPoint is { } end ? end.AddressFamily == AddressFamily.InterNetwork ? "tcpv4" : "tcpv6"
+            : bind.Quic is { } quic ? quic.EndPoint.AddressFamily == AddressFamily.InterNetwork ? "quic4" : "quic6"
             : bind.UnixPath is null ? null : "unix_stream";
         Tls(r, e);
-        r["status"] = p.Stopped || p.Paused ? "WAITING" : "OPEN";
+        r["status"] = p.Stopped || p.Paused || state.Quic.Unbound.Exists(f => f.Bind == bind) ? "WAITING" : "OPEN";
         if (details)
         {
-            r["addr"] = bind.EndPoint?.ToString() ?? (bind.UnixPath is null ? null : "unix");
+            r["addr"] = (bind.EndPoint ?? bind.Quic?.EndPoint)?.ToString() ?? (bind.UnixPath is null ? null : "unix");
         }
 
         return r;
     }
 
-    private static void Versions(StatRow r, string what, bool http, long all, long http2)
+    private static void Versions(StatRow r, string what, bool http, long all, long http2, long http3)
     {
-        long rest = Math.Max(0, all - http2);
+        long rest = Math.Max(0, all - http2 - http3);
         r.Set($"{what}_other", http ? 0 : rest);
         r.Set($"h1{what}", http ? rest : 0);
         r.Set($"h2{what}", http2);
-        r.Set($"h3{what}", 0);
+        r.Set($"h3{what}", http3);
     }
 
     /// <summary>The modules' columns that stand for HTTP/2.</summary>

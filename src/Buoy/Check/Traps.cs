@@ -36,6 +36,14 @@ internal static class Traps
                     "set another password, and bind 127.0.0.1");
             }
 
+            foreach (var bind in p.Binds.Where(b => b.Quic is { } quic && !ListensWithTcp(c, quic.EndPoint)))
+            {
+                yield return new Trap($"{bind.Place}",
+                    $"'bind {bind.Text}' has no TCP bind beside it: browsers begin with TCP, and return to it after a "
+                    + "failover",
+                    $"add a bind with 'ssl' for TCP port {bind.Quic!.EndPoint.Port}");
+            }
+
             foreach (var s in p.Servers.Where(static s => s is { IsName: true, Resolvers: null }))
             {
                 yield return new Trap(
@@ -44,6 +52,12 @@ internal static class Traps
             }
         }
     }
+
+    private static bool ListensWithTcp(BalancerConfig c, System.Net.IPEndPoint udp) => c.Binds.Any(b =>
+        !c.Proxies[b.Proxy].Disabled && b.EndPoint is { } tcp && tcp.Port == udp.Port
+        && (tcp.Equals(udp) || IsWildcard(tcp) || IsWildcard(udp)));
+
+    private static bool IsWildcard(System.Net.IPEndPoint end) => end.Address.GetAddressBytes().All(static b => b == 0);
 
     /// <summary>What the settings of a backend do when one of its servers fails, or is only silent.</summary>
     private static IEnumerable<Trap> OfServers(BalancerConfig c, ProxyConfig p)

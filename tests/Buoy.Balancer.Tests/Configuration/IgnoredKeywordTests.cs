@@ -73,9 +73,7 @@ public sealed class IgnoredKeywordTests
     [InlineData("traces\n trace h1 sink stderr", "'traces section'")]
     [InlineData("bind abnsz@inner", "'abnsz@'")]
     [InlineData("bind :2 nbconn 1", "'nbconn'")]
-    [InlineData("bind :2 quic-force-retry", "'quic-force-retry'")]
     [InlineData("http-request set-var(txn.a) path,wt6", "'wt6'")]
-    [InlineData("disabled\nfrontend h3\n bind quic4@:443 ssl crt a.pem", "QUIC")]
     [InlineData("healthcheck h\n type httpchk", "'healthcheck section'")]
     [InlineData("force-be-switch if TRUE", "'force-be-switch'")]
     [InlineData("stats show-version", "'stats show-version'")]
@@ -91,6 +89,8 @@ public sealed class IgnoredKeywordTests
 
     [Theory]
     [InlineData("bind quic4@:443 alpm h3", "unknown keyword 'alpm'")]
+    [InlineData("bind :2 quic-force-retry", "needs a quic4@ or quic6@ address")]
+    [InlineData("disabled\nfrontend h3\n bind quic4@:443 ssl crt a.pem", "there is no 'bind' for TCP")]
     [InlineData("bind quic4@:70000", "invalid port")]
     [InlineData("global\n tune.quic.nothing 1", "unknown keyword")]
     [InlineData("http-request deny if { fc_glitch gt 99 }", "unknown fetch method")]

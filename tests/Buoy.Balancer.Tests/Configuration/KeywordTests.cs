@@ -100,7 +100,7 @@ public sealed class KeywordTests
             Printed from `src/Buoy.Balancer/Language/Keywords.cs` by a test.
 
             - **Supported** keywords are read, checked and acted upon.
-            - **Accepted** ones have no effect. They tune HAProxy's speed or memory, or Lua and QUIC, which do not run.
+            - **Accepted** ones have no effect. They tune HAProxy's speed or memory, or features that do not run.
             - **Warned** ones have an effect in HAProxy and none here. A warning says what happens instead. It does not
               count for `zero-warning` or `-dW`, so the file still starts.
             - **Refused** ones cause an alert that they are not supported yet.

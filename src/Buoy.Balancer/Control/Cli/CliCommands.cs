@@ -253,6 +253,8 @@ public static class CliCommands
         Reads("show peers", "show peers [dict|-] [section]", "print the state of peers and their tables", CliLevel.User,
             CliPeers.Show),
         Reads("show pools", "show pools", "print the memory in use", CliLevel.User, CliShow.Pools),
+        Reads("show quic", "show quic [help|<format>] [<filter>]", "list the QUIC connections", CliLevel.Operator,
+            static (c, words) => OfExtension(c, words) ?? CliReply.Done),
         Reads("show resolvers", "show resolvers [id]", "print the counters of each name server", CliLevel.User,
             CliShow.Resolvers),
         Reads("show servers conn", "show servers conn [<backend>]", "count each server's busy and idle connections",
@@ -294,6 +296,9 @@ public static class CliCommands
     /// <summary>Runs a command that the other nodes know of already.</summary>
     internal static CliReply RunHere(CliContext context, string[] words) => Run(context, words, null);
 
+    private static CliReply? OfExtension(CliContext context, string[] words) =>
+        context.Plane.Extensions.Select(e => e.Run(context, words)).FirstOrDefault(static r => r is not null);
+
     private static CliReply Run(CliContext context, string[] words, RuntimeReplica? replica)
     {
         var found =
@@ -301,8 +306,7 @@ public static class CliCommands
                 c => words.Length >= c.Path.Length && c.Path.AsSpan().SequenceEqual(words.AsSpan(0, c.Path.Length)));
         if (found is null)
         {
-            return context.Plane.Extensions.Select(e => e.Run(context, words)).FirstOrDefault(static r => r is not null)
-                ?? CliReply.Note(Unknown(words).TrimEnd('\n'));
+            return OfExtension(context, words) ?? CliReply.Note(Unknown(words).TrimEnd('\n'));
         }
 
         if (context.Session.Level < found.Level)

@@ -209,6 +209,7 @@ internal static class CliSet
         ];
         Counter[] gauges =
             [Counter.SessionsCurrent, Counter.QueueCurrent, Counter.IdleConnections, Counter.LastSession,
+                Counter.Http3ConnectionsOpen,
                 Counter.Count];
         var chosen = all ? Enum.GetValues<Counter>().Except(gauges) : maxima;
         var entities = c.Plane.Proxies.SelectMany(p => (int[])[k.Frontend(p.Config.Index), k.Backend(p.Config.Index)])

@@ -61,6 +61,7 @@ internal sealed unsafe class Acceptor<TPoller>(
     private readonly TimerWheel _wheel = wheel;
     private readonly RunQueue _runQueue = runQueue;
     private readonly List<nint> _listeners = [];
+    private readonly Dictionary<int, nint> _unwatched = [];
 
     /// <summary>All that ever listened.</summary>
     private readonly List<nint> _made = [];
@@ -73,7 +74,9 @@ internal sealed unsafe class Acceptor<TPoller>(
     private int _room;
 
     /// <summary>A listener this shard accepts on. Before <see cref="Watch"/> only.</summary>
-    public void Add(int fd, BindConfig bind, bool shared)
+    public void Add(int fd, BindConfig bind, bool shared) => _listeners.Add((nint)Make(fd, bind, shared));
+
+    private Listener* Make(int fd, BindConfig bind, bool shared)
     {
         var l = (Listener*)NativeMemory.Alloc((nuint)sizeof(Listener));
         *l = new Listener
@@ -88,8 +91,17 @@ internal sealed unsafe class Acceptor<TPoller>(
             IsShared = shared,
         };
         _made.Add((nint)l);
-        _listeners.Add((nint)l);
+        return l;
     }
+
+    /// <summary>What the clients of a transport's bind have in common. It has no socket.</summary>
+    private Listener* ListenerOf(BindConfig bind) => (Listener*)(_unwatched.TryGetValue(bind.Index, out nint known)
+        ? known : _unwatched[bind.Index] = (nint)Make(-1, bind, shared: false));
+
+    public bool HasRoom(BindConfig bind) => Room(ListenerOf(bind)) > 0;
+
+    /// <summary>A transport's client, counted.</summary>
+    public Stream* Take(BindConfig bind, in SocketAddressBytes address) => Take(ListenerOf(bind), -1, address);
 
     /// <summary>The shard begins to accept. A negative errno where the kernel refuses.</summary>
     public int Watch()
@@ -239,7 +251,7 @@ internal sealed unsafe class Acceptor<TPoller>(
         c->Address = address;
         c->Entrance = &l->Entrance;
         c->Client.LastActivity = c->IdleFrom = c->Begin = c->StateSince = _shard.Now;
-        if (!_wire.Watch(&c->Client))
+        if (fd >= 0 && !_wire.Watch(&c->Client))
         {
             _ = close(fd);
             _clients.Return(&c->Client);

@@ -13,21 +13,23 @@ namespace Buoy.Balancer.Engine;
 /// </summary>
 internal sealed class InheritedListeners
 {
+    private const string Udp = "udp@";
+
     private readonly List<(int Fd, string Address, string Interface)> _sockets = [];
 
-    /// <summary>Takes over the descriptors; those that are no listening stream sockets are closed.</summary>
+    /// <summary>Takes over the descriptors; those that are no sockets are closed.</summary>
     public void Add(IEnumerable<ListeningSocket> sockets)
     {
         foreach (var s in sockets)
         {
             byte[] address = DescriptorPassing.LocalAddress(s.Fd);
-            if (address.Length == 0 || !DescriptorPassing.IsStream(s.Fd))
+            if (address.Length == 0)
             {
                 ProcessControl.Close(s.Fd);
                 continue;
             }
 
-            _sockets.Add((s.Fd, Name(address), s.Interface));
+            _sockets.Add((s.Fd, (DescriptorPassing.IsStream(s.Fd) ? "" : Udp) + Name(address), s.Interface));
         }
     }
 
@@ -54,6 +56,14 @@ internal sealed class InheritedListeners
         }
 
         return found;
+    }
+
+    /// <summary>All UDP sockets of an address, which are then no longer here.</summary>
+    public int[] TakeDatagrams(IPEndPoint end, string? device)
+    {
+        var found = _sockets.FindAll(s => s.Address == Udp + Name(end) && s.Interface == (device ?? ""));
+        _ = _sockets.RemoveAll(found.Contains);
+        return [.. found.Select(static s => s.Fd)];
     }
 
     /// <summary>Closes what is left.</summary>

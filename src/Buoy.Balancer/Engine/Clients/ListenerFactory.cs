@@ -31,7 +31,7 @@ internal static unsafe class ListenerFactory
         bind.EndPoint is not null && SharesPorts(config);
 
     /// <summary>Without <c>noreuseport</c> other processes of this user may bind the same port.</summary>
-    private static bool SharesPorts(BalancerConfig config) => !config.Global.Kept.ContainsKey("noreuseport");
+    public static bool SharesPorts(BalancerConfig config) => !config.Global.Kept.ContainsKey("noreuseport");
 
     /// <summary>The listening descriptor, or -1 and the message.</summary>
     public static int Open(BalancerConfig config, BindConfig bind, out string error)
@@ -155,29 +155,26 @@ internal static unsafe class ListenerFactory
         }
     }
 
-    private static int OpenInternet(BalancerConfig config, BindConfig bind, out string error)
+    /// <summary>A socket that is bound to the address, or -1 and the message.</summary>
+    /// <param name="type">SOCK_STREAM or SOCK_DGRAM.</param>
+    public static int Bind(BalancerConfig config, BindConfig bind, IPEndPoint end, int type, out string error)
     {
-        var end = bind.EndPoint!;
         bool six = end.AddressFamily == AddressFamily.InterNetworkV6;
-        const int Kind = SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
+        int kind = type | SOCK_NONBLOCK | SOCK_CLOEXEC;
         int family = six ? AF_INET6 : AF_INET;
-        int fd = bind.Namespace is { } space ? space.Socket(family, Kind) : socket(family, Kind, 0);
+        int fd = bind.Namespace is { } space ? space.Socket(family, kind) : socket(family, kind, 0);
         if (fd < 0)
         {
             return Fail(-1, "cannot create receiving socket", Name(end), out error);
         }
 
-        Set(fd, SOL_SOCKET, SO_REUSEADDR, 1);
+        // With UDP it would let any other user take the port.
+        Set(fd, SOL_SOCKET, SO_REUSEADDR, type == SOCK_STREAM ? 1 : 0);
         if (SharesPorts(config))
         {
             Set(fd, SOL_SOCKET, SO_REUSEPORT, 1);
         }
 
-        // Accepted sockets inherit these two, which saves a call per connection.
-        Set(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-        KeepAlive(fd, config.Proxies[bind.Proxy].TcpKeepAliveClient, config.Proxies[bind.Proxy].ClientKeepAlive);
-        Buffers(fd, config.Global.Tuning.ClientReceive, config.Global.Tuning.ClientSend);
-        Linger(fd, config.Proxies[bind.Proxy].NoLinger);
         if (six && bind.V6Only is { } only)
         {
             Set(fd, IPPROTO_IPV6, IPV6_V6ONLY, only ? 1 : 0);
@@ -208,17 +205,35 @@ internal static unsafe class ListenerFactory
             }
         }
 
-        Tune(fd, bind);
-        if (bind.DeferAccept)
-        {
-            Set(fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, DeferSeconds);
-        }
-
         SocketAddressBytes address;
         uint length = Sockets.Write(end.Address, end.Port, &address);
         if (Buoy.Linux.DataSyscalls.bind(fd, &address, length) < 0)
         {
             return Fail(fd, "cannot bind socket", Name(end), out error);
+        }
+
+        error = "";
+        return fd;
+    }
+
+    private static int OpenInternet(BalancerConfig config, BindConfig bind, out string error)
+    {
+        var end = bind.EndPoint!;
+        int fd = Bind(config, bind, end, SOCK_STREAM, out error);
+        if (fd < 0)
+        {
+            return fd;
+        }
+
+        // Accepted sockets inherit these two, which saves a call per connection.
+        Set(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+        KeepAlive(fd, config.Proxies[bind.Proxy].TcpKeepAliveClient, config.Proxies[bind.Proxy].ClientKeepAlive);
+        Buffers(fd, config.Global.Tuning.ClientReceive, config.Global.Tuning.ClientSend);
+        Linger(fd, config.Proxies[bind.Proxy].NoLinger);
+        Tune(fd, bind);
+        if (bind.DeferAccept)
+        {
+            Set(fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, DeferSeconds);
         }
 
         int backlog = Backlog(config, bind);

@@ -50,6 +50,13 @@ internal sealed unsafe class SessionStart<TPoller>(
             c->Flags |= StreamFlags.Http;
         }
 
+        if (c->Client.Has(LinkFlags.Channeled))
+        {
+            // A transport's connection has its handshake behind it, and no PROXY header can come.
+            return _streams.Of(c) is { ExpectsProxy: true } or { ExpectsNetScaler: > 0 }
+                ? Refuse(c, ConnectionError.ProxyError) : OpenChannel(c);
+        }
+
         if (_config.Binds[c->Bind] is { AcceptProxy: true } or { NetScalerMagic: not null }
             || _streams.Of(c) is { ExpectsProxy: true } or { ExpectsNetScaler: > 0 })
         {
@@ -116,7 +123,7 @@ internal sealed unsafe class SessionStart<TPoller>(
         }
 
         if (c->Has(StreamFlags.Http)
-            && (_config.Binds[c->Bind].Protocol == "h2" || _wire.ProtocolOf(&c->Client) == "h2"))
+            && (_config.Binds[c->Bind].Protocol == "h2" || _wire.ProtocolOf(&c->Client) == "h2" || c->Client.Fd < 0))
         {
             return Next.Multiplex;
         }

@@ -17,6 +17,9 @@ internal enum LinkKind : byte
     /// <summary>The first part of a <see cref="Listener"/>.</summary>
     Listener,
     Mailbox,
+
+    /// <summary>A socket of an <see cref="ITransport"/>.</summary>
+    Transport,
 }
 
 /// <summary>How bytes received on a connection are taken.</summary>
@@ -247,6 +250,9 @@ internal unsafe struct Link
     public readonly int OutLength => BufferPool.Length(Out);
 
     public readonly int InLength => BufferPool.Length(In);
+
+    /// <summary>Of a client. Only HTTP/3 has streams without a descriptor.</summary>
+    public readonly int HttpMajor => !Has(LinkFlags.Stream) ? 1 : Fd < 0 ? 3 : 2;
 
     public readonly bool Has(LinkFlags flags) => (Flags & flags) != 0;
 

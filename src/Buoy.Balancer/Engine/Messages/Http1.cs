@@ -213,7 +213,7 @@ internal sealed unsafe class Http1<TPoller>(
             var w = new HeadWriter(_headOut);
             w.RequestLine(
                 new(_scratch + _head.Method, _head.MethodLength), new(_scratch + _head.Target, _head.TargetLength),
-                _head.IsPacked ? "HTTP/2.0"u8 : _head.VersionIn(_scratch));
+                !_head.IsPacked ? _head.VersionIn(_scratch) : c->Client.HttpMajor == 3 ? "HTTP/3.0"u8 : "HTTP/2.0"u8);
             _accounts.KeepRequestLine(c, _headOut, w.Length - "\r\n"u8.Length);
         }
     }

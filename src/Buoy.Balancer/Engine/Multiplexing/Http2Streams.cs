@@ -13,7 +13,7 @@ namespace Buoy.Balancer.Engine;
 /// like all others, and what they say leaves together at the end of it.
 /// </summary>
 internal sealed unsafe class Http2Streams<TPoller>(
-    ShardContext shard, Workspace work, ClientDestinations destinations, RuleStreams rules, Deadlines deadlines,
+    ShardContext shard, Workspace work, CarriedStreams carried, Deadlines deadlines,
     Http2Pool pool, Wire<TPoller> wire, TimerWheel wheel, RunQueue runQueue) : IHttp2Streams, IMultiplexer
     where TPoller : struct, IPoller
 {
@@ -23,8 +23,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     private readonly ShardContext _shard = shard;
     private readonly Workspace _work = work;
     private readonly byte* _scratch = work.Scratch;
-    private readonly ClientDestinations _destinations = destinations;
-    private readonly RuleStreams _rules = rules;
+    private readonly CarriedStreams _carried = carried;
     private readonly Deadlines _deadlines = deadlines;
     private readonly Wire<TPoller> _wire = wire;
     private readonly TimerWheel _wheel = wheel;
@@ -59,10 +58,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
         // What was read counts for the streams that it is of.
         CountIn(c, -(nint)c->BytesIn);
-        c->Flags &= ~(StreamFlags.InTransaction | StreamFlags.NotFirst);
-        c->State = StreamState.Carrier;
-        c->Client.Mode = InMode.Raw;
-        c->IdleFrom = _shard.Now;
+        _carried.BeginCarrier(c);
         c->FrontendCounters[(int)Counter.Http2Connections]++;
         c->FrontendCounters[(int)Counter.Http2ConnectionsOpen]++;
         if (have > 0)
@@ -308,26 +304,9 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
     private void Open(Http2Session session, Http2Channel channel)
     {
-        var carrier = (Stream*)session.Carrier;
-        var c = (Stream*)_shard.Clients.Take(LinkKind.Client);
-        c->Client.Fd = carrier->Client.Fd;
-        c->Address = carrier->Address;
-        c->Entrance = carrier->Entrance;
-
-        // Whoever speaks HTTP/2 tries again by itself, as on a connection that was kept.
-        c->Flags = StreamFlags.Http | StreamFlags.NotFirst;
-        c->Client.LastActivity = c->Begin = c->StateSince = _shard.Now;
-        c->IdleFrom = carrier->IdleFrom > 0 ? carrier->IdleFrom : _shard.Now;
-        c->Client.Flags = LinkFlags.Stream | LinkFlags.WriteReady;
-        c->Client.Mode = InMode.Head;
-        c->State = StreamState.Request;
-        _destinations.Reset(c, _destinations.Kept(carrier));
-        _rules.Begin(c, carrier);
-        _wire.Carry(&c->Client, channel);
+        var c = _carried.Open((Stream*)session.Carrier, channel);
         channel.Begin(&c->Client, session);
         session.Live++;
-        carrier->IdleFrom = 0;
-        carrier->Flags |= StreamFlags.NotFirst;
         c->FrontendCounters[(int)Counter.Http2Streams]++;
         c->FrontendCounters[(int)Counter.Http2StreamsOpen]++;
     }
@@ -398,7 +377,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         bool ofClient = session.Carrier->Kind == LinkKind.Client;
         if (ofClient)
         {
-            _rules.Of((Stream*)session.Carrier)?.SessionCounters.CountGlitches(added, _shard.Now);
+            _carried.CountGlitches((Stream*)session.Carrier, added);
         }
         else
         {
@@ -510,8 +489,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         }
         else if (client)
         {
-            ((Stream*)carrier)->IdleFrom = _shard.Now;
-            _deadlines.Arm((Stream*)carrier);
+            _carried.Rest((Stream*)carrier);
         }
         else
         {

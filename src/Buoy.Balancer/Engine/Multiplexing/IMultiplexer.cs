@@ -1,19 +1,13 @@
 namespace Buoy.Balancer.Engine;
 
 /// <summary>A shard's connections that carry many streams, each an <see cref="IMessageChannel"/>.</summary>
-internal unsafe interface IMultiplexer
+internal unsafe interface ICarriers
 {
     /// <summary>Streams have written since <see cref="SendAll"/>.</summary>
     bool HasMore { get; }
 
     /// <summary>A client's connection becomes a carrier; so many bytes of it are in the scratch buffer.</summary>
     void Begin(Stream* c, int have);
-
-    /// <summary>A new connection to a server becomes a carrier. Gives its first stream.</summary>
-    Link* Adopt(Link* s, Stream* c, bool single);
-
-    /// <summary>A stream on an open connection to the chosen server, or null.</summary>
-    Link* Take(Stream* c);
 
     /// <summary>Hands what a carrier has received to its streams.</summary>
     void Read(Link* c);
@@ -30,12 +24,6 @@ internal unsafe interface IMultiplexer
     /// <summary>A client's carrier was idle for too long.</summary>
     void Expire(Stream* c);
 
-    /// <summary>The timer of a server's carrier has fired.</summary>
-    void ExpireServer(Link* s);
-
-    /// <summary>Closes the connections to servers that only this client may use.</summary>
-    void CloseOwned(Stream* c);
-
     /// <summary>A carrier cannot be written to any more.</summary>
     void Fail(Link* c);
 
@@ -44,4 +32,20 @@ internal unsafe interface IMultiplexer
 
     /// <summary>A carrier that is over is about to be closed.</summary>
     void Forget(Link* c);
+}
+
+/// <summary>Carriers that also go to servers.</summary>
+internal unsafe interface IMultiplexer : ICarriers
+{
+    /// <summary>A new connection to a server becomes a carrier. Gives its first stream.</summary>
+    Link* Adopt(Link* s, Stream* c, bool single);
+
+    /// <summary>A stream on an open connection to the chosen server, or null.</summary>
+    Link* Take(Stream* c);
+
+    /// <summary>The timer of a server's carrier has fired.</summary>
+    void ExpireServer(Link* s);
+
+    /// <summary>Closes the connections to servers that only this client may use.</summary>
+    void CloseOwned(Stream* c);
 }

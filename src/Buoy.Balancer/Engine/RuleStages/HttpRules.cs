@@ -76,7 +76,7 @@ internal sealed unsafe class HttpRules<TPoller>(
             }
 
             _stage.BeginCaptures(c, st, m);
-            st.Line.Keep(m, c->Client.Has(LinkFlags.Stream) ? 2 : 1);
+            st.Line.Keep(m, c->Client.HttpMajor);
             st.Statistics = false;
             st.Phase = st.Upgraded is null ? RulePhase.FrontendContent : RulePhase.Frontend;
             if (_stage.Monitor(c, run, st, m))

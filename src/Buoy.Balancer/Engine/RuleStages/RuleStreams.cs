@@ -140,7 +140,7 @@ internal sealed unsafe class RuleStreams
         s.ClientTls = _shard.Channels.TlsOf(&c->Client);
         s.ServerTls = _shard.Channels.TlsOf(c->ServerLink);
         s.ServerSource = s.ServerDestination = default;
-        s.ClientMajor = c->Client.Has(LinkFlags.Stream) ? 2 : 1;
+        s.ClientMajor = c->Client.HttpMajor;
         s.ServerMajor = c->Server >= 0 && c->Has(StreamFlags.Http2Server) ? 2 : 1;
         s.Http = c->Has(StreamFlags.Http);
         s.FirstRequest = !c->Has(StreamFlags.NotFirst);

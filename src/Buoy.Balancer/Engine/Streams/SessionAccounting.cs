@@ -527,7 +527,7 @@ internal sealed unsafe class SessionAccounting
             (scope.ServerSource, scope.ServerDestination) = (near.Raw, far.Raw);
         }
 
-        scope.ClientMajor = c->Client.Has(LinkFlags.Stream) ? 2 : 1;
+        scope.ClientMajor = c->Client.HttpMajor;
         scope.ServerMajor = c->Server >= 0 && c->Has(StreamFlags.Http2Server) ? 2 : 1;
         scope.Http = c->Has(StreamFlags.Http);
         scope.FirstRequest = !c->Has(StreamFlags.NotFirst);
@@ -576,7 +576,7 @@ internal sealed unsafe class SessionAccounting
         var log = new SessionLog
         {
             Frontend = c->Frontend, Bind = c->Bind, Backend = -1, Server = -1, Client = LogAddress.Of(c->Address),
-            Local = LogAddress.Of(c->Client.Fd, remote: false),
+            Local = LogAddress.Of(c->Client.Fd, remote: false) ?? LogAddress.Of(_destinations.Kept(c)),
             Accepted = DateTimeOffset.UtcNow.AddMilliseconds(c->Begin - _shard.Now),
             Termination = c->Has(StreamFlags.Http)
                 ? "----" : "--", RequestMs = -1, QueueMs = -1, ConnectMs = -1, ResponseMs = -1,

@@ -105,7 +105,7 @@ internal sealed unsafe class HttpMessage
 
     /// <param name="major">2 = the client speaks HTTP/2.</param>
     public KeptText WriteRequestLine(int major, KeptText into) => into.Set(MethodBytes).Append(" "u8).Append(UriBytes)
-        .Append(major == 2 ? " HTTP/2."u8 : " HTTP/1."u8).Append([(byte)('0' + (major == 2 ? 0 : Minor))]);
+        .Append(" HTTP/"u8).Append([(byte)('0' + major), (byte)'.', (byte)('0' + (major > 1 ? 0 : Minor))]);
 
     /// <summary>Makes room for heads of that many fields.</summary>
     public void Reserve(int fields)

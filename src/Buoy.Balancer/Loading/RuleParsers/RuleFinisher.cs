@@ -30,7 +30,7 @@ internal sealed class RuleFinisher(
     {
         foreach (var pending in context.Rules.Pending)
         {
-            Resolve(pending);
+            context.Quic.Resolve(pending.Context.Place, () => Resolve(pending));
         }
 
         foreach (var proxy in proxies)

@@ -51,6 +51,26 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         }
     }
 
+    /// <summary>The same for a QUIC bind. Throws <see cref="ConfigurationException"/>.</summary>
+    public BindConfig FinishQuic(ProxyBuilder proxy, BindConfig bind)
+    {
+        var tls = bind.Tls! with
+        {
+            Certificates = [.. bind.Tls.Certificates, .. proxy.Certificates],
+            Settings = bind.Tls.Settings with { IsQuic = true },
+        };
+        return bind with { Tls = Finish(tls, proxy, bind) };
+    }
+
+    /// <summary>Lists and defaults are shared with TCP binds, so they may name what QUIC cannot use.</summary>
+    private static TlsServerSettings ForQuic(TlsServerSettings s) => s with
+    {
+        Protocols = "h3", Lowest = Tls13, Highest = Tls13,
+        CipherSuites = s.CipherSuites is null ? null
+            : s.CipherSuites.Split(':').Where(static c => !c.Contains("_CCM")).ToList() is [_, ..] usable
+            ? string.Join(':', usable) : throw new ConfigurationException("QUIC needs AES-GCM or ChaCha20"),
+    };
+
     /// <summary>Without <c>alpn</c>, HTTP/2 is offered wherever it can be served (configuration manual 5.1).</summary>
     private bool OffersHttp2(ProxyBuilder proxy, BindConfig bind) =>
         proxy.Settings.Mode == ProxyMode.Http && bind.Protocol != "h1" && global.BufferSize >= Http2Frame;
@@ -160,7 +180,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         var defaults = CheckTlsParser.Defaults(string.Join(' ', options));
         var (lowest, highest) = Versions(tls.Versions, defaults, proxy, where);
         string? ciphers = s.Ciphers ?? Setting("ssl-default-bind-ciphers");
-        return s with
+        s = s with
         {
             Ciphers = ciphers,
             CipherSuites = s.CipherSuites ?? Setting("ssl-default-bind-ciphersuites"),
@@ -177,6 +197,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
             NoTickets = tls.NoTickets ?? IsDefault("no-tls-tickets", unless: "tls-tickets"),
             ClientChooses = s.ClientChooses || options.Contains("prefer-client-ciphers"),
         };
+        return s.IsQuic ? ForQuic(s) : s;
     }
 
     /// <summary>Buoy 0.1.0 served DHE without parameters. Who asks for it by name still gets it.</summary>

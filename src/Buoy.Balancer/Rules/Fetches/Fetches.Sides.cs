@@ -15,6 +15,7 @@ internal static unsafe class SideFetches
             { NeedsStream = true },
         new("fc_http_major", "", SampleType.Sint, SampleSource.ClientAddress,
             (SampleScope c, SampleArguments _, ref Sample s) => Major(c.ClientMajor, ref s)),
+        new("quic_enabled", "", SampleType.Bool, SampleSource.InternalState, QuicEnabled),
         new("bc_http_major", "", SampleType.Sint, SampleSource.ServerAddress,
             (SampleScope c, SampleArguments _, ref Sample s) => Major(c.ServerMajor, ref s)),
         new("bc_src", "", SampleType.Sint, SampleSource.ServerAddress,
@@ -35,8 +36,8 @@ internal static unsafe class SideFetches
         new("capture.req.method", "", SampleType.Str, SampleSource.Request, KeptMethod) { NeedsStream = true },
         new("capture.req.uri", "", SampleType.Str, SampleSource.Request, KeptUri) { NeedsStream = true },
         new("capture.req.ver", "", SampleType.Str, SampleSource.Request,
-            (SampleScope c, SampleArguments _, ref Sample s) => c.ClientMajor == 2
-                ? c.Request.Present && s.SetCopy(c, "HTTP/2.0"u8)
+            (SampleScope c, SampleArguments _, ref Sample s) => c.ClientMajor > 1
+                ? c.Request.Present && s.SetCopy(c, c.ClientMajor == 2 ? "HTTP/2.0"u8 : "HTTP/3.0"u8)
                 : c.Stream?.Line is { Present: true } line
                     ? Version(c, line.Minor, ref s) : Version(c, c.Request, ref s)) { NeedsStream = true },
         new("capture.res.ver", "", SampleType.Str, SampleSource.Request,
@@ -57,6 +58,13 @@ internal static unsafe class SideFetches
         SampleScope.Family(scope.ConnectionDestination) != 0
             ? SocketSamples.Port(scope.ConnectionDestination, ref sample)
             : scope.NeedDestination() && SocketSamples.Port(scope.Destination, ref sample);
+
+    /// <summary>Files make Alt-Svc depend on it, so a bind that was skipped must not count.</summary>
+    private static bool QuicEnabled(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        sample.SetBool(scope.State is { Quic.IsListening: true });
+        return true;
+    }
 
     private static bool Major(int major, ref Sample sample)
     {

@@ -132,7 +132,8 @@ internal static unsafe class HttpFetches
 
     private static bool RequestVersion(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         Ready(scope, scope.Request, ref sample)
-        && (scope.ClientMajor == 2 ? sample.SetCopy(scope, "2.0"u8) : Version(scope, scope.Request, ref sample));
+        && (scope.ClientMajor > 1 ? sample.SetCopy(scope, scope.ClientMajor == 2 ? "2.0"u8 : "3.0"u8)
+            : Version(scope, scope.Request, ref sample));
 
     private static bool ResponseVersion(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
         Ready(scope, scope.Response, ref sample) && Version(scope, scope.Response, ref sample);

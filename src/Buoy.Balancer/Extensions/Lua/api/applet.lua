@@ -55,7 +55,7 @@ local function serve_http(service, request)
   local headers = native.parse_headers(lines)
   local applet = setmetatable({
     method = method, path = path, qs = query, headers = headers,
-    version = native.stream.f:fc_http_major() == 2 and "HTTP/2.0" or version,
+    version = ({ version, "HTTP/2.0", "HTTP/3.0" })[native.stream.f:fc_http_major()],
     length = headers["content-length"] and tonumber(headers["content-length"][0]) or 0,
     expects_continue = headers.expect and version ~= "HTTP/1.0",
     reply = setmetatable({status = 200, headers = {}}, native.Reply),

@@ -1,0 +1,44 @@
+using System.Runtime.CompilerServices;
+using Buoy.Balancer.Configuration;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Engine;
+
+/// <inheritdoc/>
+internal sealed unsafe class TransportHost<TPoller>(
+    ShardContext shard, CarriedStreams streams, ClientDestinations destinations, Wire<TPoller> wire,
+    Acceptor<TPoller> acceptor, StreamFlow<TPoller> flow) : TransportHost(shard, streams)
+    where TPoller : struct, IPoller
+{
+    private readonly Dictionary<int, nint> _watched = [];
+
+    public override void Watch(int fd, bool on)
+    {
+        if (on && !_watched.ContainsKey(fd))
+        {
+            var link = Shard.Clients.Take(LinkKind.Transport);
+            link->Fd = fd;
+            _watched[fd] = (nint)link;
+            if (wire.WatchReadable(link) is < 0 and var error)
+            {
+                throw new LinuxException("epoll_ctl", -error);
+            }
+        }
+        else if (!on && _watched.Remove(fd, out nint link))
+        {
+            wire.Unwatch((Link*)link);
+            wire.Bury((Link*)link);
+        }
+    }
+
+    public override bool HasRoom(BindConfig bind) => acceptor.HasRoom(bind);
+
+    public override void Admit(BindConfig bind, in DatagramPath path, IChannel channel, long handshakeMs)
+    {
+        var c = acceptor.Take(bind, Unsafe.BitCast<DatagramAddress, SocketAddressBytes>(path.Remote));
+        destinations.Keep(c, Unsafe.BitCast<DatagramAddress, SocketAddressBytes>(path.Local));
+        c->Begin -= handshakeMs;
+        wire.Carry(&c->Client, channel);
+        flow.Begin(c);
+    }
+}

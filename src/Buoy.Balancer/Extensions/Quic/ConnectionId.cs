@@ -1,0 +1,68 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Extensions.Quic;
+
+/// <summary>
+/// A connection ID as a value. Ours have 18 bytes: 0xB0 0x79, the node (4), the process (2), the shard (2) and 8 random
+/// ones. All is in clear and big-endian, because the kernel forwards a draining node's packets by the first six.
+/// </summary>
+[StructLayout(LayoutKind.Sequential)]
+internal readonly unsafe record struct ConnectionId
+{
+    public const int OwnLength = 18, Longest = 20;
+
+    private const ulong Mark = 0xB079;
+
+    private readonly ulong _first, _second;
+    private readonly uint _third;
+    private readonly int _length;
+
+    public ConnectionId(ReadOnlySpan<byte> bytes)
+    {
+        (_first, _second, _third, _length) = (0, 0, 0, bytes.Length);
+        fixed (ulong* p = &_first)
+        {
+            bytes.CopyTo(new(p, Longest));
+        }
+    }
+
+    [System.Diagnostics.CodeAnalysis.UnscopedRef]
+    public ReadOnlySpan<byte> Bytes => MemoryMarshal.AsBytes(new ReadOnlySpan<ConnectionId>(in this))[.._length];
+
+    /// <summary>Some Buoy made it. A client's first ID is random.</summary>
+    public bool IsOfBuoy => _length == OwnLength && Owner >> 48 == Mark;
+
+    /// <summary>Mark, node and process.</summary>
+    public ulong Owner => BinaryPrimitives.ReverseEndianness(_first);
+
+    public int Shard => BinaryPrimitives.ReverseEndianness((ushort)_second);
+
+    public static ulong OwnerOf(uint node, int process) => (Mark << 48) | ((ulong)node << 16) | (ushort)process;
+
+    public static ConnectionId Make(ulong owner, int shard)
+    {
+        Span<byte> bytes = stackalloc byte[OwnLength];
+        BinaryPrimitives.WriteUInt64BigEndian(bytes, owner);
+        BinaryPrimitives.WriteUInt16BigEndian(bytes[8..], (ushort)shard);
+        RandomNumberGenerator.Fill(bytes[10..]);
+        return new(bytes);
+    }
+
+    public static ConnectionId Of(Ngtcp2.Cid* id) => new(new(id->Data, (int)id->Length));
+
+    public Ngtcp2.Cid ToNative()
+    {
+        var id = new Ngtcp2.Cid { Length = _length };
+        Bytes.CopyTo(new(id.Data, Longest));
+        return id;
+    }
+
+    /// <summary>Seeded, and of every bit: clients choose some of the IDs in our tables.</summary>
+    public override int GetHashCode() =>
+        HashCode.Combine((int)_first, (int)(_first >> 32), (int)_second, (int)(_second >> 32), _third);
+
+    public override string ToString() => Convert.ToHexStringLower(Bytes);
+}

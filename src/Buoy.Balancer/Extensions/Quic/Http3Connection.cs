@@ -1,0 +1,531 @@
+using Buoy.Balancer.Engine;
+using Buoy.Balancer.State;
+using Buoy.Http.Http2;
+using Buoy.Http.Http3;
+using Buoy.Tls;
+using static Buoy.Linux.Ngtcp2;
+using Stream = Buoy.Balancer.Engine.Stream;
+
+namespace Buoy.Balancer.Extensions.Quic;
+
+/// <summary>
+/// HTTP/3 on a QUIC connection. The engine learns of it after the handshake, when the client's address is proved: it
+/// then is the channel of a carrier, and each request is a stream of that.
+/// </summary>
+internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener listener, long number)
+    : QuicConnection(shard, listener, number), IChannel
+{
+    /// <summary>For each step of <see cref="Farewell"/>, if the client is silent.</summary>
+    private const long StepTime = 1000 * QuicShard.Millisecond;
+
+    /// <summary>For a client that does not take the end of a response, unless there is a 'timeout client'.</summary>
+    private const int LingerMs = 30_000;
+
+    /// <summary>What a connection may buffer even when the process is at its limit.</summary>
+    private const int LeastWindow = 4096;
+
+    private const int MostFreeStreams = 1024;
+
+    private readonly ControlStreams _theirs = new();
+    private readonly QuicStream _control = new() { Id = -1 };
+    private readonly List<Http3Stream> _waiting = [];
+    private IdleFrames _idle = new(shard.Tools.Limits, shard.Host.Shard.Now);
+    private Farewell _farewell;
+    private bool _isAdmitted, _hurries;
+    private long _stepEnds, _nextRequest, _requests, _progressAt;
+    private int _turn;
+
+    /// <summary>How a connection ends without failing a request (RFC 9114, 5.2).</summary>
+    private enum Farewell
+    {
+        None,
+
+        /// <summary>The client is to open no more requests. Those that still come are served.</summary>
+        Announced,
+
+        /// <summary>
+        /// It was told which request is the last. The connection ends when all responses have arrived.
+        /// </summary>
+        Final,
+    }
+
+    /// <summary>Requests that ngtcp2 has not closed.</summary>
+    public Dictionary<long, Http3Stream> Streams { get; } = [];
+
+    /// <summary>Null until its rules have accepted it, and after the engine has closed it.</summary>
+    public Stream* Carrier { get; private set; }
+
+    /// <summary>Requests that the engine works on.</summary>
+    public int Live { get; private set; }
+
+    public int Glitches { get; private set; }
+
+    public bool IsIdle => Carrier != null && Live == 0 && Streams.Count == 0;
+
+    public bool IsOver => Native == 0 && Live == 0;
+
+    public bool IsLeaving => _farewell != Farewell.None;
+
+    /// <summary>Bytes of responses that it can still buffer.</summary>
+    public long Room
+    {
+        get
+        {
+            var settings = Shard.Service.Settings;
+            long window = Listener.Bind.Quic!.SendWindow ?? settings.SendWindow;
+            long free = settings.SendMemory == 0 ? window
+                : (settings.SendMemory / Shard.Service.Shards.Length) - Shard.Blocks.InUse;
+            return Math.Max(Math.Min(window - Buffered, free), LeastWindow - Buffered);
+        }
+    }
+
+    private CarriedStreams Engine => Shard.Host.Streams;
+
+    private long NowMs => Shard.Host.Shard.Now;
+
+    protected override void OnEstablished()
+    {
+        if (Shard.Host.HasRoom(Listener.Bind))
+        {
+            Admit();
+        }
+        else
+        {
+            Refuse();
+        }
+    }
+
+    private void Admit()
+    {
+        _isAdmitted = true;
+        Shard.Host.Admit(Listener.Bind, ProvedPath, this, NowMs - BegunAt);
+    }
+
+    private void Refuse() => End(new CloseReason { Code = StatelessPackets.ConnectionRefused });
+
+    /// <summary>The session's rules have accepted it.</summary>
+    public void Carry(Stream* carrier)
+    {
+        Carrier = carrier;
+        Engine.BeginCarrier(carrier);
+        carrier->FrontendCounters[(int)Counter.Http3Connections]++;
+        carrier->FrontendCounters[(int)Counter.Http3ConnectionsOpen]++;
+        long id;
+        if (Native == 0 || ngtcp2_conn_open_uni_stream(Native, &id, 0) != 0)
+        {
+            Close(Http3Error.StreamCreation);
+            return;
+        }
+
+        _control.Id = id;
+        Span<byte> opening = stackalloc byte[16];
+        Append(_control, opening[..ControlStreams.WriteOpening(opening, Shard.Tools.Limits.Head)]);
+        Engine.Rest(carrier);
+        foreach (var early in Streams.Values)
+        {
+            Offer(early);
+        }
+
+        if (Shard.Host.Shard.Draining)
+        {
+            BeginLeaving(hurries: false);
+        }
+    }
+
+    private static bool IsRequest(long id) => (id & 3) == 0;
+
+    public override bool OnData(long id, ReadOnlySpan<byte> bytes, bool last)
+    {
+        int idle = 0;
+        if (!IsRequest(id))
+        {
+            Grant(id, bytes.Length);
+            return Check(_theirs.Read(id, bytes, last, ref idle)) && Spend(idle);
+        }
+
+        if (!Streams.TryGetValue(id, out var stream))
+        {
+            stream = Add(id);
+        }
+
+        var error = stream.Take(bytes, last, ref idle);
+        if (error != Http3Error.None && !RequestReader.IsOfStream(error))
+        {
+            return Check(error);
+        }
+
+        Offer(stream);
+        return (error == Http3Error.None || CountGlitch()) && Spend(idle);
+    }
+
+    private Http3Stream Add(long id)
+    {
+        var stream = Streams[id] = Shard.FreeStreams.TryPop(out var free) ? free : new Http3Stream(Shard.Tools);
+        stream.Begin(this, id);
+        if (_farewell == Farewell.Final && id >= _nextRequest)
+        {
+            stream.Cancel(Http3Error.RequestRejected);
+        }
+        else
+        {
+            (_nextRequest, _requests, _progressAt) = (Math.Max(_nextRequest, id + 4), _requests + 1, NowMs);
+        }
+
+        return stream;
+    }
+
+    /// <summary>Gives a request to the engine once its headers are here, and wakes it for what follows.</summary>
+    private void Offer(Http3Stream stream)
+    {
+        if (stream.AwaitsEngine && Carrier != null)
+        {
+            stream.Link = &Engine.Open(Carrier, stream)->Client;
+            Carrier->FrontendCounters[(int)Counter.Http3Streams]++;
+            if (Live++ == 0)
+            {
+                KeepAlive(true);
+            }
+
+            if (Shard.Service.Settings.TotalStreams is > 0 and var most && _requests >= most)
+            {
+                BeginLeaving(hurries: false);
+            }
+        }
+
+        Wake(stream, stream.Readiness);
+    }
+
+    private void Wake(Http3Stream stream, LinkFlags flags)
+    {
+        if (stream.Link != null)
+        {
+            Engine.Wake(stream.Link, flags);
+        }
+    }
+
+    /// <summary>The client may send so many more bytes.</summary>
+    /// <param name="id">On this stream too; -1 = it needs no more.</param>
+    public void Grant(long id, long bytes)
+    {
+        if (Native != 0 && bytes > 0)
+        {
+            _ = id < 0 ? 0 : ngtcp2_conn_extend_max_stream_offset(Native, id, bytes);
+            ngtcp2_conn_extend_max_offset(Native, bytes);
+            Shard.Touch(this);
+        }
+    }
+
+    private bool Check(Http3Error error)
+    {
+        if (error != Http3Error.None)
+        {
+            _ = CountGlitch();
+            ApplicationError = (long)error;
+        }
+
+        return error == Http3Error.None;
+    }
+
+    /// <summary>False at the threshold.</summary>
+    private bool CountGlitch()
+    {
+        Shard.Count(QuicCount.ProtocolErrors);
+        if (Carrier != null)
+        {
+            Engine.CountGlitches(Carrier, 1);
+        }
+
+        return ++Glitches != Shard.Service.Settings.MostGlitches || Overload();
+    }
+
+    /// <summary>HTTP/2's budget for frames and resets that make work and bring none.</summary>
+    private bool Spend(int frames)
+    {
+        while (frames > 0 && _idle.Take(Shard.Tools.Limits, NowMs))
+        {
+            frames--;
+        }
+
+        return frames == 0 || Overload();
+    }
+
+    private bool Overload()
+    {
+        ApplicationError = (long)Http3Error.ExcessiveLoad;
+        return false;
+    }
+
+    public override bool OnReset(long id, long code)
+    {
+        int idle = 0;
+        if (!IsRequest(id))
+        {
+            return Check(_theirs.Read(id, [], last: true, ref idle)) && Spend(1);
+        }
+
+        if (!Streams.TryGetValue(id, out var stream))
+        {
+            _ = ngtcp2_conn_shutdown_stream(Native, 0, id, (long)Http3Error.RequestIncomplete);
+            return Spend(1);
+        }
+
+        stream.TakeReset(code);
+        Wake(stream, stream.Readiness);
+        return true;
+    }
+
+    public override bool OnStreamClosed(long id, long? code)
+    {
+        if (!IsRequest(id))
+        {
+            return id != _control.Id || Check(Http3Error.ClosedCriticalStream);
+        }
+
+        if (Streams.Remove(id, out var stream))
+        {
+            Retire(stream, code);
+        }
+        else
+        {
+            ngtcp2_conn_extend_max_streams_bidi(Native, 1);
+        }
+
+        return code is null || Spend(1);
+    }
+
+    private void Retire(Http3Stream stream, long? code)
+    {
+        Release(stream);
+        stream.TakeClose(code);
+        if (stream.Link == null)
+        {
+            Recycle(stream);
+        }
+        else
+        {
+            Wake(stream, stream.Readiness);
+        }
+    }
+
+    /// <summary>
+    /// Both ngtcp2 and the engine are done with it. Only now may the client open another, so resets cannot raise the
+    /// number of requests at work.
+    /// </summary>
+    private void Recycle(Http3Stream stream)
+    {
+        stream.Clear();
+        if (Native != 0)
+        {
+            ngtcp2_conn_extend_max_streams_bidi(Native, 1);
+        }
+
+        if (!stream.IsQueued && Shard.FreeStreams.Count < MostFreeStreams)
+        {
+            Shard.FreeStreams.Push(stream);
+        }
+    }
+
+    /// <summary>The engine has closed the stream's link.</summary>
+    public void Leave(Http3Stream stream)
+    {
+        _ = _waiting.Remove(stream);
+        if (stream.IsClosed)
+        {
+            Recycle(stream);
+        }
+
+        _progressAt = NowMs;
+        Shard.Touch(this);
+        if (--Live > 0 || Carrier == null)
+        {
+            return;
+        }
+
+        if (Native == 0)
+        {
+            Engine.Wake(&Carrier->Client, LinkFlags.None);
+        }
+        else
+        {
+            KeepAlive(false);
+            Engine.Rest(Carrier);
+        }
+    }
+
+    private QuicStream? Find(long id) => Streams.TryGetValue(id, out var stream) ? stream
+        : id == _control.Id ? _control : null;
+
+    public override void OnAcknowledged(long id, int bytes)
+    {
+        if (Find(id) is { } stream)
+        {
+            Acknowledge(stream, bytes);
+            _idle.Earn(Shard.Tools.Limits);
+            _progressAt = NowMs;
+        }
+    }
+
+    public override void OnCredit(long id)
+    {
+        if (Find(id) is { } stream)
+        {
+            Queue(stream);
+        }
+    }
+
+    /// <summary>The stream is woken when it has room again.</summary>
+    public void AwaitRoom(Http3Stream stream)
+    {
+        if (!_waiting.Contains(stream))
+        {
+            _waiting.Add(stream);
+        }
+    }
+
+    /// <summary>The first may take all the room, so another one is first each time.</summary>
+    protected override void AfterWrite()
+    {
+        if (_waiting.Count == 0)
+        {
+            return;
+        }
+
+        _turn = (_turn + 1) % _waiting.Count;
+        for (int i = 0; i < _waiting.Count; i++)
+        {
+            // One that the client has stopped learns that when it tries to send.
+            var stream = _waiting[(_turn + i) % _waiting.Count];
+            if (stream.IsShut || (Room > 0 && stream.Room > 0))
+            {
+                // It waits for its turn, and not for a client that does not read.
+                stream.Link->LastActivity = Math.Max(stream.Link->LastActivity, _progressAt);
+                Wake(stream, LinkFlags.WriteReady);
+            }
+        }
+
+        _ = _waiting.RemoveAll(static s => s.Link->OutLength == 0);
+    }
+
+    /// <param name="hurries">The client gets no time beyond its acknowledgement of the first GOAWAY.</param>
+    public void BeginLeaving(bool hurries)
+    {
+        _hurries |= hurries;
+        if (Native != 0 && _farewell == Farewell.None)
+        {
+            SendGoAway(Farewell.Announced, ControlStreams.AnyRequest);
+        }
+    }
+
+    private void SendGoAway(Farewell step, long firstRefused)
+    {
+        (_farewell, _stepEnds) = (step, QuicShard.Now + StepTime);
+        Span<byte> frame = stackalloc byte[16];
+        Append(_control, frame[..ControlStreams.WriteGoAway(frame, firstRefused)]);
+    }
+
+    protected override long BeforeWrite(long now)
+    {
+        if (_farewell == Farewell.Announced && (now >= _stepEnds || (_hurries && _control.Output.Length == 0)))
+        {
+            SendGoAway(Farewell.Final, _nextRequest);
+        }
+
+        if (_farewell != Farewell.Final || Live > 0)
+        {
+            return _farewell == Farewell.Announced ? _stepEnds : long.MaxValue;
+        }
+
+        // A close would discard responses that are not acknowledged, and requests that a later one has overtaken.
+        int patience = Shard.Host.Shard.Config.Proxies[Listener.Bind.Proxy].Timeouts.Client ?? LingerMs;
+        long due = Buffered > _control.Output.Length || Streams.Values.Any(static s => s.IsFinished)
+            ? now + ((_progressAt + patience - NowMs) * QuicShard.Millisecond)
+            : Buffered > 0 || Streams.Count > 0 || _requests < _nextRequest / 4 ? _stepEnds : now;
+        if (due <= now)
+        {
+            Close(Http3Error.NoError);
+        }
+
+        return due;
+    }
+
+    /// <summary>Ends the connection and its requests now.</summary>
+    public void Close(Http3Error error) => End(new CloseReason { IsOfApplication = 1, Code = (long)error });
+
+    protected override void OnEnded(int error)
+    {
+        _ = Shard.Connections.Remove(this);
+        Release(_control);
+        foreach (var stream in Streams.Values)
+        {
+            Retire(stream, (long)Http3Error.RequestCancelled);
+        }
+
+        Streams.Clear();
+        if (Carrier != null)
+        {
+            Engine.Wake(&Carrier->Client, LinkFlags.None);
+        }
+        else if (!IsEstablished && error != 0 && Tls is { } tls)
+        {
+            FailHandshake(tls, error);
+        }
+
+        if (!_isAdmitted)
+        {
+            Handshake.Dispose();
+        }
+    }
+
+    /// <summary>An address that may be forged gets neither a log line nor an entry in a stick table.</summary>
+    private void FailHandshake(TlsConnection tls, int error)
+    {
+        Failure = error is HandshakeTimeout or IdleTimeout ? ConnectionError.TlsTimeout
+            : error == Draining ? ConnectionError.TlsAbort
+            : tls.AuthorityError != 0 ? ConnectionError.TlsAuthority
+            : tls.CertificateError != 0 ? ConnectionError.TlsCertificate : ConnectionError.TlsHandshake;
+        if (IsProved)
+        {
+            Admit();
+        }
+        else
+        {
+            Shard.Count(Listener.Bind, Counter.TlsFailed);
+        }
+    }
+
+    // The carrier's channel. It has no bytes of its own.
+
+    public TlsConnection? Tls => Handshake.Tls;
+
+    public ConnectionError Failure { get; private set; }
+
+    string? IChannel.Protocol => "h3";
+
+    bool IChannel.MaySplice => false;
+
+    bool IChannel.HasMore => false;
+
+    nint IChannel.Open() => IsEstablished ? 0 : -Linux.DataSyscalls.ECONNRESET;
+
+    nint IChannel.Receive(byte* into, nint length) => 0;
+
+    nint IChannel.Send(byte* data, nint length, bool more) => -Linux.DataSyscalls.EPIPE;
+
+    void IChannel.End() => Close(Http3Error.NoError);
+
+    void IChannel.Close()
+    {
+        if (Carrier == null)
+        {
+            Refuse();
+        }
+        else
+        {
+            Carrier->FrontendCounters[(int)Counter.Http3ConnectionsOpen]--;
+        }
+
+        Carrier = null;
+        Close(Http3Error.NoError);
+        Handshake.Dispose();
+    }
+}

@@ -1,0 +1,286 @@
+using Buoy.Balancer.Engine;
+using Buoy.Balancer.Rules;
+using Buoy.Http;
+using Buoy.Http.Http2;
+using Buoy.Http.Http3;
+using static Buoy.Linux.DataSyscalls;
+using static Buoy.Linux.Ngtcp2;
+
+namespace Buoy.Balancer.Extensions.Quic;
+
+/// <summary>
+/// A request and its response, as the channel of a link. It outlives the link until the response is acknowledged.
+/// </summary>
+internal sealed unsafe class Http3Stream(Http2Tools tools) : QuicStream, IMessageChannel
+{
+    /// <summary>Two batches of packets. More would only wait here, and take room from other streams.</summary>
+    private const int MostUnsent = 128 << 10;
+
+    private readonly RequestReader _request = new(tools);
+    private Http3Connection _connection = null!;
+    private MessageWriter _writer;
+
+    /// <summary>The errno for reads; 0 = none.</summary>
+    private int _error;
+
+    /// <summary>Bytes of the body for which the client has not got new credit.</summary>
+    private long _untaken;
+
+    /// <summary>The engine is done with it, or is never to see it.</summary>
+    private bool _isAbandoned;
+
+    private ErrorCode? _serverReason;
+
+    /// <summary>Null before its headers, and after the engine has closed it.</summary>
+    public Link* Link { get; set; }
+
+    /// <summary>ngtcp2 has forgotten it.</summary>
+    public bool IsClosed { get; private set; }
+
+    /// <summary>A bad request goes to the engine too, to be counted and logged.</summary>
+    public bool AwaitsEngine => Link == null && !_isAbandoned && (_request.HasHeaders || _error != 0);
+
+    /// <summary>What its link can do after news from the client.</summary>
+    public LinkFlags Readiness => LinkFlags.ReadReady | (_error == ECONNRESET ? LinkFlags.ReadHangUp | LinkFlags.Error
+        : _error == EPROTO || (_request.HasEnded && _request.IsConnect) ? LinkFlags.ReadHangUp : LinkFlags.None);
+
+    public Link* Carrier => &_connection.Carrier->Client;
+
+    public StreamPosition Position =>
+        new((int)Id, _connection.Live, _connection.Shard.Service.Settings.Streams, _connection.Glitches);
+
+    /// <summary>
+    /// Bytes beyond the client's credit would fill the connection's buffer while it pauses this stream.
+    /// </summary>
+    public int Room => IsShut ? 0 : (int)Math.Max(0, Math.Min(_connection.Room,
+        Math.Min(MostUnsent, ngtcp2_conn_get_max_stream_data_left(_connection.Native, Id)) - Output.Unsent));
+
+    public Framing Framing { get; private set; }
+
+    public ReadOnlySpan<byte> Trailers => _request.Trailers.Bytes;
+
+    public bool IsSecure => _request.IsSecure;
+
+    public bool IsRefused => false;
+
+    /// <summary>QUIC can stop an upload without harm to the response, so none has to be read to its end.</summary>
+    public bool IsUploading => false;
+
+    public byte[]? WebSocketAccept => null;
+
+    public uint? ResetCode { get; private set; }
+
+    public bool MaySplice => false;
+
+    public string? Protocol => "h3";
+
+    public Buoy.Tls.TlsConnection? Tls => _connection.Tls;
+
+    public ConnectionError Failure => ConnectionError.None;
+
+    public bool HasMore => false;
+
+    private bool MaySend => _error is 0 or EMSGSIZE && (!IsShut || IsFinished);
+
+    public void Begin(Http3Connection connection, long id)
+    {
+        (_connection, Id, _error, _serverReason, ResetCode, Framing) = (connection, id, 0, null, null, default);
+        _isAbandoned = IsClosed = IsFinished = IsShut = false;
+    }
+
+    /// <summary>
+    /// Bytes from the client. It gets credit for those of the body only when the server has taken them.
+    /// </summary>
+    public Http3Error Take(ReadOnlySpan<byte> bytes, bool last, ref int idle)
+    {
+        if (_isAbandoned || _error != 0)
+        {
+            _connection.Grant(-1, bytes.Length);
+            return Http3Error.None;
+        }
+
+        long before = _request.BodyLength;
+        var error = _request.Read(bytes, last, ref idle);
+        long body = _request.BodyLength - before;
+        _untaken += body;
+        _connection.Grant(last ? -1 : Id, bytes.Length - body);
+        _error = _request.IsTooLong ? EMSGSIZE : error == Http3Error.None ? 0 : Link == null ? EPROTO : ECONNRESET;
+        if (RequestReader.IsOfStream(error))
+        {
+            Reset(error);
+        }
+
+        return error;
+    }
+
+    /// <summary>The client has reset its side. That is also how it obeys our STOP_SENDING.</summary>
+    public void TakeReset(long code)
+    {
+        Break(code);
+        if (Link == null && !_isAbandoned)
+        {
+            Cancel(Http3Error.RequestIncomplete);
+        }
+    }
+
+    /// <param name="code">Null if both sides have ended it in order.</param>
+    public void TakeClose(long? code)
+    {
+        IsClosed = true;
+        if (code is { } reason)
+        {
+            Break(reason);
+        }
+    }
+
+    private void Break(long code)
+    {
+        _error = _error == EPROTO ? EPROTO : ECONNRESET;
+        ResetCode ??= (uint)((Http3Error)code == Http3Error.Internal ? ErrorCode.InternalError : ErrorCode.Cancel);
+    }
+
+    /// <summary>Resets it, and discards whatever still comes.</summary>
+    public void Cancel(Http3Error error)
+    {
+        _isAbandoned = true;
+        Reset(error);
+    }
+
+    private void Reset(Http3Error error)
+    {
+        (IsShut, IsFinished) = (true, false);
+        _ = IsClosed ? 0 : ngtcp2_conn_shutdown_stream(_connection.Native, 0, Id, (long)error);
+    }
+
+    public nint Open() => 0;
+
+    public nint Receive(byte* into, nint length)
+    {
+        if (_error != 0)
+        {
+            return -_error;
+        }
+
+        if (Framing == Framing.Fields)
+        {
+            bool isEmpty = _request is { HasEnded: true, BodyLength: 0, Trailers.Length: 0 } or { IsConnect: true };
+            Framing = isEmpty ? Framing.Empty : Framing.Open;
+        }
+
+        var message = _request.Message;
+        int given = (int)Math.Min(length, message.Length);
+        message.Bytes[..given].CopyTo(new(into, given));
+        message.Skip(given);
+        long taken = Math.Max(0, _untaken - message.Length);
+        _untaken -= taken;
+        _connection.Grant(_request.HasEnded ? -1 : Id, taken);
+        bool last = _request.HasEnded && Framing == Framing.Open && message.Length == 0;
+        Framing = last ? Framing.Ended : Framing;
+        return given > 0 ? given : last ? IMessageChannel.EndOfBody
+            : _request.HasEnded && _request.IsConnect ? 0 : -EAGAIN;
+    }
+
+    public nint Send(byte* data, nint length, bool more)
+    {
+        int taken = MaySend ? _writer.Take(new Frames(this), new(data, (int)length), int.MaxValue, tools.Scratch) : -1;
+        if (taken >= 0 && taken < length)
+        {
+            _connection.AwaitRoom(this);
+        }
+
+        return taken < 0 ? -EPIPE : taken == 0 && length > 0 ? -EAGAIN : taken;
+    }
+
+    public void BeginPlainBody() => _writer.IsPlain = true;
+
+    public void DropTrailers() => _request.Trailers.Clear();
+
+    public void TakeReasonOf(IMessageChannel other) => _serverReason = (ErrorCode?)other.ResetCode;
+
+    public void EndAfter(int bytes, ReadOnlySpan<byte> trailers)
+    {
+        if (MaySend)
+        {
+            _writer.EndAfter(new Frames(this), bytes, trailers, tools.Scratch);
+        }
+    }
+
+    public void End()
+    {
+        if (MaySend)
+        {
+            _writer.End(new Frames(this), tools.Scratch);
+        }
+    }
+
+    public void Close()
+    {
+        if (!IsFinished)
+        {
+            // As in HTTP/2, a client without a response may try again. RFC 9114, A.4, has the other codes.
+            Reset(!_writer.IsBegun && _error == 0 ? Http3Error.RequestRejected : _serverReason switch
+            {
+                ErrorCode.InternalError => Http3Error.Internal,
+                ErrorCode.ConnectError => Http3Error.Connect,
+                ErrorCode.EnhanceYourCalm => Http3Error.ExcessiveLoad,
+                ErrorCode.Http11Required => Http3Error.VersionFallback,
+                _ => Http3Error.RequestCancelled,
+            });
+        }
+        else if (!_request.HasEnded && !IsClosed)
+        {
+            _ = ngtcp2_conn_shutdown_stream_read(_connection.Native, 0, Id, (long)Http3Error.NoError);
+        }
+
+        _isAbandoned = true;
+        Link = null;
+        Clear();
+        _connection.Leave(this);
+    }
+
+    /// <summary>Drops what is left of the request.</summary>
+    public void Clear()
+    {
+        _connection.Grant(-1, _untaken);
+        _untaken = 0;
+        _request.Clear();
+        _writer.Clear();
+    }
+
+    private void SendFrame(int type, ReadOnlySpan<byte> payload, bool ended)
+    {
+        if (!payload.IsEmpty)
+        {
+            Span<byte> header = stackalloc byte[Http3Frames.LongestHeader];
+            _connection.Append(this, header[..Http3Frames.WriteHeader(header, type, payload.Length)]);
+            _connection.Append(this, payload);
+        }
+
+        IsFinished = ended;
+        _connection.Queue(this);
+    }
+
+    private readonly struct Frames(Http3Stream stream) : IFrameWriter
+    {
+        public bool IsHead => stream._request.IsHead;
+
+        public bool IsConnect => stream._request.IsConnect;
+
+        public bool IsUpgrade => false;
+
+        public int Room => stream.Room;
+
+        public int BeginBlock(Span<byte> into) => Qpack.WritePrefix(into);
+
+        public static int WriteStatus(Span<byte> into, ReadOnlySpan<byte> digits) =>
+            Qpack.Write(into, ":status"u8, digits);
+
+        public static int WriteField(Span<byte> into, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) =>
+            Qpack.Write(into, name, value);
+
+        public void SendBlock(ReadOnlySpan<byte> block, bool ended) =>
+            stream.SendFrame(Http3Frames.Headers, block, ended);
+
+        public void SendData(ReadOnlySpan<byte> data, bool ended) => stream.SendFrame(Http3Frames.Data, data, ended);
+    }
+}

@@ -1,0 +1,451 @@
+using System.Runtime.InteropServices;
+using Buoy.Linux;
+using Buoy.Tls;
+using static Buoy.Linux.Ngtcp2;
+
+namespace Buoy.Balancer.Extensions.Quic;
+
+/// <summary>
+/// A connection in ngtcp2: datagrams go in, stream data comes out, and the reverse. It must not be closed from one of
+/// ngtcp2's callbacks, nor may those write packets.
+/// </summary>
+/// <param name="number">Unique in the process.</param>
+internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener listener, long number)
+{
+    /// <summary>ngtcp2's largest, after it has probed the path.</summary>
+    private const int LongestSent = 1452;
+
+    /// <summary>
+    /// What clients may send. It still fits a tunnel, which a draining node's packets may take. A client would not
+    /// notice in time that its path has become narrower.
+    /// </summary>
+    private const int LongestReceived = 1350;
+
+    private const int HandshakeMs = 10_000, KeepAliveMs = 10_000;
+
+    private readonly List<ConnectionId> _ids = [];
+    private readonly Queue<QuicStream> _ready = new();
+    private GCHandle _self;
+    private QuicStream? _writing;
+    private DatagramAddress _proved, _provedBefore, _reported;
+    private ConnectionId _reportedId;
+    private bool _hasToken;
+
+    public QuicShard Shard => shard;
+
+    public QuicListener Listener => listener;
+
+    public long Number => number;
+
+    /// <summary>ngtcp2's object; 0 once it has ended.</summary>
+    public nint Native { get; private set; }
+
+    public QuicHandshake Handshake { get; private set; } = null!;
+
+    public DatagramAddress Local { get; private set; }
+
+    /// <summary>Where the client is now.</summary>
+    public DatagramAddress Remote => AddressAt(ngtcp2_conn_get_path(Native)->Remote);
+
+    /// <summary>The one of our IDs that the client uses.</summary>
+    public ConnectionId UsedId { get; private set; }
+
+    /// <summary>On the shard's clock, in ms.</summary>
+    public long BegunAt { get; } = shard.Host.Shard.Now;
+
+    public bool IsEstablished { get; private set; }
+
+    /// <summary>Bytes of all streams that are not acknowledged.</summary>
+    public long Buffered { get; private set; }
+
+    /// <summary>The shard's timer for it.</summary>
+    public long Due { get; set; } = long.MaxValue;
+
+    public bool IsTouched { get; set; }
+
+    /// <summary>What it is closed with when a callback has failed; 0 = it was our fault.</summary>
+    protected long ApplicationError { get; set; }
+
+    /// <summary>The client's address is not forged.</summary>
+    protected bool IsProved => _hasToken || Handshake.ProvesAddress;
+
+    /// <param name="original">From a valid Retry token.</param>
+    public void Start(in Arrival first, Header* header, ConnectionId? original)
+    {
+        var (path, bind, config) = (first.Path, listener.Bind, shard.Host.Shard.Config);
+        (Local, _proved, _hasToken, UsedId) = (path.Local, path.Remote, original is not null, shard.NewId());
+        Settings settings;
+        ngtcp2_settings_default_versioned(SettingsVersion, &settings);
+        (settings.Now, settings.Congestion) = (QuicShard.Now, (int)bind.Quic!.Congestion);
+        settings.HandshakeTimeout =
+            QuicShard.Millisecond * (config.Proxies[bind.Proxy].Timeouts.ClientHandshake ?? HandshakeMs);
+        var parameters = ParametersOf(shard.Service.Settings, config.Global.BufferSize);
+        parameters.OriginalId = (original ?? first.Id).ToNative();
+        shard.Service.Tokens.WriteResetToken(Local, UsedId, new(parameters.ResetToken, QuicTokens.Length));
+        if (_hasToken)
+        {
+            const int OfRetry = 1;
+            settings.Token = header->Token;
+            (settings.TokenLength, settings.TokenKind) = (header->TokenLength, OfRetry);
+            (parameters.RetryId, parameters.HasRetryId) = (header->Destination, 1);
+        }
+
+        var id = UsedId.ToNative();
+        var route = RouteOf(&path);
+        nint made;
+        _self = GCHandle.Alloc(this);
+        if (ngtcp2_conn_server_new_versioned(
+            &made, &header->Source, &id, &route, header->Version, CallbacksVersion, QuicCallbacks.Table,
+            SettingsVersion, &settings, ParametersVersion, &parameters, 0, GCHandle.ToIntPtr(_self)) != 0)
+        {
+            _self.Free();
+            throw new InsufficientMemoryException("ngtcp2 could not make a connection");
+        }
+
+        Native = made;
+        Handshake = new QuicHandshake(made, bind.Tls!.Entrance!, shard.Trays, config.Global.Tuning.CapturedHello > 0);
+        AddId(UsedId);
+        AddId(first.Id);
+        shard.AddHalfOpen(1);
+    }
+
+    public static Parameters ParametersOf(QuicSettings settings, long buffer)
+    {
+        Parameters p;
+        ngtcp2_transport_params_default_versioned(ParametersVersion, &p);
+        long window = settings.ReceiveWindow > 0 ? settings.ReceiveWindow : settings.Streams * buffer;
+        p.Window = Math.Clamp(window, buffer, 1 << 30);
+        p.StreamWindow = Math.Max(1, ((p.Window * settings.StreamPercent / 100) + buffer - 1) / buffer) * buffer;
+        (p.Streams, p.OneWayStreams, p.OneWayWindow) = (settings.Streams, Http.Http3.ControlStreams.Most, buffer);
+        (p.IdleTimeout, p.LongestDatagram, p.ActiveIds) = (settings.IdleMs * QuicShard.Millisecond, LongestReceived, 4);
+        p.HasOriginalId = p.HasResetToken = 1;
+        return p;
+    }
+
+    private static Route RouteOf(DatagramPath* path) => new()
+    {
+        Local = &path->Local, LocalLength = path->Local.Length,
+        Remote = &path->Remote, RemoteLength = path->Remote.Length,
+    };
+
+    /// <summary>ngtcp2 leaves the bytes behind an IPv4 address undefined.</summary>
+    private static DatagramAddress AddressAt(DatagramAddress* native)
+    {
+        DatagramAddress copy = default;
+        Buffer.MemoryCopy(native, &copy, sizeof(DatagramAddress), native->Length);
+        return copy;
+    }
+
+    public void AddId(in ConnectionId id)
+    {
+        shard.ById.Add(id, this);
+        _ids.Add(id);
+    }
+
+    public void RemoveId(in ConnectionId id) => _ = _ids.Remove(id) && shard.ById.Remove(id);
+
+    /// <summary>Returns ngtcp2's error, by which the connection has ended, or 0.</summary>
+    public int Read(in Arrival arrival)
+    {
+        var path = arrival.Path;
+        if (path.Local != Local)
+        {
+            // A server does not migrate, and the reset tokens hold for one address.
+            shard.Count(QuicCount.Dropped);
+            return 0;
+        }
+
+        var route = RouteOf(&path);
+        int error;
+        QuicCallbacks.HasDecrypted = false;
+        fixed (byte* p = arrival.Bytes)
+        {
+            error =
+                ngtcp2_conn_read_pkt_versioned(Native, &route, InfoVersion, 0, p, arrival.Bytes.Length, QuicShard.Now);
+        }
+
+        if (error != 0)
+        {
+            Abort(error);
+            return error;
+        }
+
+        shard.Touch(this);
+        if (!IsEstablished && Handshake.IsDone)
+        {
+            // In this order, or a process that stops would seem to have no connection for a moment.
+            IsEstablished = true;
+            OnEstablished();
+            shard.AddHalfOpen(-1);
+        }
+
+        if (IsEstablished && Native != 0 && QuicCallbacks.HasDecrypted)
+        {
+            FollowClient(arrival);
+        }
+
+        return 0;
+    }
+
+    /// <summary>The client has responded from that address.</summary>
+    public void OnPathProved(Route* route)
+    {
+        if (AddressAt(route->Remote) is var address && address != _proved)
+        {
+            (_provedBefore, _proved) = (_proved, address);
+        }
+    }
+
+    private void FollowClient(in Arrival arrival)
+    {
+        var remote = Remote;
+
+        // A probe of another path has an ID of its own.
+        UsedId = arrival.Kind == PacketKind.Short && arrival.Path.Remote == remote ? arrival.Id : UsedId;
+        remote = remote == _proved || remote == _provedBefore ? remote : _proved;
+        if (remote == _reported && UsedId == _reportedId)
+        {
+            return;
+        }
+
+        if (remote != _reported && _reported != default)
+        {
+            shard.Count(QuicCount.Migrations);
+        }
+
+        (_reported, _reportedId) = (remote, UsedId);
+        if (shard.Host.Shard.Plane.State.Quic.Observer is { } observer)
+        {
+            Span<byte> token = stackalloc byte[QuicTokens.Length];
+            shard.Service.Tokens.WriteResetToken(Local, UsedId, token);
+            observer.OnPath(number, Local.Unmapped().ToEndPoint(), remote.Unmapped().ToEndPoint(), token);
+        }
+    }
+
+    /// <summary>A client that waits for a slow server must not run into QUIC's idle time-out.</summary>
+    protected void KeepAlive(bool on)
+    {
+        int idle = shard.Service.Settings.IdleMs;
+        long every = (idle > 0 ? Math.Clamp(idle / 3, 1, KeepAliveMs) : KeepAliveMs) * QuicShard.Millisecond;
+        ngtcp2_conn_set_keep_alive_timeout(Native, on ? every : -1);
+    }
+
+    /// <summary>Adds bytes to a stream. They leave at the end of the turn.</summary>
+    public void Append(QuicStream stream, ReadOnlySpan<byte> bytes)
+    {
+        stream.Output.Append(bytes, shard.Blocks);
+        Buffered += bytes.Length;
+        Queue(stream);
+    }
+
+    /// <summary>The stream may have something to send.</summary>
+    public void Queue(QuicStream stream)
+    {
+        if (stream is { IsQueued: false, IsShut: false } && (stream.Output.Unsent > 0 || stream.IsFinished))
+        {
+            stream.IsQueued = true;
+            _ready.Enqueue(stream);
+            shard.Touch(this);
+        }
+    }
+
+    protected void Acknowledge(QuicStream stream, int bytes)
+    {
+        stream.Output.Acknowledge(bytes, shard.Blocks);
+        Buffered -= bytes;
+    }
+
+    /// <summary>ngtcp2 no longer points into the stream's bytes.</summary>
+    protected void Release(QuicStream stream)
+    {
+        Buffered -= stream.Output.Length;
+        stream.Output.Clear(shard.Blocks);
+        stream.IsShut = true;
+    }
+
+    /// <summary>Runs the timers that are due, and sends what congestion control and pacing allow.</summary>
+    public void Write()
+    {
+        long now = QuicShard.Now, due = Native == 0 ? 0 : BeforeWrite(now);
+        if (Native == 0)
+        {
+            return;
+        }
+
+        int error = ngtcp2_conn_get_expiry(Native) <= (ulong)now ? ngtcp2_conn_handle_expiry(Native, now) : 0;
+        int result = error != 0 ? error : WritePackets(now);
+        if (result < 0)
+        {
+            Abort(result);
+            return;
+        }
+
+        // Before the first round trip is measured ngtcp2 assumes 333 ms, and would hold the first response back.
+        if (IsEstablished && shard.Service.Settings.Paces)
+        {
+            ngtcp2_conn_update_pkt_tx_time(Native, now);
+        }
+
+        shard.WakeNoLaterThan(this, result > 0 ? now : (long)Math.Min((ulong)due, ngtcp2_conn_get_expiry(Native)));
+        AfterWrite();
+    }
+
+    /// <summary>
+    /// Packets of one size leave in one system call. Returns an error, or 1 if there may be more, or 0.
+    /// </summary>
+    private int WritePackets(long now)
+    {
+        DatagramPath path = default, batchPath = default;
+        var route = RouteOf(&path);
+        int most = (int)Math.Min(ngtcp2_conn_get_send_quantum(Native), DatagramIo.MostBytes - LongestSent);
+        int start = 0, end = 0, segment = 0, length = 0;
+        for (int count = 0; end < most && count < DatagramIo.MostSegments; count++)
+        {
+            if ((length = WritePacket(&route, shard.Packets + end, now)) <= 0)
+            {
+                break;
+            }
+
+            // Only the last of a batch may be shorter.
+            if (end == start || length > segment || (end - start) % segment != 0 || path != batchPath
+                || !shard.Service.Settings.Segments)
+            {
+                Flush();
+                (start, segment, batchPath) = (end, length, path);
+            }
+
+            end += length;
+        }
+
+        Flush();
+        if (end > 0 && _writing is { } unfinished)
+        {
+            // Streams take turns, a batch each.
+            _ready.Enqueue(unfinished);
+            _writing = null;
+        }
+
+        return Math.Min(length, 1);
+
+        void Flush()
+        {
+            if (end > start)
+            {
+                shard.Send(listener, batchPath, new(shard.Packets + start, end - start), segment);
+            }
+        }
+    }
+
+    /// <summary>Fills one datagram from the streams that wait. Returns its length, or an error.</summary>
+    private int WritePacket(Route* route, byte* into, long now)
+    {
+        const uint MayAddMore = 1, Last = 2;
+        const int MostParts = 4;
+        var parts = stackalloc Vector[MostParts];
+        while (true)
+        {
+            while (_writing is not { IsShut: false } && (_writing is not null || _ready.Count > 0))
+            {
+                _writing?.IsQueued = false;
+                _ = _ready.TryDequeue(out _writing);
+            }
+
+            var stream = _writing;
+            bool isAll = false;
+            int count = stream?.Output.Peek(new(parts, MostParts), out isAll) ?? 0;
+            uint flags = stream is null ? 0 : isAll && stream.IsFinished ? MayAddMore | Last : MayAddMore;
+            nint taken = -1;
+            int length = (int)ngtcp2_conn_writev_stream_versioned(
+                Native, route, InfoVersion, 0, into, LongestSent, &taken, flags, stream?.Id ?? -1, parts, count, now);
+            if (stream is null)
+            {
+                return length;
+            }
+
+            bool isRefused = length is StreamShut or StreamNotFound;
+            stream.Output.MarkSent((int)Math.Max(0, taken));
+            if (isRefused || length == StreamBlocked || (taken >= 0 && stream.Output.Unsent == 0))
+            {
+                stream.IsShut = isRefused || (length != StreamBlocked && stream.IsFinished);
+                (stream.IsQueued, _writing) = (false, null);
+            }
+
+            if (!isRefused && length is not (WriteMore or StreamBlocked))
+            {
+                return length;
+            }
+        }
+    }
+
+    /// <summary>Ends the connection after an error of ngtcp2.</summary>
+    public void Abort(int error)
+    {
+        const int FirstAlert = 0x100, BadParameters = 8;
+        End(error switch
+        {
+            Closing or Draining or NeedsRetry or Dropped or HandshakeTimeout or IdleTimeout => null,
+            _ when Handshake.Alert != 0 =>
+                new() { Code = Handshake.HasBadParameters ? BadParameters : FirstAlert + Handshake.Alert },
+            _ when ApplicationError != 0 => new() { IsOfApplication = 1, Code = ApplicationError },
+            _ => new CloseReason { Code = ngtcp2_err_infer_quic_transport_error_code(error) },
+        }, error);
+    }
+
+    /// <summary>
+    /// Sends CONNECTION_CLOSE once, and keeps nothing. If that is lost, the next packet gets a stateless reset.
+    /// </summary>
+    /// <param name="reason">Null = nothing is sent.</param>
+    protected void End(CloseReason? reason, int error = 0)
+    {
+        if (Native == 0)
+        {
+            return;
+        }
+
+        DatagramPath path = default;
+        var route = RouteOf(&path);
+        if (reason is { } told && (int)ngtcp2_conn_write_connection_close_versioned(
+            Native, &route, InfoVersion, 0, shard.Packets, LongestSent, &told, QuicShard.Now) is > 0 and var length)
+        {
+            shard.Send(listener, path, new(shard.Packets, length), length);
+        }
+
+        ngtcp2_conn_del(Native);
+        Native = 0;
+        _self.Free();
+        _ids.ForEach(id => shard.ById.Remove(id));
+        shard.CancelTimer(this);
+        shard.AddHalfOpen(IsEstablished ? 0 : -1);
+        OnEnded(error);
+        if (_reported != default)
+        {
+            shard.Host.Shard.Plane.State.Quic.Observer?.OnClosed(number);
+        }
+    }
+
+    /// <summary>The path of the handshake, or the last one that was proved.</summary>
+    protected DatagramPath ProvedPath => new() { Local = Local, Remote = _proved };
+
+    protected abstract void OnEstablished();
+
+    /// <summary>It may close the connection. Returns when it wants the next call at the latest.</summary>
+    protected abstract long BeforeWrite(long now);
+
+    protected abstract void AfterWrite();
+
+    protected abstract void OnEnded(int error);
+
+    // These come from ngtcp2's callbacks. False ends the connection with ApplicationError.
+
+    public abstract bool OnData(long id, ReadOnlySpan<byte> bytes, bool last);
+
+    public abstract bool OnReset(long id, long code);
+
+    /// <param name="code">Null if both sides have ended it in order.</param>
+    public abstract bool OnStreamClosed(long id, long? code);
+
+    public abstract void OnAcknowledged(long id, int bytes);
+
+    /// <summary>The client takes more of a stream.</summary>
+    public abstract void OnCredit(long id);
+}

@@ -1,0 +1,186 @@
+using System.Runtime.CompilerServices;
+using Buoy.Balancer.Engine;
+using Buoy.Balancer.Expressions.Conditions;
+using Buoy.Balancer.Loading;
+using Buoy.Balancer.Rules;
+using Buoy.Balancer.State;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Extensions.Quic;
+
+/// <summary>A datagram, and what its header says.</summary>
+internal readonly ref struct Arrival(
+    QuicListener listener, DatagramPath path, ReadOnlySpan<byte> bytes, PacketKind kind, ConnectionId id)
+{
+    public readonly QuicListener Listener = listener;
+    public readonly DatagramPath Path = path;
+    public readonly ReadOnlySpan<byte> Bytes = bytes;
+    public readonly PacketKind Kind = kind;
+    public readonly ConnectionId Id = id;
+}
+
+/// <summary>
+/// Decides on datagrams that belong to no connection. Their source may be forged, so this bounds what they can cost.
+/// </summary>
+internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : IDisposable
+{
+    /// <summary>Resets, refusals and version lists. After a crash every client needs a reset.</summary>
+    private const int RepliesPerSecond = 20_000;
+
+    /// <summary>Handshakes beyond the Retry threshold. Their clients have proved their addresses.</summary>
+    private const int MostProved = 1000;
+
+    private readonly SecondRate _replies = new();
+    private RuleRun? _rules;
+
+    /// <summary>Frontends that take no new connections.</summary>
+    public HashSet<int> Paused { get; } = [];
+
+    public bool IsStopped { get; set; }
+
+    private static long WallTime => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+
+    /// <summary>No living process owns its ID. A reset would otherwise end a healthy connection.</summary>
+    public void Take(in Arrival arrival, bool isLastHop)
+    {
+        Ngtcp2.Header header;
+        fixed (byte* p = arrival.Bytes)
+        {
+            switch (arrival.Kind)
+            {
+                case PacketKind.Initial when Ngtcp2.ngtcp2_accept(&header, p, arrival.Bytes.Length) == 0:
+                    TakeInitial(arrival, &header, isLastHop);
+                    break;
+                case PacketKind.OtherVersion when MayReply():
+                    Reply(arrival, StatelessPackets.VersionNegotiation(arrival.Bytes), QuicCount.VersionNegotiations);
+                    break;
+                case PacketKind.Short when MayReply():
+                    byte[] reset = StatelessPackets.Reset(arrival.Bytes.Length);
+                    service.Tokens.WriteResetToken(arrival.Path.Local, arrival.Id, reset.AsSpan(^QuicTokens.Length));
+                    Reply(arrival, reset, QuicCount.Resets);
+                    break;
+                default:
+                    shard.Count(QuicCount.Dropped);
+                    break;
+            }
+        }
+    }
+
+    private void TakeInitial(in Arrival arrival, Ngtcp2.Header* header, bool isLastHop)
+    {
+        var bind = arrival.Listener.Bind;
+        var client = ConnectionId.Of(&header->Source);
+        bool isClosed = IsStopped || Paused.Contains(bind.Proxy);
+        if (isClosed && !isLastHop && service.Siblings.ForwardToYoungest(arrival.Path, arrival.Bytes))
+        {
+            shard.Count(QuicCount.Forwarded);
+            return;
+        }
+
+        var token = new ReadOnlySpan<byte>(header->Token, (int)header->TokenLength);
+        bool returns = QuicTokens.IsOfRetry(token);
+        var original = returns ? service.Tokens.Verify(token, arrival.Path, arrival.Id, WallTime) : null;
+        long beyond = (long)Volatile.Read(ref service.HalfOpen) - service.Settings.RetryThreshold;
+        switch (!isClosed ? Judge(arrival) : isLastHop ? InitialAction.Drop : InitialAction.Reject)
+        {
+            case InitialAction.Reject:
+                Refuse(arrival, client, StatelessPackets.ConnectionRefused, QuicCount.Refused);
+                break;
+
+            // At a limit the client tries again by itself, as if it waited in a TCP backlog.
+            case InitialAction.Drop:
+            case var _ when beyond >= MostProved || !shard.Host.HasRoom(bind):
+                shard.Count(QuicCount.Dropped);
+                break;
+            case var _ when returns && original is null:
+                Refuse(arrival, client, StatelessPackets.InvalidToken, QuicCount.InvalidTokens);
+                break;
+            case var action when !returns && (action == InitialAction.Retry || bind.Quic!.ForcesRetry || beyond >= 0):
+                Retry(arrival, client);
+                break;
+            default:
+                // ngtcp2 keeps the second half of a ClientHello only for a proved address.
+                if (shard.Accept(arrival, header, original) == Ngtcp2.NeedsRetry)
+                {
+                    Retry(arrival, client);
+                }
+
+                break;
+        }
+    }
+
+    private InitialAction Judge(in Arrival arrival)
+    {
+        var bind = arrival.Listener.Bind;
+        foreach (var rule in service.RulesOf(bind))
+        {
+            if (rule.Condition is null || Holds(rule.Condition, arrival))
+            {
+                if (rule.Action is InitialAction.Drop or InitialAction.Reject)
+                {
+                    shard.Count(bind, Counter.DeniedConnections);
+                }
+
+                return rule.Action!.Value;
+            }
+        }
+
+        return InitialAction.Accept;
+    }
+
+    private bool Holds(Condition condition, in Arrival arrival)
+    {
+        var context = shard.Host.Shard;
+        if (_rules is null)
+        {
+            _rules = new RuleRun();
+            _rules.Scope.Seed((uint)context.Id + 1);
+        }
+
+        var scope = _rules.Scope;
+        scope.Temporary.Reset();
+        (scope.Config, scope.State, scope.Shard) = (context.Config, context.Plane.State, context.Id);
+        (scope.ProcessVariables, scope.Now, scope.Final) = (context.Plane.ProcessVariables, context.Now, true);
+        scope.Frontend = scope.CurrentProxy = arrival.Listener.Bind.Proxy;
+        scope.Bind = arrival.Listener.Bind.Index;
+        scope.Source = scope.ConnectionSource =
+            Unsafe.BitCast<DatagramAddress, SocketAddressBytes>(arrival.Path.Remote);
+        scope.Destination = Unsafe.BitCast<DatagramAddress, SocketAddressBytes>(arrival.Path.Local);
+        return condition.Evaluate(scope) == Verdict.True;
+    }
+
+    /// <summary>It has no rate limit: during a flood it is the only way in.</summary>
+    private void Retry(in Arrival arrival, ConnectionId client)
+    {
+        var next = shard.NewId();
+        byte[] token = service.Tokens.RetryToken(arrival.Path, arrival.Id, next, WallTime);
+        Reply(arrival, StatelessPackets.Retry(client, arrival.Id, next, token), QuicCount.Retries);
+    }
+
+    private void Refuse(in Arrival arrival, ConnectionId client, byte error, QuicCount count)
+    {
+        if (MayReply())
+        {
+            Reply(arrival, StatelessPackets.Close(client, arrival.Id, error), count);
+        }
+        else
+        {
+            shard.Count(QuicCount.Dropped);
+        }
+    }
+
+    private bool MayReply()
+    {
+        bool may = _replies.Room(shard.Host.Shard.Now, RepliesPerSecond) > 0;
+        _replies.Count();
+        return may;
+    }
+
+    private void Reply(in Arrival to, byte[] packet, QuicCount count)
+    {
+        shard.Count(count);
+        shard.Send(to.Listener, to.Path, packet, packet.Length);
+    }
+
+    public void Dispose() => _rules?.Dispose();
+}

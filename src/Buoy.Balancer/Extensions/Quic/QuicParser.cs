@@ -1,0 +1,119 @@
+using System.Globalization;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Loading;
+using Buoy.Balancer.Loading.RuleParsers;
+
+namespace Buoy.Balancer.Extensions.Quic;
+
+/// <summary>
+/// QUIC's global settings, by their names in HAProxy 3.2 and later, and <c>quic-initial</c>. Releases accepted these
+/// lines with any arguments, so a wrong one is a warning.
+/// </summary>
+internal sealed class QuicParser(LoadingContext context) : ConfigurationExtension
+{
+    private const int MostStreams = 10_000;
+
+    private QuicSettings _settings = new();
+    private IReadOnlyList<ProxyBuilder> _proxies = [];
+
+    public override IEnumerable<IExtension> Parts => context.Quic.Any
+        ? [new QuicService(_settings, [.. _proxies.Select(static p => p.Settings.InitialRules)])] : [];
+
+    public override void Finish(IReadOnlyList<ProxyBuilder> proxies) => _proxies = proxies;
+
+    public override bool ParseGlobal()
+    {
+        try
+        {
+            if (context.Keyword is "no-quic" or "tune.quic.listen")
+            {
+                context.Quic.IsOff = context.Keyword == "no-quic" || !IsOn();
+                return true;
+            }
+
+            var changed = Apply(_settings);
+            _settings = changed ?? _settings;
+            return changed is not null;
+        }
+        catch (ConfigurationException e)
+        {
+            context.Ignored(context.Keyword, e.Message);
+            return true;
+        }
+    }
+
+    private QuicSettings? Apply(QuicSettings s) => context.Keyword.Replace("tune.quic.", ".") switch
+    {
+        "cluster-secret" => s with
+        {
+            Secret = context.Words is [_, [_, ..] secret] ? secret
+                : throw new ConfigurationException("it expects one word"),
+        },
+        "harden.reject-privileged-ports.quic" => s with { RejectsPrivilegedPorts = IsOn() },
+        ".disable-tx-pacing" => s with { Paces = false },
+        ".fe.tx.pacing" => s with { Paces = IsOn() },
+        ".disable-udp-gso" => s with { Segments = false },
+        ".fe.tx.udp-gso" => s with { Segments = IsOn() },
+        ".frontend.glitches-threshold" or ".fe.sec.glitches-threshold" => s with { MostGlitches = Number(0) },
+        ".frontend.max-idle-timeout" or ".fe.max-idle-timeout" => s with { IdleMs = Time() },
+        ".frontend.max-streams-bidi" or ".fe.stream.max-concurrent" => s with { Streams = Number(1, MostStreams) },
+        ".fe.stream.max-total" => s with { TotalStreams = Number(0) },
+        ".frontend.max-data-size" or ".fe.stream.rxbuf" => s with { ReceiveWindow = Size() },
+        ".frontend.stream-data-ratio" or ".fe.stream.data-ratio" => s with { StreamPercent = Number(0, 100) },
+        ".frontend.default-max-window-size" or ".fe.cc.max-win-size" =>
+            s with { SendWindow = QuicBinds.SendWindow(Value) ?? throw Expected("a size from 10k to 4g") },
+        ".frontend.max-tx-mem" or ".mem.tx-max" => s with { SendMemory = Size() },
+        ".retry-threshold" or ".fe.sec.retry-threshold" => s with { RetryThreshold = Number(0) },
+        _ => null,
+    };
+
+    private string Value => string.Join(' ', context.Words.Skip(1));
+
+    private ConfigurationException Expected(string what) => new($"it expects {what}, but got '{Value}'");
+
+    private bool IsOn() => Value is "on" or "off" ? Value == "on" : throw Expected("'on' or 'off'");
+
+    private long Size() => Units.Size(Value) ?? throw Expected("a size below 4g");
+
+    private int Time() => Units.Time(Value, out int ms, out string rest) == Units.TimeError.None && rest.Length == 0
+        && Value.Length > 0 ? ms : throw Expected("a time");
+
+    private int Number(int least, int most = int.MaxValue) =>
+        int.TryParse(Value, CultureInfo.InvariantCulture, out int number) && number >= least && number <= most
+            ? number : throw Expected($"a number from {least} to {most}");
+
+    public override bool ParseProxy(RuleSection section)
+    {
+        if (context.Keyword != "quic-initial")
+        {
+            return false;
+        }
+
+        var rule = context.Quic.Rules[context.Place] = new InitialRule(context.Place);
+        context.Quic.Resolve(context.Place, () => Read(rule, section));
+        section.Settings.InitialRules = [.. section.Settings.InitialRules, rule];
+        return true;
+    }
+
+    private void Read(InitialRule rule, RuleSection section)
+    {
+        int action = Array.IndexOf(["accept", "dgram-drop", "reject", "send-retry"], context[1]);
+        if (!section.HasFrontend)
+        {
+            throw new ConfigurationException($"{section.Title} is no frontend");
+        }
+
+        if (action < 0 || context[2] is not ("" or "if" or "unless"))
+        {
+            throw Expected("'accept', 'dgram-drop', 'reject' or 'send-retry', and perhaps a condition");
+        }
+
+        rule.Condition = context[2].Length == 0 ? null
+            : AclParser.Condition(
+                section, context.Words, 2, SamplePlaces.FrontendConnection, context.Keyword, out string error)
+            ?? throw new ConfigurationException(error);
+        rule.Action = (InitialAction)action;
+    }
+}

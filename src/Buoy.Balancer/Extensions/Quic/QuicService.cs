@@ -1,0 +1,180 @@
+using System.Globalization;
+using System.Text;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Control;
+using Buoy.Balancer.Control.Cli;
+using Buoy.Balancer.Engine;
+using Buoy.Balancer.Loading;
+using Buoy.Balancer.State;
+using Buoy.Linux;
+using Buoy.Metrics;
+
+namespace Buoy.Balancer.Extensions.Quic;
+
+/// <summary>What the shards of a process share of QUIC: settings, sockets, keys and the way to each other.</summary>
+/// <param name="rules">By proxy.</param>
+internal sealed class QuicService(QuicSettings settings, InitialRule[][] rules)
+    : ITransport, IControlExtension, IMetricSource
+{
+    private const string NodeVariable = "BUOY_NODE_ID", KeyVariable = "BUOY_QUIC_KEY_FILE";
+
+    /// <summary>Datagrams that may wait in mailboxes.</summary>
+    private const int MostPosted = 8192;
+
+    private const int ShortestKey = 16;
+
+    private Plane _plane = null!;
+    private int _posted, _started;
+    private volatile bool _isBound;
+
+    /// <summary>Connections whose handshake is not done. All shards write it (Interlocked).</summary>
+    public int HalfOpen;
+
+    public QuicSettings Settings => settings;
+
+    /// <summary>Those that have sockets.</summary>
+    public List<QuicListener> Listeners { get; private set; } = [];
+
+    public Siblings Siblings { get; private set; } = null!;
+
+    public QuicTokens Tokens { get; private set; } = null!;
+
+    /// <summary>Each is null until its thread runs.</summary>
+    public QuicShard?[] Shards { get; private set; } = [];
+
+    public bool IsBound => _isBound;
+
+    public IEnumerable<ListeningSocket> Listening =>
+        Listeners.SelectMany(static l => l.Sockets.Select(fd => new ListeningSocket(fd, l.Bind.Interface ?? "")));
+
+    public InitialRule[] RulesOf(BindConfig bind) => rules[bind.Proxy];
+
+    public List<(BindConfig Bind, string Error)> Bind(Plane plane, InheritedListeners? inherited)
+    {
+        (_plane, Shards) = (plane, new QuicShard[plane.State.Shards]);
+        var config = plane.State.Config;
+        var wanted =
+            config.Binds.Where(static b => b.Quic is not null).Select(static b => new QuicListener(b)).ToList();
+        Siblings = new Siblings(this, wanted);
+        string? problem = ReadEnvironment(out uint node, out byte[]? key) ?? Siblings.Join(node);
+        Tokens = new QuicTokens(key ?? Siblings.RandomKey);
+        var failed = new List<(BindConfig, string)>();
+        foreach (var listener in wanted)
+        {
+            // The next process takes sockets by their name, and would leave a twin's unread.
+            var first = wanted.Find(l => l.Name == listener.Name)!;
+            if ((first != listener ? $"the bind at {first.Bind.Place} has the same address"
+                : problem ?? listener.Open(config, Shards.Length, inherited)) is { } error)
+            {
+                failed.Add((listener.Bind, error));
+            }
+        }
+
+        Listeners = wanted.FindAll(static l => l.Sockets.Length > 0);
+        plane.State.Quic.Closer = Listeners.Count == 0 ? null
+            : (local, onlyIdle) => OnEachShard(shard => shard.Close(local, onlyIdle));
+        _isBound = true;
+        return failed;
+    }
+
+    /// <summary>
+    /// Returns an error, or null. With another key or node than its cluster's, a failover would hang.
+    /// </summary>
+    private string? ReadEnvironment(out uint node, out byte[]? key)
+    {
+        key = settings.Secret is { } secret ? Encoding.Latin1.GetBytes(secret) : null;
+        string text = Environment.GetEnvironmentVariable(NodeVariable) ?? "0";
+        if (!uint.TryParse(text, CultureInfo.InvariantCulture, out node))
+        {
+            return $"{NodeVariable} is '{text}', expected a number from 0 to {uint.MaxValue}";
+        }
+
+        if (key is not null || Environment.GetEnvironmentVariable(KeyVariable) is not [_, ..] path)
+        {
+            return null;
+        }
+
+        try
+        {
+            key = File.ReadAllBytes(path);
+            return key.Length >= ShortestKey ? null
+                : $"{KeyVariable}: '{path}' has {key.Length} bytes, expected at least {ShortestKey}";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return $"{KeyVariable}: {e.Message.TrimEnd('.')}";
+        }
+    }
+
+    public IShardTransport Start(TransportHost host)
+    {
+        var shard = Shards[host.Shard.Id] = new QuicShard(this, host);
+        shard.WatchSockets();
+        if (Interlocked.Increment(ref _started) == Shards.Length)
+        {
+            Siblings.AnnounceReading();
+        }
+
+        return shard;
+    }
+
+    public void OnEachShard(Action<QuicShard> work)
+    {
+        for (int i = 0; i < Shards.Length; i++)
+        {
+            OnShard(i, work);
+        }
+    }
+
+    private void OnShard(int shard, Action<QuicShard> work) =>
+        _plane.Mailboxes[shard].Post(new Command(CommandKind.Ping, Payload: () => work(Shards[shard]!)));
+
+    /// <summary>The shard for an ID. For a client's own it is any, but always the same.</summary>
+    public int ShardOf(in ConnectionId id) =>
+        (id.IsOfBuoy ? id.Shard : id.GetHashCode() & int.MaxValue) % Shards.Length;
+
+    /// <summary>Gives a datagram to the shard of its ID.</summary>
+    /// <param name="isLastHop">It must not go to another process again.</param>
+    public void Post(QuicListener listener, DatagramPath path, ReadOnlySpan<byte> datagram, bool isLastHop)
+    {
+        var kind = StatelessPackets.Classify(datagram, out var id);
+        if (Volatile.Read(ref _posted) < MostPosted)
+        {
+            byte[] copy = [.. datagram];
+            _ = Interlocked.Increment(ref _posted);
+            OnShard(ShardOf(id), shard =>
+            {
+                _ = Interlocked.Decrement(ref _posted);
+                shard.Deliver(new Arrival(listener, path, copy, kind, id), isLastHop);
+            });
+        }
+    }
+
+    /// <summary>Another process has read a datagram for this one.</summary>
+    public void TakeForwarded(DatagramPath path, ReadOnlySpan<byte> datagram, bool isLastHop)
+    {
+        // As the kernel chooses: the address itself before a wildcard.
+        if ((Listeners.Find(l => l.Address == path.Local)
+            ?? Listeners.Find(l => l.IsWildcardFor(path.Local))) is { } to)
+        {
+            Post(to, path, datagram, isLastHop);
+        }
+    }
+
+    public string? Prepare(ControlPlane plane) => null;
+
+    public void OnServersChanged()
+    {
+    }
+
+    public CliReply? Run(CliContext context, string[] words) =>
+        words is ["show", "quic", .. var rest] ? QuicReport.Show(this, rest) : null;
+
+    public void Write(MetricText to) => QuicMetrics.Write(this, to);
+
+    public void Dispose()
+    {
+        Siblings?.Dispose();
+        Listeners.ForEach(static l => Array.ForEach(l.Sockets, ControlSocket.Close));
+    }
+}

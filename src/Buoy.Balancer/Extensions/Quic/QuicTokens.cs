@@ -1,0 +1,71 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Extensions.Quic;
+
+/// <summary>
+/// Tokens of stateless resets and of Retry. Every process with the same key makes and accepts the same.
+/// </summary>
+internal sealed class QuicTokens(byte[] key)
+{
+    public const int Length = 16;
+
+    /// <summary>Either way, since the clock of another node may be ahead.</summary>
+    public const int RetryLifetimeMs = 30_000;
+
+    private const int IdAt = 12;
+
+    /// <summary>Tells ours from a token that an earlier server at this address gave out for later use.</summary>
+    private static ReadOnlySpan<byte> RetryMark => "BRt1"u8;
+
+    /// <summary>
+    /// It depends on the local address. Otherwise anybody could fetch the token of a connection to the floating IP from
+    /// the standby's own address (RFC 9000, 21.11).
+    /// </summary>
+    public void WriteResetToken(in DatagramAddress local, in ConnectionId id, Span<byte> into) =>
+        Sign(new DatagramPath { Local = local }, id, [], into);
+
+    /// <param name="original">The ID that the client chose.</param>
+    /// <param name="next">The ID that Retry gives it.</param>
+    /// <param name="now">Wall time in ms.</param>
+    public byte[] RetryToken(in DatagramPath path, in ConnectionId original, in ConnectionId next, long now)
+    {
+        byte[] token = [.. RetryMark, .. new byte[sizeof(long)], .. original.Bytes, .. new byte[Length]];
+        BinaryPrimitives.WriteInt64BigEndian(token.AsSpan(RetryMark.Length), now);
+        Sign(path, next, token.AsSpan(..^Length), token.AsSpan(^Length));
+        return token;
+    }
+
+    public static bool IsOfRetry(ReadOnlySpan<byte> token) => token.StartsWith(RetryMark);
+
+    /// <summary>The client's original ID; null if the token is forged, too old or another client's.</summary>
+    public ConnectionId? Verify(ReadOnlySpan<byte> token, in DatagramPath path, in ConnectionId id, long now)
+    {
+        if (token.Length - IdAt - Length is < 0 or > ConnectionId.Longest)
+        {
+            return null;
+        }
+
+        Span<byte> expected = stackalloc byte[Length];
+        Sign(path, id, token[..^Length], expected);
+        return CryptographicOperations.FixedTimeEquals(expected, token[^Length..])
+            && Math.Abs(now - BinaryPrimitives.ReadInt64BigEndian(token[RetryMark.Length..])) <= RetryLifetimeMs
+            ? new ConnectionId(token[IdAt..^Length]) : null;
+    }
+
+    private void Sign(in DatagramPath path, in ConnectionId id, ReadOnlySpan<byte> rest, Span<byte> into)
+    {
+        // The scope at an address's end is an interface's number, which differs between nodes.
+        const int Address = 24, Fixed = 3 * Address;
+        Span<byte> text = stackalloc byte[Fixed + rest.Length];
+        MemoryMarshal.Write(text, path.Local.Unmapped());
+        MemoryMarshal.Write(text[Address..], path.Remote.Unmapped());
+        MemoryMarshal.Write(text[(2 * Address)..], id);
+        rest.CopyTo(text[Fixed..]);
+        Span<byte> hash = stackalloc byte[HMACSHA256.HashSizeInBytes];
+        _ = HMACSHA256.HashData(key, text, hash);
+        hash[..Length].CopyTo(into);
+    }
+}

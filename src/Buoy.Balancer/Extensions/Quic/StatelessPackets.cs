@@ -1,0 +1,106 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Buoy.Tls;
+
+namespace Buoy.Balancer.Extensions.Quic;
+
+/// <summary>What a datagram begins with.</summary>
+internal enum PacketKind
+{
+    Junk,
+    OtherVersion,
+    Initial,
+
+    /// <summary>Handshake or 0-RTT.</summary>
+    OtherLong,
+    Short,
+}
+
+/// <summary>Packets that are read and written without a connection. Each reply is shorter than its cause.</summary>
+internal static unsafe class StatelessPackets
+{
+    /// <summary>Transport errors (RFC 9000, 20.1).</summary>
+    public const byte ConnectionRefused = 2, InvalidToken = 11;
+
+    /// <summary>Of a datagram that may begin a connection (RFC 9000, 14.1).</summary>
+    private const int LeastInitial = 1200;
+
+    /// <summary>
+    /// A valid packet to one of our IDs has at least 39 bytes, which leaves room for a shorter reset. Two servers that
+    /// reset each other's resets so stop after a few rounds.
+    /// </summary>
+    private const int LeastShort = 1 + ConnectionId.OwnLength + 4 + PacketCipher.TagLength, LongestReset = 43;
+
+    public static PacketKind Classify(ReadOnlySpan<byte> datagram, out ConnectionId id)
+    {
+        id = default;
+        if (datagram.Length < LeastShort)
+        {
+            return PacketKind.Junk;
+        }
+
+        if (datagram[0] < 0x80)
+        {
+            id = new(datagram.Slice(1, ConnectionId.OwnLength));
+            return id.IsOfBuoy ? PacketKind.Short : PacketKind.Junk;
+        }
+
+        uint version = BinaryPrimitives.ReadUInt32BigEndian(datagram[1..]);
+        if (version != 1 || datagram[5] > ConnectionId.Longest)
+        {
+            return version > 1 && datagram.Length >= LeastInitial ? PacketKind.OtherVersion : PacketKind.Junk;
+        }
+
+        id = new(datagram.Slice(6, datagram[5]));
+        return (datagram[0] & 0x30) == 0 ? PacketKind.Initial : PacketKind.OtherLong;
+    }
+
+    /// <summary>RFC 8999, 6. Other versions may have IDs of 255 bytes.</summary>
+    public static byte[] VersionNegotiation(ReadOnlySpan<byte> datagram)
+    {
+        var to = datagram.Slice(5, 1 + datagram[5]);
+        var from = datagram.Slice(5 + to.Length, 1 + datagram[5 + to.Length]);
+        return [0xc0, 0, 0, 0, 0, .. from, .. to, 0, 0, 0, 1];
+    }
+
+    /// <summary>RFC 9000, 10.3. The caller writes the token over its end.</summary>
+    public static byte[] Reset(int causeLength)
+    {
+        byte[] packet = RandomNumberGenerator.GetBytes(Math.Min(causeLength - 1, LongestReset));
+        packet[0] = (byte)((packet[0] & 0x3f) | 0x40);
+        return packet;
+    }
+
+    /// <summary>RFC 9000, 17.2.5.</summary>
+    public static byte[] Retry(ConnectionId client, ConnectionId original, ConnectionId next, byte[] token)
+    {
+        byte[] packet = [.. LongHeader(0xff, client, next), .. token];
+        return [.. packet, .. PacketCipher.RetryTag([(byte)original.Bytes.Length, .. original.Bytes, .. packet])];
+    }
+
+    /// <summary>An Initial packet with CONNECTION_CLOSE.</summary>
+    /// <param name="asked">The ID that the client sent to.</param>
+    public static byte[] Close(ConnectionId client, ConnectionId asked, byte error)
+    {
+        const byte ConnectionClose = 0x1c, Frame = 4;
+
+        // No token, the length, and packet number 0, which leaves the nonce equal to the IV.
+        byte[] head = [.. LongHeader(0xc0, client, asked), 0, 1 + Frame + PacketCipher.TagLength, 0];
+        byte[] packet = [.. head, ConnectionClose, error, 0, 0, .. new byte[PacketCipher.TagLength]];
+        var keys = PacketCipher.InitialKeys(asked.Bytes, sending: true);
+        byte* mask = stackalloc byte[16];
+        fixed (byte* p = packet)
+        {
+            byte* body = p + head.Length;
+            bool done = PacketCipher.Encrypt(keys.Aead, body, body, Frame, keys.Iv, p, head.Length)
+                && PacketCipher.Mask(PacketCipher.AesMask, keys.Mask, mask, body + 3);
+            keys.Free();
+            p[0] ^= (byte)(mask[0] & 0x0f);
+            body[-1] ^= mask[1];
+            return done ? packet : throw new CryptographicException("OpenSSL could not encrypt a QUIC packet");
+        }
+    }
+
+    private static byte[] LongHeader(byte first, ConnectionId to, ConnectionId from) =>
+        [first, 0, 0, 0, 1, (byte)to.Bytes.Length, .. to.Bytes, (byte)from.Bytes.Length, .. from.Bytes];
+}
