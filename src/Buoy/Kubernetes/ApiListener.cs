@@ -14,8 +14,6 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
     private const string Common = """
           mode tcp
           balance roundrobin
-          # A server whose machine has just died costs a new connection one short wait.
-          timeout connect 250ms
           retries 5
           option redispatch 1
           # Watches and kubectl exec are silent for long.
@@ -47,6 +45,8 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
     public string Text(IReadOnlyList<(string Name, string Endpoint)> servers) => $"listen {Name}\n"
         + (SharesPort ? $"  # Clients use port {Port}, which the floating IP's port_map leads here.\n" : "")
         + Binds(ListenerPort, SharesPort) + Common + $"""
+          # A server whose machine has just died costs a new connection one short wait.
+          timeout connect 250ms
           # When etcd stalls, it does so for all servers, and their watches can go on.
           option httpchk GET /readyz?exclude=etcd&exclude=etcd-readiness
           # 401 and 403: anonymous access is off. L7OKC: a server that is not ready keeps its connections.
@@ -58,14 +58,16 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
           default-server check check-ssl verify none inter 2s fastinter 500ms on-marked-down shutdown-sessions
 
         """ + Servers(servers) + $"\nbackend {Name}-etcd\n" + Common + """
+          # A server waits for etcd before it responds. With timeout check, the handshake has only timeout connect.
+          timeout connect 2s
+          timeout check 20s
           option httpchk GET /readyz
-          http-check expect status 200,401,403
-          # A server that stops or starts leaves this backend last, and is back first.
-          default-server check check-ssl verify none inter 2s downinter 500ms rise 1
+          http-check expect error-status L7OKC status 200,401,403
+          default-server check check-ssl verify none inter 2s on-marked-down shutdown-sessions
 
         """ + Servers(servers)
         + (JoinPort is not { } join ? "" : $"\nlisten {Name}-join\n" + Binds(join - 1, isTransparent: true) + Common
-            + "  default-server check inter 2s fastinter 500ms on-marked-down shutdown-sessions\n"
+            + "  timeout connect 250ms\n  default-server check inter 2s fastinter 500ms on-marked-down shutdown-sessions\n"
             + Servers(servers.Select(s => (s.Name, $"{s.Endpoint[..s.Endpoint.LastIndexOf(':')]}:{join}"))));
 
     /// <summary>The balancer and its floating IPs, for <c>crm configure</c>.</summary>

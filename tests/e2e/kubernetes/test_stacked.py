@@ -189,7 +189,8 @@ def test_one_server_loses_etcd():
     require(15, lambda: {site.endpoint.server(site.outside) for _ in range(6)} == {"cp1", "cp2"}, "cp3 is avoided")
     for server in site.servers.values():
         server.etcd = 500
-    require(15, lambda: "kubernetes-etcd' has no server" in site.active().log.read_text(), "all lack etcd")
+    require(15, lambda: all(f"-etcd/{node.name} is stopping" in site.active().log.read_text() for node in site.nodes),
+            "all lack etcd")
     for server in site.servers.values():
         server.etcd = 200
     site.await_ready()
