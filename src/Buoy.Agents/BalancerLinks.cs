@@ -210,6 +210,9 @@ internal sealed class BalancerLinks : IDisposable
                 link.IsOutdated = true;
                 Outdated();
                 break;
+            case FrameKind.QuicBinds when link == _current:
+                Checks?.NoteQuic(_resource, frame.Key);
+                break;
             case FrameKind.Checks when link == _current:
                 Checks?.Note(_resource, frame, _leads);
                 break;

@@ -14,8 +14,8 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
     /// <summary>The kind of a balancer that would not start, or of a floating IP that cannot be announced.</summary>
     public const string Start = "start";
 
-    /// <summary>The one kind with which a node still serves.</summary>
-    public const string Disk = "disk";
+    /// <summary>The kinds with which a node still serves.</summary>
+    public const string Disk = "disk", Quic = "quic";
 
     /// <summary>The value of <see cref="FitterName"/> on a node that has just recovered.</summary>
     public const string Nobody = "none";
@@ -23,7 +23,9 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
     private const string StartPrefix = "cannot-run-", Prefix = "cannot-serve-", FitterPrefix = "#fitter-";
 
     /// <summary>A failover to this node would make things worse.</summary>
-    public bool PreventsTakeover => Kind == Start || (Kind != Disk && Fitter.Count > 0);
+    public bool PreventsTakeover => Kind == Start || (!IsMinor && Fitter.Count > 0);
+
+    public bool IsMinor => Kind is Disk or Quic;
 
     public static string NameOf(string resource, string kind) =>
         kind == Start ? StartPrefix + resource : Prefix + kind + (resource.Length > 0 ? "-" + resource : "");

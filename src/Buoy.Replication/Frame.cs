@@ -42,6 +42,9 @@ public enum FrameKind : byte
 
     /// <summary>To a balancer: close the QUIC connections of the key's address. Stamp 1: only idle ones.</summary>
     QuicClose = 13,
+
+    /// <summary>From a balancer with QUIC binds: the key says why one does not listen, or is empty.</summary>
+    QuicBinds = 14,
 }
 
 /// <summary>The unit of replication, between a balancer and its daemon and between daemons.</summary>

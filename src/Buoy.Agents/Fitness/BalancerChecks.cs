@@ -40,6 +40,20 @@ internal sealed class BalancerChecks(AddressNode node)
         }
     }
 
+    /// <summary>Releases skipped QUIC on all nodes, so that alone is no fault.</summary>
+    /// <param name="problem">Empty: all QUIC binds listen.</param>
+    public void NoteQuic(string resource, string problem)
+    {
+        if (problem.Length == 0)
+        {
+            node.Fitness.Pass(new(resource, Need.Quic));
+        }
+        else
+        {
+            node.Fitness.Fail(new(resource, Need.Quic), problem, Certainty.Relative);
+        }
+    }
+
     /// <summary>The servers may be on a segment where only the active node has an address.</summary>
     private bool MayNeedFloatingIp =>
         node.Hosts.Any(static h => h.Kernel is LinuxAddressKernel { HasOwnAddress: false });

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Buoy.Balancer.Control.Replication;
 using Buoy.Linux;
 using Buoy.Tls.Sharing;
 
@@ -11,10 +12,9 @@ namespace Buoy.Balancer.Acme;
 /// </summary>
 internal sealed class AcmeShare : IDisposable
 {
-    private const int OwnerOnly = 0x180;
     private readonly EventLoop _loop;
     private readonly SecretLinks _daemon;
-    private int _listener = -1;
+    private DaemonListener? _listener;
 
     /// <param name="loop">The control thread's.</param>
     /// <param name="came">Gets the news of other balancers.</param>
@@ -33,7 +33,7 @@ internal sealed class AcmeShare : IDisposable
     public SharedSecrets Known { get; } = new();
 
     /// <summary>A cluster keeps what is told, also where this process may write no file.</summary>
-    public bool IsKept => _listener >= 0;
+    public bool IsKept => _listener is { Problem: null };
 
     /// <summary>The same on all nodes whose configurations say the same.</summary>
     public static string Name(string kind, params IEnumerable<string> parts) =>
@@ -46,30 +46,8 @@ internal sealed class AcmeShare : IDisposable
         string? problem = Known.Load(
             Path.Combine(Path.GetDirectoryName(beside)!, SharedSecrets.FileName), DateTimeOffset.UtcNow);
 
-        // It gets its name when it is closed to others and listens: the daemon connects at once.
-        string first = Path.ChangeExtension(beside, ".new");
-        File.Delete(first);
-        _listener = ControlSocket.ListenUnix(first, 8);
-        if (_listener < 0)
-        {
-            return $"nothing is shared with other nodes: {first}: {ControlSocket.ErrorText(-_listener)}";
-        }
-
-        _ = ControlSocket.ChangeMode(first, OwnerOnly);
-        for (int early; (early = ControlSocket.Accept(_listener)) >= 0;)
-        {
-            ControlSocket.Close(early);
-        }
-
-        File.Move(first, Path.ChangeExtension(beside, SharedSecrets.SocketEnd), overwrite: true);
-        _loop.Add(_listener, PollEvents.Readable, _ =>
-        {
-            if (_loop.Accept(_listener) is >= 0 and var fd)
-            {
-                _daemon.Add(fd, Known.All);
-            }
-        });
-        return problem;
+        _listener = new(_loop, Path.ChangeExtension(beside, SharedSecrets.SocketEnd), fd => _daemon.Add(fd, Known.All));
+        return _listener.Problem is { } why ? $"nothing is shared with other nodes: {why}" : problem;
     }
 
     /// <summary>All are to know it, unless they know better.</summary>
@@ -85,11 +63,6 @@ internal sealed class AcmeShare : IDisposable
     public void Dispose()
     {
         _daemon.Dispose();
-        if (_listener >= 0)
-        {
-            _loop.Remove(_listener);
-            ControlSocket.Close(_listener);
-            _listener = -1;
-        }
+        _listener?.Dispose();
     }
 }

@@ -24,6 +24,7 @@ public sealed partial class ControlPlane : IDisposable
 {
     private const int Warning = 4;
     private readonly EventLoop _loop = new();
+    private Replication.QuicReporter? _quic;
     private readonly Thread _thread;
     private readonly LogSink _logs;
     private readonly HealthChecker _checker;
@@ -41,7 +42,7 @@ public sealed partial class ControlPlane : IDisposable
     private bool _stopping;
     private bool _changed;
     private bool _started;
-    private List<string> _statsProblems = [];
+    private List<string> _startWarnings = [];
 
     /// <summary>Builds the runtime state; opens nothing.</summary>
     /// <param name="state">Configuration, counters and slots.</param>
@@ -222,7 +223,9 @@ public sealed partial class ControlPlane : IDisposable
             Acme.Prepare();
         }
 
-        _statsProblems = State.Config.Global.StatsFile is { } path ? StatsFile.Load(State, path) : [];
+        _startWarnings = State.Config.Global.StatsFile is { } path ? StatsFile.Load(State, path) : [];
+        _quic = new(_loop, State.Quic);
+        _startWarnings.AddRange(_quic.Open(State.Config.ClusterSocket) is { } problem ? [problem] : []);
         return [.. _logs.Open(), .. _cli.Bind(), .. _peers.Open(),
             .. Extensions.Select(e => e.Prepare(this)).OfType<string>()];
     }
@@ -237,7 +240,7 @@ public sealed partial class ControlPlane : IDisposable
     public void Start(IDataPlane dataPlane)
     {
         _dataPlane = dataPlane;
-        _statsProblems.ForEach(problem => State.Console?.Invoke(Severity.Warning, problem));
+        _startWarnings.ForEach(problem => State.Console?.Invoke(Severity.Warning, problem));
         (ConnectionRateLimit, SessionRateLimit) = (State.Config.Global.ConnectionRate, State.Config.Global.SessionRate);
         if (ConnectionRateLimit + SessionRateLimit > 0)
         {
@@ -299,6 +302,7 @@ public sealed partial class ControlPlane : IDisposable
         _peers.Dispose();
         _mails.Dispose();
         Acme.Dispose();
+        _quic?.Dispose();
         _client.Dispose();
         _cli.Dispose();
         _loop.Dispose();

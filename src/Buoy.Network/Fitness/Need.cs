@@ -7,7 +7,7 @@ namespace Buoy.Network.Fitness;
 public readonly record struct Need(string Resource, string Kind, string Item = "")
 {
     public const string Gateway = "gateway", Segment = "segment", Route = "route", Servers = "servers";
-    public const string Descriptors = "descriptors", Carrier = "carrier", Port = "port", Loss = "loss";
+    public const string Descriptors = "descriptors", Carrier = "carrier", Port = "port", Loss = "loss", Quic = "quic";
 }
 
 /// <summary>What a failed check means.</summary>

@@ -58,14 +58,21 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
             from failed in _failed
             let servers = failed.Key.Servers.Where(Counts)
             where isActive() || !servers.Any(HasSource)
-            where servers.Any() && servers.All(static s => s.CheckResult == CheckResult.Failed || !s.Health.Usable)
+            where servers.Any() && servers.All(static s => s.CheckResult == CheckResult.Failed || !TakesClients(s))
             select new CheckOutcome(failed.Key.Config.Name, areAllDown ? BackendHealth.AllDown
-                : servers.Any(static s => s.Health.Usable) ? BackendHealth.Failing : BackendHealth.Down,
+                : servers.Any(TakesClients) ? BackendHealth.Failing : BackendHealth.Down,
                 _sentAt - failed.Value);
         send(new Frame(FrameKind.Checks, Stamp: DescriptorBudget.IsExhausted() ? 1 : 0, Body: CheckOutcome.Write(
             _passed.Select(static b => new CheckOutcome(b.Config.Name, BackendHealth.Passed, 0)).Concat(failing))));
         _passed.Clear();
+        if (plane.State.Quic is { IsListening: true } or { Skipped.Count: > 0 })
+        {
+            send(new Frame(FrameKind.QuicBinds, plane.State.Quic.Skipped is [var why, ..] ? why : ""));
+        }
     }
+
+    private static bool TakesClients(ServerRuntime s) =>
+        s.Health is { Usable: true, State: not OperationalState.Stopping };
 
     /// <summary>That address may be the floating IP, so a standby's failure says nothing.</summary>
     private static bool HasSource(ServerRuntime s) => SourceOf(s) is not null;

@@ -60,8 +60,8 @@ internal static class FittestNode
     {
         /// <summary>A broken file does not harm a running balancer, so that is no reason to leave a node.</summary>
         private readonly HashSet<(string Resource, string Kind)> _serious = [.. lacks
-            .Select(static l => (l.Resource.Split(':')[0], l.Kind))
-            .Where(l => l.Kind != NodeLack.Disk && l != (balancer, NodeLack.Start))];
+            .Where(static l => !l.IsMinor).Select(static l => (l.Resource.Split(':')[0], l.Kind))
+            .Where(l => l != (balancer, NodeLack.Start))];
 
         public XElement State => state;
 
@@ -69,13 +69,13 @@ internal static class FittestNode
 
         public bool CanStart => !lacks.Exists(l => (l.Resource.Split(':')[0], l.Kind) == (balancer, NodeLack.Start));
 
-        public bool IsImpaired => _serious.Count > 0 || LacksDisk || isRecovering;
+        public bool IsImpaired => _serious.Count > 0 || LacksMinor || isRecovering;
 
-        private bool LacksDisk => lacks.Exists(static l => l.Kind == NodeLack.Disk);
+        private bool LacksMinor => lacks.Exists(static l => l.IsMinor);
 
-        /// <summary>Serving needs no disk, so a disk only breaks a tie.</summary>
+        /// <summary>Serving needs no disk and no QUIC, so those only break a tie.</summary>
         public bool LacksLessThan(Candidate other) => _serious.IsSubsetOf(other._serious)
-            && (_serious.Count < other._serious.Count || (other.LacksDisk && !LacksDisk && !isRecovering));
+            && (_serious.Count < other._serious.Count || (other.LacksMinor && !LacksMinor && !isRecovering));
 
         /// <summary>Whether it can announce is each node's own finding, also in earlier releases.</summary>
         public bool HasProofOf(Candidate other) => lacks.Exists(l =>

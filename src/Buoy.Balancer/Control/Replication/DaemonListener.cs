@@ -1,0 +1,55 @@
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Control.Replication;
+
+/// <summary>
+/// A socket in the daemon's run folder, to which the daemon connects. That also works from a chroot, and with the next
+/// daemon.
+/// </summary>
+internal sealed class DaemonListener : IDisposable
+{
+    private const int OwnerOnly = 0x180, Backlog = 8;
+    private readonly EventLoop _loop;
+    private int _fd;
+
+    public DaemonListener(EventLoop loop, string path, Action<int> accepted)
+    {
+        // It gets its name when it is closed to others and listens: the daemon connects at once.
+        string first = Path.ChangeExtension(path, ".new");
+        File.Delete(first);
+        (_loop, _fd) = (loop, ControlSocket.ListenUnix(first, Backlog));
+        if (_fd < 0)
+        {
+            Problem = $"{first}: {ControlSocket.ErrorText(-_fd)}";
+            return;
+        }
+
+        _ = ControlSocket.ChangeMode(first, OwnerOnly);
+        for (int early; (early = ControlSocket.Accept(_fd)) >= 0;)
+        {
+            ControlSocket.Close(early);
+        }
+
+        File.Move(first, path, overwrite: true);
+        loop.Add(_fd, PollEvents.Readable, _ =>
+        {
+            if (loop.Accept(_fd) is >= 0 and var fd)
+            {
+                accepted(fd);
+            }
+        });
+    }
+
+    /// <summary>Why it does not listen; null: it does.</summary>
+    public string? Problem { get; }
+
+    public void Dispose()
+    {
+        if (_fd >= 0)
+        {
+            _loop.Remove(_fd);
+            ControlSocket.Close(_fd);
+            _fd = -1;
+        }
+    }
+}

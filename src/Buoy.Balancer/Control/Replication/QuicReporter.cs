@@ -1,0 +1,92 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using System.Net;
+using Buoy.Balancer.State;
+using Buoy.Linux;
+using Buoy.Replication;
+
+namespace Buoy.Balancer.Control.Replication;
+
+/// <summary>Tells the cluster daemon of this process's QUIC clients, and closes them when a drain ends.</summary>
+/// <param name="loop">The control thread's.</param>
+internal sealed class QuicReporter(EventLoop loop, QuicHooks quic) : IQuicObserver, IDisposable
+{
+    private const int GatherMs = 5;
+    private readonly ConcurrentQueue<(long Connection, QuicClient? Client)> _events = new();
+    private readonly Dictionary<long, QuicClient> _clients = [];
+    private readonly List<FrameLink> _links = [];
+    private DaemonListener? _listener;
+    private bool _isPlanned;
+
+    /// <summary>Returns a warning, or null.</summary>
+    /// <param name="beside">The socket that the daemon gave this balancer; null: there is no daemon.</param>
+    public string? Open(string? beside)
+    {
+        if (beside is null || !quic.IsListening)
+        {
+            return null;
+        }
+
+        quic.Observer = this;
+        _listener = new DaemonListener(loop,
+            Path.Combine(Path.GetDirectoryName(beside)!, $"{Environment.ProcessId}{QuicClient.SocketEnd}"), Add);
+        return _listener.Problem is { } problem ? $"QUIC connections will not outlive a move: {problem}" : null;
+    }
+
+    public void OnPath(long connection, IPEndPoint local, IPEndPoint client, ReadOnlySpan<byte> resetToken) =>
+        Note(connection, new QuicClient(local, client, BinaryPrimitives.ReadUInt128BigEndian(resetToken)));
+
+    public void OnClosed(long connection) => Note(connection, null);
+
+    /// <summary>The links stay until the process ends, because their end makes the daemon reset all clients.</summary>
+    public void Dispose()
+    {
+        Volatile.Write(ref _isPlanned, true);
+        _listener?.Dispose();
+    }
+
+    private static Frame FrameOf(IReadOnlyCollection<QuicChange> changes) =>
+        new(FrameKind.QuicClients, Body: QuicChange.Write(changes));
+
+    private void Note(long connection, QuicClient? client)
+    {
+        _events.Enqueue((connection, client));
+        if (!Interlocked.Exchange(ref _isPlanned, true))
+        {
+            loop.Post(() => loop.Schedule(GatherMs, Report));
+        }
+    }
+
+    private void Report()
+    {
+        _ = Interlocked.Exchange(ref _isPlanned, false);
+        List<QuicChange> changes = [];
+        while (_events.TryDequeue(out var e))
+        {
+            if (_clients.Remove(e.Connection, out var before))
+            {
+                changes.Add(new(before, IsOpen: false));
+            }
+
+            if (e.Client is { } client)
+            {
+                changes.Add(new(_clients[e.Connection] = client, IsOpen: true));
+            }
+        }
+
+        _links.ForEach(link => link.Send(FrameOf(changes)));
+    }
+
+    private void Add(int fd)
+    {
+        _ = _links.RemoveAll(static l => !l.IsOpen);
+        _links.Add(new FrameLink(loop, fd, frame =>
+        {
+            if (frame.Kind == FrameKind.QuicClose && IPAddress.TryParse(frame.Key, out var address))
+            {
+                quic.Close(address, onlyIdle: frame.Stamp == 1);
+            }
+        }));
+        _links[^1].Send(FrameOf([.. _clients.Values.Select(static c => new QuicChange(c, IsOpen: true))]));
+    }
+}
