@@ -2,7 +2,7 @@
 import json
 import os
 import select
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from .network import Host
@@ -14,11 +14,11 @@ PATIENCE = 20
 class Chromium:
     """The DevTools pipe crosses network namespaces."""
 
-    def __init__(self, host: Host) -> None:
+    def __init__(self, host: Host, options: Sequence[str] = ("--disable-quic",)) -> None:
         (home := WORK / "browser").mkdir()
         self._process = host.spawn(
             "sh", "-c", f'HOME={home} TMPDIR={home} exec "$@" 3<&0 4>&1 >/dev/null 2>&1', "sh", "chromium",
-            "--headless", "--remote-debugging-pipe", f"--user-data-dir={home}", "--disable-gpu", "--disable-quic",
+            "--headless", "--remote-debugging-pipe", f"--user-data-dir={home}", "--disable-gpu", *options,
             "--no-first-run", "--no-proxy-server", "--disable-background-networking", "--disable-component-update",
             "--disable-sync", "--no-sandbox", "about:blank")
         self._unread, self._calls, self._session = b"", 0, dict[str, str]()

@@ -18,9 +18,9 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from .network import Host
-from .system import HERE, Failure, now, require
+from .system import CACHE, HERE, Failure, now, require
 
-PORTS = {"tcp": 6443, "http": 8080, "tls": 8443, "h2": 8444}
+PORTS = {"tcp": 6443, "http": 8080, "tls": 8443, "h2": 8444, "h3": 8445, "udp": 5353}
 PERIOD = 1_000_003
 PATTERN = random.Random(1).randbytes(PERIOD) * 2
 # Time for one lost SYN, which TCP sends again after a second.
@@ -35,6 +35,7 @@ FLOWS = {"watch": 0.1, "stream": 0.01, "trickle": 0.5, "upload": 0.005}
 USUAL = ("echo", "bulk", "watch", "idle")
 PORTION = 20_000
 COMMAND = ["env", f"PYTHONPATH={HERE.parent}", sys.executable, "-B", "-m", "lab.traffic"]
+WITH_AIOQUIC = str(CACHE / "aioquic/bin/python")
 Reader = asyncio.StreamReader
 Writer = asyncio.StreamWriter
 
@@ -102,6 +103,11 @@ async def _serve_http(reader: Reader, writer: Writer) -> None:
         writer.write(headers + piece(int(offset), length))
 
 
+def _echo(server: socket.socket) -> None:
+    with contextlib.suppress(OSError):
+        server.sendto(*server.recvfrom(2048))
+
+
 async def _servers(tcp_port: str, http_port: str, *addresses: str) -> None:
     async def guarded(handler: Callable[[Reader, Writer], Awaitable[None]], reader: Reader, writer: Writer) -> None:
         # Health checks send nothing, and clients are cut off on purpose.
@@ -111,6 +117,10 @@ async def _servers(tcp_port: str, http_port: str, *addresses: str) -> None:
 
     for handler, port in (_serve_tcp, tcp_port), (_serve_http, http_port):
         await asyncio.start_server(functools.partial(guarded, handler), addresses or None, int(port), backlog=1024)
+    for address in addresses:
+        server = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_DGRAM)
+        server.bind((address, int(tcp_port)))
+        asyncio.get_running_loop().add_reader(server, _echo, server)
     print("ready", flush=True)
     await asyncio.Event().wait()
 
@@ -135,12 +145,15 @@ class Tcp:
         context.set_alpn_protocols(["h2"] * (protocol == "h2"))
         return context if protocol in ("tls", "h2") else None
 
+    async def connect(self) -> None:
+        self.reader, self.writer = await asyncio.open_connection(
+            self.address, PORTS[self.protocol], ssl=self.tls(self.protocol), limit=4096)
+        if self.hesitation:
+            self.writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 8192)
+
     async def exchange(self) -> None:
         if not self.exchanges:
-            self.reader, self.writer = await asyncio.open_connection(
-                self.address, PORTS[self.protocol], ssl=self.tls(self.protocol), limit=4096)
-            if self.hesitation:
-                self.writer.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 8192)
+            await self.connect()
         self.exchanges += 1
         try:
             if self.kind not in FLOWS or self.exchanges == 1:
@@ -233,6 +246,36 @@ class _Http2(Tcp):
         return data
 
 
+class _Http3(Tcp):
+    async def connect(self) -> None:
+        from .http3 import Connection
+        self.quic = Connection(self.address, PORTS["h3"])
+        self.reader = self.quic.body
+
+    async def request(self) -> None:
+        if self.quic.is_leaving:
+            raise _Unprocessed()
+        self.quic.ask(f"/{self.kind}/{self.offset}")
+
+    def close(self) -> None:
+        if self.exchanges:
+            self.quic.close()
+        self.exchanges = 0
+
+
+class _Udp(Tcp):
+    """A query and its echo. It is not repeated, so each lost datagram shows."""
+
+    async def exchange(self) -> None:
+        await asyncio.sleep(FLOWS.get(self.kind, 0))
+        with socket.socket(socket.AF_INET6 if ":" in self.address else socket.AF_INET, socket.SOCK_DGRAM) as s:
+            s.setblocking(False)
+            s.connect((self.address, PORTS["udp"]))
+            s.send(query := piece(self.offset, 200))
+            if await asyncio.wait_for(asyncio.get_running_loop().sock_recv(s, 2048), REQUEST_PATIENCE / 2) != query:
+                raise WrongBytes()
+
+
 class _Load:
     """A request on a new connection at each tick, to each target in turn, beside long-lived connections."""
 
@@ -248,7 +291,8 @@ class _Load:
         task.add_done_callback(self.tasks.discard)
 
     def connection(self, target: str, kind: str) -> Tcp:
-        return {"http": _Http1, "h2": _Http2}.get(target.split("@")[0], Tcp)(target, kind, self.dice.randrange(PERIOD))
+        protocols = {"http": _Http1, "h2": _Http2, "h3": _Http3, "udp": _Udp}
+        return protocols.get(target.split("@")[0], Tcp)(target, kind, self.dice.randrange(PERIOD))
 
     async def long_lived(self, target: str, kind: str) -> None:
         connection = self.connection(target, kind)
@@ -311,7 +355,7 @@ class _Load:
 
 
 def serve(host: Host, *addresses: str, tcp: int = PORTS["tcp"], http: int = PORTS["http"]) -> None:
-    """Without addresses it listens on all."""
+    """Without addresses it listens on all, but not for UDP."""
     output = host.spawn(*COMMAND, "servers", str(tcp), str(http), *addresses).stdout
     if not output or output.readline() != "ready\n":
         raise Failure(f"the servers on {host.name} do not start")
@@ -335,7 +379,8 @@ class Client(Remote):
     """Targets are PROTOCOL@ADDRESS."""
 
     def __init__(self, host: Host, targets: Sequence[str], interval: float = 0.02) -> None:
-        super().__init__(host, *COMMAND, "client", str(interval), *targets)
+        python = WITH_AIOQUIC if any(target.startswith("h3@") for target in targets) else sys.executable
+        super().__init__(host, *COMMAND[:2], python, *COMMAND[3:], "client", str(interval), *targets)
 
     def unserved(self) -> float:
         """Seconds since the last response from the target that has been silent longest."""

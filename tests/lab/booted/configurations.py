@@ -80,6 +80,19 @@ frontend tls
   default_backend kubernetes-master-nodes
 """
 
+DATAGRAMS = WEB + f"""
+frontend quic
+  bind *:{PORTS['h3']} ssl crt {CERTIFICATE}
+  bind quic4@*:{PORTS['h3']} ssl crt {CERTIFICATE} alpn h3
+  default_backend web
+
+udp-lb dns
+  dgram-bind *:{PORTS['udp']}
+  proxy-requests 1
+  proxy-responses 1
+  server kube-mast01 192.168.4.21:{PORTS['tcp']} check
+"""
+
 CONFIGURATIONS = {
     "example": EXAMPLE,
     "bind-ip": replace(EXAMPLE, haproxy_cfg=edited(CFG, r"bind \*:6443", f"bind {FLOATING_IP}:6443")),
@@ -109,6 +122,7 @@ CONFIGURATIONS = {
                            r"kube-mast0(\d):6443 check resolvers dns", rf"[{PREFIX6}2\1]:6443 check"),
         crm=edited(CRM, r'ip="\S+" broadcast=\S+', f"ip={PREFIX6}20", "cidr_netmask=27", "cidr_netmask=64")),
     "http-tls": replace(EXAMPLE, haproxy_cfg=WEB, protocols=("tcp", "http", "tls")),
+    "http3-udp": replace(EXAMPLE, haproxy_cfg=DATAGRAMS, protocols=("h3", "udp")),
     "draining": replace(EXAMPLE, haproxy_cfg=WEB, history="draining"),
     "returned": replace(EXAMPLE, history="returned"),
     "no-bpf": replace(EXAMPLE, bpf=False),

@@ -8,6 +8,7 @@ import sys
 import threading
 import time
 from collections.abc import Iterator, Sequence
+from pathlib import Path
 
 from .. import traffic
 from ..container import with_package
@@ -37,6 +38,9 @@ class Site(Cluster):
             node.write(CERTIFICATE, pem, 0o600)
             node.write(COROSYNC_CONF, c.corosync_conf)
             node.write(AUTHKEY, key, 0o400)
+            if "h3" in c.protocols:
+                library = next(Path("/usr/lib").glob("*/libngtcp2.so.16"))
+                node.write(str(library), library.read_bytes())
             if not c.splice:
                 node.write("/etc/default/buoy", "BUOY_SPLICE=off\n")
             if c.fences:

@@ -40,7 +40,10 @@ def install(site: Site) -> None:
 
 def _haproxy_cfg(site: Site) -> str:
     protocol, extension = site.situation.protocol, site.situation.extension
-    mode = "http" if protocol in ("http", "h2") else "tcp"
+    mode = "http" if protocol in ("http", "h2", "h3") else "tcp"
+    address = f"{'::' * site.ipv6}:{PORTS[protocol]}"
+    quic = f"quic{6 if site.ipv6 else 4}@" * (protocol == "h3")
+    udp = f"udp-lb queries\n  dgram-bind {address}\n  proxy-requests 1\n  proxy-responses 1\n" * (protocol == "udp")
     return f"""global
   stats socket {RUNTIME_API} level admin
   maxconn 1000
@@ -50,10 +53,10 @@ def _haproxy_cfg(site: Site) -> str:
   timeout server 1m
 listen service
   mode {mode}
-  bind {'::' * site.ipv6}:{PORTS[protocol]} {'ssl crt /etc/haproxy/site.pem' * (protocol in ('tls', 'h2'))}
+  bind {quic}{address} {'ssl crt /etc/haproxy/site.pem' * (protocol in ('tls', 'h2', 'h3'))}
   acl listed src,map({MAP}),map({NOTES}) -m found
-""" + "".join(f"  server s{i} {a}:{SERVER_PORTS[mode]} check inter 1s\n"
-              for i, a in enumerate(site.server_addresses)) + extensions.LINES.get(extension, "")
+{udp}""" + "".join(f"  server s{i} {a}:{SERVER_PORTS[mode]} check inter 1s\n"
+                   for i, a in enumerate(site.server_addresses)) + extensions.LINES.get(extension, "")
 
 
 def _keepalived_conf(site: Site, node: Machine) -> str:

@@ -50,7 +50,7 @@ class Site(Cluster):
         if s.servers in ("segment", "routed"):
             network = FARM if s.servers == "routed" else self.inner
             self.servers = self.attach(Host("servers"), network, SERVERS)
-            traffic.serve(self.servers, **SERVER_PORTS)
+            traffic.serve(self.servers, self.address(network, SERVERS), **SERVER_PORTS)
             self.server_addresses = [self.address(network, SERVERS)] * 2
         old = Stack(release(RELEASES[-1])) if s.released and not isinstance(stack, Rival) else stack
         self.nodes = [Machine(f"n{n}", n, self._wire, (old if n == 2 else stack).layers())

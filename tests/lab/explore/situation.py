@@ -13,7 +13,8 @@ CHOICES: dict[str, tuple[object, ...]] = dict(
     network=("one", "one", "one", "two", "two", "bare", "bgp", "bgp2"), addressing=("ipv4", "ipv4", "ipv6", "dhcp"),
     long_arp=(False, True), nat=(False, False, True), clients=(*PLACES, "routed"), servers=(*PLACES, "segment"),
     nodes=(2, 2, 2, 2, 2, 3, 3, 3, 5), witness=(False, False, True), ips=(*[1] * 14, 3, 3, 3, 3, 12, 40),
-    files=("init", "example", "migrate"), released=(False, False, False, True), protocol=("tcp", "http", "tls", "h2"),
+    files=("init", "example", "migrate"), released=(False, False, False, True),
+    protocol=("tcp", "http", "tls", "h2", "h3", "udp"),
     peers=("echo", "slow", "pausing", "idle"), automation=(False, False, True),
     extension=("none", "none", "none", "lua", "spoe", "fastcgi"))
 # A node is alive but impaired, for long enough that an outage counts as lasting.
@@ -71,6 +72,9 @@ class Situation:
             (not (2 <= self.nodes <= 5 and 1 <= self.ips <= 40), "expected 2 to 5 nodes and 1 to 40 floating IPs"),
             (self.extension != "none" and self.released, "the releases have no extensions"),
             (self.extension == "fastcgi" and self.protocol in ("tcp", "tls"), "FastCGI needs HTTP"),
+            (self.protocol in ("h3", "udp") and self.released, "the releases have neither HTTP/3 nor UDP"),
+            (self.protocol == "udp" and self.extension != "none", "UDP has no extensions"),
+            (self.protocol == "udp" and self.servers in ("nodes", "masqueraded"), "those servers have no UDP"),
             (self.witness and self.nodes != 2, "a witness is for two nodes"),
             (self.is_routed and self.files == "migrate", "keepalived has no BGP to migrate"),
             (self.network == "bare" and self.files == "init", "buoy init needs a node address on the segment"),

@@ -162,8 +162,12 @@ def run(situation: Situation, stack: Stack, logs: Path) -> Outcome:
 
 
 def has_rival(situation: Situation) -> bool:
-    """keepalived has no BGP and no maintenance mode, and VRRP needs a node address on the segment."""
-    return situation.network in ("one", "two") and not re.search("maintenance|refresh", situation.steps)
+    """
+    keepalived has no BGP and no maintenance mode, and VRRP needs a node address on the segment. Debian 12's HAProxy
+    has neither HTTP/3 nor UDP.
+    """
+    return (situation.network in ("one", "two") and not re.search("maintenance|refresh", situation.steps)
+            and situation.protocol not in ("h3", "udp"))
 
 
 def judge(situation: Situation, logs: Path, with_rival: bool = True) -> Outcome:
