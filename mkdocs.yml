@@ -41,6 +41,7 @@ nav:
       - docs/ring.md
   - Balancer:
       - docs/tls.md
+      - docs/http3.md
       - docs/timeouts.md
       - docs/lua.md
       - docs/spoe.md

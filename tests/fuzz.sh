@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # Fuzzes the parsers of protocols and of the extensions' lines, guided by coverage, with spare CPU time.
-#   tests/fuzz.sh MINUTES [http1] [hpack] [frames] [hello] [fastcgi] [spop] [lines]     CPU minutes for each
+#   tests/fuzz.sh MINUTES [http1] [hpack] [frames] [http3] [qpack] [hello] [fastcgi] [spop] [lines]    CPU minutes each
 # Inputs that take a new branch, or fail, are added to tests/Buoy.Balancer.Tests/Fuzz/seeds, which the tests play.
 # It works on a copy of the build. BUOY_FUZZ_BUILD names a folder with built tests to copy instead of building them.
 set -euo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
-usage() { echo "usage: tests/fuzz.sh MINUTES [http1] [hpack] [frames] [hello] [fastcgi] [spop] [lines]" >&2; exit 2; }
+usage() { echo "usage: tests/fuzz.sh MINUTES [http1|hpack|frames|http3|qpack|hello|fastcgi|spop|lines]…" >&2; exit 2; }
 [[ "${1:-}" =~ ^[0-9]+(\.[0-9]+)?$ ]] || usage
 export BUOY_FUZZ_MINUTES="$1" BUOY_SEED_FROM="${BUOY_SEED_FROM:-$RANDOM$((RANDOM % 10000))}"; shift
-[ $# -gt 0 ] || set -- http1 hpack frames hello fastcgi spop lines
+[ $# -gt 0 ] || set -- http1 hpack frames http3 qpack hello fastcgi spop lines
 for name; do [ -e "$root/tests/Buoy.Balancer.Tests/Fuzz/seeds/$name.txt" ] || usage; done
 
 copy="$(mktemp -d)"

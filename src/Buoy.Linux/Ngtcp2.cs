@@ -23,7 +23,7 @@ public static unsafe partial class Ngtcp2
 
     /// <summary>Null, or why there is no QUIC. It loads the library, so it must be asked before a chroot.</summary>
     public static string? Problem => Found.Value ? null
-        : $"QUIC needs {Library}, version 1.11 or later (package libngtcp2-16, or ngtcp2 on Fedora)";
+        : $"QUIC needs {Library}, version 1.11 or later (package libngtcp2-16)";
 
     /// <summary>Positions in ngtcp2_callbacks.</summary>
     public enum Callback

@@ -20,7 +20,7 @@ COMMON = f"""
 defaults
   mode http
   timeout client 60s
-  timeout server 60s
+  timeout server 600s
   timeout connect 60s
   log stdout format raw local0
   log-format "%ci %fi:%fp %ft %ST %ts %r"

@@ -5,6 +5,7 @@ import re
 import socket
 import subprocess
 
+import pylsqpack
 import pytest
 
 from .balancer import PATTERN, PORT, Balancer, digest, frontend
@@ -241,3 +242,13 @@ def test_client_of_ngtcp2_downloads(cipher, tmp_path):
                     f"--ciphers=NORMAL:-VERS-ALL:+VERS-TLS1.3:-CIPHER-ALL:+{cipher}", "127.0.0.1", f"{PORT}",
                     "https://site/2000000"], timeout=60, check=True)
     assert digest((tmp_path / "2000000").read_bytes()) == digest(PATTERN[:2_000_000])
+
+
+def test_static_table_is_that_of_another_implementation():
+    connection = Connection(PORT)
+    for index in range(99):
+        field = bytes([0xc0 | index] if index < 63 else [0xff, index - 63])
+        [(name, value)] = pylsqpack.Decoder(0, 0).feed_header(0, b"\0\0" + field)[1]
+        if not name.startswith(b":") and name != b"cookie":
+            request = b"\x01" + bytes([GET[1] + len(field)]) + GET[2:] + field
+            assert b"\n%s: %s\n" % (name, value) in finish(connection.send(request)).body

@@ -16,6 +16,12 @@ public sealed class FuzzTests
     public void Frames_OfAnyBytes_BecomeWholeMessagesOrNone() => Run("frames", new FrameTarget());
 
     [Fact]
+    public void Qpack_OfAnyBytes_AgreesWithAPlainDecoder() => Run("qpack", new QpackTarget());
+
+    [Fact]
+    public void Http3_OfAnyBytes_HasOneReading() => Run("http3", new Http3Target());
+
+    [Fact]
     public void Http1_OfAnyBytes_IsPassedOnWithOneReading() => Run("http1", new Http1Target());
 
     [Fact]

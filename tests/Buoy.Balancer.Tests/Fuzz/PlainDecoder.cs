@@ -54,6 +54,28 @@ internal sealed class PlainDecoder
         return _broken ? null : fields;
     }
 
+    /// <summary>RFC 9204, 4.5, without a dynamic table. Null where the section is broken.</summary>
+    public List<(string, string)>? ReadSection(byte[] section, (string Name, string Value)[] table)
+    {
+        (_block, _at) = (section, 0);
+        bool isDynamic = Number(8) != 0 || section is [_, >= 0x80, ..] || Number(7) >= 1 << 30;
+        var fields = new List<(string, string)>();
+        while (_at < section.Length && !_broken && !isDynamic)
+        {
+            fields.Add((section[_at] >> 4) switch
+            {
+                >= 0b1100 => Known(Number(6)),
+                0b0101 or 0b0111 => (Known(Number(4)).Name, Text()),
+                0b0010 or 0b0011 => (Text(3), Text()),
+                _ => Known(table.Length),
+            });
+        }
+
+        return _broken || isDynamic ? null : fields;
+
+        (string Name, string Value) Known(long index) => (_broken |= index >= table.Length) ? ("", "") : table[index];
+    }
+
     private (string Name, string Value) Entry(long number)
     {
         _broken |= number == 0 || number > 61 + _table.Count;
@@ -76,10 +98,10 @@ internal sealed class PlainDecoder
         return number;
     }
 
-    private string Text()
+    private string Text(int bits = 7)
     {
-        bool packed = _at < _block.Length && _block[_at] >= 0x80;
-        long length = Number(7);
+        bool packed = _at < _block.Length && (_block[_at] >> bits) % 2 == 1;
+        long length = Number(bits);
         if (_broken |= length > _block.Length - _at)
         {
             return "";

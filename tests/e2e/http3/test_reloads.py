@@ -1,0 +1,60 @@
+"""Reloads and long waits fail no request."""
+import json
+import signal
+import subprocess
+import time
+
+import pytest
+
+from http3.balancer import PORT, Balancer
+from lab.system import REPOSITORY, require
+
+RELOADS, CLIENTS, WAITING = 20, 200, 20
+
+
+def crowd(*options):
+    process = subprocess.Popen([REPOSITORY / "tests/http3/h3client.py", "127.0.0.9", str(PORT), *options],
+                               stdout=subprocess.PIPE, text=True)
+    events = map(json.loads, process.stdout)
+    assert next(events)["event"] == "ready"
+    return process, events
+
+
+def summary(events):
+    *others, last = events
+    assert [event for event in others if event["event"] != "goaway"] == []
+    return last
+
+
+@pytest.mark.parametrize("way", ["-sf", "-x", "-W"])
+def test_reloads(origin, way, record_property):
+    """The waiting requests stay with the first process throughout."""
+    started = [Balancer(arguments=["-W"] * (way == "-W"))]
+    busy, events = crowd(f"--connections={CLIENTS}", "--path=/pid", "--pause=0.3")
+    _, waiting = crowd(f"--connections={WAITING}", "--path=/held", "--wait", "--patience=500")
+    for _ in range(RELOADS):
+        if way == "-W":
+            started[0].process.send_signal(signal.SIGUSR2)
+        else:
+            started.append(Balancer(arguments=[*["-x", "sock"] * (way == "-x"), "-sf", str(started[-1].pid)]))
+
+        # The next reload so meets the handshakes that this one has caused.
+        for _ in range(CLIENTS * 9 // 10):
+            assert (event := next(events))["event"] == "goaway", event
+    for _ in range(WAITING):
+        origin.next_held().set()
+    assert summary(waiting)["responses"] == WAITING
+    busy.terminate()
+    result = summary(events)
+    assert len(result["bodies"]) >= RELOADS and "Internal error" not in started[0].output
+    require(30, lambda: all(old.process.poll() == 0 for old in started[:-1]), "the former processes exit")
+    record_property("figures", "{responses} responses on {connections} connections, {failed} failed, {ended} ended; "
+                    "the longest took {longest} s".format(**result))
+
+
+def test_request_outlasts_the_idle_timeout(origin):
+    with Balancer(settings="tune.quic.frontend.max-idle-timeout 2s"):
+        _, waiting = crowd("--path=/held", "--wait")
+        time.sleep(5)
+        origin.next_held().set()
+        assert summary(waiting)["responses"] == 1
