@@ -74,8 +74,11 @@ public sealed unsafe class PacketCipher
     internal void Expand(ReadOnlySpan<byte> secret, ReadOnlySpan<byte> label, Span<byte> into)
     {
         Span<byte> block = stackalloc byte[48];
-        _ = CryptographicOperations.HmacData(
-            _hash, secret, [0, (byte)into.Length, (byte)(6 + label.Length), .. "tls13 "u8, .. label, 0, 1], block);
+        Span<byte> info = stackalloc byte[11 + label.Length];
+        (info[0], info[1], info[2], info[^2], info[^1]) = (0, (byte)into.Length, (byte)(6 + label.Length), 0, 1);
+        "tls13 "u8.CopyTo(info[3..]);
+        label.CopyTo(info[9..]);
+        _ = CryptographicOperations.HmacData(_hash, secret, info, block);
         block[..into.Length].CopyTo(into);
     }
 

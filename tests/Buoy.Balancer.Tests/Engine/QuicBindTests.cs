@@ -78,7 +78,8 @@ public sealed class QuicBindTests : IQuicObserver, IDisposable
     [InlineData(false)]
     public void Observer_FollowsAClientUntilItsAddressIsClosed(bool onlyIdle)
     {
-        string client = SharedData.RequireProgram("gtlsclient");
+        const string Python = "/var/cache/buoy/aioquic/bin/python";
+        Assert.SkipUnless(File.Exists(Python), "aioquic is missing: tests/http3/packages.sh installs it");
         var local = new IPEndPoint(IPAddress.Parse("127.0.0.9"), Harness.FreePort());
         var config = Load($"disabled\nfrontend g\nbind quic4@{local} ssl crt PEM", Linux.Ngtcp2.Problem).Config!;
         var state = BalancerStates.Create(config, InitialAddresses.Resolve(config));
@@ -86,17 +87,32 @@ public sealed class QuicBindTests : IQuicObserver, IDisposable
         state.Quic.Observer = this;
         Assert.Empty(plane.Bind());
         plane.Start();
-        using var process = Process.Start(
-            client, ["-q", "--timeout=90s", "--change-local-addr=200ms", $"{local.Address}", $"{local.Port}"]);
-        var (first, moved) = (Next(), Next());
+        using var process = Process.Start(new ProcessStartInfo(Python, ["-Bc", $"""
+            from http3.h3client import Connection, ORDERLY
+            from http3.loop import finish, wait
+            c = Connection({local.Port}, "{local.Address}")
+            wait(lambda: c.is_acknowledged and c.quic._peer_cid_available)
+            input()
+            c.rebind(); c.quic.change_connection_id(); c.quic.send_ping(0)
+            print(c.socket.getsockname()[1], c.quic._peer_cid.stateless_reset_token.hex().upper(), flush=True)
+            assert finish(c).end == ORDERLY and (c.http.goaway == 0) == {onlyIdle}
+            """])
+        {
+            WorkingDirectory = $"{SharedData.Repository}/tests",
+            RedirectStandardInput = true, RedirectStandardOutput = true,
+        })!;
+        var first = Next();
         state.Quic.Close(IPAddress.Loopback, onlyIdle: false);
-        moved = moved.Client!.Equals(first.Client) ? Next() : moved;
-        Assert.Equal((first.Number, local), (moved.Number, moved.Local));
-        Assert.NotEqual(first.Client, moved.Client);
-        Assert.NotEqual(first.Token, moved.Token);
+        process.StandardInput.WriteLine();
+
+        // The new ID counts at once, the new address when it is proved.
+        var (renamed, moved) = (Next(), Next());
+        Assert.Equal((first.Number, local, first.Client, moved.Token), renamed);
+        Assert.Equal(process.StandardOutput.ReadLine(), $"{moved.Client!.Port} {moved.Token}");
         state.Quic.Close(local.Address, onlyIdle);
         Assert.Equal((first.Number, null, null, ""), Next());
         Assert.True(process.WaitForExit(20_000));
+        Assert.Equal(0, process.ExitCode);
     }
 
     [Fact]

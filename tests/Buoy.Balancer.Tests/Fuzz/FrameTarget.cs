@@ -127,7 +127,8 @@ internal sealed unsafe class FrameTarget : IFuzzTarget
     }
 
     private void Send(Http2Connection connection, Http2Stream stream, string message) =>
-        default(MessageWriter).Take(connection, stream, Encoding.ASCII.GetBytes(message), 100, _usual.Scratch);
+        default(MessageWriter).Take(
+            new Http2Frames(connection, stream), Encoding.ASCII.GetBytes(message), 100, _usual.Scratch);
 
     private void Serve(Http2Connection connection, Http2Event met, Manner manner)
     {

@@ -196,7 +196,8 @@ internal sealed unsafe partial class Http1Target : IFuzzTarget
         }
 
         byte[] all = Encoding.Latin1.GetBytes(message.Head + message.Body);
-        Assert.Equal(all.Length, default(MessageWriter).Take(connection, stream, all, int.MaxValue, _scratch));
+        Assert.Equal(all.Length, default(MessageWriter).Take(
+            new Http2Frames(connection, stream), all, int.MaxValue, _scratch));
         Assert.True(stream.LocalEnded, "the stream does not end with the message");
         var data = new StringBuilder();
         for (var output = connection.Output.Bytes[(request ? Http2Connection.Preface.Length : 0)..]; !output.IsEmpty;)

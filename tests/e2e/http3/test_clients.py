@@ -55,8 +55,8 @@ def ngtcp2(*options):
     return Path("digest").read_text()
 
 
-def chromium():
-    home = WORK / "browser"
+def chromium(quic=True):
+    home = WORK / f"browser-{quic}"
     key = sh(f"""mkdir -p {home}/Default {home}/.pki/nssdb; certutil -N --empty-password -d sql:{home}/.pki/nssdb
         openssl pkcs12 -export -in client.pem -passout pass:x -out client.p12
         pk12util -i client.p12 -W x -d sql:{home}/.pki/nssdb >&2
@@ -65,12 +65,23 @@ def chromium():
     (home / "Default/Preferences").write_text(json.dumps({"profile": {"content_settings": {"exceptions": choice}}}))
     return run(["env", f"HOME={home}", f"TMPDIR={home}", "chromium", "--headless", "--no-sandbox", "--disable-gpu",
                 f"--user-data-dir={home}", "--no-proxy-server", "--disable-background-networking",
-                "--host-resolver-rules=MAP site 127.0.0.1, MAP * ~NOTFOUND", f"--origin-to-force-quic-on=site:{PORT}",
+                "--host-resolver-rules=MAP site 127.0.0.1, MAP * ~NOTFOUND",
+                f"--origin-to-force-quic-on=site:{PORT}" if quic else "--disable-quic",
                 f"--ignore-certificate-errors-spki-list={key}", "--dump-dom", f"{SITE}/page"])
 
 
-@pytest.mark.parametrize("case", ["plain", "loss", "rebinding", "certificate", "retry"])
-@pytest.mark.parametrize("client", [curl, ngtcp2, chromium])
+def test_chromium_shows_its_certificate_only_over_tcp():
+    """docs/http3.md warns of this."""
+    verify = "verify optional ca-file client.pem"
+    with Balancer(frontend(PORT, verify, f"bind :{PORT} ssl crt site.pem {verify}\n"
+                           "http-request return content-type text/plain lf-string %[req.ver]:%[ssl_c_used]")):
+        assert ">2.0:1<" in chromium(quic=False)
+        assert ">3.0:0<" in chromium()
+
+
+@pytest.mark.parametrize("client, case", [
+    (client, case) for client in (curl, ngtcp2, chromium)
+    for case in ("plain", "loss", "rebinding", "certificate", "retry") if (client, case) != (chromium, "certificate")])
 def test_transfer(client, case):
     Path("page").write_text(PAGE)
     if is_relayed := case in ("loss", "rebinding"):

@@ -3,6 +3,7 @@ import json
 import signal
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -17,11 +18,11 @@ def crowd(*options):
                                stdout=subprocess.PIPE, text=True)
     events = map(json.loads, process.stdout)
     assert next(events)["event"] == "ready"
-    return process, events
+    return process, ThreadPoolExecutor().submit(list, events)
 
 
 def summary(events):
-    *others, last = events
+    *others, last = events.result()
     assert [event for event in others if event["event"] != "goaway"] == []
     return last
 
@@ -30,17 +31,17 @@ def summary(events):
 def test_reloads(origin, way, record_property):
     """The waiting requests stay with the first process throughout."""
     started = [Balancer(arguments=["-W"] * (way == "-W"))]
-    busy, events = crowd(f"--connections={CLIENTS}", "--path=/pid", "--pause=0.3")
+    busy, events = crowd(f"--connections={CLIENTS}", "--path=/pid", "--pause=1")
     _, waiting = crowd(f"--connections={WAITING}", "--path=/held", "--wait", "--patience=500")
-    for _ in range(RELOADS):
+    for done in range(RELOADS):
         if way == "-W":
             started[0].process.send_signal(signal.SIGUSR2)
         else:
             started.append(Balancer(arguments=[*["-x", "sock"] * (way == "-x"), "-sf", str(started[-1].pid)]))
 
         # The next reload so meets the handshakes that this one has caused.
-        for _ in range(CLIENTS * 9 // 10):
-            assert (event := next(events))["event"] == "goaway", event
+        require(60, lambda: started[0].output.count(f": Proxy f{PORT} stopped") > done, "the former process stops")
+        require(60, lambda: Balancer.metric("connections") >= CLIENTS * 0.9, "most clients have moved", 0.05)
     for _ in range(WAITING):
         origin.next_held().set()
     assert summary(waiting)["responses"] == WAITING

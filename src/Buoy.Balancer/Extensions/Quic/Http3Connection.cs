@@ -16,7 +16,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
     : QuicConnection(shard, listener, number), IChannel
 {
     /// <summary>For each step of <see cref="Farewell"/>, if the client is silent.</summary>
-    private const long StepTime = 1000 * QuicShard.Millisecond;
+    private const long StepTime = 1000 * QuicShard.Millisecond, DeliveryTime = 4 * StepTime;
 
     /// <summary>For a client that does not take the end of a response, unless there is a 'timeout client'.</summary>
     private const int LingerMs = 30_000;
@@ -413,6 +413,9 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         if (Native != 0 && _farewell == Farewell.None)
         {
             SendGoAway(Farewell.Announced, ControlStreams.AnyRequest);
+
+            // Until GOAWAY has arrived the client may well send requests, and a bad path can lose it a few times.
+            _stepEnds += hurries ? 0 : DeliveryTime;
         }
     }
 
@@ -425,7 +428,12 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
 
     protected override long BeforeWrite(long now)
     {
-        if (_farewell == Farewell.Announced && (now >= _stepEnds || (_hurries && _control.Output.Length == 0)))
+        if (_farewell == Farewell.Announced && _control.Output.Length == 0)
+        {
+            _stepEnds = Math.Min(_stepEnds, _hurries ? now : now + StepTime);
+        }
+
+        if (_farewell == Farewell.Announced && now >= _stepEnds)
         {
             SendGoAway(Farewell.Final, _nextRequest);
         }
