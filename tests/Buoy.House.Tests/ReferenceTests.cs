@@ -74,7 +74,9 @@ public sealed class ReferenceTests
         var balancer = (Array)Type.GetType("Buoy.Balancer.Metrics.OwnMetrics, Buoy.Balancer")!
             .GetField("All", Hidden)!.GetValue(null)!;
         return typeof(Shell.Metrics.ClusterMetrics).GetFields(Hidden).Select(f => f.GetValue(null))
-            .Concat(balancer.Cast<System.Runtime.CompilerServices.ITuple>().Select(t => t[0])).OfType<Metric>();
+            .Concat(balancer.Cast<System.Runtime.CompilerServices.ITuple>().Select(t => t[0]))
+            .Concat(Type.GetType("Buoy.Balancer.Extensions.Quic.QuicMetrics, Buoy.Balancer")!.GetFields(Hidden)
+                .SelectMany(f => f.GetValue(null) as object?[] ?? [f.GetValue(null)])).OfType<Metric>();
     }
 
     private static string Table(string[] head, IEnumerable<string> rows) =>

@@ -3,12 +3,13 @@ import json
 import signal
 import subprocess
 import time
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from http3.balancer import PORT, Balancer
-from lab.system import REPOSITORY, require
+from lab.system import REPOSITORY, require, sh
 
 RELOADS, CLIENTS, WAITING = 20, 200, 20
 
@@ -23,7 +24,7 @@ def crowd(*options):
 
 def summary(events):
     *others, last = events.result()
-    assert [event for event in others if event["event"] != "goaway"] == []
+    assert not Counter(f"{event['event']}: {event['why']}" for event in others if event["event"] != "goaway")
     return last
 
 
@@ -59,3 +60,14 @@ def test_request_outlasts_the_idle_timeout(origin):
         time.sleep(5)
         origin.next_held().set()
         assert summary(waiting)["responses"] == 1
+
+
+def test_client_that_learns_late_of_a_reload_is_served():
+    with Balancer() as old:
+        client, events = crowd("--path=/pid", "--pause=2")
+        sh(f"nft 'table inet late {{ chain c {{ type filter hook input priority 0; udp sport {PORT} drop; }}; }}'")
+        with Balancer(arguments=["-sf", str(old.pid)]):
+            time.sleep(2.5)
+            sh("nft delete table inet late")
+            client.terminate()
+            assert summary(events)["bodies"] == {str(old.pid): 2}
