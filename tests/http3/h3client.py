@@ -129,6 +129,8 @@ class Connection:
                     self.quic.receive_datagram(data, self.server, now())
 
     def transmit(self):
+        if self.end:
+            return
         if self.quic.get_timer() <= now():
             self.quic.handle_timer(now())
         while event := self.quic.next_event():
@@ -178,12 +180,17 @@ class Crowd:
         """Yields whenever it waits."""
         connection, options = None, self.options
         while not self.is_stopping:
+            # A round over all clients can take seconds. A real one would have read its socket meanwhile.
+            if connection:
+                connection.receive()
+                connection.transmit()
             if not connection or connection.end or connection.http.goaway is not None:
                 if connection and connection.http.goaway is not None:
                     self.report("goaway", client=number)
                 self.open.append((number, connection := Connection(options.port, options.host)))
                 self.counts["connections"] += 1
             response = connection.ask(options.path, bytes(options.upload))
+            connection.transmit()
             while not response.end and now() < response.begun + options.patience:
                 if options.wait and self.is_stopping:
                     return
