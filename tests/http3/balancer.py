@@ -20,6 +20,7 @@ COMMON = f"""
 defaults
   mode http
   timeout client 60s
+  timeout client-hs 60s
   timeout server 600s
   timeout connect 60s
   log stdout format raw local0

@@ -36,7 +36,7 @@ def test_reload_fails_no_request(origin, way):
 
 
 def test_soft_stop_finishes_handshakes_and_refuses_new_ones(origin):
-    with Balancer(frontend(rules="timeout client-hs 60s")) as balancer:
+    with Balancer() as balancer:
         (begun := Connection(PORT)).transmit()
         begun.transmit = lambda: None
         wait(lambda: balancer.metric("half_open_connections"))
@@ -106,7 +106,7 @@ def test_limits_of_the_global_section():
         tune.quic.frontend.max-tx-mem 1k
         tune.quic.disable-udp-gso
         tune.quic.disable-tx-pacing"""
-    with Balancer(frontend(rules="timeout client-hs 60s"), settings) as balancer:
+    with Balancer(settings=settings) as balancer:
         (silent := Connection(PORT)).transmit()
         silent.transmit = lambda: None
         wait(lambda: balancer.metric("half_open_connections"))

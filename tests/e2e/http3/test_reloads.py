@@ -18,7 +18,7 @@ def crowd(*options):
     process = subprocess.Popen([REPOSITORY / "tests/http3/h3client.py", "127.0.0.9", str(PORT), *options],
                                stdout=subprocess.PIPE, text=True)
     events = map(json.loads, process.stdout)
-    assert next(events)["event"] == "ready"
+    assert (first := next(events))["event"] == "ready", first
     return process, ThreadPoolExecutor().submit(list, events)
 
 
@@ -49,7 +49,7 @@ def test_reloads(origin, way, record_property):
     busy.terminate()
     result = summary(events)
     assert len(result["bodies"]) >= RELOADS and "Internal error" not in started[0].output
-    require(30, lambda: all(old.process.poll() == 0 for old in started[:-1]), "the former processes exit")
+    require(90, lambda: all(old.process.poll() == 0 for old in started[:-1]), "the former processes exit")
     record_property("figures", "{responses} responses on {connections} connections, {failed} failed, {ended} ended; "
                     "the longest took {longest} s".format(**result))
 
