@@ -26,7 +26,7 @@ internal sealed unsafe class ServerPath<TPoller>(
     private readonly Counters _counters = shard.Counters;
     private readonly int _id = shard.Id;
     private readonly byte* _headOut = work.HeadOut;
-    private readonly ClientDestinations _destinations = destinations;
+    private readonly ServerPreambles<TPoller> _preambles = new(shard, destinations, accounts, sockets, names, wire);
     private readonly RuleStreams _streams = streams;
     private readonly SessionAccounting _accounts = accounts;
     private readonly StickMemory _sticks = sticks;
@@ -420,7 +420,7 @@ internal sealed unsafe class ServerPath<TPoller>(
                 return Connected(s);
             }
 
-            if (!SendProxyHeader(c, s))
+            if (!_preambles.SendProxyHeader(c, s))
             {
                 return ConnectFailed(c, timedOut: false, resources: false);
             }
@@ -481,7 +481,7 @@ internal sealed unsafe class ServerPath<TPoller>(
             && (_config.Servers[c->Server].SpeaksHttp2(c->Has(StreamFlags.WebSocketRequest))
                 || _wire.ProtocolOf(s) == "h2");
         NoteConnected(c, s, reused: false, http2);
-        if (!s->Has(LinkFlags.Channeled) && !SendProxyHeader(c, s))
+        if (!s->Has(LinkFlags.Channeled) && !_preambles.SendProxyHeader(c, s))
         {
             return Next.ServerGone;
         }
@@ -542,83 +542,14 @@ internal sealed unsafe class ServerPath<TPoller>(
         _accounts.Reach(c, Logging.LogStep.Connect);
     }
 
-    /// <summary>Sends the PROXY header before anything else; false where the connection did not survive it.</summary>
-    private bool SendProxyHeader(Stream* c, Link* s)
+    /// <summary>A SOCKS4 proxy took the connection, or responded. Null once the server is reached.</summary>
+    public Outcome? AskSocksProxy(Link* s) => _preambles.AskSocksProxy(s) switch
     {
-        var server = _config.Servers[c->Server];
-        if (server.SendProxy == 0)
-        {
-            return true;
-        }
-
-        byte[] values = server.ProxyValues.Length == 0 ? []
-            : ProxyProtocolWriter.Values(server, _names.ScopeOf(c, c->Hold, c->HoldLength));
-        byte* header = stackalloc byte[ProxyProtocolWriter.Longest + values.Length];
-        var into = new Span<byte>(header, ProxyProtocolWriter.Longest + values.Length);
-        var source = Sockets.Read(&c->Address);
-        var destination = source is null ? null : _destinations.Of(c);
-        string? id = (server.ProxyOptions & ProxyHeaderOptions.UniqueId) != 0 ? _accounts.UniqueId(c)?.ToString()
-            : null;
-        int length = server.SendProxy == 1 ? ProxyProtocolWriter.WriteLine(into, source, destination)
-            : ProxyProtocolWriter.WriteBinary(into, source, destination, server.ProxyOptions, id,
-                _shard.Channels.TlsOf(&c->Client), values);
-
-        // It stands before the channel's first byte.
-        return s->Has(LinkFlags.Channeled) ? _wire.SendBelow(s, header, length) : _wire.Send(s, header, length);
-    }
-
-    /// <summary>
-    /// The SOCKS4 proxy on the way to a server took the connection, or answered: asks it for the server, then reads its
-    /// answer. Null once the server is reached.
-    /// </summary>
-    public Outcome? AskSocksProxy(Link* s)
-    {
-        var c = (Stream*)s->Peer;
-        if (s->Mode != InMode.Socks)
-        {
-            s->Mode = InMode.Socks;
-            byte* request = stackalloc byte[Socks4.RequestLength];
-            if (_sockets.TargetOf(c) is not { } target
-                || !Socks4.Write(new Span<byte>(request, Socks4.RequestLength), target))
-            {
-                return ConnectFailed(c, timedOut: false, resources: false);
-            }
-
-            if (!_wire.Send(s, request, Socks4.RequestLength))
-            {
-                return Next.ServerGone;
-            }
-        }
-
-        byte* reply = stackalloc byte[Socks4.ReplyLength];
-        int have = s->InLength;
-        new ReadOnlySpan<byte>(s->In, have).CopyTo(new Span<byte>(reply, Socks4.ReplyLength));
-        while (have < Socks4.ReplyLength)
-        {
-            nint n = _wire.Receive(s, reply + have, Socks4.ReplyLength - have);
-            if (n == -Linux.DataSyscalls.EAGAIN)
-            {
-                s->Flags &= ~LinkFlags.ReadReady;
-                if (have > 0)
-                {
-                    _wire.SaveIn(s, reply, have);
-                }
-
-                return Next.Wait;
-            }
-
-            if (n <= 0)
-            {
-                return ConnectFailed(c, timedOut: false, resources: false);
-            }
-
-            have += (int)n;
-        }
-
-        _wire.ReleaseIn(s);
-        return Socks4.IsGranted(new ReadOnlySpan<byte>(reply, Socks4.ReplyLength))
-            ? null : ConnectFailed(c, timedOut: false, resources: false);
-    }
+        SocksProgress.Granted => (Outcome?)null,
+        SocksProgress.Waiting => Next.Wait,
+        SocksProgress.Gone => Next.ServerGone,
+        _ => ConnectFailed((Stream*)s->Peer, timedOut: false, resources: false),
+    };
 
     // Requests that are kept until the response has begun, and sent once more (retry-on).
 

@@ -1,0 +1,88 @@
+namespace Buoy.Balancer.Engine;
+
+internal enum SocksProgress { Waiting, Granted, Failed, Gone }
+
+/// <summary>What precedes a stream's bytes on a new connection to a server: SOCKS4 and the PROXY header.</summary>
+internal sealed unsafe class ServerPreambles<TPoller>(
+    ShardContext shard, ClientDestinations destinations, SessionAccounting accounts, ServerSockets sockets,
+    ServerNames names, Wire<TPoller> wire)
+    where TPoller : struct, IPoller
+{
+    /// <summary>Sends the PROXY header before anything else; false where the connection did not survive it.</summary>
+    public bool SendProxyHeader(Stream* c, Link* s)
+    {
+        var server = shard.Config.Servers[c->Server];
+        if (server.SendProxy == 0)
+        {
+            return true;
+        }
+
+        byte[] values = server.ProxyValues.Length == 0 ? []
+            : ProxyProtocolWriter.Values(server, names.ScopeOf(c, c->Hold, c->HoldLength));
+        byte* header = stackalloc byte[ProxyProtocolWriter.Longest + values.Length];
+        var into = new Span<byte>(header, ProxyProtocolWriter.Longest + values.Length);
+        var source = Sockets.Read(&c->Address);
+        var destination = source is null ? null : destinations.Of(c);
+        string? id = (server.ProxyOptions & ProxyHeaderOptions.UniqueId) != 0 ? accounts.UniqueId(c)?.ToString()
+            : null;
+        int length = server.SendProxy == 1 ? ProxyProtocolWriter.WriteLine(into, source, destination)
+            : ProxyProtocolWriter.WriteBinary(into, source, destination, server.ProxyOptions, id,
+                shard.Channels.TlsOf(&c->Client), values);
+
+        // It stands before the channel's first byte.
+        return s->Has(LinkFlags.Channeled) ? wire.SendBelow(s, header, length) : wire.Send(s, header, length);
+    }
+
+    /// <summary>
+    /// The SOCKS4 proxy on the way to a server took the connection, or answered: asks it for the server, then reads its
+    /// answer.
+    /// </summary>
+    public SocksProgress AskSocksProxy(Link* s)
+    {
+        var c = (Stream*)s->Peer;
+        if (s->Mode != InMode.Socks)
+        {
+            s->Mode = InMode.Socks;
+            byte* request = stackalloc byte[Socks4.RequestLength];
+            if (sockets.TargetOf(c) is not { } target
+                || !Socks4.Write(new Span<byte>(request, Socks4.RequestLength), target))
+            {
+                return SocksProgress.Failed;
+            }
+
+            if (!wire.Send(s, request, Socks4.RequestLength))
+            {
+                return SocksProgress.Gone;
+            }
+        }
+
+        byte* reply = stackalloc byte[Socks4.ReplyLength];
+        int have = s->InLength;
+        new ReadOnlySpan<byte>(s->In, have).CopyTo(new Span<byte>(reply, Socks4.ReplyLength));
+        while (have < Socks4.ReplyLength)
+        {
+            nint n = wire.Receive(s, reply + have, Socks4.ReplyLength - have);
+            if (n == -Linux.DataSyscalls.EAGAIN)
+            {
+                s->Flags &= ~LinkFlags.ReadReady;
+                if (have > 0)
+                {
+                    wire.SaveIn(s, reply, have);
+                }
+
+                return SocksProgress.Waiting;
+            }
+
+            if (n <= 0)
+            {
+                return SocksProgress.Failed;
+            }
+
+            have += (int)n;
+        }
+
+        wire.ReleaseIn(s);
+        return Socks4.IsGranted(new ReadOnlySpan<byte>(reply, Socks4.ReplyLength))
+            ? SocksProgress.Granted : SocksProgress.Failed;
+    }
+}
