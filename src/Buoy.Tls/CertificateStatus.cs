@@ -109,12 +109,23 @@ public sealed unsafe class CertificateStatus
     internal static void Offer(nint context) => _ = OpenSslRecords.SSL_CTX_callback_ctrl(
         context, OpenSsl.SetStatusCallback, (nint)(delegate* unmanaged<nint, nint, int>)&OnAsked);
 
+    [ThreadStatic]
+    private static bool? _wasStapled;
+
+    /// <summary>Whether this thread has stapled a response since the last call; null if there was none to.</summary>
+    internal static bool? TakeResult()
+    {
+        (bool? result, _wasStapled) = (_wasStapled, null);
+        return result;
+    }
+
     [UnmanagedCallersOnly]
     private static int OnAsked(nint ssl, nint argument)
     {
         if (!Known.TryGetValue(OpenSslRecords.SSL_get_certificate(ssl), out var status)
             || status.Until <= DateTimeOffset.UtcNow)
         {
+            _wasStapled = status is null ? null : false;
             return NotSent;
         }
 
@@ -128,6 +139,7 @@ public sealed unsafe class CertificateStatus
 
         status._answer.CopyTo(new Span<byte>((byte*)copy, length));
         _ = OpenSslRecords.SSL_ctrl(ssl, OpenSsl.SetStatusAnswer, length, copy);
+        _wasStapled = true;
         return Sent;
     }
 }

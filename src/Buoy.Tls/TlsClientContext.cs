@@ -65,6 +65,10 @@ public sealed unsafe class TlsClientContext : SafeHandle
         OpenSsl.SSL_CTX_set_verify(handle, VerifyPeer, 0);
     }
 
+    /// <summary>Connections fill <see cref="TlsConnection.Secrets"/>.</summary>
+    public void KeepSecrets() => OpenSslRecords.SSL_CTX_set_keylog_callback(
+        handle, (nint)(delegate* unmanaged<nint, byte*, void>)&TlsConnection.OnSecret);
+
     /// <summary>Sets SSL_OP_NO_TICKET: up to TLS 1.2, sessions are resumed only by their id.</summary>
     public void RefuseTickets() => _ = OpenSslRecords.SSL_CTX_set_options(handle, 1UL << 14);
 

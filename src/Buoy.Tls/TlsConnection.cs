@@ -92,7 +92,10 @@ public sealed unsafe class TlsConnection : IDisposable
 
     [UnmanagedCallersOnly]
     internal static void OnSecret(nint ssl, byte* line) =>
-        (_told ??= []).Add(Marshal.PtrToStringUTF8((nint)line) ?? "");
+        _told?.Add(Marshal.PtrToStringUTF8((nint)line) ?? "");
+
+    /// <summary>Was an OCSP response sent? Null: the client did not ask, or the certificate has none.</summary>
+    public bool? IsStapled { get; private set; }
 
     /// <summary>For <see cref="ConnectionFacts"/>; the connection must live.</summary>
     internal nint Pointer => _ssl != 0 ? _ssl : throw new ObjectDisposedException(nameof(TlsConnection));
@@ -137,7 +140,11 @@ public sealed unsafe class TlsConnection : IDisposable
     {
         var notes = _shard.Notes;
         (notes->CertificateError, notes->AuthorityError, notes->AuthorityDepth) = (0, 0, 0);
+
+        // Only a thread that shakes hands here collects secrets, and none of an earlier call's.
+        (_told ??= []).Clear();
         int result = OpenSsl.SSL_do_handshake(_ssl);
+        IsStapled = CertificateStatus.TakeResult() ?? IsStapled;
         if (_told is { Count: > 0 } told)
         {
             Secrets = [.. Secrets, .. told];

@@ -36,7 +36,7 @@ public static class Keywords
         + "tune.lua.service-timeout tune.lua.session-timeout tune.lua.task-timeout tune.lua.burst-timeout "
         + "tune.lua.bool-sample-conversion tune.lua.log.loggers tune.lua.log.stderr "
         + "max-spread-checks external-check server-state-file "
-        + "unix-bind default-path "
+        + "unix-bind default-path ssl-propquery ssl-provider ssl-provider-path "
         + "grace master-worker mworker-max-reloads log log-tag log-send-hostname chroot user group uid gid daemon "
         + "pidfile nbthread maxconn ulimit-n stats ca-base "
         + "crt-base node description hard-stop-after spread-checks setenv presetenv unsetenv resetenv localpeer quiet "
@@ -95,7 +95,7 @@ public static class Keywords
         + "tune.quic.listen tune.quic.mem.tx-max",
         "51degrees-cache-size 51degrees-data-file 51degrees-property-name-list 51degrees-property-separator "
         + "deviceatlas-json-file deviceatlas-log-level deviceatlas-properties-cookie deviceatlas-separator "
-        + "ssl-engine ssl-propquery ssl-provider ssl-provider-path nbproc wurfl-cache-size "
+        + "ssl-engine nbproc wurfl-cache-size "
         + "wurfl-data-file wurfl-information-list wurfl-information-list-separator 51degrees-use-performance-graph "
         + "51degrees-use-predictive-graph 51degrees-drift 51degrees-difference 51degrees-allow-unmatched "
         + "wurfl-patch-file "

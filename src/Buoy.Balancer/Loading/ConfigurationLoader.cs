@@ -164,6 +164,7 @@ public sealed class ConfigurationLoader
         }
 
         ReadOptions(reader, options.OnlyIpv4 ? ["dns-accept-family ipv4"] : []);
+        _context.Providers.Check();
         return _context.Alerts > 0 ? Failed() : Finish();
     }
 

@@ -71,6 +71,9 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 break;
             case var _ when Array.Exists(context.Extensions, static e => e.ParseGlobal()):
                 break;
+            case var _ when k is "ssl-provider" or "ssl-provider-path" or "ssl-propquery":
+                context.Providers.Parse();
+                break;
             case KeywordStatus.Accepted:
                 Keep();
                 break;

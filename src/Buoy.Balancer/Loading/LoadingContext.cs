@@ -37,6 +37,8 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
     /// <summary>TLS of peers, rings and log-forward sections.</summary>
     public LinkTlsReader Links => field ??= new(this);
 
+    public ProviderParser Providers => field ??= new(this);
+
     /// <summary>log-profile sections.</summary>
     public Dictionary<string, Logging.LogProfile> LogProfiles { get; } = new(StringComparer.Ordinal);
 

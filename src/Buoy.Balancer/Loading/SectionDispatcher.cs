@@ -59,6 +59,11 @@ internal sealed class SectionDispatcher(LoadingContext context, GlobalParser glo
     private void Section(string k)
     {
         string name = context[1];
+        if (k != "global")
+        {
+            context.Providers.Check();
+        }
+
         switch (k)
         {
             case "global":

@@ -88,6 +88,8 @@ public enum Counter
     TlsSessions,
     TlsResumed,
     TlsFailed,
+    OcspStapled,
+    OcspFailed,
 
     /// <summary>Rules whose change of a head did not fit.</summary>
     FailedRewrites,

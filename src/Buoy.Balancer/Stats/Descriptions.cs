@@ -66,6 +66,8 @@ internal static class Descriptions
         ssl_sess|TLS handshakes completed
         ssl_reused_sess|TLS sessions resumed
         ssl_failed_handshake|TLS handshakes that failed
+        ssl_ocsp_staple|OCSP responses stapled
+        ssl_failed_ocsp_staple|OCSP responses that had expired when a client asked
         h2_headers_rcvd|HEADERS frames that arrived
         h2_data_rcvd|DATA frames that arrived
         h2_settings_rcvd|SETTINGS frames that arrived

@@ -229,6 +229,8 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("ssl_sess", state.Counters.Sum(entity, Counter.TlsSessions));
         r.Set("ssl_reused_sess", state.Counters.Sum(entity, Counter.TlsResumed));
         r.Set("ssl_failed_handshake", state.Counters.Sum(entity, Counter.TlsFailed));
+        r.Set("ssl_ocsp_staple", state.Counters.Sum(entity, Counter.OcspStapled));
+        r.Set("ssl_failed_ocsp_staple", state.Counters.Sum(entity, Counter.OcspFailed));
     }
 
     private void Cache(StatRow r, int entity)

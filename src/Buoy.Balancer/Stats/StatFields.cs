@@ -72,5 +72,6 @@ public static class StatFields
         // HAProxy 3.2 has these before the modules' columns. Released columns keep their positions.
         "srid MCP u32", "sess_other MCP u64", "h1sess MCP u64", "h2sess MCP u64", "h3sess MCP u64", "req_other MCP u64",
         "h1req MCP u64", "h2req MCP u64", "h3req MCP u64", "proto SGP str",
+        "ssl_ocsp_staple MCP u64", "ssl_failed_ocsp_staple MCP u64",
     ];
 }

@@ -241,4 +241,8 @@ internal static class CliCertificates
         .ToString("MMM ", CultureInfo.InvariantCulture)
         + time.UtcDateTime.Day.ToString(CultureInfo.InvariantCulture).PadLeft(2)
         + time.ToUniversalTime().ToString(" HH:mm:ss yyyy 'GMT'", CultureInfo.InvariantCulture);
+
+    /// <summary>show ssl providers.</summary>
+    public static CliReply Providers() => TlsLibrary.Problem is { } missing ? CliReply.Error(missing)
+        : new($"Loaded providers : \n{string.Concat(TlsProviders.Names().Select(static name => $"\t- {name}\n"))}");
 }

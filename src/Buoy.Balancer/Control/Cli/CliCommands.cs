@@ -70,6 +70,8 @@ public static class CliCommands
         Reads("echo", "echo <text>", "print the text", CliLevel.User, (_, w) => new(string.Join(' ', w[1..]))),
         Reads("show ssl ocsp-updates", "show ssl ocsp-updates", "show how OCSP responses are renewed",
             CliLevel.Operator, CliStatuses.Updates),
+        Reads("show ssl providers", "show ssl providers", "list the providers that OpenSSL has loaded",
+            CliLevel.User, static (_, _) => CliCertificates.Providers()),
         Reads("show ssl sni", "show ssl sni [-f <fe>] [-A] [-t <time>]", "list names and their certificates",
             CliLevel.Operator, CliServedCertificates.Names),
         Local("update ssl ocsp-response", "update ssl ocsp-response <certfile>", "ask for an OCSP response now",

@@ -95,6 +95,11 @@ internal sealed unsafe class SessionStart<TPoller>(
             CountAtEntrance(c, Counter.TlsResumed);
         }
 
+        if (channel.Tls?.IsStapled is { } isStapled)
+        {
+            CountAtEntrance(c, isStapled ? Counter.OcspStapled : Counter.OcspFailed);
+        }
+
         c->HandshakeMs += _shard.Now - c->Begin;
         c->IdleFrom = c->Begin = c->StateSince = _shard.Now;
 

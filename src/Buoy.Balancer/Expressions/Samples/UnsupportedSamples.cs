@@ -16,7 +16,7 @@ internal static partial class UnsupportedSamples
     [GeneratedRegex(@"^(bc_err_name|[bf]s\.(aborted|rst_code)|spoe\.engine-id|internal\.htx(_blk)?\.\w+|quic_enabled"
         + @"|(be|cur)_(connect|queue|tarpit)_timeout|fe_tarpit_timeout|cpu_usage_(grp|proc|thr)|dump_all_vars"
         + @"|fc_saved_syn|re[qs]\.bytes_(in|out)|ssl_fc_crtname|tgroup"
-        + @"|ssl_bc_\w+_secret(_0)?|51d\.all|wurfl-get(-all)?|da-csv-fetch)$")]
+        + @"|51d\.all|wurfl-get(-all)?|da-csv-fetch)$")]
     private static partial Regex Fetches();
 
     [GeneratedRegex(@"^(wt6|51d\.single|da-csv-conv|aes_cbc_(dec|enc)|fe_exists"

@@ -120,14 +120,20 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
             ClientSignatures = tls.ClientSignatures ?? Setting("ssl-default-server-client-sigalgs"),
         };
         int? level = Setting("ssl-security-level") is { } text ? Units.Atoi(text) : null;
-        return new TlsExit(() => Open(whole, versions, level, store));
+        bool keepsSecrets = Setting("tune.ssl.keylog") == "on";
+        return new TlsExit(() => Open(whole, versions, level, keepsSecrets, store));
     }
 
     /// <summary>A context of the files as the store has them now.</summary>
     private static TlsClientContext Open(
-        CheckTls tls, (int Lowest, int Highest) versions, int? level, CertificateStore store)
+        CheckTls tls, (int Lowest, int Highest) versions, int? level, bool keepsSecrets, CertificateStore store)
     {
         var made = new TlsClientContext();
+        if (keepsSecrets)
+        {
+            made.KeepSecrets();
+        }
+
         if (level is { } weakest)
         {
             made.SetSecurityLevel(weakest);

@@ -35,7 +35,7 @@ internal static class HelloFetches
         {
             "client_early_traffic_secret", "client_handshake_traffic_secret", "client_traffic_secret_0",
             "early_exporter_secret", "exporter_secret", "server_handshake_traffic_secret", "server_traffic_secret_0",
-        }.Select(Secret),
+        }.SelectMany(static name => (FetchEntry[])[Secret(name, ofServer: false), Secret(name, ofServer: true)]),
     ];
 
     private delegate bool Read(
@@ -86,9 +86,11 @@ internal static class HelloFetches
         return types.ToArray();
     }
 
-    private static FetchEntry Secret(string name) => new($"ssl_fc_{name}", "", SampleType.Str,
-        SampleSource.ClientConnection, (SampleScope c, SampleArguments _, ref Sample s) =>
-            c.ClientTls?.Secrets.FirstOrDefault(l => l.StartsWith(name + " ", StringComparison.OrdinalIgnoreCase))
+    private static FetchEntry Secret(string name, bool ofServer) => new(
+        $"ssl_{(ofServer ? 'b' : 'f')}c_{name}", "", SampleType.Str,
+        ofServer ? SampleSource.ServerConnection : SampleSource.ClientConnection,
+        (SampleScope c, SampleArguments _, ref Sample s) => (ofServer ? c.ServerTls : c.ClientTls)?.Secrets
+            .FirstOrDefault(l => l.StartsWith(name + " ", StringComparison.OrdinalIgnoreCase))
                 is { } line && s.SetCopy(c, Encoding.ASCII.GetBytes(line[(line.LastIndexOf(' ') + 1)..])));
 
     private static FetchEntry Entry(string name, string arguments, SampleType type, Read read) => new(
