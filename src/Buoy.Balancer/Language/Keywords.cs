@@ -158,7 +158,7 @@ public static class Keywords
 
     /// <summary>Options of a <c>server</c> or <c>default-server</c> line.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Server { get; } = Table(
-        "hash-key log-bufsize pool-conn-name set-proxy-v2-tlv-fmt guid "
+        "hash-key log-bufsize pool-conn-name set-proxy-v2-tlv-fmt guid shard "
         + "agent-addr agent-check agent-inter agent-port agent-send no-agent-check check-send-proxy "
         + "no-check-send-proxy track observe error-limit on-error resolve-net resolve-opts "
         + "no-send-proxy-v2-ssl no-send-proxy-v2-ssl-cn "
@@ -174,8 +174,7 @@ public static class Keywords
         + "sni ssl no-ssl ssl-reuse no-ssl-reuse ssl-max-ver ssl-min-ver verify verifyhost "
         + "no-tls-tickets tls-tickets",
         "allow-0rtt no-tfo tfo no-check-reuse-pool",
-        "shard "
-        + "no-verifyhost "
+        "no-verifyhost "
         + "check-sni-auto no-check-sni-auto healthcheck quic-cc-algo renegotiate no-renegotiate sni-auto "
         + "no-sni-auto tcp-md5sig",
         IgnoredKeywords.Server.Keys);

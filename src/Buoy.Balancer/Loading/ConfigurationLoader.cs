@@ -3,6 +3,7 @@ using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Filters.Caching;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.RuleParsers;
+using Buoy.Balancer.StickTables;
 using Buoy.Linux;
 
 namespace Buoy.Balancer.Loading;
@@ -200,6 +201,9 @@ public sealed class ConfigurationLoader
                 $"config : Proxy '{p.Name}': unable to find sync peers '{p.StickTable!.Peers}'.");
         }
 
+        var tables = proxies.Select(static p => p.StickTable).OfType<StickTableConfig>()
+            .Concat(peers.SelectMany(static p => p.Tables.Select(static t => t.Table)));
+        StickParser.Finish(_context, tables, name => _context.Rules.FindTable(proxies, name).Table);
         var caches = _sections.Caches.Select(c => c.Build()).OfType<HttpCache>().ToList();
         FilterParser.Finish(_context, proxies, caches);
         Array.ForEach(_context.Extensions, e => e.Finish(proxies));

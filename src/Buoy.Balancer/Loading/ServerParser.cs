@@ -217,6 +217,9 @@ internal static class ServerParser
                 return weight is >= 0 and <= MaxWeight ? server with { Weight = (int)weight }
                     : throw new ConfigurationException($"weight of server {server.Name} is not within 0 and 256"
                         + $" ({weight})..");
+            case "shard":
+                context.Ignored(o, "it applies to peers only");
+                return server;
             case "guid":
                 return server with { Guid = a };
             case "hash-key":

@@ -424,7 +424,10 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         peer.Link = link;
         peer.Handshakes++;
         long now = EventLoop.Now;
-        var session = link.Session = new PeerSession(link.Section.Tables, () => link.Section.Synchronized);
+        var session = link.Session = new PeerSession(link.Section.Tables, () => link.Section.Synchronized)
+        {
+            Shard = peer.Config.Shard,
+        };
         bool self = peer.Config.Name == link.Section.Config.Local;
         if (self && link.Ours)
         {
@@ -433,7 +436,8 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         }
         else if (!self)
         {
-            if (!link.Section.Synchronized)
+            // A peer with a shard has keys that the others lack.
+            if (!link.Section.Synchronized || (peer.Config.Shard > 0 && peer.Handshakes == 1))
             {
                 session.AskForAll();
             }

@@ -53,6 +53,9 @@ internal sealed class PeerSession
 
     public PeerMerge Merge { get; init; }
 
+    /// <summary>The keys that the other side is sent; 0 = all.</summary>
+    public int Shard { get; init; }
+
     /// <summary>Bytes to be sent.</summary>
     public List<byte> Out { get; } = [];
 
@@ -117,7 +120,7 @@ internal sealed class PeerSession
     {
         foreach (var t in _tables)
         {
-            if (t.Table == table)
+            if (t.Table == table && (Shard == 0 || table.Shards?.Of(e.Key) == Shard))
             {
                 Push(t, e, now, timed);
             }

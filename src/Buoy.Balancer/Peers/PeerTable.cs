@@ -185,7 +185,7 @@ internal sealed class PeerTable(StickTable table, string name, int id)
 
         _values.Clear();
         long expires = left > 0 && left < table.Config.Expire ? now + left : 0;
-        var update = new Learned(_theirs, _values) { Expires = expires };
+        var update = new Learned(_theirs, _values) { Expires = expires, TakesConnections = table.Config.OnlyReceives };
         foreach (var s in _theirs)
         {
             if (s.Type == StickData.ServerKey)
@@ -214,6 +214,8 @@ internal sealed class PeerTable(StickTable table, string name, int id)
         if (merge == PeerMerge.Overwrite)
         {
             _ = table.Learn(key, now, ref update);
+            update = update with { Expires = 0, OnlyTags = true };
+            _ = table.Copy?.Learn(key, now, ref update);
             return true;
         }
 
@@ -261,6 +263,11 @@ internal sealed class PeerTable(StickTable table, string name, int id)
     {
         public string? Server { get; init; }
 
+        public bool TakesConnections { get; init; }
+
+        /// <summary>Beside the server. Counts would undo what the table has counted itself.</summary>
+        public bool OnlyTags { get; init; }
+
         /// <summary>0 = as if it was used now.</summary>
         public long Expires { get; init; }
 
@@ -282,7 +289,8 @@ internal sealed class PeerTable(StickTable table, string name, int id)
                         for (int i = 0; i < s.Count; i++)
                         {
                             int width = s.Type.IsRate() ? StickRate.Width : 1;
-                            var into = s.Type == StickData.ConnCur ? default : layout.Numbers(e, s.Type, i);
+                            bool isTaken = OnlyTags ? s.Type.IsTag() : s.Type != StickData.ConnCur || TakesConnections;
+                            var into = isTaken ? layout.Numbers(e, s.Type, i) : default;
                             for (int v = 0; v < Math.Min(width, into.Length); v++)
                             {
                                 into[v] = width > 1 && v == 0 ? now - Values[at] : Values[at + v];

@@ -10,6 +10,9 @@ internal sealed record PeersConfig(string Name, SourcePlace Place)
 {
     public bool Disabled { get; init; }
 
+    /// <summary>Into how many parts the keys of its tables fall; 0 = they do not.</summary>
+    public int Shards { get; init; }
+
     /// <summary>Where the local peer listens: its own line's address, or that of <c>bind</c>.</summary>
     public IReadOnlyList<LogListenConfig> Binds { get; init; } = [];
 
@@ -23,4 +26,5 @@ internal sealed record PeersConfig(string Name, SourcePlace Place)
 }
 
 /// <summary>A peer. Without an address it is this process, which listens on the section's <c>bind</c>.</summary>
-internal sealed record PeerConfig(string Name, IPEndPoint? Address, LinkTls? Tls = null);
+/// <param name="Shard">The keys that it is sent; 0 = all.</param>
+internal sealed record PeerConfig(string Name, IPEndPoint? Address, LinkTls? Tls = null, int Shard = 0);

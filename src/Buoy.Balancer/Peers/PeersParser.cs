@@ -15,6 +15,7 @@ internal sealed class PeersParser(ParseContext context, string name, ILinkTlsRea
     private readonly SourcePlace _place = context.Place;
     private readonly List<string> _bindDefaults = [];
     private readonly List<string> _serverDefaults = [];
+    private int _shards;
     private bool _disabled;
     private bool _hasBind;
     private bool _hasPeer;
@@ -43,6 +44,13 @@ internal sealed class PeersParser(ParseContext context, string name, ILinkTlsRea
                 if (StickParser.Parse(context, 2, "table") is { } table)
                 {
                     _tables.Add((context[1], table with { Peers = name }));
+                }
+
+                break;
+            case "shards":
+                if (context.Words.Count != 2 || !int.TryParse(context[1], out _shards) || _shards < 0)
+                {
+                    context.Alert($"'shards' expects one number but got '{context[1]}'.");
                 }
 
                 break;
@@ -165,8 +173,15 @@ internal sealed class PeersParser(ParseContext context, string name, ILinkTlsRea
     {
         try
         {
-            _peers.Add(new PeerConfig(
-                peer, address, tls.Server(name, peer, [.. _serverDefaults, .. context.Words.Skip(options)])));
+            List<string> words = [.. _serverDefaults, .. context.Words.Skip(options)];
+            string? text = words.LastIndexOf("shard") is >= 0 and var at ? words.ElementAtOrDefault(at + 1) : "0";
+            if (!int.TryParse(text, out int shard) || shard < 0)
+            {
+                throw new ConfigurationException($"'shard' expects a number but got '{text}'.");
+            }
+
+            // The successor at a reload gets all keys.
+            _peers.Add(new PeerConfig(peer, address, tls.Server(name, peer, words), peer == Local ? 0 : shard));
         }
         catch (ConfigurationException e)
         {
@@ -219,9 +234,19 @@ internal sealed class PeersParser(ParseContext context, string name, ILinkTlsRea
                 $"config : Removing incomplete section 'peers {name}' (no peer named '{Local}').");
         }
 
+        for (int i = 0; i < _peers.Count; i++)
+        {
+            if (_peers[i].Shard > _shards)
+            {
+                context.Ignored(
+                    $"shard {_peers[i].Shard}", $"there are {_shards}, so '{_peers[i].Name}' gets all keys", _place);
+                _peers[i] = _peers[i] with { Shard = 0 };
+            }
+        }
+
         return new PeersConfig(name, _place)
         {
-            Disabled = _disabled || !complete, Local = Local, Peers = _peers, Tables = _tables,
+            Disabled = _disabled || !complete, Local = Local, Peers = _peers, Tables = _tables, Shards = _shards,
             Binds = _own is null ? _binds : [new LogListenConfig(_own, null, _own.ToString(), _place, _ownTls)],
         };
     }

@@ -15,7 +15,8 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
             .. Config.Peers.SelectMany(
                 p => p.Tables.Select(t => ($"{p.Name}/{t.Name}", (StickTables.StickTableConfig?)t.Table))),
         ],
-        Config.Proxies.SelectMany(p => p.StickRules.Select(r => r.Table ?? p.Name)).ToHashSet());
+        Config.Proxies.SelectMany(p => p.StickRules.Select(r => r.Table ?? p.Name)).ToHashSet(),
+        Config.Peers.Where(p => p.Shards > 0).Select(p => (p.Name, p.Shards)));
 
     /// <summary>When the process began, on the clock of the event loop.</summary>
     internal long Begun { get; } = Linux.EventLoop.Now;

@@ -28,11 +28,12 @@ internal sealed class StickLayout
     private readonly Slot[] _slots = new Slot[StickDataTypes.Count];
     private readonly bool[] _stored = new bool[StickDataTypes.Count];
 
-    public StickLayout(IReadOnlyList<StickStore> stores)
+    public StickLayout(IReadOnlyList<StickStore> stores, int byteRateFactor = 1)
     {
         foreach (var store in stores)
         {
-            var slot = new Slot(Length, store.Count, store.Period);
+            int unit = store.Type is StickData.BytesInRate or StickData.BytesOutRate ? byteRateFactor : 1;
+            var slot = new Slot(Length, store.Count, store.Period, unit);
             _slots[(int)store.Type] = slot;
             _stored[(int)store.Type] = true;
             if (store.Type.IsServer())
@@ -87,7 +88,8 @@ internal sealed class StickLayout
         }
 
         value = type == StickData.ServerId ? e.ServerId : type == StickData.ServerKey ? 0
-            : type.IsRate() ? StickRate.Read(Rate(e, slot, index), slot.Period, now) : e.Data[slot.Offset + index];
+            : type.IsRate() ? StickRate.Read(Rate(e, slot, index), slot.Period, now) * slot.Unit
+            : e.Data[slot.Offset + index];
         return true;
     }
 
@@ -160,7 +162,7 @@ internal sealed class StickLayout
 
         if (type.IsRate())
         {
-            StickRate.Add(Rate(e, slot, index), slot.Period, amount, now);
+            StickRate.Add(Rate(e, slot, index), slot.Period, slot.InUnits(amount), now);
         }
         else
         {
@@ -235,5 +237,8 @@ internal sealed class StickLayout
     }
 
     /// <summary>Place, elements (0 = not stored) and period of a type.</summary>
-    private readonly record struct Slot(int Offset, int Count, int Period);
+    private readonly record struct Slot(int Offset, int Count, int Period, int Unit)
+    {
+        public long InUnits(long amount) => Unit == 1 ? amount : (amount + Unit - 1) / Unit;
+    }
 }

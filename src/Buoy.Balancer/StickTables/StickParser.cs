@@ -12,11 +12,11 @@ internal static class StickParser
     /// </summary>
     public static StickTableConfig? Parse(ParseContext context, int first, string line)
     {
-        string? peers = null;
-        int keySize = DefaultLength;
+        string? peers = null, copy = null;
+        int keySize = DefaultLength, factor = 1;
         StickKeyType? type = null;
         int length = 0, size = 0, expire = 0;
-        bool noPurge = false, address = false;
+        bool noPurge = false, address = false, onlyReceives = false;
         var stores = new List<StickStore>();
         for (int i = first; i < context.Words.Count; i++)
         {
@@ -48,7 +48,7 @@ internal static class StickParser
 
                     i++;
                     break;
-                case "size" or "expire" or "peers" when value.Length == 0:
+                case "size" or "expire" or "peers" or "write-to" or "brates-factor" when value.Length == 0:
                     return Fail(context, $"missing argument after '{word}'.");
                 case "size":
                     if (!Size(value, out size, out char wrong))
@@ -103,8 +103,19 @@ internal static class StickParser
                     peers = value;
                     i++;
                     break;
-                case "brates-factor" or "recv-only" or "write-to":
-                    return Fail(context, $"'{word}' is not supported yet");
+                case "brates-factor":
+                    if (!Size(context[++i], out factor, out _) || factor is < 1 or > 1024)
+                    {
+                        return Fail(context, $"'brates-factor' expects 1 to 1024 but got '{value}'.");
+                    }
+
+                    break;
+                case "recv-only":
+                    onlyReceives = true;
+                    break;
+                case "write-to":
+                    copy = context[++i];
+                    break;
                 default:
                     return Fail(context, $"unknown argument '{word}'.");
             }
@@ -114,13 +125,30 @@ internal static class StickParser
             : new StickTableConfig(
                 type.Value, length, size, expire, noPurge, [.. stores.OrderBy(s => s.Type)], address)
             {
-                Peers = peers, KeySize = keySize,
+                Peers = peers, KeySize = keySize, ByteRateFactor = factor, OnlyReceives = onlyReceives,
+                CopyName = copy, Place = context.Place,
             };
 
         StickTableConfig? Fail(ParseContext at, string text)
         {
             at.Alert($"{line}: {text}");
             return null;
+        }
+    }
+
+    /// <summary>Checks the targets of <c>write-to</c>, once all tables are known.</summary>
+    public static void Finish(
+        ParseContext context, IEnumerable<StickTableConfig> tables, Func<string, StickTableConfig?> find)
+    {
+        foreach (var table in tables.Where(static t => t.CopyName is not null))
+        {
+            string? error = find(table.CopyName!) is not { } target ? "does not exist"
+                : target.CopyName is not null && !ReferenceEquals(target, table) ? "has a 'write-to' itself"
+                : (target.Type, target.Length) != (table.Type, table.Length) ? "has another type or length" : null;
+            if (error is not null)
+            {
+                context.AlertAt(table.Place, $"'write-to' : the table '{table.CopyName}' {error}.");
+            }
         }
     }
 

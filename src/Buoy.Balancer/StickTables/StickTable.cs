@@ -31,7 +31,7 @@ internal sealed class StickTable
         }
 
         Stores = [.. stores.OrderBy(s => s.Type)];
-        Layout = new StickLayout(Stores);
+        Layout = new StickLayout(Stores, config.ByteRateFactor);
         var names = new StickNames();
         _stripes = [.. Enumerable.Range(0, StripeCount).Select(_ => new StickStripe(Layout.Length, names))];
     }
@@ -44,6 +44,12 @@ internal sealed class StickTable
     public IReadOnlyList<StickStore> Stores { get; }
 
     public StickLayout Layout { get; }
+
+    /// <summary>The table of <c>write-to</c>.</summary>
+    public StickTable? Copy { get; set; }
+
+    /// <summary>How its keys are spread over peers; null = each gets all.</summary>
+    public KeyShards? Shards { get; set; }
 
     /// <summary>
     /// Is told of entries that changed here, under their stripe's lock; null = nobody shares the table.

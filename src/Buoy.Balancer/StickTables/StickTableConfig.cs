@@ -1,3 +1,5 @@
+using Buoy.Balancer.Language;
+
 namespace Buoy.Balancer.StickTables;
 
 /// <summary>What a table's keys are (configuration manual 4.2 "stick-table").</summary>
@@ -56,4 +58,15 @@ public sealed record StickTableConfig(
 
     /// <summary>What peers are told of the length of strings: with an end sign, where one was given.</summary>
     public int KeySize { get; init; }
+
+    /// <summary><c>brates-factor</c>: byte rates count blocks of this size, since they have 32 bits.</summary>
+    public int ByteRateFactor { get; init; } = 1;
+
+    /// <summary><c>recv-only</c>: nothing is tracked here, so the peers' <c>conn_cur</c> is taken too.</summary>
+    public bool OnlyReceives { get; init; }
+
+    /// <summary><c>write-to</c>: the table that also gets the servers and tags which peers send.</summary>
+    public string? CopyName { get; init; }
+
+    public SourcePlace Place { get; init; }
 }

@@ -9,9 +9,26 @@ internal sealed class StickTableSet
 
     /// <param name="tables">By the index that rules know them by; null where a section has none.</param>
     /// <param name="sticky">Names of those that stick lines look into.</param>
-    public StickTableSet(IEnumerable<(string Name, StickTableConfig? Table)> tables, IReadOnlySet<string> sticky) =>
+    /// <param name="shards">Of each peers section that has some.</param>
+    public StickTableSet(
+        IEnumerable<(string Name, StickTableConfig? Table)> tables, IReadOnlySet<string> sticky,
+        IEnumerable<(string Section, int Count)> shards)
+    {
         _tables =
-        [.. tables.Select(t => t.Table is null ? null : new StickTable(t.Name, t.Table, sticky.Contains(t.Name)))];
+            [.. tables.Select(t => t.Table is null ? null : new StickTable(t.Name, t.Table, sticky.Contains(t.Name)))];
+        foreach (var table in All)
+        {
+            table.Copy = table.Config.CopyName is { } name ? Find(name) : null;
+        }
+
+        foreach (var (section, count) in shards)
+        {
+            foreach (var (table, _) in OfPeers(section))
+            {
+                table.Shards = new(table.Name, count);
+            }
+        }
+    }
 
     /// <summary>Tables, the one declared last first, as the original lists them.</summary>
     public IEnumerable<StickTable> All => Enumerable.Reverse(_tables).OfType<StickTable>();

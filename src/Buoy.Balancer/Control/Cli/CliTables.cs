@@ -184,7 +184,7 @@ internal static class CliTables
         }
 
         // HAProxy has it behind "exp". There it would move the fields that scripts read by position.
-        s.Append(" shard=0\n");
+        s.Append(CultureInfo.InvariantCulture, $" shard={table.Shards?.Of(e.Key) ?? 0}\n");
     }
 
     /// <summary>Elements of arrays are called as the single ones: gpc0, gpc1, gpc2 …</summary>
