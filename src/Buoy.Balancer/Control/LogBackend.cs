@@ -4,6 +4,7 @@ using Buoy.Balancer.Engine.Balance;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.State;
+using Buoy.Tls;
 
 namespace Buoy.Balancer.Control;
 
@@ -24,16 +25,37 @@ internal sealed class LogBackend : ILogBackend
         (_servers, _weights) = ([.. _proxy.Servers], new int[_proxy.Servers.Count]);
     }
 
-    public IEnumerable<(string Address, RingConfig? Ring)> Servers =>
-        from server in _servers
-        let end = _state.Servers.AddressOf(server.Index) is { } ip ? new IPEndPoint(ip, server.Port) : null
-        let address = end?.ToString() ?? $"unix@{server.UnixPath}"
-        select (address, server.TakesDatagrams || (end ?? (object?)server.UnixPath) is null ? null : new RingConfig
+    public IEnumerable<LogServer> Servers => _servers.Select(Describe);
+
+    private LogServer Describe(ServerConfig server)
+    {
+        string name = $"{_proxy.Name}/{server.Name}";
+        Func<IPEndPoint?>? locate = server.UnixPath is not null ? null : () =>
+            _state.Servers.AddressOf(server.Index) is { } ip ? new(ip, _state.Servers[server.Index].Port) : null;
+        if (server.TakesDatagrams)
         {
-            Name = $"{_proxy.Name}/{server.Name}", Size = server.LogBuffer ?? 1 << 20, MaxLength = SessionLine.Longest,
+            return new(locate is null ? $"unix@{server.UnixPath}" : name, null, locate);
+        }
+
+        var (tls, sni) = (server.Tls, server.Tls.TrafficName?.Arguments[0]?.Text);
+        var link = !tls.IsOn ? null : new LinkTls
+        {
+            Opener = shard =>
+                TlsConnection.Connect(tls.Context!, shard, sni, sni ?? tls.VerifyName, tls.TrafficWire, earlier: null),
+        };
+        return new(name, Locate: null, Ring: new RingConfig
+        {
+            Name = name, Size = server.LogBuffer ?? 1 << 20, MaxLength = SessionLine.Longest,
             ConnectTimeout = _proxy.Timeouts.Connect, ServerTimeout = _proxy.Timeouts.Server,
-            Servers = [new(server.Name, end, server.UnixPath, server.CountsOctets)],
+            Servers =
+            [
+                new(server.Name, null, server.UnixPath, server.CountsOctets, link)
+                {
+                    Locate = locate, SendProxy = server.SendProxy,
+                },
+            ],
         });
+    }
 
     public int Choose(ReadOnlySpan<byte> line)
     {
@@ -72,7 +94,7 @@ internal sealed class LogBackend : ILogBackend
         for (int i = 0; i < _servers.Length; i++)
         {
             ref var slot = ref _state.Servers[_servers[i].Index];
-            bool takes = slot.Eligible != 0 && _servers[i].Backup == backups
+            bool takes = slot is { Eligible: not 0, Family: not 0 } && _servers[i].Backup == backups
                 && (!backups || _proxy.AllBackups || total == 0);
             total += _weights[i] = takes ? slot.Weight : 0;
         }

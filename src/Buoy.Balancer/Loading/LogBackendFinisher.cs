@@ -31,10 +31,18 @@ internal static class LogBackendFinisher
 
             foreach (var server in proxy.IsForLogs ? proxy.Servers : [])
             {
-                if (server is { Tls.IsOn: true } or { Resolvers: not null } or { SendProxy: > 0 } or { MapPort: true })
+                string? error = server switch
                 {
-                    context.AlertAt(server.Place,
-                        "a log server needs a port; 'ssl', 'resolvers' and 'send-proxy' are not supported yet.");
+                    { MapPort: true } => "a log server needs a port or a path",
+                    { TakesDatagrams: true } and ({ Tls.IsOn: true } or { SendProxy: > 0 }) =>
+                        "'ssl' and 'send-proxy' need a log server with TCP",
+                    { Tls.TrafficName: not (null or { Fetch.Name: "str", Converters: [] }) } =>
+                        "'sni' of a log server must be str(NAME)",
+                    _ => null,
+                };
+                if (error is not null)
+                {
+                    context.AlertAt(server.Place, $"{error}.");
                 }
             }
         }

@@ -50,8 +50,11 @@ internal sealed class RingParser(LoadingContext context, string name)
             case "server":
                 Server(a, context[2]);
                 break;
+            case "backing-file" when context.Words.Count != 2 || _ring.BackingFile is not null:
+                context.Alert("'backing-file' expects one path, and may be given once.");
+                break;
             case "backing-file":
-                context.NotSupported("backing-file");
+                _ring = _ring with { BackingFile = context.FilePath(a) };
                 break;
             default:
                 context.Alert($"unknown statement '{context.Keyword}'.");
@@ -124,6 +127,12 @@ internal sealed class RingParser(LoadingContext context, string name)
                 if (TlsParsers.LinkTlsReader.ServerWords(context[i]) is > 0 and var length)
                 {
                     i += length - 1;
+                    continue;
+                }
+
+                if (context[i] is "send-proxy" or "send-proxy-v2")
+                {
+                    context.Ignored(context[i], "a ring sends no header, as in HAProxy; use a backend in 'mode log'");
                     continue;
                 }
 

@@ -65,9 +65,9 @@ internal sealed unsafe partial class LogFormat : IFormatString
     /// <summary>One sample in a log line.</summary>
     private void Logged(ref LogText into, SampleScope? scope, in Part p, LogFlags all)
     {
-        if (scope is not null && p.IsJson)
+        if (scope is not null && p.IsEncoded)
         {
-            LogJson.Write(ref into, _samples[p.Sample], scope, p.Label.Type);
+            LogEncoding.Write(ref into, p.Flags, _samples[p.Sample], scope, p.Label.Type);
         }
         else if (scope is not null && _samples[p.Sample].Evaluate(scope, SampleType.Str, out var sample)
             && (sample.Length > 0 || ((p.Flags | all) & LogFlags.Quote) != 0))
@@ -91,9 +91,9 @@ internal sealed unsafe partial class LogFormat : IFormatString
             {
                 text.Add(p.Text);
             }
-            else if (p.Sample >= 0 && p.IsJson)
+            else if (p.Sample >= 0 && p.IsEncoded)
             {
-                LogJson.Write(ref text, _samples[p.Sample], scope, p.Label.Type);
+                LogEncoding.Write(ref text, p.Flags, _samples[p.Sample], scope, p.Label.Type);
             }
             else if (p.Sample >= 0)
             {

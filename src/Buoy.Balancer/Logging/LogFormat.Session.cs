@@ -66,8 +66,8 @@ internal sealed unsafe partial class LogFormat
         bool hex = (flags & LogFlags.Hex) != 0;
         switch (p.Variable)
         {
-            case var _ when (flags & LogFlags.Json) != 0:
-                Json(ref into, p, context, log, logNumber);
+            case var _ when (flags & LogFlags.Encoded) != 0:
+                Encode(ref into, p, context, log, logNumber);
                 break;
             case LogVariable.Origin:
                 into.AddValue(flags, LogSteps.Origin(log.Step));
@@ -341,12 +341,12 @@ internal sealed unsafe partial class LogFormat
 
     private static long Reached(long ms) => Math.Max(0, ms);
 
-    private static void Json(ref LogText into, in Part p, in LogContext context, in SessionLog log, long logNumber)
+    private static void Encode(ref LogText into, in Part p, in LogContext context, in SessionLog log, long logNumber)
     {
         byte[] room = System.Buffers.ArrayPool<byte>.Shared.Rent(SessionLine.Longest);
         var plain = new LogText(room);
         Variable(ref plain, p, LogFlags.Argument, context, log, logNumber);
-        LogJson.Write(ref into, p.Variable, plain.Written, p.Label.Type);
+        LogEncoding.Write(ref into, p.Flags, p.Variable, plain.Written, p.Label.Type);
         System.Buffers.ArrayPool<byte>.Shared.Return(room);
     }
 

@@ -85,7 +85,7 @@ internal sealed unsafe partial class LogFormat
         /// <summary><c>%(name:type)</c>: what an item is called in JSON, and what it is made there.</summary>
         public (string? Name, SampleType? Type) Label { get; init; }
 
-        public bool IsJson => (Flags & LogFlags.Json) != 0;
+        public bool IsEncoded => (Flags & LogFlags.Encoded) != 0;
     }
 
     /// <summary>A format of the manual that cannot be wrong.</summary>
@@ -138,7 +138,7 @@ internal sealed unsafe partial class LogFormat
             }
 
             Flush();
-            if ((_all & LogFlags.Json) != 0)
+            if ((_all & LogFlags.Encoded) != 0)
             {
                 MakeObject();
             }
@@ -151,15 +151,15 @@ internal sealed unsafe partial class LogFormat
         {
             var named = Parts.FindAll(static p => p.Label.Name is { Length: > 0 });
             Parts.Clear();
-            _literal.Append('{');
+            _literal.Append(LogEncoding.Braces(_all).Open);
             foreach (var p in named)
             {
-                _literal.Append(Parts.Count > 0 ? ", " : "").Append(LogJson.Text(p.Label.Name!)).Append(": ");
+                _literal.Append(LogEncoding.Key(_all, p.Label.Name!, isFirst: Parts.Count == 0));
                 Flush();
-                Parts.Add(p with { Flags = LogFlags.Json });
+                Parts.Add(p with { Flags = _all & (LogFlags.Encoded | LogFlags.Binary) });
             }
 
-            _literal.Append('}');
+            _literal.Append(LogEncoding.Braces(_all).Close);
             Flush();
         }
 
@@ -222,11 +222,6 @@ internal sealed unsafe partial class LogFormat
                     return $"truncated line after '{text[(_at + 1)..]}'";
                 }
 
-                if (text[_at..close].Contains("+cbor", StringComparison.Ordinal))
-                {
-                    return "'+cbor' is not supported yet, '+json' is";
-                }
-
                 flags = Flags(text[(_at + 1)..close], flags);
                 _at = close + 1;
                 if (_at == text.Length || !(char.IsAsciiLetter(text[_at]) || text[_at] == '['))
@@ -235,6 +230,9 @@ internal sealed unsafe partial class LogFormat
                 }
 
                 c = text[_at];
+
+                // Only %o can set it (manual 8.2.6).
+                flags = c == 'o' ? flags : (flags & ~LogFlags.Binary) | (_all & LogFlags.Binary);
             }
 
             return c == '[' ? Sample(flags) : char.IsAsciiLetter(c) ? Variable(flags)
@@ -337,7 +335,7 @@ internal sealed unsafe partial class LogFormat
                 var flag = word.Length < 2 ? LogFlags.None : word[1..] switch
                 {
                     "Q" => LogFlags.Quote, "X" => LogFlags.Hex, "E" => LogFlags.Escape, "json" => LogFlags.Json,
-                    _ => LogFlags.None,
+                    "cbor" => LogFlags.Cbor, "bin" => LogFlags.Binary, _ => LogFlags.None,
                 };
                 flags = word.StartsWith('-') ? flags & ~flag : word.StartsWith('+') ? flags | flag : flags;
             }

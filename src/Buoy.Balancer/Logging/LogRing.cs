@@ -28,6 +28,7 @@ public sealed class LogRing(RingConfig config) : IDisposable
     private long _first;
     private volatile bool _closing;
     private long _dropped;
+    private RingFile? _file;
 
     public RingConfig Config => config;
 
@@ -49,13 +50,27 @@ public sealed class LogRing(RingConfig config) : IDisposable
         }
     }
 
+    /// <summary>Opens its file, before chroot. Gives the error, or null.</summary>
+    public string? Open()
+    {
+        try
+        {
+            _file = config.BackingFile is { } path ? new(path, config.Size) : null;
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return $"[{config.Place}] : cannot open the backing-file of ring '{config.Name}': {e.Message}";
+        }
+    }
+
     /// <summary>Adds a message, without its newline.</summary>
     public void Write(ReadOnlySpan<byte> message)
     {
         lock (_gate)
         {
             Add(message);
-            Monitor.PulseAll(_gate);
+            Publish(1);
         }
 
         Written?.Invoke();
@@ -70,15 +85,26 @@ public sealed class LogRing(RingConfig config) : IDisposable
                 Add(messages[i]);
             }
 
-            Monitor.PulseAll(_gate);
+            Publish(messages.Count);
         }
 
         Written?.Invoke();
     }
 
+    private void Publish(int added)
+    {
+        if (_file?.Flush() == false)
+        {
+            Interlocked.Add(ref _dropped, added);
+        }
+
+        Monitor.PulseAll(_gate);
+    }
+
     private void Add(ReadOnlySpan<byte> message)
     {
         _messages.Add(message[..Math.Min(message.Length, config.MaxLength)]);
+        _file?.Add(_messages[_messages.Count - 1]);
         for (; _messages.Size > Math.Min(config.Size, LargestSize) && _messages.Count > 1; _first++)
         {
             _messages.RemoveFirst(1);
@@ -122,6 +148,8 @@ public sealed class LogRing(RingConfig config) : IDisposable
         _closing = true;
         lock (_gate)
         {
+            _file?.Dispose();
+            _file = null;
             Monitor.PulseAll(_gate);
         }
 
@@ -165,7 +193,8 @@ public sealed class LogRing(RingConfig config) : IDisposable
         var batch = new KeptText();
         while (!_closing)
         {
-            using var socket = Connect(server);
+            var address = server.Locate is null ? server.Address : server.Locate();
+            using var socket = address is null && server.UnixPath is null ? null : Connect(server, address);
             using var tls = socket is null ? null : server.Tls?.Open();
             if (socket is null || (tls is not null && !Handshake(socket, tls)))
             {
@@ -183,7 +212,8 @@ public sealed class LogRing(RingConfig config) : IDisposable
             try
             {
                 Interlocked.Increment(ref _connected);
-                while (Next(ref number, server, batch) is > 0 and var count)
+                while (Next(ref number, server, batch) is > 0 and var count
+                    && (server.Locate?.Invoke() is not { } present || present.Equals(address)))
                 {
                     ExpectOpen(socket, tls);
                     Send(socket, tls, batch.Bytes);
@@ -252,9 +282,9 @@ public sealed class LogRing(RingConfig config) : IDisposable
         }
     }
 
-    private Socket? Connect(RingServer server)
+    private Socket? Connect(RingServer server, IPEndPoint? address)
     {
-        EndPoint to = server.Address is { } address
+        EndPoint to = address is not null
             ? address : new UnixDomainSocketEndPoint(ByteText.ToSystem(server.UnixPath!));
         var socket = new Socket(to.AddressFamily, SocketType.Stream, ProtocolType.Unspecified)
         {
@@ -263,6 +293,12 @@ public sealed class LogRing(RingConfig config) : IDisposable
         try
         {
             socket.Connect(to);
+            if (server.SendProxy > 0)
+            {
+                // The connection is the balancer's own, so the header names no client.
+                socket.Send(server.SendProxy == 1 ? "PROXY UNKNOWN\r\n"u8 : "\r\n\r\n\0\r\nQUIT\n \0\0\0"u8);
+            }
+
             return socket;
         }
         catch (SocketException)

@@ -69,16 +69,16 @@ public sealed class LogSink : ILogSink, IDisposable
         LogDescriptor? Descriptor(string address) => LogTarget.DescriptorOf(address) is not (>= 0 and var fd) ? null
             : _descriptors.GetValueOrDefault(fd) ?? (_descriptors[fd] = new(fd));
 
-        LogTarget[] Of(IEnumerable<LogTargetConfig> lines) => [.. lines.Select(One)];
+        LogTarget[] Of(IEnumerable<LogTargetConfig> lines) => [.. lines.Select(l => One(l, null))];
 
-        LogTarget One(LogTargetConfig l)
+        LogTarget One(LogTargetConfig l, Func<IPEndPoint?>? locate)
         {
             var key = l with { Place = default };
             return known.TryGetValue(key, out var t) ? t
                 : known[key] = new LogTarget(l, identity, Ring(l.Address), Descriptor(l.Address))
                 {
                     Balanced = l.Backend is { } name ? Members(l, backends!(name)) : null,
-                    Index = known.Count,
+                    Index = known.Count, Locate = locate,
                 };
         }
 
@@ -89,7 +89,7 @@ public sealed class LogSink : ILogSink, IDisposable
                 _ = _hidden.TryAdd(ring.Name, new LogRing(ring));
             }
 
-            return (backend, Of(backend.Servers.Select(s => l with { Address = s.Ring?.Name ?? s.Address })));
+            return (backend, [.. backend.Servers.Select(s => One(l with { Address = s.Address }, s.Locate))]);
         }
 
         _routes = [new(null, Of(config.GlobalLogs)), .. config.Sections.Select(p => new LogRoute(p, Of(p.Logs))),
@@ -109,7 +109,8 @@ public sealed class LogSink : ILogSink, IDisposable
     public IReadOnlyList<string> Open()
     {
         _ = LocalTime.Now;
-        return [.. _all.Select(t => t.Connect()).OfType<string>(), .. _forwarder?.Open() ?? []];
+        return [.. _all.Select(t => t.Connect()).Concat(_rings.Values.Select(r => r.Open())).OfType<string>(),
+            .. _forwarder?.Open() ?? []];
     }
 
     /// <summary>Starts the threads of descriptors, rings and log-forward sections.</summary>

@@ -32,6 +32,7 @@ internal sealed class LogTarget(
     private long _dropped;
     private long _nextConnect;
     private long _seen;
+    private IPEndPoint? _located;
 
     /// <summary>The format of its lines: its ring's own, or the log line's.</summary>
     public string Format => ring?.Config.Format is { Length: > 0 } own ? own : config.Format;
@@ -58,6 +59,9 @@ internal sealed class LogTarget(
 
     /// <summary>A backend, with a target for each of its servers.</summary>
     public (ILogBackend Backend, LogTarget[] Members)? Balanced { get; init; }
+
+    /// <summary>The present address of a backend's UDP server, which DNS and the runtime API change.</summary>
+    public Func<IPEndPoint?>? Locate { get; init; }
 
     /// <summary>Where that line goes. Null if it is dropped, since no server is up.</summary>
     public LogTarget? For(ReadOnlySpan<byte> line)
@@ -87,7 +91,7 @@ internal sealed class LogTarget(
             return fd < 0 ? $"'log' : '{a}' is not a descriptor." : null;
         }
 
-        if (!IsUnix && EndPointOf(a) is null)
+        if (!IsUnix && Locate is null && EndPointOf(a) is null)
         {
             return $"'log' : '{a}' is not an address.";
         }
@@ -121,6 +125,11 @@ internal sealed class LogTarget(
             ring?.Write(lines);
             descriptor?.Write(lines);
             lines.RemoveFirst(lines.Count);
+        }
+
+        if (Locate?.Invoke() is { } present && !present.Equals(_located))
+        {
+            _ = Open();
         }
 
         while (lines.Count > 0)
@@ -183,10 +192,12 @@ internal sealed class LogTarget(
     {
         const int CloseOnExec = 0x80000;
         string a = config.Address;
+        var to = Locate is null ? EndPointOf(a) : Locate();
         int fd = IsUnix ? ControlSocket.ConnectUnixDatagram(ByteText.ToSystem(a.StartsWith('/') ? a : a[5..]))
-            : EndPointOf(a) is { } to ? ControlSocket.ConnectUdp(to) : -1;
+            : to is not null ? ControlSocket.ConnectUdp(to) : -1;
         lock (_connecting)
         {
+            _located = fd < 0 ? _located : to;
             if (_fd < 0)
             {
                 _fd = fd;

@@ -23,6 +23,14 @@ internal enum LogFlags : byte
 
     /// <summary>As a value of JSON.</summary>
     Json = 16,
+
+    /// <summary>As a value of CBOR, in hexadecimal digits.</summary>
+    Cbor = 32,
+
+    /// <summary>CBOR as its bytes.</summary>
+    Binary = 64,
+
+    Encoded = Json | Cbor,
 }
 
 /// <summary>Text being written into a buffer that is never left: what does not fit is cut.</summary>

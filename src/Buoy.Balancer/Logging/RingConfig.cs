@@ -24,6 +24,8 @@ public sealed record RingConfig
 
     public int? ServerTimeout { get; init; }
 
+    public string? BackingFile { get; init; }
+
     public IReadOnlyList<RingServer> Servers { get; init; } = [];
 
     public SourcePlace Place { get; init; }
@@ -31,7 +33,14 @@ public sealed record RingConfig
 
 /// <summary>Where a ring sends its messages.</summary>
 public sealed record RingServer(
-    string Name, IPEndPoint? Address, string? UnixPath, bool OctetCount, LinkTls? Tls = null);
+    string Name, IPEndPoint? Address, string? UnixPath, bool OctetCount, LinkTls? Tls = null)
+{
+    /// <summary>For a server whose address can change: the present one, or null while it has none.</summary>
+    public Func<IPEndPoint?>? Locate { get; init; }
+
+    /// <summary>The version of the PROXY header that it expects; 0 = none.</summary>
+    public int SendProxy { get; init; }
+}
 
 /// <summary>A log-forward section (configuration manual 3.10).</summary>
 public sealed record LogForwardConfig

@@ -1,0 +1,132 @@
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Language;
+
+namespace Buoy.Balancer.Logging;
+
+/// <summary>The items of a format as values of JSON or CBOR, byte by byte as HAProxy has them.</summary>
+internal static class LogEncoding
+{
+    /// <param name="type">What the format asks for; null = the sample's own.</param>
+    public static void Write(
+        ref LogText into, LogFlags flags, SampleExpression expression, SampleScope scope, SampleType? type)
+    {
+        bool found = expression.Evaluate(scope, out var sample);
+        if (found && type is null && sample.Type == SampleType.Bin && flags.HasFlag(LogFlags.Cbor))
+        {
+            LogCbor.Chunked(ref into, flags, sample.Bytes, isText: false);
+            return;
+        }
+
+        found = found && SampleCasts.Apply(scope, ref sample,
+            type == SampleType.Bool ? SampleType.Sint
+            : (type ??= sample.Type is SampleType.Bool or SampleType.Sint ? sample.Type : SampleType.Str));
+        if (found && type != SampleType.Str)
+        {
+            Number(ref into, flags, sample.Integer, type);
+        }
+        else
+        {
+            Text(ref into, flags, found ? sample.Bytes : default);
+        }
+    }
+
+    /// <param name="text">What the variable is in a plain line.</param>
+    public static void Write(
+        ref LogText into, LogFlags flags, LogVariable variable, scoped ReadOnlySpan<byte> text, SampleType? type)
+    {
+        if (text.IsEmpty && variable is >= LogVariable.RequestHeaders and <= LogVariable.ResponseHeadersClf)
+        {
+            Word(ref into, flags, "null"u8, LogCbor.Null);
+        }
+        else if (flags.HasFlag(LogFlags.Cbor)
+            && variable is (>= LogVariable.Method and <= LogVariable.Version) or LogVariable.Request)
+        {
+            LogCbor.Chunked(ref into, flags, text, isText: true);
+        }
+        else if ((type != SampleType.Str || flags.HasFlag(LogFlags.Cbor)) && !IsWords(variable)
+            && long.TryParse(text, out long n))
+        {
+            Number(ref into, flags, n, type);
+        }
+        else
+        {
+            Text(ref into, flags, text);
+        }
+    }
+
+    /// <summary>What precedes the value of an object's member.</summary>
+    public static string Key(LogFlags flags, string name, bool isFirst)
+    {
+        var into = new LogText(new byte[(6 * name.Length) + 18]);
+        Text(ref into, flags, ByteText.Bytes(name));
+        string text = ByteText.Of(into.Written);
+        return flags.HasFlag(LogFlags.Cbor) ? text : $"{(isFirst ? "" : ", ")}{text}: ";
+    }
+
+    /// <summary>What an object begins and ends with.</summary>
+    public static (string Open, string Close) Braces(LogFlags flags) => !flags.HasFlag(LogFlags.Cbor) ? ("{", "}")
+        : flags.HasFlag(LogFlags.Binary) ? ("\xBF", "\xFF") : ("BF", "FF");
+
+    private static void Word(ref LogText into, LogFlags flags, scoped ReadOnlySpan<byte> json, byte cbor)
+    {
+        if (flags.HasFlag(LogFlags.Cbor))
+        {
+            LogCbor.Add(ref into, flags, [cbor]);
+        }
+        else
+        {
+            into.Add(json);
+        }
+    }
+
+    private static void Text(ref LogText into, LogFlags flags, scoped ReadOnlySpan<byte> text)
+    {
+        if (flags.HasFlag(LogFlags.Cbor))
+        {
+            LogCbor.Text(ref into, flags, text);
+            return;
+        }
+
+        into.Add((byte)'"');
+        foreach (byte b in text)
+        {
+            if (b is >= (byte)' ' and <= (byte)'~' and not ((byte)'"' or (byte)'\\'))
+            {
+                into.Add(b);
+            }
+            else if ("\"\\\b\f\n\r\t"u8.IndexOf(b) is >= 0 and var at)
+            {
+                into.Add([(byte)'\\', "\"\\bfnrt"u8[at]]);
+            }
+            else
+            {
+                into.Add("\\u"u8);
+                into.AddHex(b, 4);
+            }
+        }
+
+        into.Add((byte)'"');
+    }
+
+    private static void Number(ref LogText into, LogFlags flags, long n, SampleType? type)
+    {
+        if (type == SampleType.Bool)
+        {
+            Word(ref into, flags, n != 0 ? "true"u8 : "false"u8, n != 0 ? LogCbor.True : LogCbor.False);
+        }
+        else if (flags.HasFlag(LogFlags.Cbor))
+        {
+            LogCbor.Number(ref into, flags, n);
+        }
+        else
+        {
+            into.Add(n);
+        }
+    }
+
+    /// <summary>It stays a text where it happens to be digits.</summary>
+    private static bool IsWords(LogVariable variable) =>
+        variable is (>= LogVariable.RequestCookie and <= LogVariable.UniqueId) or LogVariable.Backend
+            or LogVariable.Frontend or LogVariable.FrontendTransport or LogVariable.Server
+            or LogVariable.RequestHeadersClf or LogVariable.ResponseHeadersClf;
+}
