@@ -228,6 +228,9 @@ public sealed record BindConfig
 
     /// <summary>Inherited listening descriptor of <c>fd@N</c>.</summary>
     public int? Fd { get; init; }
+
+    /// <summary><c>sockpair@N</c>: clients arrive over <see cref="Fd"/> as descriptors.</summary>
+    public bool IsSocketPair { get; init; }
     public string? Name { get; init; }
     public string? Interface { get; init; }
 

@@ -72,6 +72,9 @@ public sealed record ServerConfig
     /// Path of a Unix socket, or an abstract name behind a NUL; null = an internet address or a name.
     /// </summary>
     public string? UnixPath { get; init; }
+    /// <summary>N of <c>sockpair@N</c>. <see cref="UnixPath"/> is then only for display.</summary>
+    public int? SocketPair { get; init; }
+
     public int Weight { get; init; } = 1;
     public bool Backup { get; init; }
     public bool Disabled { get; init; }

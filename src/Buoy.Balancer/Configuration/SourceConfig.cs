@@ -16,6 +16,9 @@ public enum UseSource
 
     /// <summary>One that is given.</summary>
     Address,
+
+    /// <summary>The one in a header of the request; without that header, its own.</summary>
+    Header,
 }
 
 /// <summary>Where connections to a server come from (configuration manual 4.2 and 5.2 "source").</summary>
@@ -29,6 +32,9 @@ public sealed record SourceConfig(IPAddress Address, int Port, int LastPort)
 
     /// <summary>What is pretended with <see cref="UseSource.Address"/>.</summary>
     public IPEndPoint? UseAddress { get; init; }
+
+    /// <summary>Finds the address of <see cref="UseSource.Header"/>.</summary>
+    internal Expressions.Samples.SampleExpression? Header { get; init; }
 
     /// <summary>interface; null = any.</summary>
     public string? Interface { get; init; }

@@ -362,7 +362,8 @@ public sealed partial class HealthChecker : IDisposable
 
         // Servers count a connection that is reset after accept(2) as broken, so this one must not get that far.
         bool unseen = !c.IsAgent && !c.Linger && !c.SendProxy && c.Tls is null && proxy is null && c.OnlyConnects;
-        c.Fd = to is null ? ControlSocket.ConnectUnix(ByteText.ToSystem(s.Config.UnixPath!))
+        c.Fd = to is null && s.Config.SocketPair is { } channel ? PassedConnections.Connect(channel)
+            : to is null ? ControlSocket.ConnectUnix(ByteText.ToSystem(s.Config.UnixPath!))
             : ControlSocket.ConnectTcp(proxy ?? to, s.Config.Namespace, Source(s), out refused, holdAck: unseen);
         if (c.Fd < 0)
         {

@@ -62,8 +62,8 @@ internal sealed unsafe class Shard<TPoller> : IShard
         _sticks = new StickMemory(_shard, streams);
         _chooser = new ServerChooser(_shard, _work, streams);
         var queue = new ServerQueue(_shard, streams);
-        var sockets = new ServerSockets(_shard, destinations, streams);
         var names = new ServerNames(_shard, _work, accounts, streams);
+        var sockets = new ServerSockets(_shard, destinations, streams, names);
         var deadlines = new Deadlines(_shard, streams, _wheel);
         var pages = new LocalPages(_shard);
         var filters = new AnswerFilters(_shard, streams);

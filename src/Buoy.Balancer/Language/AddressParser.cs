@@ -11,6 +11,9 @@ internal sealed record ParsedAddress(string Host, IPAddress? Address, int Port, 
 {
     public string? UnixPath { get; init; }
     public int? Fd { get; init; }
+
+    /// <summary><c>sockpair@</c>: connections travel over <see cref="Fd"/> as descriptors.</summary>
+    public bool IsSocketPair { get; init; }
     public bool IsName => Address is null && UnixPath is null && Fd is null;
 }
 
@@ -49,6 +52,7 @@ internal static class AddressParser
         {
             rest = whole[(at + 1)..];
             string prefix = whole[..at];
+            bool isOfProxy = offsets || (range && descriptors);
             switch (prefix)
             {
                 case "ipv4" or "tcp4" or "stream+ipv4":
@@ -63,7 +67,7 @@ internal static class AddressParser
                     return new("", null, 0, 0, "") { UnixPath = rest };
                 case "abns" or "stream+abns":
                     return new("", null, 0, 0, "") { UnixPath = "\0" + rest };
-                case "abnsz" when offsets:
+                case "abnsz" when isOfProxy:
                     // The NUL at its end says that the name is not padded.
                     return new("", null, 0, 0, "") { UnixPath = $"\0{rest}\0" };
                 case "mptcp" or "mptcp4" or "mptcp6":
@@ -89,7 +93,9 @@ internal static class AddressParser
                 case "abnsz" or "rhttp" or "backend":
                     throw new ConfigurationException($"'{prefix}@' is not supported yet");
                 case "sockpair" when int.TryParse(rest, out int pair):
-                    throw new ConfigurationException(OpenSocket(pair) < 0 ? "" : $"'{text}' is not supported yet");
+                    return OpenSocket(pair) >= 0 && isOfProxy
+                        ? new("", null, 0, 0, "") { Fd = pair, IsSocketPair = true }
+                        : throw new ConfigurationException($"'{text}' is not supported yet");
                 case "sockpair":
                     throw new ConfigurationException($"file descriptor '{rest}' is not a valid integer in '{text}'");
                 default:

@@ -127,6 +127,7 @@ internal static class BindParser
             {
                 Index = -1, Proxy = proxy.Index, Place = context.Place,
                 UnixPath = context.UnixBind.Path(a.UnixPath) is { } path ? ByteText.ToSystem(path) : null, Fd = a.Fd,
+                IsSocketPair = a.IsSocketPair,
                 Text = port == a.Port && last == a.Port ? text : $"{a.Host}:{port}",
                 EndPoint = a.Address is null ? null : new IPEndPoint(a.Address, port),
                 UnixMode = a.UnixPath is null ? null : context.UnixBind.Mode,

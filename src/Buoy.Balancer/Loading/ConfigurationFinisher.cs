@@ -349,6 +349,11 @@ internal sealed class ConfigurationFinisher(
                 + "HTTP mode.");
         }
 
+        if (proxy.Servers.Exists(v => (v.Source ?? s.Source)?.Header is not null))
+        {
+            context.Ignored("usesrc hdr_ip", "it needs 'mode http'", proxy.Place);
+        }
+
         if (s.Cookie is not null && proxy.HasBackend)
         {
             context.Add(Severity.Warning,

@@ -21,8 +21,8 @@ internal static class LogBackendFinisher
         foreach (var proxy in config.Proxies.Where(static p => p.HasBackend))
         {
             string algorithm = proxy.Balance.Algorithm;
-            if (algorithm is not ("roundrobin" or "static-rr" or "random")
-                && algorithm is "sticky" or "log-hash" != proxy.IsForLogs)
+            if (algorithm is not ("roundrobin" or "static-rr" or "random" or "sticky")
+                && algorithm is "log-hash" != proxy.IsForLogs)
             {
                 context.AlertAt(proxy.Place,
                     $"'balance {algorithm}' is not supported yet "
@@ -33,7 +33,7 @@ internal static class LogBackendFinisher
             {
                 string? error = server switch
                 {
-                    { MapPort: true } => "a log server needs a port or a path",
+                    { MapPort: true } or { SocketPair: not null } => "a log server needs a port or a path",
                     { TakesDatagrams: true } and ({ Tls.IsOn: true } or { SendProxy: > 0 }) =>
                         "'ssl' and 'send-proxy' need a log server with TCP",
                     { Tls.TrafficName: not (null or { Fetch.Name: "str", Converters: [] }) } =>

@@ -106,11 +106,12 @@ internal static class ServerParser
 
         var a = AddressParser.Parse(
             context, text, range: false, names: true, portNeeded: false, descriptors: false, offsets: true);
-        if (a.UnixPath is { } path)
+        if ((a.IsSocketPair ? text : a.UnixPath) is { } path)
         {
             return defaults with
             {
                 Proxy = proxy.Index, Name = context[1], Host = text, Port = 0, UnixPath = path, Place = context.Place,
+                SocketPair = a.Fd,
             };
         }
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Loading;
@@ -120,7 +121,16 @@ internal static class SourceParser
 
         if (a.StartsWith("hdr_ip(", StringComparison.Ordinal))
         {
-            throw new ConfigurationException($"'usesrc {a}' is not supported yet");
+            string[] parts = a["hdr_ip(".Length..].TrimEnd(')').Split(',', StringSplitOptions.TrimEntries);
+            int occurrence = -1;
+            if (a[^1] != ')' || parts is ["", ..] or { Length: > 2 }
+                || (parts is [_, var number] && !int.TryParse(number, out occurrence))
+                || SampleParser.Parse($"req.hdr_ip({parts[0]},{occurrence})", new(), out _) is not { } header)
+            {
+                throw new ConfigurationException($"'usesrc' expects hdr_ip(<name>[,<occurrence>]) but got '{a}'.");
+            }
+
+            return occurrence == 0 ? source : source with { Use = UseSource.Header, Header = header };
         }
 
         try

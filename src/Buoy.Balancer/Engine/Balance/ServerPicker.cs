@@ -70,7 +70,8 @@ internal abstract class ServerPicker
         return b.Algorithm switch
         {
             // Log lines are balanced by LogBackend.
-            "roundrobin" or "sticky" or "log-hash" => new RoundRobinPicker(),
+            "roundrobin" or "log-hash" => new RoundRobinPicker(),
+            "sticky" => new StickyPicker(),
             "static-rr" => new MapPicker(),
             "leastconn" => new LeastConnPicker(),
             "first" => new FirstPicker(),
@@ -304,6 +305,20 @@ internal sealed class LeastConnPicker : ServerPicker
 
         return best;
     }
+}
+
+/// <summary>
+/// sticky: one server takes all until it is down, and then the first that is up. Neither load nor a failed attempt
+/// moves a client, since users rely on having one writer.
+/// </summary>
+internal sealed class StickyPicker : ServerPicker
+{
+    private int _server = None;
+
+    protected override void OnRebuilt(bool sixteenths) =>
+        _server = Array.Exists(Candidates, c => c.Server == _server) ? _server : Any ? Candidates[0].Server : None;
+
+    protected override int Choose(IServerLoad load, in PickKey key) => HasRoom(_server, load) ? _server : None;
 }
 
 /// <summary>first: the server with the lowest id that has room.</summary>

@@ -21,6 +21,8 @@ internal unsafe struct Listener
     /// <summary>All shards have it: it is closed by the data plane, not by the shard.</summary>
     public bool IsShared;
 
+    public bool IsSocketPair;
+
     /// <summary>Accepting is held back (maxconn, descriptors).</summary>
     public bool IsPaused;
 
@@ -85,7 +87,7 @@ internal sealed unsafe class Acceptor<TPoller>(
                 FrontendCounters = _counters.Block(_id, _counters.Frontend(bind.Proxy)),
                 BindCounters = _counters.Block(_id, _counters.Bind(bind.Index)),
             },
-            IsShared = shared,
+            IsShared = shared, IsSocketPair = bind.IsSocketPair,
         };
         _made.Add((nint)l);
         _listeners.Add((nint)l);
@@ -141,7 +143,8 @@ internal sealed unsafe class Acceptor<TPoller>(
 
             SocketAddressBytes address;
             uint length = (uint)sizeof(SocketAddressBytes);
-            int fd = accept4(l->Link.Fd, &address, &length, SOCK_NONBLOCK | SOCK_CLOEXEC);
+            int fd = l->IsSocketPair ? Linux.PassedConnections.Accept(l->Link.Fd, &address, &length)
+                : accept4(l->Link.Fd, &address, &length, SOCK_NONBLOCK | SOCK_CLOEXEC);
             if (fd >= 0)
             {
                 var c = Take(l, fd, address);
@@ -158,6 +161,10 @@ internal sealed unsafe class Acceptor<TPoller>(
             {
                 case EINTR or ECONNABORTED:
                     continue;
+                case EPIPE:
+                    // A socket pair whose other end is closed stays readable for ever.
+                    _wire.Unwatch(&l->Link);
+                    goto default;
                 case EMFILE or ENFILE or ENOBUFS or ENOMEM:
                     _sockets.LogExhausted(l->Entrance.Frontend, _shard.Errno);
                     Pause(l);

@@ -262,7 +262,8 @@ internal static unsafe class ListenerFactory
         name.CopyTo(new Span<byte>(address + PathOffset, MaxPath));
 
         // The original's abstract names are as long as the address can be, filled up with zeros.
-        int addressLength = PathOffset + (isAbstract ? MaxPath : name.Length) + 1;
+        int addressLength = PathOffset
+            + (path is ['\0', .., '\0'] ? name.Length - 1 : (isAbstract ? MaxPath : name.Length) + 1);
         if (Buoy.Linux.DataSyscalls.bind(fd, address, (uint)addressLength) < 0)
         {
             return Fail(fd, "cannot bind UNIX socket", Shown(path), out error, unix: true);
@@ -314,7 +315,8 @@ internal static unsafe class ListenerFactory
         return -1;
     }
 
-    private static string Shown(string path) => path.StartsWith('\0') ? "abns@" + path[1..] : path;
+    private static string Shown(string path) => path is ['\0', .. var name, '\0'] ? "abnsz@" + name
+        : path.StartsWith('\0') ? "abns@" + path[1..] : path;
 
     private static string Name(IPEndPoint end) => $"{end.Address}:{end.Port}";
 

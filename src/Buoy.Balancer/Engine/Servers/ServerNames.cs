@@ -1,3 +1,4 @@
+using System.Net;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
@@ -23,21 +24,23 @@ ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams stre
     private Key[] _given = [];
 
     /// <summary>What requests must have in common to share a connection.</summary>
-    private readonly record struct Key(string? Sni, string? PoolName, uint? Mark, byte? Tos);
+    private readonly record struct Key(string? Sni, string? PoolName, uint? Mark, byte? Tos, IPAddress? Source = null);
 
     /// <summary>A stream has a server: which name is it asked for? The request as it will be sent tells.</summary>
     public void Choose(Stream* c, byte* payload, int length)
     {
         var server = _config.Servers[c->Server];
         var key = streams.Of(c) is { } st ? new Key(null, null, st.ServerMark, st.ServerTos) : default;
-        if ((server.Tls.TrafficName ?? server.PoolName) is not null)
+        var source = (server.Source ?? _config.Proxies[server.Proxy].Source)?.Header;
+        if ((server.Tls.TrafficName ?? server.PoolName ?? source) is not null)
         {
             var scope = ScopeOf(c, payload, length);
             key = key with { Sni = Text(server.Tls.TrafficName, scope), PoolName = Text(server.PoolName, scope) };
+            key = IPAddress.TryParse(Text(source, scope), out var address) ? key with { Source = address } : key;
             scope.Request.Present = false;
         }
 
-        if (key is not (null, null, null, null) || c->Client.Index < _wanted.Length)
+        if (key is not (null, null, null, null, null) || c->Client.Index < _wanted.Length)
         {
             Set(ref _wanted, c->Client.Index, key);
         }
@@ -63,6 +66,9 @@ ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams stre
     /// Keys do not travel between shards, so neither a stream nor a connection with one takes part in loans.
     /// </summary>
     public bool HasKey(Link* link) => Of(link->Kind == LinkKind.Client ? _wanted : _given, link->Index) != default;
+
+    /// <summary>The address of <c>usesrc hdr_ip</c>, if the request has one.</summary>
+    public IPAddress? SourceOf(Stream* c) => Of(_wanted, c->Client.Index).Source;
 
     /// <summary>A borrowed connection has no key, whatever its link had before.</summary>
     public void Forget(Link* s)

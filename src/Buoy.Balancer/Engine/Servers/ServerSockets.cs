@@ -10,7 +10,8 @@ namespace Buoy.Balancer.Engine;
 /// Sockets on their way to servers: where they go to and come from, when that is not the server's address and the
 /// kernel's choice: the client's port or destination (configuration manual 4.2 "server"), and <c>source</c>.
 /// </summary>
-internal sealed unsafe class ServerSockets(ShardContext shard, ClientDestinations destinations, RuleStreams streams)
+internal sealed unsafe class ServerSockets(
+    ShardContext shard, ClientDestinations destinations, RuleStreams streams, ServerNames names)
 {
     private readonly ShardContext _shard = shard;
     private readonly Plane _plane = shard.Plane;
@@ -105,6 +106,13 @@ internal sealed unsafe class ServerSockets(ShardContext shard, ClientDestination
             {
                 size = Sockets.Write(family, a, slot.Port, &address);
             }
+        }
+
+        if (_config.Servers[c->Server].SocketPair is { } channel)
+        {
+            int fd = PassedConnections.Connect(channel);
+            resources = fd is -EMFILE or -ENFILE;
+            return fd;
         }
 
         if (_config.Servers[c->Server].Socks4 is { } proxy)
@@ -238,6 +246,10 @@ internal sealed unsafe class ServerSockets(ShardContext shard, ClientDestination
                 length = Sockets.Write(
                     Sockets.Unmapped(client.Address), source.Use == UseSource.Client ? client.Port : 0, &own);
                 return *(ushort*)&own == family && BindForeign(c, fd, family, &own, length);
+            case UseSource.Header when names.SourceOf(c) is { } named:
+                length = Sockets.Write(Sockets.Unmapped(named), 0, &own);
+                return *(ushort*)&own == family ? BindForeign(c, fd, family, &own, length)
+                    : BindOwn(c, fd, family, source);
             case UseSource.Address:
                 length = Sockets.Write(source.UseAddress!.Address, source.UseAddress.Port, &own);
                 return BindForeign(c, fd, family, &own, length);

@@ -103,7 +103,7 @@ internal sealed class SpoeParser(LoadingContext context) : ConfigurationExtensio
         {
             string? option = server.SendProxy > 0 ? "send-proxy" : server.Socks4 is not null ? "socks4"
                 : (server.Source ?? backend.Settings.Source) is not null ? "source"
-                : server.Namespace is not null ? "namespace"
+                : server.Namespace is not null ? "namespace" : server.SocketPair is not null ? "sockpair@"
                 : server.Tls.TrafficName is not (null or { Fetch.Name: "str", Converters: [] }) ? "sni" : null;
             if (option is not null)
             {

@@ -1,0 +1,40 @@
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Linux;
+
+/// <summary>Connections that travel over a Unix socket as descriptors: HAProxy's <c>sockpair@</c>.</summary>
+public static unsafe class PassedConnections
+{
+    /// <summary>Sends one end of a new pair, and gives the other one or a negated errno. It never blocks.</summary>
+    public static int Connect(int channel)
+    {
+        try
+        {
+            var (ours, theirs) = DescriptorPassing.SocketPair();
+            _ = ProcessControl.MakeNonBlocking(channel) & ProcessControl.MakeNonBlocking(ours);
+            int sent = DescriptorPassing.Send(channel, [0, 0], [theirs]);
+            _ = close(theirs);
+            _ = sent < 0 ? close(ours) : 0;
+            return sent < 0 ? sent : ours;
+        }
+        catch (LinuxException e)
+        {
+            return -e.Errno;
+        }
+    }
+
+    /// <summary>As accept4(2), with its errno. EPIPE: the channel's other end is closed.</summary>
+    public static int Accept(int channel, void* address, uint* length)
+    {
+        List<int> found = [];
+        int read = DescriptorPassing.Receive(channel, stackalloc byte[2], found);
+        if (found is [var fd] && getpeername(fd, address, length) == 0 && ProcessControl.MakeNonBlocking(fd))
+        {
+            return fd;
+        }
+
+        found.ForEach(ProcessControl.Close);
+        *ErrnoLocation() = read > 0 ? ECONNABORTED : read == -EAGAIN ? EAGAIN : EPIPE;
+        return -1;
+    }
+}
