@@ -158,6 +158,12 @@ internal sealed class StreamRules : IDisposable
     /// <summary>Its server's connection has served others before.</summary>
     public bool IsReused { get; set; }
 
+    /// <summary>Why the last TLS handshake with a server failed.</summary>
+    public Engine.ConnectionError? ServerError { get; set; }
+
+    /// <summary>Why the server has reset its stream. The log line comes after that is closed.</summary>
+    public uint? ServerResetCode { get; set; }
+
     /// <summary>The status as the server gave it; 0 = none did.</summary>
     public int ServerStatus { get; set; }
 
@@ -306,6 +312,7 @@ internal sealed class StreamRules : IDisposable
         StickKeys.Reset(0);
         Captures.Reset(0, 0);
         Strict = NoReplay = IsConnected = false;
+        (ServerError, ServerResetCode) = (null, null);
         PriorityClass = PriorityOffset = 0;
         RequestCookie?.Clear();
         ResponseCookie?.Clear();

@@ -36,8 +36,9 @@ internal abstract unsafe class ShardServices(
     /// <summary>
     /// A server with room, by the backend's algorithm and other than <c>avoid</c> if possible; or negative.
     /// </summary>
-    public int PickServer(int backend, int avoid) => context.Plane.Pickers.Current[backend] is { Any: true } picker
-        ? picker.Pick(context.Plane, new PickKey(false, 0, avoid, _seed += 0x9E3779B9)) : -1;
+    public int PickServer(int backend, int avoid, uint? hash) =>
+        context.Plane.Pickers.Current[backend] is { Any: true } picker
+            ? picker.Pick(context.Plane, new PickKey(hash.HasValue, hash ?? 0, avoid, _seed += 0x9E3779B9)) : -1;
 
     /// <summary>Begins to connect to a server of the configuration, with its TLS.</summary>
     public void Connect(SideLink owner, ServerConfig server, string? serverName)

@@ -435,8 +435,11 @@ internal sealed unsafe class ServerPath<TPoller>(
         if (result < 0)
         {
             CountTls(c, Counter.TlsFailed);
-            if (_config.Servers[c->Server].Tls.TrafficName is not null
-                && _shard.Channels[s].Failure == ConnectionError.TlsOtherName)
+            var failure = _shard.Channels[s].Failure;
+            bool asksName = _config.Servers[c->Server].Tls.TrafficName is not null;
+            _streams.Of(c)?.ServerError =
+                failure == ConnectionError.TlsOtherName && !asksName ? ConnectionError.TlsUnexpectedName : failure;
+            if (asksName && failure == ConnectionError.TlsOtherName)
             {
                 // The request asks for a name that this server does not have: that will not change.
                 c->Retries = _streams.RetriesOf(c);

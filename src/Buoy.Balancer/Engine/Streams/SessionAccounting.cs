@@ -256,7 +256,8 @@ internal sealed unsafe class SessionAccounting
 
     private StreamPosition? Multiplexed(Stream* c, bool server) => (server ? c->ServerLink : &c->Client) is var link
         && link == null ? null
-        : link->Has(LinkFlags.Channeled) && _shard.Channels[link] is IMessageChannel own ? own.Position
+        : link->Has(LinkFlags.Channeled) && _shard.Channels[link] is IMessageChannel own
+            ? own.Position with { ResetCode = own.ResetCode }
         : new(0, 1, 1, null);
 
     private void Send(Stream* c, ref SessionLog log, bool named = true)

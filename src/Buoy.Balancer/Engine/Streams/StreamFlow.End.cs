@@ -25,6 +25,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
         c->ServerLink = null;
         if (s != null)
         {
+            _streams.Of(c)?.ServerResetCode = s->Has(LinkFlags.Stream) ? _shard.Channels.StreamOf(s).ResetCode : null;
             s->Peer = null;
             if (keep)
             {

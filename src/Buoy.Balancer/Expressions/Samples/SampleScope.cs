@@ -222,9 +222,12 @@ internal unsafe class SampleScope : IDisposable
         _ => null,
     };
 
+    /// <summary>An expression is evaluated for a child of this stream, such as its request to an agent.</summary>
+    public bool IsParent { get; set; }
+
     public bool TryGetVariable(VariableName name, ref Sample sample) => name.Scope == VariableScope.Process
         ? ProcessVariables is { } p && p.TryGet(this, name.Id, ref sample)
-        : Variables(name.Scope) is { } store && store.TryGet(name.Id, ref sample);
+        : name.IsParents == IsParent && Variables(name.Scope) is { } store && store.TryGet(name.Id, ref sample);
 
     public bool SetVariable(VariableName name, in Sample value)
     {

@@ -13,7 +13,7 @@ internal static partial class UnsupportedSamples
     public static string OfConverter(string name) =>
         Converters().IsMatch(name) ? $"converter '{name}' is not supported yet" : $"unknown converter '{name}'";
 
-    [GeneratedRegex(@"^(bc_err_name|[bf]s\.(aborted|rst_code)|spoe\.engine-id|internal\.htx(_blk)?\.\w+|quic_enabled"
+    [GeneratedRegex(@"^(internal\.htx(_blk)?\.\w+|quic_enabled"
         + @"|(be|cur)_(connect|queue|tarpit)_timeout|fe_tarpit_timeout|cpu_usage_(grp|proc|thr)|dump_all_vars"
         + @"|fc_saved_syn|re[qs]\.bytes_(in|out)|ssl_fc_crtname|tgroup"
         + @"|51d\.all|wurfl-get(-all)?|da-csv-fetch)$")]

@@ -18,9 +18,14 @@ internal readonly record struct VariableName(VariableScope Scope, int Id)
 {
     private static readonly Dictionary<string, int> Ids = new(StringComparer.Ordinal);
 
+    /// <summary>It is written <c>ptxn.name</c> or the like.</summary>
+    public bool IsParents { get; init; }
+
     /// <summary>Reads <c>txn.name</c>; null and an error in the original's words where it is not one.</summary>
     /// <param name="mostNames">Names are kept for ever. Beyond so many, a new one gives null and no error.</param>
-    public static VariableName? Parse(string text, out string error, int mostNames = int.MaxValue)
+    /// <param name="onlyReads">The scopes of a parent stream are allowed.</param>
+    public static VariableName? Parse(
+        string text, out string error, int mostNames = int.MaxValue, bool onlyReads = false)
     {
         int dot = text.IndexOf('.');
         VariableScope? scope = dot < 0 ? null : text[..dot] switch
@@ -36,8 +41,8 @@ internal readonly record struct VariableName(VariableScope Scope, int Id)
         error = "";
         if (dot > 0 && text[..dot] is "psess" or "ptxn" or "preq" or "pres")
         {
-            error = $"the scope '{text[..dot]}' is not supported yet";
-            return null;
+            error = $"the scope '{text[..dot]}' can only be read, by var()";
+            return onlyReads && Parse(text[1..], out error) is { } own ? own with { IsParents = true } : null;
         }
 
         if (scope is null || dot == text.Length - 1)

@@ -37,7 +37,7 @@ internal sealed unsafe class AgentPool(SpoeAgent agent, ShardServices shard) : S
             return true;
         }
 
-        int server = Shard.PickServer(agent.Backend, avoid);
+        int server = Shard.PickServer(agent.Backend, avoid, exchange.Hash);
         if (server < 0 || !context.Plane.TakePlace(server))
         {
             return false;

@@ -27,6 +27,9 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
 
     public int Retries { get; set; }
 
+    /// <summary>The key of <c>balance hash</c> in the agents' backend.</summary>
+    public uint? Hash { get; private set; }
+
     /// <summary>Its place among those that wait for a server with room.</summary>
     public LinkedListNode<SpoeExchange> QueueEntry => field ??= new(this);
 
@@ -40,6 +43,10 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
 
         (_agent, _pool, _waker, _subject) = (agent, agent.PoolOf(run.Scope.Shard), run.Waker, subject);
         (_begunAt, _error, Retries) = (run.Scope.Now, null, 0);
+        run.Scope.IsParent = true;
+        Hash = _pool.Backend.Rules?.HashKey is { } key && key.Evaluate(run.Scope, SampleType.Bin, out var sample)
+            ? Engine.Balance.Hashes.Of(_pool.Backend.HashType, sample.Bytes) : null;
+        run.Scope.IsParent = false;
         _pool.Send(this);
         return run.Wait(this, agent.Timeout ?? _pool.Backend.Timeouts.Server ?? int.MaxValue);
     }

@@ -8,7 +8,7 @@ namespace Buoy.Balancer.Loading.RuleParsers;
 internal static class InternalSamples
 {
     private static readonly string[] Names =
-        ["term_events", "last_entity", "waiting_entity", "fs.debug_str", "bs.debug_str"];
+        ["term_events", "last_entity", "waiting_entity", "fs.debug_str", "bs.debug_str", "spoe.engine-id"];
 
     public static void AddTo(LoadingContext context)
     {

@@ -37,11 +37,15 @@ internal static unsafe class KernelFetches
         new("fc_err_str", "", SampleType.Str, SampleSource.ClientAddress,
             (SampleScope c, SampleArguments _, ref Sample s) => ErrorText(c, c.ClientError, ref s)),
         new("bc_err", "", SampleType.Sint, SampleSource.ServerAddress,
-            (SampleScope c, SampleArguments _, ref Sample s) => c.ServerFd >= 0 && Error(ConnectionError.None, ref s)),
+            static (c, _, ref s) => OfServer(c) is { } error && Error(error, ref s)) { NeedsStream = true },
         new("bc_err_str", "", SampleType.Str, SampleSource.ServerAddress,
-            (SampleScope c, SampleArguments _, ref Sample s) =>
-                c.ServerFd >= 0 && ErrorText(c, ConnectionError.None, ref s)),
+            static (c, _, ref s) => OfServer(c) is { } error && ErrorText(c, error, ref s)) { NeedsStream = true },
+        new("bc_err_name", "", SampleType.Str, SampleSource.ServerAddress, static (c, _, ref s) =>
+            OfServer(c) is { } error && s.SetCopy(c, ConnectionErrors.Name(error))) { NeedsStream = true },
     ];
+
+    private static ConnectionError? OfServer(SampleScope scope) =>
+        scope.ServerFd >= 0 || scope.Stream is { IsConnected: true } ? ConnectionError.None : scope.Stream?.ServerError;
 
     /// <summary>A number of a TCP connection; times are in ms unless "us" is asked for.</summary>
     private static FetchEntry Info(string name, int offset, bool time = false, bool server = false) => new(

@@ -42,6 +42,10 @@ internal static class ProgressFetches
         Number("bs.id", ServerConnection, static c => Streams(c, server: true)?.Id),
         Number("bc_nb_streams", ServerConnection, static c => Streams(c, server: true)?.Open),
         Number("bc_settings_streams_limit", ServerConnection, static c => Streams(c, server: true)?.Most),
+        Number("fs.rst_code", ClientConnection, static c => Streams(c)?.ResetCode),
+        Number("bs.rst_code", ServerConnection, static c => ServerReset(c)),
+        Truth("fs.aborted", static c => Streams(c) is { } own ? own.ResetCode is not null : null),
+        Truth("bs.aborted", static c => c.Stream is { IsConnected: true } ? ServerReset(c) is not null : null),
         Number("txn.id32", InternalState, static c => c.RequestNumber),
         Number("act_conn", Constant, static c => Of(c)?.ActiveConnections),
         Number("pid", Constant, static _ => Environment.ProcessId),
@@ -60,6 +64,9 @@ internal static class ProgressFetches
 
     private static StreamPosition? Streams(SampleScope scope, bool server = false) =>
         (scope as StreamScope)?.Multiplexed?.Invoke(server);
+
+    private static uint? ServerReset(SampleScope scope) =>
+        Streams(scope, server: true) is { } open ? open.ResetCode : scope.Stream?.ServerResetCode;
 
     private static FetchEntry Timer(string name, SampleSource source, LogVariable variable) =>
         Number(name, source, c => Of(c) is { } log ? LogFormat.Time(variable, log) : null);

@@ -100,7 +100,7 @@ internal static unsafe class ConstantFetches
 
     private static string? CheckVariable(SampleArguments arguments, SampleContext context)
     {
-        var name = VariableName.Parse(arguments[0]!.Text, out string error);
+        var name = VariableName.Parse(arguments[0]!.Text, out string error, onlyReads: true);
         arguments.Data = name is { } n ? new VariableArgument(n) : null;
         return name is null ? error.TrimEnd('.') : null;
     }
