@@ -45,6 +45,7 @@ nav:
       - docs/lua.md
       - docs/spoe.md
       - docs/fastcgi.md
+      - docs/udp.md
       - docs/haproxy-3.2.md
       - docs/haproxy-keywords.md
   - Reference:

@@ -20,7 +20,7 @@ public sealed partial class ManualTests
         "protection", "witness", "fencing", "tls", "monitoring", "console", "troubleshoot", "security", "ring",
         "timeouts", "impaired", "changes", "keepalived", "upgrade", "automation", "examples", "drill",
         "settings", "pair", "routed", "clouds", "reference",
-        "lua", "spoe", "fastcgi",
+        "lua", "spoe", "fastcgi", "udp",
     ];
 
     /// <summary>Commands that a test outside the lab runs: its file, and words of it that show this.</summary>

@@ -83,6 +83,10 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
     /// </summary>
     public required IReadOnlyList<BindConfig> Binds { get; init; }
 
+    /// <summary>The addresses of the enabled <c>udp-lb</c> sections.</summary>
+    public IEnumerable<BindConfig> UdpBinds =>
+        Proxies.Where(static p => !p.Disabled).SelectMany(static p => p.Udp?.Binds ?? []);
+
     int ISampleSettings.BufferSize => Global.BufferSize;
 
     int ISampleSettings.RewriteRoom => Math.Min(Global.Tuning.Rewrite, Global.BufferSize / 2);

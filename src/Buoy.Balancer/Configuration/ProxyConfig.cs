@@ -33,6 +33,11 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     public bool HasBackend => Kind != ProxyKind.Frontend;
     public bool Disabled { get; init; }
     public IReadOnlyList<BindConfig> Binds { get; init; } = [];
+    /// <summary>Null unless it is a <c>udp-lb</c> section.</summary>
+    public UdpConfig? Udp { get; init; }
+
+    bool ICheckedSection.HasUdpChecks => Udp is { HasUdpChecks: true };
+
     public ServerList Servers { get; init; } = [];
 
     /// <summary>source; null = the kernel chooses where connections come from.</summary>
@@ -254,7 +259,7 @@ public sealed record BalanceConfig(string Algorithm, string? Argument)
 {
     /// <summary>May servers come and go at run time? Not where a map of them all is made beforehand.</summary>
     public bool IsDynamic(HashTypeConfig hash) => Algorithm is "roundrobin" or "leastconn" or "first" or "random"
-        || (Algorithm != "static-rr" && hash.Consistent);
+        or "sticky" || (Algorithm != "static-rr" && hash.Consistent);
 
     /// <summary>Do servers take turns, or does a key of the request say which one it is?</summary>
     public bool TakesTurns => Algorithm is "roundrobin" or "static-rr" or "leastconn" or "first" or "random";

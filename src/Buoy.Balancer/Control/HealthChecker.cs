@@ -364,6 +364,7 @@ public sealed partial class HealthChecker : IDisposable
         bool unseen = !c.IsAgent && !c.Linger && !c.SendProxy && c.Tls is null && proxy is null && c.OnlyConnects;
         c.Fd = to is null && s.Config.SocketPair is { } channel ? PassedConnections.Connect(channel)
             : to is null ? ControlSocket.ConnectUnix(ByteText.ToSystem(s.Config.UnixPath!))
+            : !c.IsAgent && s.Backend.Config.Udp is { HasUdpChecks: true } ? ControlSocket.ProbeUdp(to, Source(s))
             : ControlSocket.ConnectTcp(proxy ?? to, s.Config.Namespace, Source(s), out refused, holdAck: unseen);
         if (c.Fd < 0)
         {
@@ -407,7 +408,7 @@ public sealed partial class HealthChecker : IDisposable
             c.Connected = true;
             if (c.SendProxy)
             {
-                c.Out = ProxyHeader(c);
+                c.Out = Engine.ProxyProtocolWriter.OfOwnConnection(c.Fd, c.Server.Config.SendProxy, _config.Global);
                 _ = Flush(c);
             }
 
@@ -651,23 +652,5 @@ public sealed partial class HealthChecker : IDisposable
 
         ControlSocket.Close(c.Fd);
         c.Fd = -1;
-    }
-
-    private byte[] ProxyHeader(Check c)
-    {
-        var from = ControlSocket.LocalEndPoint(c.Fd);
-        var to = ControlSocket.RemoteEndPoint(c.Fd);
-        if (c.Server.Config.SendProxy == 2)
-        {
-            // Without a source the header's command is LOCAL.
-            Span<byte> header = stackalloc byte[Engine.ProxyProtocolWriter.Longest];
-            var source = _config.Global.Kept.ContainsKey("pp2-never-send-local") ? from : null;
-            return header[..Engine.ProxyProtocolWriter.WriteBinary(header, source, to, default, null)].ToArray();
-        }
-
-        string family = from?.Address.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6
-            ? "TCP6" : "TCP4";
-        return System.Text.Encoding.ASCII.GetBytes(from is null || to is null ? "PROXY UNKNOWN\r\n"
-            : FormattableString.Invariant($"PROXY {family} {from.Address} {to.Address} {from.Port} {to.Port}\r\n"));
     }
 }

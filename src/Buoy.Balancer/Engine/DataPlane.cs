@@ -80,12 +80,12 @@ public sealed class DataPlane : IDataPlane
     }
 
     /// <inheritdoc/>
-    public int ActiveConnections => _plane.ActiveConnections;
+    public int ActiveConnections => _plane.ActiveConnections + _plane.Udp.Flows;
 
     /// <inheritdoc/>
     public IReadOnlyList<(ProxyConfig Proxy, BindConfig Bind, string Error)> Bind()
     {
-        var failed = Bind(_state.Config.Binds);
+        var failed = Bind(_state.Config.Binds.Concat(_state.Config.UdpBinds));
         _inherited?.CloseRest();
         return failed;
     }
@@ -96,7 +96,7 @@ public sealed class DataPlane : IDataPlane
         var config = _state.Config;
         return [.. from bind in binds
                    where !config.Proxies[bind.Proxy].Disabled
-                   let error = Bind(bind)
+                   let error = config.Proxies[bind.Proxy].Udp is null ? Bind(bind) : _plane.Udp.Bind(bind, _listening)
                    where error.Length > 0
                    select (config.Proxies[bind.Proxy], bind, error)];
     }
@@ -151,7 +151,8 @@ public sealed class DataPlane : IDataPlane
     }
 
     /// <inheritdoc/>
-    public void Adopt(IReadOnlyList<ListeningSocket> sockets) => (_inherited ??= new InheritedListeners()).Add(sockets);
+    public void Adopt(IReadOnlyList<ListeningSocket> sockets) =>
+        (_inherited ??= new InheritedListeners()).Add([.. sockets.Where(s => !_plane.Udp.Adopt(s))]);
 
     /// <inheritdoc/>
     public IReadOnlyList<ListeningSocket> Listening => Volatile.Read(ref _stopped) ? [] : _listening;
@@ -322,6 +323,7 @@ public sealed class DataPlane : IDataPlane
 
         _shared.Close();
         _plane.Splices?.Dispose();
+        _plane.Udp.Dispose();
         _plane.Dispose();
     }
 

@@ -106,6 +106,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     public Plane(BalancerState state, ILogSink logs, ILocalService? local, IChannels? channels = null)
     {
         State = state;
+        Udp = new UdpPlane(state);
         Pickers = new PickerTable(state, this);
         Channels = channels;
         MaxConn = state.Config.Global.MaxConn ?? 0;
@@ -215,6 +216,8 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
 
     /// <summary>What carries connections that are no plain sockets; null = all are.</summary>
     public IChannels? Channels { get; private set; }
+
+    public UdpPlane Udp { get; }
 
     public IMailbox[] Mailboxes { get; set; } = [];
 

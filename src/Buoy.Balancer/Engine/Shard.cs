@@ -41,6 +41,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
     /// <summary>By proxy: the version of its list of servers that tables of this shard were made of.</summary>
     private readonly int[] _listed;
     private Thread? _thread;
+    private UdpSection[] _udp = [];
     private volatile Action? _pulse;
     private long _toldFault = -TellEveryMs;
     private bool _stop;
@@ -171,6 +172,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         Require(_wire.WatchReadable(mailbox));
         OnServersChanged();
         Require(_acceptor.Watch());
+        _udp = _shard.Plane.Udp.Start(_sides);
         foreach (var extension in _config.Extensions)
         {
             (extension as IShardExtension)?.Start(_sides);
@@ -422,6 +424,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     break;
                 case CommandKind.ShutdownSessions:
                     _flow.KillAll(m.A, m.Flag ? 'K' : 'D');
+                    UdpSection.EndFlowsTo(_udp, m.A, m.Flag);
                     break;
                 case CommandKind.StopListening:
                     StopListening();
@@ -429,6 +432,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     break;
                 case CommandKind.SetFrontend:
                     _acceptor.Set(m.A, m.Flag);
+                    UdpSection.Enable(_udp, m.A, m.Flag);
                     break;
                 case CommandKind.Ping:
                     ((Action?)m.Payload)?.Invoke();
@@ -498,6 +502,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
         _acceptor.Close(watched: true);
         _flow.EndKeptClients();
+        Array.ForEach(_udp, static section => section.Stop());
     }
 
     private void OnServersChanged()

@@ -89,7 +89,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     {
         int room = script.BufferSize - _data.Count;
         _data.AddRange(data[..Math.Min(room, data.Length)]);
-        return Current is CheckExpect e ? Look(e) : new(CheckAct.Read);
+        return Current is CheckExpect e ? Look(e) : script.PassesInSilence ? Passed() : new(CheckAct.Read);
     }
 
     /// <summary>No more will come: an orderly end, or the system's words for an error.</summary>
@@ -101,12 +101,12 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
             return Fail(CheckStatus.SocketError, 0, error + Place());
         }
 
-        return Current is CheckExpect e ? Look(e) : new(CheckAct.Read);
+        return Current is CheckExpect e ? Look(e) : script.PassesInSilence ? Passed() : new(CheckAct.Read);
     }
 
     /// <summary>Time is up.</summary>
-    public CheckEffect OnExpired() =>
-        _shaking ? Fail(CheckStatus.L6Timeout, 0, Place()) : !_connected || Current is CheckConnect
+    public CheckEffect OnExpired() => script.PassesInSilence && _connected ? Passed()
+        : _shaking ? Fail(CheckStatus.L6Timeout, 0, Place()) : !_connected || Current is CheckConnect
         ? Fail(CheckStatus.L4Timeout, 0, Place())
         : Fail((Current as CheckExpect)?.TimeoutStatus ?? CheckStatus.L7Timeout, 0, Place());
 
@@ -140,7 +140,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
                     }
 
                     break;
-                case CheckSend s when s.Data.Length > 0:
+                case CheckSend s when s.Data.Length > 0 || script.PassesInSilence:
                     return new(CheckAct.Send, Data: s.Data);
                 case CheckHttpSend h:
                     return new(CheckAct.Send, Data: HttpCheckRequest.Build(
@@ -150,7 +150,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
             }
         }
 
-        return Passed();
+        return script.PassesInSilence ? new(CheckAct.Read) : Passed();
     }
 
     /// <summary>
@@ -196,7 +196,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
 
     private CheckEffect Passed()
     {
-        bool talked = script.Steps.Any(s => s is CheckSend or CheckHttpSend or CheckExpect);
+        bool talked = !script.PassesInSilence && script.Steps.Any(s => s is CheckSend or CheckHttpSend or CheckExpect);
         var last = ReferenceEquals(_passed, script.Steps.Count > 0 ? script.Steps[^1] : null) ? _passed : null;
         var status = !talked ? _encrypted ? CheckStatus.L6Ok : CheckStatus.L4Ok : last?.OkStatus ?? CheckStatus.L7Ok;
         bool any = script.Flavor == CheckFlavor.TcpRules

@@ -26,6 +26,9 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
     /// <summary>http-check send-state.</summary>
     public bool SendState { get; init; }
 
+    /// <summary>A UDP check that expects nothing: it waits for an ICMP error, and passes without one.</summary>
+    public bool PassesInSilence { get; init; }
+
     /// <summary>Bytes of a reply that are looked at.</summary>
     public int BufferSize { get; init; } = 16384;
 
@@ -51,6 +54,11 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
         var r = section.CheckRules;
         return section.Check switch
         {
+            CheckKind.Tcp when section.HasUdpChecks && !r.Tcp.Any(static s => s is CheckExpect) =>
+                new(CheckFlavor.Plain, r.Tcp.Any(static s => s is CheckSend) ? r.Tcp : [.. r.Tcp, new CheckSend([])])
+                {
+                    PassesInSilence = true,
+                },
             CheckKind.Tcp when section.TcpCheckOption => new(CheckFlavor.TcpRules, r.Tcp) { BufferSize = bufferSize },
             CheckKind.Http => new(CheckFlavor.Http, HttpSteps(section.HttpCheck, r.Http))
             {

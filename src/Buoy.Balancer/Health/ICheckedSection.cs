@@ -14,4 +14,7 @@ public interface ICheckedSection
 
     /// <summary>option tcp-check was given.</summary>
     bool TcpCheckOption { get; }
+
+    /// <summary>Its rules send and expect datagrams.</summary>
+    bool HasUdpChecks => false;
 }

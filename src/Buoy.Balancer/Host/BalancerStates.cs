@@ -63,7 +63,14 @@ public static class Limits
         long most = config.Global.Tuning.Files is > 0 and var bound ? bound : MostFiles;
         long hard = Math.Min(config.Global.UlimitN ?? ProcessControl.OpenFilesHardLimit(), most);
         int shards = config.Global.NbThread ?? Environment.ProcessorCount;
-        int own = Spare + (PerShard * shards) + config.Binds.Count + config.Servers.Count(s => s.Check);
+        long own = Spare + (PerShard * shards) + config.Binds.Count + config.Servers.Count(s => s.Check);
+
+        // UDP flows have descriptors of their own, so that a flood of datagrams cannot lock TCP clients out.
+        var udp = config.Proxies.Where(p => p.Udp is not null && !p.Disabled).ToList();
+        int Flows(ProxyConfig p) =>
+            p.MaxConn > 0 ? p.MaxConn : (int)Math.Clamp(hard / 8 / Math.Max(1, udp.Count), 1, UdpConfig.DefaultFlows);
+        own += udp.Sum(p =>
+            Flows(p) + ((long)shards * (p.Udp!.Binds.Count + UdpConfig.SpareSockets(Flows(p), shards))));
 
         // Each shard has its own socket for a port. Files are written for one socket, so the others come on top of
         // ulimit-n, as far as the hard limit allows.
@@ -103,7 +110,8 @@ public static class Limits
         {
             Global = config.Global with { MaxConn = max },
             Proxies = [.. config.Proxies.Select(
-                p => p.MaxConn > 0 || !p.HasFrontend ? p : p with { MaxConn = proxyDefault })],
+                p => p.MaxConn > 0 || !p.HasFrontend ? p
+                    : p with { MaxConn = p.Udp is null ? proxyDefault : Flows(p) })],
         };
     }
 }

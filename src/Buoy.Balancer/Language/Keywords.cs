@@ -23,7 +23,7 @@ public static class Keywords
 {
     /// <summary>Sections of the language.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Sections { get; } = Table(
-        "fcgi-app "
+        "fcgi-app udp-lb "
         + "ring log-forward crt-store acme log-profile "
         + "global defaults frontend backend listen resolvers userlist http-errors cache peers mailers program",
         "",

@@ -197,6 +197,7 @@ internal sealed class ConfigurationFinisher(
                 + "Please declare it as a backend if this was intended.");
         }
 
+        UdpSectionParser.Finish(context, proxy);
         HttpLog(proxy);
         DefaultBackend(proxy);
         Timeouts(proxy);

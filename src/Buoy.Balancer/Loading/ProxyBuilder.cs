@@ -117,6 +117,7 @@ internal sealed class ProxyBuilder(string name, ProxyKind kind, SourcePlace plac
     public int Index { get; } = index;
     public ProxySettings Settings { get; } = settings;
     public int? Id { get; set; }
+    public UdpConfig? Udp { get; set; }
 
     /// <summary>A default_backend of a section without frontend: checked, and never used.</summary>
     public string? StrayBackend { get; set; }
@@ -144,7 +145,7 @@ internal sealed class ProxyBuilder(string name, ProxyKind kind, SourcePlace plac
         return new ProxyConfig
         {
             Index = Index, Id = id, ForcedId = Id is not null, Name = Name, Kind = Kind, Mode = s.Mode, Place = Place,
-            Disabled = s.Disabled,
+            Disabled = s.Disabled, Udp = Udp,
             Binds = Binds, Servers = Servers, DefaultBackend = defaultBackend, Timeouts = s.Timeouts,
             MaxConn = s.MaxConn, Backlog = s.Backlog, Retries = s.Retries, Redispatch = s.Redispatch,
             Balance = s.Balance ?? new BalanceConfig("roundrobin", null), HashType = s.HashType,

@@ -75,7 +75,14 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
             context.Alert($"character '{bad}' is not permitted in '{k}' name '{name}'.");
         }
 
-        var start = _defaults;
+        // The settings of a defaults section are for TCP and HTTP.
+        bool isUdp = k == "udp-lb";
+        if (isUdp && !context.AtMost(1))
+        {
+            return static () => { };
+        }
+
+        var start = isUdp ? UdpSectionParser.Defaults() : _defaults;
         bool linked = true;
         if (context[2] == "from" && context[3].Length > 0)
         {
@@ -120,7 +127,8 @@ internal sealed class ProxySections(LoadingContext context, GlobalParser global)
         context.ProxyCount = All.Count;
         var parser = new ProxyParser(context, proxy, proxy.Settings, k, () => global.Logs,
             () => global.Description) { Others = All };
-        return parser.Parse;
+        proxy.Udp = isUdp ? new() : null;
+        return isUdp ? new UdpSectionParser(context, proxy, parser).Parse : parser.Parse;
     }
 
     /// <summary>Rules of a defaults section are for one side only.</summary>

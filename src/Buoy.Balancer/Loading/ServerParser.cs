@@ -80,7 +80,9 @@ internal static class ServerParser
     {
         var server = ServerCheckParser.Complete(
             Options(context, proxy, Address(context, proxy, defaults), 3, isDefault: false));
-        return ServerCheckParser.Problem(server) is { } problem ? throw new ConfigurationException(problem) : server;
+        string? problem = ServerCheckParser.Problem(server)
+            ?? (proxy.Udp is null ? null : UdpSectionParser.Problem(server));
+        return problem is null ? server : throw new ConfigurationException(problem);
     }
 
     private static ServerConfig Options(
@@ -97,7 +99,7 @@ internal static class ServerParser
     private static ServerConfig Address(LoadingContext context, ProxyBuilder proxy, ServerConfig defaults)
     {
         string text = context[2];
-        if (proxy.Settings.IsForLogs
+        if ((proxy.Settings.IsForLogs || proxy.Udp is not null)
             && text.Split('@', 2) is [("udp" or "udp4" or "udp6" or "uxdg") and var kind, var to])
         {
             (text, defaults) =
@@ -139,6 +141,11 @@ internal static class ServerParser
             string hint = Suggestions.For(o, Names);
             string end = isDefault ? " Hint: no address was expected for this server." : "";
             throw new ConfigurationException($"unknown keyword '{o}'{(hint.Length > 0 ? hint : ".")}{end}");
+        }
+
+        if (proxy?.Udp is not null && !UdpSectionParser.IsServerOption(o))
+        {
+            throw new ConfigurationException($"'{o}' does not apply in a 'udp-lb' section.");
         }
 
         if (server.Dynamic && !Keywords.DynamicServer.Contains(o))
@@ -316,11 +323,10 @@ internal static class ServerParser
             case "proto":
                 return a switch
                 {
-                    "h1" or "h2" or "none" => server with { Protocol = a },
-                    "fcgi" when !server.Dynamic => server with { Protocol = a },
+                    "h1" or "h2" or "fcgi" or "none" => server with { Protocol = a },
                     "spop" => server with { Protocol = "none" },
                     "" => throw new ConfigurationException("'proto' : missing value."),
-                    "fcgi" or "qmux" => throw new ConfigurationException($"'proto {a}' is not supported yet"),
+                    "qmux" => throw new ConfigurationException($"'proto {a}' is not supported yet"),
                     _ => throw new ConfigurationException($"'proto' :  unknown MUX protocol '{a}'."),
                 };
             case "init-state":

@@ -519,7 +519,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("iid", p.Id);
         r.Set("sid", sid);
         r.Set("type", (int)type);
-        r["mode"] = p.IsForLogs ? "syslog" : p.Mode == ProxyMode.Http ? "http" : "tcp";
+        r["mode"] = p.Udp is not null ? "udp" : p.IsForLogs ? "syslog" : p.Mode == ProxyMode.Http ? "http" : "tcp";
         return r;
     }
 

@@ -89,6 +89,25 @@ public static unsafe partial class ControlSocket
     /// <summary>A connected UDP socket, or a negated errno.</summary>
     public static int ConnectUdp(IPEndPoint to) => ConnectDatagram(to.AddressFamily, Sockaddr(to));
 
+    /// <summary>A connected UDP socket that reports every ICMP error, or a negated errno.</summary>
+    public static int ProbeUdp(IPEndPoint to, OwnAddress? source)
+    {
+        const int ReportErrors = 11, ReportErrorsV6 = 25;
+        int fd = Open(to.AddressFamily, DataSyscalls.SOCK_DGRAM);
+        if (fd < 0)
+        {
+            return fd;
+        }
+
+        Set(fd, DataSyscalls.IPPROTO_IP, ReportErrors, 1);
+        Set(fd, DataSyscalls.IPPROTO_IPV6, ReportErrorsV6, 1);
+        var address = DatagramAddress.Of(to);
+        int errno = source is not null && Bind(fd, source) is not 0 and var refusal ? refusal
+            : connect(fd, (byte*)&address, (int)address.Length) == 0 ? 0 : Marshal.GetLastPInvokeError();
+        _ = errno == 0 ? 0 : close(fd);
+        return errno == 0 ? fd : -errno;
+    }
+
     /// <summary>A Unix datagram socket connected to <paramref name="path"/>, or a negated errno.</summary>
     public static int ConnectUnixDatagram(string path) => ConnectDatagram(AddressFamily.Unix, UnixAddress(path));
 

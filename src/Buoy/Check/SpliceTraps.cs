@@ -19,7 +19,7 @@ internal static class SpliceTraps
 
         var settings = ProtectionSetting.Of(cib.Root, DefaultOf(daemon)).DistinctBy(static s => s.Resource).ToList();
         List<ProxyConfig> sections = [.. (f.Balancer?.Proxies ?? [])
-            .Where(static p => p is { Disabled: false, Mode: ProxyMode.Tcp })];
+            .Where(static p => p is { Disabled: false, Mode: ProxyMode.Tcp, Udp: null })];
         var plain = sections.FindAll(static p => p.Servers.Count > 0 && ProtectionObstacles.Of(p).Count == 0);
         string backends = string.Join(", ", plain.Select(static p => p.Name));
         string? ending = backends.Length == 0 ? null

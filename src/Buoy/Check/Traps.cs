@@ -23,7 +23,7 @@ internal static class Traps
     {
         foreach (var p in c.Proxies.Where(static p => !p.Disabled))
         {
-            foreach (var trap in p.HasBackend && p.Servers.Count > 0 ? OfServers(c, p) : [])
+            foreach (var trap in p is { HasBackend: true, Servers.Count: > 0, Udp: null } ? OfServers(c, p) : [])
             {
                 yield return trap;
             }

@@ -118,6 +118,7 @@ internal static class CliDynamic
         var settings = new ProxySettings { Mode = backend.Mode };
         var proxy = new ProxyBuilder(backend.Name, backend.Kind, backend.Place, backend.Index, settings);
         proxy.Servers.AddRange(backend.Servers);
+        proxy.Udp = backend.Udp;
         var server = ServerParser.Dynamic(context, proxy);
         if (server.Protocol == "h2" && backend.Mode != ProxyMode.Http)
         {

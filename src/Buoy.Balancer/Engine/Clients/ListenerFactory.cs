@@ -178,34 +178,10 @@ internal static unsafe class ListenerFactory
         KeepAlive(fd, config.Proxies[bind.Proxy].TcpKeepAliveClient, config.Proxies[bind.Proxy].ClientKeepAlive);
         Buffers(fd, config.Global.Tuning.ClientReceive, config.Global.Tuning.ClientSend);
         Linger(fd, config.Proxies[bind.Proxy].NoLinger);
-        if (six && bind.V6Only is { } only)
-        {
-            Set(fd, IPPROTO_IPV6, IPV6_V6ONLY, only ? 1 : 0);
-        }
 
-        int level = six ? IPPROTO_IPV6 : IPPROTO_IP;
-        if (bind.Transparent && Set(fd, level, six ? IPV6_TRANSPARENT : IP_TRANSPARENT, 1) < 0)
+        if (PrepareAddress(fd, bind) is { } failure)
         {
-            return Fail(fd, "cannot make receiving socket transparent", Name(end), out error);
-        }
-
-        // A standby listens before its node has the floating IP.
-        if (Environment.GetEnvironmentVariable("BUOY_FLOATING_IPS")?.Split(',').Contains($"{end.Address}") == true)
-        {
-            const int freeBind = 15;
-            Set(fd, IPPROTO_IP, freeBind, 1);
-        }
-
-        if (bind.Interface is { } device)
-        {
-            byte[] name = Encoding.UTF8.GetBytes(device + "\0");
-            fixed (byte* p = name)
-            {
-                if (setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, p, (uint)name.Length) < 0)
-                {
-                    return Fail(fd, $"cannot bind receiver to device '{device}'", Name(end), out error);
-                }
-            }
+            return Fail(fd, failure, Name(end), out error);
         }
 
         Tune(fd, bind);
@@ -234,6 +210,64 @@ internal static unsafe class ListenerFactory
 
         error = "";
         return fd;
+    }
+
+    /// <summary>A socket of <c>dgram-bind</c>, or -1 and the message.</summary>
+    public static int OpenUdp(BalancerConfig config, BindConfig bind, out string error)
+    {
+        var (address, name) = (DatagramAddress.Of(bind.EndPoint!), $"udp@{Name(bind.EndPoint!)}");
+        int fd = socket(address.IsV6 ? AF_INET6 : AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        if (fd < 0 || !DatagramIo.ReportDestinations(fd, address.IsV6))
+        {
+            return Fail(fd, "cannot create receiving socket", name, out error);
+        }
+
+        // The kernel's usual buffer holds 270 queries, which is a pause of a few ms.
+        const int ForceBuffer = 33, UsualBuffer = 2 << 20;
+        int buffer = config.Global.Tuning.ClientReceive is > 0 and var given ? given : UsualBuffer;
+        Buffers(fd, Set(fd, SOL_SOCKET, ForceBuffer, buffer) == 0 ? 0 : buffer, config.Global.Tuning.ClientSend);
+        Set(fd, SOL_SOCKET, SO_REUSEPORT, SharesPorts(config) ? 1 : 0);
+        error = PrepareAddress(fd, bind)
+            ?? (Buoy.Linux.DataSyscalls.bind(fd, &address, address.Length) < 0 ? "cannot bind socket" : "");
+        return error.Length == 0 ? fd : Fail(fd, error, name, out error);
+    }
+
+    /// <summary>Sets the options that decide what a socket may bind to. Gives what has failed, or null.</summary>
+    private static string? PrepareAddress(int fd, BindConfig bind)
+    {
+        var end = bind.EndPoint!;
+        bool six = end.AddressFamily == AddressFamily.InterNetworkV6;
+        if (six && bind.V6Only is { } only)
+        {
+            Set(fd, IPPROTO_IPV6, IPV6_V6ONLY, only ? 1 : 0);
+        }
+
+        int level = six ? IPPROTO_IPV6 : IPPROTO_IP;
+        if (bind.Transparent && Set(fd, level, six ? IPV6_TRANSPARENT : IP_TRANSPARENT, 1) < 0)
+        {
+            return "cannot make receiving socket transparent";
+        }
+
+        // A standby listens before its node has the floating IP.
+        if (Environment.GetEnvironmentVariable("BUOY_FLOATING_IPS")?.Split(',').Contains($"{end.Address}") == true)
+        {
+            const int freeBind = 15;
+            Set(fd, IPPROTO_IP, freeBind, 1);
+        }
+
+        if (bind.Interface is { } device)
+        {
+            byte[] name = Encoding.UTF8.GetBytes(device + "\0");
+            fixed (byte* p = name)
+            {
+                if (setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, p, (uint)name.Length) < 0)
+                {
+                    return $"cannot bind receiver to device '{device}'";
+                }
+            }
+        }
+
+        return null;
     }
 
     /// <summary>Bound under a temporary name and renamed, so that the path always leads to a listener.</summary>

@@ -50,6 +50,12 @@ internal abstract unsafe class ShardServices(
     /// <summary>Begins to connect to an address or a Unix socket. The owner gets a turn with the result.</summary>
     public abstract void Connect(SideLink owner, IPAddress? address, int port, string? path);
 
+    /// <summary>Takes over a datagram socket. The owner gets a turn while it is readable, and reads it.</summary>
+    public abstract bool WatchDatagrams(SideLink owner, int fd);
+
+    /// <summary>The socket stays open for sending.</summary>
+    public abstract void Unwatch(SideLink owner);
+
     public abstract Link* LinkOf(SideLink owner);
 
     public abstract void Close(SideLink owner);

@@ -24,6 +24,9 @@ internal abstract unsafe class SideLink(ShardServices shard)
 
     public bool WasConnected { get; set; }
 
+    /// <summary>The queues are not used: the owner reads and sends by itself.</summary>
+    public bool HasDatagrams { get; set; }
+
     /// <summary>The connection failed, or the peer has closed it. The owner is to call <see cref="Close"/>.</summary>
     public bool HasEnded { get; set; }
 

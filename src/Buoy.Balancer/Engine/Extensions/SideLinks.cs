@@ -42,11 +42,24 @@ internal sealed unsafe class SideLinks<TPoller>(
         owner.WakeSoon();
     }
 
+    public override bool WatchDatagrams(SideLink owner, int fd)
+    {
+        (LinkOf(owner)->Fd, owner.HasDatagrams) = (fd, true);
+        return wire.WatchReadable(owner.Link) == 0;
+    }
+
+    public override void Unwatch(SideLink owner) => wire.Unwatch(owner.Link);
+
     public override void Close(SideLink owner)
     {
         // A shard that ends frees its links in any order.
         if (owner.Link != null && owner.Link->Kind != LinkKind.Free)
         {
+            if (owner.HasDatagrams)
+            {
+                Unwatch(owner);
+            }
+
             _ = _owners.Remove(owner.Link->Index);
             wire.Close(owner.Link);
             owner.Link = null;
@@ -61,7 +74,7 @@ internal sealed unsafe class SideLinks<TPoller>(
     public void Serve(Link* link, bool failed)
     {
         var owner = _owners[link->Index];
-        if (link->Fd >= 0 && !owner.HasEnded && (owner.WasConnected || Open(owner, link)))
+        if (link->Fd >= 0 && !owner.HasEnded && !owner.HasDatagrams && (owner.WasConnected || Open(owner, link)))
         {
             Read(owner, link);
             owner.HasEnded |= failed || !Write(owner, link);

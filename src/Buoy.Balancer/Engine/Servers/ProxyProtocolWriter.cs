@@ -6,6 +6,7 @@ using System.Numerics;
 using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Linux;
 using Buoy.Tls;
 
 namespace Buoy.Balancer.Engine;
@@ -188,6 +189,25 @@ internal static class ProxyProtocolWriter
 
     private static int Bytes(IPAddress address, bool six, Span<byte> into) =>
         Wide(address, six).TryWriteBytes(into, out int n) ? n : 0;
+
+    /// <summary>The header of a connection that has no client, such as a health check's.</summary>
+    public static byte[] OfOwnConnection(int fd, int version, GlobalConfig global)
+    {
+        var from = ControlSocket.LocalEndPoint(fd);
+        var to = ControlSocket.RemoteEndPoint(fd);
+        if (version == 2)
+        {
+            // Without a source the header's command is LOCAL.
+            Span<byte> header = stackalloc byte[Longest];
+            var source = global.Kept.ContainsKey("pp2-never-send-local") ? from : null;
+            return header[..WriteBinary(header, source, to, default, null)].ToArray();
+        }
+
+        string family = from?.Address.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6
+            ? "TCP6" : "TCP4";
+        return System.Text.Encoding.ASCII.GetBytes(from is null || to is null ? "PROXY UNKNOWN\r\n"
+            : FormattableString.Invariant($"PROXY {family} {from.Address} {to.Address} {from.Port} {to.Port}\r\n"));
+    }
 }
 
 /// <summary>CRC-32C (Castagnoli), RFC 4960 appendix B.</summary>

@@ -92,7 +92,7 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
     private ServerConfig? ServerOf(ulong key, IPEndPoint at, ProxyConfig frontend)
     {
         var config = shard.Config;
-        var all = config.Proxies.Where(static p => p is { HasBackend: true, Mode: ProxyMode.Tcp })
+        var all = config.Proxies.Where(static p => p is { HasBackend: true, Mode: ProxyMode.Tcp, Udp: null })
             .SelectMany(static p => p.Servers);
         int version = config.Proxies.Sum(static p => p.Servers.Version);
         if (_listed != version)

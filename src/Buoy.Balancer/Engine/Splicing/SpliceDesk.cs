@@ -58,7 +58,7 @@ internal sealed unsafe class SpliceDesk : IDisposable
             return null;
         }
 
-        if (plane.State.Config.Proxies.Any(static p => p is { HasBackend: true, Mode: ProxyMode.Tcp }))
+        if (plane.State.Config.Proxies.Any(static p => p is { HasBackend: true, Mode: ProxyMode.Tcp, Udp: null }))
         {
             return new SpliceDesk(plane, fd);
         }

@@ -107,7 +107,7 @@ internal sealed unsafe class SpliceTrials(
     private IPEndPoint? AddressOf(int index)
     {
         var server = state.Config.Servers[index];
-        return state.Config.Proxies[server.Proxy] is { Mode: ProxyMode.Tcp, Source: null }
+        return state.Config.Proxies[server.Proxy] is { Mode: ProxyMode.Tcp, Source: null, Udp: null }
             && server is { Source: null, Namespace: null, Socks4: null, Tls.IsOn: false }
             ? AddressOf(state.Servers[index]) : null;
     }

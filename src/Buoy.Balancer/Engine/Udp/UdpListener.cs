@@ -1,0 +1,84 @@
+using System.Runtime.InteropServices;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.State;
+using Buoy.Linux;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>One socket of a <c>dgram-bind</c>. The kernel gives all datagrams of a client to the same one.</summary>
+/// <param name="owners">What <see cref="UdpPlane.CountOwners"/> gave when this process took it.</param>
+internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, BindConfig bind, int owners)
+    : SideLink(section.Shard)
+{
+    private readonly DatagramAddress _address = DatagramAddress.Of(bind.EndPoint!);
+
+    /// <summary>The flows that take further requests.</summary>
+    public Dictionary<DatagramPath, UdpFlow> Flows { get; } = new(new SeededPaths());
+
+    public override void OnTurn() => Receive();
+
+    private int Receive()
+    {
+        int count = batch.Receive(Descriptor, _address);
+        for (int i = 0; i < count; i++)
+        {
+            section.Frontend[(int)Counter.Requests]++;
+            if (batch.IsTruncated(i))
+            {
+                // An IPv6 jumbogram.
+                section.Frontend[(int)Counter.RequestErrors]++;
+                continue;
+            }
+
+            ref readonly var path = ref batch.PathOf(i);
+            var flow = Flows.Count == 0 ? null : Flows.GetValueOrDefault(path);
+            if (flow is { HasLostServer: true })
+            {
+                // Responses that are on their way still arrive.
+                flow.TakeNoMore();
+                flow = null;
+            }
+
+            (flow ?? section.BeginFlow(this, path))?.Forward(batch[i]);
+        }
+
+        return count;
+    }
+
+    /// <summary>Leaves new datagrams to the next process. The socket stays open for the responses.</summary>
+    public void Stop()
+    {
+        if (UdpPlane.CountOwners(Descriptor, more: 0) != owners)
+        {
+            Shard.Unwatch(this);
+            return;
+        }
+
+        // The next process has sockets of its own. SO_REUSEPORT passes over a connected one, which can still send.
+        var self = _address;
+        bool isCutOff = connect(Descriptor, &self, self.Length) == 0;
+        while (isCutOff && Receive() > 0)
+        {
+            // Nothing else would read what has arrived.
+        }
+
+        if (!isCutOff)
+        {
+            Shard.Unwatch(this);
+        }
+    }
+
+    /// <summary>Senders choose their addresses, so they must not know the hash.</summary>
+    private sealed class SeededPaths : IEqualityComparer<DatagramPath>
+    {
+        public bool Equals(DatagramPath x, DatagramPath y) => x == y;
+
+        public int GetHashCode(DatagramPath obj)
+        {
+            var hash = new HashCode();
+            hash.AddBytes(MemoryMarshal.AsBytes(new ReadOnlySpan<DatagramPath>(in obj)));
+            return hash.ToHashCode();
+        }
+    }
+}

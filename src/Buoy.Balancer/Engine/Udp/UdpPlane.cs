@@ -1,0 +1,97 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.State;
+using Buoy.Linux;
+using static Buoy.Linux.DataSyscalls;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>What the shards share of all <c>udp-lb</c> sections: bound sockets, and the numbers of flows.</summary>
+internal sealed unsafe class UdpPlane(BalancerState state) : IDisposable
+{
+    private const int Batch = 32, LongestDatagram = 65536;
+
+    private readonly List<(BindConfig Bind, int Fd, int Shard, int Owners)> _sockets = [];
+    private readonly DatagramIo?[] _buffers = new DatagramIo?[state.Shards];
+    private readonly int[] _flows = new int[state.Config.Proxies.Count];
+
+    public int Flows => _flows.Sum();
+
+    public ref int FlowsOf(int proxy) => ref _flows[proxy];
+
+    /// <summary>Takes an earlier process's socket, with the datagrams in it, if a line has its address.</summary>
+    public bool Adopt(ListeningSocket socket)
+    {
+        // A connected one was cut off by a process that stopped meanwhile.
+        bool receives = !DescriptorPassing.IsStream(socket.Fd) && ControlSocket.RemoteEndPoint(socket.Fd) is null;
+        var address = !receives ? null : Sockets.Local(socket.Fd);
+        var bind = address is null ? null : state.Config.UdpBinds
+            .FirstOrDefault(b => address.Equals(b.EndPoint) && (b.Interface ?? "") == socket.Interface);
+        if (bind is not null)
+        {
+            Add(bind, socket.Fd);
+        }
+
+        return bind is not null;
+    }
+
+    /// <summary>Gives each shard a socket. Returns the error, or an empty text.</summary>
+    public string Bind(BindConfig bind, List<ListeningSocket> listening)
+    {
+        while (CountOf(bind) < (ListenerFactory.PerShard(state.Config, bind) ? state.Shards : 1))
+        {
+            int fd = ListenerFactory.OpenUdp(state.Config, bind, out string error);
+            if (fd < 0)
+            {
+                return error;
+            }
+
+            Add(bind, fd);
+        }
+
+        listening.AddRange(_sockets.Where(s => ReferenceEquals(s.Bind, bind))
+            .Select(s => new ListeningSocket(s.Fd, bind.Interface ?? "")));
+        return "";
+    }
+
+    private int CountOf(BindConfig bind) => _sockets.Count(s => ReferenceEquals(s.Bind, bind));
+
+    private void Add(BindConfig bind, int fd) =>
+        _sockets.Add((bind, fd, CountOf(bind) % state.Shards, CountOwners(fd, more: 1)));
+
+    /// <summary>
+    /// How many processes have taken a socket. The number is kept in SO_RCVLOWAT, which all of them see and UDP
+    /// ignores.
+    /// </summary>
+    public static int CountOwners(int fd, int more)
+    {
+        const int LowWaterMark = 18;
+        var (count, length) = (0, (uint)sizeof(int));
+        _ = getsockopt(fd, SOL_SOCKET, LowWaterMark, &count, &length);
+        count += more;
+        _ = more == 0 ? 0 : setsockopt(fd, SOL_SOCKET, LowWaterMark, &count, length);
+        return count;
+    }
+
+    /// <summary>On the shard's thread, which owns its sockets from here on.</summary>
+    public UdpSection[] Start(ShardServices shard)
+    {
+        int id = shard.Context.Id;
+        return [.. _sockets.Where(s => s.Shard == id).GroupBy(static s => s.Bind.Proxy).Select(sockets =>
+        {
+            var section = new UdpSection(shard, state.Config.Proxies[sockets.Key]);
+            foreach (var (bind, fd, _, owners) in sockets)
+            {
+                section.Listen(new(section, _buffers[id] ??= new(Batch, LongestDatagram), bind, owners), fd);
+            }
+
+            return section;
+        })];
+    }
+
+    /// <summary>After the shards have ended.</summary>
+    public void Dispose()
+    {
+        _sockets.FindAll(s => _buffers[s.Shard] is null).ForEach(static s => _ = close(s.Fd));
+        Array.ForEach(_buffers, static buffers => buffers?.Dispose());
+    }
+}

@@ -1,0 +1,143 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Engine.Balance;
+using Buoy.Balancer.Logging;
+using Buoy.Balancer.State;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>One shard's part of a <c>udp-lb</c> section: it admits, balances and logs flows.</summary>
+internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
+{
+    private readonly Plane _plane = shard.Context.Plane;
+    private readonly Counters _counters = shard.Context.Counters;
+    private readonly List<UdpListener> _listeners = [];
+    private bool _isDisabled;
+
+    public ShardServices Shard => shard;
+
+    public ProxyConfig Proxy => proxy;
+
+    public UdpFlowPool Pool => field ??= new(this);
+
+    public bool IsStopping { get; private set; }
+
+    public long* Frontend => _counters.Block(shard.Context.Id, _counters.Frontend(proxy.Index));
+
+    private long* Backend => _counters.Block(shard.Context.Id, _counters.Backend(proxy.Index));
+
+    private long* CountersOf(int server) => _counters.Block(shard.Context.Id, _counters.Server(server));
+
+    public void Listen(UdpListener listener, int fd)
+    {
+        _listeners.Add(listener);
+        if (!shard.WatchDatagrams(listener, fd))
+        {
+            throw new LinuxException("epoll_ctl", shard.Context.Errno);
+        }
+    }
+
+    /// <summary>Null: the datagram is dropped, and counted.</summary>
+    public UdpFlow? BeginFlow(UdpListener listener, in DatagramPath path)
+    {
+        Frontend[(int)Counter.ConnectionsTotal]++;
+        ref int flows = ref _plane.Udp.FlowsOf(proxy.Index);
+        if (Interlocked.Increment(ref flows) > Volatile.Read(ref _plane.FrontendMaxConn[proxy.Index]) || _isDisabled)
+        {
+            Interlocked.Decrement(ref flows);
+            Frontend[(int)Counter.DeniedConnections]++;
+            return null;
+        }
+
+        StreamCounters.Enter(Frontend);
+        StreamCounters.Enter(Backend);
+        int server = shard.PickServer(proxy.Index, avoid: -1, HashOf(path.Remote.Unmapped()));
+        if (server < 0 || !_plane.TakePlace(server))
+        {
+            Backend[(int)Counter.ConnectErrors]++;
+            Finish(new() { Path = path, Server = -1, BegunAt = shard.Now }, "SC");
+            return null;
+        }
+
+        StreamCounters.Enter(CountersOf(server));
+        Count(server, Counter.Selected);
+        Backend[(int)Counter.LastSession] = CountersOf(server)[(int)Counter.LastSession] = shard.Now / 1000;
+        var record = new FlowRecord { Path = path, Server = server, BegunAt = shard.Now };
+        var flow = Pool.Connect(server, path.Local.Port);
+        if (flow is null)
+        {
+            Count(server, Counter.ConnectErrors);
+            Finish(record, "RC");
+        }
+
+        flow?.Begin(listener, record);
+        return flow;
+    }
+
+    private uint? HashOf(DatagramAddress client) => proxy.Balance.Algorithm != "source" ? null
+        : Hashes.OfAddress(proxy.HashType, Sockets.Bytes((SocketAddressBytes*)&client));
+
+    /// <summary>Counts at the server and the backend.</summary>
+    public void Count(int server, Counter counter, long amount = 1)
+    {
+        CountersOf(server)[(int)counter] += amount;
+        Backend[(int)counter] += amount;
+    }
+
+    /// <param name="termination">Its two letters in the log.</param>
+    public void Finish(in FlowRecord flow, string termination)
+    {
+        if (shard.Context.Logs.Wants(proxy.Index))
+        {
+            Log(flow, termination);
+        }
+
+        Frontend[(int)Counter.SessionsCurrent]--;
+        Backend[(int)Counter.SessionsCurrent]--;
+        if (flow.Server >= 0)
+        {
+            CountersOf(flow.Server)[(int)Counter.SessionsCurrent]--;
+            StreamCounters.CountTimes(CountersOf(flow.Server), 0, 0, 0, shard.Now - flow.BegunAt);
+            StreamCounters.CountTimes(Backend, 0, 0, 0, shard.Now - flow.BegunAt);
+            _plane.RemoveConnection(flow.Server);
+        }
+
+        Interlocked.Decrement(ref _plane.Udp.FlowsOf(proxy.Index));
+    }
+
+    private void Log(in FlowRecord flow, string termination)
+    {
+        var (client, local, ms) = (flow.Path.Remote, flow.Path.Local, shard.Now - flow.BegunAt);
+        int flows = Volatile.Read(ref _plane.Udp.FlowsOf(proxy.Index)), reached = flow.Server < 0 ? -1 : 0;
+        shard.Context.Logs.Session(new SessionLog
+        {
+            Frontend = proxy.Index, Bind = -1, Backend = proxy.Index, Server = flow.Server, Termination = termination,
+            Client = LogAddress.Of(*(SocketAddressBytes*)&client), Local = LogAddress.Of(*(SocketAddressBytes*)&local),
+            ServerAddress = LogAddress.Of(flow.Target), Accepted = DateTimeOffset.UtcNow.AddMilliseconds(-ms),
+            QueueMs = reached, ConnectMs = reached, RequestMs = -1, ResponseMs = -1, TotalMs = ms, Status = -1,
+            BytesFromClient = flow.BytesIn, BytesToClient = flow.BytesOut,
+            ActiveConnections = _plane.ActiveConnections, FrontendConnections = flows, BackendConnections = flows,
+            ServerConnections = flow.Server < 0 ? 0 : _plane.Connections(flow.Server),
+        });
+    }
+
+    /// <summary>A soft stop: flows only wait for their responses.</summary>
+    public void Stop()
+    {
+        _listeners.ForEach(static listener => listener.Stop());
+        IsStopping = true;
+        Array.ForEach(Pool.Active(), static flow => flow.TakeNoMore());
+    }
+
+    public static void Enable(UdpSection[] sections, int index, bool enabled) =>
+        Array.Find(sections, s => s.Proxy.Index == index)?._isDisabled = !enabled;
+
+    /// <param name="asked">By the runtime API, and not by a health check.</param>
+    public static void EndFlowsTo(UdpSection[] sections, int server, bool asked)
+    {
+        foreach (var flow in sections.SelectMany(static s => s.Pool.Active()).Where(f => f.Server == server))
+        {
+            flow.End(asked ? "KD" : "DD");
+        }
+    }
+}

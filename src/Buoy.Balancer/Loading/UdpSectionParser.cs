@@ -1,0 +1,169 @@
+using System.Net;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Health;
+using Buoy.Balancer.Language;
+using Buoy.Balancer.Logging;
+
+namespace Buoy.Balancer.Loading;
+
+/// <summary>
+/// The lines of a <c>udp-lb</c> section (docs/udp.md). Those that it shares with a <c>listen</c> go to that parser.
+/// </summary>
+internal sealed class UdpSectionParser(LoadingContext context, ProxyBuilder proxy, ProxyParser shared)
+{
+    private static readonly string[] SharedKeywords = ("server default-server server-template id guid description "
+        + "disabled enabled maxconn hash-type hash-balance-factor source log log-tag log-format log-format-sd "
+        + "tcp-check http-check external-check email-alert load-server-state-from-file server-state-file-name")
+        .Split(' ');
+
+    private static readonly string[] ServerOptions = ("addr backup ca-file check crl-file crt disabled downinter "
+        + "enabled error-limit fall fastinter guid hash-key id init-addr init-state inter maxconn no-agent-check "
+        + "no-backup no-check no-check-ssl observe on-error on-marked-down on-marked-up port resolvers rise slowstart "
+        + "source track verify verifyhost weight").Split(' ');
+
+    public static ProxySettings Defaults() => new()
+    {
+        Timeouts = new() { Client = UdpConfig.DefaultClientMs, Server = UdpConfig.DefaultServerMs, Connect = 5000 },
+    };
+
+    public static bool IsServerOption(string option) =>
+        ServerOptions.Contains(option) || option.Split('-') is ["agent" or "check" or "resolve", _, ..];
+
+    public static string? Problem(ServerConfig server) =>
+        server.UnixPath is not null ? "a UDP server needs an IP address or a name." : Problem(server.Source);
+
+    private static string? Problem(SourceConfig? source) =>
+        source is null or { Port: 0, Use: UseSource.None, Interface: null } ? null
+        : "'source' takes only an address in a 'udp-lb' section.";
+
+    public void Parse()
+    {
+        var udp = proxy.Udp!;
+        switch (context.Words)
+        {
+            case [not ("option" or "log"), ..] or [_, "udp-check"] when context.Negated:
+                context.Alert($"'{string.Join(' ', context.Words)}' cannot be negated.");
+                break;
+            case ["dgram-bind", ..]:
+                proxy.Udp = udp with { Binds = [.. udp.Binds, .. ReadBinds()] };
+                break;
+            case ["proxy-requests", ..]:
+                proxy.Udp = udp with { Requests = ReadCount() };
+                break;
+            case ["proxy-responses", ..]:
+                proxy.Udp = udp with { Responses = ReadCount() };
+                break;
+            case ["option", "udp-check"]:
+                (proxy.Udp, context.Words[1]) = (udp with { HasUdpChecks = true }, "tcp-check");
+                shared.Parse();
+                break;
+            case ["udp-check", ..]:
+                context.Words[0] = "tcp-check";
+                shared.Parse();
+                break;
+            case ["log-format" or "log-format-sd", var format] when HasSample(format):
+                context.Alert($"'{context.Keyword}' takes variables but no samples in a 'udp-lb' section.");
+                break;
+            case ["option", "tcp-check" or "httpchk" or "external-check", ..]:
+                proxy.Udp = udp with { HasUdpChecks = false };
+                shared.Parse();
+                break;
+            case ["option", "allbackups" or "tcplog" or "dontlog-normal" or "log-separate-errors", ..]:
+            case ["option", "log-health-checks", ..] or ["timeout", "client" or "server" or "connect" or "check", ..]:
+            case ["balance", var name, ..] when name.Split('(')[0] is "roundrobin" or "static-rr" or "leastconn"
+                or "first" or "random" or "source" or "sticky":
+            case [var keyword, ..] when SharedKeywords.Contains(keyword):
+                shared.Parse();
+                break;
+            default:
+                string k = context.Keyword, what = k is "option" or "timeout" or "balance" ? $"{k} {context[1]}" : k;
+                context.Alert(
+                    $"'{what}' does not apply in a 'udp-lb' section{(k == "bind" ? "; use 'dgram-bind'" : "")}.");
+                break;
+        }
+    }
+
+    private static bool HasSample(string format) =>
+        LogFormat.Parse(format, http: true, static (_, _, out error) => (error = "").Length, out _) is { } parsed
+        && parsed.Needs.HasFlag(LogNeeds.Samples);
+
+    private int ReadCount()
+    {
+        if (!int.TryParse(context[1], out int count) || count < 0 || context.Words.Count != 2)
+        {
+            context.Alert($"'{context.Keyword}' expects one number, 0 or more, but got '{context[1]}'.");
+        }
+
+        return count;
+    }
+
+    private List<BindConfig> ReadBinds()
+    {
+        List<BindConfig> binds = [];
+        try
+        {
+            var line = ReadBindOptions();
+            foreach (string text in context[1].Split(','))
+            {
+                string plain = text.Split('@') switch
+                {
+                    [var alone] => alone,
+                    [("udp" or "udp4" or "udp6") and var kind, var rest] => $"tcp{kind[3..]}@{rest}",
+                    ["ipv4" or "ipv6", _] => text,
+                    _ => throw new ConfigurationException($"'{text}' is no UDP address"),
+                };
+                var a = AddressParser.Parse(
+                    context, plain, range: true, names: false, portNeeded: true, descriptors: false);
+                var address = a.Address ?? throw new ConfigurationException($"'{text}' is no UDP address");
+                binds.AddRange(Enumerable.Range(a.Port, a.LastPort - a.Port + 1)
+                    .Select(port => line with { Text = text, EndPoint = new IPEndPoint(address, port) }));
+            }
+        }
+        catch (ConfigurationException e)
+        {
+            context.Alert($"'dgram-bind' : {e.Message}");
+        }
+
+        return binds;
+    }
+
+    private BindConfig ReadBindOptions()
+    {
+        var bind = new BindConfig { Index = -1, Proxy = proxy.Index, Text = "", Place = context.Place };
+        for (int i = 2; i < context.Words.Count; i++)
+        {
+            bind = context[i] switch
+            {
+                "transparent" => bind with { Transparent = true },
+                "v4v6" or "v6only" => bind with { V6Only = context[i] == "v6only" },
+                "interface" when context[i + 1].Length > 0 => bind with { Interface = context[++i] },
+                var other => throw new ConfigurationException(
+                    $"expected 'transparent', 'v4v6', 'v6only' or 'interface NAME' but got '{other}'."),
+            };
+        }
+
+        return bind;
+    }
+
+    public static void Finish(LoadingContext context, ProxyBuilder proxy)
+    {
+        if (proxy is not { Udp: { } udp, Settings: var s })
+        {
+            return;
+        }
+
+        bool checksWithTcp = s.CheckRules.Tcp.Any(static r => r is CheckConnect { Tls: true }
+                or CheckConnect { SendProxy: true })
+            || proxy.Servers.Exists(static v => v.Tls.Always || v.CheckSendProxy);
+        string? error = udp.Binds.Count == 0 ? "it has no 'dgram-bind'."
+            : s.Timeouts is not { Client: > 0, Server: > 0 } ? "a flow needs a time-out, so 0 is not allowed."
+            : udp.HasUdpChecks && checksWithTcp ? "'option udp-check' has neither TLS nor the PROXY protocol."
+            : Problem(s.Source);
+        if (error is not null)
+        {
+            context.AlertAt(proxy.Place, $"udp-lb '{proxy.Name}' : {error}");
+        }
+
+        s.LogFormat = s is { LogFormat: LogFormatKind.None, Logs.Count: > 0 } ? LogFormatKind.Tcp : s.LogFormat;
+    }
+}
