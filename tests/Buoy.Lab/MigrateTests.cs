@@ -275,6 +275,23 @@ public sealed class MigrateTests
         Assert.Contains("not the client's address", Assert.Single(plan.Left).Text);
     }
 
+    [Theory]
+    [InlineData(53, "", "DNS_CHECK {\ntype A\nname a.bc\n}", "roundrobin\n  proxy-requests 1\n  proxy-responses 1\n"
+        + "  option udp-check\n  udp-check send-binary B0010100000100000000000001610262630000010001\n")]
+    [InlineData(514, "ops", "TCP_CHECK {\n}", "roundrobin\n  proxy-requests 1\n  proxy-responses 0\n  server")]
+    [InlineData(1812, "persistence_timeout 60", "UDP_CHECK {\npayload 0c01\nrequire_reply 02XX\n}",
+        "source\n  hash-type consistent\n  timeout client 5m\n  option udp-check\n  udp-check send-binary 0C01\n"
+        + "  udp-check expect rbinary ^02..\n")]
+    public void VirtualServer_ForUdp_BecomesASectionBesideThatForTcp(int port, string line, string check, string lines)
+    {
+        string start = $"virtual_server 192.0.2.20 {port} {{\n", server = "real_server 10.0.0.1 {\n";
+        var plan = Of($"{Instance()}{start}{server}}}\n}}\n{start}protocol UDP\n{line}\n{server}{check}\n}}\n}}\n");
+        Assert.Contains($"-{port}-udp\n  dgram-bind 192.0.2.20:{port}\n  balance {lines}", plan.HaproxyCfg);
+        Assert.Contains($"server s1 10.0.0.1:{port} check\n", plan.HaproxyCfg);
+        Assert.Equal([true, true], plan.Left.Select(static l => l.Text.Contains("not the client's address")));
+        Assert.Contains("RADIUS", plan.Advice);
+    }
+
     [Fact]
     public void VirtualServer_WhoseServersAreTheNodes_IsLeftOutAndNamed()
     {

@@ -32,9 +32,10 @@ internal static class KeepalivedServices
             return Refuse("expected an address and a port");
         }
 
-        if (s.Take("protocol") is { } protocol && !protocol.Value.Equals("TCP", StringComparison.OrdinalIgnoreCase))
+        string protocol = s.Take("protocol")?.Value.ToUpperInvariant() ?? "TCP";
+        if (protocol is not ("TCP" or "UDP"))
         {
-            return Refuse($"the balancer forwards TCP, not {protocol.Value}");
+            return Refuse($"the balancer forwards TCP and UDP, not {protocol}");
         }
 
         var address = s.Address(s.Value);
@@ -53,15 +54,20 @@ internal static class KeepalivedServices
                 + "interfaces"
             : "servers now see the balancer as their client, not the client's address");
         var algorithm = s.Take("lb_algo", "lvs_sched");
-        string text = $"listen {CrmText.Plain($"{address}")}-{port}\n  bind {Endpoint(address, port)}\n"
-            + $"  balance {Balance(algorithm)}\n";
-        if (s.Take("persistence_timeout") is { } persistence)
+        bool isUdp = protocol == "UDP";
+        string name = $"{CrmText.Plain($"{address}")}-{port}";
+        string text = isUdp ? $"udp-lb {name}-udp\n  dgram-bind " : $"listen {name}\n  bind ";
+        text += $"{Endpoint(address, port)}\n";
+        text += isUdp ? KeepalivedUdp.Flows(s, port, Balance(algorithm)) : $"  balance {Balance(algorithm)}\n";
+        if (!isUdp && s.Take("persistence_timeout") is { } persistence)
         {
             text += $"  stick-table type {(s.Value.Contains(':') ? "ipv6" : "ip")} size 200k expire "
                 + $"{(persistence.Value.Length > 0 ? persistence.Number(1, 2_000_000) : 360)}s\n  stick on src\n";
         }
 
-        text += SharedCheck(real);
+        string[] kinds = isUdp && real.Exists(static r => r.Find(KeepalivedUdp.Checks) is not null)
+            ? KeepalivedUdp.Checks : ["TCP_CHECK", "HTTP_GET", "SSL_GET"];
+        text += SharedCheck(real, kinds);
         var every = s.Take("delay_loop");
         int heaviest = real.Select(static r => Weight(r) ?? 1).Append(HighestWeight).Max();
         foreach (var (r, i) in real.Concat(s.TakeAll("sorry_server")).Select(static (r, i) => (r, i + 1)))
@@ -70,7 +76,7 @@ internal static class KeepalivedServices
             int? weight = algorithm?.Value is "rr" or "lc" && Weight(r) != 0 ? null : Weight(r);
             text += $"  server s{i} {Endpoint(r.Address(r.Value), PortOf(r))}"
                 + (weight is { } w ? $" weight {((w * HighestWeight) + heaviest - 1) / heaviest}" : "")
-                + Check(r, every) + (r.Name == "sorry_server" ? " backup\n" : "\n");
+                + Check(r.Find(kinds), every) + (r.Name == "sorry_server" ? " backup\n" : "\n");
         }
 
         return text + "\n";
@@ -94,15 +100,19 @@ internal static class KeepalivedServices
     }
 
     /// <summary>A backend has one request and one time-out. Where a server's own differs, it stays unmarked.</summary>
-    private static string SharedCheck(List<KeepalivedStatement> servers)
+    private static string SharedCheck(List<KeepalivedStatement> servers, string[] kinds)
     {
-        var checks = servers.Select(static r => r.Take("TCP_CHECK", "HTTP_GET", "SSL_GET"))
-            .OfType<KeepalivedStatement>().ToList();
+        var checks = servers.Select(r => r.Take(kinds)).OfType<KeepalivedStatement>().ToList();
         static KeepalivedStatement? Common(IEnumerable<KeepalivedStatement> blocks, string name) =>
             blocks.Select(b => b.Find(name)).OfType<KeepalivedStatement>().GroupBy(static s => s.Value)
                 .FirstOrDefault()?.Select(static s => s.Mark()).ToList()[0];
         string text = Common(checks, "connect_timeout") is { } timeout
             ? $"  timeout check {KeepalivedChecks.Time(timeout.Milliseconds())}\n" : "";
+        if (kinds == KeepalivedUdp.Checks)
+        {
+            return text + KeepalivedUdp.Check(checks);
+        }
+
         var urls = checks.Select(static c => c.Take("url")).OfType<KeepalivedStatement>().ToList();
         if (checks.TrueForAll(static c => c.Name == "TCP_CHECK"))
         {
@@ -117,8 +127,8 @@ internal static class KeepalivedServices
             : text + $"  http-check expect status {CrmText.ShellWord(string.Join(',', code.Words.Skip(1)))}\n";
     }
 
-    private static string Check(KeepalivedStatement server, KeepalivedStatement? every) =>
-        server.Find("TCP_CHECK", "HTTP_GET", "SSL_GET") is not { } check ? "" : " check"
+    private static string Check(KeepalivedStatement? check, KeepalivedStatement? every) =>
+        check is null ? "" : " check"
             + (every is null ? "" : $" inter {KeepalivedChecks.Time(every.Milliseconds())}")
             + (check.Name == "SSL_GET" ? " check-ssl verify none" : "")
             + (check.Take("connect_port") is { } port ? $" port {port.Number(1, 65535)}" : "")
