@@ -4,6 +4,7 @@
 #   run.sh site [--workloads NAME,…] [--rate N] …                             the same with logs, rules, TLS and gzip
 #   run.sh pair [--rounds N] [--only TEXT] …                                  a whole pair, and HAProxy with keepalived
 #   run.sh extensions [--rounds N] [--requests N]                             Lua, SPOE and FastCGI beside HAProxy 3.2
+#   run.sh udp [--rounds N] [--requests N]                                    udp-lb beside nginx's stream module
 #   run.sh table                                                              the same for the table in docs/figures.md
 #   run.sh ring [--nodes 2,3,5] [--sizes 100,1000,8000,64000] [--seconds 3] [--rounds 3]   process groups and Corosync's
 #   run.sh ring-crash …                                                       from a crash to the new view
@@ -23,7 +24,7 @@ splice-cost) shift; exec "$BUOY_LAB" splicebench "$@" ;;
 ring-crash|ring-loaded)
   BUOY="$BUOY_PROGRAM" PYTHONPATH="$root/tests" exec python3 -B "$root/bench/${1/-/_}.py" "${@:2}" ;;
 pair) BUOY="$BUOY_PROGRAM" PYTHONPATH="$root/tests" exec python3 -B -m lab.scale.cost "${@:2}" ;;
-extensions) exec unshare --net --pid --fork --kill-child --mount-proc python3 -B "$root/bench/extensions.py" "${@:2}" ;;
+extensions|udp) exec unshare --net --pid --fork --kill-child --mount-proc python3 -B "$root/bench/$1.py" "${@:2}" ;;
 scheduler) shift; exec bash "$root/bench/scheduler.sh" "$@" ;;
 ring)
   shift
