@@ -32,6 +32,8 @@ get -Z --parallel-immediate --parallel-max 6 '127.0.0.1:8002/a.php?[1-18]' 2>/de
 show 8002/a.php -H 'Transfer-Encoding: chunked' -d abc
 show 8002/a.php -H 'Transfer-Encoding: chunked' -d "$(printf %20000s '')"
 show "8002/../..$PWD/a.php"
+api 'add server php/n 127.0.0.1:9000 proto fcgi; enable server php/n; disable server php/s'; show 8002/a.php -d added
+api add server a/n 127.0.0.1:9000 proto fcgi
 show '8003/?retried'; show '8003/?junk'; show '8003/quick?stranger'
 api disable server agents/dead
 get -Z --parallel-immediate '127.0.0.1:8003/?[10-39]' 2>/dev/null | grep -c "^error= .b'"
@@ -40,6 +42,9 @@ api disable server agents/a; show 8003/
 #> 3  [200 0]
 #> [411 0]
 #> File not found.  [404 0]
+#> New server registered.
+#> 5  [200 0]
+#> FastCGI needs 'proto fcgi', and a backend with such a server.
 #> error= [b'retried']  [200 0]
 #> error=260   [200 0]
 #> error=1   [200 0]

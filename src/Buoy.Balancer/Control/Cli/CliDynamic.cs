@@ -125,6 +125,13 @@ internal static class CliDynamic
             throw new ConfigurationException("MUX protocol is not usable for server.");
         }
 
+        if (server.Protocol == "fcgi" || server.CheckProtocol == "fcgi")
+        {
+            server = backend.Servers.FirstOrDefault(s => s.Protocol == server.Protocol) is { Gateway: not null } other
+                ? server with { Gateway = other.Gateway, PoolPurgeDelay = other.PoolPurgeDelay }
+                : throw new ConfigurationException("FastCGI needs 'proto fcgi', and a backend with such a server.");
+        }
+
         context.Diagnostics.ForEach(d => state.Console?.Invoke(d.Severity, d.Text));
         return server with
         {

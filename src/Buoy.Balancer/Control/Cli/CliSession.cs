@@ -114,9 +114,12 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
             return;
         }
 
-        _wait = null;
+        (_wait, Abandon) = (null, null);
         Work(Format(reply, new StringBuilder()));
     });
+
+    /// <summary>Stops the work of the waiting command, if the client leaves first.</summary>
+    internal Action? Abandon { get; set; }
 
     private void OnWritten() => loop.Post(Pour);
 
@@ -152,6 +155,7 @@ public sealed class CliSession(EventLoop loop, ControlPlane plane, int fd, CliLe
         _closed = true;
         _idle?.Cancel();
         _wait?.Cancel();
+        Abandon?.Invoke();
         if (_followed is not null)
         {
             _followed.Written -= OnWritten;

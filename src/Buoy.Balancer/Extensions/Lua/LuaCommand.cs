@@ -33,6 +33,11 @@ internal sealed class LuaCommand(ShardServices shard, LuaFunction function, stri
 
         LuaCommand? command = null;
         shard.Post(() => (command = new(shard, function, words)).WakeSoon());
+        context.Session.Abandon = () => shard.Post(() =>
+        {
+            command!.Call.Cancel();
+            command.Close();
+        });
         context.Session.Suspend(PollMs, () => command is not { _isOver: true } ? null
             : command.Call.Error is { } error ? CliReply.Error($"{command._text}Lua: {error}.")
             : new CliReply(command._text.ToString()));

@@ -9,6 +9,7 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
     private const int LingerMs = 5000;
     private static long _lastId;
     private Action? _waiter;
+    private ResponseReader? _response;
     private bool _isClosing;
 
     public static readonly (string, LuaNative)[] Natives =
@@ -18,6 +19,7 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
         ("socket_connected", static (call, s) => Of(call, s) is var socket && (socket.WasConnected || socket.HasEnded)
             ? s.Push(socket.WasConnected) : s.PushNil()),
         ("socket_read", static (call, s) => Of(call, s).Read(s)),
+        ("socket_response", static (call, s) => Of(call, s).ReadResponse(s)),
         ("socket_write", static (call, s) => Of(call, s).Write(s)),
         ("socket_name", static (call, s) => s.Push(Sockets.Local(Of(call, s).Descriptor)?.ToString())),
     ];
@@ -108,13 +110,23 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
         return socket;
     }
 
-    private int Read(LuaStack s)
+    private void ResumeReading()
     {
         if (Input.Length >= InputLimit && !HasEnded)
         {
             WakeSoon();
         }
+    }
 
+    private int ReadResponse(LuaStack s)
+    {
+        ResumeReading();
+        return (_response ??= new(isHead: s.IsTrue(2))).Read(s, Input, HasEnded);
+    }
+
+    private int Read(LuaStack s)
+    {
+        ResumeReading();
         _ = Input.Length > 0 ? s.Push(Input.Bytes) : HasEnded ? s.Push(false) : s.PushNil();
         Input.Clear();
         return 1;

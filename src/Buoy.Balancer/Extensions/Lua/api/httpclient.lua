@@ -1,7 +1,6 @@
 -- core.httpclient: one HTTP/1.1 request on a socket of its own.
 local native = ...
 local fail = native.fail
-local LONGEST_HEADERS = 65536
 
 -- Gives the lines, and a value for each lower-case name. Those that `omitted` names get no line.
 function native.header_lines(headers, omitted)
@@ -29,37 +28,6 @@ function native.parse_headers(lines)
   return headers
 end
 
-local function read_headers(reader)
-  local status, reason = reader:read(LONGEST_HEADERS, true):match("^HTTP/1%.%d ([1-9]%d%d) ?([^\r\n]*)\r?\n")
-  local lines = ""
-  while status and #lines < LONGEST_HEADERS do
-    local line, is_whole = reader:read(LONGEST_HEADERS, true)
-    if not is_whole then return end
-    if line:find("^\r?\n") then
-      return {status = tonumber(status), reason = reason, headers = native.parse_headers(lines)}
-    end
-    lines = lines .. line
-  end
-end
-
--- Nil for a body that is malformed or cut short.
-local function read_body(reader, headers)
-  if headers["transfer-encoding"] then
-    local chunks = {}
-    while true do
-      local digits = reader:read(LONGEST_HEADERS, true):match("^(%x+)")
-      if not digits or #digits > 12 or reader.ended then return end
-      if tonumber(digits, 16) == 0 then return table.concat(chunks) end
-      chunks[#chunks + 1] = reader:read(tonumber(digits, 16))
-      if not reader:read(2, true):find("^\r?\n") then return end
-    end
-  end
-  local length = headers["content-length"] and headers["content-length"][0]
-  if length and (#length > 15 or not length:find("^%d+$")) then return end
-  local body, is_whole = reader:read(length and tonumber(length))
-  return (is_whole or not length and reader.ended == "closed") and body or nil
-end
-
 local function failure(status)
   return {status = status, reason = native.reason(status), headers = {}, body = native.page(status)}
 end
@@ -84,13 +52,15 @@ local function send(method, request)
   socket:settimeout((request.timeout or 0) / 1000)
   socket:send(("%s /%s HTTP/1.1\r\n%sconnection: close\r\n\r\n"):format(method, target:gsub("^/", ""), lines) .. body)
 
-  local response
-  repeat response = read_headers(socket.reader) until not response or response.status >= 200
-  if response then
-    local is_empty = method == "HEAD" or response.status == 204 or response.status == 304
-    response.body = is_empty and "" or read_body(socket.reader, response.headers)
-  end
-  return response and response.body and response or failure(socket.reader.ended == "timeout" and 504 or 502)
+  local parts = {}
+  repeat
+    local part = native.await(socket.timeout or nil, native.socket_response, socket.id, method == "HEAD")
+    if not part then return failure(part == nil and 504 or 502) end
+    parts[#parts + 1] = part
+  until part == true
+  local status, reason, fields = parts[1]:match("^(%d+) ([^\n]*)\n(.*)")
+  return {status = tonumber(status), reason = reason, headers = native.parse_headers(fields),
+    body = table.concat(parts, "", 2, #parts - 1)}
 end
 
 local Client = native.class {}

@@ -1,4 +1,4 @@
--- core.tcp, and the buffered reader that applets and the HTTP client use too.
+-- core.tcp, and the buffered reader that applets use too.
 local native = ...
 local fail, class, await = native.fail, native.class, native.await
 

@@ -1,0 +1,108 @@
+using System.Buffers;
+using System.Text;
+using Buoy.Balancer.Filters;
+using Buoy.Balancer.Language;
+using Buoy.Http;
+using Buoy.Http.Http2;
+
+namespace Buoy.Balancer.Extensions.Lua;
+
+/// <summary>Reads a response for <c>core.httpclient</c>, with the parsers that servers' responses pass.</summary>
+internal sealed unsafe class ResponseReader(bool isHead)
+{
+    private const int LongestHeaders = 65536;
+
+    /// <summary>The script gets the body as one string. Interim responses count too.</summary>
+    private const int MostBytes = 256 << 20;
+
+    [ThreadStatic]
+    private static HttpHead? _head;
+
+    private BodyTracker _body;
+    private ChunkDecoder _chunks;
+    private bool _hasHeaders;
+    private long _bytes;
+
+    /// <summary>
+    /// Pushes the next part: first the status and the headers as lines, then pieces of the body, then true. False: the
+    /// response is malformed, cut short or too long. Nil: more bytes are needed.
+    /// </summary>
+    public int Read(LuaStack s, ByteQueue input, bool hasEnded)
+    {
+        if (_hasHeaders && (_body.Done || (input.Length == 0 && hasEnded)))
+        {
+            return s.Push(_body.Done || _body.Kind == BodyKind.Close);
+        }
+
+        int before = input.Length;
+        int pushed = _bytes > MostBytes ? s.Push(false) : !_hasHeaders ? ReadHeaders(s, input, hasEnded)
+            : input.Length == 0 ? s.PushNil() : ReadBody(s, input);
+        _bytes += before - input.Length;
+        return pushed;
+    }
+
+    private int ReadHeaders(LuaStack s, ByteQueue input, bool hasEnded)
+    {
+        var head = _head ??= new();
+        for (; input.Length > 0; input.Skip(head.Length))
+        {
+            fixed (byte* p = input.Bytes)
+            {
+                var result = head.ParseResponse(p, input.Length);
+                if (result == ParseResult.Incomplete && input.Length < LongestHeaders)
+                {
+                    break;
+                }
+
+                if (result != ParseResult.Complete || head.Status is < 100 or 101)
+                {
+                    return s.Push(false);
+                }
+
+                if (_hasHeaders = head.Status >= 200)
+                {
+                    _body = isHead || head.Status is 204 or 304 ? BodyTracker.None : head.ResponseBody;
+                    _ = s.Push(Lines(head, p));
+                    input.Skip(head.Length);
+                    return 1;
+                }
+            }
+        }
+
+        return hasEnded ? s.Push(false) : s.PushNil();
+    }
+
+    private static string Lines(HttpHead head, byte* p)
+    {
+        var lines = new StringBuilder($"{head.Status} {ByteText.Of(new(p + head.Target, head.TargetLength))}\n");
+        foreach (var field in head.Fields.AsSpan(0, head.Count))
+        {
+            lines.Append(ByteText.Of([.. HttpHead.Name(p, field), (byte)':', .. HttpHead.Value(p, field), (byte)'\n']));
+        }
+
+        return lines.ToString();
+    }
+
+    private int ReadBody(LuaStack s, ByteQueue input)
+    {
+        bool isChunked = _body.Kind == BodyKind.Chunked;
+        byte[] room = ArrayPool<byte>.Shared.Rent(isChunked ? BodyTracker.RoomFor(input.Length) : 0);
+        fixed (byte* p = input.Bytes, into = room)
+        {
+            int framed = 0, length = 0;
+            int read = isChunked ? _body.Rewrite(p, input.Length, into, out framed) : _body.Advance(p, input.Length);
+            for (int at = 0; read >= 0 && at < framed && !_chunks.Done;)
+            {
+                at += _chunks.Read(room.AsSpan(at..framed), out var content);
+                content.CopyTo(room.AsSpan(length));
+                length += content.Length;
+            }
+
+            _ = read < 0 ? s.Push(false) : s.Push(isChunked ? room.AsSpan(0, length) : input.Bytes[..read]);
+        }
+
+        ArrayPool<byte>.Shared.Return(room);
+        input.Clear();
+        return 1;
+    }
+}
