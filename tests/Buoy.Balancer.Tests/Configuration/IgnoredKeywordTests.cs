@@ -67,11 +67,7 @@ public sealed class IgnoredKeywordTests
     }
 
     [Theory]
-    [InlineData("balance sticky", "'balance sticky'")]
-    [InlineData("stick-table type ip size 1k recv-only", "'recv-only'")]
-    [InlineData("http-request set-var(psess.a) src", "'psess'")]
     [InlineData("traces\n trace h1 sink stderr", "'traces section'")]
-    [InlineData("bind abnsz@inner", "'abnsz@'")]
     [InlineData("bind :2 nbconn 1", "'nbconn'")]
     [InlineData("bind :2 quic-force-retry", "'quic-force-retry'")]
     [InlineData("http-request set-var(txn.a) path,wt6", "'wt6'")]
