@@ -13,6 +13,8 @@ namespace Buoy.Http.FastCgi;
 public sealed class FastCgiResponse(
     int headerLimit, Func<int, string> reasonOf, Action<ReadOnlySpan<byte>>? onErrors, SpareBuffers? spare = null)
 {
+    private static readonly NumberFormatInfo Numbers = NumberFormatInfo.InvariantInfo;
+
     private readonly ByteQueue _headers = new(spare), _output = new(spare);
     private readonly byte[] _record = new byte[FastCgiRecords.HeaderSize];
     private int _recordFilled, _content, _padding;
@@ -121,7 +123,7 @@ public sealed class FastCgiResponse(
     {
         if (IsChunked)
         {
-            _ = content.Length.TryFormat(_output.Room(8), out int digits, "x", null);
+            _ = content.Length.TryFormat(_output.Room(8), out int digits, "x", Numbers);
             _output.Add(digits);
             WriteLine(default);
             WriteLine(content);
@@ -143,7 +145,7 @@ public sealed class FastCgiResponse(
             redirects |= Ascii.EqualsIgnoreCase(name, "location"u8);
             if (name.ContainsAnyExceptInRange((byte)'!', (byte)'~') || value.ContainsAny((byte)'\r', (byte)0)
                 || (Ascii.EqualsIgnoreCase(name, "content-length"u8)
-                    && !long.TryParse(value, NumberStyles.None, null, out _left)))
+                    && !long.TryParse(value, NumberStyles.None, Numbers, out _left)))
             {
                 return false;
             }
@@ -151,7 +153,7 @@ public sealed class FastCgiResponse(
 
         status = !status.IsEmpty ? status : redirects ? "302 Found"u8 : "200 OK"u8;
         if (count != lines.Count((byte)'\n') - 1 || status is not ([_, _, _] or [_, _, _, (byte)' ', ..])
-            || !int.TryParse(status[..3], NumberStyles.None, null, out int code) || code is < 100 or 101)
+            || !int.TryParse(status[..3], NumberStyles.None, Numbers, out int code) || code is < 100 or 101)
         {
             return false;
         }
