@@ -42,7 +42,7 @@ internal static class LogCbor
 
     public static void Add(ref LogText into, LogFlags flags, scoped ReadOnlySpan<byte> bytes)
     {
-        if (flags.HasFlag(LogFlags.Binary))
+        if ((flags & LogFlags.Binary) != 0)
         {
             into.Add(bytes);
             return;

@@ -11,7 +11,7 @@ internal static class LogEncoding
         ref LogText into, LogFlags flags, SampleExpression expression, SampleScope scope, SampleType? type)
     {
         bool found = expression.Evaluate(scope, out var sample);
-        if (found && type is null && sample.Type == SampleType.Bin && flags.HasFlag(LogFlags.Cbor))
+        if (found && type is null && sample.Type == SampleType.Bin && (flags & LogFlags.Cbor) != 0)
         {
             LogCbor.Chunked(ref into, flags, sample.Bytes, isText: false);
             return;
@@ -38,12 +38,12 @@ internal static class LogEncoding
         {
             Word(ref into, flags, "null"u8, LogCbor.Null);
         }
-        else if (flags.HasFlag(LogFlags.Cbor)
+        else if ((flags & LogFlags.Cbor) != 0
             && variable is (>= LogVariable.Method and <= LogVariable.Version) or LogVariable.Request)
         {
             LogCbor.Chunked(ref into, flags, text, isText: true);
         }
-        else if ((type != SampleType.Str || flags.HasFlag(LogFlags.Cbor)) && !IsWords(variable)
+        else if ((type != SampleType.Str || (flags & LogFlags.Cbor) != 0) && !IsWords(variable)
             && long.TryParse(text, out long n))
         {
             Number(ref into, flags, n, type);
@@ -60,16 +60,16 @@ internal static class LogEncoding
         var into = new LogText(new byte[(6 * name.Length) + 18]);
         Text(ref into, flags, ByteText.Bytes(name));
         string text = ByteText.Of(into.Written);
-        return flags.HasFlag(LogFlags.Cbor) ? text : $"{(isFirst ? "" : ", ")}{text}: ";
+        return (flags & LogFlags.Cbor) != 0 ? text : $"{(isFirst ? "" : ", ")}{text}: ";
     }
 
     /// <summary>What an object begins and ends with.</summary>
-    public static (string Open, string Close) Braces(LogFlags flags) => !flags.HasFlag(LogFlags.Cbor) ? ("{", "}")
-        : flags.HasFlag(LogFlags.Binary) ? ("\xBF", "\xFF") : ("BF", "FF");
+    public static (string Open, string Close) Braces(LogFlags flags) => (flags & LogFlags.Cbor) == 0 ? ("{", "}")
+        : (flags & LogFlags.Binary) != 0 ? ("\xBF", "\xFF") : ("BF", "FF");
 
     private static void Word(ref LogText into, LogFlags flags, scoped ReadOnlySpan<byte> json, byte cbor)
     {
-        if (flags.HasFlag(LogFlags.Cbor))
+        if ((flags & LogFlags.Cbor) != 0)
         {
             LogCbor.Add(ref into, flags, [cbor]);
         }
@@ -81,7 +81,7 @@ internal static class LogEncoding
 
     private static void Text(ref LogText into, LogFlags flags, scoped ReadOnlySpan<byte> text)
     {
-        if (flags.HasFlag(LogFlags.Cbor))
+        if ((flags & LogFlags.Cbor) != 0)
         {
             LogCbor.Text(ref into, flags, text);
             return;
@@ -114,7 +114,7 @@ internal static class LogEncoding
         {
             Word(ref into, flags, n != 0 ? "true"u8 : "false"u8, n != 0 ? LogCbor.True : LogCbor.False);
         }
-        else if (flags.HasFlag(LogFlags.Cbor))
+        else if ((flags & LogFlags.Cbor) != 0)
         {
             LogCbor.Number(ref into, flags, n);
         }
