@@ -46,7 +46,7 @@ L
 ask() { curl -sk -m 30 --cacert ca.pem --resolve '*:8443:127.0.0.1' --resolve '*:8080:127.0.0.1' -w '%{http_code} %{ssl_verify_result} %header{location}%header{strict-transport-security}\n' "$@" | sed 's/ *$//; /^$/d'; }
 end() { # the log without times and ports, and the columns about TLS
   idle
-  printf 'show stat\n' | socat -t 30 - ./sock | awk -F, 'NR==1 { for (i = 1; i <= NF; i++) if ($i ~ /^(ssl_|# pxname|svname|hrsp_2xx)/) c[i] = 1 }
+  printf 'show stat\n' | socat -t 30 - ./sock | awk -F, 'NR==1 { for (i = 1; i <= NF; i++) if ($i ~ /^(ssl_(sess|reused|failed_h)|# pxname|svname|hrsp_2xx)/) c[i] = 1 }
     $1 !~ /^up/ && NF { s = ""; for (i = 1; i <= NF; i++) if (i in c) s = s " " $i; print s }' | grep -v '# pxname'
   kill -USR1 $p; wait $p
   grep -v '^Proxy' lines | sed -E 's/^[^ ]+ \[[^]]*\]/C [T]/; s! [-0-9]+/[-0-9]+/[-0-9]+/[-0-9+]+/[-0-9+]+ ! T !; s! [-0-9]+/[-0-9]+/[0-9]+ ! T !; s! [0-9]+/[0-9]+/[0-9]+/[0-9]+/[0-9]+ [0-9]+/[0-9]+! Q!; s! [0-9]+ -- ! N -- !; s/ \(error:.*//' |
