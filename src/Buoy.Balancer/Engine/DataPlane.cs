@@ -80,12 +80,12 @@ public sealed class DataPlane : IDataPlane
     }
 
     /// <inheritdoc/>
-    public int ActiveConnections => _plane.ActiveConnections;
+    public int ActiveConnections => _plane.ActiveConnections + _plane.Udp.Flows;
 
     /// <inheritdoc/>
     public IReadOnlyList<(ProxyConfig Proxy, BindConfig Bind, string Error)> Bind()
     {
-        var failed = Bind(_state.Config.Binds.Where(static b => b.Quic is null));
+        var failed = Bind(_state.Config.Binds.Where(static b => b.Quic is null).Concat(_state.Config.UdpBinds));
         failed = _plane.Transport is { } transport ? [.. failed, .. Bind(transport)] : failed;
         _inherited?.CloseRest();
         return failed;
@@ -97,7 +97,7 @@ public sealed class DataPlane : IDataPlane
         var config = _state.Config;
         return [.. from bind in binds
                    where !config.Proxies[bind.Proxy].Disabled
-                   let error = Bind(bind)
+                   let error = config.Proxies[bind.Proxy].Udp is null ? Bind(bind) : _plane.Udp.Bind(bind, _listening)
                    where error.Length > 0
                    select (config.Proxies[bind.Proxy], bind, error)];
     }
@@ -169,7 +169,8 @@ public sealed class DataPlane : IDataPlane
     }
 
     /// <inheritdoc/>
-    public void Adopt(IReadOnlyList<ListeningSocket> sockets) => (_inherited ??= new InheritedListeners()).Add(sockets);
+    public void Adopt(IReadOnlyList<ListeningSocket> sockets) =>
+        (_inherited ??= new InheritedListeners()).Add([.. sockets.Where(s => !_plane.Udp.Adopt(s))]);
 
     /// <inheritdoc/>
     public IReadOnlyList<ListeningSocket> Listening => Volatile.Read(ref _stopped) ? [] : _listening;
@@ -340,6 +341,7 @@ public sealed class DataPlane : IDataPlane
 
         _shared.Close();
         _plane.Splices?.Dispose();
+        _plane.Udp.Dispose();
         _plane.Dispose();
     }
 

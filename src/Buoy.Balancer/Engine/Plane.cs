@@ -106,6 +106,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     public Plane(BalancerState state, ILogSink logs, ILocalService? local, IChannels? channels = null)
     {
         State = state;
+        Udp = new UdpPlane(state);
         Pickers = new PickerTable(state, this);
         Channels = channels;
         Transport = state.Config.Extensions.OfType<ITransport>().SingleOrDefault();
@@ -219,6 +220,8 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
 
     /// <summary>Serves the binds whose clients arrive in datagrams; null = there are none.</summary>
     public ITransport? Transport { get; }
+
+    public UdpPlane Udp { get; }
 
     public IMailbox[] Mailboxes { get; set; } = [];
 

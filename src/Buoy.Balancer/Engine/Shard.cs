@@ -43,6 +43,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
     /// <summary>By proxy: the version of its list of servers that tables of this shard were made of.</summary>
     private readonly int[] _listed;
     private Thread? _thread;
+    private UdpSection[] _udp = [];
     private volatile Action? _pulse;
     private long _toldFault = -TellEveryMs;
     private bool _stop;
@@ -64,8 +65,8 @@ internal sealed unsafe class Shard<TPoller> : IShard
         _sticks = new StickMemory(_shard, streams);
         _chooser = new ServerChooser(_shard, _work, streams);
         var queue = new ServerQueue(_shard, streams);
-        var sockets = new ServerSockets(_shard, destinations, streams);
         var names = new ServerNames(_shard, _work, accounts, streams);
+        var sockets = new ServerSockets(_shard, destinations, streams, names);
         var deadlines = new Deadlines(_shard, streams, _wheel);
         var pages = new LocalPages(_shard);
         var filters = new AnswerFilters(_shard, streams);
@@ -175,6 +176,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         Require(_wire.WatchReadable(mailbox));
         OnServersChanged();
         Require(_acceptor.Watch());
+        _udp = _shard.Plane.Udp.Start(_sides);
         foreach (var extension in _config.Extensions)
         {
             (extension as IShardExtension)?.Start(_sides);
@@ -432,6 +434,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                     break;
                 case CommandKind.ShutdownSessions:
                     _flow.KillAll(m.A, m.Flag ? 'K' : 'D');
+                    UdpSection.EndFlowsTo(_udp, m.A, m.Flag);
                     break;
                 case CommandKind.StopListening:
                     StopListening();
@@ -440,6 +443,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
                 case CommandKind.SetFrontend:
                     _acceptor.Set(m.A, m.Flag);
                     _transport?.SetFrontend(m.A, m.Flag);
+                    UdpSection.Enable(_udp, m.A, m.Flag);
                     break;
                 case CommandKind.Ping:
                     ((Action?)m.Payload)?.Invoke();
@@ -510,6 +514,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         _acceptor.Close(watched: true);
         _transport?.StopListening();
         _flow.EndKeptClients();
+        Array.ForEach(_udp, static section => section.Stop());
     }
 
     private void OnServersChanged()

@@ -23,7 +23,7 @@ public static class Keywords
 {
     /// <summary>Sections of the language.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Sections { get; } = Table(
-        "fcgi-app "
+        "fcgi-app udp-lb "
         + "ring log-forward crt-store acme log-profile "
         + "global defaults frontend backend listen resolvers userlist http-errors cache peers mailers program",
         "",
@@ -45,7 +45,7 @@ public static class Keywords
         + "tune.lua.service-timeout tune.lua.session-timeout tune.lua.task-timeout tune.lua.burst-timeout "
         + "tune.lua.bool-sample-conversion tune.lua.log.loggers tune.lua.log.stderr "
         + "max-spread-checks external-check server-state-file "
-        + "unix-bind default-path "
+        + "unix-bind default-path ssl-propquery ssl-provider ssl-provider-path "
         + "grace master-worker mworker-max-reloads log log-tag log-send-hostname chroot user group uid gid daemon "
         + "pidfile nbthread maxconn ulimit-n stats ca-base "
         + "crt-base node description hard-stop-after spread-checks setenv presetenv unsetenv resetenv localpeer quiet "
@@ -92,7 +92,7 @@ public static class Keywords
         + "tune.quic.be.stream.rxbuf tune.quic.be.tx.pacing tune.quic.be.tx.udp-gso tune.quic.fe.sock-per-conn",
         "51degrees-cache-size 51degrees-data-file 51degrees-property-name-list 51degrees-property-separator "
         + "deviceatlas-json-file deviceatlas-log-level deviceatlas-properties-cookie deviceatlas-separator "
-        + "ssl-engine ssl-propquery ssl-provider ssl-provider-path nbproc wurfl-cache-size "
+        + "ssl-engine nbproc wurfl-cache-size "
         + "wurfl-data-file wurfl-information-list wurfl-information-list-separator 51degrees-use-performance-graph "
         + "51degrees-use-predictive-graph 51degrees-drift 51degrees-difference 51degrees-allow-unmatched "
         + "wurfl-patch-file "
@@ -153,7 +153,7 @@ public static class Keywords
 
     /// <summary>Options of a <c>server</c> or <c>default-server</c> line.</summary>
     public static IReadOnlyDictionary<string, KeywordStatus> Server { get; } = Table(
-        "hash-key log-bufsize pool-conn-name set-proxy-v2-tlv-fmt guid "
+        "hash-key log-bufsize pool-conn-name set-proxy-v2-tlv-fmt guid shard "
         + "agent-addr agent-check agent-inter agent-port agent-send no-agent-check check-send-proxy "
         + "no-check-send-proxy track observe error-limit on-error resolve-net resolve-opts "
         + "no-send-proxy-v2-ssl no-send-proxy-v2-ssl-cn "
@@ -169,8 +169,7 @@ public static class Keywords
         + "sni ssl no-ssl ssl-reuse no-ssl-reuse ssl-max-ver ssl-min-ver verify verifyhost "
         + "no-tls-tickets tls-tickets",
         "allow-0rtt no-tfo tfo no-check-reuse-pool",
-        "shard "
-        + "no-verifyhost "
+        "no-verifyhost "
         + "check-sni-auto no-check-sni-auto healthcheck quic-cc-algo renegotiate no-renegotiate sni-auto "
         + "no-sni-auto tcp-md5sig",
         IgnoredKeywords.Server.Keys);

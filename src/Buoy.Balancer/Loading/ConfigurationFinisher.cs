@@ -197,6 +197,7 @@ internal sealed class ConfigurationFinisher(
                 + "Please declare it as a backend if this was intended.");
         }
 
+        UdpSectionParser.Finish(context, proxy);
         HttpLog(proxy);
         DefaultBackend(proxy);
         Timeouts(proxy);
@@ -347,6 +348,11 @@ internal sealed class ConfigurationFinisher(
             context.Add(Severity.Warning,
                 $"config : 'stats' statement ignored for {proxy.TypeName} '{proxy.Name}' as it requires "
                 + "HTTP mode.");
+        }
+
+        if (proxy.Servers.Exists(v => (v.Source ?? s.Source)?.Header is not null))
+        {
+            context.Ignored("usesrc hdr_ip", "it needs 'mode http'", proxy.Place);
         }
 
         if (s.Cookie is not null && proxy.HasBackend)

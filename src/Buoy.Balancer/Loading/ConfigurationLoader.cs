@@ -3,6 +3,7 @@ using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Filters.Caching;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading.RuleParsers;
+using Buoy.Balancer.StickTables;
 using Buoy.Linux;
 
 namespace Buoy.Balancer.Loading;
@@ -165,6 +166,7 @@ public sealed class ConfigurationLoader
         }
 
         ReadOptions(reader, options.OnlyIpv4 ? ["dns-accept-family ipv4"] : []);
+        _context.Providers.Check();
         return _context.Alerts > 0 ? Failed() : Finish();
     }
 
@@ -200,6 +202,9 @@ public sealed class ConfigurationLoader
                 $"config : Proxy '{p.Name}': unable to find sync peers '{p.StickTable!.Peers}'.");
         }
 
+        var tables = proxies.Select(static p => p.StickTable).OfType<StickTableConfig>()
+            .Concat(peers.SelectMany(static p => p.Tables.Select(static t => t.Table)));
+        StickParser.Finish(_context, tables, name => _context.Rules.FindTable(proxies, name).Table);
         var caches = _sections.Caches.Select(c => c.Build()).OfType<HttpCache>().ToList();
         FilterParser.Finish(_context, proxies, caches);
         Array.ForEach(_context.Extensions, e => e.Finish(proxies));

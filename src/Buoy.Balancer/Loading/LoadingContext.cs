@@ -42,6 +42,8 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
     /// <inheritdoc cref="LoadOptions.QuicProblem"/>
     public Func<string?> QuicProblem { get; init; } = static () => Linux.Ngtcp2.Problem;
 
+    public ProviderParser Providers => field ??= new(this);
+
     /// <summary>log-profile sections.</summary>
     public Dictionary<string, Logging.LogProfile> LogProfiles { get; } = new(StringComparer.Ordinal);
 

@@ -234,6 +234,8 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("ssl_sess", state.Counters.Sum(entity, Counter.TlsSessions));
         r.Set("ssl_reused_sess", state.Counters.Sum(entity, Counter.TlsResumed));
         r.Set("ssl_failed_handshake", state.Counters.Sum(entity, Counter.TlsFailed));
+        r.Set("ssl_ocsp_staple", state.Counters.Sum(entity, Counter.OcspStapled));
+        r.Set("ssl_failed_ocsp_staple", state.Counters.Sum(entity, Counter.OcspFailed));
     }
 
     private void Cache(StatRow r, int entity)
@@ -522,7 +524,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("iid", p.Id);
         r.Set("sid", sid);
         r.Set("type", (int)type);
-        r["mode"] = p.IsForLogs ? "syslog" : p.Mode == ProxyMode.Http ? "http" : "tcp";
+        r["mode"] = p.Udp is not null ? "udp" : p.IsForLogs ? "syslog" : p.Mode == ProxyMode.Http ? "http" : "tcp";
         return r;
     }
 

@@ -84,8 +84,8 @@ internal sealed class QuicHost : IDisposable
         clients.Select(static c => new QuicChange(c, IsOpen: true));
 
     private int? WaitMs(uint node, IPAddress address) =>
-        _node.Hosts.FirstOrDefault(h => address.Equals(h.Kernel?.Address)) is { } host && host.HasReplaced(node)
-            ? host.Machine!.IsShared ? SharedWaitMs : 0 : null;
+        _node.Hosts.FirstOrDefault(h => address.Equals(h.Kernel?.Address)) is { } host
+        && _node.HasReplaced(node, host.Resource) ? host.Machine!.IsShared ? SharedWaitMs : 0 : null;
 
     private void Tell(IEnumerable<QuicChange> changes)
     {

@@ -8,7 +8,6 @@ namespace Buoy.Network.Floating;
 public sealed partial class AddressHost
 {
     private const int CountMs = 1000, LostCountMs = 10_000;
-    private readonly KnownClients _clients;
     private readonly LegacyHandover _legacy;
     private readonly ServiceWait _serviceWait = new();
     private readonly SplitWatch _split = new();
@@ -22,6 +21,8 @@ public sealed partial class AddressHost
 
     public AddressDetails Details => _details with { LeftMs = IsLeaving ? Math.Max(1, Machine!.Until - Now) : 0 };
 
+    internal KnownClients Clients { get; }
+
     internal IEnumerable<IPAddress> PeersNeighbours => _peers.SelectMany(static p => p.Details.Neighbours);
 
     /// <summary>Hosts on the segment that the other nodes shall know too.</summary>
@@ -33,9 +34,6 @@ public sealed partial class AddressHost
             Turn();
         }
     }
-
-    /// <summary>Packets for that node's connections come here now, and are not passed on.</summary>
-    public bool HasReplaced(uint node) => _parts is { } p && _clients.HasReplaced(p.Machine, p.Kernel, PeerOf(node));
 
     internal AddressPeer PeerOf(uint node)
     {
@@ -69,14 +67,14 @@ public sealed partial class AddressHost
     internal void OnNewDaemon(uint node)
     {
         PeerOf(node).Forget(drains: true);
-        _clients.OnNewDaemon(PeerOf(node));
+        Clients.OnNewDaemon(PeerOf(node));
     }
 
     /// <summary>New members must be told everything.</summary>
     internal void Repeat()
     {
         _published = null;
-        _clients.Repeat();
+        Clients.Repeat();
         _legacy.Restart();
         Turn();
     }
@@ -116,7 +114,7 @@ public sealed partial class AddressHost
             Count(p);
         }
 
-        _clients.Look(m, p.Kernel, p.Agent.Spliced);
+        Clients.Look(m, p.Kernel, p.Agent.Spliced);
     }
 
     /// <summary>Without heartbeats, only a probe tells a node whose link is back that it is a second owner.</summary>
@@ -196,7 +194,7 @@ public sealed partial class AddressHost
         if (changed && status.Role == AddressRole.Active && Status.Role != AddressRole.Active)
         {
             // Whoever took over meanwhile has dropped the list.
-            _clients.Repeat();
+            Clients.Repeat();
         }
 
         Status = status;
@@ -223,12 +221,9 @@ public sealed partial class AddressHost
         }
         else if (_outage.Look(_peers, Status.Answers, _node.Beats, _node.Suspicious, Now) is { } began)
         {
-            ReportOutage(began, Now);
+            _node.ReportOutage(Resource, began, Now);
         }
     }
-
-    private void ReportOutage(long began, long ended) =>
-        _node.Clock.After(0, () => _node.NoteOutage(Resource, began, ended));
 
     private IReadOnlyList<FlowKey> AllFlows()
     {

@@ -35,8 +35,8 @@ public sealed partial class AddressHost
     {
         (_node, Resource, Name) = (node, resource, AddressStatus.NameOf(resource));
         _legacy = new LegacyHandover(node.Node, AllFlows, Say);
-        _clients = new KnownClients(this, node);
-        (_forwarder, _timer, _decide) = (new(this, node), new(node, Turn), () => Decide(_parts!));
+        (Clients, _forwarder, _timer) = (new(this, node), new(this, node), new(node, Turn));
+        _decide = () => Decide(_parts!);
     }
 
     private sealed record Parts(IAddressKernel Kernel, IAddressAgent Agent, AddressGuard Guard, AddressMachine Machine)
@@ -112,7 +112,7 @@ public sealed partial class AddressHost
             Settings = settings, Announcing = new AnnouncerDriver(kernel.Announcer, settings.Announce),
         };
         kernel.Attach(this);
-        _clients.Load(kernel);
+        Clients.Load(kernel);
         if (left is not null)
         {
             _events.Enqueue(left);
@@ -150,7 +150,7 @@ public sealed partial class AddressHost
     {
         if (_parts is { } p && _isOpen)
         {
-            Try("connections", () => _clients.StoreAll(p.Kernel, p.Agent.Spliced));
+            Try("connections", () => Clients.StoreAll(p.Kernel, p.Agent.Spliced));
         }
     }
 
@@ -476,14 +476,14 @@ public sealed partial class AddressHost
         }
 
         Publish(p);
-        _clients.Listen(p.Kernel);
+        Clients.Listen(p.Kernel);
         ReportOutage();
         if (_split.HasEnded(_peers, Now) && Answers && !p.Machine.IsUnproven)
         {
             Announce(p);
         }
 
-        if (_clients.ResetLost(p.Machine, p.Kernel) is > 0 and var lost)
+        if (Clients.ResetLost(p.Machine, p.Kernel) is > 0 and var lost)
         {
             Log(AddressNotice.ClientsReset, $"{lost} clients of the previous node are reset");
         }
@@ -505,7 +505,7 @@ public sealed partial class AddressHost
             || _neighbours.IsUrgent(Now) || SeeksOwner(m) || (m.IsStarted && m.Role != AddressRole.Active);
         long at = isBusy ? _timer.Next(Math.Max(AddressTimes.HeartbeatMs, _node.PollMs))
             : _isOpen || m.Watch.Owner is not null ? _timer.Next(ClientLedger.LookMs) : long.MaxValue;
-        _timer.WakeAt(Math.Min(Math.Min(at, _timer.AwaitsSlice ? at : _clients.NextAt), p.Guard.NextAt ?? at));
+        _timer.WakeAt(Math.Min(Math.Min(at, _timer.AwaitsSlice ? at : Clients.NextAt), p.Guard.NextAt ?? at));
     }
 
     internal void Try(string what, Action action)

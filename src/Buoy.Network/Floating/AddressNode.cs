@@ -192,6 +192,10 @@ public sealed partial class AddressNode
             .Select(static p => (p.Status.Epoch, p.Node)).Concat(host.Answers ? [(host.Status.Epoch, Node)] : [])
             .OrderByDescending(static s => s.Epoch).Select(static s => (uint?)s.Node).FirstOrDefault();
 
+    /// <summary>Packets for that node's connections come here now, and are not passed on.</summary>
+    public bool HasReplaced(uint node, string resource) =>
+        Find(resource) is { } host && host.Clients.HasReplaced(host.PeerOf(node));
+
     public string? BalancerOf(string resource) => PlanOf(resource).Balancer;
 
     public BalancerNeed NeedOf(string balancer) =>
@@ -328,6 +332,9 @@ public sealed partial class AddressNode
             Yield.Begin(Clock.Now);
         }
     }
+
+    internal void ReportOutage(string resource, long began, long ended) =>
+        Clock.After(0, () => NoteOutage(resource, began, ended));
 
     internal AddressPlan PlanOf(string resource) => Plans.TryGetValue(resource, out var plan) ? plan : Unplanned;
 

@@ -118,10 +118,18 @@ internal static class CliDynamic
         var settings = new ProxySettings { Mode = backend.Mode };
         var proxy = new ProxyBuilder(backend.Name, backend.Kind, backend.Place, backend.Index, settings);
         proxy.Servers.AddRange(backend.Servers);
+        proxy.Udp = backend.Udp;
         var server = ServerParser.Dynamic(context, proxy);
         if (server.Protocol == "h2" && backend.Mode != ProxyMode.Http)
         {
             throw new ConfigurationException("MUX protocol is not usable for server.");
+        }
+
+        if (server.Protocol == "fcgi" || server.CheckProtocol == "fcgi")
+        {
+            server = backend.Servers.FirstOrDefault(s => s.Protocol == server.Protocol) is { Gateway: not null } other
+                ? server with { Gateway = other.Gateway, PoolPurgeDelay = other.PoolPurgeDelay }
+                : throw new ConfigurationException("FastCGI needs 'proto fcgi', and a backend with such a server.");
         }
 
         context.Diagnostics.ForEach(d => state.Console?.Invoke(d.Severity, d.Text));
