@@ -175,7 +175,7 @@ internal static unsafe class ListenerFactory
             Set(fd, SOL_SOCKET, SO_REUSEPORT, 1);
         }
 
-        if (PrepareAddress(fd, bind) is { } failure)
+        if (PrepareAddress(fd, bind, end) is { } failure)
         {
             return Fail(fd, failure, Name(end), out error);
         }
@@ -241,15 +241,14 @@ internal static unsafe class ListenerFactory
         int buffer = config.Global.Tuning.ClientReceive is > 0 and var given ? given : UsualBuffer;
         Buffers(fd, Set(fd, SOL_SOCKET, ForceBuffer, buffer) == 0 ? 0 : buffer, config.Global.Tuning.ClientSend);
         Set(fd, SOL_SOCKET, SO_REUSEPORT, SharesPorts(config) ? 1 : 0);
-        error = PrepareAddress(fd, bind)
+        error = PrepareAddress(fd, bind, bind.EndPoint!)
             ?? (Buoy.Linux.DataSyscalls.bind(fd, &address, address.Length) < 0 ? "cannot bind socket" : "");
         return error.Length == 0 ? fd : Fail(fd, error, name, out error);
     }
 
     /// <summary>Sets the options that decide what a socket may bind to. Gives what has failed, or null.</summary>
-    private static string? PrepareAddress(int fd, BindConfig bind)
+    private static string? PrepareAddress(int fd, BindConfig bind, IPEndPoint end)
     {
-        var end = bind.EndPoint!;
         bool six = end.AddressFamily == AddressFamily.InterNetworkV6;
         if (six && bind.V6Only is { } only)
         {
