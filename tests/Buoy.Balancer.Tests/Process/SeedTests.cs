@@ -76,7 +76,7 @@ public sealed partial class SeedTests
         said.AppendJoin(' ', servers).Append('\n');
         said.Append(Session().Replace(s.WaitForLog("] kubernetes-apiserver-https "), " SERVER A/B/C BYTES CONNS "));
         said.Append(WithoutFraming(Stage.Talk(s.StatsPort, "GET / HTTP/1.0\r\n\r\n")));
-        string csv = Stage.Talk(s.StatsPort, $"GET /;csv HTTP/1.0\r\n{Login}\r\n");
+        string csv = NewerOutput.Removed(Stage.Talk(s.StatsPort, $"GET /;csv HTTP/1.0\r\n{Login}\r\n"));
         said.Append(WithoutFraming(csv.Split("\r\n\r\n")[0]));
         said.AppendJoin(
             '\n', csv.Split('\n').Where(l => l.Count(c => c == ',') > 80).Select(l => l[0] == '#' ? l : Names(l)));
