@@ -1,12 +1,12 @@
 using Buoy.Linux;
 
-namespace Buoy.Balancer.Control.Replication;
+namespace Buoy.Replication;
 
 /// <summary>
 /// A socket in the daemon's run folder, to which the daemon connects. That also works from a chroot, and with the next
 /// daemon.
 /// </summary>
-internal sealed class DaemonListener : IDisposable
+public sealed class DaemonListener : IDisposable
 {
     private const int OwnerOnly = 0x180, Backlog = 8;
     private readonly EventLoop _loop;

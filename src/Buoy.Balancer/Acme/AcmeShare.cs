@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
-using Buoy.Balancer.Control.Replication;
 using Buoy.Linux;
+using Buoy.Replication;
 using Buoy.Tls.Sharing;
 
 namespace Buoy.Balancer.Acme;

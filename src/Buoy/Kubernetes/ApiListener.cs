@@ -67,7 +67,8 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
 
         """ + Servers(servers)
         + (JoinPort is not { } join ? "" : $"\nlisten {Name}-join\n" + Binds(join - 1, isTransparent: true) + Common
-            + "  timeout connect 250ms\n  default-server check inter 2s fastinter 500ms on-marked-down shutdown-sessions\n"
+            + "  timeout connect 250ms\n"
+            + "  default-server check inter 2s fastinter 500ms on-marked-down shutdown-sessions\n"
             + Servers(servers.Select(s => (s.Name, $"{s.Endpoint[..s.Endpoint.LastIndexOf(':')]}:{join}"))));
 
     /// <summary>The balancer and its floating IPs, for <c>crm configure</c>.</summary>
