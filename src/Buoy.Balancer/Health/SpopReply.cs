@@ -35,7 +35,7 @@ internal static class SpopReply
             return closed ? Bad("invalid frame received") : null;
         }
 
-        uint length = BinaryPrimitives.ReadUInt32BigEndian(data);
+        long length = BinaryPrimitives.ReadUInt32BigEndian(data);
         if (length <= MaxFrame && data.Length < length + 4 && !closed)
         {
             return null;
