@@ -3,7 +3,8 @@
 # shellcheck source=tls_lib.sh
 . "$0/tls_lib.sh"
 certificate site rsa /CN=site; { cat site.pem; head -4 site.pem; } >cut.pem
-serve '  zero-warning\n.if version_atleast(3.0)\n  ssl-provider legacy\n.endif' <<'C'
+serve '  zero-warning\n.if version_atleast(3.0)\n  ssl-provider legacy\n.endif
+.if version_atleast(3.0)\n  ssl-engine a\n.endif' <<'C'
 frontend f
   bind 127.0.0.1:8443 ssl crt cut.pem ciphers ECDHE-RSA-AES128-GCM-SHA256:DHE-RSA-AES128-GCM-SHA256
 .if version_atleast(3.0)
@@ -19,7 +20,7 @@ C
 for path in new old 1a-.-7 222x 1+; do get -k -o /dev/null -w "$path %{http_code}\n" "https://127.0.0.1:8443/$path"; done
 { echo 'set ssl cert cut.pem <<'; cat cut.pem; echo; } | socat -t 30 - ./sock | grep -o 'unable to load certificate chain'
 finish
-grep WARNING log | grep -o 'ssl-provider\|evaluated for HAProxy 2.6\|not valid for PCRE2\|DHE ciphers\|number 2 is cut off'
+grep WARNING log | grep -o 'ssl-engine\|evaluated for HAProxy 2.6\|not valid for PCRE2\|DHE ciphers\|number 2 is cut off'
 echo '  nonsense' >>haproxy.cfg; "$HAPROXY" -c -f haproxy.cfg >/dev/null 2>&1; echo "outside a block: $?"
 #> new 201
 #> old 202
@@ -27,7 +28,7 @@ echo '  nonsense' >>haproxy.cfg; "$HAPROXY" -c -f haproxy.cfg >/dev/null 2>&1; e
 #> 222x 203
 #> 1+ 503
 #> unable to load certificate chain
-#> ssl-provider
+#> ssl-engine
 #> evaluated for HAProxy 2.6
 #> evaluated for HAProxy 2.6
 #> not valid for PCRE2
