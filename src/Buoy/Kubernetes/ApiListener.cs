@@ -51,8 +51,8 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
           option httpchk GET /readyz?exclude=etcd&exclude=etcd-readiness
           # 401 and 403: anonymous access is off. L7OKC: a server that is not ready keeps its connections.
           http-check expect error-status L7OKC status 200,401,403
-          # While only some servers reach etcd, those get the new connections.
-          acl some_have_etcd nbsrv({Name}-etcd),set-var(sess.with_etcd) -m int gt 0
+          # While only some servers reach etcd, those get the new connections. One alone may be etcd's dead leader.
+          acl some_have_etcd nbsrv({Name}-etcd),set-var(sess.with_etcd) -m int gt 1
           acl some_lack_etcd nbsrv({Name}),sub(sess.with_etcd) -m int gt 0
           use_backend {Name}-etcd if some_have_etcd some_lack_etcd
           default-server check check-ssl verify none inter 2s fastinter 500ms on-marked-down shutdown-sessions

@@ -198,6 +198,19 @@ def test_one_server_loses_etcd():
     assert (outcome.ended, outcome.hanging) == ([], [])
 
 
+def test_last_server_with_etcd_dies():
+    """So it looks while etcd replaces its leader, until the checks of the dead one have failed."""
+    site = Site()
+    leader, *others = sorted(site.nodes, key=lambda node: node is site.active())
+    for node in others:
+        site.servers[node].etcd = 500
+    require(15, lambda: all(f"-etcd/{node.name} is stopping" in others[-1].log.read_text() for node in others),
+            "the others lack etcd")
+    leader.cut_power()
+    with site.outside.entered():
+        assert len({ssl.get_server_certificate((site.address, 6443), timeout=1) for _ in range(6)}) == 2
+
+
 def test_active_node_loses_only_the_servers_network():
     site = Site()
     node = site.active()
