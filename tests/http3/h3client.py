@@ -65,6 +65,9 @@ class Http(H3Connection):
 
 class Connection:
     """It makes progress only in turn() and wait(). Its socket is connected, so a reply from another address is lost."""
+    # The path drops longer datagrams from the server, without an ICMP error.
+    path_limit = 2048
+    longest_received = 0
 
     def __init__(self, port, host="127.0.0.1", source=None, certificate=None, **settings):
         configuration = QuicConfiguration(
@@ -123,6 +126,9 @@ class Connection:
         with contextlib.suppress(OSError):
             while not self.end and not self.quic._close_event:
                 data, self.due = self.socket.recv(2048), 0
+                if len(data) > self.path_limit:
+                    continue
+                self.longest_received = max(self.longest_received, len(data))
                 if data[-16:] == self.quic._peer_cid.stateless_reset_token:
                     self._end("reset")
                 else:

@@ -10,7 +10,7 @@ import pytest
 
 from .balancer import PATTERN, PORT, Balancer, digest, frontend
 from .h3client import ORDERLY, Connection
-from .loop import finish, wait
+from .loop import finish, now, wait
 
 V6, RETRY, VERIFY, RULED, FULL, BRIEF, TO_H2 = range(5001, 5008)
 REFUSED = "close 0x2"
@@ -228,6 +228,20 @@ def test_client_moves_between_ports_and_so_between_threads(balancer):
         assert connection.get("/pid").end == "done"
         wait(lambda: connection.is_acknowledged and balancer.metric("migrations_total") == before + moves)
         connection.rebind()
+
+
+@pytest.mark.parametrize("size, is_busy", [(200_000, False), (1380, False), (1380, True)])
+def test_response_arrives_after_the_path_has_become_narrower(size, is_busy):
+    connection = Connection(PORT)
+    wait(lambda: connection.get("/20000") and connection.longest_received > 1400)
+    connection.get("/20000")
+    connection.path_limit = 1200
+    response, end = connection.ask(f"/{size}"), now() + 30
+    # Short responses that still arrive must not hide the loss.
+    while is_busy and not response.end and now() < end:
+        assert connection.get("/9").end == "done"
+    assert response.end or not is_busy
+    assert digest(finish(response).body) == digest(PATTERN[:size])
 
 
 def test_idle_connection_ends_only_after_its_response_has_arrived():

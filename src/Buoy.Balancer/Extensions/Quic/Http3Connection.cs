@@ -365,6 +365,19 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
         }
     }
 
+    protected override bool HasStreamWaitingSince(long time)
+    {
+        foreach (var stream in Streams.Values)
+        {
+            if (stream.IsInFlight && stream.WaitsSince <= time)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     public override void OnCredit(long id)
     {
         if (Find(id) is { } stream)

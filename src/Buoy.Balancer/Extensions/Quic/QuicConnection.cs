@@ -15,6 +15,12 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     /// <summary>ngtcp2's largest, after it has probed the path.</summary>
     private const int LongestSent = 1452;
 
+    /// <summary>Every path that QUIC may use carries this (RFC 9000, 14).</summary>
+    private const int SafeLength = 1200;
+
+    /// <summary>See <see cref="DetectBlackHole"/>.</summary>
+    private const int StallMs = 1000, StallCheckMs = 250;
+
     /// <summary>
     /// What clients may send. It still fits a tunnel, which a draining node's packets may take. A client would not
     /// notice in time that its path has become narrower.
@@ -30,6 +36,8 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     private DatagramAddress _proved, _provedBefore, _reported;
     private ConnectionId _reportedId;
     private bool _hasToken;
+    private int _longest = LongestSent;
+    private long _stallCheckAt;
 
     public QuicShard Shard => shard;
 
@@ -252,6 +260,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     protected void Acknowledge(QuicStream stream, int bytes)
     {
         stream.Output.Acknowledge(bytes, shard.Blocks);
+        stream.WaitsSince = shard.Host.Shard.Now;
         Buffered -= bytes;
     }
 
@@ -272,6 +281,7 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
             return;
         }
 
+        DetectBlackHole(shard.Host.Shard.Now);
         int error = ngtcp2_conn_get_expiry(Native) <= (ulong)now ? ngtcp2_conn_handle_expiry(Native, now) : 0;
         int result = error != 0 ? error : WritePackets(now);
         if (result < 0)
@@ -288,6 +298,27 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
 
         shard.WakeNoLaterThan(this, result > 0 ? now : (long)Math.Min((ulong)due, ngtcp2_conn_get_expiry(Native)));
         AfterWrite();
+    }
+
+    /// <summary>
+    /// ngtcp2 never lowers the MTU that it has found. On a path that has become narrower it would repeat its long
+    /// packets for ever, while short ones keep the connection alive (RFC 8899, 4.3). An outage looks the same, and
+    /// then only costs a fifth more packets.
+    /// </summary>
+    private void DetectBlackHole(long nowMs)
+    {
+        if (Buffered == 0 || nowMs < _stallCheckAt || _longest == SafeLength)
+        {
+            return;
+        }
+
+        PathInfo path;
+        ngtcp2_conn_get_conn_info_versioned(Native, InfoVersion, &path);
+        _stallCheckAt = nowMs + StallCheckMs;
+        if (HasStreamWaitingSince(nowMs - StallMs - (3 * path.SmoothedRtt / QuicShard.Millisecond)))
+        {
+            _longest = SafeLength;
+        }
     }
 
     /// <summary>
@@ -356,13 +387,14 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
             uint flags = stream is null ? 0 : isAll && stream.IsFinished ? MayAddMore | Last : MayAddMore;
             nint taken = -1;
             int length = (int)ngtcp2_conn_writev_stream_versioned(
-                Native, route, InfoVersion, 0, into, LongestSent, &taken, flags, stream?.Id ?? -1, parts, count, now);
+                Native, route, InfoVersion, 0, into, _longest, &taken, flags, stream?.Id ?? -1, parts, count, now);
             if (stream is null)
             {
                 return length;
             }
 
             bool isRefused = length is StreamShut or StreamNotFound;
+            stream.WaitsSince = stream.IsInFlight ? stream.WaitsSince : shard.Host.Shard.Now;
             stream.Output.MarkSent((int)Math.Max(0, taken));
             if (isRefused || length == StreamBlocked || (taken >= 0 && stream.Output.Unsent == 0))
             {
@@ -432,6 +464,9 @@ internal abstract unsafe class QuicConnection(QuicShard shard, QuicListener list
     protected abstract long BeforeWrite(long now);
 
     protected abstract void AfterWrite();
+
+    /// <summary>A stream has had bytes in flight since then, and no acknowledgement.</summary>
+    protected abstract bool HasStreamWaitingSince(long time);
 
     protected abstract void OnEnded(int error);
 

@@ -15,4 +15,10 @@ internal class QuicStream
 
     /// <summary>It waits for its turn to send.</summary>
     public bool IsQueued { get; set; }
+
+    /// <summary>Bytes have left that are not acknowledged.</summary>
+    public bool IsInFlight => Output.Length > Output.Unsent;
+
+    /// <summary>Since when none of those was acknowledged, on the shard's clock.</summary>
+    public long WaitsSince { get; set; }
 }
