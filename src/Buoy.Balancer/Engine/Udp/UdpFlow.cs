@@ -139,6 +139,7 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
     {
         bool isSent = DatagramIo.Send(_listener!.Descriptor, _record.Path, response) == 0;
         Shard.Context.Plane.State.Observer?.Connected(Server);
+        section.Failing.OnResponse(Server);
 
         // A server that keeps sending must not keep a stopping process alive.
         _activeAt = section.IsStopping ? _activeAt : Shard.Now;
@@ -166,6 +167,7 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
     {
         section.Count(Server, Counter.ConnectErrors);
         Shard.Context.Plane.State.Observer?.ConnectFailed(Server, timedOut: false);
+        section.Failing.OnRefusal(Server);
     }
 
     private void Count(Counter bytes, int length, Counter? drops)
@@ -192,6 +194,7 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
         {
             section.Count(Server, Counter.ResponseErrors);
             Shard.Context.Plane.State.Observer?.ConnectFailed(Server, timedOut: true);
+            section.Failing.OnSilence(Server);
             End("sD");
         }
     }

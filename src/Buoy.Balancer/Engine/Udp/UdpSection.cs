@@ -20,6 +20,8 @@ internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
 
     public UdpFlowPool Pool => field ??= new(this);
 
+    public FailingServers Failing { get; } = new(shard, proxy.Index);
+
     public bool IsStopping { get; private set; }
 
     public long* Frontend => _counters.Block(shard.Context.Id, _counters.Frontend(proxy.Index));
@@ -51,7 +53,8 @@ internal sealed unsafe class UdpSection(ShardServices shard, ProxyConfig proxy)
 
         StreamCounters.Enter(Frontend);
         StreamCounters.Enter(Backend);
-        int server = shard.PickServer(proxy.Index, avoid: -1, HashOf(path.Remote.Unmapped()));
+        uint? hash = HashOf(path.Remote.Unmapped());
+        int server = Failing.Replace(shard.PickServer(proxy.Index, avoid: -1, hash), hash);
         if (server < 0 || !_plane.TakePlace(server))
         {
             Backend[(int)Counter.ConnectErrors]++;

@@ -1,0 +1,79 @@
+namespace Buoy.Balancer.Engine;
+
+/// <summary>
+/// The servers that one shard passes over, because they refuse datagrams or respond to none. A datagram is not sent
+/// again, so each one that goes there is lost: until the checks notice, and without <c>check</c> for ever.
+/// </summary>
+internal sealed unsafe class FailingServers(ShardServices shard, int proxy)
+{
+    private const int PauseMs = 10_000;
+
+    /// <summary>A server may ignore a malformed request. So one missing response says little.</summary>
+    private const int MostUnanswered = 3;
+
+    private readonly Dictionary<int, Failure> _failures = [];
+    private readonly List<int> _others = [];
+    private uint _turn;
+
+    public void OnResponse(int server) => _ = _failures.Count > 0 && _failures.Remove(server);
+
+    public void OnRefusal(int server) => _failures[server] = Of(server) with { Until = shard.Now + PauseMs };
+
+    public void OnSilence(int server)
+    {
+        var failure = Of(server);
+        int unanswered = Math.Min(failure.Unanswered + 1, MostUnanswered);
+        _failures[server] = failure with
+        {
+            Unanswered = unanswered, Until = unanswered == MostUnanswered ? shard.Now + PauseMs : failure.Until,
+        };
+    }
+
+    /// <summary>The server that the algorithm has picked, unless that one fails and another one does not.</summary>
+    public int Replace(int picked, uint? hash)
+    {
+        if (_failures.Count == 0 || picked < 0)
+        {
+            return picked;
+        }
+
+        int server = IsPaused(picked) && (FindOthers(backups: false) || FindOthers(backups: true))
+            ? _others[(int)((hash ?? _turn++) % _others.Count)] : picked;
+        if (Of(server).Unanswered == MostUnanswered)
+        {
+            // Silence shows only at the time-out, so a single flow tries it.
+            OnSilence(server);
+        }
+
+        return server;
+    }
+
+    private bool IsPaused(int server) => shard.Now < Of(server).Until;
+
+    private bool FindOthers(bool backups)
+    {
+        var (context, backend) = (shard.Context, shard.Context.Config.Proxies[proxy]);
+        _others.Clear();
+        for (int i = 0; i < backend.Servers.Count && (!backups || backend.AllBackups || _others.Count == 0); i++)
+        {
+            int server = backend.Servers[i].Index;
+            ref var slot = ref context.Servers[server];
+            if (slot is { Eligible: 1, Family: not 0, Weight: > 0 } && slot.Backup != 0 == backups && !IsPaused(server)
+                && context.Plane.Limit(server) is var most && (most <= 0 || context.Plane.Connections(server) < most))
+            {
+                _others.Add(server);
+            }
+        }
+
+        return _others.Count > 0;
+    }
+
+    /// <summary>A server with a new address begins anew.</summary>
+    private Failure Of(int server)
+    {
+        int epoch = shard.Context.Servers[server].Epoch;
+        return _failures.TryGetValue(server, out var failure) && failure.Epoch == epoch ? failure : new(epoch, 0, 0);
+    }
+
+    private readonly record struct Failure(int Epoch, int Unanswered, long Until);
+}
