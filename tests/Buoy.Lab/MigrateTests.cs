@@ -315,6 +315,23 @@ public sealed class MigrateTests
     }
 
     [Fact]
+    public void Fault_OfASyncGroup_IsThatOfAnyOfItsInterfaces() => Assert.Contains("nic=\"eth0 eth1\" address=",
+        Of("vrrp_sync_group g {\ngroup { web out }\n}\n" + Instance("notify /bin/any")
+            + Instance("", "198.51.100.20", "out").Replace("eth0", "eth1", StringComparison.Ordinal)).ClusterCrm);
+
+    [Theory]
+    [InlineData("192.0.2.20", "track_interface { eth0 }", false)]
+    [InlineData("192.0.2.20 dev eth1", "", true)]
+    [InlineData("192.0.2.20 dev eth1", "track_interface { eth0 }", true)]
+    [InlineData("192.0.2.20 dev eth1", "dont_track_primary", false)]
+    public void Interface_WithoutAnAddress_IsStillTracked(string address, string more, bool hasCheck)
+    {
+        string crm = Of(Instance(more, address)).ClusterCrm;
+        Assert.Equal(hasCheck, crm.Contains("-inf: not_defined link-eth0 or link-eth0 eq 0", StringComparison.Ordinal));
+        Assert.DoesNotContain("check_link_status", crm);
+    }
+
+    [Fact]
     public void Write_KeepsEveryFormerFile()
     {
         var directory = Directory.CreateTempSubdirectory("buoy-migrate-");

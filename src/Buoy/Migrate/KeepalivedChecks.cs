@@ -16,7 +16,11 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
     /// <summary>A check only asked whether HAProxy runs. The cluster knows that, as it runs the balancer.</summary>
     public bool TracksHaproxy { get; private set; }
 
-    public bool Any => _ids.Count > 0;
+    /// <summary>The file names a check. The links that keepalived watches unasked do not count.</summary>
+    public bool Any { get; private set; }
+
+    /// <summary>A fault while the interface has no carrier.</summary>
+    public TrackedCheck Link(string nic) => new(Link(nic, ""), 0, false);
 
     /// <summary>Who runs a script, as keepalived chooses. One that keepalived would disable is named.</summary>
     /// <param name="given">The script's own user, if it has one.</param>
@@ -69,6 +73,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
             }
         }
 
+        Any |= found.Count > 0;
         return found;
     }
 
@@ -78,10 +83,9 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
     {
         if (kind == "track_interface")
         {
-            // The address agent watches its own interface.
+            // keepalived ignores its own interface here.
             return entry.Name == tracker.Find("interface")?.Value && entry.After("weight") is null ? null
-                : Declare($"link-{entry.Name}", kind, dampen, 1000, CrmText.Pair("script",
-                    $"grep -qx 1 /sys/class/net/{CrmText.ShellWord(entry.Name)}/carrier"));
+                : Link(entry.Name, dampen);
         }
 
         if (kind == "track_script" && definition?.Line > entry.Line)
@@ -122,6 +126,9 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
     public static string UserPair(string user) => user == "root" ? "" : CrmText.Pair("user", user);
 
     public static string Time(int ms) => ms % 1000 == 0 ? $"{ms / 1000}s" : $"{ms}ms";
+
+    private string Link(string nic, string dampen) => Declare($"link-{nic}", "track_interface", dampen, 1000,
+        CrmText.Pair("script", $"grep -qx 1 /sys/class/net/{CrmText.ShellWord(nic)}/carrier"));
 
     private string Declare(string name, string kind, string dampen, int intervalMs, string parameters)
     {

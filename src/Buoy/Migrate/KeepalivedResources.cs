@@ -99,7 +99,11 @@ internal sealed class KeepalivedResources
         var lead = addresses[0].Instance;
         instances.ForEach(static i => i.TakeAll("state", "priority", "nopreempt", "preempt"));
         List<KeepalivedStatement> trackers = group is null ? instances : [.. instances, group];
-        var checks = trackers.SelectMany(_checks.Of).Distinct().ToList();
+        List<string> nics = [.. instances.SelectMany(Interfaces).Distinct()];
+
+        // The address agent watches the interface of its address.
+        var others = nics.Except(addresses.Select(static a => Interface(a.Instance, a.Entry) ?? ""));
+        var checks = trackers.SelectMany(_checks.Of).Concat(others.Select(_checks.Link)).Distinct().ToList();
         if (instances.Count > 1 && group!.Take("sync_group_tracking_weight") is null)
         {
             // keepalived ignores them: the instances' priorities could part.
@@ -122,8 +126,20 @@ internal sealed class KeepalivedResources
 
         checks.ForEach(check => Rule(id, check));
         Clamp(id, lead, priorities, checks.FindAll(static c => c.Weight != 0));
-        trackers.ForEach(tracker => Hooks(id, tracker, lead, checks));
+        trackers.ForEach(tracker => Hooks(id, tracker, lead, checks, nics));
         return id;
+    }
+
+    private static string? Interface(KeepalivedStatement instance, KeepalivedStatement address) =>
+        address.After("dev") ?? instance.Find("interface")?.Value;
+
+    /// <summary>Those whose failure is a fault of the instance, without a track_interface.</summary>
+    private static IEnumerable<string> Interfaces(KeepalivedStatement instance)
+    {
+        string? own = instance.Take("interface")?.Value;
+        bool tracksOwn = instance.Take("dont_track_primary") is null;
+        return instance.TakeEntries(AddressLists).Select(static a => a.After("dev")).Prepend(own).OfType<string>()
+            .Where(nic => tracksOwn || nic != own);
     }
 
     /// <summary>Nothing starts on a node before its check has a result.</summary>
@@ -208,8 +224,7 @@ internal sealed class KeepalivedResources
 
         // Without a length keepalived adds the address alone; the agent would take the interface's own length.
         int length = parts.Length > 1 ? entry.Number(1, bits, parts[1]) : bits;
-        string? nic = entry.After("dev") ?? instance.Find("interface")?.Value;
-        instance.Take("interface");
+        string? nic = Interface(instance, entry);
         if (nic is not null && (nic.Length > 15 || nic.Any(static c => char.IsWhiteSpace(c) || c is '/' or '$')))
         {
             throw entry.Wrong(nic, "the name of an interface");
@@ -219,7 +234,7 @@ internal sealed class KeepalivedResources
         string parameters = $"ip={ip} cidr_netmask={length}{CrmText.Pair("nic", nic)}{AddressOptions(entry, nic)}"
             + CrmText.Pair("preferred_lft", entry.After("preferred_lft") ?? (length == 128 ? "0" : null))
             + (bits == 128 ? " nodad=true" : "")
-            + (instance.Take("dont_track_primary") is null ? "" : " check_link_status=false");
+            + (nic is null || Interfaces(instance).Contains(nic) ? "" : " check_link_status=false");
         KeepalivedStatement? Garp(string name)
         {
             var global = _file.Find("global_defs")?.Take($"vrrp_{name}");
@@ -266,7 +281,9 @@ internal sealed class KeepalivedResources
     }
 
     /// <summary>One resource for each user who runs some of the scripts.</summary>
-    private void Hooks(string unit, KeepalivedStatement tracker, KeepalivedStatement lead, List<TrackedCheck> checks)
+    private void Hooks(
+        string unit, KeepalivedStatement tracker, KeepalivedStatement lead, List<TrackedCheck> checks,
+        List<string> nics)
     {
         (string Keyword, string State, string Parameter)[] roles =
         [
@@ -290,9 +307,7 @@ internal sealed class KeepalivedResources
             string id = _crm.Id($"{tracker.Value}-notify"), clone = _crm.Id($"{id}-clone");
             _crm.Add($"primitive {id} ocf:buoy:Notify params{parameters}{CrmText.Pair("checks", faults)}"
                 + KeepalivedChecks.UserPair(scripts.Key)
-                + CrmText.Pair("nic", string.Join(' ', lead.TakeEntries(AddressLists).Select(static a => a.After("dev"))
-                    .Prepend(lead.Find("interface")?.Value).OfType<string>()
-                    .Except(lead.Find("dont_track_primary") is null ? [] : [lead.Find("interface")?.Value ?? ""])))
+                + CrmText.Pair("nic", string.Join(' ', nics))
                 + CrmText.Pair("address", FirstAddress(lead)?.Split('/')[0])
                 + " background=true op monitor interval=1s role=Unpromoted");
             _crm.Add($"clone {clone} {id} meta promotable=true notify=true");
