@@ -331,6 +331,14 @@ public sealed class MigrateTests
         Assert.DoesNotContain("check_link_status", crm);
     }
 
+    [Theory]
+    [InlineData("2001:db8::20/64", true)]
+    [InlineData("2001:db8::20/64 preferred_lft forever", false)]
+    [InlineData("2001:db8::20", false)]
+    [InlineData("192.0.2.20/24", false)]
+    public void Address_ThatIsNoLongerASource_GetsANote(string address, bool hasNote) => Assert.Equal(
+        hasNote, Of(Instance("", address)).Advice.Contains("preferred_lft=forever", StringComparison.Ordinal));
+
     [Fact]
     public void Write_KeepsEveryFormerFile()
     {

@@ -230,6 +230,12 @@ internal sealed class KeepalivedResources
             throw entry.Wrong(nic, "the name of an interface");
         }
 
+        if (bits == 128 && length < bits && entry.After("preferred_lft") is null)
+        {
+            entry.Remark = "it is no longer the source of the node's own connections. If a peer allows only this "
+                + "address, add preferred_lft=forever to its resource";
+        }
+
         // Else an IPv6 address would be the source of all that the node sends.
         string parameters = $"ip={ip} cidr_netmask={length}{CrmText.Pair("nic", nic)}{AddressOptions(entry, nic)}"
             + CrmText.Pair("preferred_lft", entry.After("preferred_lft") ?? (length == 128 ? "0" : null))
