@@ -284,7 +284,7 @@ public sealed class MigrateTests
         + "  udp-check expect rbinary ^02..\n")]
     public void VirtualServer_ForUdp_BecomesASectionBesideThatForTcp(int port, string line, string check, string lines)
     {
-        string start = $"virtual_server 192.0.2.20 {port} {{\n", server = "real_server 10.0.0.1 {\n";
+        string start = $"virtual_server 192.0.2.20 {port} {{\nlb_algo rr\n", server = "real_server 10.0.0.1 {\n";
         var plan = Of($"{Instance()}{start}{server}}}\n}}\n{start}protocol UDP\n{line}\n{server}{check}\n}}\n}}\n");
         Assert.Contains($"-{port}-udp\n  dgram-bind 192.0.2.20:{port}\n  balance {lines}", plan.HaproxyCfg);
         Assert.Contains($"server s1 10.0.0.1:{port} check\n", plan.HaproxyCfg);
@@ -338,6 +338,21 @@ public sealed class MigrateTests
     [InlineData("192.0.2.20/24", false)]
     public void Address_ThatIsNoLongerASource_GetsANote(string address, bool hasNote) => Assert.Equal(
         hasNote, Of(Instance("", address)).Advice.Contains("preferred_lft=forever", StringComparison.Ordinal));
+
+    [Fact]
+    public void VirtualServer_WithoutAScheduler_HasKeepalivedsDefault() => Assert.Contains("balance leastconn\n",
+        Of(Instance() + "virtual_server 192.0.2.20 80 {\nreal_server 10.0.0.1 {\n}\n}\n").HaproxyCfg);
+
+    [Theory]
+    [InlineData("TCP")]
+    [InlineData("UDP")]
+    public void Persistence_OfZeroSeconds_IsNone(string protocol)
+    {
+        string service = $"virtual_server 192.0.2.20 80 {{\nprotocol {protocol}\nreal_server 10.0.0.1 {{\n}}\n";
+        var plan = Of($"{Instance()}{service}persistence_timeout 0\n}}\n");
+        Assert.Equal(Of($"{Instance()}{service}}}\n").HaproxyCfg, plan.HaproxyCfg);
+        Assert.StartsWith("virtual_server:", Assert.Single(plan.Left).Text);
+    }
 
     [Fact]
     public void Write_KeepsEveryFormerFile()

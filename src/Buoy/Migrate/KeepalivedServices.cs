@@ -59,7 +59,7 @@ internal static class KeepalivedServices
         string text = isUdp ? $"udp-lb {name}-udp\n  dgram-bind " : $"listen {name}\n  bind ";
         text += $"{Endpoint(address, port)}\n";
         text += isUdp ? KeepalivedUdp.Flows(s, port, Balance(algorithm)) : $"  balance {Balance(algorithm)}\n";
-        if (!isUdp && s.Take("persistence_timeout") is { } persistence)
+        if (!isUdp && Persistence(s) is { } persistence)
         {
             text += $"  stick-table type {(s.Value.Contains(':') ? "ipv6" : "ip")} size 200k expire "
                 + $"{(persistence.Value.Length > 0 ? persistence.Number(1, 2_000_000) : 360)}s\n  stick on src\n";
@@ -82,6 +82,10 @@ internal static class KeepalivedServices
         return text + "\n";
     }
 
+    /// <summary>Null: there is none. keepalived ignores a time-out of 0.</summary>
+    public static KeepalivedStatement? Persistence(KeepalivedStatement service) =>
+        service.Take("persistence_timeout") is { Value: not "0" } persistence ? persistence : null;
+
     private static int? Weight(KeepalivedStatement server) => server.Take("weight")?.Number(0, 65535);
 
     private static string Balance(KeepalivedStatement? algorithm)
@@ -93,7 +97,7 @@ internal static class KeepalivedServices
 
         return algorithm?.Value switch
         {
-            null or "rr" or "wrr" => "roundrobin",
+            "rr" or "wrr" => "roundrobin",
             "sh" or "mh" => "source",
             _ => "leastconn",
         };

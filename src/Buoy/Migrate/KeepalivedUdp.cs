@@ -13,7 +13,7 @@ internal static class KeepalivedUdp
     {
         service.Take("protocol")!.Remark = "UDP servers now see a node's address as the source. Allow the nodes where "
             + "the source matters: RADIUS clients, DNS access lists and views, syslog's host names";
-        if (service.Take("persistence_timeout") is { } persistence)
+        if (KeepalivedServices.Persistence(service) is { } persistence)
         {
             persistence.Remark = "a hash of the client's address keeps it on its server, without a time limit";
             balance = "source\n  hash-type consistent";
