@@ -354,6 +354,44 @@ public sealed class MigrateTests
         Assert.StartsWith("virtual_server:", Assert.Single(plan.Left).Text);
     }
 
+    [Theory]
+    [InlineData("track_file", "weight 0\ninit_file 0", "f", "not_defined f or f eq 0\n", null)]
+    [InlineData("vrrp_track_file", "", "f weight -254", "not_defined f or f eq 0\n", null)]
+    [InlineData("track_file", "weight 0 reverse", "f", "not_defined f or f eq 1\n", null)]
+    [InlineData("track_file", "weight 0\ninit_file 1", "f", "not_defined f or f eq 0\n", "init_file")]
+    [InlineData("track_file", "weight -20", "f", "rule -2000: f eq 0\n", "counts as 1")]
+    [InlineData("track_file", "", "f", null, "does not add")]
+    public void TrackedFile_BecomesACheck(string keyword, string defined, string tracked, string? rule, string? named)
+    {
+        var plan = Of($"{keyword} f {{\nfile /run/down\n{defined}\n}}\n" + Instance($"track_file {{ {tracked} }}"));
+        Assert.Equal(rule is not null, plan.ClusterCrm.Contains("/run/down", StringComparison.Ordinal));
+        Assert.Contains(rule ?? "", plan.ClusterCrm);
+        Assert.Equal(named is null ? [] : [true], plan.Left.Select(l => l.Text.Contains(named!)));
+    }
+
+    [Theory]
+    [InlineData(null, 0)]
+    [InlineData("0\n", 0)]
+    [InlineData("", 0)]
+    [InlineData("1\n", 1)]
+    [InlineData(" -10", 1)]
+    public void TrackedFile_Fails_WithANumberOtherThanZero(string? content, int status)
+    {
+        var directory = Directory.CreateTempSubdirectory("buoy migrate-");
+        if (content is not null)
+        {
+            System.IO.File.WriteAllText($"{directory}/f", content);
+        }
+
+        string script = OwnParsers
+            .Read(Of($"track_file f {{\nfile \"{directory}/f\"\nweight 0\n}}\n" + Instance("track_file { f }"))).Root
+            .Descendants("nvpair").Single(static p => p.Attribute("name")!.Value == "script").Attribute("value")!.Value;
+        using var shell = System.Diagnostics.Process.Start("/bin/sh", ["-c", script]);
+        shell.WaitForExit();
+        directory.Delete(recursive: true);
+        Assert.Equal(status, shell.ExitCode);
+    }
+
     [Fact]
     public void Write_KeepsEveryFormerFile()
     {

@@ -8,7 +8,7 @@ namespace Buoy.Migrate;
 /// <param name="Weight">0: a failure is a fault.</param>
 internal sealed record TrackedCheck(string Id, int Weight, bool IsReversed);
 
-/// <summary>Makes clones of ocf:buoy:Check from tracked scripts, processes and interfaces.</summary>
+/// <summary>Makes clones of ocf:buoy:Check from tracked scripts, processes, interfaces and files.</summary>
 internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText crm)
 {
     private readonly Dictionary<string, string> _ids = [];
@@ -60,10 +60,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
                 var definition = file.Inner.Find(s => s.Value == entry.Name
                     && s.Name == (kind == "track_script" ? "vrrp_script" : $"vrrp_{kind}"));
                 var weight = entry.After("weight") is null ? definition?.Find("weight") : entry;
-
-                // A backup preempts only after three advertisements with the lower priority. A fault counts at once.
-                string dampen = weight?.After("weight") is null or "0" ? ""
-                    : $" dampen={Time(3 * (tracker.Find("advert_int")?.Milliseconds() ?? 1000))}";
+                string dampen = weight?.After("weight") is null or "0" ? "" : Dampen(tracker);
                 if (Resource(kind, entry, definition, tracker, dampen) is { } id)
                 {
                     definition?.Take("weight");
@@ -73,8 +70,52 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
             }
         }
 
+        found.AddRange(tracker.TakeEntries("track_file").Select(e => TrackedFile(e, tracker)).OfType<TrackedCheck>());
         Any |= found.Count > 0;
         return found;
+    }
+
+    /// <summary>A backup preempts only after three advertisements with the lower priority.</summary>
+    private static string Dampen(KeepalivedStatement tracker) =>
+        $" dampen={Time(3 * (tracker.Find("advert_int")?.Milliseconds() ?? 1000))}";
+
+    /// <summary>The check succeeds while the file is missing or holds 0.</summary>
+    private TrackedCheck? TrackedFile(KeepalivedStatement entry, KeepalivedStatement tracker)
+    {
+        const int Fault = -254;
+        var definition = file.Inner.Find(s => s.Name is "track_file" or "vrrp_track_file" && s.Value == entry.Name);
+        if (definition?.Mark().Take("file") is not { Value.Length: > 0 } path)
+        {
+            entry.Refuse("this file does not define what track_file names");
+            return null;
+        }
+
+        var byDefault = definition.Take("weight");
+        var given = entry.After("weight") is null ? byDefault : entry;
+        int weight = given?.Number(int.MinValue, int.MaxValue, given.After("weight")) ?? 1;
+        bool isReversed = given?.Words.Contains("reverse") == true;
+        if (weight > 0 || (weight < 0 && isReversed))
+        {
+            definition.MarkAll();
+            entry.Refuse("a check does not add a file's number to the priority; give it weight 0, or a negative one");
+            return null;
+        }
+
+        if (weight is < 0 and > Fault)
+        {
+            entry.Refuse("every number other than 0 in the file now counts as 1");
+        }
+
+        if (definition.Take("init_file") is { Value: not ("" or "0") } or { Words: [.., "overwrite"] })
+        {
+            definition.Find("init_file")!.Refuse("nothing writes the file at the start; a missing one counts as 0");
+        }
+
+        weight = weight <= Fault ? 0 : weight;
+        string script = $"! grep -Eqs '^[[:space:]]*[-+]?0*[1-9]' {CrmText.ShellWord(path.Value)}";
+        return new TrackedCheck(
+            Declare(entry.Name, "track_file", weight == 0 ? "" : Dampen(tracker), 1000, CrmText.Pair("script", script)),
+            weight, isReversed);
     }
 
     private string? Resource(
