@@ -392,6 +392,31 @@ public sealed class MigrateTests
         Assert.Equal(status, shell.ExitCode);
     }
 
+    [Theory]
+    [InlineData("10.1.0.0/16 via 192.0.2.1", "to 10.1.0.0/16 via 192.0.2.1")]
+    [InlineData("src 192.0.2.20 to 0.0.0.0/0 gw 192.0.2.1 dev eth0 metric 5",
+        "to 0.0.0.0/0 src 192.0.2.20 via 192.0.2.1 dev eth0 metric 5")]
+    [InlineData("default via 2001:db8::1 table 7", "to default via 2001:db8::1 table 7")]
+    [InlineData("blackhole 10.1.0.0/16", "to blackhole 10.1.0.0/16")]
+    [InlineData("10.1.0.0/16 via 192.0.2.1 or 192.0.2.2", null)]
+    [InlineData("10.1.0.0/16 via", null)]
+    [InlineData("via 192.0.2.1", null)]
+    public void VirtualRoute_FollowsTheAddress_OrIsNamed(string written, string? route)
+    {
+        var plan = Of(Instance($"virtual_routes {{ {written} }}"));
+        Assert.Equal(route is null ? 1 : 0, plan.Left.Count());
+        Assert.Equal(route is not null, plan.ClusterCrm.Contains("ip route", StringComparison.Ordinal));
+        Assert.All(route is null ? [] : (string[])
+            [
+                $"on_active=\"ip route prepend {route} proto 18\"", $"on_passive=\"ip route del {route} proto 18 ",
+                $"on_stop=\"ip route del {route} proto 18 ", "inf: web-routes-clone:Promoted web\n",
+            ], text => Assert.Contains(text, plan.ClusterCrm));
+    }
+
+    [Fact]
+    public void VirtualRoute_HasItsInterfaceTracked() => Assert.Contains(
+        "link-eth1 eq 0", Of(Instance("virtual_routes { 10.1.0.0/16 dev eth1 }")).ClusterCrm);
+
     [Fact]
     public void Write_KeepsEveryFormerFile()
     {

@@ -69,7 +69,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
 
     private static string Reason(string keyword) => keyword switch
     {
-        "virtual_routes" or "static_routes" => "add a resource of ocf:heartbeat:Route for each",
+        "static_routes" => "add a resource of ocf:heartbeat:Route for each",
         "use_vmac" or "vmac_xmit_base" => "the floating IP has the active node's MAC address; a switch that lets only "
             + "the virtual one pass must learn both nodes'",
         "preempt_delay" => "the floating IP returns as soon as its node is ready, in a planned move",

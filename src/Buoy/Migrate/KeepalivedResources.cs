@@ -126,6 +126,11 @@ internal sealed class KeepalivedResources
 
         checks.ForEach(check => Rule(id, check));
         Clamp(id, lead, priorities, checks.FindAll(static c => c.Weight != 0));
+        if (KeepalivedRoutes.Parameters(instances) is { Length: > 0 } routes)
+        {
+            Notify($"{(group ?? lead).Value}-routes", id, routes + AddressPair(lead));
+        }
+
         trackers.ForEach(tracker => Hooks(id, tracker, lead, checks, nics));
         return id;
     }
@@ -138,8 +143,8 @@ internal sealed class KeepalivedResources
     {
         string? own = instance.Take("interface")?.Value;
         bool tracksOwn = instance.Take("dont_track_primary") is null;
-        return instance.TakeEntries(AddressLists).Select(static a => a.After("dev")).Prepend(own).OfType<string>()
-            .Where(nic => tracksOwn || nic != own);
+        return instance.TakeEntries([.. AddressLists, "virtual_routes"]).Select(static a => a.After("dev"))
+            .Prepend(own).OfType<string>().Where(nic => tracksOwn || nic != own);
     }
 
     /// <summary>Nothing starts on a node before its check has a result.</summary>
@@ -310,17 +315,22 @@ internal sealed class KeepalivedResources
                         .Select(s => $"{KeepalivedScripts.Command(s)} {arguments} {role.State} {priority}"))))));
             string faults = string.Join(' ', checks.Where(static c => c is { Weight: 0, IsReversed: false })
                 .Select(static c => c.Id));
-            string id = _crm.Id($"{tracker.Value}-notify"), clone = _crm.Id($"{id}-clone");
-            _crm.Add($"primitive {id} ocf:buoy:Notify params{parameters}{CrmText.Pair("checks", faults)}"
-                + KeepalivedChecks.UserPair(scripts.Key)
-                + CrmText.Pair("nic", string.Join(' ', nics))
-                + CrmText.Pair("address", FirstAddress(lead)?.Split('/')[0])
-                + " background=true op monitor interval=1s role=Unpromoted");
-            _crm.Add($"clone {clone} {id} meta promotable=true notify=true");
-            _crm.Add($"location {_crm.Id($"{id}-anywhere")} {clone} rule $role=Promoted 10: defined #uname");
-            _crm.Add($"colocation {_crm.Id($"{id}-with-address")} inf: {clone}:Promoted {unit}");
-            _crm.Add($"order {_crm.Id($"{id}-after-address")} Mandatory: {unit}:start {clone}:promote "
-                + "symmetrical=false");
+            Notify($"{tracker.Value}-notify", unit, parameters + CrmText.Pair("checks", faults)
+                + KeepalivedChecks.UserPair(scripts.Key) + CrmText.Pair("nic", string.Join(' ', nics))
+                + $"{AddressPair(lead)} background=true");
         }
+    }
+
+    private static string AddressPair(KeepalivedStatement lead) =>
+        CrmText.Pair("address", FirstAddress(lead)?.Split('/')[0]);
+
+    private void Notify(string name, string unit, string parameters)
+    {
+        string id = _crm.Id(name), clone = _crm.Id($"{id}-clone");
+        _crm.Add($"primitive {id} ocf:buoy:Notify params{parameters} op monitor interval=1s role=Unpromoted");
+        _crm.Add($"clone {clone} {id} meta promotable=true notify=true");
+        _crm.Add($"location {_crm.Id($"{id}-anywhere")} {clone} rule $role=Promoted 10: defined #uname");
+        _crm.Add($"colocation {_crm.Id($"{id}-with-address")} inf: {clone}:Promoted {unit}");
+        _crm.Add($"order {_crm.Id($"{id}-after-address")} Mandatory: {unit}:start {clone}:promote symmetrical=false");
     }
 }
