@@ -417,6 +417,35 @@ public sealed class MigrateTests
     public void VirtualRoute_HasItsInterfaceTracked() => Assert.Contains(
         "link-eth1 eq 0", Of(Instance("virtual_routes { 10.1.0.0/16 dev eth1 }")).ClusterCrm);
 
+    [Theory]
+    [InlineData("conf.d/*.conf")]
+    [InlineData("/etc/keepalived/conf.d/*.conf")]
+    public void IncludedFiles_AreRead_AndNamedInMessages(string pattern)
+    {
+        var plan = Including($"include {pattern}\n", ("conf.d/1.conf", "\n\n\n\n\n\n\n" + Script("script /bin/true")),
+            ("conf.d/2.conf", Instance("track_script { c }\nuse_vmac")), ("conf.d/2.conf.old", "}"));
+        Assert.Contains("not_defined c or c eq 0", plan.ClusterCrm);
+        Assert.Contains("/conf.d/2.conf:7: use_vmac:", Assert.Single(plan.Left).Text);
+    }
+
+    [Fact]
+    public void Include_ThatIsNotFound_IsNamed() =>
+        Assert.StartsWith("include:", Assert.Single(Including(Instance() + "include gone/*.conf").Left).Text);
+
+    [Fact]
+    public void Include_OfItself_IsAnError() => Assert.Contains("includes itself",
+        Assert.Throws<FormatException>(() => Including("include a", ("a", "include a"))).Message);
+
+    [Fact]
+    public void Include_OfAnotherMachine_IsNotTakenFromThisOne()
+    {
+        var directory = Directory.CreateTempSubdirectory("buoy-migrate-");
+        System.IO.File.WriteAllText($"{directory}/web", Instance());
+        var plan = MigrateCommand.Plan([($"{directory}/a", "include web"), ($"{directory}/b", "include web")], []);
+        directory.Delete(recursive: true);
+        Assert.Contains(plan.Left, static l => l.Text.Contains("/b:1: include: ", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void Write_KeepsEveryFormerFile()
     {
@@ -469,6 +498,21 @@ public sealed class MigrateTests
         var plan = MigrateCommand.Plan([.. files.Select(static (text, i) => ($"{i}", text))], []);
         OwnParsers.Read(plan);
         return plan;
+    }
+
+    private static IMigrationPlan Including(string text, params (string Name, string Text)[] files)
+    {
+        var directory = Directory.CreateTempSubdirectory("buoy-migrate-");
+        try
+        {
+            directory.CreateSubdirectory("conf.d");
+            Array.ForEach(files, f => System.IO.File.WriteAllText($"{directory}/{f.Name}", f.Text));
+            return MigrateCommand.Plan([($"{directory}/keepalived.conf", text)], []);
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
     }
 
     private static string Script(string lines) => $"vrrp_script c {{\n{lines}\n}}\n";

@@ -129,9 +129,10 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
                 : Link(entry.Name, dampen);
         }
 
-        if (kind == "track_script" && definition?.Line > entry.Line)
+        if (kind == "track_script" && definition is not null
+            && file.Inner.IndexOf(definition) > file.Inner.IndexOf(tracker))
         {
-            entry.Remark = $"left out: keepalived ignores a script that is defined later (line {definition.Line})";
+            entry.Remark = $"left out: keepalived ignores a script that is defined later ({definition.Place})";
             return null;
         }
 

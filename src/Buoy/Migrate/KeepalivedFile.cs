@@ -16,6 +16,12 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
     /// <summary>The word behind the keyword; empty: none.</summary>
     public string Value => Words.Count > 1 ? Words[1] : "";
 
+    /// <summary>The file in which it has its line; null: keepalived.conf itself.</summary>
+    public string? IncludedFile { get; set; }
+
+    /// <summary>Where it stands, for a message about keepalived.conf.</summary>
+    public string Place => IncludedFile is null ? $"line {Line}" : $"{IncludedFile}:{Line}";
+
     /// <summary>Its effect is in the cluster's files. A statement without this mark is named to the user.</summary>
     public bool IsTaken { get; private set; }
 
@@ -69,10 +75,10 @@ internal sealed record KeepalivedStatement(IReadOnlyList<string> Words, int Line
 
     public IPAddress Address(string text) =>
         IPAddress.TryParse(text, out var ip) && (text.Contains(':') || text.Count('.') == 3) ? ip
-            : throw new FormatException($"line {Line}: '{text}' is no address");
+            : throw new FormatException($"{Place}: '{text}' is no address");
 
     public FormatException Wrong(string found, string expected) =>
-        new($"line {Line}: {Name} has '{found}', expected {expected}");
+        new($"{Place}: {Name} has '{found}', expected {expected}");
 }
 
 /// <summary>Reads keepalived.conf into statements.</summary>

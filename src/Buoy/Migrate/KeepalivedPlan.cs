@@ -34,7 +34,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         var notes = from s in file.All()
                     let remark = s.Remark ?? KeepalivedSettings.Remark(s)
                     where remark is not null
-                    select $"{files[0].Name}:{s.Line}: note: {s.Name}: {remark}\n";
+                    select $"{s.IncludedFile ?? files[0].Name}:{s.Line}: note: {s.Name}: {remark}\n";
         Advice = string.Concat(notes)
             + "Start Buoy on the active node after keepalived has stopped on the others, then stop it there too "
             + "(docs/keepalived.md)." + (resources.HasBalancer
@@ -74,11 +74,13 @@ internal sealed class KeepalivedPlan : IMigrationPlan
             + "the virtual one pass must learn both nodes'",
         "preempt_delay" => "the floating IP returns as soon as its node is ready, in a planned move",
         "vrrp_strict" or "no_accept" => "no firewall rule drops packets to the floating IP",
-        "include" => "put the included text into this file",
         "MISC_CHECK" or "SMTP_CHECK" or "DNS_CHECK" => "the balancer has checks of its own (docs/haproxy-keywords.md)",
         _ when KeepalivedSettings.IsMail(keyword) => "an alert can send mail: crm configure alert ID \"PATH\"",
         _ => "nothing here does that",
     };
+
+    private void Name(KeepalivedStatement s, string why) =>
+        _left.Add(s.IncludedFile is null ? (s.Line, $"{s.Name}: {why}") : (0, $"{s.Place}: {s.Name}: {why}"));
 
     private void NameLeftovers(KeepalivedStatement parent, KeepalivedStatement file)
     {
@@ -87,7 +89,7 @@ internal sealed class KeepalivedPlan : IMigrationPlan
         {
             if ((s.Refusal ?? (s.IsTaken ? null : Reason(s.Name))) is { } why)
             {
-                _left.Add((s.Line, $"{s.Name}: {why}"));
+                Name(s, why);
             }
 
             if (s.IsTaken)
@@ -115,12 +117,13 @@ internal sealed class KeepalivedPlan : IMigrationPlan
             }
             else if (Counts(s, first, files.First))
             {
-                _left.Add((s.Line, $"{s.Name}: {name} does not have this line, but it now applies to every node"));
+                Name(s, $"{name} does not have this line, but it now applies to every node");
             }
         }
 
         _left.AddRange(other.Inner
             .Where(o => Counts(o, other, files.Other) && !first.Inner.Exists(s => Key(s) == Key(o)))
-            .Select(o => (0, $"{name}:{o.Line}: {o.Name}: only the first file's settings are taken")));
+            .Select(o => (0, $"{o.IncludedFile ?? name}:{o.Line}: {o.Name}: "
+                + (o.Refusal ?? "only the first file's settings are taken"))));
     }
 }

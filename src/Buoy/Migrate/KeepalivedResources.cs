@@ -31,7 +31,9 @@ internal sealed class KeepalivedResources
         List<string> units = [.. Units().Select(u => Unit(u.Group, u.Instances)).OfType<string>()];
         if (units.Count == 0)
         {
-            throw new FormatException("found no floating IP, expected a vrrp_instance with a virtual_ipaddress");
+            throw new FormatException("found no floating IP, expected a vrrp_instance with a virtual_ipaddress"
+                + string.Concat(file.Inner.Where(static s => s.Name == "include")
+                    .Select(static s => $"; {s.Place}: include: {s.Refusal}")));
         }
 
         // A script that we cannot read may ask systemd for HAProxy. Then HAProxy stays a service of each machine.

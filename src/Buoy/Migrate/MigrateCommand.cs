@@ -124,7 +124,8 @@ internal static class MigrateCommand
                 : throw new FormatException($"--node is '{node}', expected NAME=ADDRESS, each of them once"))];
         if (!KubeVipManifest.IsOne(files[0].Text))
         {
-            return new KeepalivedPlan([.. files.Select(static (f, i) => (f.Name, Parse(f, i)))], given, haproxy);
+            return new KeepalivedPlan(
+                [.. files.Select((f, i) => (f.Name, Parse(f, i, files[0].Name)))], given, haproxy);
         }
 
         return files.Count == 1 ? new KubeVipPlan(KubeVipManifest.Parse(files[0].Text), given)
@@ -132,11 +133,13 @@ internal static class MigrateCommand
     }
 
     /// <summary>Messages begin with the first file's name, so another file's must be added.</summary>
-    private static KeepalivedStatement Parse((string Name, string Text) file, int position)
+    private static KeepalivedStatement Parse((string Name, string Text) file, int position, string first)
     {
         try
         {
-            return KeepalivedFile.Parse(file.Text);
+            var content = KeepalivedFile.Parse(file.Text);
+            KeepalivedIncludes.Expand(content, file.Name, first);
+            return content;
         }
         catch (FormatException e) when (position > 0)
         {

@@ -1,0 +1,81 @@
+namespace Buoy.Migrate;
+
+/// <summary>Replaces each include with the statements of its files. One that cannot be followed is named.</summary>
+/// <param name="home">The directory of keepalived.conf. It stands for /etc/keepalived: it may be a copy.</param>
+/// <param name="isLocal">Paths outside of that directory are this machine's too.</param>
+internal sealed class KeepalivedIncludes(string home, bool isLocal)
+{
+    private const string Usual = "/etc/keepalived/";
+    private const int Deepest = 8;
+
+    private static readonly string[] Keywords = ["include", "includer", "includem", "includew", "includeb", "includea"];
+
+    /// <param name="first">The path of the first file on the command line.</param>
+    public static void Expand(KeepalivedStatement file, string path, string first)
+    {
+        static string Home(string name) => Path.GetDirectoryName(Path.GetFullPath(name))!;
+        if (path == first || Home(path) != Home(first))
+        {
+            new KeepalivedIncludes(Home(path), path == first).Expand(file, Home(path), 0);
+            return;
+        }
+
+        file.All().Where(static s => Keywords.Contains(s.Name)).ToList().ForEach(static s =>
+            s.Refuse("it would read the first machine's files; copy each machine's into a directory of their own"));
+    }
+
+    private void Expand(KeepalivedStatement parent, string directory, int depth)
+    {
+        List<KeepalivedStatement> before = [.. parent.Inner];
+        parent.Inner.Clear();
+        foreach (var s in before)
+        {
+            Expand(s, directory, depth);
+            parent.Inner.AddRange(Keywords.Contains(s.Name) && Paths(s, directory) is { } paths
+                ? paths.SelectMany(path => Read(path, depth + 1)) : [s]);
+        }
+    }
+
+    private string[]? Paths(KeepalivedStatement include, string directory)
+    {
+        bool isUsual = include.Value.StartsWith(Usual, StringComparison.Ordinal);
+        string path = isUsual ? Path.Join(home, include.Value[Usual.Length..]) : Path.Combine(directory, include.Value);
+        string folder = Path.GetDirectoryName(path) ?? "/", pattern = Path.GetFileName(path);
+        if (include.Inner.Count > 0 || path.Contains('[') || (!isLocal && !isUsual && Path.IsPathRooted(include.Value)))
+        {
+            include.Refuse("put the included text into this file");
+            return null;
+        }
+
+        // The default options leave out hidden files, as glob(3) does.
+        string[] found = Directory.Exists(folder) && pattern.Length > 0
+            ? [.. Directory.GetFiles(folder, pattern, new EnumerationOptions { IgnoreInaccessible = false })
+                .Order(StringComparer.Ordinal)]
+            : [];
+        if (found.Length == 0 && !(Directory.Exists(folder) && folder != home && pattern.Contains('*')))
+        {
+            include.Refuse($"no file matches {path}");
+            return null;
+        }
+
+        return found;
+    }
+
+    private List<KeepalivedStatement> Read(string path, int depth)
+    {
+        KeepalivedStatement file;
+        try
+        {
+            file = depth <= Deepest ? KeepalivedFile.Parse(File.ReadAllText(path))
+                : throw new FormatException($"it includes itself, or more than {Deepest} files include each other");
+        }
+        catch (FormatException e)
+        {
+            throw new FormatException($"{path}: {e.Message}");
+        }
+
+        file.All().ToList().ForEach(s => s.IncludedFile = path);
+        Expand(file, Path.GetDirectoryName(path)!, depth);
+        return file.Inner;
+    }
+}
