@@ -89,6 +89,37 @@ public sealed class OverviewTests
         Assert.Equal(advice == "" ? [] : [true], summary.Problems.Select(p => p.Advice!.Contains(advice)));
     }
 
+    [Fact]
+    public void Takeover_ByANodeWhoseCheckFails_SaysSo() =>
+        Says(Of(WithFailedCheck(Cluster(), "b")), "b is ready", "if a fails, but the check well fails on b");
+
+    [Fact]
+    public void Summary_WithoutAHolder_NamesTheFailedChecks()
+    {
+        var cib = WithFailedCheck(Cluster(), "a", "b");
+        cib.Root.Descendants("lrm").Single().Remove();
+        Assert.StartsWith("The check well fails on a and b.", ServiceSummary.Of(Of(cib), []).Problems[0].Advice);
+    }
+
+    [Theory]
+    [InlineData("site", true)]
+    [InlineData("standby", false)]
+    public void Failover_ThatIsImpossible_IsNotCalledSlow(string attribute, bool isSlow)
+    {
+        var cib = Cluster();
+        cib.SetTransientAttribute("2", "b", attribute, "on");
+        var ring = Pair with { Takeovers = [new("ip", "b", 3000, TakeoverReport.NoTarget, false)] };
+        Assert.Equal(isSlow, Of(cib, ring).Problems.Any(static p => p.Title.EndsWith("would be slow")));
+    }
+
+    private static CibDocument WithFailedCheck(CibDocument cib, params string[] nodes)
+    {
+        cib.Root.Descendants("resources").Single().Add(System.Xml.Linq.XElement.Parse(
+            """<clone id="all"><primitive id="well" class="ocf" provider="buoy" type="Check"/></clone>"""));
+        Array.ForEach(nodes, node => cib.SetTransientAttribute(node == "a" ? "1" : "2", node, "well", "0"));
+        return cib;
+    }
+
     private static void Says(ClusterOverview overview, string title, string why)
     {
         var finding = Assert.Single(overview.Takeover);

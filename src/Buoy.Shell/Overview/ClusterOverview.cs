@@ -114,9 +114,18 @@ public sealed class ClusterOverview
                 new(Health.Warning, former.Node, $"still answers for {address}: no successor is ready."),
             _ when r.Disabled => new(Health.Warning, "Stopped", $"{address} has target-role=Stopped.")
             { Advice = $"crm resource start {r.Id}" },
-            _ => new(Health.Critical, "No node", $"holds {address}. For the reason: buoy explain {r.Id}"),
+            _ => new(Health.Critical, "No node", $"holds {address}. For the reason: buoy explain {r.Id}")
+            { Advice = FailingChecks() },
         };
     }
+
+    private string? FailingChecks() => TakeoverForecast.FailedChecks(Facts.Cib).GroupBy(static c => c.Check)
+        .Select(static g => $"The check {g.Key} fails on {string.Join(" and ", g.Select(static c => c.Node))}. "
+            + TakeoverForecast.CheckAdvice(g.Key)).FirstOrDefault();
+
+    /// <summary>That a node is no target says nothing new where no node can take over.</summary>
+    private bool IsNews(TakeoverReport t) => !t.Obstacle!.StartsWith(TakeoverReport.NoTarget, StringComparison.Ordinal)
+        || Takeover.Any(static f => f.Title != TakeoverForecast.Impossible);
 
     private IEnumerable<Finding> RingProblems()
     {
@@ -182,7 +191,7 @@ public sealed class ClusterOverview
             }),
         .. (Facts.Membership.Sharing?.Problems ?? []).Select(static p =>
             new Finding(Health.Warning, $"{p.Resource} is not in step", "") { Quote = $"{p.Node} {p.Text}" }),
-        .. TakeoverSection.Delayed(Facts.Membership).Select(t => new Finding(Health.Warning,
+        .. TakeoverSection.Delayed(Facts.Membership).Where(IsNews).Select(t => new Finding(Health.Warning,
             $"A failover of {AddressOf(t.Resource)} would be slow", $"{TakeoverSection.Wait(t)}.")
             { Quote = t.Obstacle }),
     ];

@@ -14,6 +14,8 @@ namespace Buoy.Shell.Overview;
 /// </summary>
 internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, DateTimeOffset now)
 {
+    public const string Impossible = "No node can take over";
+
     /// <summary>Each reason costs a run of the scheduler, and a card has room for few.</summary>
     private const int MostReasons = 3;
 
@@ -64,11 +66,15 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
 
         var heirs = starts.Where(s => moving.Exists(r => r.Id == s.Id)).Select(static s => s.Node).Distinct().ToList();
         string names = string.Join(" and ", heirs);
+
+        // A check with a weight bans no node, so the heir takes over although its service may be down.
+        string failing = string.Concat(FailedChecks(facts.Cib).Where(c => heirs.Contains(c.Node!)).Take(1)
+            .Select(static c => $", but the check {c.Check} fails on {c.Node}"));
         return stuck.Count > 0 ? new(Health.Warning, "Partly ready", Why(cib, stuck, holder))
             : tie ? new(Health.Warning, "Uncertain", $"Without {holder}, auto_tie_breaker decides about quorum.")
             : heirs.Count == 0 ? new(Health.Neutral, "Nothing would move", $"{holder} runs only clones.")
             : new(Health.Good, $"{names} {(heirs.Count == 1 ? "is" : "are")} ready",
-                $"to take over if {holder} fails");
+                $"to take over if {holder} fails{failing}");
     }
 
     public static string BringBack(NodeView node) => !node.Online
@@ -90,7 +96,7 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
     private static bool IsFenceDevice(ResourceView r) => r.Agent.StartsWith("stonith:", StringComparison.Ordinal);
 
     private static Finding No(string why, string advice) =>
-        new(Health.Warning, "No node can take over", why) { Advice = advice };
+        new(Health.Warning, Impossible, why) { Advice = advice };
 
     /// <summary>Reasons that need no scheduler, and the witness, of which the scheduler knows nothing.</summary>
     private Finding? Obstacle(string holder, List<NodeView> others)
