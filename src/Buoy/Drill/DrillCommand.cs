@@ -47,6 +47,12 @@ internal static class DrillCommand
                 : throw DrillPlan.Refusal("--timeout is 0, expected at least 1");
             Say($"The drill moves {plan.Ip.Address} from {plan.From} to {plan.To} and back.");
             Say($"Resources that move or restart: {string.Join(", ", plan.Stopped)}");
+            if (plan.Promoted.Count > 0)
+            {
+                Say($"Resources that change their role, and run its scripts: {string.Join(", ", plan.Promoted)}");
+                Say("The move back does not wait for a script that runs in the background.");
+            }
+
             var probes = Prepare(plan, ports);
             if (!isConfirmed && !Confirm())
             {
@@ -55,7 +61,8 @@ internal static class DrillCommand
 
             // The question may have been open for long.
             var present = DrillPlan.Make(ClusterFacts.Ask(daemon), plan.Ip.Resource);
-            if ((present.From, present.To) != (plan.From, plan.To) || !present.Stopped.SequenceEqual(plan.Stopped))
+            if ((present.From, present.To) != (plan.From, plan.To) || !present.Stopped.SequenceEqual(plan.Stopped)
+                || !present.Promoted.SequenceEqual(plan.Promoted))
             {
                 throw DrillPlan.Refusal("the cluster has changed meanwhile");
             }

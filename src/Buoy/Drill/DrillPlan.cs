@@ -18,6 +18,9 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
 {
     public string From => Ip.Nodes[0];
 
+    /// <summary>The resources that keep running, and are promoted on the other node.</summary>
+    public IReadOnlyList<string> Promoted { get; private init; } = [];
+
     /// <exception cref="CibException">A drill would be unsafe or would prove nothing.</exception>
     public static DrillPlan Make(ClusterFacts facts, string? resource)
     {
@@ -51,7 +54,10 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
             if (actions["start"].Contains((chosen.Resource, node))
                 && !stopped.Except(actions["start"].Select(static a => a.Id)).Any())
             {
-                return new DrillPlan(facts, chosen, node, stopped);
+                return new DrillPlan(facts, chosen, node, stopped)
+                {
+                    Promoted = [.. actions["promote"].Select(static a => a.Id.Split(':')[0]).Distinct()],
+                };
             }
         }
 
