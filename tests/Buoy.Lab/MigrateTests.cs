@@ -284,7 +284,7 @@ public sealed class MigrateTests
         + "  udp-check expect rbinary ^02..\n")]
     public void VirtualServer_ForUdp_BecomesASectionBesideThatForTcp(int port, string line, string check, string lines)
     {
-        string start = $"virtual_server 192.0.2.20 {port} {{\n", server = "real_server 10.0.0.1 {\n";
+        string start = $"virtual_server 192.0.2.20 {port} {{\nlb_algo rr\n", server = "real_server 10.0.0.1 {\n";
         var plan = Of($"{Instance()}{start}{server}}}\n}}\n{start}protocol UDP\n{line}\n{server}{check}\n}}\n}}\n");
         Assert.Contains($"-{port}-udp\n  dgram-bind 192.0.2.20:{port}\n  balance {lines}", plan.HaproxyCfg);
         Assert.Contains($"server s1 10.0.0.1:{port} check\n", plan.HaproxyCfg);
@@ -312,6 +312,138 @@ public sealed class MigrateTests
         const string service = "virtual_server 192.0.2.20 53 {\nreal_server 10.0.0.1 53 {\n}\n}\n";
         Assert.StartsWith("the haproxy.cfg made from it would be refused",
             Assert.Throws<FormatException>(() => Of(Instance() + service + service)).Message);
+    }
+
+    [Fact]
+    public void Fault_OfASyncGroup_IsThatOfAnyOfItsInterfaces() => Assert.Contains("nic=\"eth0 eth1\" address=",
+        Of("vrrp_sync_group g {\ngroup { web out }\n}\n" + Instance("notify /bin/any")
+            + Instance("", "198.51.100.20", "out").Replace("eth0", "eth1", StringComparison.Ordinal)).ClusterCrm);
+
+    [Theory]
+    [InlineData("192.0.2.20", "track_interface { eth0 }", false)]
+    [InlineData("192.0.2.20 dev eth1", "", true)]
+    [InlineData("192.0.2.20 dev eth1", "track_interface { eth0 }", true)]
+    [InlineData("192.0.2.20 dev eth1", "dont_track_primary", false)]
+    public void Interface_WithoutAnAddress_IsStillTracked(string address, string more, bool hasCheck)
+    {
+        string crm = Of(Instance(more, address)).ClusterCrm;
+        Assert.Equal(hasCheck, crm.Contains("-inf: not_defined link-eth0 or link-eth0 eq 0", StringComparison.Ordinal));
+        Assert.DoesNotContain("check_link_status", crm);
+    }
+
+    [Theory]
+    [InlineData("2001:db8::20/64", true)]
+    [InlineData("2001:db8::20/64 preferred_lft forever", false)]
+    [InlineData("2001:db8::20", false)]
+    [InlineData("192.0.2.20/24", false)]
+    public void Address_ThatIsNoLongerASource_GetsANote(string address, bool hasNote) => Assert.Equal(
+        hasNote, Of(Instance("", address)).Advice.Contains("preferred_lft=forever", StringComparison.Ordinal));
+
+    [Fact]
+    public void VirtualServer_WithoutAScheduler_HasKeepalivedsDefault() => Assert.Contains("balance leastconn\n",
+        Of(Instance() + "virtual_server 192.0.2.20 80 {\nreal_server 10.0.0.1 {\n}\n}\n").HaproxyCfg);
+
+    [Theory]
+    [InlineData("TCP")]
+    [InlineData("UDP")]
+    public void Persistence_OfZeroSeconds_IsNone(string protocol)
+    {
+        string service = $"virtual_server 192.0.2.20 80 {{\nprotocol {protocol}\nreal_server 10.0.0.1 {{\n}}\n";
+        var plan = Of($"{Instance()}{service}persistence_timeout 0\n}}\n");
+        Assert.Equal(Of($"{Instance()}{service}}}\n").HaproxyCfg, plan.HaproxyCfg);
+        Assert.StartsWith("virtual_server:", Assert.Single(plan.Left).Text);
+    }
+
+    [Theory]
+    [InlineData("track_file", "weight 0\ninit_file 0", "f", "not_defined f or f eq 0\n", null)]
+    [InlineData("vrrp_track_file", "", "f weight -254", "not_defined f or f eq 0\n", null)]
+    [InlineData("track_file", "weight 0 reverse", "f", "not_defined f or f eq 1\n", null)]
+    [InlineData("track_file", "weight 0\ninit_file 1", "f", "not_defined f or f eq 0\n", "init_file")]
+    [InlineData("track_file", "weight -20", "f", "rule -2000: f eq 0\n", "counts as 1")]
+    [InlineData("track_file", "", "f", null, "does not add")]
+    public void TrackedFile_BecomesACheck(string keyword, string defined, string tracked, string? rule, string? named)
+    {
+        var plan = Of($"{keyword} f {{\nfile /run/down\n{defined}\n}}\n" + Instance($"track_file {{ {tracked} }}"));
+        Assert.Equal(rule is not null, plan.ClusterCrm.Contains("/run/down", StringComparison.Ordinal));
+        Assert.Contains(rule ?? "", plan.ClusterCrm);
+        Assert.Equal(named is null ? [] : [true], plan.Left.Select(l => l.Text.Contains(named!)));
+    }
+
+    [Theory]
+    [InlineData(null, 0)]
+    [InlineData("0\n", 0)]
+    [InlineData("", 0)]
+    [InlineData("1\n", 1)]
+    [InlineData(" -10", 1)]
+    public void TrackedFile_Fails_WithANumberOtherThanZero(string? content, int status)
+    {
+        var directory = Directory.CreateTempSubdirectory("buoy migrate-");
+        if (content is not null)
+        {
+            System.IO.File.WriteAllText($"{directory}/f", content);
+        }
+
+        string script = OwnParsers
+            .Read(Of($"track_file f {{\nfile \"{directory}/f\"\nweight 0\n}}\n" + Instance("track_file { f }"))).Root
+            .Descendants("nvpair").Single(static p => p.Attribute("name")!.Value == "script").Attribute("value")!.Value;
+        using var shell = System.Diagnostics.Process.Start("/bin/sh", ["-c", script]);
+        shell.WaitForExit();
+        directory.Delete(recursive: true);
+        Assert.Equal(status, shell.ExitCode);
+    }
+
+    [Theory]
+    [InlineData("10.1.0.0/16 via 192.0.2.1", "to 10.1.0.0/16 via 192.0.2.1")]
+    [InlineData("src 192.0.2.20 to 0.0.0.0/0 gw 192.0.2.1 dev eth0 metric 5",
+        "to 0.0.0.0/0 src 192.0.2.20 via 192.0.2.1 dev eth0 metric 5")]
+    [InlineData("default via 2001:db8::1 table 7", "to default via 2001:db8::1 table 7")]
+    [InlineData("blackhole 10.1.0.0/16", "to blackhole 10.1.0.0/16")]
+    [InlineData("10.1.0.0/16 via 192.0.2.1 or 192.0.2.2", null)]
+    [InlineData("10.1.0.0/16 via", null)]
+    [InlineData("via 192.0.2.1", null)]
+    public void VirtualRoute_FollowsTheAddress_OrIsNamed(string written, string? route)
+    {
+        var plan = Of(Instance($"virtual_routes {{ {written} }}"));
+        Assert.Equal(route is null ? 1 : 0, plan.Left.Count());
+        Assert.Equal(route is not null, plan.ClusterCrm.Contains("ip route", StringComparison.Ordinal));
+        Assert.All(route is null ? [] : (string[])
+            [
+                $"on_active=\"ip route prepend {route} proto 18\"", $"on_passive=\"ip route del {route} proto 18 ",
+                $"on_stop=\"ip route del {route} proto 18 ", "inf: web-routes-clone:Promoted web\n",
+            ], text => Assert.Contains(text, plan.ClusterCrm));
+    }
+
+    [Fact]
+    public void VirtualRoute_HasItsInterfaceTracked() => Assert.Contains(
+        "link-eth1 eq 0", Of(Instance("virtual_routes { 10.1.0.0/16 dev eth1 }")).ClusterCrm);
+
+    [Theory]
+    [InlineData("conf.d/*.conf")]
+    [InlineData("/etc/keepalived/conf.d/*.conf")]
+    public void IncludedFiles_AreRead_AndNamedInMessages(string pattern)
+    {
+        var plan = Including($"include {pattern}\n", ("conf.d/1.conf", "\n\n\n\n\n\n\n" + Script("script /bin/true")),
+            ("conf.d/2.conf", Instance("track_script { c }\nuse_vmac")), ("conf.d/2.conf.old", "}"));
+        Assert.Contains("not_defined c or c eq 0", plan.ClusterCrm);
+        Assert.Contains("/conf.d/2.conf:7: use_vmac:", Assert.Single(plan.Left).Text);
+    }
+
+    [Fact]
+    public void Include_ThatIsNotFound_IsNamed() =>
+        Assert.StartsWith("include:", Assert.Single(Including(Instance() + "include gone/*.conf").Left).Text);
+
+    [Fact]
+    public void Include_OfItself_IsAnError() => Assert.Contains("includes itself",
+        Assert.Throws<FormatException>(() => Including("include a", ("a", "include a"))).Message);
+
+    [Fact]
+    public void Include_OfAnotherMachine_IsNotTakenFromThisOne()
+    {
+        var directory = Directory.CreateTempSubdirectory("buoy-migrate-");
+        System.IO.File.WriteAllText($"{directory}/web", Instance());
+        var plan = MigrateCommand.Plan([($"{directory}/a", "include web"), ($"{directory}/b", "include web")], []);
+        directory.Delete(recursive: true);
+        Assert.Contains(plan.Left, static l => l.Text.Contains("/b:1: include: ", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -366,6 +498,21 @@ public sealed class MigrateTests
         var plan = MigrateCommand.Plan([.. files.Select(static (text, i) => ($"{i}", text))], []);
         OwnParsers.Read(plan);
         return plan;
+    }
+
+    private static IMigrationPlan Including(string text, params (string Name, string Text)[] files)
+    {
+        var directory = Directory.CreateTempSubdirectory("buoy-migrate-");
+        try
+        {
+            directory.CreateSubdirectory("conf.d");
+            Array.ForEach(files, f => System.IO.File.WriteAllText($"{directory}/{f.Name}", f.Text));
+            return MigrateCommand.Plan([($"{directory}/keepalived.conf", text)], []);
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
     }
 
     private static string Script(string lines) => $"vrrp_script c {{\n{lines}\n}}\n";

@@ -31,7 +31,9 @@ internal sealed class KeepalivedResources
         List<string> units = [.. Units().Select(u => Unit(u.Group, u.Instances)).OfType<string>()];
         if (units.Count == 0)
         {
-            throw new FormatException("found no floating IP, expected a vrrp_instance with a virtual_ipaddress");
+            throw new FormatException("found no floating IP, expected a vrrp_instance with a virtual_ipaddress"
+                + string.Concat(file.Inner.Where(static s => s.Name == "include")
+                    .Select(static s => $"; {s.Place}: include: {s.Refusal}")));
         }
 
         // A script that we cannot read may ask systemd for HAProxy. Then HAProxy stays a service of each machine.
@@ -99,7 +101,11 @@ internal sealed class KeepalivedResources
         var lead = addresses[0].Instance;
         instances.ForEach(static i => i.TakeAll("state", "priority", "nopreempt", "preempt"));
         List<KeepalivedStatement> trackers = group is null ? instances : [.. instances, group];
-        var checks = trackers.SelectMany(_checks.Of).Distinct().ToList();
+        List<string> nics = [.. instances.SelectMany(Interfaces).Distinct()];
+
+        // The address agent watches the interface of its address.
+        var others = nics.Except(addresses.Select(static a => Interface(a.Instance, a.Entry) ?? ""));
+        var checks = trackers.SelectMany(_checks.Of).Concat(others.Select(_checks.Link)).Distinct().ToList();
         if (instances.Count > 1 && group!.Take("sync_group_tracking_weight") is null)
         {
             // keepalived ignores them: the instances' priorities could part.
@@ -122,8 +128,25 @@ internal sealed class KeepalivedResources
 
         checks.ForEach(check => Rule(id, check));
         Clamp(id, lead, priorities, checks.FindAll(static c => c.Weight != 0));
-        trackers.ForEach(tracker => Hooks(id, tracker, lead, checks));
+        if (KeepalivedRoutes.Parameters(instances) is { Length: > 0 } routes)
+        {
+            Notify($"{(group ?? lead).Value}-routes", id, routes + AddressPair(lead));
+        }
+
+        trackers.ForEach(tracker => Hooks(id, tracker, lead, checks, nics));
         return id;
+    }
+
+    private static string? Interface(KeepalivedStatement instance, KeepalivedStatement address) =>
+        address.After("dev") ?? instance.Find("interface")?.Value;
+
+    /// <summary>Those whose failure is a fault of the instance, without a track_interface.</summary>
+    private static IEnumerable<string> Interfaces(KeepalivedStatement instance)
+    {
+        string? own = instance.Take("interface")?.Value;
+        bool tracksOwn = instance.Take("dont_track_primary") is null;
+        return instance.TakeEntries([.. AddressLists, "virtual_routes"]).Select(static a => a.After("dev"))
+            .Prepend(own).OfType<string>().Where(nic => tracksOwn || nic != own);
     }
 
     /// <summary>Nothing starts on a node before its check has a result.</summary>
@@ -208,18 +231,23 @@ internal sealed class KeepalivedResources
 
         // Without a length keepalived adds the address alone; the agent would take the interface's own length.
         int length = parts.Length > 1 ? entry.Number(1, bits, parts[1]) : bits;
-        string? nic = entry.After("dev") ?? instance.Find("interface")?.Value;
-        instance.Take("interface");
+        string? nic = Interface(instance, entry);
         if (nic is not null && (nic.Length > 15 || nic.Any(static c => char.IsWhiteSpace(c) || c is '/' or '$')))
         {
             throw entry.Wrong(nic, "the name of an interface");
+        }
+
+        if (bits == 128 && length < bits && entry.After("preferred_lft") is null)
+        {
+            entry.Remark = "it is no longer the source of the node's own connections. If a peer allows only this "
+                + "address, add preferred_lft=forever to its resource";
         }
 
         // Else an IPv6 address would be the source of all that the node sends.
         string parameters = $"ip={ip} cidr_netmask={length}{CrmText.Pair("nic", nic)}{AddressOptions(entry, nic)}"
             + CrmText.Pair("preferred_lft", entry.After("preferred_lft") ?? (length == 128 ? "0" : null))
             + (bits == 128 ? " nodad=true" : "")
-            + (instance.Take("dont_track_primary") is null ? "" : " check_link_status=false");
+            + (nic is null || Interfaces(instance).Contains(nic) ? "" : " check_link_status=false");
         KeepalivedStatement? Garp(string name)
         {
             var global = _file.Find("global_defs")?.Take($"vrrp_{name}");
@@ -266,7 +294,9 @@ internal sealed class KeepalivedResources
     }
 
     /// <summary>One resource for each user who runs some of the scripts.</summary>
-    private void Hooks(string unit, KeepalivedStatement tracker, KeepalivedStatement lead, List<TrackedCheck> checks)
+    private void Hooks(
+        string unit, KeepalivedStatement tracker, KeepalivedStatement lead, List<TrackedCheck> checks,
+        List<string> nics)
     {
         (string Keyword, string State, string Parameter)[] roles =
         [
@@ -287,19 +317,22 @@ internal sealed class KeepalivedResources
                         .Select(s => $"{KeepalivedScripts.Command(s)} {arguments} {role.State} {priority}"))))));
             string faults = string.Join(' ', checks.Where(static c => c is { Weight: 0, IsReversed: false })
                 .Select(static c => c.Id));
-            string id = _crm.Id($"{tracker.Value}-notify"), clone = _crm.Id($"{id}-clone");
-            _crm.Add($"primitive {id} ocf:buoy:Notify params{parameters}{CrmText.Pair("checks", faults)}"
-                + KeepalivedChecks.UserPair(scripts.Key)
-                + CrmText.Pair("nic", string.Join(' ', lead.TakeEntries(AddressLists).Select(static a => a.After("dev"))
-                    .Prepend(lead.Find("interface")?.Value).OfType<string>()
-                    .Except(lead.Find("dont_track_primary") is null ? [] : [lead.Find("interface")?.Value ?? ""])))
-                + CrmText.Pair("address", FirstAddress(lead)?.Split('/')[0])
-                + " background=true op monitor interval=1s role=Unpromoted");
-            _crm.Add($"clone {clone} {id} meta promotable=true notify=true");
-            _crm.Add($"location {_crm.Id($"{id}-anywhere")} {clone} rule $role=Promoted 10: defined #uname");
-            _crm.Add($"colocation {_crm.Id($"{id}-with-address")} inf: {clone}:Promoted {unit}");
-            _crm.Add($"order {_crm.Id($"{id}-after-address")} Mandatory: {unit}:start {clone}:promote "
-                + "symmetrical=false");
+            Notify($"{tracker.Value}-notify", unit, parameters + CrmText.Pair("checks", faults)
+                + KeepalivedChecks.UserPair(scripts.Key) + CrmText.Pair("nic", string.Join(' ', nics))
+                + $"{AddressPair(lead)} background=true");
         }
+    }
+
+    private static string AddressPair(KeepalivedStatement lead) =>
+        CrmText.Pair("address", FirstAddress(lead)?.Split('/')[0]);
+
+    private void Notify(string name, string unit, string parameters)
+    {
+        string id = _crm.Id(name), clone = _crm.Id($"{id}-clone");
+        _crm.Add($"primitive {id} ocf:buoy:Notify params{parameters} op monitor interval=1s role=Unpromoted");
+        _crm.Add($"clone {clone} {id} meta promotable=true notify=true");
+        _crm.Add($"location {_crm.Id($"{id}-anywhere")} {clone} rule $role=Promoted 10: defined #uname");
+        _crm.Add($"colocation {_crm.Id($"{id}-with-address")} inf: {clone}:Promoted {unit}");
+        _crm.Add($"order {_crm.Id($"{id}-after-address")} Mandatory: {unit}:start {clone}:promote symmetrical=false");
     }
 }
