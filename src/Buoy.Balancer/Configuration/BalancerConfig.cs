@@ -15,6 +15,8 @@ namespace Buoy.Balancer.Configuration;
 /// </summary>
 public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
 {
+    private readonly bool _cutsBodies;
+
     public required GlobalConfig Global { get; init; }
 
     /// <summary>
@@ -73,7 +75,11 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
     /// <summary>When the first file was opened, ms.</summary>
     internal long LoadBegunAt { get; init; } = Linux.EventLoop.Now;
 
-    internal IReadOnlyList<IExtension> Extensions { get; init; } = [];
+    internal IReadOnlyList<IExtension> Extensions
+    {
+        get;
+        init => (field, _cutsBodies) = (value, value.OfType<IBodySender>().Any());
+    } = [];
 
     /// <summary>QUIC binds that are left out, each with the reason.</summary>
     public IReadOnlyList<string> SkippedQuic { get; init; } = [];
@@ -93,6 +99,8 @@ public sealed record BalancerConfig : ISampleSettings, ILoggingConfig
     int ISampleSettings.BufferSize => Global.BufferSize;
 
     int ISampleSettings.RewriteRoom => Math.Min(Global.Tuning.Rewrite, Global.BufferSize / 2);
+
+    bool ISampleSettings.CutsBodies => _cutsBodies;
 
     int ISampleSettings.CapturedHello => Global.Tuning.CapturedHello;
 

@@ -5,3 +5,6 @@ namespace Buoy.Balancer.Configuration;
 /// <c>IShardExtension</c> or <c>IGateway</c>, the control plane for <c>IControlExtension</c>.
 /// </summary>
 internal interface IExtension;
+
+/// <summary>It sends body samples on, with other samples, in frames of <c>tune.bufsize</c>.</summary>
+internal interface IBodySender : IExtension;

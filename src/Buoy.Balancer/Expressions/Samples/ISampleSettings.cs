@@ -9,6 +9,9 @@ internal interface ISampleSettings
     /// <summary>tune.maxrewrite: what a message that is received leaves free of the buffer.</summary>
     int RewriteRoom { get; }
 
+    /// <summary>Samples show only as much of a body as fits a buffer beside its head and that room.</summary>
+    bool CutsBodies { get; }
+
     /// <summary>tune.ssl.capture-buffer-size.</summary>
     int CapturedHello { get; }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine;
 using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Expressions.Samples;
@@ -20,7 +21,7 @@ internal sealed class SpoeMessage(string name)
 }
 
 /// <summary>The <c>spoe-agent</c> section of one <c>filter spoe</c> line, with each shard's connections.</summary>
-internal sealed class SpoeAgent(string name) : IShardExtension
+internal sealed class SpoeAgent(string name) : IShardExtension, IBodySender
 {
     /// <summary>The scopes by their numbers in an ACK.</summary>
     private static readonly string[] Scopes = ["proc", "sess", "txn", "req", "res"];

@@ -35,6 +35,13 @@ internal static unsafe class BodyFetches
     private static void Note(SampleScope scope, HttpMessage m, ref Sample sample) =>
         sample.Flags |= m.BodyComplete || scope.Final ? SampleFlags.None : SampleFlags.MayChange;
 
+    /// <summary>
+    /// HAProxy always cuts there, and the files of web firewalls count on the room that this leaves in a frame. The
+    /// length is cut too, so that a rule can tell that the agent has not seen all.
+    /// </summary>
+    private static int Shown(SampleScope scope, HttpMessage m) => scope.Settings is { CutsBodies: true } settings
+        ? Math.Clamp(settings.BufferSize - settings.RewriteRoom - m.ReceivedLength, 0, m.BodyLength) : m.BodyLength;
+
     private static bool Body(SampleScope scope, HttpMessage m, ref Sample sample)
     {
         if (!HttpFetches.Ready(scope, m, ref sample))
@@ -42,7 +49,7 @@ internal static unsafe class BodyFetches
             return false;
         }
 
-        sample.SetText(m.Body, m.BodyLength, SampleType.Bin);
+        sample.SetText(m.Body, Shown(scope, m), SampleType.Bin);
         Note(scope, m, ref sample);
         return true;
     }
@@ -54,7 +61,7 @@ internal static unsafe class BodyFetches
             return false;
         }
 
-        sample.SetInteger(m.BodyLength);
+        sample.SetInteger(Shown(scope, m));
         Note(scope, m, ref sample);
         return true;
     }
