@@ -207,7 +207,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
 
     public ILogSink Logs { get; }
 
-    /// <summary>%rt: counts requests (HTTP) and sessions (TCP) from 0, only where a format shows it.</summary>
+    /// <summary>%rt: counts requests (HTTP) and sessions (TCP) from 0, if a log or a rule can ask.</summary>
     public uint NextRequestNumber() => Interlocked.Increment(ref _requests) - 1;
 
     /// <summary>Variables of the scope "proc".</summary>

@@ -98,6 +98,8 @@ internal sealed unsafe class SessionAccounting
         _logNeeds = needs.Any(n => n != LogNeeds.None) ? needs : null;
         if (_streams.Run is { Scope: var scope })
         {
+            // Any rule, script or sample may ask for the number.
+            _numbered = true;
             scope.Session = DescribeNow;
             scope.Progress = () => SoFar(_streams.Described) with { Status = StatusIn(scope) };
             scope.Multiplexed = server => Multiplexed(_streams.Described, server);
