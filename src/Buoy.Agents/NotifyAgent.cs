@@ -7,7 +7,8 @@ namespace Buoy.Agents;
 /// <param name="hasFailed">Whether a check has failed on this node.</param>
 internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, Func<string, bool> hasFailed) : IAgent
 {
-    private const string Active = "on_active", Stopped = "on_stop", Keepalived = "keepalived";
+    private const string Active = "on_active", Standby = "on_passive", Fault = "on_fault", Stopped = "on_stop",
+        Keepalived = "keepalived";
 
     /// <summary>A background command gets so long before the next may begin, so quick ones keep their order.</summary>
     private const int HeadStartMs = 500;
@@ -51,24 +52,30 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
             _ => new Outcome(Ocf.Unimplemented, $"Notify has no action {request.Task}"),
         };
         _roles[request.ResourceId] = role;
-        if (role == before || reader.Given(role) is not { } command || IsOnItsWayToStop(request))
+        if ((before, role) == (Fault, Active) && reader.Given(Standby) is { } recovery)
+        {
+            // The promotion came before the monitor. As under keepalived, a database first catches up as a replica.
+            Run(Standby, recovery, () => Run(Active, reader.Given(Active) ?? "true", () => end(outcome)));
+        }
+        else if (role == before || reader.Given(role) is not { } command || IsOnItsWayToStop(request))
         {
             end(outcome);
         }
         else if (isFound && CheckAgent.Runs(Keepalived))
         {
             // keepalived has announced this role. At its exit it announces a stop, which must not be the last word.
-            AfterKeepalived(request.ResourceId, () => Run(command, static () => { }));
+            AfterKeepalived(request.ResourceId, () => Run(role, command, static () => { }));
             end(outcome);
         }
         else
         {
-            Run(command, () => end(outcome));
+            Run(role, command, () => end(outcome));
         }
 
         return null;
 
-        void Run(string line, Action done) => Execute(request, role, line, reader.Text("user")!, isBackground, done);
+        void Run(string parameter, string line, Action done) =>
+            Execute(request, parameter, line, reader.Text("user")!, isBackground, done);
     }
 
     private static bool HasAddress(ParameterReader reader) => UdpAddress.Parse(reader.Given("address") ?? "") is { } ip
@@ -82,7 +89,7 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
     private string Passive(ParameterReader reader) => (reader.Given("checks") ?? "").Split(' ').Any(hasFailed)
         || (reader.Given("nic")?.Split(' ') ?? [])
             .Any(static nic => KeptDrain.TextOf($"/sys/class/net/{nic}/operstate").Contains("down"))
-            ? "on_fault" : "on_passive";
+            ? Fault : Standby;
 
     private void AfterKeepalived(string resource, Action action) => _ = Task.Run(() =>
     {

@@ -98,6 +98,18 @@ public sealed class CheckAndNotifyTests : IDisposable
     }
 
     [Fact]
+    public void Notify_PromotedAfterAFault_IsPassiveFirst()
+    {
+        (string, string)[] commands = [("checks", "Check"), .. ((string[])["active", "passive", "fault"])
+            .Select(role => ($"on_{role}", $"printf '{role} ' >>{In("told")}"))];
+        Run(Check, "start", ("script", "false"));
+        Run(Notify, "start", commands);
+        Run(Check, "monitor", ("script", "true"));
+        Assert.Equal(0, Run(Notify, "promote", commands));
+        Assert.Equal("Check=0 fault Check=1 passive active", Told);
+    }
+
+    [Fact]
     public void Notify_InTheBackground_OutlastsItsOperation()
     {
         string command =
