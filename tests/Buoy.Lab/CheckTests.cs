@@ -28,6 +28,29 @@ public sealed class CheckTests
         Assert.Contains("haproxy.cfg:", said, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("primitive hooks ocf:buoy:Notify params on_active=true op monitor interval=1s", 0)]
+    [InlineData("primitive balancer ocf:heartbeat:haproxy", 1)]
+    public void HaproxyCfg_IsNeededOnlyWithABalancer(string resource, int expected)
+    {
+        using var c = LabCluster.Bare(nodes: 1);
+        var folder = Directory.CreateTempSubdirectory("buoy-check");
+        try
+        {
+            File.Copy(Path.Combine(Buoy.Tests.SharedData.Repository, "examples", "seed", "corosync.conf"),
+                Path.Combine(folder.FullName, "corosync.conf"));
+            File.WriteAllText(Path.Combine(folder.FullName, "cluster.crm"),
+                $"property stonith-enabled=false\nprimitive address IPaddr2 params ip=192.0.2.20\n{resource}\n");
+            var (status, said, errors) = c.World.Buoy(c.First, null, "check", "--files", folder.FullName);
+            Assert.Equal((expected, expected == 1), (status, errors.Contains("haproxy.cfg: no such file")));
+            Assert.DoesNotContain("shorter interval", said, StringComparison.Ordinal);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
     [Fact]
     public void Budget_WithHaproxyAsASystemService_CountsItsStartAndItsMonitor()
     {

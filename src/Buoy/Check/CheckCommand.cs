@@ -42,9 +42,14 @@ internal static class CheckCommand
     private static int Check(string? folder, TextWriter output, TextWriter error)
     {
         string In(string name, string otherwise) => folder is null ? otherwise : Path.Combine(folder, name);
-        var balancer = Balancer(In("haproxy.cfg", BalancerFile), error);
         var ring = Ring(In("corosync.conf", CorosyncConfig.DefaultPath), error);
         var cib = folder is null ? LiveCib(error) : CibOf(Path.Combine(folder, "cluster.crm"), error);
+
+        // A pair may only move an address for another service, as many that come from keepalived do.
+        string balancerFile = In("haproxy.cfg", BalancerFile);
+        bool hasBalancer = File.Exists(balancerFile) || cib is null
+            || new CibResources(cib.Root).Primitives.Any(static p => p.Type == "haproxy");
+        var balancer = hasBalancer ? Balancer(balancerFile, error) : null;
         if (balancer is null && ring is null && cib is null)
         {
             return 1;
@@ -98,7 +103,8 @@ internal static class CheckCommand
 
         Buoy.Shell.Status.ConflictSection.Print(output, folder is null ? daemon : null);
         bool isUnready = unready.Count > 0 && Control.NodeLack.All(cib!.Root).Any(static l => l.PreventsTakeover);
-        return isUnready || balancer is null || ring is null || (folder is not null && cib is null) ? 1 : 0;
+        return isUnready || (hasBalancer && balancer is null) || ring is null || (folder is not null && cib is null)
+            ? 1 : 0;
     }
 
     private static BalancerConfig? Balancer(string path, TextWriter error)

@@ -172,7 +172,7 @@ internal static class Traps
         }
 
         foreach (var resource in f.Resources!.Primitives
-            .Where(static p => !p.IsBuiltInFloatingIp && p.Type != "haproxy"))
+            .Where(static p => !p.IsBuiltInFloatingIp && p.Type != "haproxy" && p.Provider != "buoy"))
         {
             foreach (string interval in resource.MonitorIntervals)
             {
