@@ -12,6 +12,9 @@ internal static class DrillCommand
 {
     public const int NotPassed = 1, NotStarted = 2;
 
+    /// <summary>A notify script that promotes a database after the move back would leave two primaries.</summary>
+    private const int ScriptSeconds = 30;
+
     private static readonly PosixSignal[] Interruptions =
         [PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP, PosixSignal.SIGQUIT];
 
@@ -30,14 +33,20 @@ internal static class DrillCommand
         {
             Description = "time limit of each move", HelpName = "SECONDS", DefaultValueFactory = static _ => 60,
         };
+        var stay = new Option<ushort?>("--stay")
+        {
+            Description = $"time on the other node (default: {ScriptSeconds} if a resource changes its role, else 0)",
+            HelpName = "SECONDS",
+        };
         var root = new Command("drill", "Moves a floating IP to another node and back, probes every frontend "
             + "meanwhile, and reports what a client noticed. The exit status is 0 if it passed, 1 if not, and 2 if "
-            + "it did not start.") { resource, yes, ports, timeout };
-        root.SetAction(p => Run(p.GetValue(resource), p.GetValue(yes), p.GetValue(ports) ?? [], p.GetValue(timeout)));
+            + "it did not start.") { resource, yes, ports, timeout, stay };
+        root.SetAction(p => Run(
+            p.GetValue(resource), p.GetValue(yes), p.GetValue(ports) ?? [], p.GetValue(timeout), p.GetValue(stay)));
         return root;
     }
 
-    private static int Run(string? resource, bool isConfirmed, ushort[] ports, int seconds)
+    private static int Run(string? resource, bool isConfirmed, ushort[] ports, int seconds, int? givenStay)
     {
         using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(30));
         bool hasStarted = false;
@@ -50,7 +59,12 @@ internal static class DrillCommand
             if (plan.Promoted.Count > 0)
             {
                 Say($"Resources that change their role, and run its scripts: {string.Join(", ", plan.Promoted)}");
-                Say("The move back does not wait for a script that runs in the background.");
+            }
+
+            int stay = givenStay ?? (plan.Promoted.Count > 0 ? ScriptSeconds : 0);
+            if (stay > 0 || plan.Promoted.Count > 0)
+            {
+                Say($"It stays on {plan.To} for {stay} s (--stay). Scripts in the background must end within that.");
             }
 
             var probes = Prepare(plan, ports);
@@ -68,7 +82,10 @@ internal static class DrillCommand
             }
 
             hasStarted = true;
-            var run = new DrillRun(daemon, present, probes, TimeSpan.FromSeconds(seconds), Say);
+            var run = new DrillRun(daemon, present, probes, TimeSpan.FromSeconds(seconds), Say)
+            {
+                Stay = TimeSpan.FromSeconds(stay),
+            };
             return Report(probes, Perform(run, probes));
         }
         catch (CibException e)

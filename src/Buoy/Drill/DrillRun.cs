@@ -13,21 +13,25 @@ internal sealed class DrillRun(
 {
     private const int PollMs = 100, DrainMs = 4000, ProbesAtRest = 15, FailedInARow = 2;
 
+    /// <summary>The least time on the other node, unless the probes fail there.</summary>
+    public TimeSpan Stay { get; init; }
+
     /// <summary>What went wrong on the two ways.</summary>
     public List<string> Run(CancellationToken interrupted)
     {
-        using var constraint = new DrillConstraint(daemon, plan.Ip.Resource, limit + TimeSpan.FromMinutes(1));
+        using var constraint = new DrillConstraint(daemon, plan.Ip.Resource, limit + Stay + TimeSpan.FromMinutes(1));
         constraint.Prefer(plan.To, plan.Facts.Cib.Version);
-        string? there = Arrive(plan.To, interrupted);
+        string? there = Arrive(plan.To, Stay, interrupted);
         constraint.Prefer(plan.From);
-        return [.. new[] { there, Arrive(plan.From, CancellationToken.None) }.OfType<string>()];
+        return [.. new[] { there, Arrive(plan.From, TimeSpan.Zero, CancellationToken.None) }.OfType<string>()];
     }
 
     /// <summary>Null: the node has the floating IP, and every frontend responds.</summary>
-    private string? Arrive(string node, CancellationToken interrupted)
+    private string? Arrive(string node, TimeSpan stay, CancellationToken interrupted)
     {
         var clock = Stopwatch.StartNew();
         int[]? counts = null;
+        var leavesAt = TimeSpan.MaxValue;
         while (!interrupted.WaitHandle.WaitOne(PollMs))
         {
             if (counts is null && IsIdle())
@@ -44,6 +48,7 @@ internal sealed class DrillRun(
                 }
 
                 counts = [.. probes.Select(static p => p.Count)];
+                leavesAt = clock.Elapsed + stay;
             }
 
             // Only probes that began after the move count.
@@ -53,12 +58,12 @@ internal sealed class DrillRun(
                 return $"{failing.Frontend.Name} fails on {node}";
             }
 
-            if (counts is not null && fresh.TrueForAll(static f => f.Count >= ProbesAtRest && f.Probe.Streak > 0))
+            if (clock.Elapsed >= leavesAt && fresh.TrueForAll(static f => f.Count >= ProbesAtRest && f.Probe.Streak > 0))
             {
                 return null;
             }
 
-            if (clock.Elapsed > limit)
+            if (clock.Elapsed > limit + (counts is null ? TimeSpan.Zero : stay))
             {
                 return $"the move to {node} was not complete after {limit.TotalSeconds:0} s";
             }

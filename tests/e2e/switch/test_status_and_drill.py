@@ -1,5 +1,6 @@
 """buoy status in faults, and buoy drill where it must refuse, turn back or is interrupted."""
 import json
+import time
 
 import pytest
 
@@ -105,6 +106,10 @@ def test_drill(pair):
     drill(first, 2, "not confirmed", "buoy drill")
     for node in first, second:
         drill(node, 0, "n2 has 192.0.2.20")
+
+    began = time.monotonic()
+    drill(first, 0, "It stays on n2 for 20 s", "buoy drill --yes --timeout 15 --stay 20")
+    assert time.monotonic() - began > 20
 
     # Its files are the same and its checks pass, so only a drill finds this fault.
     second.write("/etc/default/buoy", "SICK=1\n")
