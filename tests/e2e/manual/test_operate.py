@@ -24,9 +24,8 @@ def install(site, kind):
     # The tutorial's health checks need HTTPS, which the lab's servers do not speak.
     for address in SERVERS:
         site.servers.spawn(PROGRAM, "lab", "apiserver", "cp", f"{address}:6444")
-    site.with_init()
-    for node in site.nodes:
-        node.shell(f"cat >>{HAPROXY_CFG}", text=block(3, 1).replace("check-ssl", "check-ssl port 6444"))
+    site.with_init(block(2, 1).strip())
+    on(site.nodes, f"sed -i 's/check-ssl/& port 6444/' {HAPROXY_CFG}")
     on(site.nodes[0], "crm resource reload haproxy")
     site.settle()
     return Names("address", "haproxy", "cp1", "127.0.0.1:8404")
