@@ -58,7 +58,8 @@ internal sealed class DrillRun(
                 return $"{failing.Frontend.Name} fails on {node}";
             }
 
-            if (clock.Elapsed >= leavesAt && fresh.TrueForAll(static f => f.Count >= ProbesAtRest && f.Probe.Streak > 0))
+            if (clock.Elapsed >= leavesAt
+                && fresh.TrueForAll(static f => f.Count >= ProbesAtRest && f.Probe.Streak > 0))
             {
                 return null;
             }
