@@ -22,6 +22,7 @@ internal sealed class SharedTotals(ControlPlane plane)
         LastSession,
     ];
 
+    /// <summary>Nodes exchange the values by position, so new fields go to the end.</summary>
     private static readonly string[] Fields =
     [
         .. Maxima, "stot", "lbtot", "bin", "bout", "dreq", "dresp", "dcon", "dses", "ereq", "econ", "eresp", "wretr",
@@ -29,6 +30,8 @@ internal sealed class SharedTotals(ControlPlane plane)
         "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "hrsp_other", "comp_in", "comp_out", "comp_byp", "comp_rsp",
         "cache_lookups", "cache_hits", "ssl_sess", "ssl_reused_sess", "ssl_failed_handshake", "h1_total_connections",
         "h1_total_streams", "h1_bytes_in", "h1_bytes_out", "h2_total_connections", "h2_backend_total_streams",
+        "sess_other", "h1sess", "h2sess", "h3sess", "req_other", "h1req", "h2req", "h3req", "ssl_ocsp_staple",
+        "ssl_failed_ocsp_staple",
     ];
 
     /// <summary>By row: what the active node showed last, and what this process adds to its own counts.</summary>
