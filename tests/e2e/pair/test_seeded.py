@@ -50,19 +50,23 @@ class Comparison:
 
     def reload(self, with_state=False):
         """The other nodes keep the state files of their own last reloads."""
-        for node in (self.single, self.pair.active):
-            node.write(STATE, node.ask("show servers state") + "\n" if with_state else "1\n")
+        for node in (self.pair.active, self.single):
+            node.write(STATE, saved := node.ask("show servers state") + "\n" if with_state else "1\n")
         if self.process:
             self.single.shell("kill -KILL $(cat /run/pid)")
             self.process.wait()
         self.process = self.single.background("sh", "-c", 'echo $$ >/run/pid; exec "$0" -db -f /mnt/etc/haproxy.cfg',
                                               str(REPOSITORY / "tests" / "newest.sh"))
         until("HAProxy serves", lambda: get(8443, host=self.single.address, tls=True) and self.single.ask("show info"))
+        # HAProxy forgets that a "disabled" server was enabled and then went down. Buoy must not (haproxy-3.2.md).
+        if with_state and re.search(r" s3 \S+ 0 (4|12) ", saved):
+            self.single.ask("set server b/s3 health down")
         before = {node: node.balancer() for node in self.pair.balancers()}
         self.pair.active.buoy("reload")
         # A new PID alone proves nothing: a node that has just returned may be replacing its balancer anyway.
-        until("all balancers follow the reload", lambda: all(
-            n.balancer() != pid and self.state(n) == self.state(self.single) for n, pid in before.items()))
+        for node, pid in before.items():
+            until(lambda: f"{node.name} follows the reload: {self.state(node)}, HAProxy: {self.state(self.single)}",
+                  lambda: node.balancer() != pid and self.state(node) == self.state(self.single))
         self.pair.settle()
 
     def bulk(self, node):
