@@ -25,7 +25,8 @@ def install(site, kind):
     for address in SERVERS:
         site.servers.spawn(PROGRAM, "lab", "apiserver", "cp", f"{address}:6444")
     site.with_init(block(2, 1).strip())
-    on(site.nodes, f"sed -i 's/check-ssl/& port 6444/' {HAPROXY_CFG}")
+    # Those stand-ins know /readyz only without a query.
+    on(site.nodes, f"sed -i 's/check-ssl/& port 6444/; s|/readyz?.*|/readyz|' {HAPROXY_CFG}")
     on(site.nodes[0], "crm resource reload haproxy")
     site.settle()
     return Names("address", "haproxy", "cp1", "127.0.0.1:8404")
@@ -101,7 +102,8 @@ def replace_a_certificate(node, names):
     node.write(PEM, certificate("old"))
     node.write("/root/site.pem", certificate("new"))
     on(node, "apt install socat",
-       rf"sed -i 's/^global/&\n  setenv BUOY_STATS_CLUSTER off/; $a\  bind :443 ssl crt {PEM}' {HAPROXY_CFG}",
+       rf"sed -i 's/^global/&\n  setenv BUOY_STATS_CLUSTER off/' {HAPROXY_CFG}",
+       rf"printf '\nfrontend tls\n  mode http\n  bind :443 ssl crt {PEM}\n' >>{HAPROXY_CFG}",
        "buoy reload")
     await_page(node, f"'{names.stats}/;cluster'", "statistics report")
     on(node, rf"""printf 'set ssl cert {PEM} <<\n%s\n\n' "$(cat site.pem)" | socat - {RUNTIME_API}""",
