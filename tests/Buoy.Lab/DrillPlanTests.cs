@@ -1,7 +1,7 @@
 using Buoy.Cib;
-using Buoy.Control;
 using Buoy.Drill;
 using Buoy.Shell.Metrics;
+using static Buoy.Tests.Memberships;
 
 namespace Buoy.LabTests;
 
@@ -10,14 +10,6 @@ public sealed class DrillPlanTests
 {
     /// <summary>Without a matching digest the scheduler would restart the clone.</summary>
     private const string NoParameters = "f2317cad3d54cec5d7d7aa7d0bf35cf8";
-
-    private static readonly MembershipReport Pair = new()
-    {
-        NodeId = 1, NodeName = "a", ClusterName = "", Transport = "", RingSeq = 1, RingRep = 1, State = "",
-        Quorate = true, QuorumProvider = "", ExpectedVotes = 2, HighestExpected = 2, TotalVotes = 2, Quorum = 1,
-        Flags = [], Links = [], Counters = new Dictionary<string, long>(),
-        Members = [new(1, "a", 1, true, true, []), new(2, "b", 1, true, false, [])],
-    };
 
     [Fact]
     public void Resource_ThatOnlyChangesItsRole_IsNamedToo()

@@ -2,6 +2,7 @@ using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Shell.Metrics;
 using Buoy.Shell.Overview;
+using static Buoy.Tests.Memberships;
 
 namespace Buoy.Shell.Tests;
 
@@ -10,14 +11,6 @@ public sealed class OverviewTests
 {
     private const string No = "No node can take over";
     private const string Together = """<rsc_colocation id="c" rsc="ip" with-rsc="lb" score="INFINITY"/>""";
-
-    private static readonly MembershipReport Pair = new()
-    {
-        NodeId = 1, NodeName = "a", ClusterName = "", Transport = "", RingSeq = 1, RingRep = 1, State = "",
-        Quorate = true, QuorumProvider = "", ExpectedVotes = 2, HighestExpected = 2, TotalVotes = 2, Quorum = 1,
-        Flags = [], Links = [], Counters = new Dictionary<string, long>(),
-        Members = [new(1, "a", 1, true, true, []), new(2, "b", 1, true, false, [])],
-    };
 
     [Fact]
     public void Overview_OfAHealthyPair_NamesHolderAndHeir()
