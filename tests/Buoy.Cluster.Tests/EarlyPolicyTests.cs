@@ -66,6 +66,19 @@ public sealed class EarlyPolicyTests
             EarlyPolicy.Plans(cib, 3000, hasWitness: false)["vip"]);
     }
 
+    /// <summary>Else a shorter token would add the balancer's start to the outage.</summary>
+    [Theory]
+    [InlineData(300, false, "false", true)]
+    [InlineData(700, true, "false", true)]
+    [InlineData(300, false, "true", false)]
+    public void ShortToken_LeavesOutTheEarlyTakeover_ButNotTheStandby(
+        int token, bool hasWitness, string fencing, bool expected)
+    {
+        var plan = EarlyPolicy.Plans(Cib(Colocation, "", fencing), token, hasWitness)["vip"];
+        Assert.NotNull(plan.NoEarly);
+        Assert.Equal(expected, plan.HasStandby);
+    }
+
     /// <summary>The agents get their group's parameters, so the policy must see them too.</summary>
     [Theory]
     [InlineData("vip", "early_takeover", "false", "its parameter early_takeover is false")]

@@ -45,10 +45,11 @@ public static class EarlyPolicy
             foreach (var address in together)
             {
                 string? refusal = IsWanted(address) ? common.NoEarly : $"its parameter {Parameter} is false";
+                bool isRingFaster = refusal is null && WaitMs(address, hasWitness) >= tokenMs;
                 plans[address.Id] = common with
                 {
-                    NoEarly = refusal ?? (WaitMs(address, hasWitness) >= tokenMs
-                        ? "the token time-out is no longer than that wait" : null),
+                    NoEarly = isRingFaster ? "the token time-out is no longer than that wait" : refusal,
+                    IsRingFaster = isRingFaster,
                     MovesToFittest = refusal is null && IsOn(address, Fitness.FittestNode.Parameter),
                 };
             }

@@ -148,7 +148,7 @@ internal sealed class GuardStanding
     /// node may lack them too, and with one of three nodes down there is none.
     /// </summary>
     private bool ChecksServers(string address, AddressPlan plan) =>
-        plan is { MovesToFittest: true, Balancer: { } balancer } and not { NoEarly: null, NotNext: null }
+        plan is { MovesToFittest: true, Balancer: { } balancer } and not { HasStandby: true, NotNext: null }
         && _node.Nodes.Any(n => _node.Fitness.Fails(n, balancer, Need.Servers) && n == _node.ServerOf(address))
         && (_mayMoveHere.TryGetValue(address, out bool may) ? may : _mayMoveHere[address] =
             EarlyPolicy.MayMoveTo(_controller.Cib, address, _controller.NodeName, _scheduler, _controller.Wall));
@@ -165,6 +165,7 @@ internal sealed class GuardStanding
             static p => p.Key, p => p.Value with
             {
                 NoEarly = p.Value.NoEarly ?? other,
+                IsRingFaster = p.Value.IsRingFaster && other is null,
                 NotNext = _node.Plans.TryGetValue(p.Key, out var before) ? before.NotNext : "it runs nowhere",
                 ChecksServers = before.ChecksServers,
             }));
@@ -172,7 +173,7 @@ internal sealed class GuardStanding
 
     private void Foresee()
     {
-        if (_node.Plans.Values.All(static p => p.NoEarly is not null))
+        if (_node.Plans.Values.All(static p => !p.HasStandby))
         {
             return;
         }

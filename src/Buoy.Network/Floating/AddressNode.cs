@@ -199,7 +199,7 @@ public sealed partial class AddressNode
     public string? BalancerOf(string resource) => PlanOf(resource).Balancer;
 
     public BalancerNeed NeedOf(string balancer) =>
-        (Plans.Values.Any(p => p.Balancer == balancer && p is { NoEarly: null, NotNext: null }
+        (Plans.Values.Any(p => p.Balancer == balancer && p is { HasStandby: true, NotNext: null }
             or { ChecksServers: true }) ? BalancerNeed.Standby : BalancerNeed.None)
         | (Behind(balancer).Any(static m => m.Drains || m.HasJustArrived
             || m is { Role: not AddressRole.Passive, IsStarted: false }) ? BalancerNeed.Keep : BalancerNeed.None);

@@ -171,4 +171,10 @@ public readonly record struct AddressPlan(string? Balancer, bool Drains, string?
 
     /// <summary>It may leave a node that cannot serve.</summary>
     public bool MovesToFittest { get; init; }
+
+    /// <summary>An early takeover is left out only because the ring decides at least as soon.</summary>
+    public bool IsRingFaster { get; init; }
+
+    /// <summary>The node that is next in line keeps a balancer ready.</summary>
+    public bool HasStandby => NoEarly is null || IsRingFaster;
 }

@@ -97,6 +97,8 @@ public sealed class WitnessTests
             // Until the witness is added a holder that is late shares the address with the standby for a moment.
             c.WaitFor(() => c.World.Holders().Count == 1, "one holder");
             string h = c.Holder(), o = c.Other(h);
+            c.WaitFor(() => c.World.InNode(o, ["ss", "-Hltn", "sport = :6443"]).Output.Length > 0,
+                "the passive node's balancer is ready, also with a short token");
             using var owners = new GuardTests.Owners(c);
             c.Client!.Mark("faults");
             if (!hasClient)
