@@ -144,14 +144,18 @@ public sealed class FailoverTests
     public void Switch_RestartsUnderAllNodes_AddressIsBackWithIt()
     {
         using var c = LabCluster.Running();
+        string active = c.Holder(), other = c.Other(active);
+        bool HasFailedStart() =>
+            c.Status(other).Contains($"virtual-ip-resource start on {other} returned", StringComparison.Ordinal);
         foreach (string node in c.World.Nodes)
         {
             c.World.CutLink(node, down: true);
         }
 
-        c.WaitFor(() => c.World.Nodes.All(
-            n => c.Status(n).Contains($"virtual-ip-resource start on {n} returned", StringComparison.Ordinal)),
-            "no node can start the address");
+        c.WaitFor(HasFailedStart, "the passive node cannot start the address");
+
+        // Nobody could take over, so the active node waits for its carrier.
+        Assert.Equal([active], c.World.Holders());
         foreach (string node in c.World.Nodes)
         {
             c.World.CutLink(node, down: false);
@@ -160,6 +164,7 @@ public sealed class FailoverTests
         c.AwaitAllOnline("one view again");
         c.WaitFor(() => c.World.Holders().Count == 1, "one holder");
         Assert.True(c.Client!.WaitUp(15_000), c.Logs());
+        c.WaitFor(() => !HasFailedStart(), "the failed start is forgotten");
     }
 
     [Fact]
