@@ -260,7 +260,8 @@ public sealed class ReliabilityTests
     [Long(Tier.RealTime)]
     public void Descriptors_Exhausted_OneLineAndServiceReturns()
     {
-        const int Limit = 90;
+        // Under the test host each loaded assembly takes two descriptors.
+        const int Limit = 200;
         using var echo = Backend.Echo();
 
         // UDP: of a Unix socket's queue, ten lines long, the line in question may be the eleventh.
