@@ -89,8 +89,9 @@ def test_idle_clients(event, count, note, pytestconfig):
 @pytest.mark.parametrize("count", [20_000, 200_000])
 def test_protected_connections(count, note, pytestconfig):
     cluster = Cluster(Site(count), stack.Stack())
-    clients = cluster.hold(TCP, count)
-    require(60, lambda: metric(cluster.passive[0], "buoy_protected_connections") == count, "all are protected", 1)
+    # Connections that wait for protection take descriptors, of which a test machine may allow only 20,000.
+    clients = cluster.hold(TCP, count, lambda opened: require(
+        60, lambda: metric(cluster.passive[0], "buoy_protected_connections") == opened, f"{opened} are protected", 1))
     rest(cluster, note, pytestconfig.option.full)
     crash(cluster, note)
     assert load.count(clients, "served") == count

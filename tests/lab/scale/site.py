@@ -5,7 +5,7 @@ import ipaddress
 import random
 import re
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from multiprocessing.connection import Connection
 from pathlib import Path
 
@@ -106,11 +106,13 @@ class Cluster:
         addresses = random.Random(1).sample(self.addresses, len(self.addresses))
         return load.start(self.site.clients, load.request, CLIENTS, addresses, traffic)
 
-    def hold(self, port: int, count: int) -> list[Connection]:
+    def hold(self, port: int, count: int, settle: Callable[[int], object] = lambda _: None) -> list[Connection]:
+        """`settle` gets the number of open connections after each client process, and may wait."""
         holders, targets = [], [(address, port) for address in self.addresses]
         for source, opened in zip(CLIENTS, range(0, count, PER_PROCESS)):
             holders.append(load.start(self.site.clients, load.hold, source, targets, min(PER_PROCESS, count - opened)))
             load.count(holders[-1:], "open")
+            settle(min(opened + PER_PROCESS, count))
         return holders
 
 
