@@ -99,6 +99,11 @@ class Site(Cluster):
         self.network.servers.spawn("bird", "-f", "-c", conf, "-s", WORK / "bird.ctl")
         for node in self.nodes:
             node.shell(f"buoy init --no-invite --bgp {GATEWAY} --as 65001 --peer-as 65000")
+        # Else the floating IP would follow the first session, at a moment that the test does not know.
+        require(60, lambda: all(map(self._has_session, self.nodes)), "every node has a BGP session")
+
+    def _has_session(self, node: Machine) -> bool:
+        return "Established" in node.attempt("birdc show protocols")[1]
 
     def _add_witness(self, node: Machine) -> None:
         (key := WORK / "witness.key").write_text(node.shell("crm cluster witness key"))
@@ -137,7 +142,7 @@ class Site(Cluster):
             status = node.attempt("crm_mon -1r", 10)[1]
             if f"Online: [ {' '.join(other.name for other in self.nodes)} ]" not in status:
                 return f"{node.name} does not see all nodes online"
-            if self.configuration.routed and "Established" not in node.attempt("birdc show protocols")[1]:
+            if self.configuration.routed and not self._has_session(node):
                 return f"{node.name} has no BGP session"
             places = set(re.findall(rf"(?:IPaddr2|{BALANCER}\s+\(\S+)\):\s+(.*)", status))
             if places != {f"Started {self.active.name}"}:
