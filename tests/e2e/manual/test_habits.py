@@ -71,7 +71,8 @@ def test_habits(site):
 
         for node in both:
             # On this network a node that drains answers its own probes, so a drill does not start there.
-            wait(node, "buoy status && buoy drain | grep 'no address'")
+            # The first drill may have cut a probe. Linux repeats the response for 102 s, and the drain lasts as long.
+            wait(node, "buoy status && buoy drain | grep 'no address'", 130)
             print(node.shell("buoy drill", 200, "y\n"))
             assert_all_get(site, "role")
 
