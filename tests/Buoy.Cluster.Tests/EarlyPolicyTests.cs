@@ -146,6 +146,23 @@ public sealed class EarlyPolicyTests
         Assert.Equal(at, string.Join(' ', starts.Select(static a => a.Node)));
     }
 
+    /// <summary>The loser's guard has given the address up, and that failure is cleared before the next plan.</summary>
+    [Theory]
+    [InlineData(1u, "one", "two")]
+    [InlineData(2u, "two", "one")]
+    public void SplitBrain_ThatLeavesTwoBalancers_MovesNoAddress(uint server, string active, string loser)
+    {
+        var cib = Cib(Colocation, "", "false");
+        cib.Descendants("rsc_location").Remove();
+        cib.Element("status")!.ReplaceNodes(
+            XElement.Parse(State(1, "one", 0)), XElement.Parse(State(2, "two", 0)));
+        StatusWriter.FindResource(StatusWriter.FindNodeByName(cib.Element("status")!, loser)!, "vip")!.Remove();
+        var starts = new EarlyPreference(new ClusterScheduler(), _ => server, static _ => "lb")
+            .Compute(cib, DateTimeOffset.UnixEpoch.AddDays(20_000)).Synapses.Select(static s => s.Action)
+            .Where(static a => a is { Task: "start", Resource.Id: "vip" or "lb" });
+        Assert.Equal([active], starts.Select(static a => a.Node).Distinct());
+    }
+
     [Theory]
     [InlineData("one", "two two")]
     [InlineData("one two", "three three")]

@@ -22,8 +22,7 @@ public sealed class EarlyPreference(
             from address in EarlyPolicy.Addresses(cib)
             let server = serverOf(address)
             where server is not null && (EarlyPolicy.HoldersOf(cib, address).Count() != 1
-                || (balancerOf?.Invoke(address) is { } balancer
-                    && EarlyPolicy.HoldersOf(cib, balancer).All(n => (string?)n.Attribute("id") != $"{server}")))
+                || (balancerOf?.Invoke(address) is { } balancer && MayPullAway(cib, balancer, $"{server}")))
             from state in states
             where (string?)state.Attribute("id") == $"{server}"
             select Prefer("early-takeover", address, state, 1)).Concat(
@@ -44,6 +43,14 @@ public sealed class EarlyPreference(
 
     /// <inheritdoc/>
     public string? Explain(XElement cib, DateTimeOffset now, string resource) => scheduler.Explain(cib, now, resource);
+
+    /// <summary>It does not run on the server, or also on another node, as only a clone should.</summary>
+    private static bool MayPullAway(XElement cib, string balancer, string server)
+    {
+        var holders = EarlyPolicy.HoldersOf(cib, balancer).Select(static n => (string?)n.Attribute("id")).ToList();
+        return !holders.Contains(server) || (holders.Count > 1 && !cib.Elements("configuration").Descendants("clone")
+            .Descendants("primitive").Any(p => (string?)p.Attribute("id") == balancer));
+    }
 
     private static XElement Prefer(string why, string address, XElement state, int score) => new("rsc_location",
         new XAttribute("id", $"{why}-{address}-{(string?)state.Attribute("id")}"), new XAttribute("rsc", address),
