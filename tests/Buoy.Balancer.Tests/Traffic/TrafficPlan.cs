@@ -277,8 +277,9 @@ internal sealed class TrafficPlan
             }
         }
 
+        // A response to HEAD ends without the close. Unannounced, that would race with the connection's next use.
         bool closes = framing == Framing.Close || (!pipelined && Chance(12));
-        if (closes && framing != Framing.Close)
+        if (closes && (framing != Framing.Close || method == "HEAD"))
         {
             fields.Add("Connection: close");
         }
