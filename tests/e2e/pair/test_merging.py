@@ -1,5 +1,6 @@
 """Each node is configured while the other is down."""
 import re
+import time
 
 from lab.pair import HEAD, until
 
@@ -13,6 +14,7 @@ def test_conflicts(start):
     assert "not yet stored on n2" in first.shell("crm configure primitive more IPaddr2 params ip=10.8.0.51 2>&1")
     first.buoy("crm", "node", "standby", "n2")
     first.cut_power()
+    time.sleep(1)  # Changes are dated to the second, and the next one must be later.
     second.start_daemon()
     until("n2 is alone", lambda: pair.members(second) == 1)
     second.buoy("crm", "node", "online", "n2")
