@@ -95,6 +95,10 @@ public sealed class CibPrimitive
         where (string?)op.Attribute("name") == "monitor"
         select (string?)op.Attribute("interval") ?? "0";
 
+    /// <summary>Its target-role is Stopped, and neither a rule nor another value makes that doubtful.</summary>
+    public bool IsDisabled => Pairs("meta_attributes")["target-role"].ToList() is [_, ..] roles
+        && roles.TrueForAll(static r => !r.HasRule && r.Value.Equals("Stopped", StringComparison.OrdinalIgnoreCase));
+
     /// <summary>The first of <see cref="Values"/>; null: not set.</summary>
     public string? Value(string name) => Values(name).Select(static p => p.Value).FirstOrDefault();
 

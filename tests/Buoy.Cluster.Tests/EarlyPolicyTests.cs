@@ -182,6 +182,21 @@ public sealed class EarlyPolicyTests
             .Where(static a => a is { Task: "start", Resource.Id: "vip" or "lb" }).Select(static a => a.Node)));
     }
 
+    /// <summary>An address that wrongly counted as disabled would lose its connections in each move.</summary>
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("stopped", true)]
+    [InlineData("Started", false)]
+    [InlineData("Stopped Started", false)]
+    [InlineData("Stopped", false, "<rule id='r' score='0'/>")]
+    public void Address_IsDisabled_OnlyBeyondDoubt(string roles, bool expected, string rule = "")
+    {
+        var cib = Cib(Colocation, "", "false");
+        cib.Descendants("primitive").First().Add(roles.Split(' ').Select(role => XElement.Parse(
+            $"<meta_attributes>{rule}<nvpair name='target-role' value='{role}'/></meta_attributes>")));
+        Assert.Equal(expected, EarlyPolicy.Plans(cib, 3000, hasWitness: false)["vip"].IsDisabled);
+    }
+
     [Fact]
     public void Address_WithNothingTiedToIt_IsTakenEarlyByOneNode() => Assert.Single((string[])["two", "three"], node =>
         EarlyPolicy.Of(Cib("", "", "false"), node, new ClusterScheduler(), DateTimeOffset.UnixEpoch.AddDays(20_000),

@@ -50,6 +50,7 @@ public static class EarlyPolicy
                 {
                     NoEarly = isRingFaster ? "the token time-out is no longer than that wait" : refusal,
                     IsRingFaster = isRingFaster,
+                    IsDisabled = address.IsDisabled,
                     MovesToFittest = refusal is null && IsOn(address, Fitness.FittestNode.Parameter),
                 };
             }

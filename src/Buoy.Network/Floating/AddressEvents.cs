@@ -50,6 +50,9 @@ public readonly record struct AddressFacts
     /// <summary>The cluster has it on another member, and a witness or a majority decides.</summary>
     public bool RunsElsewhere { get; init; }
 
+    /// <summary>See <see cref="AddressPlan.IsDisabled"/>.</summary>
+    public bool IsDisabled { get; init; }
+
     /// <summary>A lost node's right to it lasts until then.</summary>
     public long TakeFrom { get; init; }
 

@@ -364,6 +364,7 @@ public sealed partial class AddressHost
             HasLegacyMembers = _node.HasLegacyMembers,
             WasReleased = starts && _node.WasReleased(Resource),
             RunsElsewhere = decides && machine.Role == AddressRole.Active && RunsElsewhere,
+            IsDisabled = plan.IsDisabled,
             TakeFrom = decides ? _node.TakeFrom() : 0,
             HasNewMember = now < _node.HasNewMemberUntil,
             Ring = _node.Term,

@@ -130,7 +130,7 @@ public sealed partial class AddressMachine(
         _mayTakeBack |= Drains && seen.AnyInCharge;
         _watch.Look(seen, Role == AddressRole.Active || isShared, _facts.MayTakeEarly || IsStarted || MayReturnEarly,
             _facts, _now);
-        bool isStoppedElsewhere = !IsStarted && !seen.AnyStarted && (isShared || seen.StoppedEpoch >= _epoch);
+        bool isStoppedElsewhere = !IsStarted && !seen.AnyStarted && (isShared || IsStoppedForGood(seen));
         switch (Role)
         {
             case var _ when isShared:
@@ -158,6 +158,9 @@ public sealed partial class AddressMachine(
             EnterPassive();
         }
     }
+
+    /// <summary>A successor that is stopped before it has served tells no epoch: its start may have failed.</summary>
+    private bool IsStoppedForGood(in Survey seen) => seen.StoppedEpoch >= _epoch || _facts.IsDisabled;
 
     private bool MayReturnEarly => Drains && _facts.AllowsEarly;
 
@@ -330,7 +333,7 @@ public sealed partial class AddressMachine(
     private void WhilePassive(in Survey seen)
     {
         StepBack();
-        if (Drains && _mayTakeBack && !seen.AnyInCharge && !(seen.StoppedEpoch >= _epoch) && _facts.MayRenew
+        if (Drains && _mayTakeBack && !seen.AnyInCharge && !IsStoppedForGood(seen) && _facts.MayRenew
             && _now >= _facts.TakeFrom && !_facts.HasNewMember && IsTicketOver(seen) && !_watch.IsCutOff(_facts))
         {
             _mayTakeBack = false;

@@ -175,6 +175,9 @@ public readonly record struct AddressPlan(string? Balancer, bool Drains, string?
     /// <summary>An early takeover is left out only because the ring decides at least as soon.</summary>
     public bool IsRingFaster { get; init; }
 
+    /// <summary>The operator has stopped it, so no successor will come.</summary>
+    public bool IsDisabled { get; init; }
+
     /// <summary>The node that is next in line keeps a balancer ready.</summary>
     public bool HasStandby => NoEarly is null || IsRingFaster;
 }

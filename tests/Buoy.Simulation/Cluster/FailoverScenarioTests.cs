@@ -258,6 +258,22 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
         Assert.Empty(s.World.Segment.Overlaps());
     }, tokenMs: 300, seed: 2);
 
+    /// <summary>The invariants are left out, because they demand service.</summary>
+    [Fact]
+    public void Stop_AtAnyMomentOfAMove_LeavesTheAddressNowhere() => Assert.All(Enumerable.Range(0, 20), ms =>
+        ClusterStory.Run(ClusterSetup.TwoNodes with { TokenMs = 3000 }, world =>
+        {
+            world.Segment.BeginClients();
+            world.Run(4000);
+            var first = new Scenario(world).Active;
+            world.Operator.SetAside(first, first, aside: true);
+            world.Run(ms);
+            world.Operator.Disable(first);
+            world.Run(5000);
+            Assert.All(world.Machines, static m => Assert.False(
+                m.Kernel.Speaks || m.Daemon!.Context.Hosts.Any(static h => h.Machine?.Drains == true)));
+        }, 1));
+
     [Fact]
     public void SplitBrain_WithANodeThatKnowsNoMacAddress_EndsWithTheCut() => Play("two", s =>
     {

@@ -62,6 +62,15 @@ internal sealed class Operator(ClusterWorld world)
         && daemon.Controller.Cib.Descendants("nvpair").Any(p => (string?)p.Attribute("value") == "on"
             && (string?)p.Attribute("id") == $"nodes-{machine.Id}-standby"));
 
+    /// <summary>crm resource stop, for the floating IP.</summary>
+    public void Disable(Machine at)
+    {
+        world.Tell(at.Name, $"{ClusterSetup.Address1} is STOPPED");
+        _ = Apply(at, new CibOperation(CibOperationKind.Modify, "resources", Xml:
+            $"<primitive id='{ClusterSetup.Address1}'><meta_attributes id='disabled'>"
+            + "<nvpair id='disabled-role' name='target-role' value='Stopped'/></meta_attributes></primitive>"));
+    }
+
     /// <summary>crm resource move; to nobody: crm resource clear.</summary>
     public void Move(Machine at, Machine? to)
     {
