@@ -12,11 +12,13 @@ internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, B
     : SideLink(section.Shard)
 {
     private readonly DatagramAddress _address = DatagramAddress.Of(bind.EndPoint!);
+    private bool _isLeft;
 
     /// <summary>The flows that take further requests.</summary>
     public Dictionary<DatagramPath, UdpFlow> Flows { get; } = new(new SeededPaths());
 
-    public override void OnTurn() => Receive();
+    /// <summary>An event may be older than the stop. A process that has counted no flow is exiting by then.</summary>
+    public override void OnTurn() => _ = _isLeft ? 0 : Receive();
 
     private int Receive()
     {
@@ -51,7 +53,7 @@ internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, B
     {
         if (UdpPlane.CountOwners(Descriptor, more: 0) != owners)
         {
-            Shard.Unwatch(this);
+            Leave();
             return;
         }
 
@@ -65,8 +67,14 @@ internal sealed unsafe class UdpListener(UdpSection section, DatagramIo batch, B
 
         if (!isCutOff)
         {
-            Shard.Unwatch(this);
+            Leave();
         }
+    }
+
+    private void Leave()
+    {
+        _isLeft = true;
+        Shard.Unwatch(this);
     }
 
     /// <summary>Senders choose their addresses, so they must not know the hash.</summary>
