@@ -78,7 +78,7 @@ public sealed partial class AddressHost
 
     /// <summary>It was stopped here, and the network still sends new clients here.</summary>
     public bool IsHandingOver => _parts is { } p
-        && (p.Machine.IsOffering || (p.Machine.Drains && !p.Announcing.IsSettled(Now)));
+        && (p.Machine.IsOffering || p.Machine.AwaitsSuccessor || (p.Machine.Drains && !p.Announcing.IsSettled(Now)));
 
     /// <summary>
     /// A cloud's agent may remove and add the address itself, as aws-vpc-move-ip does, and fails if it is put back. So

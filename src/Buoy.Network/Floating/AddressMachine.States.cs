@@ -41,6 +41,10 @@ public sealed partial class AddressMachine
     /// <inheritdoc cref="Offering"/>
     public bool IsOffering => State == Offering;
 
+    /// <summary>A successor that sees this node leave before it has read the release would have to probe.</summary>
+    public bool AwaitsSuccessor => Drains && peers.Any(static p => p is { IsInView: true, IsLegacy: false }
+        && p.Status is { IsStarted: true, Role: AddressRole.Requesting or AddressRole.Taking });
+
     /// <summary>It has or takes the address with epoch 0.</summary>
     public bool IsUnproven => _isUnproven && Role is AddressRole.Taking or AddressRole.Active;
 

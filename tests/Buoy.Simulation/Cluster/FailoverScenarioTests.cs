@@ -258,6 +258,29 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
         Assert.Empty(s.World.Segment.Overlaps());
     }, tokenMs: 300, seed: 2);
 
+    /// <summary>A successor that sees the other node leave before it has heard the release must probe.</summary>
+    [Theory]
+    [MemberData(nameof(All))]
+    public void Shutdown_WhileTheSuccessorStalls_WaitsUntilThatServes(string setup) => Assert.All(
+        Enumerable.Range(0, 3), seed => Play(setup, s =>
+        {
+            var first = s.Active;
+            s.World.Operator.Stop(first);
+            Machine? successor = null;
+            for (int ms = 0; successor is null; s.World.Run(successor is null ? 1 : 0))
+            {
+                Assert.True(++ms < 5000, "nobody requests the address");
+                successor = s.World.Machines.SingleOrDefault(
+                    static m => m.Daemon?.Context.Hosts.Single().Status.Role == AddressRole.Requesting);
+            }
+
+            successor.Pause(60);
+            s.World.Run(59);
+            Assert.NotNull(first.Daemon);
+            Assert.InRange(s.Outage(1000), 0, 10);
+            Assert.Null(first.Daemon);
+        }, seed: seed + 1));
+
     /// <summary>The invariants are left out, because they demand service.</summary>
     [Fact]
     public void Stop_AtAnyMomentOfAMove_LeavesTheAddressNowhere() => Assert.All(Enumerable.Range(0, 20), ms =>
