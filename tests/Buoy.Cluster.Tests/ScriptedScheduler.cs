@@ -64,7 +64,7 @@ internal sealed class ScriptedScheduler : ISchedulerSeam
                 before = [Add(p, "start", 0, target!, 0, before)];
                 Add(p, "monitor", 20000, target!, 0, before);
             }
-            else if (Op(n, Id(p), $"{Id(p)}_monitor_20000") is null)
+            else if (!IsMonitored(n, Id(p)))
             {
                 Add(p, "monitor", 20000, target!, 0, before);
             }
@@ -138,6 +138,11 @@ internal sealed class ScriptedScheduler : ISchedulerSeam
         return failure is not null && (int)failure.Attribute("rc-code")! != 0
             && (long)failure.Attribute("call-id")! >= (long)last.Attribute("call-id")!;
     }
+
+    /// <summary>A stop cancels the monitor and leaves its entry. So one from before the start does not count.</summary>
+    private static bool IsMonitored(XElement node, string id) =>
+        (long?)Op(node, id, $"{id}_monitor_20000")?.Attribute("call-id")
+        > (long)Op(node, id, $"{id}_last_0")!.Attribute("call-id")!;
 
     private static string? Transient(XElement n, string name) =>
         (string?)n.Element("transient_attributes")?.Descendants("nvpair")
