@@ -116,7 +116,7 @@ internal sealed unsafe class RuleRun : IDisposable
         Scope.Final = NothingMore || Scope.Now >= at.InspectUntil;
         if (st.Pending is { } pending)
         {
-            if ((result = pending.Resume(this)) == RuleResult.Wait)
+            if ((result = Checked(pending.Resume(this))) == RuleResult.Wait)
             {
                 return result;
             }
@@ -147,6 +147,11 @@ internal sealed unsafe class RuleRun : IDisposable
         {
             var rule = rules[index];
             var verdict = rule.Condition?.Evaluate(Scope) ?? Verdict.True;
+            if (Scope.Failure is not null)
+            {
+                return Checked(RuleResult.Error);
+            }
+
             if (verdict == Verdict.Maybe)
             {
                 // Earlier rules see the new bytes too, as in HAProxy.
@@ -160,7 +165,7 @@ internal sealed unsafe class RuleRun : IDisposable
             }
 
             restart = rule.Action.RunsOnce ? index + 1 : restart;
-            var result = rule.Action.Run(this);
+            var result = Checked(rule.Action.Run(this));
             walk.Forget();
             if (result != RuleResult.Continue)
             {
@@ -170,6 +175,12 @@ internal sealed unsafe class RuleRun : IDisposable
         }
 
         return RuleResult.Continue;
+    }
+
+    private RuleResult Checked(RuleResult result)
+    {
+        (result, Scope.Failure) = (Scope.Failure is null ? result : RuleResult.Error, null);
+        return result;
     }
 
     private void Record(Rule rule, RuleResult result)

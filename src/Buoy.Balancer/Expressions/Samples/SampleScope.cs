@@ -157,6 +157,19 @@ internal unsafe class SampleScope : IDisposable
     /// <summary>The message that <c>hdr</c> and <c>cookie</c> without direction mean.</summary>
     public HttpMessage CurrentMessage => IsResponse ? Response : Request;
 
+    /// <summary>Why Buoy itself could not evaluate something; null if it could. See <see cref="Fail"/>.</summary>
+    public string? Failure { get; set; }
+
+    /// <summary>
+    /// Notes an error, a limit or a missing feature of Buoy's own. No verdict can be trusted after it, so whoever runs
+    /// the rules ends the request. Returns false, for a fetch or a converter to return.
+    /// </summary>
+    public bool Fail(string reason)
+    {
+        Failure ??= reason;
+        return false;
+    }
+
     /// <summary>Asks the socket for the address the client connected to, once.</summary>
     public bool NeedDestination()
     {
