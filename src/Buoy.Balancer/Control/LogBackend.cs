@@ -77,7 +77,8 @@ internal sealed class LogBackend : ILogBackend
                 return _current;
             }
 
-            long point = (_proxy.Balance.Algorithm == "random" ? _scope.NextRandom() : Hash(line) ?? _turn++) % total;
+            long point = _proxy.Balance.Algorithm == "random" ? Random.Shared.NextInt64(total)
+            : (Hash(line) ?? _turn++) % total;
             int chosen = 0;
             while ((point -= _weights[chosen]) >= 0)
             {

@@ -13,7 +13,6 @@ internal sealed unsafe class Shard<TPoller> : IShard
     where TPoller : struct, IPoller
 {
     private const int MaxEvents = 256;
-    private const int TellEveryMs = 1000;
 
     /// <summary>Libraries of extensions expect the usual stack of a C program. Unused pages cost nothing.</summary>
     private int StackBytes => _config.Extensions.Count > 0 ? 8 << 20 : 512 << 10;
@@ -45,7 +44,6 @@ internal sealed unsafe class Shard<TPoller> : IShard
     private Thread? _thread;
     private UdpSection[] _udp = [];
     private volatile Action? _pulse;
-    private long _toldFault = -TellEveryMs;
     private bool _stop;
 
     public Shard(Plane plane, int id, int cpu)
@@ -299,13 +297,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
     private void Contain(Link* c, Exception e)
     {
-        if (_shard.Now - _toldFault >= TellEveryMs)
-        {
-            // A client that can repeat it must not fill the log.
-            _toldFault = _shard.Now;
-            _shard.Plane.State.Console?.Invoke(Severity.Alert, $"Internal error, its connection is closed: {e}");
-        }
-
+        _shard.Plane.State.ReportInternalError($"Internal error, its connection is closed: {e}");
         if (c->Has(LinkFlags.Dead))
         {
             return;

@@ -10,9 +10,6 @@ namespace Buoy.Balancer.Health;
 /// </summary>
 internal sealed unsafe class CheckSamples(SampleScope scope, int backend, int server) : IDisposable
 {
-    /// <summary>Longest text that a format makes.</summary>
-    private const int LongestText = 16384;
-
     private readonly VariableStore _session = new();
     private readonly VariableStore _check = new();
     private byte[] _received = [];
@@ -42,8 +39,7 @@ internal sealed unsafe class CheckSamples(SampleScope scope, int backend, int se
     public string Text(IFormatString format)
     {
         Fill();
-        byte* p = scope.Temporary.Take(LongestText);
-        return ByteText.Of(new(p, format.Write(scope, p, LongestText)));
+        return ByteText.Of(new(TextDraft.Of(scope, format, out int length), length));
     }
 
     /// <summary>The number an expression gives now; null where it gives none.</summary>

@@ -7,9 +7,6 @@ namespace Buoy.Balancer.Logging;
 /// <content>Sample expressions of a format, and the format as an argument of a rule's action.</content>
 internal sealed unsafe partial class LogFormat : IFormatString
 {
-    /// <summary>Text of one sample in a log line at most.</summary>
-    private const int LongestSample = 8192;
-
     private SampleExpression[] _samples = [];
 
     /// <summary>Its text becomes part of a message of HTTP.</summary>
@@ -72,7 +69,7 @@ internal sealed unsafe partial class LogFormat : IFormatString
         else if (scope is not null && _samples[p.Sample].Evaluate(scope, SampleType.Str, out var sample)
             && (sample.Length > 0 || ((p.Flags | all) & LogFlags.Quote) != 0))
         {
-            into.AddValue(p.Flags | all, sample.Bytes[..Math.Min(sample.Length, LongestSample)]);
+            into.AddValue(p.Flags | all, sample.Bytes);
         }
         else
         {

@@ -30,6 +30,9 @@ internal sealed class OwnMetrics(ControlPlane plane) : IMetricSource
         (new("buoy_balancer_regex_limits_total", MetricKind.Counter,
             "Regular expressions that reached PCRE2's step or memory limit, and so counted as no match."),
             _ => Linux.Pcre2Pattern.LimitsReached),
+        (new("buoy_balancer_internal_errors_total", MetricKind.Counter,
+            "Errors, limits and missing features of Buoy's own that traffic ran into. The log has the reasons."),
+            p => p.State.InternalErrors.Count),
     ];
 
     /// <inheritdoc/>

@@ -38,7 +38,7 @@ internal enum RuleResult
     /// </summary>
     Wait,
 
-    /// <summary>Something failed that must not: answered with 500 (requests) or 502 (responses).</summary>
+    /// <summary>Something failed that must not: HTTP gets 500, and a TCP connection is closed.</summary>
     Error,
 }
 
@@ -52,6 +52,9 @@ internal abstract class RuleAction
     /// Its effects must not be repeated when a later condition waits for bytes and the list restarts.
     /// </summary>
     public bool RunsOnce { get; init; }
+
+    /// <summary>What it leaves behind, such as a header, may point into the scope's memory.</summary>
+    public virtual bool KeepsMemory => true;
 
     public abstract RuleResult Run(RuleRun run);
 }

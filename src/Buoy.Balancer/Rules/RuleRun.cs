@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Expressions.Samples;
 
@@ -10,12 +9,7 @@ namespace Buoy.Balancer.Rules;
 /// </summary>
 internal sealed unsafe class RuleRun : IDisposable
 {
-    /// <summary>Longest text a format may give, as one buffer.</summary>
-    public const int MaxText = 16384;
-    private readonly byte* _text = (byte*)NativeMemory.Alloc(MaxText);
-    private char[]? _name;
-
-    ~RuleRun() => NativeMemory.Free(_text);
+    private char[] _name = [];
 
     public StreamScope Scope { get; } = new();
 
@@ -116,12 +110,12 @@ internal sealed unsafe class RuleRun : IDisposable
         Scope.Final = NothingMore || Scope.Now >= at.InspectUntil;
         if (st.Pending is { } pending)
         {
-            if ((result = Checked(pending.Resume(this))) == RuleResult.Wait)
+            if ((result = pending.Resume(this)) == RuleResult.Wait)
             {
-                return result;
+                return Checked(result);
             }
 
-            st.Pending = null;
+            (st.Pending, result) = (null, Checked(result));
             Record(rules[at.Index++], result);
         }
 
@@ -149,7 +143,7 @@ internal sealed unsafe class RuleRun : IDisposable
             var verdict = rule.Condition?.Evaluate(Scope) ?? Verdict.True;
             if (Scope.Failure is not null)
             {
-                return Checked(RuleResult.Error);
+                return RuleResult.Error;
             }
 
             if (verdict == Verdict.Maybe)
@@ -165,7 +159,13 @@ internal sealed unsafe class RuleRun : IDisposable
             }
 
             restart = rule.Action.RunsOnce ? index + 1 : restart;
+            var mark = Scope.Temporary.Mark;
             var result = Checked(rule.Action.Run(this));
+            if (!rule.Action.KeepsMemory)
+            {
+                Scope.Temporary.Mark = mark;
+            }
+
             walk.Forget();
             if (result != RuleResult.Continue)
             {
@@ -174,14 +174,11 @@ internal sealed unsafe class RuleRun : IDisposable
             }
         }
 
-        return RuleResult.Continue;
+        return Checked(RuleResult.Continue);
     }
 
-    private RuleResult Checked(RuleResult result)
-    {
-        (result, Scope.Failure) = (Scope.Failure is null ? result : RuleResult.Error, null);
-        return result;
-    }
+    /// <summary>The result, unless something has failed on the way to it.</summary>
+    public RuleResult Checked(RuleResult result) => Scope.Failure is null ? result : RuleResult.Error;
 
     private void Record(Rule rule, RuleResult result)
     {
@@ -210,25 +207,19 @@ internal sealed unsafe class RuleRun : IDisposable
         return Stream.Strict ? RuleResult.Error : RuleResult.Continue;
     }
 
-    /// <summary>A format's text in the scope's memory; null where that is used up.</summary>
-    public byte* Format(IFormatString format, out int length)
-    {
-        length = format.Write(Scope, _text, MaxText);
-        byte* p = Scope.Temporary.Take(Math.Max(1, length));
-        if (p != null)
-        {
-            Buffer.MemoryCopy(_text, p, length, length);
-        }
+    /// <summary>A format's text in the scope's memory; null if the scope has failed.</summary>
+    public byte* Format(IFormatString format, out int length) => TextDraft.Of(Scope, format, out length);
 
-        return p;
-    }
-
-    /// <summary>A format's text, good until the next one is made.</summary>
-    public ReadOnlySpan<byte> FormatOnce(IFormatString format) => new(_text, format.Write(Scope, _text, MaxText));
+    /// <summary>The same as a span, which is empty after a failure.</summary>
+    public ReadOnlySpan<byte> FormatOnce(IFormatString format) => new(Format(format, out int length), length);
 
     /// <summary>The same as characters, to look a name up.</summary>
-    public ReadOnlySpan<char> FormatName(IFormatString format) =>
-        (_name ??= new char[MaxText]).AsSpan(0, System.Text.Encoding.Latin1.GetChars(FormatOnce(format), _name));
+    public ReadOnlySpan<char> FormatName(IFormatString format)
+    {
+        var text = FormatOnce(format);
+        _name = _name.Length < text.Length ? new char[2 * text.Length] : _name;
+        return _name.AsSpan(0, System.Text.Encoding.Latin1.GetChars(text, _name));
+    }
 
     /// <summary>Copies bytes into the scope's memory; null where that is used up.</summary>
     public byte* Keep(ReadOnlySpan<byte> bytes)
@@ -242,10 +233,5 @@ internal sealed unsafe class RuleRun : IDisposable
         return p;
     }
 
-    public void Dispose()
-    {
-        Scope.Dispose();
-        GC.SuppressFinalize(this);
-        NativeMemory.Free(_text);
-    }
+    public void Dispose() => Scope.Dispose();
 }

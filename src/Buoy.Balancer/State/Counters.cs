@@ -97,6 +97,9 @@ public enum Counter
     /// <summary>Rules whose change of a head did not fit.</summary>
     FailedRewrites,
 
+    /// <summary>Streams that ended because their rules could not be carried out.</summary>
+    InternalErrors,
+
     /// <summary>A listener of the frontend was paused because of the global maxconn.</summary>
     MaxConnReached,
 

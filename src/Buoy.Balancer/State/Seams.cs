@@ -18,6 +18,19 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
         Config.Proxies.SelectMany(p => p.StickRules.Select(r => r.Table ?? p.Name)).ToHashSet(),
         Config.Peers.Where(p => p.Shards > 0).Select(p => (p.Name, p.Shards)));
 
+    internal InternalErrors InternalErrors { get; } = new();
+
+    internal void ReportInternalError(string message)
+    {
+        if (InternalErrors.Add())
+        {
+            Console?.Invoke(Language.Severity.Alert, message);
+        }
+    }
+
+    void Expressions.Samples.IRunningBalancer.ReportFailure(int proxy, string reason) =>
+        ReportInternalError($"Internal error{(proxy < 0 ? "" : $" in '{Config.Proxies[proxy].Name}'")}: {reason}.");
+
     /// <summary>When the process began, on the clock of the event loop.</summary>
     internal long Begun { get; } = Linux.EventLoop.Now;
 

@@ -137,7 +137,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
 
         Compression(r, e);
         r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
-        Zero(r, "eint");
+        r.Set("eint", c.Sum(e, Counter.InternalErrors));
         r.ZeroModules();
         Tls(r, e);
         if (http)
@@ -168,7 +168,8 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("ereq", c.Sum(e, Counter.RequestErrors));
         r.Set("dcon", c.Sum(e, Counter.DeniedConnections));
         r.Set("dses", c.Sum(e, Counter.DeniedSessions));
-        Zero(r, "wrew", "eint");
+        r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
+        r.Set("eint", c.Sum(e, Counter.InternalErrors));
         r.Set("conn_tot", c.Sum(e, Counter.SessionsTotal));
         r["proto"] = bind.EndPoint is { } end ? end.AddressFamily == AddressFamily.InterNetwork ? "tcpv4" : "tcpv6"
             : bind.Quic is { } quic ? quic.EndPoint.AddressFamily == AddressFamily.InterNetwork ? "quic4" : "quic6"
@@ -339,7 +340,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         }
 
         r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
-        Zero(r, "eint");
+        r.Set("eint", c.Sum(e, Counter.InternalErrors));
         long proven = c.Sum(e, Counter.ProvenConnections);
         r.Set("idle_conn_cur", c.Sum(e, Counter.IdleConnections) - proven);
         r.Set("safe_conn_cur", proven);
@@ -450,7 +451,7 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
         r.Set("reuse", c.Sum(e, Counter.Reused));
         Compression(r, e);
         r.Set("wrew", c.Sum(e, Counter.FailedRewrites));
-        Zero(r, "eint");
+        r.Set("eint", c.Sum(e, Counter.InternalErrors));
         Zero(r, "agg_server_status", "agg_server_check_status", "agg_check_status");
         r.ZeroModules();
         Tls(r, e);

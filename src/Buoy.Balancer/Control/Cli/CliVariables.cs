@@ -8,8 +8,6 @@ namespace Buoy.Balancer.Control.Cli;
 /// <summary>get var and set var (management manual 9.3): variables of the process.</summary>
 internal static unsafe class CliVariables
 {
-    private const int LongestText = 16384;
-
     public static CliReply Get(CliContext c, string[] words)
     {
         if (words.Length < 3)
@@ -70,8 +68,12 @@ internal static unsafe class CliVariables
                 return CliReply.Error(error);
             }
 
-            byte* text = scope.Temporary.Take(LongestText);
-            value.SetText(text, format.Write(scope, text, LongestText));
+            value.SetText(TextDraft.Of(scope, format, out int length), length);
+            if (scope.Failure is { } failure)
+            {
+                return CliReply.Error(failure);
+            }
+
             scope.SetVariable(name.Value, value);
             return CliReply.Done;
         }

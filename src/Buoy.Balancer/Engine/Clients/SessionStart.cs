@@ -187,12 +187,12 @@ internal sealed unsafe class SessionStart<TPoller>(
         run.Begin(run.Scope.Request, st);
         var result = run.Run(rules);
         _stage.ApplySettings(c, run);
-        if (result is not (RuleResult.Reject or RuleResult.SilentDrop))
+        if (result is not (RuleResult.Reject or RuleResult.SilentDrop or RuleResult.Error))
         {
             return true;
         }
 
-        CountAtEntrance(c, denied);
+        CountAtEntrance(c, result == RuleResult.Error ? Counter.InternalErrors : denied);
         c->FrontendCounters[(int)Counter.SessionsTotal] -= denied == Counter.DeniedConnections
             ? 1 : 0; // it never was one
         if (result == RuleResult.SilentDrop)

@@ -313,7 +313,7 @@ internal sealed unsafe class Http1<TPoller>(
                 }
 
                 // Rules may make the head longer: what came behind it must still fit then.
-                nint want = _work.ScratchSize - have - (_streams.Of(c) is null ? 0 : Workspace.HeadRoom);
+                nint want = _work.ScratchSize - have - (_streams.Of(c) is null ? 0 : _work.HeadLimit);
                 if (s->Has(LinkFlags.Bulky))
                 {
                     want = Math.Min(want, UsualHead);

@@ -144,8 +144,18 @@ internal sealed unsafe class Replies<TPoller>(
         _head.Trusted = false;
         run.Begin(run.Scope.Response, st);
         run.ReplyStatus = status;
-        return _stage.ErrorPage(c, status).Write(run)
-            ? SendRuled(c, st, (char)c->EndCause, (char)c->EndPhase) : Next.Close;
+        WriteError(c, run, status);
+        return SendRuled(c, st, (char)c->EndCause, (char)c->EndPhase);
+    }
+
+    /// <summary>A page with samples can fail in its turn. The client then gets the built-in one.</summary>
+    private void WriteError(Stream* c, RuleRun run, int status)
+    {
+        if (!_stage.ErrorPage(c, status).Write(run))
+        {
+            run.Scope.Temporary.Reset();
+            _ = StatusTexts.Page(status).Write(run);
+        }
     }
 
     /// <summary>The answer stands in the scope's response: after-response rules, then it is sent.</summary>
@@ -170,8 +180,9 @@ internal sealed unsafe class Replies<TPoller>(
         int status = run.ReplyStatus > 0 ? run.ReplyStatus : m.Status;
         if (!_stage.RunAfterResponse(c, run, st))
         {
+            _streams.Count(c, Counter.InternalErrors);
             run.Scope.Temporary.Reset();
-            _ = _stage.ErrorPage(c, 500).Write(run);
+            WriteError(c, run, 500);
             cause = 'P';
             status = 500;
         }
@@ -187,6 +198,7 @@ internal sealed unsafe class Replies<TPoller>(
         c->Client.Set(LinkFlags.CloseAfter, close);
         if (RuledHead.Size(m) + RuledHead.Reserve > _work.ScratchSize)
         {
+            _ = run.Scope.Fail("the headers of a response are far longer than tune.bufsize");
             return Outcome.Fail(0, cause, phase);
         }
 

@@ -26,8 +26,8 @@ internal sealed unsafe class Workspace : IDisposable
 
     public Workspace(GlobalConfig global)
     {
-        ScratchSize = Math.Max(LeastScratch, (global.BufferSize + 1024 + 4095) & ~4095);
-        HeadLimit = Math.Min(global.BufferSize, ScratchSize - 1024);
+        ScratchSize = Math.Max(LeastScratch, ((2 * global.BufferSize) + 2048 + 4095) & ~4095);
+        HeadLimit = global.BufferSize;
         _storedLimit = HeadLimit - Math.Min(global.Tuning.Rewrite, HeadLimit / 2);
         Head = new HttpHead(Math.Max(1, global.Tuning.HeadLines - 1)) { AnyPayload = global.Tuning.AnyPayload };
         _base = (byte*)NativeMemory.AlignedAlloc((nuint)(HeadRoom + ScratchRoom + 64), 4096);
@@ -42,7 +42,9 @@ internal sealed unsafe class Workspace : IDisposable
 
     public byte* HeadOut { get; }
 
-    /// <summary>Bytes read at once at most: 64 KB, or a buffer (tune.bufsize) where that is larger.</summary>
+    /// <summary>
+    /// Bytes read at once at most: 64 KB, or more to hold a full buffer (tune.bufsize) and a head that rules made.
+    /// </summary>
     public int ScratchSize { get; }
 
     /// <summary>What the scratch buffer holds: chunks that are written anew may become longer.</summary>

@@ -65,7 +65,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         if (!RuleStage.AddRootPath(run.Scope, m)
             || !RuleStage.LoadBody(run.Scope, m, content, contentLength, c->RequestBody.Done, _head.Chunked))
         {
-            return new Outcome(Next.BadRequest, status: 400);
+            return InternalError(c, 'R');
         }
 
         if (!again)
@@ -109,8 +109,8 @@ internal sealed unsafe class HttpRules<TPoller>(
         {
             // The backend's rules ended it: it counts there.
             _accounts.EnterBackend(c, c->Backend);
-            c->BackendCounters[(int)Counter.DeniedRequests] += run.ReplyCause == 'P' || !replies
-                ? 1 : 0;
+            c->BackendCounters[(int)Counter.DeniedRequests] +=
+                result != RuleResult.Error && (run.ReplyCause == 'P' || !replies) ? 1 : 0;
         }
 
         if (replies && run.ReplyCause == 'P')
@@ -150,7 +150,7 @@ internal sealed unsafe class HttpRules<TPoller>(
             case RuleResult.Reply:
                 if (!BuildReply(c, run))
                 {
-                    return Outcome.Fail(500, 'P', 'R');
+                    return InternalError(c, 'R');
                 }
 
                 // Who did not send its body in time has not yet asked for anything, as the log has it.
@@ -161,9 +161,14 @@ internal sealed unsafe class HttpRules<TPoller>(
             case RuleResult.Error:
             case RuleResult.Stop:
             default:
-                CountAtEntrance(c, Counter.RequestErrors);
-                return Outcome.Fail(500, 'P', 'R');
+                return InternalError(c, 'R');
         }
+    }
+
+    private Outcome InternalError(Stream* c, char phase, int status = 500)
+    {
+        _streams.Count(c, Counter.InternalErrors);
+        return Outcome.Fail(status, 'P', phase);
     }
 
     // A method of its own: a lambda's captures are allocated on entry, whether it is reached or not.
@@ -185,16 +190,16 @@ internal sealed unsafe class HttpRules<TPoller>(
         }
 
         _filters.ChooseCompression(c, st, m, backend);
-        if (st.Cached is not null)
+        if (st.Cached is not null && run.Scope.Failure is null)
         {
             return AnswerFromCache(c, st, have, backend);
         }
 
         if ((backend >= 0 && _config.Proxies[backend].Forwarded?.Run(run) == RuleResult.Error)
-            || !_stage.KeepFraming(run, m) || !RewriteRequest(c, run, backend, ref have))
+            || !_stage.KeepFraming(run, m) || !RewriteRequest(c, run, backend, ref have)
+            || run.Scope.Failure is not null)
         {
-            CountAtEntrance(c, Counter.RequestErrors);
-            return Outcome.Fail(500, 'P', 'R');
+            return InternalError(c, 'R');
         }
 
         var method = new ReadOnlySpan<byte>(_scratch + _head.Method, _head.MethodLength);
@@ -250,7 +255,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         run.GoOn = false;
         foreach (byte[] line in run.Hints)
         {
-            if (w.Length + line.Length > Workspace.HeadRoom)
+            if (w.Length + line.Length > _work.ScratchSize)
             {
                 break;
             }
@@ -274,7 +279,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         int size = RuledHead.Size(m) + RuledHead.Reserve;
         if (!_stage.KeepFraming(run, m) || size + have - headLength > _work.ScratchSize)
         {
-            return Outcome.Fail(500, 'P', 'R');
+            return InternalError(c, 'R');
         }
 
         var w = new HeadWriter(_headOut, _head.IsPacked);
@@ -315,7 +320,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         var run = _streams.FillScope(c, st);
         if (!AnswerFilters.LoadCached(run, st))
         {
-            return Outcome.Fail(500, 'P', 'R');
+            return InternalError(c, 'R');
         }
 
         run.Scope.IsResponse = true;
@@ -334,7 +339,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         return result is RuleResult.Reply && BuildReply(c, run)
             ? Answer(c, have, used, run.ReplyCause, 'H')
             : result is RuleResult.Continue or RuleResult.Stop ? Answer(c, have, used, 'L', 'R')
-            : Outcome.Fail(502, 'P', 'H');
+            : result == RuleResult.Error ? InternalError(c, 'H') : Outcome.Fail(502, 'P', 'H');
     }
 
     // Responses.
@@ -475,10 +480,10 @@ internal sealed unsafe class HttpRules<TPoller>(
         return false;
     }
 
-    private static bool Fail(Stream* c, int status, out Outcome next)
+    private bool Fail(Stream* c, int status, out Outcome next)
     {
         c->ResponseAt = 0;
-        next = Outcome.Fail(status, 'P', 'H');
+        next = InternalError(c, 'H', status);
         return false;
     }
 
@@ -502,7 +507,7 @@ internal sealed unsafe class HttpRules<TPoller>(
                 c->ResponseAt = 0;
                 return Outcome.Reply(run.ReplyCause, run.ReplyCause == 's' ? 'R' : 'H');
             default:
-                return Outcome.Fail(result == RuleResult.Error ? 500 : 502, 'P', 'H');
+                return InternalError(c, 'H', run.Checked(result) == RuleResult.Error ? 500 : 502);
         }
     }
 

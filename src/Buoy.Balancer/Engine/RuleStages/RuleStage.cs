@@ -188,7 +188,7 @@ internal sealed unsafe class RuleStage
             fails |= condition.Evaluate(run.Scope) == Verdict.True;
         }
 
-        return ErrorPage(c, fails ? 503 : 200).Write(run);
+        return run.Scope.Failure is null && ErrorPage(c, fails ? 503 : 200).Write(run);
     }
 
     /// <summary>
@@ -224,7 +224,7 @@ internal sealed unsafe class RuleStage
                     st.Upgraded = null;
                     if (c->Backend >= 0 && (_config.Proxies[c->Backend].Mode == ProxyMode.Http) != http)
                     {
-                        return RuleResult.Upgrade;
+                        return run.Checked(RuleResult.Upgrade);
                     }
 
                     bool hasOwnRules = c->Backend >= 0 && c->Backend != c->Frontend;
@@ -287,7 +287,7 @@ internal sealed unsafe class RuleStage
         };
         if (list is not { Length: > 0 })
         {
-            return RuleResult.Continue;
+            return run.Checked(RuleResult.Continue);
         }
 
         var result = run.Continue(list, st.Phase switch

@@ -27,13 +27,12 @@ internal sealed unsafe class RuleStreams
             return;
         }
 
-        Run = new RuleRun { CountFailure = CountFailure };
+        Run = new RuleRun { CountFailure = () => Count(Described, Counter.FailedRewrites) };
         Run.Scope.Request.Reserve(work.Head.Fields.Length / 2);
         Run.Scope.Response.Reserve(work.Head.Fields.Length / 2);
         Run.Scope.Config = shard.Config;
         Run.Scope.State = shard.Plane.State;
         Run.Scope.Shard = shard.Id;
-        Run.Scope.Seed((uint)((shard.Id * 31337) + 1));
         Run.Scope.ProcessVariables = shard.Plane.ProcessVariables;
         _ruled = [.. proxies.Select(p => p.HasFrontend
             && (p.Rules is not null || (p.DefaultBackend is int b && proxies[b].Rules is not null)))];
@@ -48,18 +47,18 @@ internal sealed unsafe class RuleStreams
     /// <summary>What rules keep of a connection; null where nothing is ruled.</summary>
     public StreamRules? Of(Stream* c) => c->Client.Index < _streams.Length ? _streams[c->Client.Index] : null;
 
-    private void CountFailure()
+    /// <summary>Counts for the stream's listener, frontend, backend and server.</summary>
+    public void Count(Stream* c, Counter counter)
     {
-        var c = Described;
-        c->FrontendCounters[(int)Counter.FailedRewrites]++;
+        StreamCounters.CountAtEntrance(c, counter);
         if (c->Backend >= 0)
         {
-            _shard.Counters.Block(_shard.Id, _shard.Counters.Backend(c->Backend))[(int)Counter.FailedRewrites]++;
+            _shard.Counters.Block(_shard.Id, _shard.Counters.Backend(c->Backend))[(int)counter]++;
         }
 
         if (c->Server >= 0)
         {
-            _shard.Counters.Block(_shard.Id, _shard.Counters.Server(c->Server))[(int)Counter.FailedRewrites]++;
+            _shard.Counters.Block(_shard.Id, _shard.Counters.Server(c->Server))[(int)counter]++;
         }
     }
 

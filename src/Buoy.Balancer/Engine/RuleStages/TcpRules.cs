@@ -189,9 +189,16 @@ internal sealed unsafe class TcpRules<TPoller>(
         }
 
         _accounts.Introduce(c);
-        if (result != RuleResult.LocalServer)
+        if (result == RuleResult.Continue)
         {
             _stage.PrepareChoice(run, st, backend);
+        }
+
+        if (run.Checked(result) is not (RuleResult.Continue or RuleResult.LocalServer))
+        {
+            _streams.Count(c, Counter.InternalErrors);
+            (c->Backend, c->RequestAt) = (-1, 0);
+            return Outcome.Drop('I', 'R');
         }
 
         _wire.ReleaseIn(&c->Client);
@@ -361,6 +368,9 @@ internal sealed unsafe class TcpRules<TPoller>(
             case RuleResult.Continue when run.ClosesServer:
                 s->Flags |= LinkFlags.InEnd | LinkFlags.OutEnd;
                 break;
+            case not RuleResult.Continue:
+                _streams.Count(c, Counter.InternalErrors);
+                return Outcome.Drop('I', 'D');
         }
 
         _sticks.StoreTcpAnswer(c, run, st);

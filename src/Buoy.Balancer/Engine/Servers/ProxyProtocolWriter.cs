@@ -121,19 +121,24 @@ internal static class ProxyProtocolWriter
         return at;
     }
 
-    /// <summary>The server's own TLVs. One that does not fit is cut.</summary>
-    public static unsafe byte[] Values(ServerConfig server, SampleScope scope)
+    /// <summary>The server's own TLVs; null if they cannot be made whole.</summary>
+    public static unsafe byte[]? Values(ServerConfig server, SampleScope scope)
     {
-        const int Room = 16384;
-        byte* all = stackalloc byte[Room + (3 * server.ProxyValues.Length)];
+        var all = new TextDraft(scope).Room;
         int at = 0;
         foreach (var (type, format) in server.ProxyValues)
         {
-            int length = format.Write(scope, all + at + 3, Math.Max(0, Room - at));
-            at += Value(new(all + at, 3 + length), type, new(all + at + 3, length));
+            byte* value = TextDraft.Of(scope, format, out int length);
+            if (value == null || at + 3 + length > ushort.MaxValue - Longest)
+            {
+                _ = scope.Fail("the values of set-proxy-v2-tlv-fmt do not fit into a PROXY header");
+                return null;
+            }
+
+            at += Value(all[at..], type, new(value, length));
         }
 
-        return new ReadOnlySpan<byte>(all, at).ToArray();
+        return all[..at].ToArray();
     }
 
     /// <summary>

@@ -24,7 +24,8 @@ ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams stre
     private Key[] _given = [];
 
     /// <summary>What requests must have in common to share a connection.</summary>
-    private readonly record struct Key(string? Sni, string? PoolName, uint? Mark, byte? Tos, IPAddress? Source = null);
+    private readonly record struct Key(
+        string? Sni, string? PoolName, uint? Mark, byte? Tos, IPAddress? Source = null, bool HasFailed = false);
 
     /// <summary>A stream has a server: which name is it asked for? The request as it will be sent tells.</summary>
     public void Choose(Stream* c, byte* payload, int length)
@@ -37,10 +38,11 @@ ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams stre
             var scope = ScopeOf(c, payload, length);
             key = key with { Sni = Text(server.Tls.TrafficName, scope), PoolName = Text(server.PoolName, scope) };
             key = IPAddress.TryParse(Text(source, scope), out var address) ? key with { Source = address } : key;
+            key = key with { HasFailed = scope.Failure is not null };
             scope.Request.Present = false;
         }
 
-        if (key is not (null, null, null, null, null) || c->Client.Index < _wanted.Length)
+        if (key is not (null, null, null, null, null, false) || c->Client.Index < _wanted.Length)
         {
             Set(ref _wanted, c->Client.Index, key);
         }
@@ -66,6 +68,9 @@ ShardContext shard, Workspace work, SessionAccounting accounts, RuleStreams stre
     /// Keys do not travel between shards, so neither a stream nor a connection with one takes part in loans.
     /// </summary>
     public bool HasKey(Link* link) => Of(link->Kind == LinkKind.Client ? _wanted : _given, link->Index) != default;
+
+    /// <summary>The name could not be evaluated. Without it, any certificate of the right CA would pass.</summary>
+    public bool HasFailed(Stream* c) => Of(_wanted, c->Client.Index).HasFailed;
 
     /// <summary>The address of <c>usesrc hdr_ip</c>, if the request has one.</summary>
     public IPAddress? SourceOf(Stream* c) => Of(_wanted, c->Client.Index).Source;

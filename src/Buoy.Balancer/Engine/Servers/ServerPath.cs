@@ -413,6 +413,12 @@ internal sealed unsafe class ServerPath<TPoller>(
         {
             _hedges.Answered(c);
             Settle(c, _shard.Now);
+            if (_names.HasFailed(c))
+            {
+                _streams.Count(c, Counter.InternalErrors);
+                return Outcome.Fail(500, 'I', 'C');
+            }
+
             var server = _config.Servers[c->Server];
             if (!_wire.Connect(
                 s, c->Has(StreamFlags.WebSocketRequest) ? server.ForWebSockets : server, _names.Note(c, s)))

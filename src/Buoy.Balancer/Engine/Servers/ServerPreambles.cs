@@ -17,8 +17,13 @@ internal sealed unsafe class ServerPreambles<TPoller>(
             return true;
         }
 
-        byte[] values = server.ProxyValues.Length == 0 ? []
+        byte[]? values = server.ProxyValues.Length == 0 ? []
             : ProxyProtocolWriter.Values(server, names.ScopeOf(c, c->Hold, c->HoldLength));
+        if (values is null)
+        {
+            return false;
+        }
+
         byte* header = stackalloc byte[ProxyProtocolWriter.Longest + values.Length];
         var into = new Span<byte>(header, ProxyProtocolWriter.Longest + values.Length);
         var source = Sockets.Read(&c->Address);

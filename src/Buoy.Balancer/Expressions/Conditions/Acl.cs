@@ -17,15 +17,16 @@ internal sealed class AclExpression(SampleExpression expression, PatternTest tes
     public Verdict Evaluate(SampleScope scope)
     {
         var sample = default(Sample);
+        var mark = scope.Temporary.Mark;
         do
         {
-            if (Expression.Next(scope, ref sample))
+            bool exists = Expression.Next(scope, ref sample);
+            var value = sample;
+            bool matches = exists && Test.Match(scope, ref value);
+            scope.Temporary.Mark = mark;
+            if (matches)
             {
-                var value = sample;
-                if (Test.Match(scope, ref value))
-                {
-                    return Verdict.True;
-                }
+                return Verdict.True;
             }
         }
         while ((sample.Flags & SampleFlags.NotLast) != 0);

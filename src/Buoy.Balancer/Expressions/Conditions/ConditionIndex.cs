@@ -116,6 +116,7 @@ internal sealed class ConditionIndex
         {
             _found.Clear();
             var sample = default(Sample);
+            var mark = scope.Temporary.Mark;
             do
             {
                 if (probe.Line.Expression.Next(scope, ref sample))
@@ -129,6 +130,8 @@ internal sealed class ConditionIndex
 
                     probe.Literals.Mark(value.IsText ? value.Bytes : value.AddressSpan, _found);
                 }
+
+                scope.Temporary.Mark = mark;
             }
             while ((sample.Flags & SampleFlags.NotLast) != 0);
             bool isKnown = scope.Final || (sample.Flags & SampleFlags.MayChange) == 0;

@@ -16,5 +16,9 @@ internal interface ISampleSettings
     int CapturedHello { get; }
 }
 
-/// <summary>Marks what runs, for <see cref="SampleScope.Running"/>.</summary>
-internal interface IRunningBalancer;
+/// <summary>What runs, for <see cref="SampleScope.Running"/>.</summary>
+internal interface IRunningBalancer
+{
+    /// <summary>Counts and logs what was given to <see cref="SampleScope.Fail"/>.</summary>
+    void ReportFailure(int proxy, string reason);
+}

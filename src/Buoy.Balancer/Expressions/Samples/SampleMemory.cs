@@ -1,3 +1,4 @@
+using System.Numerics;
 using System.Runtime.InteropServices;
 
 namespace Buoy.Balancer.Expressions.Samples;
@@ -6,30 +7,25 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// Memory for what fetches, converters and rewrites make while rules run; one owner, emptied at the start of each
 /// evaluation. Blocks never move, so that earlier pointers stay good when it grows.
 /// </summary>
-internal sealed unsafe class SampleMemory : IDisposable
+internal sealed unsafe class SampleMemory(SampleScope scope) : IDisposable
 {
-    private const int BlockSize = 65536;
-
-    /// <summary>
-    /// More than that in one evaluation is refused: a rule that makes megabytes is a mistake or an attack.
-    /// </summary>
-    private const int MaxBytes = 4 << 20;
-    private readonly List<(nint Start, int Size)> _blocks = [];
+    private const int BlockSize = 65536, LeastLimit = 64 << 20;
+    private readonly List<(nint Start, long Size)> _blocks = [];
     private int _block;
-    private int _used;
-    private int _total;
+    private long _used, _total;
 
     ~SampleMemory() => Free();
 
-    /// <summary>Bytes that stay until <see cref="Reset"/>; null where the limit is reached.</summary>
+    /// <summary>Bytes that stay until <see cref="Reset"/>. At the limit it is null, and the scope has failed.</summary>
     public byte* Take(int length)
     {
-        if (length < 0 || _total + length > MaxBytes)
+        if (length < 0 || (_total + length > LeastLimit && _total + length > 64L * scope.BufferSize))
         {
+            _ = scope.Fail("the rules of one request need more than 64 MB and 64 times tune.bufsize");
             return null;
         }
 
-        int size = (length + 7) & ~7;
+        long size = (length + 7L) & ~7;
         while (_block < _blocks.Count && _used + size > _blocks[_block].Size)
         {
             _block++;
@@ -38,8 +34,9 @@ internal sealed unsafe class SampleMemory : IDisposable
 
         if (_block == _blocks.Count)
         {
-            int block = Math.Max(BlockSize, size);
-            _blocks.Add(((nint)NativeMemory.Alloc((nuint)block), block));
+            // Rounded up, or ever longer samples would each add a block.
+            ulong block = BitOperations.RoundUpToPowerOf2((ulong)Math.Max(BlockSize, size));
+            _blocks.Add(((nint)NativeMemory.Alloc((nuint)block), (long)block));
             _used = 0;
         }
 
@@ -50,18 +47,17 @@ internal sealed unsafe class SampleMemory : IDisposable
     }
 
     /// <summary>How much is taken. Setting an earlier value frees what was taken since.</summary>
-    public (int Block, int Used, int Total) Mark
+    public (int Block, long Used, long Total) Mark
     {
         get => (_block, _used, _total);
         set => (_block, _used, _total) = value;
     }
 
-    /// <summary>All that was taken is free again.</summary>
+    /// <summary>Begins an evaluation: all that was taken is free again, and nothing has failed.</summary>
     public void Reset()
     {
-        _block = 0;
-        _used = 0;
-        _total = 0;
+        Mark = default;
+        scope.Failure = null;
     }
 
     public void Dispose()

@@ -9,7 +9,7 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// </summary>
 internal unsafe class SampleScope : IDisposable
 {
-    private uint _random = 2463534242;
+    public SampleScope() => Temporary = new(this);
 
     /// <summary>What is configured; null in a test without it. Fetches of higher floors know what else it is.</summary>
     public ISampleSettings? Settings { get; set; }
@@ -152,7 +152,7 @@ internal unsafe class SampleScope : IDisposable
     public CaptureStore? Captures { get; set; }
 
     /// <summary>Memory for made-up text, emptied by the owner before each evaluation.</summary>
-    public SampleMemory Temporary { get; } = new();
+    public SampleMemory Temporary { get; }
 
     /// <summary>The message that <c>hdr</c> and <c>cookie</c> without direction mean.</summary>
     public HttpMessage CurrentMessage => IsResponse ? Response : Request;
@@ -166,7 +166,12 @@ internal unsafe class SampleScope : IDisposable
     /// </summary>
     public bool Fail(string reason)
     {
-        Failure ??= reason;
+        if (Failure is null)
+        {
+            Failure = reason;
+            Running?.ReportFailure(CurrentProxy, reason);
+        }
+
         return false;
     }
 
@@ -212,17 +217,6 @@ internal unsafe class SampleScope : IDisposable
             return *(ushort*)p;
         }
     }
-
-    /// <summary>A pseudo-random number; not for secrets.</summary>
-    public uint NextRandom()
-    {
-        _random ^= _random << 13;
-        _random ^= _random >> 17;
-        _random ^= _random << 5;
-        return _random;
-    }
-
-    public void Seed(uint seed) => _random = seed | 1;
 
     /// <summary>The store of a scope; null where there is none here.</summary>
     public VariableStore? Variables(VariableScope scope) => scope switch

@@ -114,7 +114,14 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
         var bind = arrival.Listener.Bind;
         foreach (var rule in service.RulesOf(bind))
         {
-            if (rule.Condition is null || Holds(rule.Condition, arrival))
+            bool? holds = rule.Condition is null ? true : Holds(rule.Condition, arrival);
+            if (holds is null)
+            {
+                shard.Count(bind, Counter.InternalErrors);
+                return InitialAction.Reject;
+            }
+
+            if (holds.Value)
             {
                 if (rule.Action is InitialAction.Drop or InitialAction.Reject)
                 {
@@ -128,16 +135,11 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
         return InitialAction.Accept;
     }
 
-    private bool Holds(Condition condition, in Arrival arrival)
+    /// <summary>Null if it could not be evaluated.</summary>
+    private bool? Holds(Condition condition, in Arrival arrival)
     {
         var context = shard.Host.Shard;
-        if (_rules is null)
-        {
-            _rules = new RuleRun();
-            _rules.Scope.Seed((uint)context.Id + 1);
-        }
-
-        var scope = _rules.Scope;
+        var scope = (_rules ??= new RuleRun()).Scope;
         scope.Temporary.Reset();
         (scope.Config, scope.State, scope.Shard) = (context.Config, context.Plane.State, context.Id);
         (scope.ProcessVariables, scope.Now, scope.Final) = (context.Plane.ProcessVariables, context.Now, true);
@@ -146,7 +148,8 @@ internal sealed unsafe class QuicGate(QuicService service, QuicShard shard) : ID
         scope.Source = scope.ConnectionSource =
             Unsafe.BitCast<DatagramAddress, SocketAddressBytes>(arrival.Path.Remote);
         scope.Destination = Unsafe.BitCast<DatagramAddress, SocketAddressBytes>(arrival.Path.Local);
-        return condition.Evaluate(scope) == Verdict.True;
+        var verdict = condition.Evaluate(scope);
+        return scope.Failure is null ? verdict == Verdict.True : null;
     }
 
     /// <summary>It has no rate limit: during a flood it is the only way in.</summary>

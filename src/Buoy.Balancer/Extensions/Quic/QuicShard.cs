@@ -32,7 +32,7 @@ internal sealed unsafe class QuicShard : IShardTransport
     private readonly SortedSet<QuicConnection> _timers = new(Comparer<QuicConnection>.Create(
         static (a, b) => a.Due != b.Due ? a.Due.CompareTo(b.Due) : a.Number.CompareTo(b.Number)));
 
-    private long _accepted, _quietUntil;
+    private long _accepted;
     private int _halfOpen;
 
     public QuicShard(QuicService service, TransportHost host)
@@ -236,16 +236,8 @@ internal sealed unsafe class QuicShard : IShardTransport
         return null;
     }
 
-    /// <summary>A fault of ours. A client that can repeat it must not fill the log.</summary>
-    public void Report(Exception fault)
-    {
-        if (Host.Shard.Now >= _quietUntil)
-        {
-            _quietUntil = Host.Shard.Now + 1000;
-            Host.Shard.Plane.State.Console?.Invoke(
-                Language.Severity.Alert, $"Internal error, its connection is closed: {fault}");
-        }
-    }
+    public void Report(Exception fault) =>
+        Host.Shard.Plane.State.ReportInternalError($"Internal error, its connection is closed: {fault}");
 
     public void SetFrontend(int proxy, bool enabled) =>
         _ = enabled ? _gate.Paused.Remove(proxy) : _gate.Paused.Add(proxy);

@@ -21,6 +21,8 @@ internal sealed class SpoeAction(string subject) : RuleAction
     /// <summary>The role in which its list must be run; Listen = either.</summary>
     public ProxyKind Side { get; init; } = ProxyKind.Listen;
 
+    public override bool KeepsMemory => false;
+
     public override RuleResult Run(RuleRun run)
     {
         var scope = run.Scope;

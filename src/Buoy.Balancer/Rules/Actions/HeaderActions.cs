@@ -97,7 +97,7 @@ internal sealed unsafe class ReplaceHeaderAction(string name, ByteRegex regex, I
         {
             ref var line = ref m.Lines[i];
             byte* p = values ? Values(run, line, out int length) : Whole(run, line.ValueBytes, out length);
-            if (length == -1)
+            if (length == -1 || length > run.Scope.BufferSize)
             {
                 return run.Failed();
             }
@@ -127,13 +127,7 @@ internal sealed unsafe class ReplaceHeaderAction(string name, ByteRegex regex, I
     private byte* Values(RuleRun run, in HeaderLine line, out int length)
     {
         length = 0;
-        byte* made = run.Scope.Temporary.Take(RuleRun.MaxText);
-        if (made == null)
-        {
-            length = -1;
-            return null;
-        }
-
+        var draft = new TextDraft(run.Scope);
         Span<ByteGroup> groups = stackalloc ByteGroup[ByteRegex.MaxGroups];
         var value = line.ValueBytes;
         int at = 0;
@@ -163,7 +157,7 @@ internal sealed unsafe class ReplaceHeaderAction(string name, ByteRegex regex, I
                 lead = 0;
             }
 
-            var into = new Span<byte>(made + length, RuleRun.MaxText - length);
+            var into = draft.Room[length..];
             if (into.Length < item.Length - bare.Length + replaced.Length + 1)
             {
                 length = -1;
@@ -179,10 +173,11 @@ internal sealed unsafe class ReplaceHeaderAction(string name, ByteRegex regex, I
                 break;
             }
 
-            made[length++] = (byte)',';
+            draft.Room[length++] = (byte)',';
             at = end + 1;
         }
 
+        byte* made = draft.Keep(changed ? length : 0);
         return changed ? made : null;
     }
 }
@@ -194,16 +189,12 @@ internal static unsafe class Replacement
     public static byte* Make(
         RuleRun run, IFormatString format, ReadOnlySpan<byte> subject, ReadOnlySpan<ByteGroup> groups, out int length)
     {
-        length = -1;
+        var draft = new TextDraft(run.Scope);
         var template = run.FormatOnce(format);
-        byte* p = !Substitution.IsValid(template) ? null : run.Scope.Temporary.Take(RuleRun.MaxText);
-        if (p == null)
-        {
-            return null;
-        }
-
-        length = Substitution.Write(template, subject, groups, new Span<byte>(p, RuleRun.MaxText));
-        return length < 0 ? null : p;
+        bool isValid = Substitution.IsValid(template);
+        byte* text = draft.Keep(length = isValid ? Substitution.Write(template, subject, groups, draft.Room) : 0);
+        length = isValid && text != null ? length : -1;
+        return length < 0 ? null : text;
     }
 }
 

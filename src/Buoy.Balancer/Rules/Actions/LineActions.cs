@@ -82,7 +82,7 @@ internal sealed unsafe class LineAction(LinePart part, ByteRegex? regex, IFormat
         var after = part == LinePart.Path ? pathq[pathLength..] : default;
         bool question = part == LinePart.Query && (text.IsEmpty || text[0] != '?');
         int length = before.Length + text.Length + after.Length + (question ? 1 : 0);
-        if (length > RuleRun.MaxText)
+        if (length > run.Scope.BufferSize)
         {
             return false;
         }

@@ -14,6 +14,8 @@ internal enum MapChange : byte { SetMap, DeleteMap, AddAcl, DeleteAcl }
 internal sealed unsafe class MapAction(
     PatternStore store, string file, MapChange change, IFormatString key, IFormatString? value) : RuleAction
 {
+    public override bool KeepsMemory => false;
+
     public override RuleResult Run(RuleRun run)
     {
         if (store.FindFile(file) is not { } reference || Text(run, key) is not { } pattern)

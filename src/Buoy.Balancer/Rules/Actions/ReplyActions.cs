@@ -205,7 +205,14 @@ internal sealed class EarlyHintAction(string name, IFormatString format) : RuleA
             return RuleResult.Continue; // HTTP/1.0 knows no interim answers
         }
 
-        run.Hints.Add([.. _name, .. ": "u8, .. run.FormatOnce(format), .. "\r\n"u8]);
+        const int StatusLine = 28;
+        byte[] hint = [.. _name, .. ": "u8, .. run.FormatOnce(format), .. "\r\n"u8];
+        if (run.Hints.Sum(static h => h.Length + StatusLine) + hint.Length > run.Scope.BufferSize)
+        {
+            return RuleResult.Error;
+        }
+
+        run.Hints.Add(hint);
         return RuleResult.Continue;
     }
 }

@@ -23,6 +23,8 @@ internal sealed class TrackAction(
     /// <summary>Index of the section named, known when all sections are read; -1 = the rule's own.</summary>
     public int Table { get; set; } = -1;
 
+    public override bool KeepsMemory => false;
+
     public override RuleResult Run(RuleRun run)
     {
         var scope = run.Scope;
@@ -63,6 +65,8 @@ internal sealed class TrackAction(
 /// stored.</summary>
 internal sealed class IncrementCounterAction(int number, StickKeyword counter, int index) : RuleAction
 {
+    public override bool KeepsMemory => false;
+
     public override RuleResult Run(RuleRun run)
     {
         if (run.Scope.Tracked(number) is { Table: { } table, Entry: { } entry })
@@ -79,6 +83,8 @@ internal sealed class IncrementCounterAction(int number, StickKeyword counter, i
 internal sealed class SetTagAction(int number, StickData tag, int index, long value, SampleExpression? expression)
     : RuleAction
 {
+    public override bool KeepsMemory => false;
+
     public override RuleResult Run(RuleRun run)
     {
         if (run.Scope.Tracked(number) is not { Table: { } table, Entry: { } entry })

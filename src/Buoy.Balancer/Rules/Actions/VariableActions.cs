@@ -8,6 +8,8 @@ internal sealed class SetVariableAction(
     VariableName name, SampleExpression expression, IReadOnlyList<string>? conditions = null)
     : RuleAction
 {
+    public override bool KeepsMemory => false;
+
     public override RuleResult Run(RuleRun run)
     {
         if (expression.Evaluate(run.Scope, out var sample)
@@ -24,6 +26,8 @@ internal sealed class SetVariableAction(
 internal sealed unsafe class SetVariableFormatAction(
     VariableName name, IFormatString format, IReadOnlyList<string>? conditions = null) : RuleAction
 {
+    public override bool KeepsMemory => false;
+
     public override RuleResult Run(RuleRun run)
     {
         byte* p = run.Format(format, out int length);
@@ -44,6 +48,8 @@ internal sealed unsafe class SetVariableFormatAction(
 /// <summary>unset-var.</summary>
 internal sealed class UnsetVariableAction(VariableName name) : RuleAction
 {
+    public override bool KeepsMemory => false;
+
     public override RuleResult Run(RuleRun run)
     {
         run.Scope.UnsetVariable(name);
@@ -56,6 +62,8 @@ internal sealed class CaptureAction(SampleExpression expression, int slot, int l
 {
     /// <summary>The slot; known once the frontend is.</summary>
     public int Slot { get; set; } = slot;
+
+    public override bool KeepsMemory => false;
 
     public override RuleResult Run(RuleRun run)
     {

@@ -47,7 +47,7 @@ internal static unsafe class ByteConverters
     private static bool Bits(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         int length = 8 * sample.Length;
-        byte* p = length > scope.BufferSize ? null : scope.Temporary.Take(length);
+        byte* p = scope.Temporary.Take(length);
         for (int i = 0; p != null && i < length; i++)
         {
             p[i] = (byte)('0' + ((sample.Data[i / 8] >> (7 - (i % 8))) & 1));

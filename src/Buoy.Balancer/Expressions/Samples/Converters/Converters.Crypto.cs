@@ -211,7 +211,7 @@ internal static unsafe class CryptoConverters
         var d = (Decryption)arguments.Data!;
         byte* p = scope.Temporary.Take(sample.Length);
         if (p == null || !Plain(scope, d.Nonce, out var nonce) || !Plain(scope, d.Key, out var key)
-            || nonce.Length != NonceSize || key.Length != d.KeySize)
+            || !HasSizes(scope, d, nonce.Length, key.Length, TagSize))
         {
             return false;
         }
@@ -230,7 +230,7 @@ internal static unsafe class CryptoConverters
         var d = (Decryption)arguments.Data!;
         if (!Plain(scope, d.Nonce, out var nonce) || !Plain(scope, d.Key, out var key)
             || !Plain(scope, d.Tag, out var tag)
-            || nonce.Length != NonceSize || key.Length != d.KeySize || tag.Length != TagSize)
+            || !HasSizes(scope, d, nonce.Length, key.Length, tag.Length))
         {
             return false;
         }
@@ -254,6 +254,12 @@ internal static unsafe class CryptoConverters
         sample.SetText(p, sample.Length, SampleType.Bin);
         return true;
     }
+
+    /// <summary>Sizes that AES-GCM forbids give no sample. Those that only Buoy lacks must not look the same.</summary>
+    private static bool HasSizes(SampleScope scope, Decryption d, int nonce, int key, int tag) =>
+        nonce > 0 && key >= d.KeySize && tag is > 0 and <= TagSize
+        && ((nonce, key, tag) == (NonceSize, d.KeySize, TagSize)
+            || scope.Fail("AES-GCM is supported only with a nonce of 12 bytes, a tag of 16, and a key of its size"));
 
     /// <summary>Bytes of the configuration, decoded there, or of a variable in base64.</summary>
     private static bool Plain(SampleScope scope, Source source, out ReadOnlySpan<byte> value)

@@ -101,15 +101,7 @@ internal static unsafe class MapConverters
             return false;
         }
 
-        int size = scope.BufferSize;
-        byte* into = scope.Temporary.Take(size);
-        int n = into == null ? -1 : Substitution.Write(value.Text, sample.Bytes, groups[..count], new(into, size));
-        if (n < 0)
-        {
-            return false;
-        }
-
-        sample.SetText(into, n);
-        return true;
+        var draft = new TextDraft(scope);
+        return draft.Keep(Substitution.Write(value.Text, sample.Bytes, groups[..count], draft.Room), ref sample);
     }
 }

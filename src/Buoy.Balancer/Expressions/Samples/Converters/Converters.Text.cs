@@ -245,17 +245,9 @@ internal static unsafe class TextConverters
     private static bool Replace(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         var replacement = (Replacement)arguments.Data!;
-        int size = scope.BufferSize;
-        byte* p = scope.Temporary.Take(size);
-        int n = p == null ? -1 : replacement.Regex.Replace(
-            sample.Bytes, replacement.Text, replacement.All, new Span<byte>(p, size));
-        if (n < 0)
-        {
-            return false;
-        }
-
-        sample.SetText(p, n);
-        return true;
+        var draft = new TextDraft(scope);
+        return draft.Keep(
+            replacement.Regex.Replace(sample.Bytes, replacement.Text, replacement.All, draft.Room), ref sample);
     }
 
     /// <summary>Where the port's colon stands in a Host value, -1 = there is no port.</summary>

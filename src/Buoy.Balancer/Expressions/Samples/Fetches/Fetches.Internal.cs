@@ -89,7 +89,7 @@ internal static class InternalFetches
 
     private static bool Random(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
-        uint number = scope.NextRandom();
+        uint number = (uint)System.Random.Shared.NextInt64();
         long range = arguments.Integer(0, 0);
         sample.SetInteger(range > 0 ? (long)((UInt128)number * (ulong)range >> 32) : number);
         sample.Flags |= SampleFlags.MayChange;
