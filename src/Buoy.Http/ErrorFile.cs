@@ -8,18 +8,15 @@ public static unsafe class ErrorFile
     /// <summary>The original's offset of an error in a head that does not end.</summary>
     private const int Unfinished = -2;
 
-    /// <summary>Bytes of a file at most: a buffer of the original.</summary>
-    private const int Longest = 16384;
-
     /// <summary>What is wrong with the file, in the original's words; null = nothing.</summary>
-    public static string? Problem(byte[] content)
+    public static string? Problem(byte[] content, int longest)
     {
         if (content.Length == 0)
         {
             return null;
         }
 
-        if (content.Length > Longest)
+        if (content.Length > longest)
         {
             return "unable to add payload into the HTX message";
         }

@@ -75,7 +75,7 @@ internal sealed class AcmeParser(ParseContext context, string name)
             case "keytype":
                 context.Alert($"'keytype' expects 'RSA' or 'ECDSA' but got '{a}'.");
                 break;
-            case "bits" when Units.Atoi(a) is >= 1024 and <= 16384 and var bits:
+            case "bits" when context.Number(a) is >= 1024 and <= 16384 and var bits:
                 _section = _section with { Bits = bits };
                 break;
             case "bits":

@@ -210,7 +210,8 @@ public sealed partial class HealthChecker : IDisposable
         var proxy = c.Server.Backend.Config;
         if (!_scripts.TryGetValue(proxy.Index, out var script))
         {
-            _scripts[proxy.Index] = script = CheckScript.Of(proxy, _config.Global.BufferSize);
+            _scripts[proxy.Index] = script =
+                CheckScript.Of(proxy, _config.Global.BufferSize, _config.Global.Tuning.HeadLines);
         }
 
         return script;

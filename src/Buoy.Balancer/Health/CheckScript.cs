@@ -32,6 +32,9 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
     /// <summary>Bytes of a reply that are looked at.</summary>
     public int BufferSize { get; init; } = 16384;
 
+    /// <summary>tune.http.maxhdr.</summary>
+    public int MaxHeaders { get; init; }
+
     /// <summary>No rule says where to connect: the server line does.</summary>
     public bool ImplicitConnect => !Steps.Any(s => s is CheckConnect);
 
@@ -49,7 +52,7 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
     });
 
     /// <summary>The script of a backend.</summary>
-    public static CheckScript Of(ICheckedSection section, int bufferSize)
+    public static CheckScript Of(ICheckedSection section, int bufferSize, int maxHeaders = 101)
     {
         var r = section.CheckRules;
         return section.Check switch
@@ -63,6 +66,7 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
             CheckKind.Http => new(CheckFlavor.Http, HttpSteps(section.HttpCheck, r.Http))
             {
                 DisableOn404 = r.DisableOn404, SendState = r.SendState, BufferSize = bufferSize,
+                MaxHeaders = maxHeaders,
             },
             CheckKind.SslHello => new(CheckFlavor.BuiltIn, SslHello()),
             CheckKind.Mysql => new(CheckFlavor.BuiltIn, Mysql(r.User, r.Pre41)),

@@ -19,9 +19,8 @@ internal enum HttpReadOutcome
 /// <summary>
 /// The reply to a health check (RFC 9112), strictly read: status line, headers, body with its framing.
 /// </summary>
-internal sealed class HttpCheckReply
+internal sealed class HttpCheckReply(int maxHeaders)
 {
-    private const int MaxHeaders = 101;
     private readonly List<(string Name, string Value)> _headers = [];
     private byte[] _body = [];
     private int _headEnd = -1;
@@ -128,7 +127,7 @@ internal sealed class HttpCheckReply
             }
         }
 
-        if (lines.Count is 0 or > MaxHeaders + 1 || !Headers(lines))
+        if (lines.Count == 0 || lines.Count > maxHeaders + 1 || !Headers(lines))
         {
             return HttpReadOutcome.Bad;
         }

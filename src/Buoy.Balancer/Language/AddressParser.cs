@@ -112,7 +112,7 @@ internal static class AddressParser
 
         string host = colon < 0 ? rest : rest[..colon];
         string portText = colon < 0 ? "" : rest[(colon + 1)..];
-        var (port, last) = Ports(text, portText, range, offsets);
+        var (port, last) = Ports(context, text, portText, range, offsets);
         if (portNeeded && portText.Length == 0)
         {
             throw new ConfigurationException($"missing port specification in '{text}'");
@@ -172,7 +172,7 @@ internal static class AddressParser
             : throw new ConfigurationException($"cannot use file descriptor '{fd}' : Socket operation on non-socket.");
     }
 
-    private static (int First, int Last) Ports(string text, string port, bool range, bool offsets)
+    private static (int First, int Last) Ports(ParseContext context, string text, string port, bool range, bool offsets)
     {
         if (port.Length == 0)
         {
@@ -183,7 +183,7 @@ internal static class AddressParser
         {
             if (offsets)
             {
-                int offset = Units.Atoi(port);
+                int offset = port.Length == 1 ? 0 : context.Number(port);
                 return (offset, offset);
             }
 
@@ -200,7 +200,7 @@ internal static class AddressParser
                 throw new ConfigurationException($"invalid character '{bad}' in port number '{ends[i]}' in '{text}'");
             }
 
-            numbers[i] = Units.Atoi(ends[i]); // what follows the digits is not looked at, as in the original
+            numbers[i] = context.Number(ends[i]);
             if (numbers[i] > 65535)
             {
                 throw new ConfigurationException($"invalid port '{ends[i]}'");

@@ -41,9 +41,17 @@ internal static class Units
 
     /// <summary>A size in bytes, with <c>k</c>, <c>m</c> or <c>g</c>; null if it is none, or beyond 32 bits.</summary>
     public static long? Size(string text) =>
-        text is [>= '0' and <= '9', ..] && Atol(text, out string unit) is <= uint.MaxValue and var number
-        && Array.IndexOf(["", "k", "m", "g"], unit.ToLowerInvariant()) is >= 0 and var power
-        && number << (10 * power) is <= uint.MaxValue and var size ? size : null;
+        text is [>= '0' and <= '9', ..] && Size(text, out string rest) is <= uint.MaxValue and var size
+        && rest.Length == 0 ? size : null;
+
+    /// <summary>The size at the start of the text; <paramref name="rest"/> is what follows its unit.</summary>
+    public static long Size(string text, out string rest)
+    {
+        long number = Math.Clamp(Atol(text, out rest), int.MinValue, 1L << 32);
+        int power = rest.Length == 0 || rest == text ? 0 : "kmg".IndexOf(char.ToLowerInvariant(rest[0])) + 1;
+        rest = rest[Math.Sign(power)..];
+        return number << (10 * power);
+    }
 
     /// <summary>Permission bits in octal digits; null where the text is not that.</summary>
     public static int? Octal(string text)

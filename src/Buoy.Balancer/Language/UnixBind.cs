@@ -30,10 +30,10 @@ internal sealed record UnixBind
                     bind = bind with { Mode = Units.Octal(value) };
                     break;
                 case "uid":
-                    bind = bind with { User = Units.Atoi(value) };
+                    bind = bind with { User = context.Number(value) };
                     break;
                 case "gid":
-                    bind = bind with { Group = Units.Atoi(value) };
+                    bind = bind with { Group = context.Number(value) };
                     break;
                 case "user" when context.FindUser(value) is { } user:
                     bind = bind with { User = user };

@@ -20,6 +20,16 @@ internal static class AcceptedSettings
         + "tune.pipesize tune.rcvbuf.client tune.rcvbuf.server tune.recv_enough tune.runqueue-depth tune.sndbuf.client "
         + "tune.sndbuf.server tune.ssl.cachesize tune.ssl.capture-buffer-size tune.ssl.default-dh-param ";
 
+    /// <summary>Those of them that HAProxy 3.2 reads with a unit.</summary>
+    private const string Sizes = " tune.pipesize tune.rcvbuf.client tune.rcvbuf.server tune.recv_enough "
+        + "tune.sndbuf.client tune.sndbuf.server ";
+
+    /// <summary>Numbers whose lines are checked in another way, or not at all.</summary>
+    private const string OtherIntegers = " ssl-security-level tune.h2.fe.initial-window-size tune.http.maxhdr "
+        + "tune.h2.fe.max-concurrent-streams tune.h2.initial-window-size tune.h2.max-concurrent-streams "
+        + "tune.pattern.cache-size tune.ssl.capture-cipherlist-size ocsp-update.mindelay ocsp-update.maxdelay "
+        + "tune.ssl.ocsp-update.mindelay tune.ssl.ocsp-update.maxdelay ";
+
     private const string Choices = " tune.idle-pool.shared tune.listener.multi-queue tune.sched.low-latency ";
 
     private const string OneWord = " ssl-security-level tune.h2.fe.initial-window-size "
@@ -80,7 +90,7 @@ internal static class AcceptedSettings
         {
             wrong = $"'{k}' expects 'none' or 'required' as argument.";
         }
-        else if (k == "tune.http.maxhdr" && a.Length > 0 && Units.Atoi(a) is < 1 or > 32767)
+        else if (k == "tune.http.maxhdr" && a.Length > 0 && context.Number(a) is < 1 or > 32767)
         {
             wrong = $"'{k}' expects a numeric value between 1 and 32767";
         }
@@ -104,6 +114,14 @@ internal static class AcceptedSettings
 
         return wrong is null;
     }
+
+    /// <summary>What is kept of a line that has passed the check. A number is kept as plain digits.</summary>
+    public static string Value(LoadingContext context) => context.Words switch
+    {
+        [var k, var size] when In(Sizes, k) => $"{context.Size(size)}",
+        [var k, var number] when In(Integers, k) || In(OtherIntegers, k) => $"{context.LongNumber(number)}",
+        _ => string.Join(' ', context.Words.Skip(1)),
+    };
 
     /// <summary>Is it read here, and its value taken from what is kept (<see cref="TuningConfig"/>)?</summary>
     public static bool Knows(string keyword) => In(Switches, keyword) || In(Integers, keyword) || In(OneWord, keyword)

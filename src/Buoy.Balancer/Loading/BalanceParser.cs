@@ -108,7 +108,7 @@ internal static class BalanceParser
         {
             context.Alert("'hash-balance-factor' expects an integer argument.");
         }
-        else if (Units.Atoi(context[1]) is var factor && factor is not 0 and <= 100)
+        else if (context.Number(context[1]) is var factor && factor is not 0 and <= 100)
         {
             context.Alert("'hash-balance-factor' must be 0 or greater than 100.");
         }
@@ -194,7 +194,7 @@ internal static class BalanceParser
                 case "len" or "depth":
                     string what = context[i];
                     string text = context[++i];
-                    if (Units.Atoi(text) is not (> 0 and var n))
+                    if (context.Number(text) is not (> 0 and var n))
                     {
                         context.Alert($"balance uri : '{what}' expects a positive integer (got '{text}').");
                         return null;

@@ -226,15 +226,15 @@ internal static class BindParser
         switch (option)
         {
             case "maxconn":
-                int max = Units.Atoi(value);
+                int max = context.Number(value);
                 return max >= 0 ? bind with { MaxConn = max }
                     : throw new ConfigurationException($"{head} : 'maxconn' : invalid value {max}, must be >= 0");
             case "backlog":
-                int backlog = Units.Atoi(value);
+                int backlog = context.Number(value);
                 return backlog >= 0 ? bind with { Backlog = backlog }
                     : throw new ConfigurationException($"{head} : 'backlog' : invalid value {backlog}, must be > 0");
             case "mss":
-                int mss = Units.Atoi(value);
+                int mss = context.Number(value);
                 return Math.Abs(mss) is >= 1 and <= 65535 ? bind with { Mss = mss } : throw new ConfigurationException(
                     $"{head} : 'mss' : expects an MSS with and absolute value between 1 and 65535");
             case "tcp-ut":
@@ -250,7 +250,7 @@ internal static class BindParser
                     ? $"{head} : 'proto {value}' is not supported yet"
                     : $"{head} : 'proto' :  unknown MUX protocol '{value}'");
             case "accept-netscaler-cip":
-                uint magic = (uint)Units.Atol(value, out _);
+                uint magic = (uint)context.LongNumber(value);
                 return magic > 0 ? bind with { NetScalerMagic = magic }
                     : throw new ConfigurationException(
                         $"{head} : 'accept-netscaler-cip' : invalid value 0, must be >= 0");
@@ -279,9 +279,9 @@ internal static class BindParser
                 return bind with { UnixGroup = context.FindGroup(value)
                     ?? throw new ConfigurationException($"{head} : 'group' : unknown group name '{value}'") };
             case "uid":
-                return bind with { UnixUser = Units.Atoi(value) };
+                return bind with { UnixUser = context.Number(value) };
             case "gid":
-                return bind with { UnixGroup = Units.Atoi(value) };
+                return bind with { UnixGroup = context.Number(value) };
             default:
                 return bind;
         }

@@ -235,7 +235,13 @@ public sealed class ConfigurationLoader
                 + $"{certificate.Chain.Count + 2} is cut off or damaged. Only those before it are sent.");
         }
 
-        return config is null || _context.Alerts > 0 ? Failed() : new LoadResult(config, _context.Diagnostics);
+        if (config is null || _context.Alerts > 0)
+        {
+            return Failed();
+        }
+
+        _context.Misread.ForEach(_context.Advise);
+        return new LoadResult(config, _context.Diagnostics);
     }
 
     private LoadResult Failed()

@@ -46,9 +46,9 @@ internal static class FilterParser
             case "type" or "type-res":
                 config = config with { Types = [.. config.Types, .. words.Select(w => w.ToLowerInvariant())] };
                 break;
-            case "minsize-res" when words is [var size] && Units.Atol(size, out string unit) is >= 0 and var number
-                && Array.IndexOf(["", "k", "m"], unit.ToLowerInvariant()) is >= 0 and var power:
-                config = config with { Smallest = Math.Min(number, int.MaxValue) << (10 * power) };
+            case "minsize-res" when words is [var size] && Units.Size(size, out string rest) is >= 0 and var bytes
+                && rest.Length == 0:
+                config = config with { Smallest = bytes };
                 break;
             case "minsize-res":
                 context.Alert($"'compression {context[1]}' expects a size in bytes but got '{context[2]}'.");

@@ -117,7 +117,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
         }
         else if (AcceptedSettings.Check(context))
         {
-            _kept[context.Keyword] = context.Negated ? "no" : string.Join(' ', context.Words.Skip(1));
+            _kept[context.Keyword] = context.Negated ? "no" : AcceptedSettings.Value(context);
         }
     }
 
@@ -160,7 +160,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 _case.File(a);
                 break;
             case "maxconnrate" or "maxsessrate" when Integer(a):
-                Rate(k, Math.Max(0, Units.Atoi(a)));
+                Rate(k, Math.Max(0, context.Number(a)));
                 break;
             case "expose-experimental-directives":
                 context.Rules.Experimental = true;
@@ -192,10 +192,10 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 Threads(a);
                 break;
             case "maxconn" when context.AtMost(1) && Integer(a):
-                _global = _global with { MaxConn = Units.Atoi(a) };
+                _global = _global with { MaxConn = context.Number(a) };
                 break;
             case "ulimit-n" when context.AtMost(1) && Integer(a):
-                _global = _global with { UlimitN = Units.Atoi(a) };
+                _global = _global with { UlimitN = context.Number(a) };
                 break;
             case "tune.bufsize" when context.AtMost(1) && Integer(a):
                 BufferSize(a);
@@ -246,10 +246,10 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 context.Ignored(k, $"it expects a number, but got '{a}'");
                 break;
             case "tune.h2.fe.glitches-threshold":
-                _global = _global with { ClientGlitches = Units.Atoi(a) };
+                _global = _global with { ClientGlitches = context.Number(a) };
                 break;
             case "tune.h2.be.glitches-threshold":
-                _global = _global with { ServerGlitches = Units.Atoi(a) };
+                _global = _global with { ServerGlitches = context.Number(a) };
                 break;
             case "external-check" when context.Words is [_, "preserve-env"]:
                 _global = _global with { ExternalCheck = true, ChecksKeepEnvironment = true };
@@ -385,14 +385,22 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
 
     private void BufferSize(string a)
     {
-        int size = Units.Atoi(a);
+        const int Least = 1024, Most = 256 << 20;
+        int size = context.Size(a);
         if (size <= 0)
         {
             context.Alert("'tune.bufsize' expects a positive integer argument.");
             return;
         }
 
-        _global = _global with { BufferSize = Math.Max(size, 1024) };
+        _global = _global with { BufferSize = Math.Clamp(size, Least, Most) };
+        if (size != _global.BufferSize)
+        {
+            context.Advise($"config : parsing [{context.Place}] : 'tune.bufsize' is set to {_global.BufferSize}; "
+                + "expected a size from 1k to 256m.");
+        }
+
+        context.LongestPage = Math.Max(context.LongestPage, _global.BufferSize);
     }
 
     private void Base(string k, string a)
@@ -485,7 +493,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
             return;
         }
 
-        int n = Units.Atoi(a);
+        int n = context.Number(a);
         _spreadSeen = n != 0;
         if (n is < 0 or > 50)
         {
@@ -539,13 +547,13 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
 
                 break;
             case "maxconn":
-                if (Units.Atoi(context[2]) <= 0)
+                if (context.Number(context[2]) <= 0)
                 {
                     context.Alert("'stats maxconn' expects a positive value");
                     break;
                 }
 
-                _global = _global with { StatsMaxConn = Units.Atoi(context[2]) };
+                _global = _global with { StatsMaxConn = context.Number(context[2]) };
                 break;
             default:
                 context.Alert($"'stats' only supports 'socket', 'maxconn', 'bind-process' and 'timeout' (got '{a}')");

@@ -33,7 +33,7 @@ internal static class LenientSettings
             "close-spread-time" when a == "infinite" => global with { KeepsIdleClients = true },
             "close-spread-time" =>
                 Ignore(context, global, "a soft stop closes idle connections at once; only 'infinite' is supported"),
-            "tune.ssl.lifetime" => Units.Time(a, out int ms, out _, unit: 1000) == Units.TimeError.None
+            "tune.ssl.lifetime" => context.Duration(a, out _, unit: 1000) is { } ms
                 ? global with { TlsSessionLifetime = ms / 1000 }
                 : Ignore(context, global, $"expected a time of up to 24 days, but got '{a}'"),
             _ => null,

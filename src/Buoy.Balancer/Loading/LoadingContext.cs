@@ -15,6 +15,9 @@ internal sealed class LoadingContext(Func<string, string?> environment, Certific
     /// <summary>tune.stick-counters, as far as the files are read.</summary>
     public int StickCounters { get; set; } = StickTables.TrackedCounters.Size;
 
+    /// <summary>Bytes of a response's file at most: tune.bufsize, but never less than its default.</summary>
+    public int LongestPage { get; set; } = new Configuration.GlobalConfig().BufferSize;
+
     /// <summary>Maps and lists of patterns.</summary>
     public PatternStore Patterns { get; } = new();
 

@@ -53,7 +53,7 @@ internal sealed class LogForwardParser(
                 context.Alert($"'{k}' expects an integer argument.");
                 break;
             case "maxconn":
-                _section = _section with { MaxConn = Units.Atoi(a) };
+                _section = _section with { MaxConn = context.Number(a) };
                 break;
             case "backlog":
                 break;

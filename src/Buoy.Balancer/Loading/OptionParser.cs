@@ -88,7 +88,7 @@ internal sealed class OptionParser(LoadingContext context, ProxyBuilder? proxy, 
                 settings.Switches["clitcpka"] = settings.Switches["srvtcpka"] = true;
                 break;
             case "redispatch" when !Misplaced(o, false):
-                settings.Redispatch = !on ? 0 : context[2].Length == 0 ? -1 : Units.Atoi(context[2]);
+                settings.Redispatch = !on ? 0 : context[2].Length == 0 ? -1 : context.Number(context[2]);
                 break;
             case "forwarded":
                 settings.Forwarded = on && !Misplaced(o, false)

@@ -31,13 +31,13 @@ internal static class ProcessSettings
                     return global;
                 }
 
-                if (Units.Atoi(a) < 0)
+                if (context.Number(a) < 0)
                 {
-                    context.Warning($"'mworker-max-reloads' : invalid value {Units.Atoi(a)}, must be >= 0");
+                    context.Warning($"'mworker-max-reloads' : invalid value {context.Number(a)}, must be >= 0");
                     return global;
                 }
 
-                return global with { MaxReloads = Units.Atoi(a) };
+                return global with { MaxReloads = context.Number(a) };
             default:
                 return global;
         }

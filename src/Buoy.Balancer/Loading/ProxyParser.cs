@@ -207,10 +207,10 @@ internal sealed class ProxyParser(
                     break;
                 }
 
-                settings.MaxConn = Units.Atoi(a);
+                settings.MaxConn = context.Number(a);
                 break;
             case "backlog" when Integer(a) && !Misplaced(k, frontend: true):
-                settings.Backlog = Units.Atoi(a);
+                settings.Backlog = context.Number(a);
                 break;
             case "retries" when context.AtMost(1) && !Misplaced(k, frontend: false):
                 if (a.Length == 0)
@@ -219,7 +219,7 @@ internal sealed class ProxyParser(
                 }
                 else
                 {
-                    settings.Retries = Units.Atoi(a);
+                    settings.Retries = context.Number(a);
                 }
 
                 break;
@@ -506,13 +506,13 @@ internal sealed class ProxyParser(
         {
             context.AlertTight("'id' expects an integer argument.");
         }
-        else if (Units.Atoi(a) <= 0)
+        else if (context.Number(a) <= 0)
         {
             context.AlertTight("custom id has to be > 0.");
         }
         else
         {
-            int id = Units.Atoi(a);
+            int id = context.Number(a);
             if (Others.FirstOrDefault(p => p != proxy && p.Id == id) is { } other)
             {
                 context.AlertTight(
@@ -629,7 +629,7 @@ internal sealed class ProxyParser(
             return;
         }
 
-        int code = Units.Atoi(status);
+        int code = context.Number(status);
         if (code is not (200 or 400 or 401 or 403 or 404 or 405 or 407 or 408 or 410 or 413 or 421 or 422 or 425
             or 414 or 429 or 431 or 500
             or 501 or 502 or 503 or 504))
@@ -649,7 +649,7 @@ internal sealed class ProxyParser(
             return;
         }
 
-        if (Buoy.Http.ErrorFile.Problem(content) is { } problem)
+        if (Buoy.Http.ErrorFile.Problem(content, context.LongestPage) is { } problem)
         {
             context.Alert($"errorfile : '{path}': {problem}");
             return;

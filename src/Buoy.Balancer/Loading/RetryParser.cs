@@ -60,7 +60,7 @@ internal static class RetryParser
         }
         else
         {
-            settings.FullConn = Math.Max(0, Units.Atoi(context[1]));
+            settings.FullConn = Math.Max(0, context.Number(context[1]));
         }
     }
 

@@ -34,15 +34,15 @@ internal sealed class RingParser(LoadingContext context, string name)
             case "size" or "maxlen" when Units.Atoi(a) <= 0:
                 context.Alert($"invalid size '{a}' for new sink buffer.");
                 break;
-            case "size" when Units.Atoi(a) < _ring.Size:
-                context.Warning($"ignoring new size '{Units.Atoi(a)}' that is smaller than current size '{_ring.Size}' "
-                    + $"for ring '{name}'.");
+            case "size" when context.Size(a) < _ring.Size:
+                context.Warning($"ignoring new size '{context.Size(a)}' that is smaller than current size "
+                    + $"'{_ring.Size}' for ring '{name}'.");
                 break;
             case "size":
-                _ring = _ring with { Size = Units.Atoi(a) };
+                _ring = _ring with { Size = context.Size(a) };
                 break;
             case "maxlen":
-                _ring = _ring with { MaxLength = Units.Atoi(a) };
+                _ring = _ring with { MaxLength = context.Number(a) };
                 break;
             case "timeout":
                 Timeout(a);

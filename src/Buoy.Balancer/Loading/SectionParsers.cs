@@ -38,7 +38,7 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
                 context.Alert("'resolve_retries' expects <nb> as argument.");
                 break;
             case "resolve_retries":
-                _resolvers = _resolvers with { ResolveRetries = Units.Atoi(a) };
+                _resolvers = _resolvers with { ResolveRetries = context.Number(a) };
                 break;
             case "timeout":
                 Timeout(a, context[2]);
@@ -50,7 +50,7 @@ internal sealed class ResolversParser(LoadingContext context, string name, Sourc
                 context.Alert("'accepted_payload_size' expects <nb> as argument.");
                 break;
             case "accepted_payload_size":
-                int size = Units.Atoi(a);
+                int size = context.Number(a);
                 if (size is < 12 or > 65535)
                 {
                     context.Alert($"'accepted_payload_size' must be between 12 and 65535 inclusive (was {a}).");

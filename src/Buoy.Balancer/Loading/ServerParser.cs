@@ -221,7 +221,7 @@ internal static class ServerParser
         switch (o)
         {
             case "weight":
-                long weight = a.Length > 0 ? Units.Atol(a, out _) : 0;
+                long weight = context.LongNumber(a);
                 return weight is >= 0 and <= MaxWeight ? server with { Weight = (int)weight }
                     : throw new ConfigurationException($"weight of server {server.Name} is not within 0 and 256"
                         + $" ({weight})..");
@@ -249,7 +249,8 @@ internal static class ServerParser
                 };
             case "rise" or "fall":
                 int count = a.Length == 0 ? throw new ConfigurationException($"'{o}' expects an integer argument..")
-                    : Units.Atoi(a) is > 0 and var n ? n : throw new ConfigurationException($"'{o}' has to be > 0..");
+                    : context.Number(a) is > 0 and var n ? n
+                    : throw new ConfigurationException($"'{o}' has to be > 0..");
                 return o == "rise" ? server with { Rise = count } : server with { Fall = count };
             case "inter":
                 return server with { Inter = Delay(context, server, o, a) };
@@ -261,21 +262,21 @@ internal static class ServerParser
                 int slow = Time(context, server, o, "slowstart", a, "overflow");
                 return server with { SlowStart = slow == 0 ? null : ((slow + 999) / 1000) * 1000 };
             case "maxconn":
-                int max = Units.Atoi(a);
+                int max = context.Number(a);
                 return server with { MaxConn = max == 0 ? null : max };
             case "minconn":
-                int min = Units.Atoi(a);
+                int min = context.Number(a);
                 return server with { MinConn = min == 0 ? null : min };
             case "maxqueue":
-                return server with { MaxQueue = Units.Atoi(a) };
+                return server with { MaxQueue = context.Number(a) };
             case "pool-max-conn" or "max-reuse":
                 int pool = a.Length == 0 ? throw new ConfigurationException($"'{o}' expects <value> as argument..")
-                    : Units.Atoi(a);
+                    : context.Number(a);
                 return o == "max-reuse" ? server with { MaxReuse = Math.Max(-1, pool) }
                     : pool >= -1 ? server with { PoolMaxConn = pool }
                     : throw new ConfigurationException("'pool-max-conn' must be >= -1.");
             case "pool-low-conn":
-                return a.Length > 0 ? server with { PoolLowConn = Units.Atoi(a) }
+                return a.Length > 0 ? server with { PoolLowConn = context.Number(a) }
                     : throw new ConfigurationException("'pool-low-conn' expects <value> as argument..");
             case "pool-purge-delay":
                 return a.Length == 0
@@ -286,7 +287,8 @@ internal static class ServerParser
                         $"unexpected character '{wrong}' in argument to <pool-purge-delay>..");
             case "port":
                 int port = a.Length == 0
-                    ? throw new ConfigurationException("'port' expects a port number as argument..") : Units.Atoi(a);
+                    ? throw new ConfigurationException("'port' expects a port number as argument..")
+                    : context.Number(a);
                 return server with { CheckPort = port is > 0 and < 65536 ? port : null };
             case "addr":
                 var to = CheckRuleParser.CheckAddress(context, a, "", ".");
@@ -346,7 +348,7 @@ internal static class ServerParser
                     : throw new ConfigurationException(
                         $"'on-marked-up' expects 'shutdown-backup-sessions' but got '{a}'.");
             default:
-                return server with { Id = Id(proxy!, a), ForcedId = true };
+                return server with { Id = Id(context, proxy!, a), ForcedId = true };
         }
     }
 
@@ -394,14 +396,14 @@ internal static class ServerParser
         return options;
     }
 
-    private static int Id(ProxyBuilder proxy, string a)
+    private static int Id(LoadingContext context, ProxyBuilder proxy, string a)
     {
         if (a.Length == 0)
         {
             throw new ConfigurationException("'id' : expects an integer argument.");
         }
 
-        int id = Units.Atoi(a);
+        int id = context.Number(a);
         if (id <= 0)
         {
             throw new ConfigurationException("'id' : custom id has to be > 0.");

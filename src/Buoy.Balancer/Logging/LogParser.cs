@@ -53,7 +53,7 @@ internal static class LogParser
             string value = context[i + 1];
             if (context[i] == "len")
             {
-                length = Units.Atoi(value);
+                length = context.Number(value);
                 if (length is < 80 or > 65535)
                 {
                     throw new ConfigurationException($"invalid log length '{value}', must be between 80 and 65535");

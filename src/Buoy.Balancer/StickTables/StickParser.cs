@@ -34,7 +34,7 @@ internal static class StickParser
                     length = sized ? DefaultLength : 0;
                     if (sized && context[i + 2] == "len")
                     {
-                        length = Units.Atoi(context[i + 3]);
+                        length = context.Number(context[i + 3]);
                         keySize = length + 1;
                         value = length > 0 ? value : context[i + 3];
                         type = length > 0 ? type : null;
@@ -155,11 +155,11 @@ internal static class StickParser
     /// <summary>A number with k, m or g for powers of 1024; it ends where 32 bits do.</summary>
     private static bool Size(string text, out int size, out char wrong)
     {
-        long number = Units.Atol(text, out string rest);
-        int shift = rest.ToLowerInvariant() switch { "" => 0, "k" => 10, "m" => 20, "g" => 30, _ => -1 };
-        wrong = rest.Length > 0 ? rest[0] : '\0';
-        bool fits = shift >= 0 && number <= uint.MaxValue >> shift;
-        size = fits ? (int)Math.Min(int.MaxValue, number << shift) : 0;
+        long number = Units.Size(text, out string rest);
+        _ = Units.Atol(text, out string unit);
+        wrong = unit.Length > 0 ? unit[0] : '\0';
+        bool fits = rest.Length == 0 && number <= uint.MaxValue;
+        size = fits ? (int)Math.Min(int.MaxValue, number) : 0;
         return fits;
     }
 }

@@ -87,7 +87,7 @@ internal static class StickStoreParser
             context.WarningTight($"stick-table: '{given[wanted]}' in store option '{name}' is ignored.");
         }
 
-        int count = type.IsArray() ? Units.Atoi(given[0]) : 1;
+        int count = type.IsArray() ? context.Number(given[0]) : 1;
         if (count is < 1 or > StickDataTypes.MaxArray)
         {
             return $"array size is out of allowed range (1-{StickDataTypes.MaxArray}) for store option '{name}'.";

@@ -41,7 +41,7 @@ internal sealed unsafe class Replies<TPoller>(
         CountStatus(c, status, own: true);
         var page = ErrorReplies.Get(
             _config.Proxies[c->Backend >= 0 ? c->Backend : c->Frontend], _config.Proxies[c->Frontend], status);
-        if (page.Head.Length == 0)
+        if (page.Head.Length == 0 || page.Head.Length > _work.ScratchSize)
         {
             // An empty errorfile: the connection ends without an answer.
             return Next.Close;
@@ -56,14 +56,15 @@ internal sealed unsafe class Replies<TPoller>(
             ? "connection: keep-alive\r\n"u8 : default);
         w.End();
         _heads.AdjustCase(c, w.Length);
-        if (!c->Has(StreamFlags.HeadRequest))
-        {
-            w.Raw(page.Body);
-        }
-
-        CountOwn(c, new ReadOnlySpan<byte>(_headOut, w.Length));
+        ReadOnlySpan<byte> body = c->Has(StreamFlags.HeadRequest) ? [] : page.Body;
+        int apart = body.Length > _work.ScratchSize ? body.Length : 0;
+        w.Raw(body[apart..]);
+        CountOwn(c, new ReadOnlySpan<byte>(_headOut, w.Length), apart);
         _wire.ReleaseOut(&c->Client);
-        return Send(c, _headOut, w.Length);
+        fixed (byte* p = body)
+        {
+            return Send(c, _headOut, w.Length, p, apart);
+        }
     }
 
     /// <summary>
@@ -92,11 +93,7 @@ internal sealed unsafe class Replies<TPoller>(
     public void NoteUnsent(Stream* c, int status)
     {
         var page = ErrorReplies.Get(_config.Proxies[c->Backend], _config.Proxies[c->Frontend], status);
-        var w = new HeadWriter(_headOut);
-        w.Raw(page.Head);
-        w.End();
-        w.Raw(page.Body);
-        CountOwn(c, new ReadOnlySpan<byte>(_headOut, w.Length), ClosingField);
+        CountOwn(c, [.. page.Head, .. "\r\n"u8, .. page.Body], ClosingField);
         c->Status = (short)status;
     }
 

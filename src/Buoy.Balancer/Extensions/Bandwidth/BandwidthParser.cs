@@ -72,7 +72,7 @@ internal sealed class BandwidthParser(LoadingContext context) : ConfigurationExt
             ? null : "expects a name, then either 'default-limit' and 'default-period', or 'limit' and 'key'";
     }
 
-    private static long? Time(string text) => Units.Time(text, out int ms, out _) == Units.TimeError.None ? ms : null;
+    private long? Time(string text) => context.Duration(text, out _);
 
     public override Func<ActionReader, RuleAction?>? FindAction(string ruleset, string name) =>
         name == "set-bandwidth-limit" && ActionTable.MayWait(ruleset) ? ReadAction : null;

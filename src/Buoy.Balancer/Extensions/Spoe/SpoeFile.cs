@@ -120,7 +120,7 @@ internal sealed class SpoeFile(LoadingContext context, ProxyBuilder proxy, strin
                 agent.Timeout = ms > 0 ? ms : null;
                 return isTime ? null : "expects a time, such as 500ms";
             case ["max-frame-size", var size]:
-                agent.FrameSize = Units.Atoi(size);
+                agent.FrameSize = context.Number(size);
                 return agent.FrameSize < SpopSession.SmallestFrame ? "expects a size from 256 on" : null;
             case ["log", ..] when context.Negated:
                 agent.Logs.Clear();

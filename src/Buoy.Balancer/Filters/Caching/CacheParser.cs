@@ -35,7 +35,7 @@ internal sealed class CacheParser(ParseContext context, string name)
                 context.WarningTight("'max-age' expects an age parameter in seconds.");
                 break;
             case "max-age":
-                _cache = _cache with { MaxAge = Units.Atoi(a) };
+                _cache = _cache with { MaxAge = context.Number(a) };
                 break;
             case "max-object-size":
                 ObjectSize(a);

@@ -58,7 +58,7 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
                 _options = _options with { Comment = Argument(word, "string") };
                 return true;
             case "min-recv":
-                long least = Units.Atol(Argument(word, "integer"), out _);
+                long least = context.LongNumber(Argument(word, "integer"));
                 _options = least is >= -1 and <= int.MaxValue ? _options with { MinRecv = (int)least }
                     : throw new ConfigurationException("'min-recv' expects -1 or an integer from 0 to INT_MAX.");
                 return true;
@@ -191,7 +191,7 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
         ByteRegex.Create(pattern, ignoreCase, capture: true, out string error) is { } regex
             ? regex.IsMatch : throw new ConfigurationException($"{error}.");
 
-    private static List<(int From, int To)> Codes(string text)
+    private List<(int From, int To)> Codes(string text)
     {
         var codes = new List<(int, int)>();
         foreach (char c in text)
@@ -205,7 +205,7 @@ internal sealed class CheckExpectParser(LoadingContext context, CheckFormats for
         foreach (string part in text.Split(',', StringSplitOptions.RemoveEmptyEntries))
         {
             string[] ends = part.Split('-');
-            int from = Units.Atoi(ends[0]), to = ends.Length > 1 ? Units.Atoi(ends[1]) : from;
+            int from = context.Number(ends[0]), to = ends.Length > 1 ? context.Number(ends[1]) : from;
             if (ends.Length > 2 || ends.Any(e => e.Length == 0) || to < from)
             {
                 throw new ConfigurationException($"invalid range of status codes '{part}'.");

@@ -32,7 +32,7 @@ internal static class ServerCheckParser
                 return server with { Agent = null };
             case "agent-addr" or "agent-port" or "agent-inter" or "agent-send":
                 string a = context[++i];
-                return With(server, Setting(server.AgentSettings, o, a, delay));
+                return With(server, Setting(context, server.AgentSettings, o, a, delay));
             case "observe":
                 return server with { Observe = Observe(context, server, context[++i], mode, proxy) };
             case "error-limit":
@@ -40,7 +40,7 @@ internal static class ServerCheckParser
                     : throw new ConfigurationException("'error-limit' expects an integer argument..");
                 return server with
                 {
-                    ErrorLimit = Units.Atoi(limit) is > 0 and var n ? n
+                    ErrorLimit = context.Number(limit) is > 0 and var n ? n
                         : throw new ConfigurationException("error-limit has to be > 0.."),
                 };
             case "on-error":
@@ -57,7 +57,7 @@ internal static class ServerCheckParser
             case "resolve-opts":
                 return ResolveOptions(server, context[++i]);
             case "resolve-net":
-                return server with { ResolveNets = Networks(context[++i]) };
+                return server with { ResolveNets = Networks(context, context[++i]) };
             case "track":
                 return context[++i].Length > 0 ? server with { Track = context[i] }
                     : throw new ConfigurationException("'track' expects [<proxy>/]<server> as argument..");
@@ -128,7 +128,7 @@ internal static class ServerCheckParser
         return server;
     }
 
-    private static List<IPNetwork> Networks(string a)
+    private static List<IPNetwork> Networks(LoadingContext context, string a)
     {
         const int Most = 5;
         if (a.Length == 0)
@@ -147,7 +147,7 @@ internal static class ServerCheckParser
             }
 
             int longest = address.AddressFamily == AddressFamily.InterNetworkV6 ? 128 : 32;
-            int length = parts.Length > 1 ? Units.Atoi(parts[1]) : longest;
+            int length = parts.Length > 1 ? context.Number(parts[1]) : longest;
             if (length < 0 || length > longest)
             {
                 throw new ConfigurationException($"'resolve-net' invalid network '{text}'..");
@@ -168,14 +168,15 @@ internal static class ServerCheckParser
     private static ServerConfig With(ServerConfig server, AgentConfig agent) =>
         server with { AgentSettings = agent, Agent = server.Agent is null ? null : agent };
 
-    private static AgentConfig Setting(AgentConfig agent, string o, string a, Func<string, int> delay)
+    private static AgentConfig Setting(
+        LoadingContext context, AgentConfig agent, string o, string a, Func<string, int> delay)
     {
         switch (o)
         {
             case "agent-port":
                 return a.Length == 0
                     ? throw new ConfigurationException("'agent-port' expects a port number as argument..")
-                    : agent with { Port = Units.Atoi(a) is > 0 and < 65536 and var port ? port : 0 };
+                    : agent with { Port = context.Number(a) is > 0 and < 65536 and var port ? port : 0 };
             case "agent-inter":
                 return agent with { Inter = delay(a) };
             case "agent-send":

@@ -373,7 +373,7 @@ internal static class ActionTable
 
         string number = r[1];
         r.At += 2;
-        int value = Units.Atoi(number);
+        int value = r.Section.Context.Number(number);
         var rules = r.Section.Rules;
         if (kind == "len")
         {
@@ -480,7 +480,7 @@ internal static class ActionTable
         }
 
         r.At++;
-        if (Units.Time(r[0], out int ms, out _) == Units.TimeError.None)
+        if (r.Section.Context.Duration(r[0], out _) is { } ms)
         {
             r.At++;
             return ms > 0 ? new TimeoutAction(which == "tunnel", ms, null)
@@ -538,7 +538,7 @@ internal static class ActionTable
             string value = r.Take();
             if (word == "time")
             {
-                if (Units.Time(value, out int ms, out string bad) != Units.TimeError.None)
+                if (r.Section.Context.Duration(value, out string bad) is not { } ms)
                 {
                     return r.Fail($"unexpected character '{bad}' in 'time'");
                 }
@@ -547,7 +547,7 @@ internal static class ActionTable
             }
             else
             {
-                least = Units.Atol(value, out _);
+                least = r.Section.Context.Size(value);
             }
         }
 

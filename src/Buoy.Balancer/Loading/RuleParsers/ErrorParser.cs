@@ -34,7 +34,7 @@ internal sealed class ErrorParser(RuleSection section)
             return;
         }
 
-        int status = Units.Atoi(_context[1]);
+        int status = _context.Number(_context[1]);
         if (!StatusTexts.HasPage(status))
         {
             _context.Alert($"{k} : status code '{status}' not handled.");
@@ -57,7 +57,7 @@ internal sealed class ErrorParser(RuleSection section)
         var codes = new List<int>();
         for (int i = 2; i < _context.Words.Count; i++)
         {
-            int status = Units.Atoi(_context[i]);
+            int status = _context.Number(_context[i]);
             if (!StatusTexts.HasPage(status))
             {
                 _context.Alert($"errorfiles : status code '{status}' not handled.");

@@ -36,7 +36,7 @@ internal sealed class HttpErrorsParser
         }
 
         string path = _context[2];
-        int status = Units.Atoi(_context[1]);
+        int status = _context.Number(_context[1]);
         if (path.Length == 0)
         {
             _context.Alert("errorfile : expects <status_code> and <file> as arguments.");
@@ -52,7 +52,7 @@ internal sealed class HttpErrorsParser
         try
         {
             byte[] content = NamedFiles.ReadAllBytes(_context.FilePath(path));
-            if (Buoy.Http.ErrorFile.Problem(content) is { } problem)
+            if (Buoy.Http.ErrorFile.Problem(content, _context.LongestPage) is { } problem)
             {
                 _context.Alert($"errorfile : '{path}': {problem}");
                 return;

@@ -44,7 +44,7 @@ internal static class NumberActionParser
     }
 
     private static RuleNumber? Time(ActionReader r) => Take(
-        r, !r.Ended && Units.Time(r[0], out int ms, out _) == Units.TimeError.None ? ms : null, int.MaxValue, "a time");
+        r, r.Ended ? null : r.Section.Context.Duration(r[0], out _), int.MaxValue, "a time");
 
     private static RuleNumber? Take(ActionReader r, long? value, long most, string what)
     {

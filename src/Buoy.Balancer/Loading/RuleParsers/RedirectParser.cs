@@ -50,7 +50,7 @@ internal static class RedirectParser
                     break;
                 case "code":
                     string number = r.Take();
-                    code = Units.Atoi(number);
+                    code = r.Section.Context.Number(number);
                     if (code is not (301 or 302 or 303 or 307 or 308))
                     {
                         return r.Fail(

@@ -9,8 +9,6 @@ namespace Buoy.Balancer.Loading.RuleParsers;
 /// <summary>The arguments of return, deny, tarpit and http-error.</summary>
 internal static class ReplyParser
 {
-    private const int LongestBody = 16384;
-
     public static RuleAction? Return(ActionReader r)
     {
         var p = new Parts { Status = 200, Least = 200, Most = 599 };
@@ -31,7 +29,7 @@ internal static class ReplyParser
                 return r.Fail("'deny_status' expects <status_code> as argument");
             }
 
-            p.Status = Units.Atoi(text);
+            p.Status = r.Section.Context.Number(text);
             if (p.Status < p.Least || p.Status > p.Most)
             {
                 return r.Fail($"Unexpected status code '{p.Status}'");
@@ -94,7 +92,7 @@ internal static class ReplyParser
                 case "status" when r[0].Length == 0:
                     return Wrong(r, "'status' expects <status_code> as argument");
                 case "status":
-                    p.Status = Units.Atoi(r.Take());
+                    p.Status = r.Section.Context.Number(r.Take());
                     p.Any = true;
                     if (p.Status < p.Least || p.Status > p.Most)
                     {
@@ -173,15 +171,16 @@ internal static class ReplyParser
             return Wrong(r, $"error opening file '{path}'{(kind == "errorfile" ? "." : "")}");
         }
 
+        int longest = r.Section.Context.LongestPage;
         if (kind == "errorfile")
         {
             p.File = Reply.OfFile(content);
-            return Buoy.Http.ErrorFile.Problem(content) is not { } problem || Wrong(r, $"'{path}': {problem}");
+            return Buoy.Http.ErrorFile.Problem(content, longest) is not { } problem || Wrong(r, $"'{path}': {problem}");
         }
 
-        if (content.Length > LongestBody)
+        if (content.Length > longest)
         {
-            return Wrong(r, $"file '{path}' exceeds the buffer size ({content.Length} > {LongestBody})");
+            return Wrong(r, $"file '{path}' exceeds the buffer size ({content.Length} > {longest})");
         }
 
         string text = ByteText.Of(content);

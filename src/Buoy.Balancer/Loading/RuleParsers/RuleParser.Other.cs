@@ -132,7 +132,7 @@ internal sealed partial class RuleParser
             }
 
             var slots = direction == "request" ? section.Rules.RequestCaptures : section.Rules.ResponseCaptures;
-            slots.Add(new CaptureSlot(_context[3].ToLowerInvariant(), Units.Atoi(_context[5])));
+            slots.Add(new CaptureSlot(_context[3].ToLowerInvariant(), _context.Number(_context[5])));
             return;
         }
 
@@ -142,7 +142,7 @@ internal sealed partial class RuleParser
         }
         else if (direction == "cookie" && _context[3] == "len" && _context[4].Length > 0)
         {
-            section.Rules.Cookie = new CaptureSlot(_context[2], Units.Atoi(_context[4]));
+            section.Rules.Cookie = new CaptureSlot(_context[2], _context.Number(_context[4]));
         }
         else
         {

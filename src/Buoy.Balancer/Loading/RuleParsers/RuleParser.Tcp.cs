@@ -61,7 +61,7 @@ internal sealed partial class RuleParser
     {
         string value = _context[2];
         string bad = "";
-        if (value.Length == 0 || Units.Time(value, out int ms, out bad) != Units.TimeError.None)
+        if (value.Length == 0 || _context.Duration(value, out bad) is not { } ms)
         {
             _context.Alert($"'{keyword} inspect-delay' expects a positive delay in milliseconds, in {section.Title}"
                 + (bad.Length > 0 ? $" (unexpected character '{bad}')" : ""));

@@ -84,9 +84,9 @@ internal static class BindTlsParser
             case "crl-file":
                 return tls with { Settings = s with { Revocations = Readable(context, o, value) } };
             case "ca-ignore-err":
-                return tls with { Settings = s with { IgnoredAuthorityErrors = Errors(o, Value(o, value)) } };
+                return tls with { Settings = s with { IgnoredAuthorityErrors = Errors(context, o, Value(o, value)) } };
             case "crt-ignore-err":
-                return tls with { Settings = s with { IgnoredErrors = Errors(o, Value(o, value)) } };
+                return tls with { Settings = s with { IgnoredErrors = Errors(context, o, Value(o, value)) } };
             case "no-ca-names":
                 return tls with { Settings = s with { TellsNoAuthorities = true } };
             case "ciphers":
@@ -152,14 +152,14 @@ internal static class BindTlsParser
         return path;
     }
 
-    private static string Errors(string option, string list)
+    private static string Errors(LoadingContext context, string option, string list)
     {
         string[] numbers = Array.ConvertAll(
             list.Split(',', StringSplitOptions.RemoveEmptyEntries),
             static one => Expressions.Samples.VerifyErrorConverters.NumberOf(one) is > 0 and var n ? $"{n}" : one);
         foreach (string one in numbers)
         {
-            if (one != "all" && Units.Atoi(one) is < 1 or > LastError)
+            if (one != "all" && context.Number(one) is < 1 or > LastError)
             {
                 throw new ConfigurationException($"'{option}' : ID '{Units.Atoi(one)}' out of range (1..{LastError}) "
                     + $"in error IDs list '{list}'");
