@@ -92,7 +92,24 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
         }
 
         error = _error;
-        return _error.Length == 0 ? new PatternTest(_method!.Value, _sets) : null;
+        return _error.Length == 0 ? new PatternTest(_method!.Value, _sets) { HasMethods = HasMethods } : null;
+    }
+
+    private bool HasMethods => subject.Type == SampleType.Method && !_methodGiven;
+
+    private bool AddSets(PatternReference reference)
+    {
+        foreach (bool ignoreCase in _ignoreCase && HasMethods ? [false, true] : (bool[])[_ignoreCase])
+        {
+            if (reference.AddSet(_method!.Value, ignoreCase, MapOutput.None, _resolve, out _error) is not { } set)
+            {
+                return false;
+            }
+
+            _sets.Add(set);
+        }
+
+        return true;
     }
 
     private void Id(string text)
@@ -150,10 +167,9 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
             return;
         }
 
-        if (reference.AddSet(_method!.Value, _ignoreCase, MapOutput.None, _resolve, out _error) is { } set)
+        if (AddSets(reference))
         {
             reference.AddUser(_values, subject.Keyword, place, acl: true);
-            _sets.Add(set);
         }
     }
 
@@ -173,13 +189,11 @@ internal sealed class PatternArguments(PatternStore store, PatternSubject subjec
 
         reference.AddUser(map: false, subject.Keyword, place);
         var method = _method!.Value;
-        bool ignoreCase = _ignoreCase && !(subject.Type == SampleType.Method && method == MatchMethod.Str);
-        if (reference.AddSet(method, ignoreCase, MapOutput.None, _resolve, out _error) is not { } set)
+        if (!AddSets(reference))
         {
             return;
         }
 
-        _sets.Add(set);
         bool numbers = method is MatchMethod.Int or MatchMethod.Len or MatchMethod.Version;
         string relation = "";
         foreach (string word in words)

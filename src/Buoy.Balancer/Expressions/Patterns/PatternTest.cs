@@ -12,6 +12,9 @@ internal sealed class PatternTest(MatchMethod method, IReadOnlyList<PatternSet> 
 
     public IReadOnlyList<PatternSet> Sets => _sets;
 
+    /// <summary>The patterns are request methods. As in HAProxy, -i does not apply to the standard ones.</summary>
+    public bool HasMethods { get; init; }
+
     /// <summary>Does the sample match? It may be changed: it is cast to what the method compares.</summary>
     public bool Match(SampleScope scope, ref Sample sample)
     {
@@ -32,7 +35,7 @@ internal sealed class PatternTest(MatchMethod method, IReadOnlyList<PatternSet> 
 
         foreach (var set in _sets)
         {
-            if (set.Find(sample) is not null)
+            if (set.Find(sample) is { } entry && !(HasMethods && set.IgnoreCase && IsStandard(sample, entry)))
             {
                 return true;
             }
@@ -40,4 +43,8 @@ internal sealed class PatternTest(MatchMethod method, IReadOnlyList<PatternSet> 
 
         return false;
     }
+
+    private static bool IsStandard(in Sample sample, PatternEntry entry) =>
+        SampleCasts.FindMethod(sample.Bytes) != Samples.HttpMethod.Other
+        || SampleCasts.FindMethod(entry.Element.Key) != Samples.HttpMethod.Other;
 }

@@ -205,16 +205,16 @@ internal ref struct JsonPath(ReadOnlySpan<byte> json)
     private bool SkipMany(byte end, int depth, bool names)
     {
         _at++;
-        Blanks();
-        if (Here == end)
-        {
-            _at++;
-            return true;
-        }
-
         while (true)
         {
+            // HAProxy and many servers accept a comma after the last value.
             Blanks();
+            if (Here == end)
+            {
+                _at++;
+                return true;
+            }
+
             if (names)
             {
                 if (Here != '"' || !SkipText())

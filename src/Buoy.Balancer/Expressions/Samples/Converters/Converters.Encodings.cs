@@ -187,7 +187,7 @@ internal static unsafe class EncodingConverters
                     break;
                 case (byte)'%':
                     if (i + 2 >= text.Length || !char.IsAsciiHexDigit((char)text[i + 1])
-                        || !char.IsAsciiHexDigit((char)text[i + 2]))
+                        || !char.IsAsciiHexDigit((char)text[i + 2]) || text[i..].StartsWith("%00"u8))
                     {
                         return false;
                     }

@@ -26,9 +26,8 @@ internal static unsafe class JsonConverters
         var kind = new JsonPath(sample.Bytes).Find(arguments[0]!.Bytes, out var value);
         switch (kind)
         {
-            case JsonKind.Text when integer:
-                sample.SetInteger(SampleCasts.Number(value[1..]));
-                return true;
+            case JsonKind.Array:
+                return sample.SetCopy(scope, value);
             case JsonKind.Text:
                 byte* p = scope.Temporary.Take(value.Length * 3);
                 int n = p == null ? -1 : JsonPath.Unescape(value, new Span<byte>(p, value.Length * 3));
@@ -47,7 +46,8 @@ internal static unsafe class JsonConverters
 
     private static bool Whole(double number, ref Sample sample)
     {
-        const double Limit = 9.2233720368547758e18;
+        // From here on JSON does not keep whole numbers apart (RFC 8259, 6).
+        const double Limit = 1L << 53;
         sample.SetInteger(Math.Abs(number) < Limit ? (long)number : 0);
         return Math.Abs(number) < Limit;
     }
@@ -56,6 +56,11 @@ internal static unsafe class JsonConverters
     private static string ShortNumber(double number)
     {
         const int Digits = 6;
+        if (double.IsInfinity(number))
+        {
+            return number > 0 ? "inf" : "-inf";
+        }
+
         string exponential = number.ToString("e5", CultureInfo.InvariantCulture);
         int at = exponential.IndexOf('e');
         int exponent = int.Parse(exponential.AsSpan(at + 1), NumberStyles.AllowLeadingSign,

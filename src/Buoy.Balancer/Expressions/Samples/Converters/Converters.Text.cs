@@ -77,6 +77,11 @@ internal static unsafe class TextConverters
             at++;
         }
 
+        if (words && at == text.Length)
+        {
+            return false;
+        }
+
         start = at;
         end = text.Length;
         for (long c = 1; c <= count; c++)
