@@ -89,8 +89,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         var http = new Http1<TPoller>(
             _shard, _work, streams, accounts, _cookies, _chooser, deadlines, heads, _wire, relay);
         var httpRules = new HttpRules<TPoller>(
-            _shard, _work, streams, accounts, _sticks, _cookies, deadlines, pages, filters, stage, _wire,
-            _runQueue);
+            _shard, _work, streams, accounts, _sticks, _cookies, deadlines, filters, stage, _wire, _runQueue);
         var tcpRules = new TcpRules<TPoller>(
             _shard, _work, streams, accounts, _sticks, deadlines, stage, _wire, _runQueue);
         var replies = new Replies<TPoller>(_shard, _work, streams, accounts, queue, filters, stage, heads, _wire);

@@ -128,8 +128,8 @@ internal sealed class StreamRules : IDisposable
         }
     }
 
-    /// <summary>The request is for the statistics page.</summary>
-    public bool Statistics { get; set; }
+    /// <summary>The section whose statistics page the request is for, or -1.</summary>
+    public int Page { get; set; } = -1;
 
     /// <summary>A rule gave the request to the Prometheus exporter.</summary>
     public bool UsesExporter { get; set; }
@@ -308,10 +308,10 @@ internal sealed class StreamRules : IDisposable
         LogLevel = AnswerMinor = -1;
         ServerTimeout = TunnelTimeout = ClientTimeout = null;
         (Retries, CachedHeaders, ServerStatus) = (null, null, 0);
-        Server = -1;
+        Server = Page = -1;
         StickKeys.Reset(0);
         Captures.Reset(0, 0);
-        Strict = NoReplay = IsConnected = false;
+        Strict = NoReplay = IsConnected = StatsAdmin = false;
         (ServerError, ServerResetCode) = (null, null);
         PriorityClass = PriorityOffset = 0;
         RequestCookie?.Clear();

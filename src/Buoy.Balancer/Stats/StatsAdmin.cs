@@ -58,7 +58,7 @@ internal static class StatsAdmin
     }
 
     /// <summary>Does what the form asks; returns DONE, NONE, PART or ERRP.</summary>
-    public static string Act(ControlPlane plane, string form)
+    public static string Act(ControlPlane plane, ProxyConfig page, string form)
     {
         var fields = form.Split('&', StringSplitOptions.RemoveEmptyEntries).Select(f => f.Split('=', 2))
             .Select(f => (Key: Decode(f[0]), Value: f.Length > 1 ? Decode(f[1]) : "")).ToList();
@@ -70,6 +70,7 @@ internal static class StatsAdmin
         }
 
         var found = backend is null ? null : plane.Proxies.FirstOrDefault(p => p.Config.HasBackend
+            && StatsService.Shows(page, p.Config)
             && (p.Config.Name == backend || FormattableString.Invariant($"#{p.Config.Id}") == backend));
         if (backend is not null && found is null)
         {

@@ -93,7 +93,7 @@ public sealed class StatsService : ILocalService
         bool admin = StatsAdmin.Allowed(stats, request);
         if (request.Method == "POST")
         {
-            string result = admin ? StatsAdmin.Act(_plane, ByteText.Of(request.Body)) : "DENY";
+            string result = admin ? StatsAdmin.Act(_plane, proxy, ByteText.Of(request.Body)) : "DENY";
             // The original does not keep a scope of one letter.
             string scope = wanted.Scope is { Length: > 1 } part
                 ? "?scope=" + Uri.EscapeDataString(ByteText.ToSystem(part)) : "";
@@ -113,7 +113,7 @@ public sealed class StatsService : ILocalService
     private string Body(ProxyConfig proxy, StatsConfig stats, Request wanted, bool admin)
     {
         long now = EventLoop.Now;
-        var rows = _plane.Cli.Rows(now, stats.ShowLegends).Where(r => InScope(r, proxy, stats, wanted)).ToList();
+        var rows = _plane.Cli.Rows(now, stats.ShowLegends).Where(r => InScope(r, proxy, wanted)).ToList();
         var s = new StringBuilder();
         switch (wanted.Format)
         {
@@ -141,9 +141,13 @@ public sealed class StatsService : ILocalService
         return s.ToString();
     }
 
-    private static bool InScope(StatRow r, ProxyConfig own, StatsConfig stats, Request wanted)
+    /// <summary>Is the proxy within the <c>stats scope</c> of that section's page?</summary>
+    internal static bool Shows(ProxyConfig page, ProxyConfig proxy) => page.Stats!.Scopes.Count == 0
+        || page.Stats.Scopes.Any(name => name == "." ? proxy.Index == page.Index : proxy.Name == name);
+
+    private static bool InScope(StatRow r, ProxyConfig own, Request wanted)
     {
-        if (stats.Scopes.Count > 0 && !stats.Scopes.Any(x => x == "." ? r.Proxy.Index == own.Index : r.Proxy.Name == x))
+        if (!Shows(own, r.Proxy))
         {
             return false;
         }

@@ -36,7 +36,7 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
     public void StartRequest(Stream* c, RuleRun run, int backend)
     {
         if (backend >= 0 && run.Stream.CompressionOf is { CompressesRequests: true, Request: { } config }
-            && config.Algorithms is [var algorithm, ..] && !run.Stream.Statistics
+            && config.Algorithms is [var algorithm, ..] && run.Stream.Page < 0
             && CompressionChoice.Begin(run.Scope, algorithm, config, response: false))
         {
             _ = run.Stream.FiltersOf(response: false).Compress(algorithm, Encoded);

@@ -10,8 +10,11 @@ internal sealed unsafe class LocalPages(ShardContext shard)
     /// goes to. Other methods than the page's are for the servers.
     /// </summary>
     public int Asked(Stream* c, ReadOnlySpan<byte> method, ReadOnlySpan<byte> target, int backend) =>
-        _plane.Local is not { } local
-        || !(method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8) || method.SequenceEqual("POST"u8)) ? -1
-            : local.Matches(c->Frontend, target) ? c->Frontend : backend >= 0 && local.Matches(backend, target)
-            ? backend : -1;
+        IsPage(c->Frontend, method, target) ? c->Frontend
+            : backend >= 0 && IsPage(backend, method, target) ? backend : -1;
+
+    /// <summary>Likewise for one section, since rules may change the request on its way to the next.</summary>
+    public bool IsPage(int proxy, ReadOnlySpan<byte> method, ReadOnlySpan<byte> target) =>
+        _plane.Local is { } local && local.Matches(proxy, target)
+        && (method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8) || method.SequenceEqual("POST"u8));
 }

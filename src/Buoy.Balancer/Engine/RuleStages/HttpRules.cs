@@ -17,7 +17,7 @@ namespace Buoy.Balancer.Engine;
 internal sealed unsafe class HttpRules<TPoller>(
     ShardContext shard, Workspace work, RuleStreams streams, SessionAccounting accounts, StickMemory sticks,
     PersistenceCookies cookies,
-    Deadlines deadlines, LocalPages pages, AnswerFilters filters, RuleStage stage,
+    Deadlines deadlines, AnswerFilters filters, RuleStage stage,
     Wire<TPoller> wire, RunQueue runQueue)
     where TPoller : struct, IPoller
 {
@@ -32,7 +32,6 @@ internal sealed unsafe class HttpRules<TPoller>(
     private readonly StickMemory _sticks = sticks;
     private readonly PersistenceCookies _cookies = cookies;
     private readonly Deadlines _deadlines = deadlines;
-    private readonly LocalPages _pages = pages;
     private readonly AnswerFilters _filters = filters;
     private readonly RuleStage _stage = stage;
     private readonly Wire<TPoller> _wire = wire;
@@ -77,7 +76,6 @@ internal sealed unsafe class HttpRules<TPoller>(
 
             _stage.BeginCaptures(c, st, m);
             st.Line.Keep(m, c->Client.HttpMajor);
-            st.Statistics = false;
             st.Phase = st.Upgraded is null ? RulePhase.FrontendContent : RulePhase.Frontend;
             if (_stage.Monitor(c, run, st, m))
             {
@@ -91,10 +89,10 @@ internal sealed unsafe class HttpRules<TPoller>(
         run.NothingMore = have >= _work.HeadLimit;
         var result = _stage.RunRequest(c, run, st);
         bool replies = refusedIn == 0 && (result == RuleResult.Reply || st.Pending?.RefusalPhase > 0);
-        if (st.Statistics && _stage.AskedPage(c, run) is >= 0 and var page)
+        if (st.Page >= 0 && _config.Proxies[st.Page].Rules is { } page)
         {
             c->Client.Flags |= result == RuleResult.Continue ? LinkFlags.None : LinkFlags.CloseAfter;
-            st.StatsAdmin = AnyHolds(_config.Proxies[page].Rules?.StatsAdmin ?? [], run.Scope);
+            st.StatsAdmin = AnyHolds(page.StatsAdmin, run.Scope);
         }
 
         if ((run.GoOn || run.Hints.Count > 0) && !SendInterim(c, run))
@@ -207,10 +205,9 @@ internal sealed unsafe class HttpRules<TPoller>(
         c->Set(StreamFlags.AskedConnect, method.SequenceEqual("CONNECT"u8));
         c->Set(
             StreamFlags.UpgradeRequest, c->Has(StreamFlags.UpgradeRequest) && _head.HasUpgrade && _head.UpgradeToken);
-        var target = new ReadOnlySpan<byte>(_scratch + _head.Target, _head.TargetLength);
-        if (_pages.Asked(c, method, target, backend) is >= 0 and var page)
+        if (st.Page >= 0)
         {
-            return new Outcome(Next.Serve, have, page);
+            return new Outcome(Next.Serve, have, st.Page);
         }
 
         c->State = StreamState.Request;

@@ -218,6 +218,13 @@ internal sealed unsafe class RuleStage
                     when !RestrictNames(run.Message, _config.Proxies[run.Scope.CurrentProxy].HeaderNames):
                     (run.Reply, run.ReplyStatus, run.ReplyCause) = (null, 403, 'P');
                     return RuleResult.Reply;
+                case RulePhase.Frontend or RulePhase.Backend
+                    when _pages.IsPage(run.Scope.CurrentProxy, run.Message.MethodBytes, run.Message.UriBytes):
+                    // The page comes before the section's "redirect" lines, and a frontend's before any backend.
+                    (st.Page, st.Upgraded, st.Phase) = (run.Scope.CurrentProxy, null, RulePhase.BackendRedirect);
+                    run.Scope.Backend = c->Backend =
+                        _config.Proxies[st.Page].HasBackend || st.Cached is not null ? st.Page : -1;
+                    break;
                 case RulePhase.FrontendContent or RulePhase.FrontendRedirect:
                     run.Scope.Backend = c->Backend = st.Cached is not null ? c->Frontend
                         : st.Upgraded is >= 0 and int chosen ? chosen : ChooseBackend(c, run);
@@ -275,11 +282,8 @@ internal sealed unsafe class RuleStage
             RulePhase.FrontendContent or RulePhase.BackendContent => rules?.Content,
             RulePhase.BackendBody => BodyWait(c, proxy),
             RulePhase.Frontend or RulePhase.Backend => rules?.Request,
-
-            // The statistics page comes before "redirect" lines, unlike "http-request redirect".
-            RulePhase.FrontendRedirect or RulePhase.BackendRedirect
-                when rules?.Redirect.Length > 0 && AskedPage(c, run) < 0 => rules.Redirect,
-            RulePhase.Last when http => LastRules(c, run, st, rules),
+            RulePhase.FrontendRedirect or RulePhase.BackendRedirect => rules?.Redirect,
+            RulePhase.Last when http => st.Page >= 0 ? rules?.StatsRequest : rules?.BeforeServer,
             RulePhase.ResponseContent when st.Cached is null => rules?.ResponseContent,
             RulePhase.BackendResponse when c->Backend != c->Frontend => rules?.Response,
             RulePhase.FrontendResponse => rules?.Response,
@@ -298,17 +302,6 @@ internal sealed unsafe class RuleStage
         });
         run.Scope.Final = true;
         return result;
-    }
-
-    /// <summary>The section whose statistics page the request asks for, or -1.</summary>
-    public int AskedPage(Stream* c, RuleRun run) =>
-        _pages.Asked(c, run.Scope.Request.MethodBytes, run.Scope.Request.UriBytes, c->Backend);
-
-    private RuleList? LastRules(Stream* c, RuleRun run, StreamRules st, ProxyRules? backend)
-    {
-        int page = AskedPage(c, run);
-        st.Statistics = page >= 0 && _config.Proxies[page].Rules is not null;
-        return page >= 0 ? _config.Proxies[page].Rules?.StatsRequest : backend?.BeforeServer;
     }
 
     private RuleList? BodyWait(Stream* c, ProxyConfig backend)

@@ -350,7 +350,7 @@ internal sealed unsafe class SessionAccounting
             Bind = c->Bind,
             Backend = c->Backend,
             Server = st is { Cached: not null } ? SessionLog.Cache : st is { UsesExporter: true } ? SessionLog.Exporter
-                : c->State == StreamState.Local || st is { Statistics: true } ? SessionLog.Stats
+                : c->State == StreamState.Local || st is { Page: >= 0 } ? SessionLog.Stats
                 : c->Server >= 0 && _config.Servers[c->Server] is { Unseen: true, Name: "" } ? -1 : c->Server,
             Client = LogAddress.Of(c->Address),
             Local = LocalOf(c, needs),
