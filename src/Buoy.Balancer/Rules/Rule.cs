@@ -30,6 +30,9 @@ internal enum RuleResult
     /// <summary>A service of the balancer answers: <see cref="RuleRun.Service"/>.</summary>
     Service,
 
+    /// <summary>The request is for monitor-uri, whose page stands in the scope's response.</summary>
+    Monitor,
+
     /// <summary>A service takes the server's place: <see cref="StreamRules.Server"/>.</summary>
     LocalServer,
 

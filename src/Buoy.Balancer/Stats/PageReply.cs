@@ -25,7 +25,7 @@ internal static class PageReply
         byte[] top = ByteText.Bytes(
             $"HTTP/1.1 200 OK\r\ncache-control: no-cache\r\ncontent-type: {type}\r\n{more}{framing}"
             + $"{(Closes(request) ? "connection: close\r\n" : "")}\r\n");
-        return head ? top : request.Old ? [.. top, .. content]
+        return head ? top : request.Old ? [.. top, .. content] : content.Length == 0 ? [.. top, .. "0\r\n\r\n"u8]
             : [.. top, .. Encoding.ASCII.GetBytes(FormattableString.Invariant($"{content.Length:X}\r\n")), .. content,
                 .. "\r\n0\r\n\r\n"u8];
     }

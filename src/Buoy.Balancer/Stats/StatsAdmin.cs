@@ -57,7 +57,7 @@ internal static class StatsAdmin
         };
     }
 
-    /// <summary>Does what the form asks; returns DONE, NONE, PART or ERRP.</summary>
+    /// <summary>Does what the form asks; returns DONE, NONE, PART, DENY or ERRP.</summary>
     public static string Act(ControlPlane plane, ProxyConfig page, string form)
     {
         var fields = form.Split('&', StringSplitOptions.RemoveEmptyEntries).Select(f => f.Split('=', 2))
@@ -70,11 +70,15 @@ internal static class StatsAdmin
         }
 
         var found = backend is null ? null : plane.Proxies.FirstOrDefault(p => p.Config.HasBackend
-            && StatsService.Shows(page, p.Config)
             && (p.Config.Name == backend || FormattableString.Invariant($"#{p.Config.Id}") == backend));
         if (backend is not null && found is null)
         {
             return "ERRP";
+        }
+
+        if (found is not null && !StatsService.Shows(page, found.Config))
+        {
+            return "DENY";
         }
 
         if (action is null || found is null || servers.Count == 0)

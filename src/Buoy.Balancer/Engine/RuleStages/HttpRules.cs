@@ -77,11 +77,6 @@ internal sealed unsafe class HttpRules<TPoller>(
             _stage.BeginCaptures(c, st, m);
             st.Line.Keep(m, c->Client.HttpMajor);
             st.Phase = st.Upgraded is null ? RulePhase.FrontendContent : RulePhase.Frontend;
-            if (_stage.Monitor(c, run, st, m))
-            {
-                st.CountRequest(_shard.Now);
-                return Answer(c, have, headLength + body, 'L', 'R', silent: true);
-            }
         }
 
         // A wait that refuses the request counts when it begins.
@@ -130,6 +125,9 @@ internal sealed unsafe class HttpRules<TPoller>(
             case RuleResult.LocalServer:
                 c->FrontendCounters[(int)Counter.Intercepted] += run.Scope.CurrentProxy == c->Frontend ? 1 : 0;
                 return Forward(c, run, m, have, run.Scope.CurrentProxy);
+            case RuleResult.Monitor:
+                st.CountRequest(_shard.Now);
+                return Answer(c, have, headLength + body, 'L', 'R', silent: true);
             case RuleResult.Wait:
                 return WaitForMore(c, run, st, m, have, headLength);
             case RuleResult.Service:

@@ -171,8 +171,8 @@ internal sealed unsafe class RuleStage
         return true;
     }
 
-    /// <summary>monitor-uri: answered before everything else, and not logged.</summary>
-    public bool Monitor(Stream* c, RuleRun run, StreamRules st, HttpMessage m)
+    /// <summary>monitor-uri: answered before all HTTP rules, and not logged.</summary>
+    private bool Monitor(Stream* c, RuleRun run, HttpMessage m)
     {
         var rules = _config.Proxies[c->Frontend].Rules;
         if (rules?.MonitorUri is not { } uri
@@ -181,7 +181,6 @@ internal sealed unsafe class RuleStage
             return false;
         }
 
-        run.Begin(m, st);
         bool fails = false;
         foreach (var condition in rules.MonitorFail)
         {
@@ -201,6 +200,11 @@ internal sealed unsafe class RuleStage
         run.Begin(run.Scope.Request, st);
         while (true)
         {
+            if (st is { Phase: RulePhase.Frontend, IsWaiting: false } && Monitor(c, run, run.Message))
+            {
+                return RuleResult.Monitor;
+            }
+
             var result = RunPhase(c, run, st);
             if (result is not (RuleResult.Continue or RuleResult.Stop) && !(http && result == RuleResult.Upgrade))
             {
