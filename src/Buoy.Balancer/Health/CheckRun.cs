@@ -232,7 +232,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
             case CheckMatch.Ldap:
                 return After(e, BuiltInReplies.Ldap(bytes, _closed));
             case CheckMatch.Spop:
-                return After(e, SpopReply.Read(bytes, _closed));
+                return After(e, SpopReply.Read(bytes, _closed, script.BufferSize));
             case CheckMatch.Agent:
                 return Agent(bytes);
             case CheckMatch.Anything:

@@ -75,7 +75,10 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
             CheckKind.Smtp => new(CheckFlavor.BuiltIn, Smtp(r.Hello)),
             CheckKind.Ldap => new(CheckFlavor.BuiltIn, Ldap()),
             CheckKind.Spop =>
-                new(CheckFlavor.BuiltIn, [new CheckSend(SpopReply.Hello), new CheckExpect(CheckMatch.Spop)]),
+                new(CheckFlavor.BuiltIn, [new CheckSend(SpopReply.Hello(bufferSize)), new CheckExpect(CheckMatch.Spop)])
+                {
+                    BufferSize = bufferSize,
+                },
             _ => new(CheckFlavor.Plain, []),
         };
     }

@@ -71,6 +71,9 @@ internal sealed class ProxyRules
 
     public RuleList AfterResponse { get; init; } = RuleList.Empty;
 
+    /// <summary>What its filters do, by <see cref="StreamEvent"/>; null if they do nothing.</summary>
+    public RuleList[]? Events { get; init; }
+
     public BackendRule[] Backends { get; init; } = [];
 
     /// <summary>The conditions of <see cref="Backends"/>, compiled.</summary>

@@ -85,6 +85,9 @@ internal sealed class StreamRules : IDisposable
 
     public RuleCursor Cursor;
 
+    /// <summary>Which filters act next: twice the <see cref="StreamEvent"/>, and one more for the backend's.</summary>
+    public int NextFilters { get; set; }
+
     /// <summary>What the current rule waits for; null if that is only more bytes, or nothing.</summary>
     public IPendingAction? Pending { get; set; }
 
@@ -118,7 +121,7 @@ internal sealed class StreamRules : IDisposable
     private void EndRules()
     {
         var pending = Pending;
-        (Pending, Phase, Cursor, WaitUntil) = (null, RulePhase.None, default, 0);
+        (Pending, Phase, Cursor, WaitUntil, NextFilters) = (null, RulePhase.None, default, 0, 0);
         pending?.Cancel();
         RequestFilters?.Clear();
         ResponseFilters?.Clear();

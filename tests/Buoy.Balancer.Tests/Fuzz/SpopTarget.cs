@@ -30,7 +30,7 @@ internal sealed class SpopTarget : IFuzzTarget
     public void Check(byte[] input)
     {
         Assert.Equal(Read(input, 1 << 20), Read(input, 1 + (input.Length % 5)));
-        Assert.NotNull(SpopReply.Read(input, closed: true));
+        Assert.NotNull(SpopReply.Read(input, closed: true, 16384));
     }
 
     private static string Read(byte[] input, int step)

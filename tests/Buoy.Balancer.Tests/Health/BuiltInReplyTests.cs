@@ -42,7 +42,7 @@ public sealed class BuiltInReplyTests
     {
         byte type = (byte)(values.Contains("status-code", StringComparison.Ordinal) ? 102 : 101);
         byte[] frame = [type, 0, 0, 0, 1, 0, 0, .. values.Split(' ').SelectMany(Pair)];
-        var report = SpopReply.Read([0, 0, 0, (byte)frame.Length, .. frame], closed: false);
+        var report = SpopReply.Read([0, 0, 0, (byte)frame.Length, .. frame], closed: false, 16384);
         Assert.Equal(said, report!.Info);
     }
 

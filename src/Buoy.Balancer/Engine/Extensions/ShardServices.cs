@@ -14,7 +14,8 @@ internal interface IShardExtension : IExtension
 
 /// <summary>What a shard offers to extensions. But for <see cref="Post"/>, only on its own thread.</summary>
 internal abstract unsafe class ShardServices(
-    ShardContext context, RuleStreams streams, TimerWheel wheel, RunQueue runQueue)
+    ShardContext context, RuleStreams streams, TimerWheel wheel, RunQueue runQueue, ServerChooser chooser,
+    ServerQueue queue)
 {
     private uint _seed;
 
@@ -39,6 +40,43 @@ internal abstract unsafe class ShardServices(
     public int PickServer(int backend, int avoid, uint? hash) =>
         context.Plane.Pickers.Current[backend] is { Any: true } picker
             ? picker.Pick(context.Plane, new PickKey(hash.HasValue, hash ?? 0, avoid, _seed += 0x9E3779B9)) : -1;
+
+    /// <summary>Gives the request a server, at once or when its turn in the backend's queue has come.</summary>
+    public void Dispatch(SideRequest request)
+    {
+        var plane = context.Plane;
+        int server = chooser.Choose(request);
+        if (!chooser.HasAny(request.Backend)
+            || (server >= 0 && !plane.Queues.IsAnyAwaited(request.Backend) && plane.TakePlace(server)))
+        {
+            request.Assign(server);
+            return;
+        }
+
+        queue.Join(request, server >= ServerPicker.None ? -1 : ServerPicker.WaitFor(server));
+
+        // Another shard may have freed a place before it could see this request.
+        ServeQueue(request.Backend);
+    }
+
+    /// <summary>Takes the request out of the queue, if it is there.</summary>
+    public void Withdraw(SideRequest request) => queue.Leave(request);
+
+    /// <summary>A request gives its place at that server back.</summary>
+    public void Release(ServerConfig server)
+    {
+        context.Plane.RemoveConnection(server.Index);
+        ServeQueue(server.Proxy);
+    }
+
+    /// <summary>By mail also on this shard: the caller may be in the middle of a stream's rules.</summary>
+    private void ServeQueue(int backend)
+    {
+        if (context.Plane.Queues.Next(backend, 0) is >= 0 and var next)
+        {
+            context.Plane.Mailboxes[next].Post(new Command(CommandKind.Serve, backend));
+        }
+    }
 
     /// <summary>Begins to connect to a server of the configuration, with its TLS.</summary>
     public void Connect(SideLink owner, ServerConfig server, string? serverName)

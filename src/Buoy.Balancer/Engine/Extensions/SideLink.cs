@@ -42,6 +42,11 @@ internal abstract unsafe class SideLink(ShardServices shard)
     /// <summary>Something may have changed: bytes, room, the connection's state or the time.</summary>
     public abstract void OnTurn();
 
+    /// <summary>Its turn threw an exception, and it is closed. Whoever waits for it must not just time out.</summary>
+    public virtual void OnFault()
+    {
+    }
+
     public void WakeSoon() => shard.RunQueue.Add(shard.LinkOf(this));
 
     public void WakeAt(long due) => shard.Wheel.FileNoLaterThan(shard.LinkOf(this), Due = due);

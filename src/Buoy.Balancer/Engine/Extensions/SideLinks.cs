@@ -5,8 +5,9 @@ namespace Buoy.Balancer.Engine;
 
 /// <summary>Moves the bytes of a shard's side links, and gives their owners their turns.</summary>
 internal sealed unsafe class SideLinks<TPoller>(
-    ShardContext context, RuleStreams streams, TimerWheel wheel, RunQueue runQueue, Workspace work, Wire<TPoller> wire)
-    : ShardServices(context, streams, wheel, runQueue)
+    ShardContext context, RuleStreams streams, TimerWheel wheel, RunQueue runQueue, Workspace work, Wire<TPoller> wire,
+    ServerChooser chooser, ServerQueue queue)
+    : ShardServices(context, streams, wheel, runQueue, chooser, queue)
     where TPoller : struct, IPoller
 {
     private readonly Dictionary<int, SideLink> _owners = [];
@@ -92,7 +93,12 @@ internal sealed unsafe class SideLinks<TPoller>(
         owner.OnTurn();
     }
 
-    public void Abandon(Link* link) => Close(_owners[link->Index]);
+    public void Abandon(Link* link)
+    {
+        var owner = _owners[link->Index];
+        Close(owner);
+        owner.OnFault();
+    }
 
     private bool Open(SideLink owner, Link* link)
     {

@@ -46,12 +46,15 @@ internal sealed unsafe class RuleStage
         _sticks = sticks;
         _chooser = chooser;
         _pages = pages;
+        Events = new(_config);
         _bodyWaits = new RuleList?[_config.Proxies.Count];
         foreach (var p in _config.Proxies.Where(p => p.HasBackend))
         {
             _backendNames.TryAdd(p.Name, p.Index);
         }
     }
+
+    public FilterEvents Events { get; }
 
     public void ApplySettings(Stream* c, RuleRun run)
     {
@@ -278,6 +281,11 @@ internal sealed unsafe class RuleStage
     /// <summary>The one driver of all lists that may wait.</summary>
     private RuleResult RunPhase(Stream* c, RuleRun run, StreamRules st)
     {
+        if (Events.Any && Events.Run(c, run, st) is not RuleResult.Continue and var filtered)
+        {
+            return filtered;
+        }
+
         bool ofFrontend = st.Phase is < RulePhase.BackendContent or RulePhase.FrontendResponse || c->Backend < 0;
         var proxy = _config.Proxies[run.Scope.CurrentProxy = ofFrontend ? c->Frontend : c->Backend];
         var (rules, http) = (proxy.Rules, c->Has(StreamFlags.Http));

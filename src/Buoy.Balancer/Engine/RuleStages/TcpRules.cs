@@ -281,9 +281,10 @@ internal sealed unsafe class TcpRules<TPoller>(
 
     // tcp-response content.
 
-    /// <summary>Has the stream's backend rules for what a server sends?</summary>
+    /// <summary>Has the stream rules or filters for what a server sends?</summary>
     public bool Inspects(Stream* c) => _streams.Of(c) is not null
-        && _config.Proxies[c->Backend].Rules is { ResponseContent.Length: > 0 };
+        && (_config.Proxies[c->Backend].Rules is { ResponseContent.Length: > 0 }
+            || _stage.Events.Has(c, RulePhase.ResponseContent));
 
     /// <summary>A server whose first bytes are looked at is readable.</summary>
     public Outcome ReadResponse(Stream* c, Link* s)

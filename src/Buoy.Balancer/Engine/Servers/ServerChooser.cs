@@ -163,6 +163,10 @@ internal sealed unsafe class ServerChooser
         return leaves ? picker.Pick(_plane, new PickKey(false, 0, full)) : server;
     }
 
+    /// <summary>Likewise for an extension's request.</summary>
+    public int Choose(SideRequest request) => !HasAny(request.Backend) ? ServerPicker.None : _pickers[request.Backend]!
+        .Pick(_plane, new PickKey(request.Hash.HasValue, request.Hash ?? 0, request.Avoid, NextSeed()));
+
     /// <summary>
     /// Another server for a stream that nothing ties to the one it has, as the algorithm chooses under that load.
     /// Negative: none.

@@ -12,6 +12,7 @@ internal sealed unsafe class ServerQueue(ShardContext shard, RuleStreams streams
     private readonly RuleStreams _streams = streams;
     private readonly nint[] _first = new nint[shard.Config.Proxies.Count];
     private readonly nint[] _last = new nint[shard.Config.Proxies.Count];
+    private readonly LinkedList<SideRequest>?[] _sides = new LinkedList<SideRequest>?[shard.Config.Proxies.Count];
 
     public void Join(Stream* c)
     {
@@ -44,21 +45,7 @@ internal sealed unsafe class ServerQueue(ShardContext shard, RuleStreams streams
             _last[c->Backend] = (nint)c;
         }
 
-        ShowFirst(c->Backend);
-        if (c->WaitsFor < 0)
-        {
-            _plane.Queues.CountForAny(c->Backend, 1);
-        }
-        else
-        {
-            Interlocked.Increment(ref _plane.ServerQueue(c->WaitsFor));
-            var own = _counters.Block(_id, _counters.Server(c->WaitsFor));
-            own[(int)Counter.QueueMax] = Math.Max(own[(int)Counter.QueueMax], ++own[(int)Counter.QueueCurrent]);
-        }
-
-        var b = c->BackendCounters;
-        b[(int)Counter.QueueMax] = Math.Max(b[(int)Counter.QueueMax], ++b[(int)Counter.QueueCurrent]);
-        Interlocked.Increment(ref _plane.Waiting[c->Backend]);
+        Count(c->Backend, c->WaitsFor, 1);
         c->QueuePosition = Volatile.Read(ref _plane.Served(c->Backend, c->WaitsFor));
     }
 
@@ -69,10 +56,52 @@ internal sealed unsafe class ServerQueue(ShardContext shard, RuleStreams streams
         return QueueOrder.Of(st?.PriorityClass ?? 0, c->StateSince + (st?.PriorityOffset ?? 0));
     }
 
-    private void ShowFirst(int backend)
+    public void Join(SideRequest request, int waitsFor)
+    {
+        request.Wait = (QueueOrder.Of(0, _shard.Now), waitsFor);
+        (_sides[request.Backend] ??= []).AddLast(request.Entry);
+        Count(request.Backend, waitsFor, 1);
+    }
+
+    /// <summary>It does nothing if the request does not wait.</summary>
+    public void Leave(SideRequest request)
+    {
+        if (request.Entry.List is { } list)
+        {
+            list.Remove(request.Entry);
+            Count(request.Backend, request.Wait.WaitsFor, -1);
+        }
+    }
+
+    public SideRequest? FirstSide(int backend) => _sides[backend]?.First?.Value;
+
+    /// <summary>Is the request served before the stream, which may be null?</summary>
+    public bool IsBefore(SideRequest request, Stream* c) => c == null || request.Wait.Order < OrderOf(c);
+
+    /// <summary>Shows the other shards and the statistics that one has joined or left.</summary>
+    private void Count(int backend, int waitsFor, int change)
     {
         var first = First(backend);
-        _plane.Queues.Show(backend, _id, first == null ? null : OrderOf(first));
+        _plane.Queues.Show(backend, _id, FirstSide(backend) is { } side && IsBefore(side, first) ? side.Wait.Order
+            : first == null ? null : OrderOf(first));
+        if (waitsFor < 0)
+        {
+            _plane.Queues.CountForAny(backend, change);
+        }
+        else
+        {
+            Interlocked.Add(ref _plane.ServerQueue(waitsFor), change);
+            CountAt(_counters.Server(waitsFor), change);
+        }
+
+        CountAt(_counters.Backend(backend), change);
+        Interlocked.Add(ref _plane.Waiting[backend], change);
+    }
+
+    private void CountAt(int entity, int change)
+    {
+        var own = _counters.Block(_id, entity);
+        own[(int)Counter.QueueMax] = Math.Max(own[(int)Counter.QueueMax], own[(int)Counter.QueueCurrent] += change);
     }
 
     public void Leave(Stream* c, bool served = false)
@@ -98,19 +127,7 @@ internal sealed unsafe class ServerQueue(ShardContext shard, RuleStreams streams
         }
 
         c->Client.ListNext = c->Client.ListPrevious = null;
-        ShowFirst(c->Backend);
-        if (c->WaitsFor < 0)
-        {
-            _plane.Queues.CountForAny(c->Backend, -1);
-        }
-        else
-        {
-            Interlocked.Decrement(ref _plane.ServerQueue(c->WaitsFor));
-            _counters.Block(_id, _counters.Server(c->WaitsFor))[(int)Counter.QueueCurrent]--;
-        }
-
-        c->BackendCounters[(int)Counter.QueueCurrent]--;
-        Interlocked.Decrement(ref _plane.Waiting[c->Backend]);
+        Count(c->Backend, c->WaitsFor, -1);
         c->State = StreamState.Connecting;
     }
 

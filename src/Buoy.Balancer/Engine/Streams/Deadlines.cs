@@ -95,6 +95,8 @@ internal sealed unsafe class Deadlines
         return Math.Min(due, Math.Max(again, SpliceSources.DueOf(c)));
     }
 
+    public static int RetryPause(int? connectTimeout) => Math.Min(RetryDelay, connectTimeout ?? RetryDelay);
+
     private int? ClientTimeout(Stream* c) =>
         _streams.Of(c)?.ClientTimeout ?? _config.Proxies[c->Frontend].Timeouts.Client;
 
@@ -213,7 +215,7 @@ internal sealed unsafe class Deadlines
             case StreamState.Connecting:
                 return After(c->StateSince, backend.Connect);
             case StreamState.RetryWait:
-                return c->StateSince + Math.Min(RetryDelay, backend.Connect ?? RetryDelay);
+                return c->StateSince + RetryPause(backend.Connect);
             case StreamState.SourceWait:
                 return c->StateSince + 1;
             case StreamState.Held:

@@ -111,14 +111,30 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     private int ServeOne(int backend)
     {
         // Who waits for one full server does not hold up those behind that wait for others.
-        for (var c = _queue.First(backend); c != null; c = ServerQueue.Behind(c))
+        var side = _queue.FirstSide(backend);
+        for (var c = _queue.First(backend); c != null || side is not null;)
         {
-            int server = _chooser.Choose(c);
-            if (server >= 0 && _plane.TakePlace(server))
+            int server;
+            if (side is not null && _queue.IsBefore(side, c))
+            {
+                if ((server = _chooser.Choose(side)) >= 0 && _plane.TakePlace(server))
+                {
+                    _queue.Leave(side);
+                    side.Assign(server);
+                    return server;
+                }
+
+                side = side.Entry.Next?.Value;
+            }
+            else if ((server = _chooser.Choose(c)) >= 0 && _plane.TakePlace(server))
             {
                 _queue.Leave(c, served: true);
                 Follow(c, _path.Assign(c, server, null, 0, taken: true));
                 return server;
+            }
+            else
+            {
+                c = ServerQueue.Behind(c);
             }
 
             if (server == ServerPicker.None)

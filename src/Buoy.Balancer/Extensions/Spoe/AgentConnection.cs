@@ -1,5 +1,6 @@
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine;
+using Buoy.Balancer.Health;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Extensions.Spoe;
@@ -67,7 +68,7 @@ internal sealed class AgentConnection : SideLink
     {
         _ = _exchanges.Remove(exchange);
         exchange.Connection = null;
-        _pool.Release(_server.Index);
+        _pool.Release(_server);
         return exchange;
     }
 
@@ -96,6 +97,44 @@ internal sealed class AgentConnection : SideLink
         {
             WakeAt(_usedAt + _server.PoolPurgeDelay);
         }
+        else if (WasConnected && !_session.IsOpen)
+        {
+            MakeRoom();
+        }
+    }
+
+    /// <summary>
+    /// An agent with one worker for each connection greets no more than <c>maxconn</c> of them, and other shards may
+    /// hold those without using them.
+    /// </summary>
+    private void MakeRoom()
+    {
+        if (Shard.Context.Plane.Limit(_server.Index) is not (> 0 and var limit))
+        {
+            return;
+        }
+
+        if (Shard.Now >= _usedAt + TimerWheel.Tick && _pool.Agent.CountConnections(_server.Index, 0) > limit)
+        {
+            _pool.Agent.CloseIdle(_server.Index);
+        }
+
+        WakeAt(Shard.Now + TimerWheel.Tick);
+    }
+
+    public void CloseIfIdle(int server)
+    {
+        if (server == _server.Index && _exchanges.Count == 0)
+        {
+            _isRetired = true;
+            WakeSoon();
+        }
+    }
+
+    public override void OnFault()
+    {
+        _pool.Remove(this, _server.Index);
+        Array.ForEach([.. _exchanges], exchange => Take(exchange).Complete(SpoeExchange.OwnFault));
     }
 
     private void ReadAcks()
@@ -133,7 +172,8 @@ internal sealed class AgentConnection : SideLink
             }
             else
             {
-                _pool.Send(Take(exchange));
+                _ = _exchanges.Remove(exchange);
+                _pool.ConnectionTo(_server.Index).Add(exchange);
             }
         }
     }
@@ -142,17 +182,18 @@ internal sealed class AgentConnection : SideLink
     {
         Close();
         Input.Clear();
-        _pool.Remove(this);
+        _pool.Remove(this, _server.Index);
         foreach (var exchange in _exchanges.ToArray())
         {
-            if (!WasConnected && exchange.Retries++ < _pool.Backend.Retries)
+            _ = Take(exchange);
+            if (!WasConnected && exchange.Retry(_server.Index, timedOut: Shard.Now >= _connectUntil))
             {
-                _pool.Send(Take(exchange), avoid: _server.Index);
+                _pool.Count(_server.Index, Counter.Retries, 1);
                 continue;
             }
 
             _pool.Count(_server.Index, WasConnected ? Counter.ResponseErrors : Counter.ConnectErrors, 1);
-            Take(exchange).Complete(!WasConnected ? SpoeExchange.NoResponse
+            exchange.Complete(!WasConnected ? SpoeExchange.NoResponse
                 : SpoeExchange.ProtocolError + (_session.Status ?? SpopStatus.InputOutput));
         }
     }

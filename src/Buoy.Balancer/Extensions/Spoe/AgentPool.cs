@@ -4,11 +4,12 @@ using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Extensions.Spoe;
 
-/// <summary>One shard's connections to an agent's servers, and the requests that wait for <c>maxconn</c>.</summary>
-internal sealed unsafe class AgentPool(SpoeAgent agent, ShardServices shard) : SideLink(shard)
+/// <summary>One shard's connections to an agent's servers.</summary>
+internal sealed unsafe class AgentPool(SpoeAgent agent, ShardServices shard)
 {
     private readonly List<AgentConnection> _connections = [];
-    private readonly LinkedList<SpoeExchange> _queue = [];
+
+    public ShardServices Shard => shard;
 
     public SpoeAgent Agent => agent;
 
@@ -19,37 +20,15 @@ internal sealed unsafe class AgentPool(SpoeAgent agent, ShardServices shard) : S
     /// <summary>What the last HELLO said: new connections are expected to say the same.</summary>
     public bool Pipelines { get; set; } = agent.Pipelines;
 
-    public void Send(SpoeExchange exchange, int avoid = -1)
+    /// <summary>Sends a request that has its place at that server.</summary>
+    public void Send(SpoeExchange exchange, int server)
     {
-        if (_queue.Count > 0 || !TrySend(exchange, avoid))
-        {
-            _queue.AddLast(exchange.QueueEntry);
-            WakeSoon();
-        }
-    }
-
-    private bool TrySend(SpoeExchange exchange, int avoid)
-    {
-        var context = Shard.Context;
-        if (context.Plane.Pickers.Current[agent.Backend] is not { Any: true })
-        {
-            exchange.Complete(SpoeExchange.NoResponse);
-            return true;
-        }
-
-        int server = Shard.PickServer(agent.Backend, avoid, exchange.Hash);
-        if (server < 0 || !context.Plane.TakePlace(server))
-        {
-            return false;
-        }
-
         Count(server, Counter.SessionsTotal, 1);
         Count(server, Counter.SessionsCurrent, 1);
         ConnectionTo(server).Add(exchange);
-        return true;
     }
 
-    private AgentConnection ConnectionTo(int server)
+    public AgentConnection ConnectionTo(int server)
     {
         foreach (var connection in _connections)
         {
@@ -59,41 +38,27 @@ internal sealed unsafe class AgentPool(SpoeAgent agent, ShardServices shard) : S
             }
         }
 
+        _ = agent.CountConnections(server, 1);
         _connections.Add(new AgentConnection(this, Shard.Context.Config.Servers[server]));
         return _connections[^1];
     }
 
     /// <summary>A request has left its server.</summary>
-    public void Release(int server)
+    public void Release(ServerConfig server)
     {
-        Count(server, Counter.SessionsCurrent, -1);
-        Shard.Context.Plane.RemoveConnection(server);
-        if (_queue.Count > 0)
-        {
-            WakeSoon();
-        }
+        Count(server.Index, Counter.SessionsCurrent, -1);
+        Shard.Release(server);
     }
 
-    public void Remove(AgentConnection connection) => _connections.Remove(connection);
+    public void Remove(AgentConnection connection, int server) =>
+        agent.CountConnections(server, _connections.Remove(connection) ? -1 : 0);
+
+    public void CloseIdle(int server) => _connections.ForEach(connection => connection.CloseIfIdle(server));
 
     public void Count(int server, Counter counter, int change)
     {
         var (counters, id) = (Shard.Context.Counters, Shard.Context.Id);
         counters.Block(id, counters.Server(server))[(int)counter] += change;
         counters.Block(id, counters.Backend(agent.Backend))[(int)counter] += change;
-    }
-
-    public override void OnTurn()
-    {
-        while (_queue.First is { } first && TrySend(first.Value, -1))
-        {
-            _queue.Remove(first);
-        }
-
-        if (_queue.Count > 0)
-        {
-            // Other shards do not report the places that they free.
-            WakeAt(Shard.Now + TimerWheel.Tick);
-        }
     }
 }

@@ -1,4 +1,3 @@
-using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Conditions;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Health;
@@ -7,7 +6,7 @@ using Buoy.Http.Http2;
 
 namespace Buoy.Balancer.Extensions.Spoe;
 
-/// <summary>Sends messages to an agent and waits: <c>send-spoe-group</c>, or an event as a hidden first rule.</summary>
+/// <summary>Sends messages to an agent and waits: <c>send-spoe-group</c>, or an event.</summary>
 /// <param name="subject">For the log: GROUP:name or EVENT:name.</param>
 internal sealed class SpoeAction(string subject) : RuleAction
 {
@@ -15,37 +14,29 @@ internal sealed class SpoeAction(string subject) : RuleAction
 
     public SpoeMessage[] Messages { get; set; } = [];
 
-    /// <summary>An event's: the section with the filter, through which the stream must pass.</summary>
-    public int? Section { get; init; }
-
-    /// <summary>The role in which its list must be run; Listen = either.</summary>
-    public ProxyKind Side { get; init; } = ProxyKind.Listen;
+    /// <summary>A message's condition belongs to its event, so a group ignores it.</summary>
+    public bool IsEvent { get; init; }
 
     public override bool KeepsMemory => false;
 
     public override RuleResult Run(RuleRun run)
     {
         var scope = run.Scope;
-        if ((Section is { } own && own != scope.Frontend && own != scope.Backend)
-            || Side == (scope.Backend < 0 ? ProxyKind.Backend : ProxyKind.Frontend))
-        {
-            return RuleResult.Continue;
-        }
-
         var exchange = run.Stream.Attachment<SpoeExchange>(Agent);
         bool wasFinal = scope.Final;
         scope.Final = true;
         exchange.Bytes.Clear();
         foreach (var message in Messages)
         {
-            if (Section is null || message.Condition?.Evaluate(scope) is null or Verdict.True)
+            if (!IsEvent || message.Condition?.Evaluate(scope) is null or Verdict.True)
             {
                 Write(exchange.Bytes, message, scope);
             }
         }
 
         scope.Final = wasFinal;
-        return exchange.Bytes.Length == 0 ? RuleResult.Continue : exchange.Begin(run, Agent, subject);
+        return exchange.Bytes.Length == 0 || scope.Failure is not null ? RuleResult.Continue
+            : exchange.Begin(run, Agent, subject);
     }
 
     private static void Write(ByteQueue into, SpoeMessage message, SampleScope scope)

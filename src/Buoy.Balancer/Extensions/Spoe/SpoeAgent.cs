@@ -26,6 +26,7 @@ internal sealed class SpoeAgent(string name) : IShardExtension, IBodySender
     /// <summary>The scopes by their numbers in an ACK.</summary>
     private static readonly string[] Scopes = ["proc", "sess", "txn", "req", "res"];
     private readonly ConcurrentDictionary<int, AgentPool> _pools = new();
+    private readonly ConcurrentDictionary<int, int> _connections = new();
     private long _processed, _errors;
 
     public string Name { get; } = name;
@@ -64,6 +65,18 @@ internal sealed class SpoeAgent(string name) : IShardExtension, IBodySender
     public AgentPool PoolOf(int shard) => _pools[shard];
 
     public void Start(ShardServices shard) => _pools[shard.Context.Id] = new AgentPool(this, shard);
+
+    /// <summary>Changes and returns the number of all shards' connections to a server.</summary>
+    public int CountConnections(int server, int change) =>
+        _connections.AddOrUpdate(server, change, (_, count) => count + change);
+
+    public void CloseIdle(int server)
+    {
+        foreach (var pool in _pools.Values)
+        {
+            pool.Shard.Post(() => pool.CloseIdle(server));
+        }
+    }
 
     public void Log(ILogSink logs, string subject, uint stream, int error, long ms)
     {

@@ -1,3 +1,4 @@
+using Buoy.Balancer.Engine;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Health;
 using Buoy.Balancer.Rules;
@@ -10,11 +11,16 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
 {
     /// <summary>Values of <c>set-on-error</c>. A status of the protocol is added to the last.</summary>
     public const int NoResponse = 1, ProtocolError = 256;
+
+    /// <summary>Not the agent but Buoy has failed, so the request must not go on.</summary>
+    public const int OwnFault = -1;
     private SpoeAgent _agent = null!;
     private AgentPool _pool = null!;
     private StreamWaker _waker;
     private string _subject = "";
-    private long _begunAt, _totalMs;
+    private long _begunAt, _totalMs, _deadline;
+    private long? _retryAt;
+    private int _retries, _redispatches;
     private int? _error;
 
     /// <summary>The messages, and then the agent's actions.</summary>
@@ -25,13 +31,7 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
     /// <summary>Its stream on that connection; 0 until it is sent.</summary>
     public ulong Id { get; set; }
 
-    public int Retries { get; set; }
-
-    /// <summary>The key of <c>balance hash</c> in the agents' backend.</summary>
-    public uint? Hash { get; private set; }
-
-    /// <summary>Its place among those that wait for a server with room.</summary>
-    public LinkedListNode<SpoeExchange> QueueEntry => field ??= new(this);
+    private SideRequest Request => field ??= new(Assign);
 
     public RuleResult Begin(RuleRun run, SpoeAgent agent, string subject)
     {
@@ -42,13 +42,48 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
         }
 
         (_agent, _pool, _waker, _subject) = (agent, agent.PoolOf(run.Scope.Shard), run.Waker, subject);
-        (_begunAt, _error, Retries) = (run.Scope.Now, null, 0);
+        (_begunAt, _error, _retries, _redispatches, _retryAt) = (run.Scope.Now, null, 0, 0, null);
+        _deadline = _begunAt + (agent.Timeout ?? _pool.Backend.Timeouts.Server ?? int.MaxValue);
+        (Request.Backend, Request.Avoid) = (agent.Backend, -1);
         run.Scope.IsParent = true;
-        Hash = _pool.Backend.Rules?.HashKey is { } key && key.Evaluate(run.Scope, SampleType.Bin, out var sample)
+        Request.Hash = _pool.Backend.Rules?.HashKey is { } key
+            && key.Evaluate(run.Scope, SampleType.Bin, out var sample)
             ? Engine.Balance.Hashes.Of(_pool.Backend.HashType, sample.Bytes) : null;
         run.Scope.IsParent = false;
-        _pool.Send(this);
-        return run.Wait(this, agent.Timeout ?? _pool.Backend.Timeouts.Server ?? int.MaxValue);
+        _pool.Shard.Dispatch(Request);
+        return run.Wait(this, _deadline - _begunAt);
+    }
+
+    private void Assign(int server)
+    {
+        if (server < 0)
+        {
+            Complete(NoResponse);
+        }
+        else
+        {
+            _pool.Send(this, server);
+        }
+    }
+
+    /// <summary>
+    /// Plans the next attempt after a failed connect; false if none is left. The other servers are tried at once and
+    /// cost no retry, so that the retries still outlast a restart of all agents.
+    /// </summary>
+    public bool Retry(int server, bool timedOut)
+    {
+        var backend = _pool.Backend;
+        if (_retries >= backend.Retries)
+        {
+            return false;
+        }
+
+        bool redispatches = ++_redispatches < backend.Servers.Count && _redispatches <= backend.Retries;
+        (_retries, _redispatches) = redispatches ? (_retries, _redispatches) : (_retries + 1, 0);
+        _retryAt = _pool.Shard.Now + (redispatches || timedOut ? 0 : Deadlines.RetryPause(backend.Timeouts.Connect));
+        Request.Avoid = server;
+        _waker.Wake();
+        return true;
     }
 
     public void Complete(int error, ReadOnlySpan<byte> actions = default)
@@ -61,12 +96,23 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
 
     public RuleResult Resume(RuleRun run)
     {
-        if (_error is null && !run.TimedOut)
+        long now = run.Scope.Now;
+        if (_error is null && now < _deadline)
         {
-            return RuleResult.Wait;
+            if (now >= _retryAt)
+            {
+                _retryAt = null;
+                _pool.Shard.Dispatch(Request);
+            }
+
+            return run.Wait(this, Math.Min(_retryAt ?? _deadline, _deadline) - now);
         }
 
         Cancel();
+        if (_error == OwnFault)
+        {
+            return RuleResult.Error;
+        }
 
         // All actions are checked first: half a verdict is none.
         int error = _error ?? NoResponse;
@@ -83,7 +129,7 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
     public void Cancel()
     {
         Connection?.Abandon(this);
-        QueueEntry.List?.Remove(QueueEntry);
+        _pool.Shard.Withdraw(Request);
     }
 
     public override void Reset()

@@ -1,5 +1,6 @@
 using System.Text;
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.Loading.RuleParsers;
@@ -12,6 +13,7 @@ namespace Buoy.Balancer.Extensions.Spoe;
 internal sealed class SpoeFile(LoadingContext context, ProxyBuilder proxy, string? engine)
 {
     /// <summary>In the order in which a stream meets them.</summary>
+    /// <remarks>In the order of <see cref="Rules.StreamEvent"/>.</remarks>
     public static readonly string[] Events =
     [
         "on-client-session", "on-frontend-tcp-request", "on-frontend-http-request", "on-backend-tcp-request",

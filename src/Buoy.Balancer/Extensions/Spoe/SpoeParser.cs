@@ -7,9 +7,7 @@ using Buoy.Linux;
 
 namespace Buoy.Balancer.Extensions.Spoe;
 
-/// <summary>
-/// <c>filter spoe</c> and <c>send-spoe-group</c>. It turns events into the first rules of their lists.
-/// </summary>
+/// <summary><c>filter spoe</c> and <c>send-spoe-group</c>.</summary>
 internal sealed class SpoeParser(LoadingContext context) : ConfigurationExtension
 {
     private readonly List<SpoeFile> _files = [];
@@ -78,14 +76,7 @@ internal sealed class SpoeParser(LoadingContext context) : ConfigurationExtensio
             (action.Agent, action.Messages) = (file.Agent!, messages);
         }
 
-        // Each is put in front, so the last comes first.
-        foreach (string name in Enumerable.Reverse(SpoeFile.Events))
-        {
-            foreach (var file in Enumerable.Reverse(_files).Where(f => f.EventMessages.Any(m => m.Event == name)))
-            {
-                AddEvent(file, name, proxies);
-            }
-        }
+        _files.ForEach(AddEvents);
     }
 
     private void FindBackend(SpoeFile file, IReadOnlyList<ProxyBuilder> proxies)
@@ -117,36 +108,26 @@ internal sealed class SpoeParser(LoadingContext context) : ConfigurationExtensio
         }
     }
 
-    private void AddEvent(SpoeFile file, string name, IReadOnlyList<ProxyBuilder> proxies)
+    private void AddEvents(SpoeFile file)
     {
         var own = file.Proxy;
-        bool ofFrontend = name is "on-client-session" or "on-frontend-tcp-request" or "on-frontend-http-request";
-        bool http = name.Contains("http", StringComparison.Ordinal);
-        if ((ofFrontend && !own.HasFrontend) || (http && own.Settings.Mode != ProxyMode.Http))
+        foreach (var messages in file.EventMessages.Where(static m => m.Event is not null).GroupBy(static m => m.Event))
         {
-            context.Ignored($"event {name}", $"it never occurs in {own.TypeName} '{own.Name}'", own.Place);
-            return;
-        }
+            var when = (StreamEvent)Array.IndexOf(SpoeFile.Events, messages.Key);
 
-        var action = new SpoeAction($"EVENT:{name}")
-        {
-            Agent = file.Agent!,
-            Messages = Array.FindAll(file.EventMessages, m => m.Event == name),
-            Section = own.Index,
-            Side = ofFrontend ? ProxyKind.Frontend
-                : name.StartsWith("on-backend", StringComparison.Ordinal) ? ProxyKind.Backend : ProxyKind.Listen,
-            RunsOnce = true,
-        };
+            // A TCP frontend's stream may become HTTP later, but not a TCP backend's.
+            if (!own.HasFrontend && (when < StreamEvent.BackendTcpRequest || (own.Settings.Mode != ProxyMode.Http
+                && when is StreamEvent.BackendHttpRequest or StreamEvent.HttpResponse)))
+            {
+                context.Ignored($"event {messages.Key}", $"it never occurs in {own.TypeName} '{own.Name}'", own.Place);
+                continue;
+            }
 
-        // A frontend's filter follows its streams into any backend.
-        bool follows = !ofFrontend && own.HasFrontend && name != "on-http-response";
-        foreach (var proxy in follows ? proxies.Where(static p => p.HasBackend) : [own])
-        {
-            var rules = proxy.Settings.Rules;
-            var list = name == "on-http-response" ? rules.Response
-                : action.Side == ProxyKind.Listen ? rules.ResponseContent
-                : !http ? rules.Content : proxy.Settings.Mode == ProxyMode.Http ? rules.Request : null;
-            list?.Insert(0, new Rule(action, null, own.Place));
+            var action = new SpoeAction($"EVENT:{messages.Key}")
+            {
+                Agent = file.Agent!, Messages = [.. messages], IsEvent = true,
+            };
+            own.Settings.Rules.Events.Add((when, new Rule(action, null, own.Place)));
         }
     }
 }

@@ -95,6 +95,8 @@ internal sealed class RuleSettings
 
     public List<Rule> BeforeServer { get; } = [];
 
+    public List<(StreamEvent Event, Rule Rule)> Events { get; } = [];
+
     public List<Rule> Response { get; private set; } = [];
 
     public List<Rule> AfterResponse { get; private set; } = [];
@@ -152,7 +154,7 @@ internal sealed class RuleSettings
         + ResponseCaptures.Count + Errors.Count > 0 || MonitorUri is not null || InspectDelay > 0
         || ResponseInspectDelay > 0
         || Sticks.Exists(s => !s.Plain)
-        || Cookie is not null || HashKey is not null || BeforeServer.Count > 0;
+        || Cookie is not null || HashKey is not null || BeforeServer.Count + Events.Count > 0;
 
     /// <summary>What a section takes over from its defaults: rules, but not their ACLs.</summary>
     public RuleSettings Copy() => new()
@@ -185,5 +187,7 @@ internal sealed class RuleSettings
         MonitorUri = MonitorUri is null ? null : ByteText.Bytes(MonitorUri),
         RequestCaptures = [.. RequestCaptures], ResponseCaptures = [.. ResponseCaptures], Errors = Errors,
         BeforeServer = new(BeforeServer),
+        Events = Events.Count == 0 ? null : Array.ConvertAll(Enum.GetValues<StreamEvent>(),
+            one => new RuleList([.. Events.Where(e => e.Event == one).Select(static e => e.Rule)])),
     };
 }

@@ -1,10 +1,9 @@
 using System.Buffers.Binary;
 using Buoy.Balancer.Expressions.Samples;
-using Buoy.Balancer.Health;
 using Buoy.Balancer.Language;
 using Buoy.Http.Http2;
 
-namespace Buoy.Balancer.Extensions.Spoe;
+namespace Buoy.Balancer.Health;
 
 /// <summary>The status codes of SPOP (SPOE.txt, 3.5).</summary>
 internal static class SpopStatus
@@ -29,13 +28,18 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
     /// <summary>Why it is over; null while it is not.</summary>
     public int? Status { get; private set; }
 
+    /// <summary>What the agent said when it disconnected; null if it has not.</summary>
+    public string? Message { get; private set; }
+
+    /// <param name="engineId">Empty for a health check.</param>
     public void SendHello(ReadOnlySpan<byte> engineId)
     {
         var pairs = new ByteQueue();
         SpopWriter.Pair(pairs, "supported-versions"u8, new SpopValue(SampleType.Str, 0, "2.0"u8));
         SpopWriter.Pair(pairs, "max-frame-size"u8, FrameSize);
         SpopWriter.Pair(pairs, "capabilities"u8, new SpopValue(SampleType.Str, 0, Pipelines ? "pipelining"u8 : []));
-        SpopWriter.Pair(pairs, "engine-id"u8, new SpopValue(SampleType.Str, 0, engineId));
+        SpopWriter.Pair(pairs, engineId.IsEmpty ? "healthcheck"u8 : "engine-id"u8,
+            engineId.IsEmpty ? new SpopValue(SampleType.Bool, 1) : new SpopValue(SampleType.Str, 0, engineId));
         _ = Send(Hello, 0, pairs.Bytes);
     }
 
@@ -100,37 +104,51 @@ internal sealed class SpopSession(ByteQueue output, int frameSize, bool pipeline
         return false;
     }
 
+    /// <summary>The first value that is wrong gives the status, and one that is missing only after that.</summary>
     private int? ReadHello(SpopReader frame)
     {
-        var (version, size, capabilities) = ((string?)null, (long?)null, "");
+        var (hasVersion, size, capabilities) = (false, (long?)null, "");
         while (!frame.Rest.IsEmpty)
         {
             string name = ByteText.Of(frame.Text());
             var value = frame.Value();
-            version = name == "version" ? ByteText.Of(value.Bytes).Trim() : version;
+            switch (name)
+            {
+                case var _ when frame.HasFailed:
+                case "version" when value.Type is not (SampleType.Str or SampleType.Bin):
+                case "max-frame-size" when value.Type != SampleType.Sint:
+                    return SpopStatus.Invalid;
+                case "version" when !IsSupported(ByteText.Of(value.Bytes)):
+                    return SpopStatus.BadVersion;
+                case "max-frame-size" when value.Number < SmallestFrame || value.Number > FrameSize:
+                    return SpopStatus.BadFrameSize;
+            }
+
+            hasVersion |= name == "version";
             size = name == "max-frame-size" ? value.Number : size;
             capabilities = name == "capabilities" ? ByteText.Of(value.Bytes) : capabilities;
         }
 
-        int? status = frame.HasFailed ? SpopStatus.Invalid : version is null ? SpopStatus.NoVersion
-            : version != "2.0" ? SpopStatus.BadVersion : size is null ? SpopStatus.NoFrameSize
-            : size < SmallestFrame || size > FrameSize ? SpopStatus.BadFrameSize : null;
         Pipelines &= capabilities.Split(',', StringSplitOptions.TrimEntries).Contains("pipelining");
-        FrameSize = status is null ? (int)size!.Value : FrameSize;
-        return status;
+        FrameSize = (int)(size ?? FrameSize);
+        return !hasVersion ? SpopStatus.NoVersion : size is null ? SpopStatus.NoFrameSize : null;
     }
 
-    private static int ReadDisconnect(SpopReader frame)
+    /// <summary>2.0, which may be written as 2.00.</summary>
+    private static bool IsSupported(string version) => Version.TryParse(version, out var v) && v == new Version(2, 0);
+
+    private int ReadDisconnect(SpopReader frame)
     {
+        (int status, Message) = (SpopStatus.Unknown, "");
         while (!frame.Rest.IsEmpty)
         {
-            bool isStatus = frame.Text().SequenceEqual("status-code"u8);
-            if (frame.Value() is { Type: SampleType.Sint, Number: >= 0 and <= ushort.MaxValue } code && isStatus)
-            {
-                return (int)code.Number;
-            }
+            var name = frame.Text();
+            var value = frame.Value();
+            Message = name.SequenceEqual("message"u8) ? ByteText.Of(value.Bytes) : Message;
+            status = name.SequenceEqual("status-code"u8)
+                && value is { Type: SampleType.Sint, Number: >= 0 and <= ushort.MaxValue } ? (int)value.Number : status;
         }
 
-        return SpopStatus.Unknown;
+        return status;
     }
 }

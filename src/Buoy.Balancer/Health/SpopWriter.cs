@@ -1,8 +1,7 @@
 using Buoy.Balancer.Expressions.Samples;
-using Buoy.Balancer.Health;
 using Buoy.Http.Http2;
 
-namespace Buoy.Balancer.Extensions.Spoe;
+namespace Buoy.Balancer.Health;
 
 /// <summary>Writes the items and frames of SPOP 2.0 (SPOE.txt, 3.1 and 3.2).</summary>
 internal static class SpopWriter
