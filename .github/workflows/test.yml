@@ -9,7 +9,7 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
-    # The tests make namespaces and load BPF programs, and .ci/run names Debian's packages.
+    # The tests make namespaces and load BPF programs, and ./buoy test installs Debian's packages.
     container:
       image: debian:12
       options: --privileged --init

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Installs what the tests of HTTP/3 need and Debian 12 itself lacks: ngtcp2 1.x and aioquic. Needs root.
+# With --check it installs nothing, and fails if something is missing.
 set -euo pipefail
 export DEBIAN_FRONTEND=noninteractive
 packages=(libngtcp2-16 ngtcp2-client)
@@ -8,6 +9,7 @@ target=/var/cache/buoy/aioquic
 has_ngtcp2() { [ "$(dpkg-query -W -f '${db:Status-Status} ' "${packages[@]}" 2>/dev/null)" = "installed installed " ]; }
 install() { apt-get install -y -q --no-install-recommends "$@" >/dev/null; }
 if has_ngtcp2 && [ -x "$target/bin/python" ]; then exit 0; fi
+[ "${1:-}" != --check ] || exit 1
 
 # Other suites of this machine's own mirror, for single commands. Its sources stay as they are.
 apt-get update -q >/dev/null
