@@ -23,7 +23,10 @@ internal unsafe interface IChannel
     /// <summary>Why it did not open.</summary>
     ConnectionError Failure { get; }
 
-    /// <summary>After a short read: there is more, or the end, of which the socket will not tell.</summary>
+    /// <summary>
+    /// After a short read: the channel itself still holds bytes, an end or an error. This says nothing of its socket,
+    /// which <see cref="Wire{TPoller}"/> keeps track of.
+    /// </summary>
     bool HasMore { get; }
 
     /// <summary>
@@ -33,8 +36,8 @@ internal unsafe interface IChannel
     nint Open();
 
     /// <summary>
-    /// As recv(2) on a socket that does not block: the number of bytes, 0 for the end, or a negative errno. Less than
-    /// there is room for says that no more is here; the next event tells of more.
+    /// As recv(2) on a socket that does not block: the number of bytes, 0 for the end, or a negative errno. A channel
+    /// with a socket returns -EAGAIN only after it has read that socket in the same call.
     /// </summary>
     nint Receive(byte* into, nint length);
 

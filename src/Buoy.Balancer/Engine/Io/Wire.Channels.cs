@@ -14,9 +14,28 @@ internal sealed unsafe partial class Wire<TPoller>
     private readonly ChannelTable _channels = shard.Channels;
     private int _opened;
 
+    /// <summary>What the socket last gave during the latest <see cref="Receive"/> from a channel.</summary>
+    private SocketRead _lastRead;
+
+    private enum SocketRead : byte
+    {
+        /// <summary>It was not read, it filled the buffer, or it has an end to report.</summary>
+        MayHaveMore,
+
+        /// <summary>It had no more bytes, but its end may follow them.</summary>
+        Short,
+        WouldBlock,
+    }
+
     private sealed class SocketBelow(Wire<TPoller> wire, int fd) : ISocketBelow
     {
-        public nint Receive(byte* into, nint length) => wire._poller.Receive(fd, into, length);
+        public nint Receive(byte* into, nint length)
+        {
+            nint read = wire._poller.Receive(fd, into, length);
+            wire._lastRead = read == -EAGAIN ? SocketRead.WouldBlock
+                : read > 0 && read < length ? SocketRead.Short : SocketRead.MayHaveMore;
+            return read;
+        }
 
         public nint Send(byte* data, nint length, bool more) => wire._poller.Send(fd, data, length, more);
 
@@ -75,9 +94,12 @@ internal sealed unsafe partial class Wire<TPoller>
     /// <inheritdoc cref="IChannel.Protocol"/>
     public string? ProtocolOf(Link* link) => link->Has(LinkFlags.Channeled) ? _channels[link].Protocol : null;
 
-    /// <summary>A short read of a socket says that it is empty; a channel may know of more.</summary>
-    private bool IsEmpty(Link* c) =>
-        !c->Has(LinkFlags.ReadHangUp) && !(c->Has(LinkFlags.Channeled) && _channels[c].HasMore);
+    /// <summary>
+    /// Whether the link may wait for an event after a short read. Events are edge-triggered, so only a read of the
+    /// socket in this very call shows that it is empty. A stream has no socket, and its connection wakes it.
+    /// </summary>
+    private bool IsEmpty(Link* c) => !c->Has(LinkFlags.ReadHangUp) && (!c->Has(LinkFlags.Channeled)
+        || ((_lastRead != SocketRead.MayHaveMore || c->Has(LinkFlags.Stream)) && !_channels[c].HasMore));
 
     /// <summary>
     /// How much is worth reading for a link: what a stream of HTTP/2 cannot pass on now would only lie here. A little
@@ -90,7 +112,22 @@ internal sealed unsafe partial class Wire<TPoller>
 
     /// <inheritdoc cref="IPoller.Receive"/>
     public nint Receive(Link* c, byte* into, nint want) =>
-        c->Has(LinkFlags.Channeled) ? _channels[c].Receive(into, want) : _poller.Receive(c->Fd, into, want);
+        c->Has(LinkFlags.Channeled) ? ReceiveFromChannel(c, into, want) : _poller.Receive(c->Fd, into, want);
+
+    private nint ReceiveFromChannel(Link* c, byte* into, nint want)
+    {
+        while (true)
+        {
+            _lastRead = SocketRead.MayHaveMore;
+            nint read = _channels[c].Receive(into, want);
+
+            // An end that was announced together with a part of a record gets no second event.
+            if (read != -EAGAIN || _lastRead != SocketRead.Short || !c->Has(LinkFlags.ReadHangUp))
+            {
+                return read;
+            }
+        }
+    }
 
     /// <inheritdoc cref="IPoller.Send"/>
     private nint Put(Link* to, byte* data, nint length, bool more = false) =>

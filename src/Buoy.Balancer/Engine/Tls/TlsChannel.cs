@@ -108,7 +108,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     public string? Protocol => _tls.Protocol;
 
     /// <inheritdoc/>
-    public bool HasMore { get; private set; }
+    public bool HasMore => _isPartlyRead || _unread.Length > 0 || _isOver || _isBroken;
 
     /// <inheritdoc/>
     public ConnectionError Failure { get; private set; }
@@ -171,7 +171,6 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
     /// <inheritdoc/>
     public nint Receive(byte* into, nint length)
     {
-        HasMore = false;
         if (_isOver || _isBroken)
         {
             return _isOver ? 0 : -ECONNRESET;
@@ -190,7 +189,7 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
 
             if (n != -1)
             {
-                (_isOver, _isBroken, HasMore) = (n == 0, n != 0, true);
+                (_isOver, _isBroken) = (n == 0, n != 0);
                 result = n == 0 ? 0 : -ECONNRESET;
                 break;
             }
@@ -198,14 +197,13 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
             nint room = length - got;
             if ((got == 0 && records >= MostRecords) || _unsent.Length >= MostRecords)
             {
-                (_isBroken, HasMore, result) = (true, true, -ECONNRESET);
+                (_isBroken, result) = (true, -ECONNRESET);
                 break;
             }
 
             if (_isEmpty || (got > 0 && (room < 2 * TlsShard.LongestRecord || records >= 2 * length)))
             {
                 // Nothing is there, or enough: what comes next might not fit, or it is the turn of others.
-                HasMore = !_isEmpty;
                 result = -EAGAIN;
                 break;
             }
@@ -213,7 +211,6 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
             result = Fill((int)Math.Clamp(room - TlsShard.LongestRecord, TlsShard.LongestRecord, TlsShard.InSize));
             if (result <= 0)
             {
-                HasMore = result != -EAGAIN;
                 break;
             }
 
@@ -222,7 +219,6 @@ internal sealed unsafe class TlsChannel(TlsConnection tls, TlsShard shard, ISock
 
         _isPartlyRead = got == length;
         _unread.PutBack(_shard.TakeUnread());
-        HasMore |= _unread.Length > 0;
         _ = Send(more: false);
         return got > 0 ? got : result;
     }
