@@ -128,7 +128,7 @@ internal static class CliDynamic
         if (server.Protocol == "fcgi" || server.CheckProtocol == "fcgi")
         {
             server = backend.Servers.FirstOrDefault(s => s.Protocol == server.Protocol) is { Gateway: not null } other
-                ? server with { Gateway = other.Gateway, PoolPurgeDelay = other.PoolPurgeDelay }
+                ? server with { Gateway = other.Gateway }
                 : throw new ConfigurationException("FastCGI needs 'proto fcgi', and a backend with such a server.");
         }
 

@@ -13,11 +13,9 @@ internal interface IGateway : IExtension
     IGatewayChannel Open(GatewayLink link, ServerConfig server);
 }
 
+/// <summary>It serves one request, and is never kept for another.</summary>
 internal interface IGatewayChannel : IChannel
 {
-    /// <summary>The connection may serve another request.</summary>
-    bool MayKeep { get; }
-
     bool IChannel.MaySplice => false;
 
     string? IChannel.Protocol => null;

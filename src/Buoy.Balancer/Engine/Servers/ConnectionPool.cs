@@ -59,7 +59,7 @@ internal sealed unsafe class ConnectionPool<TPoller>(
     public bool MayKeep(Stream* c)
     {
         // First, because a local server's link has no socket and so no epoch.
-        if (c->ServerLink->Has(LinkFlags.Gateway) && !((IGatewayChannel)_shard.Channels[c->ServerLink]).MayKeep)
+        if (c->ServerLink->Has(LinkFlags.Gateway))
         {
             return false;
         }
@@ -204,12 +204,6 @@ internal sealed unsafe class ConnectionPool<TPoller>(
         bool first = !c->Has(StreamFlags.NotFirst);
         if (first && (reuse == HttpReuse.Safe || (reuse == HttpReuse.Aggressive && !s->Has(LinkFlags.Reused))))
         {
-            // Behind a gateway an idle connection may hold the worker that the new one needs.
-            if (s->Has(LinkFlags.Gateway))
-            {
-                Close(s);
-            }
-
             return null;
         }
 

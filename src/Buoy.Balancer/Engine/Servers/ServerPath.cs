@@ -240,12 +240,6 @@ internal sealed unsafe class ServerPath<TPoller>(
     /// </summary>
     private bool Reuse(Stream* c, Link* s, byte* payload, int length)
     {
-        if (s->Has(LinkFlags.Gateway))
-        {
-            s->Flags &= ~LinkFlags.ReadReady;
-            ((IGatewayChannel)_shard.Channels[s]).Begin(_streams.Of(c)!);
-        }
-
         int framedLength = length;
         byte* framed = AsSent(c, s, payload, ref framedLength);
         if (!_wire.SendFirst(s, framed, framedLength, whole: c->Client.Mode == InMode.Done && framed == payload))

@@ -23,8 +23,6 @@ internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
         private string? _headers;
         private bool _isRequestOver, _hasDelivered;
 
-        public bool MayKeep => false;
-
         public TlsConnection? Tls => null;
 
         public bool HasMore => HasEnded;
