@@ -13,38 +13,43 @@ public sealed class CgiParameters
 
     private readonly ArrayBufferWriter<byte> _pairs = new();
 
-    /// <summary>Bytes at the beginning that hold what <see cref="Override"/> has set.</summary>
-    private int _overrides;
+    /// <summary>The names that <see cref="Override"/> was given.</summary>
+    private readonly List<byte[]> _overrides = [];
 
     public void Clear()
     {
         _pairs.ResetWrittenCount();
-        _overrides = 0;
+        _overrides.Clear();
     }
 
     public void CopyFrom(CgiParameters other)
     {
         Clear();
         _pairs.Write(other._pairs.WrittenSpan);
-        _overrides = other._overrides;
+        _overrides.AddRange(other._overrides);
     }
 
     /// <summary>
     /// Adds a parameter that hides all later ones of its name: applications differ in which they take.
+    /// An empty one only hides them, because scripts test whether a parameter is set.
     /// </summary>
-    public void Override(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    public void Override(byte[] name, ReadOnlySpan<byte> value)
     {
-        Add(name, value);
-        _overrides = _pairs.WrittenCount;
+        if (!value.IsEmpty)
+        {
+            Add(name, value);
+        }
+
+        _overrides.Add(name);
     }
 
     /// <summary>Adds a parameter whose value is the three parts together.</summary>
     public void Add(
         ReadOnlySpan<byte> name, ReadOnlySpan<byte> a, ReadOnlySpan<byte> b = default, ReadOnlySpan<byte> c = default)
     {
-        for (var rest = _pairs.WrittenSpan[.._overrides]; !rest.IsEmpty;)
+        foreach (byte[] hidden in _overrides)
         {
-            if (TakePair(ref rest).SequenceEqual(name))
+            if (name.SequenceEqual(hidden))
             {
                 return;
             }
@@ -67,16 +72,18 @@ public sealed class CgiParameters
     /// </summary>
     public void AddHeaders(FieldReader fields)
     {
-        Span<byte> buffer = stackalloc byte[261];
-        "HTTP_"u8.CopyTo(buffer);
+        Span<byte> buffer = stackalloc byte[5 + PackedHead.LongestName];
         while (fields.Next(out var field, out var value))
         {
-            if (field.ContainsAnyExcept(NameBytes)
-                || Ascii.ToUpper(field, buffer[5..], out int length) != OperationStatus.Done)
+            if (field.ContainsAnyExcept(NameBytes))
             {
                 continue;
             }
 
+            // A rule can add a longer name than a client may send.
+            buffer = 5 + field.Length <= buffer.Length ? buffer : new byte[5 + field.Length];
+            "HTTP_"u8.CopyTo(buffer);
+            _ = Ascii.ToUpper(field, buffer[5..], out int length);
             var name = buffer.Slice(5, length);
             name.Replace((byte)'-', (byte)'_');
             if (!IsWithheld(name))
@@ -101,7 +108,7 @@ public sealed class CgiParameters
             var record = rest;
             if (rest.Length > ushort.MaxValue)
             {
-                _ = TakePair(ref rest);
+                SkipPair(ref rest);
             }
             else
             {
@@ -114,13 +121,10 @@ public sealed class CgiParameters
         FastCgiRecords.Write(into, RecordType.Parameters, default);
     }
 
-    /// <summary>Skips a pair, and gives its name.</summary>
-    private static ReadOnlySpan<byte> TakePair(scoped ref ReadOnlySpan<byte> pairs)
+    private static void SkipPair(ref ReadOnlySpan<byte> pairs)
     {
         int nameLength = TakeLength(ref pairs), valueLength = TakeLength(ref pairs);
-        var name = pairs[..nameLength];
         pairs = pairs[(nameLength + valueLength)..];
-        return name;
     }
 
     private static int TakeLength(ref ReadOnlySpan<byte> pairs)

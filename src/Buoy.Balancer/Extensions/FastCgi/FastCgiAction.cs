@@ -75,14 +75,33 @@ internal sealed class FastCgiAction(FastCgiApplication application) : RuleAction
     {
         foreach (var rule in application.Rules)
         {
-            var value = rule.When?.Evaluate(run.Scope) is not (null or Verdict.True) ? default
-                : rule.Format is { } format ? run.FormatOnce(format)
-                : run.Message.Find(rule.Header) is >= 0 and var line ? run.Message.Lines[line].ValueBytes : default;
-            if (!value.IsEmpty)
+            if (rule.When?.Evaluate(run.Scope) is not (null or Verdict.True))
+            {
+                continue;
+            }
+
+            if (rule.Format is { } format)
+            {
+                // An empty value counts too, because the default that it replaces may come from the client.
+                parameters.Override(rule.Name, run.FormatOnce(format));
+            }
+            else if (LastValue(run.Message, rule.Header) is [_, ..] value)
             {
                 parameters.Override(rule.Name, value);
             }
         }
+    }
+
+    /// <summary>As with HAProxy, a header that a rule has added wins over the client's.</summary>
+    private static ReadOnlySpan<byte> LastValue(HttpMessage message, ReadOnlySpan<byte> name)
+    {
+        ReadOnlySpan<byte> value = default;
+        for (int line = message.Find(name); line >= 0; line = message.Find(name, line + 1))
+        {
+            value = message.Lines[line].ValueBytes;
+        }
+
+        return value;
     }
 
     /// <summary>Saves a system call for each request. Null if the client may have asked for another port.</summary>
