@@ -37,7 +37,7 @@ public struct BodyTracker
         Done,
     }
 
-    /// <summary>Longest extension or trailer part in bytes: more is an attack.</summary>
+    /// <summary>Bytes of extensions and trailers that a body may have, unless the buffer is larger.</summary>
     private const int MaxOverhead = 16384;
 
     /// <summary>Servers that count in floating point would round a larger size.</summary>
@@ -207,7 +207,7 @@ public struct BodyTracker
     /// body: without extensions and leading zeros, each line ended by CR LF, each trailer one line with a name and a
     /// value, and none that says how long the body was. The number of bytes read, -1 = broken framing.
     /// </summary>
-    public unsafe int Rewrite(byte* data, int length, byte* into, out int written)
+    public unsafe int Rewrite(byte* data, int length, byte* into, out int written, int bufferSize = 0)
     {
         int i = 0;
         byte* to = into;
@@ -224,7 +224,8 @@ public struct BodyTracker
                 continue;
             }
 
-            if (!(_chunk >= Chunk.TrailerStart ? TrailerStep(data[i], ref to) : SizeStep(data[i], ref to, into)))
+            if (!(_chunk >= Chunk.TrailerStart ? TrailerStep(data[i], ref to) : SizeStep(data[i], ref to, into))
+                || _overhead > Math.Max(MaxOverhead, bufferSize))
             {
                 written = 0;
                 return -1;
@@ -252,14 +253,17 @@ public struct BodyTracker
                 return b == '\r'; // a proxy before us may read a bare LF as part of an extension
             case Chunk.Size or Chunk.SizeBlank when b is (byte)';' or (byte)' ' or (byte)'\t':
                 _chunk = b == ';' ? Chunk.Extension : Chunk.SizeBlank;
-                return ++_overhead <= MaxOverhead;
+                _overhead++;
+                return true;
             case Chunk.Size:
                 // A zero before other digits says nothing.
                 to -= Left == 0 && to > into && to[-1] == '0' ? 1 : 0;
                 *to++ = b;
-                return ++_overhead <= MaxOverhead && Digit(b);
+                _overhead++;
+                return Digit(b);
             case Chunk.Extension:
-                return b != 0 && ++_overhead <= MaxOverhead;
+                _overhead++;
+                return b != 0;
             case Chunk.SizeLineFeed:
                 *to++ = b;
                 _chunk = Left == 0 ? Chunk.TrailerStart : Chunk.Data;
@@ -279,7 +283,8 @@ public struct BodyTracker
 
     private unsafe bool TrailerStep(byte b, ref byte* to)
     {
-        if (b == 0 || ++_overhead > MaxOverhead)
+        _overhead++;
+        if (b == 0)
         {
             return false;
         }

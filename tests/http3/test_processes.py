@@ -118,3 +118,11 @@ def test_limits_of_the_global_section():
         faulty = Connection(PORT)
         assert [finish(faulty.send(b"")).end for _ in range(2)] == ["reset 0x10d", "close 0x107"]
         del silent.transmit
+
+
+def test_headers_may_be_as_long_as_the_buffer_allows():
+    # GET https://a/ with a field "x" of 60,000 bytes, three times. The server's response repeats them.
+    section = bytes.fromhex("0000d1d7c1500161") + (b"\x21x\x7f\xe1\xd3\x03" + b"~" * 60_000) * 3
+    with Balancer(settings="tune.bufsize 262144"):
+        response = finish(Connection(PORT).send(b"\x01\x80" + len(section).to_bytes(3) + section))
+        assert response.body.count(b"~") == 180_000

@@ -29,7 +29,7 @@ public sealed record Http2Limits
     /// <summary>Bytes of a block's fields. A head that is merely too long stays below, and is answered.</summary>
     public int Unpacked => 2 * Block;
 
-    /// <summary>Frames of a field block: fewer than 16 bytes each are no way to send one.</summary>
+    /// <summary>Frames of a field block: no peer needs more than one for each kilobyte.</summary>
     public int Continuations { get; init; } = 64;
 
     /// <summary>
@@ -39,4 +39,11 @@ public sealed record Http2Limits
     public int Idle { get; init; } = 2000;
 
     public int IdlePerSecond { get; init; } = 100;
+
+    /// <summary>The usual limits for headers of up to so many bytes.</summary>
+    public static Http2Limits For(int head)
+    {
+        int block = Math.Max(new Http2Limits().Block, 2 * head);
+        return new() { Head = head, Block = block, Continuations = block / 1024 };
+    }
 }

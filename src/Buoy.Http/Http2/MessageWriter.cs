@@ -267,7 +267,8 @@ public struct MessageWriter
         {
             if (given.Length > lower.Length)
             {
-                continue;
+                // The names of trailers have no limit of their own.
+                lower = new byte[given.Length];
             }
 
             scoped var name = given;

@@ -90,7 +90,7 @@ internal sealed unsafe class Workspace : IDisposable
             _rewritten = (byte*)NativeMemory.Alloc((nuint)ScratchRoom);
         }
 
-        int used = body.Rewrite(data, have - at, _rewritten, out length);
+        int used = body.Rewrite(data, have - at, _rewritten, out length, HeadLimit);
         data = _rewritten;
         return used;
     }

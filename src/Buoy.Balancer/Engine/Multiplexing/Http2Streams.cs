@@ -41,11 +41,10 @@ internal sealed unsafe class Http2Streams<TPoller>(
 
     private static Http2Limits LimitsOf(GlobalConfig global, int head)
     {
-        var usual = new Http2Limits();
+        var usual = Http2Limits.For(head);
         return usual with
         {
             WebSockets = !global.Tuning.HidesWebSockets,
-            Head = head, Block = Math.Max(usual.Block, 2 * head),
             Streams = global.Tuning.Http2Streams is > 0 and var streams ? streams : usual.Streams,
             StreamWindow = global.Tuning.Http2Window is > 0 and var window ? window : usual.StreamWindow,
         };
