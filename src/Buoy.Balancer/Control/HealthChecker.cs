@@ -447,9 +447,9 @@ public sealed partial class HealthChecker : IDisposable
 
         c.Exchange = ProtocolOf(c) switch
         {
-            "h2" => new SingleExchange(_tools ??= new Http2Tools(new Http2Limits()), c.Tls is not null),
+            "h2" => new SingleExchange(_tools ??= new(Http2Limits.For(_config.Global.BufferSize)), c.Tls is not null),
             null or "h1" => null,
-            _ => (c.Server.Config.Gateway as ICheckedGateway)?.OpenCheck(),
+            _ => (c.Server.Config.Gateway as ICheckedGateway)?.OpenCheck(_config.Global.BufferSize),
         };
 
         Act(c, run.OnConnected());

@@ -6,5 +6,5 @@ namespace Buoy.Balancer.Control;
 /// <summary>A server's gateway that can carry HTTP health checks.</summary>
 internal interface ICheckedGateway : IExtension
 {
-    ITranslatedExchange OpenCheck();
+    ITranslatedExchange OpenCheck(int bufferSize);
 }

@@ -13,13 +13,12 @@ public enum RecordType : byte
     Errors = 7,
 }
 
-/// <summary>Writes records. A connection has one request at a time, so its ID is always 1.</summary>
+/// <summary>Writes records. A connection has one request, so its ID is always 1.</summary>
 public static class FastCgiRecords
 {
     public const int HeaderSize = 8;
 
-    public static void Begin(ByteQueue into, bool keepsConnection) =>
-        Write(into, RecordType.BeginRequest, [0, 1, (byte)(keepsConnection ? 1 : 0), 0, 0, 0, 0, 0]);
+    public static void Begin(ByteQueue into) => Write(into, RecordType.BeginRequest, [0, 1, 0, 0, 0, 0, 0, 0]);
 
     /// <summary>As many records as the content needs. Empty content ends its stream.</summary>
     public static void Write(ByteQueue into, RecordType type, scoped ReadOnlySpan<byte> content)

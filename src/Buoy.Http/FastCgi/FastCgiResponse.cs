@@ -5,8 +5,8 @@ using Buoy.Http.Http2;
 namespace Buoy.Http.FastCgi;
 
 /// <summary>
-/// Reads an application's records, and writes its CGI response (RFC 3875, section 6) as HTTP/1.1. Only END_REQUEST
-/// completes it: the last byte is held back until then, so a worker's death always shows.
+/// Reads an application's records, and writes its CGI response (RFC 3875, section 6) as HTTP/1.1. A response with a
+/// length is whole at its last byte. Any other needs END_REQUEST, so a worker's death shows.
 /// </summary>
 /// <param name="reasonOf">The reason phrase of a status.</param>
 /// <param name="onErrors">Gets what the application writes to STDERR.</param>
@@ -21,7 +21,7 @@ public sealed class FastCgiResponse(
     private bool _hasHeaders, _isBodiless, _takesChunks;
 
     /// <summary>Bytes of the body that its length still promises; -1 = it has none.</summary>
-    private long _left;
+    private long _left = -1;
 
     public bool IsComplete { get; private set; }
 
@@ -29,21 +29,21 @@ public sealed class FastCgiResponse(
     public bool HasFailed { get; private set; }
 
     /// <summary>The part of the response that may be passed on.</summary>
-    public ReadOnlySpan<byte> Output => _hasHeaders && !IsComplete && (_isBodiless || _left == 0)
-        ? _output.Bytes[..Math.Max(0, _output.Length - 1)] : _output.Bytes;
+    public ReadOnlySpan<byte> Output => _output.Bytes;
 
     public void Skip(int bytes) => _output.Skip(bytes);
 
-    public void Begin(bool isHead, bool takesChunks)
+    public void Begin(bool isHead, bool takesChunks) => (_isBodiless, _takesChunks) = (isHead, takesChunks);
+
+    /// <summary>Gives its buffers back.</summary>
+    public void Clear()
     {
         _headers.Clear();
         _output.Clear();
-        (_isBodiless, _takesChunks, _left, _recordFilled) = (isHead, takesChunks, -1, 0);
-        _hasHeaders = IsComplete = HasFailed = false;
     }
 
-    /// <summary>Takes bytes of the connection. Gives how many were beyond the response's end.</summary>
-    public int Read(ReadOnlySpan<byte> bytes)
+    /// <summary>Takes bytes of the connection. Those after END_REQUEST are discarded.</summary>
+    public void Read(ReadOnlySpan<byte> bytes)
     {
         while (!bytes.IsEmpty && !IsComplete && !HasFailed)
         {
@@ -72,8 +72,6 @@ public sealed class FastCgiResponse(
                 EndRecord();
             }
         }
-
-        return bytes.Length;
     }
 
     /// <summary>Management records, and those of other requests, have none.</summary>
@@ -82,6 +80,9 @@ public sealed class FastCgiResponse(
     private void EndRecord()
     {
         _recordFilled = 0;
+
+        // The client may have its whole response by now, so later output must not decide whether that is valid.
+        _isBodiless |= _hasHeaders && _left == 0;
         if (Type == RecordType.EndRequest)
         {
             IsComplete = _hasHeaders;
@@ -128,7 +129,7 @@ public sealed class FastCgiResponse(
             WriteLine(default);
             WriteLine(content);
         }
-        else if (!_isBodiless && !(HasFailed = _left >= 0 && content.Length > _left))
+        else if (!_isBodiless && !(HasFailed = _left >= 0 && content.Length + _content > _left))
         {
             _left -= _left < 0 ? 0 : content.Length;
             _output.Append(content);

@@ -49,7 +49,7 @@ internal sealed class FastCgiTarget : IFuzzTarget
         response.Begin(isHead: input.Length % 7 == 0, takesChunks: false);
         foreach (byte[] piece in input.Chunk(step))
         {
-            _ = response.Read(piece);
+            response.Read(piece);
             text.Append(ByteText.Of(response.Output));
             response.Skip(response.Output.Length);
         }

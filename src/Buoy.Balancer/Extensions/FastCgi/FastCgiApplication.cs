@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Control;
 using Buoy.Balancer.Engine;
@@ -20,7 +19,6 @@ internal sealed record ParameterRule(byte[] Name, IFormatString? Format, byte[]?
 internal sealed class FastCgiApplication(SourcePlace place) : IGateway, ICheckedGateway
 {
     private static readonly byte[] Software = ByteText.Bytes($"HAProxy {CompatibleRelease.Version}");
-    private readonly ConcurrentDictionary<int, WorkerDemand> _demands = new();
 
     public SourcePlace Place => place;
 
@@ -30,8 +28,6 @@ internal sealed class FastCgiApplication(SourcePlace place) : IGateway, IChecked
 
     public ByteRegex? PathInfo { get; set; }
 
-    public bool KeepsConnections { get; set; } = true;
-
     /// <summary>The last line first, since it wins.</summary>
     public List<ParameterRule> Rules { get; } = [];
 
@@ -40,10 +36,9 @@ internal sealed class FastCgiApplication(SourcePlace place) : IGateway, IChecked
     /// <summary>The number under which the log knows these targets.</summary>
     public int LogRoute { get; set; }
 
-    public IGatewayChannel Open(GatewayLink link, ServerConfig server) =>
-        new FastCgiChannel(this, link, _demands.GetOrAdd(server.Index, static _ => new()));
+    public IGatewayChannel Open(GatewayLink link, ServerConfig server) => new FastCgiChannel(this, link);
 
-    public ITranslatedExchange OpenCheck() => new FastCgiCheck(this);
+    public ITranslatedExchange OpenCheck(int bufferSize) => new FastCgiCheck(this, bufferSize);
 
     /// <summary>Adds the parameters that follow from the target. False if its path cannot name a file.</summary>
     public bool AddTarget(CgiParameters parameters, ReadOnlySpan<byte> target)
@@ -80,13 +75,13 @@ internal sealed class FastCgiApplication(SourcePlace place) : IGateway, IChecked
     /// <summary>
     /// Completes the parameters from the headers as they are forwarded, and writes all before the body.
     /// </summary>
-    public static void WriteStart(ByteQueue into, CgiParameters parameters, StoredHead head, bool keep)
+    public static void WriteStart(ByteQueue into, CgiParameters parameters, StoredHead head)
     {
         parameters.Add("GATEWAY_INTERFACE"u8, "CGI/1.1"u8);
         parameters.Add("SERVER_SOFTWARE"u8, Software);
         parameters.Add("REQUEST_METHOD"u8, head.First);
         parameters.AddHeaders(head.Fields);
-        FastCgiRecords.Begin(into, keep);
+        FastCgiRecords.Begin(into);
         parameters.WriteTo(into);
     }
 }

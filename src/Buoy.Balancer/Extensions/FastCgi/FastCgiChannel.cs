@@ -9,33 +9,26 @@ using static Buoy.Linux.DataSyscalls;
 
 namespace Buoy.Balancer.Extensions.FastCgi;
 
-/// <summary>A connection to a FastCGI application, with one request at a time.</summary>
+/// <summary>
+/// A connection to a FastCGI application, for one request. A worker can go on writing after it has ended a request,
+/// so a second request on its connection could get that output.
+/// </summary>
 internal sealed unsafe class FastCgiChannel : IGatewayChannel
 {
-    /// <summary>
-    /// How long a connection is kept idle, and how long at all. Health checks and other balancers need a worker too,
-    /// and <see cref="WorkerDemand"/> does not see them.
-    /// </summary>
-    public const int IdleMs = 20, LifetimeMs = 250;
-
     [ThreadStatic]
     private static CgiParameters? _parameters;
 
     private readonly FastCgiApplication _application;
     private readonly GatewayLink _link;
-    private readonly WorkerDemand _demand;
     private readonly FastCgiResponse _response;
     private readonly ByteQueue _unsent;
-    private readonly long _openedAt;
-    private LinkedListNode<long>? _unanswered;
     private FastCgiRequest? _next;
     private RequestBodyReader _body;
-    private bool _isReusable, _hasDelivered, _mayHaveMore;
+    private bool _hasDelivered;
 
-    public FastCgiChannel(FastCgiApplication application, GatewayLink link, WorkerDemand demand)
+    public FastCgiChannel(FastCgiApplication application, GatewayLink link)
     {
-        (_application, _link, _demand, _openedAt) = (application, link, demand, link.Shard.Now);
-        _unanswered = demand.Add(_openedAt);
+        (_application, _link) = (application, link);
         _unsent = new(link.Shard.Spare);
         _response = new(link.Shard.Context.Config.Global.BufferSize, StatusTexts.Reason,
             application.Logs.Count > 0 ? Log : null, link.Shard.Spare);
@@ -43,15 +36,9 @@ internal sealed unsafe class FastCgiChannel : IGatewayChannel
 
     public TlsConnection? Tls => _link.Inner?.Tls;
 
-    public bool HasMore => _mayHaveMore || _response.HasFailed || _response.IsComplete || !_response.Output.IsEmpty;
+    public bool HasMore => _response.HasFailed || _response.IsComplete || _link.Inner?.HasMore == true;
 
-    public bool MayKeep => _isReusable && _response.IsComplete && !_demand.IsStarving(_link.Shard.Now);
-
-    public void Begin(StreamRules stream)
-    {
-        _next = stream.Attachment<FastCgiRequest>(_application);
-        _response.Begin(isHead: false, takesChunks: true);
-    }
+    public void Begin(StreamRules stream) => _next = stream.Attachment<FastCgiRequest>(_application);
 
     /// <summary>
     /// While records wait for the socket, the last byte is reported as not taken. So the engine calls again when there
@@ -84,13 +71,12 @@ internal sealed unsafe class FastCgiChannel : IGatewayChannel
         if (_next is { } request)
         {
             var head = new StoredHead(bytes);
-            _isReusable = _application.KeepsConnections && _link.Shard.Now - _openedAt < LifetimeMs;
 
             // The stream's parameters stay as they are, for a retry.
             (_parameters ??= new()).CopyFrom(request.Parameters);
-            FastCgiApplication.WriteStart(_unsent, _parameters, head, _isReusable);
+            FastCgiApplication.WriteStart(_unsent, _parameters, head);
             _response.Begin(head.First.SequenceEqual("HEAD"u8), takesChunks: !head.Start.EndsWith("1.0\r\n"u8));
-            (_next, _body, _hasDelivered) = (null, new(head), false);
+            (_next, _body) = (null, new(head));
             bytes = bytes[head.Length..];
         }
 
@@ -139,12 +125,7 @@ internal sealed unsafe class FastCgiChannel : IGatewayChannel
                 return read == 0 ? -ECONNRESET : read;
             }
 
-            _demand.Remove(ref _unanswered);
-            _mayHaveMore = read == ReadSize || _link.Inner?.HasMore == true;
-            _isReusable &= _response.Read(new(records, (int)read)) == 0;
-
-            // An application that has responded early would take the rest of the body for a new request.
-            _isReusable &= !_response.IsComplete || (_body.IsComplete && _unsent.Length == 0);
+            _response.Read(new(records, (int)read));
         }
 
         if (_response.HasFailed && (!_hasDelivered || _response.Output.IsEmpty))
@@ -162,11 +143,15 @@ internal sealed unsafe class FastCgiChannel : IGatewayChannel
     private void Log(ReadOnlySpan<byte> text) => _link.Shard.Context.Logs.Message(
         _application.LogRoute, level: 3, ByteText.Of(text).TrimEnd().ReplaceLineEndings(" "));
 
-    public void End() => _isReusable = false;
+    public void End()
+    {
+    }
 
     public void Close()
     {
-        _demand.Remove(ref _unanswered);
+        // With a connection for each request, sockets in TIME_WAIT would use up the ephemeral ports.
+        _link.ResetAtClose();
+        _response.Clear();
         _unsent.Clear();
         _link.Inner?.Close();
     }

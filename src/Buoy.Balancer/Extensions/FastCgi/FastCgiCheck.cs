@@ -8,9 +8,9 @@ using Buoy.Http.Http2;
 namespace Buoy.Balancer.Extensions.FastCgi;
 
 /// <summary>An HTTP health check over FastCGI.</summary>
-internal sealed class FastCgiCheck(FastCgiApplication application) : ITranslatedExchange
+internal sealed class FastCgiCheck(FastCgiApplication application, int bufferSize) : ITranslatedExchange
 {
-    private readonly FastCgiResponse _response = new(ushort.MaxValue, StatusTexts.Reason, null);
+    private readonly FastCgiResponse _response = new(bufferSize, StatusTexts.Reason, null);
 
     public bool IsOver => _response.IsComplete || _response.HasFailed;
 
@@ -24,7 +24,7 @@ internal sealed class FastCgiCheck(FastCgiApplication application) : ITranslated
         parameters.Add("SERVER_PROTOCOL"u8, head.Start[(head.Start.LastIndexOf((byte)' ') + 1)..].TrimEnd("\r\n"u8));
         parameters.Add("SERVER_NAME"u8, head.Find("host"u8));
         parameters.Add("CONTENT_LENGTH"u8, ByteText.Bytes($"{request.Length - head.Length}"));
-        FastCgiApplication.WriteStart(records, parameters, head, keep: false);
+        FastCgiApplication.WriteStart(records, parameters, head);
         if (request.Length > head.Length)
         {
             FastCgiRecords.Write(records, RecordType.Input, request[head.Length..]);
@@ -37,7 +37,7 @@ internal sealed class FastCgiCheck(FastCgiApplication application) : ITranslated
 
     public byte[] Receive(ReadOnlySpan<byte> frames, out byte[] reply)
     {
-        _ = _response.Read(frames);
+        _response.Read(frames);
         byte[] text = _response.HasFailed ? [] : _response.Output.ToArray();
         _response.Skip(text.Length);
         reply = [];

@@ -55,7 +55,7 @@ internal sealed class FastCgiParser(LoadingContext context) : ConfigurationExten
         switch (context.Words)
         {
             case ["option", "keep-conn"]:
-                application.KeepsConnections = !context.Negated;
+                // It is HAProxy's default, and a warning would stop files that have "zero-warning".
                 return null;
             case ["option", "get-values" or "mpxs-conns"] when context.Negated:
                 return null;
@@ -168,7 +168,7 @@ internal sealed class FastCgiParser(LoadingContext context) : ConfigurationExten
         {
             if (proxy.Servers[i] is { Protocol: "fcgi" } server)
             {
-                proxy.Servers[i] = server with { Gateway = application, PoolPurgeDelay = FastCgiChannel.IdleMs };
+                proxy.Servers[i] = server with { Gateway = application };
             }
         }
     }
