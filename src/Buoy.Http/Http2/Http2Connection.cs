@@ -520,6 +520,8 @@ public sealed class Http2Connection
         }
     }
 
+    public void UpdateWindow() => _windows.Update();
+
     // Other frames.
 
     private Http2Event TakeGoAway(FrameHeader frame, ReadOnlySpan<byte> payload)

@@ -95,10 +95,17 @@ public sealed class ReceiveWindows
         _taken += bytes;
         if (_taken >= _whole / 4)
         {
-            _left += _taken;
-            _output.Write(FrameType.WindowUpdate, 0, _taken);
-            _taken = 0;
+            Update();
         }
+    }
+
+    /// <summary>Updates the connection's window now. An update cannot be empty, so it may advance one byte.</summary>
+    public void Update()
+    {
+        int bytes = Math.Max(1, _taken);
+        _left += bytes;
+        _taken -= bytes;
+        _output.Write(FrameType.WindowUpdate, 0, bytes);
     }
 
     public void Close(Http2Stream stream) => _spare += stream.Window - _limits.StreamWindow;

@@ -76,6 +76,12 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
 
         (met.Kind == Http2EventKind.Trailers ? _trailers : _received).Append(met.Bytes);
         _ended = met.Ended;
+        if (met.Ended && LocalEnded && !Session.Connection.IsClient)
+        {
+            // After it has given up an upload, libcurl 7.88 sees the end of the stream only with our next frame.
+            Session.Connection.UpdateWindow();
+        }
+
         if (met.Kind is Http2EventKind.Request or Http2EventKind.Answer)
         {
             Framing = met.Ended || IsConnect ? Framing.Empty : Framing.Open;
