@@ -67,6 +67,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def do_POST(self):
         self.hold()
+        if self.path == "/early":
+            self.wfile.write(b"HTTP/1.1 413 Too Large\r\nconnection: close\r\ncontent-length: 0\r\n\r\n")
+            self.connection.shutdown(socket.SHUT_WR)
+            self.rfile.read()
+            return
         body = bytearray(self.rfile.read(int(self.headers.get("content-length", 0))))
         if "transfer-encoding" in self.headers:
             while size := int(self.rfile.readline(), 16):

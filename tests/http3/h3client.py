@@ -78,6 +78,8 @@ class Connection:
         self.quic = QuicConnection(configuration=configuration)
         self.quic.connect(self.server, now())
         self.http, self.due = Http(self.quic), 0
+        # The streams that got STOP_SENDING.
+        self.stopped = set()
         self.rebind(source)
 
     def rebind(self, source=None):
@@ -150,6 +152,8 @@ class Connection:
 
     def _take(self, event):
         self.is_open |= isinstance(event, events.HandshakeCompleted)
+        if isinstance(event, events.StopSendingReceived):
+            self.stopped.add(event.stream_id)
         if isinstance(event, events.StreamReset) and event.stream_id in self.pending:
             self.pending.pop(event.stream_id).end = f"reset {event.error_code:#x}"
         for part in self.http.handle_event(event):

@@ -12,13 +12,15 @@ from .balancer import PATTERN, PORT, Balancer, digest, frontend
 from .h3client import ORDERLY, Connection
 from .loop import finish, now, wait
 
-V6, RETRY, VERIFY, RULED, FULL, BRIEF, TO_H2 = range(5001, 5008)
+V6, RETRY, VERIFY, RULED, FULL, BRIEF, TO_H2, IMPATIENT = range(5001, 5009)
 REFUSED = "close 0x2"
 FACTS = """http-request return content-type text/plain lf-string "%[req.ver] %[fc_http_major] %[quic_enabled] \
 %[ssl_fc_alpn] %[src] %[dst] %[ssl_f_s_dn(cn)] %[ssl_fc_is_resumed] %[ssl_c_s_dn(cn)]" if { path /facts }
 """
 # :method GET, :scheme https, :path /, :authority a
 GET = bytes.fromhex("0108" "0000d1d7c1500161")
+LONG_SECTION = GET[2:] + b"\x21x\x7f\x81\x80\x01" + b"a" * 16512
+TOO_LONG = b"\x01\x80\0" + len(LONG_SECTION).to_bytes(2) + LONG_SECTION
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -36,6 +38,7 @@ def balancer(origin):
             tcp-request connection reject if { src 127.0.0.5 }
             tcp-request session reject if { src 127.0.0.6 }
             tcp-request connection track-sc0 src"""),
+        frontend(IMPATIENT, "", "timeout client-fin 1\nhttp-request deny"),
         frontend(FULL, "maxconn 1"),
         frontend(BRIEF, "", "timeout http-keep-alive 1"),
         frontend(TO_H2, "", "use_backend h2\nbackend h2\nserver s 127.0.0.1:8002 proto h2\nfrontend inner\nbind :8002"),
@@ -94,8 +97,22 @@ def test_ends_and_trailers_are_passed_on(port):
 
 
 def test_refused_uploads_give_their_streams_and_credit_back():
-    connection = Connection(PORT)
+    connection = Connection(IMPATIENT)
     assert {connection.get("/denied", bytes(20_000), end=False).headers[":status"] for _ in range(25)} == {"403"}
+
+
+@pytest.mark.parametrize("port, path, status", [
+    (PORT, "/denied", "403"), (PORT, "/facts", "200"), (PORT, "/early", "413"), (TO_H2, "/early", "413"),
+    (PORT, "/crash", "502"), (PORT, None, "400")])
+def test_upload_is_taken_to_its_end_after_an_early_response(port, path, status):
+    """After STOP_SENDING, Chromium never reads the response."""
+    connection, size = Connection(port), 300_000
+    upload = connection.ask(path, b"a", end=False) if path else connection.send(TOO_LONG, end=False)
+    assert finish(upload).headers[":status"] == status and not connection.stopped
+    connection.quic.send_stream_data(upload.stream, b"\0\x80" + size.to_bytes(3) + bytes(size), end_stream=True)
+    sender = connection.quic._streams[upload.stream].sender
+    wait(lambda: sender.is_finished)
+    assert not connection.stopped
 
 
 def test_paused_download_holds_up_no_other():
@@ -125,9 +142,7 @@ def test_bad_frames_get_their_error(data, outcome):
 
 
 def test_long_headers_get_400():
-    name_and_value = b"\x21x\x7f\x81\x80\x01" + b"a" * 16512
-    section = GET[2:] + name_and_value
-    assert finish(Connection(PORT).send(b"\x01\x80\0" + len(section).to_bytes(2) + section)).headers[":status"] == "400"
+    assert finish(Connection(PORT).send(TOO_LONG)).headers[":status"] == "400"
 
 
 @pytest.mark.parametrize("method", ["GET", "PUT", "POST", "PATCH"])

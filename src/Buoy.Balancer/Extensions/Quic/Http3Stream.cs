@@ -29,6 +29,7 @@ internal sealed unsafe class Http3Stream(Http2Tools tools) : QuicStream, IMessag
     /// <summary>The engine is done with it, or is never to see it.</summary>
     private bool _isAbandoned;
 
+    private bool _hasLastByte;
     private ErrorCode? _serverReason;
 
     /// <summary>Null before its headers, and after the engine has closed it.</summary>
@@ -63,8 +64,11 @@ internal sealed unsafe class Http3Stream(Http2Tools tools) : QuicStream, IMessag
 
     public bool IsRefused => false;
 
-    /// <summary>QUIC can stop an upload without harm to the response, so none has to be read to its end.</summary>
-    public bool IsUploading => false;
+    /// <summary>
+    /// Chromium reads no response before its upload is done, and waits for ever after STOP_SENDING. So the rest is
+    /// discarded, even if the server has asked to stop, and only a silent client gets that frame.
+    /// </summary>
+    public bool IsUploading => IsFinished && !_hasLastByte && !_request.IsConnect && _error is 0 or EMSGSIZE;
 
     public byte[]? WebSocketAccept => null;
 
@@ -85,7 +89,7 @@ internal sealed unsafe class Http3Stream(Http2Tools tools) : QuicStream, IMessag
     public void Begin(Http3Connection connection, long id)
     {
         (_connection, Id, _error, _serverReason, ResetCode, Framing) = (connection, id, 0, null, null, default);
-        _isAbandoned = IsClosed = IsFinished = IsShut = false;
+        _isAbandoned = _hasLastByte = IsClosed = IsFinished = IsShut = false;
     }
 
     /// <summary>
@@ -93,9 +97,15 @@ internal sealed unsafe class Http3Stream(Http2Tools tools) : QuicStream, IMessag
     /// </summary>
     public Http3Error Take(ReadOnlySpan<byte> bytes, bool last, ref int idle)
     {
+        _hasLastByte = last;
+        if (IsUploading && Link != null)
+        {
+            Link->LastActivity = _connection.Shard.Host.Shard.Now;
+        }
+
         if (_isAbandoned || _error != 0)
         {
-            _connection.Grant(-1, bytes.Length);
+            _connection.Grant(_isAbandoned || last ? -1 : Id, bytes.Length);
             return Http3Error.None;
         }
 
@@ -158,7 +168,7 @@ internal sealed unsafe class Http3Stream(Http2Tools tools) : QuicStream, IMessag
     {
         if (_error != 0)
         {
-            return -_error;
+            return IsUploading ? -EAGAIN : -_error;
         }
 
         if (Framing == Framing.Fields)
@@ -227,7 +237,7 @@ internal sealed unsafe class Http3Stream(Http2Tools tools) : QuicStream, IMessag
                 _ => Http3Error.RequestCancelled,
             });
         }
-        else if (!_request.HasEnded && !IsClosed)
+        else if (!_hasLastByte && !IsClosed)
         {
             _ = ngtcp2_conn_shutdown_stream_read(_connection.Native, 0, Id, (long)Http3Error.NoError);
         }
