@@ -46,6 +46,13 @@ class Chromium:
             raise Failure(f"Chromium: {method}: {reply}")
         return reply["result"]
 
+    def evaluate(self, expression: str) -> Any:
+        """Its value, or what its promise resolves to."""
+        reply = self.call("Runtime.evaluate", expression=expression, awaitPromise=True, returnByValue=True)
+        if "exceptionDetails" in reply:
+            raise Failure(f"Chromium: {reply['exceptionDetails']}")
+        return reply["result"].get("value")
+
     def load(self, method: str, **parameters: object) -> tuple[float, str]:
         """The seconds until a page was there, and its text."""
         began = now()
