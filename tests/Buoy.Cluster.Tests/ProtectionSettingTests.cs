@@ -78,9 +78,11 @@ public sealed class ProtectionSettingTests
         Assert.Empty(CibDocument.Parse(c.Disk[1]).Validate());
     }
 
-    [Fact]
-    public void ClusterOfTheThirdRelease_GoesOnProtecting() => AssertProtects(Cluster(New(),
-        File.ReadAllText(Path.Combine(SharedData.Repository, "tests/released/b901071d/state/cib/cib.xml"))), true);
+    [Theory]
+    [InlineData("b901071d")]
+    [InlineData("44f5f870")]
+    public void ClusterOfALaterRelease_GoesOnProtecting(string release) => AssertProtects(Cluster(New(),
+        File.ReadAllText(Path.Combine(SharedData.Repository, $"tests/released/{release}/state/cib/cib.xml"))), true);
 
     [Theory]
     [InlineData("state")]

@@ -7,21 +7,23 @@ using Buoy.Replication;
 
 namespace Buoy.Cluster.Tests;
 
-/// <summary>The journal and the files that b901071d stored after an apply and a move open whole.</summary>
+/// <summary>The journal and the files that releases stored after an apply and a move open whole.</summary>
 public sealed class ReleasedSharingTests
 {
-    private const string Version = "9c2dd0f129fe36fccba39d840d0617f08773e80603060500f9dab9eec1056d31";
-    private static readonly string State = Path.Combine(SharedData.Repository, "tests/released/b901071d/state");
+    private const string Third = "9c2dd0f129fe36fccba39d840d0617f08773e80603060500f9dab9eec1056d31",
+        Fourth = "52e52f90cb7806136bf7f74246bcf6fb58fd2d38b06595d9e4734ae74e8229e1";
 
-    [Fact]
-    public void Journal_OpensWhole()
+    [Theory]
+    [InlineData("b901071d", Third, null)]
+    [InlineData("44f5f870", Fourth, 1798717589992182374)]
+    public void Journal_OpensWhole(string release, string version, long? packed)
     {
         using var loop = new EventLoop();
         using var worker = new FileWorker(loop);
-        var journal = new ClusterJournal(new ReplicaHub(1), worker, Path.Combine(State, "journal"), Assert.Fail);
+        var journal = new ClusterJournal(new ReplicaHub(1), worker, Stored(release, "journal"), Assert.Fail);
         var entry = journal.Find(ClusterJournal.Applied, "lb")!;
         var applied = SharingJson.Read(entry, SharingJson.Default.AppliedFiles)!;
-        Assert.Equal(Version, applied.Version);
+        Assert.Equal((version, packed), (applied.Version, applied.Packed));
         Assert.Equal([1u, 2u], applied.Nodes);
         Assert.All(applied.Nodes, node => Assert.Equal(new InstallResult(entry.Stamp, true, null),
             SharingJson.Read(journal.Find(ClusterJournal.Result, "lb", $"{node}"), SharingJson.Default.InstallResult)));
@@ -31,13 +33,21 @@ public sealed class ReleasedSharingTests
         Assert.Contains(history.SelectMany(static r => r.Steps), static s => s.What == "vip announced on lb2");
     }
 
-    [Fact]
-    public void Files_OpenWhole()
+    [Theory]
+    [InlineData("b901071d", Third, false)]
+    [InlineData("44f5f870", Fourth, true)]
+    public void Files_OpenWhole(string release, string version, bool hasLayout)
     {
-        var items = FileSet.Read(File.ReadAllBytes(Path.Combine(State, "files", Version))).Items;
+        var set = FileSet.Read(File.ReadAllBytes(Stored(release, $"files/{version}")));
+        var items = set.Items;
+        Assert.Equal(hasLayout ? new FilePermissions((UnixFileMode)0b111_101_101, "root", "root") : null,
+            set.Layout?["/run/work/lb"].Permissions);
         Assert.Equal(["/run/work/lb/haproxy.cfg 644", "/run/work/lb/paths.map 640"],
             items.Select(static i => $"{i.Path} {Convert.ToString((int)i.Mode, 8)}"));
         Assert.Matches(@"(?s)^listen web\n.*paths\.map\)]\n$", Encoding.UTF8.GetString(items[0].Content!));
         Assert.Equal("/a b\n", Encoding.UTF8.GetString(items[1].Content!));
     }
+
+    private static string Stored(string release, string file) =>
+        Path.Combine(SharedData.Repository, "tests/released", release, "state", file);
 }

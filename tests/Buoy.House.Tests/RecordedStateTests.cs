@@ -2,7 +2,9 @@ using System.Diagnostics;
 using System.Net;
 using System.Xml.Linq;
 using Buoy.Cib;
+using Buoy.Cib.Merging;
 using Buoy.Cib.Persistence;
+using Buoy.Kubernetes;
 using Buoy.Linux;
 using Buoy.Membership.Host;
 using Buoy.Membership.Witness;
@@ -14,7 +16,7 @@ using Buoy.Witness;
 namespace Buoy.House.Tests;
 
 /// <summary>
-/// What a node and a witness of a release stored (format 1) opens whole. tests/released/record-state.sh ran
+/// What a node and a witness of a release stored opens whole. tests/released/record-state.sh ran
 /// that program to get the files.
 /// </summary>
 public abstract class RecordedStateTests : IDisposable
@@ -119,6 +121,13 @@ public abstract class RecordedStateTests : IDisposable
         Assert.Equal(stored.Text, File.ReadAllText(Copy("app.pem")));
     }
 
+    private void AssertClientIsKnown()
+    {
+        using var files = new ClientFiles(Copy("clients"), Assert.Fail);
+        var flow = Assert.Single(files.Load("vip", IPAddress.Parse("10.9.0.20")));
+        Assert.Equal("10.9.0.3:40000 to 80", $"{flow.Address(true)}:{flow.ClientPort} to {flow.Port}");
+    }
+
     private string Copy(string file) => Path.Combine(_folder, file);
 
     public sealed class SecondRelease() : RecordedStateTests(
@@ -129,15 +138,42 @@ public abstract class RecordedStateTests : IDisposable
         new("b901071d", ["vip", "lb"], 5, "qm8YmUlv0Xj+Pu9OYlEdKxsX5JALEW+g3wuSj9lFoXU=", 1_798_531_587))
     {
         [Fact]
-        public void Clients_OpenWhole()
-        {
-            using var files = new ClientFiles(Copy("clients"), Assert.Fail);
-            var flow = Assert.Single(files.Load("vip", IPAddress.Parse("10.9.0.20")));
-            Assert.Equal("10.9.0.3:40000 to 80", $"{flow.Address(true)}:{flow.ClientPort} to {flow.Port}");
-        }
+        public void Clients_OpenWhole() => AssertClientIsKnown();
 
         [Fact]
         public Task AcmeState_OfABalancerWithoutACluster_GivesItTheStoredCertificate() =>
             AssertCertificateIsTaken("acme-alone.cfg", "account.key.state", null);
+    }
+
+    /// <summary>Its journal, files and run directory are opened in the cluster's tests.</summary>
+    public sealed class FourthRelease() : RecordedStateTests(
+        new("44f5f870", ["vip", "lb"], 69, "VnE4tJFJsNrX6BvswXgng2FyKBLN11K7R4Bo4VMjNGA=", 1_798_717_588))
+    {
+        [Fact]
+        public void Clients_OpenWhole() => AssertClientIsKnown();
+
+        [Fact]
+        public Task AcmeState_OfABalancerWithoutACluster_GivesItTheStoredCertificate() =>
+            AssertCertificateIsTaken("acme-alone.cfg", "account.key.state", null);
+
+        [Fact]
+        public void ChangeHistory_OpensWhole()
+        {
+            var cib = XElement.Load(Copy("cib/cib.xml"));
+            var stored = cib.Descendants("change_history").Single();
+            Assert.NotEmpty(stored.Elements("change"));
+            Assert.Equal(stored.ToString(), CibHistory.TakeFrom(cib).ToXml().ToString());
+        }
+
+        /// <summary>With another key or other lines, a new pod could not join the pods of the release.</summary>
+        [Fact]
+        public void Pod_DerivesTheStoredKeyAndResources()
+        {
+            File.WriteAllText(Copy("secret"), new string('0', 64));
+            byte[] stored = File.ReadAllBytes(Copy("authkey"));
+            Assert.Equal(stored, RingKey.Load(Copy("secret"), Copy("authkey"), Assert.Fail));
+            Assert.Equal(File.ReadAllText(Copy("kubernetes.crm")),
+                new ControlPlane(["10.8.0.20"], ["cp1=10.8.0.1"], null, null, null).ClusterCrm);
+        }
     }
 }

@@ -14,7 +14,9 @@ public sealed class ReleasedTests
 {
     private static readonly string Folder = Path.Combine(SharedData.Repository, "tests", "released");
 
-    private static readonly string[] Later = [Path.Combine(Folder, "6d3d760d"), Path.Combine(Folder, "b901071d")];
+    private static readonly string[] Later =
+        [Path.Combine(Folder, "6d3d760d"), Path.Combine(Folder, "b901071d"), Path.Combine(Folder, "44f5f870")];
+
     private static readonly string[] Releases = [Folder, .. Later];
 
     [Fact]

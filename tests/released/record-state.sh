@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # record-state.sh PROGRAM DIRECTORY: runs a release as two nodes and a witness, and keeps what they stored.
-# Needs root, iproute2, socat, python3 and openssl. All of it runs in namespaces of its own. The keys it makes protect nothing.
+# Needs root, iproute2, socat, python3, gcc and openssl. All of it runs in namespaces of its own.
+# The keys it makes protect nothing.
 set -euo pipefail
 if [ $$ != 1 ]; then exec unshare --net --mount --pid --fork --kill-child --mount-proc bash "$0" "$@"; fi
 program="$(realpath "$1")"; mkdir -p "$2"; to="$(realpath "$2")"; here="$(realpath "$(dirname "$0")")"
@@ -63,6 +64,26 @@ if "$program" apply --help >/dev/null 2>&1; then
   on 1 crm_resource --wait
   socat -u TCP:10.9.0.20:80,sourceport=40000 /dev/null &
   await test -s node2/clients/vip
+fi
+
+# Releases with "buoy kubernetes" also have formats in the run directory, and those of a pod. The pod's watchdog is a
+# plain file, for which a preloaded library accepts the ioctls.
+if "$program" --help | grep '^ *\(buoy \)\?kubernetes' >/dev/null; then
+  more+=(run pod/{authkey,kubernetes.crm})
+  mkdir run upper overlay; cp -r run2/{parameters,balancer-lb.loaded} run
+  mount -t overlay -o lowerdir=/etc,upperdir=upper,workdir=overlay overlay /etc
+  mkdir -p /etc/{corosync,haproxy}; mount -t tmpfs tmpfs /etc/corosync; mount -t tmpfs tmpfs /etc/haproxy
+  gcc -shared -fPIC -o watchdog.so -x c - <<<"#include <sys/syscall.h>
+    long syscall(long, ...);
+    int ioctl(int fd, long call, void *p) { return (call >> 8 & 255) == 'W' ? 0 : syscall(SYS_ioctl, fd, call, p); }"
+  ip netns add n3; ip -n n3 link add eth0 type veth peer name eth1; ip -n n3 addr add 10.8.0.1/24 dev eth0
+  for link in lo eth0 eth1; do ip -n n3 link set "$link" up; done
+  touch device; printf %064d 0 >secret; ln -s node3 pod
+  LD_PRELOAD="$PWD/watchdog.so" SBD_WATCHDOG_DEV="$PWD/device" \
+    on 3 kubernetes run --address 10.8.0.20 --node cp1=10.8.0.1 --key secret >log3 2>&1 &
+  await test -s pod/kubernetes.crm
+  on 3 crm --force configure property stonith-watchdog-timeout=10s stonith-enabled=true
+  await cp run3/watchdog run
 fi
 
 # The witness stores an owner when the nodes lose each other.

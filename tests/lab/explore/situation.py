@@ -70,9 +70,7 @@ class Situation:
             return str(error)
         return next((why for is_wrong, why in [
             (not (2 <= self.nodes <= 5 and 1 <= self.ips <= 40), "expected 2 to 5 nodes and 1 to 40 floating IPs"),
-            (self.extension != "none" and self.released, "the releases have no extensions"),
             (self.extension == "fastcgi" and self.protocol in ("tcp", "tls"), "FastCGI needs HTTP"),
-            (self.protocol in ("h3", "udp") and self.released, "the releases have neither HTTP/3 nor UDP"),
             (self.protocol == "udp" and self.extension != "none", "UDP has no extensions"),
             (self.protocol == "udp" and self.servers in ("nodes", "masqueraded"), "those servers have no UDP"),
             (self.witness and self.nodes != 2, "a witness is for two nodes"),
