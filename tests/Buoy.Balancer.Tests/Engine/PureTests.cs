@@ -46,6 +46,19 @@ public sealed unsafe class PureTests
             return wheel.Count == 0;
         }, iterations: 200);
 
+    /// <summary>Lua tasks sleep 1 ms between the entries of a long list, which takes HAProxy 2 ms.</summary>
+    [Fact]
+    public void Wheel_OneMillisecond_TakesAtMostTwo()
+    {
+        using var slab = new LinkSlab(sizeof(Balancer.Engine.Stream));
+        for (long now = 0; now < 8; now++)
+        {
+            var wheel = new TimerWheel(now);
+            wheel.FileNoLaterThan(slab.Take(LinkKind.Client), now + 1);
+            Assert.InRange(wheel.NextWait(now), 1, 2);
+        }
+    }
+
     [Fact]
     public void Wheel_Removed_DoesNotFireAndEarlierFilingStands()
     {

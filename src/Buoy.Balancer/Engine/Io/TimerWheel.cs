@@ -11,8 +11,8 @@ namespace Buoy.Balancer.Engine;
 internal sealed unsafe class TimerWheel
 {
     /// <summary>ms per slot.</summary>
-    public const int Tick = 4;
-    private const int SlotBits = 12;
+    public const int Tick = 2;
+    private const int SlotBits = 13;
     private const int Slots = 1 << SlotBits;
     private readonly nint[] _slots = new nint[Slots];
     private readonly ulong[] _used = new ulong[Slots / 64];
@@ -131,19 +131,15 @@ internal sealed unsafe class TimerWheel
         int from = (int)(_tick & (Slots - 1));
         int word = from >> 6;
         ulong bits = _used[word] & (ulong.MaxValue << (from & 63));
-        for (int i = 0; i <= _used.Length; i++)
+        if (bits == 0)
         {
-            if (bits != 0)
-            {
-                int slot = (word << 6) + BitOperations.TrailingZeroCount(bits);
-                long ahead = (slot - from) & (Slots - 1);
-                return (int)Math.Max(0, ((_tick + ahead) * Tick) - now);
-            }
-
-            word = (word + 1) % _used.Length;
+            int later = _used.AsSpan(word + 1).IndexOfAnyExcept(0ul);
+            word = later >= 0 ? word + 1 + later : _used.AsSpan().IndexOfAnyExcept(0ul);
             bits = _used[word];
         }
 
-        return -1;
+        int slot = (word << 6) + BitOperations.TrailingZeroCount(bits);
+        long ahead = (slot - from) & (Slots - 1);
+        return (int)Math.Max(0, ((_tick + ahead) * Tick) - now);
     }
 }
