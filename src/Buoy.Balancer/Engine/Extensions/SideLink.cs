@@ -30,6 +30,12 @@ internal abstract unsafe class SideLink(ShardServices shard)
     /// <summary>The connection failed, or the peer has closed it. The owner is to call <see cref="Close"/>.</summary>
     public bool HasEnded { get; set; }
 
+    /// <summary>When the peer closes its direction, the owner can still send.</summary>
+    public bool AllowsHalfClose { get; init; }
+
+    /// <summary>The peer has done so, and nothing more arrives.</summary>
+    public bool IsHalfClosed { get; set; }
+
     /// <summary>Makes the channel, for TLS, once the socket is connected.</summary>
     public Func<ISocketBelow, IChannel?>? Secure { get; set; }
 

@@ -115,11 +115,13 @@ internal sealed unsafe class SideLinks<TPoller>(
 
     private void Read(SideLink owner, Link* link)
     {
-        while (link->Has(LinkFlags.ReadReady) && !owner.HasEnded && owner.Input.Length < owner.InputLimit)
+        while (link->Has(LinkFlags.ReadReady) && !owner.HasEnded && !owner.IsHalfClosed
+            && owner.Input.Length < owner.InputLimit)
         {
             nint read = wire.Read(link, work.Scratch, work.ScratchSize);
             owner.Input.Append(new(work.Scratch, (int)Math.Max(0, read)));
-            owner.HasEnded = read is <= 0 and not (-EAGAIN or -EINTR);
+            owner.IsHalfClosed = read == 0 && owner.AllowsHalfClose;
+            owner.HasEnded = !owner.IsHalfClosed && read is <= 0 and not (-EAGAIN or -EINTR);
         }
     }
 
