@@ -103,7 +103,7 @@ public sealed unsafe partial class HttpHead
             return target.IsEmpty || !EndsALine(target);
         }
 
-        return MethodLength > 0 && !target.IsEmpty && (Trusted
+        return MethodLength > 0 && !target.IsEmpty && (IsFromRules
             ? IsToken(new(data + Method, MethodLength)) && !EndsALine(target)
             : !target.ContainsAnyInRange((byte)0, (byte)' ') && !target.Contains((byte)0x7f));
     }

@@ -58,7 +58,9 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     /// <summary>Rules have added to the headers. <c>tune.http.maxhdr</c> counts only what was received.</summary>
     public bool HasAddedFields { get; set; }
 
-    private bool IsFull => Count >= Fields.Length / 2 && (Count == Fields.Length || !(Trusted || HasAddedFields));
+    private bool IsFull => Count >= Fields.Length / 2 && (Count == Fields.Length || !IsFromRules);
+
+    private bool IsFromRules => Trusted || HasAddedFields;
 
     public int Count { get; private set; }
 
@@ -204,7 +206,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
             i++;
         }
 
-        if (Trusted && end - i > Version.Length)
+        if (IsFromRules && end - i > Version.Length)
         {
             // A rule may write spaces into it.
             i = end - Version.Length;
@@ -365,7 +367,7 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     }
 
     private bool IsOfTarget(byte b) =>
-        b is > 0x20 and < 0x7f and not (byte)'#' || ((Relaxed || Trusted) && b is > 0x20 and not 0x7f);
+        b is > 0x20 and < 0x7f and not (byte)'#' || ((Relaxed || IsFromRules) && b is > 0x20 and not 0x7f);
 
     private static bool IsBlank(byte b) => b is (byte)' ' or (byte)'\t';
 
