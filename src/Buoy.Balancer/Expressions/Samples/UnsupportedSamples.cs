@@ -16,6 +16,7 @@ internal static partial class UnsupportedSamples
     [GeneratedRegex(@"^(internal\.htx(_blk)?\.\w+"
         + @"|(be|cur)_(connect|queue|tarpit)_timeout|fe_tarpit_timeout|cpu_usage_(grp|proc|thr)|dump_all_vars"
         + @"|fc_saved_syn|re[qs]\.bytes_(in|out)|ssl_fc_crtname|tgroup"
+        + @"|term_events|(last|waiting)_entity|[bf]s\.debug_str|fcgi\.(index|docroot)|spoe\.engine[-_]id"
         + @"|51d\.all|wurfl-get(-all)?|da-csv-fetch)$")]
     private static partial Regex Fetches();
 
