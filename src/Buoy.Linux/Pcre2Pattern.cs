@@ -12,7 +12,7 @@ public readonly record struct Pcre2Error(int Code, string Text, int Offset);
 public sealed unsafe partial class Pcre2Pattern
 {
     /// <summary>Groups that a match reports, the whole match included.</summary>
-    public const int MaxGroups = 10;
+    public const int MaxGroups = 20;
 
     private const string Library = "libpcre2-8.so.0";
     private const uint Caseless = 0x8, NoAutoCapture = 0x2000, JitComplete = 1;

@@ -15,8 +15,8 @@ internal delegate ReadOnlySpan<nint> RegexSearch(ReadOnlySpan<byte> text, int st
 /// </summary>
 internal sealed class ByteRegex
 {
-    /// <summary>Groups that a match reports, the whole one included (<c>\0</c> to <c>\9</c>).</summary>
-    public const int MaxGroups = Pcre2Pattern.MaxGroups;
+    /// <summary>Groups that a rule can name, the whole one included (<c>\0</c> to <c>\9</c>).</summary>
+    public const int MaxGroups = 10;
 
     private readonly RegexSearch _search;
 
