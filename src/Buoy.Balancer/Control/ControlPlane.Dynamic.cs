@@ -69,7 +69,7 @@ public sealed partial class ControlPlane
         State.Config.Servers.Put(config.Index, config);
         backend.Config.Servers.Add(config);
         _servers.Add(s);
-        backend.Servers.Add(s);
+        backend.Servers = [.. backend.Servers, s];
         if (config.Track is not null)
         {
             Track(s, config.Track);
@@ -92,7 +92,7 @@ public sealed partial class ControlPlane
 
         s.Tracked?.Trackers.Remove(s);
         _servers.Remove(s);
-        s.Backend.Servers.Remove(s);
+        s.Backend.Servers = s.Backend.Servers.FindAll(other => other != s);
         s.Backend.Config.Servers.Remove(s.Config);
         _changed = true;
         Flush();

@@ -2,10 +2,11 @@ namespace Buoy.Balancer.Control;
 
 /// <summary>
 /// Events per second out of a growing total, sampled each second: the current second's events plus the share of the
-/// previous second's that still lies within the last 1000 ms. Pure.
+/// previous second's that still lies within the last 1000 ms. Scripts read it on any thread.
 /// </summary>
 public sealed class FrequencyCounter
 {
+    private readonly Lock _gate = new();
     private long _atTick;
     private long _previous;
     private long _tick;
@@ -17,6 +18,7 @@ public sealed class FrequencyCounter
     /// <summary>Once a second: the total until now (ms).</summary>
     public void Tick(long total, long now)
     {
+        using var locked = _gate.EnterScope();
         if (_begun)
         {
             long seconds = Math.Max(1, (now - _tick + 500) / 1000);
@@ -32,6 +34,7 @@ public sealed class FrequencyCounter
     /// <summary>The rate now.</summary>
     public long Read(long total, long now)
     {
+        using var locked = _gate.EnterScope();
         if (!_begun)
         {
             return 0;

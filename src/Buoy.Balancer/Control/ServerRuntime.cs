@@ -121,8 +121,8 @@ public sealed class ProxyRuntime(ProxyConfig config)
     /// <summary>Its section.</summary>
     public ProxyConfig Config => config;
 
-    /// <summary>Its servers.</summary>
-    public List<ServerRuntime> Servers { get; } = [];
+    /// <summary>Its servers. Scripts read the list on any thread, so after the start it is only replaced.</summary>
+    public List<ServerRuntime> Servers { get; set; } = [];
 
     /// <summary>Some server of it has a slowstart: its weights are published in sixteenths.</summary>
     public bool HasSlowStart { get; } = config.Servers.Any(s => s.SlowStart > 0);

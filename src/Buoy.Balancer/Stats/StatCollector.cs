@@ -42,7 +42,7 @@ public sealed class StatRow(StatObject type, ProxyConfig proxy, int id)
     public bool Checked { get; init; }
 }
 
-/// <summary>Makes the rows of the statistics out of the counters and the servers' state. Control thread only.</summary>
+/// <summary>Makes the rows of the statistics out of the counters and the servers' state.</summary>
 public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntime> proxies)
 {
     /// <summary>By proxy; null until it is asked for.</summary>
@@ -77,6 +77,15 @@ public sealed class StatCollector(BalancerState state, IReadOnlyList<ProxyRuntim
             }
         }
     }
+
+    /// <summary>One row with its details, or null. Unlike the other methods, any thread may call it.</summary>
+    public StatRow? Row(ProxyRuntime p, StatObject type, int id, long now) => type switch
+    {
+        StatObject.Frontend => Frontend(p, now),
+        StatObject.Backend => Backend(p, now, details: true),
+        StatObject.Server => p.Servers.Find(s => s.Config.Id == id) is { } server ? Server(server, now, true) : null,
+        _ => p.Config.SocketStats ? Listener(p, p.Config.Binds.First(b => b.Id == id), details: true) : null,
+    };
 
     /// <summary>Remembers the largest numbers of sessions and moves the rates on: once a second.</summary>
     public void Tick(long now)
