@@ -57,7 +57,7 @@ public sealed partial class ControlPlane
             return;
         }
 
-        if (_resolvers.Join(section, name, ipv4) is not { } resolution)
+        if (!DnsMessage.IsName(name) || _resolvers.Join(section, name, ipv4) is not { } resolution)
         {
             answer(null);
             return;
