@@ -26,6 +26,11 @@ internal static class CliEvents
             return new CliReply(text.ToString());
         }
 
+        if (context.Session.Level < CliLevel.Operator)
+        {
+            return CliReply.Error("Permission denied");
+        }
+
         if (name is "stdout" or "stderr")
         {
             return new CliReply("Nothing to report for this sink", Error);

@@ -27,6 +27,13 @@ internal static class CliTables
             return CliReply.Error("No such table");
         }
 
+        // Keys are clients' addresses, cookies and tokens.
+        if (context.Session.Level < CliLevel.Operator)
+        {
+            return words is [_, _, _, "key", ..] ? CliReply.Error("Permission denied")
+                : new(Head(table) + "# contents not dumped due to insufficient privileges\n");
+        }
+
         long now = EventLoop.Now;
         if (words.Length > 3 && words[3] == "key")
         {
@@ -188,7 +195,7 @@ internal static class CliTables
     }
 
     /// <summary>Elements of arrays are called as the single ones: gpc0, gpc1, gpc2 …</summary>
-    private static string NameOf(StickData type, int index) => type switch
+    public static string NameOf(StickData type, int index) => type switch
     {
         StickData.Gpt => FormattableString.Invariant($"gpt{index}"),
         StickData.Gpc => FormattableString.Invariant($"gpc{index}"),
