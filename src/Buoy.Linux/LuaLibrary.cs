@@ -31,6 +31,16 @@ public static unsafe partial class LuaLibrary
         return (time[0] * 1_000_000) + (time[1] / 1000);
     }
 
+    /// <summary>The chunk name of the function at a level of the call stack; empty if there is none.</summary>
+    public static ReadOnlySpan<byte> SourceOf(nint l, int level)
+    {
+        // Words of lua_Debug, which has 17 of them.
+        const int Source = 4, SourceLength = 5;
+        nint* record = stackalloc nint[32];
+        return lua_getstack(l, level, record) != 0 && lua_getinfo(l, "S\0"u8, record) != 0
+            ? new((byte*)record[Source], (int)record[SourceLength]) : default;
+    }
+
     /// <summary>.NET keeps its own copy of the environment. C modules and os.execute read that of libc.</summary>
     public static void ExportEnvironment()
     {
@@ -144,6 +154,12 @@ public static unsafe partial class LuaLibrary
 
     [LibraryImport(Library), SuppressGCTransition]
     public static partial void lua_pushvalue(nint l, int at);
+
+    [LibraryImport(Library), SuppressGCTransition]
+    private static partial int lua_getstack(nint l, int level, nint* record);
+
+    [LibraryImport(Library), SuppressGCTransition]
+    private static partial int lua_getinfo(nint l, ReadOnlySpan<byte> what, nint* record);
 
     [LibraryImport("libc")]
     public static partial nint realloc(nint block, nint size);

@@ -10,3 +10,6 @@ fpm() { # two workers on port 9000
   printf '[global]\nerror_log=%s/fpm.log\n[p]\nuser=root\nlisten=127.0.0.1:9000\npm=static\npm.max_children=2\nping.path=/ping\n' "$PWD" >fpm.conf
   set -- /usr/sbin/php-fpm*; "$1" -n -d extension=posix -R -F -y fpm.conf & listens 9000
 }
+statuses() { # statuses PORT/PATH: counts the statuses of a range of URLs such as /[1-9], in their order
+  curl -s -m 30 -o /dev/null -w '%{http_code}\n' "127.0.0.1:$1" | uniq -c | xargs
+}

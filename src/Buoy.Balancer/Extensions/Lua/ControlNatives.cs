@@ -1,19 +1,14 @@
 using System.Net;
-using System.Text;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Control;
-using Buoy.Balancer.Control.Cli;
 using Buoy.Balancer.Stats;
-using Buoy.Balancer.StickTables;
 using Buoy.Linux;
 
 namespace Buoy.Balancer.Extensions.Lua;
 
-/// <summary>What api/proxies.lua reads and changes: proxies, servers, tables and lists of patterns.</summary>
+/// <summary>Proxies, servers and lists of patterns for api/proxies.lua, all on the calling thread.</summary>
 internal static class ControlNatives
 {
-    private const int PatienceMs = 1000;
-
     public static readonly (string, LuaNative)[] All =
     [
         ("proxies", static (call, s) => s.Push(ControlOf(call).State.Config.Proxies.Select(Describe))),
@@ -21,14 +16,13 @@ internal static class ControlNatives
         ("servers", static (call, s) => s.Push(ProxyAt(call, s).Servers.Select(Describe))),
         ("server_address", ServerAddress),
         ("stats", Statistics),
-        ("table_info", static (call, s) => s.Push(Describe(ControlOf(call).State.Tables.Find(s.Text(1))!))),
-        ("command", RunCommand),
+        ("info", Info),
         ("patterns", ChangePatterns),
         ("subscribe", static (call, s) => s.Push(call.State.Runtime.Events.Subscribe(call.State))),
         ("next_event", static (call, s) => call.State.Runtime.Events.Next(call) is { } e ? s.Push(e) : s.PushNil()),
     ];
 
-    private static ControlPlane ControlOf(LuaCall call) => call.State.Runtime.Control
+    public static ControlPlane ControlOf(LuaCall call) => call.State.Runtime.Control
         ?? throw new LuaException("proxies do not exist while the file is loaded: use core.register_init");
 
     private static ProxyConfig ProxyAt(LuaCall call, LuaStack s) =>
@@ -44,14 +38,8 @@ internal static class ControlNatives
     private static (string, object?) Describe(ServerConfig s) => (s.Name, new (string, object?)[]
     {
         ("name", s.Name), ("index", s.Index), ("puid", $"{s.Id}"), ("backup", s.Backup), ("dynamic", s.Dynamic),
+        ("track", s.Track),
     });
-
-    private static (string, object?)[] Describe(StickTable t) =>
-    [
-        ("type", t.Config.Type.ToString().ToLowerInvariant()), ("length", t.Config.Length), ("size", t.Config.Size),
-        ("used", t.Used), ("nopurge", t.Config.NoPurge), ("expire", t.Config.Expire),
-        ("data", t.Stores.Select(static d => (d.Type.Name(), (object?)(d.Period > 0 ? d.Period : -1)))),
-    ];
 
     private static int ServerAddress(LuaCall call, LuaStack s)
     {
@@ -63,48 +51,21 @@ internal static class ControlNatives
     /// <summary>Arguments: the proxy's index, then the type and the ID of a row of <c>show stat</c>.</summary>
     private static int Statistics(LuaCall call, LuaStack s)
     {
-        var (proxy, type, id) = (ProxyAt(call, s).Index, (StatObject)s.Integer(2), s.Integer(3));
-        var row = OnControlThread(call, plane => plane.Statistics.Rows(EventLoop.Now, true, plane.Proxies[proxy])
-            .FirstOrDefault(r => r.Type == type && (id == 0 || r.Id == id)));
-        return row is null ? s.PushNil() : s.Push(StatFields.All.Select((field, i) =>
-            (field.Name, field.Type != "str" && long.TryParse(row[i], out long number) ? number : (object?)row[i])));
+        var (plane, id) = (ControlOf(call), (int)s.Integer(3));
+        var row = plane.Statistics.Row(plane.Proxies[(int)s.Integer(1)], (StatObject)s.Integer(2), id, EventLoop.Now);
+        return row is null ? s.PushNil()
+            : s.Push(StatFields.All.Select((field, i) => (field.Name, ValueOf(field.Type, row[i]))));
     }
 
-    /// <summary>A command of the runtime API, on this node alone: each node's script makes its own changes.</summary>
-    private static int RunCommand(LuaCall call, LuaStack s)
-    {
-        string[] words = [.. Enumerable.Range(1, s.Count).Select(s.Text)];
-        return s.Push(OnControlThread(call, plane =>
-        {
-            var reply = CliCommands.RunHere(plane.Cli.Context(), words);
-            var text = new StringBuilder(reply.Text).Append(reply.Long);
-            while (reply.Slices?.MoveNext() == true)
-            {
-                text.Append(reply.Slices.Current);
-            }
-
-            plane.Flush();
-            return text.ToString();
-        }));
-    }
-
-    /// <summary>
-    /// Blocks the shard, since fetches cannot yield and scripts expect to read what they just wrote. The time is
-    /// limited: a health check on the control thread may be waiting for this very state.
-    /// </summary>
-    private static T OnControlThread<T>(LuaCall call, Func<ControlPlane, T> work)
+    private static int Info(LuaCall call, LuaStack s)
     {
         var plane = ControlOf(call);
-        if (plane.IsOwner)
-        {
-            return work(plane);
-        }
-
-        var result = new TaskCompletionSource<T>();
-        plane.Post(() => result.SetResult(work(plane)));
-        return result.Task.Wait(PatienceMs) ? result.Task.Result
-            : throw new LuaException($"the control thread has not responded within {PatienceMs} ms");
+        return s.Push(plane.Info.Items(plane.Situation(), EventLoop.Now)
+            .Select(static item => (item.Name, ValueOf(item.Type, item.Value))));
     }
+
+    private static object? ValueOf(string type, string? text) =>
+        type != "str" && long.TryParse(text, out long number) ? number : text;
 
     /// <summary>Arguments: the name of the function in <c>core</c>, the file, the key and the value.</summary>
     private static int ChangePatterns(LuaCall call, LuaStack s)

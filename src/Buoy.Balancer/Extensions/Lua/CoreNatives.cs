@@ -13,7 +13,10 @@ internal static class CoreNatives
         ("register", Register),
         ("task", StartTask),
         ("wait", Wait),
+        ("can_wait", static (call, s) => s.Push(call.Wake is not null)),
         ("exit", static (call, s) => s.Push((call.ExitCode = s.Integer(1)).Value)),
+        ("fault", static (_, s) => throw new LuaFaultException(s.Text(1))),
+        ("caught", NoteCaught),
         ("log", Log),
         ("clock", static (_, s) => s.Push(DataSyscalls.MonotonicMs())),
         ("time", static (_, s) => s.Push((DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond)),
@@ -53,6 +56,12 @@ internal static class CoreNatives
         return 0;
     }
 
+    private static int NoteCaught(LuaCall call, LuaStack s)
+    {
+        call.NoteError(s, 1);
+        return 0;
+    }
+
     private static int StartTask(LuaCall call, LuaStack s)
     {
         if (call.IsStartup)
@@ -61,7 +70,7 @@ internal static class CoreNatives
         }
         else
         {
-            var shard = call.Shard ?? throw new LuaException("a health check cannot register a task");
+            var shard = call.Shard ?? throw new LuaFaultException("a health check cannot register a task");
             new LuaTask(shard, call.State, s.Keep(1)).WakeSoon();
         }
 

@@ -43,15 +43,16 @@ internal sealed class LuaAction(LuaFunction function, byte[][] arguments, bool m
         call.End();
         if (progress == LuaProgress.Failed)
         {
-            // The request continues, as in HAProxy.
             function.Runtime.Report($"function '{function.Name}'", call);
-            return RuleResult.Continue;
+
+            // After the script's own error the request continues, as in HAProxy.
+            return call.Fault is null ? RuleResult.Continue : RuleResult.Error;
         }
 
         return ResultOf(run, code);
     }
 
-    private static RuleResult ResultOf(RuleRun run, long code)
+    private RuleResult ResultOf(RuleRun run, long code)
     {
         if (code is not (Error or Deny or Abort or Invalid))
         {
@@ -61,6 +62,12 @@ internal sealed class LuaAction(LuaFunction function, byte[][] arguments, bool m
         if (run.ReplyWritten)
         {
             return RuleResult.Reply;
+        }
+
+        if (!mayWait)
+        {
+            // Only an error keeps a response from the client in http-after-response. HAProxy gives 500 too.
+            return RuleResult.Error;
         }
 
         (run.Reply, run.ReplyCause) = (null, 'P');

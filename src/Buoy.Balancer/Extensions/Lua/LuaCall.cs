@@ -16,9 +16,7 @@ internal enum LuaProgress { Done, Waiting, Failed }
 /// </summary>
 internal sealed unsafe class LuaCall
 {
-    /// <summary>CPU time after which a script that can yield lets other clients have their turn.</summary>
-    private const int SliceMicroseconds = 1000;
-    private const int CountHook = 8, Yielded = 1;
+    private const int ReturnHook = 2, CountHook = 8, ReturnEvent = 1, Yielded = 1;
 
     [ThreadStatic]
     private static LuaCall? _current;
@@ -60,6 +58,15 @@ internal sealed unsafe class LuaCall
 
     public string? Error { get; private set; }
 
+    /// <summary>
+    /// An error that HAProxy would not have raised. The script may have skipped a refusal because of it, so a call
+    /// with a stream fails even if the script has caught the error.
+    /// </summary>
+    public string? Fault { get; private set; }
+
+    /// <summary>The change that it waits for.</summary>
+    public LuaChange? Change { get; set; }
+
     /// <summary>Sockets that it has opened and not closed.</summary>
     public int OpenSockets { get; set; }
 
@@ -87,6 +94,8 @@ internal sealed unsafe class LuaCall
     {
         (_coroutine, _limit, _used) = (State.TakeCoroutine(), limitMs > 0 ? limitMs * 1000L : long.MaxValue, 0);
         (_hasStarted, _isLate, _hasReturned, ExitCode, Error, OpenSockets) = (false, false, false, null, null, 0);
+        Fault = null;
+        InstallHook(Stack.Handle, CountHook, State.Runtime.Settings.Instructions);
         _ = lua_checkstack(Stack.Handle, LineReader.MaxWords + 4);
         _ = Stack.PushKept(function);
         return Stack;
@@ -103,6 +112,19 @@ internal sealed unsafe class LuaCall
         int status = lua_resume(Stack.Handle, 0, arguments, out int results);
         State.IsInScript = false;
         _hasReturned = status == 0 && !_isLate;
+
+        // A script's error(text, 2) names a line of the API too, but is not raised there.
+        if (status > Yielded && IsInApi(Stack.Handle, SourceOf(Stack.Handle, 0).SequenceEqual("=[C]"u8) ? 1 : 0))
+        {
+            NoteError(Stack, -1);
+        }
+
+        if (Fault is not null && Scope is not null)
+        {
+            Error = Fault;
+            return LuaProgress.Failed;
+        }
+
         if (_hasReturned || ExitCode is not null)
         {
             return LuaProgress.Done;
@@ -120,12 +142,31 @@ internal sealed unsafe class LuaCall
         return LuaProgress.Failed;
     }
 
+    public void NoteFault(string reason)
+    {
+        // Between two runs only finalizers are called, and they belong to no stream.
+        if (Fault is null && IsActive)
+        {
+            Fault = Describe(reason);
+            _ = Scope?.Fail($"Lua: {LuaRuntime.Printable(Fault)}");
+        }
+    }
+
+    /// <summary>The API raises a script's mistakes at the script's line. An error at its own line is Buoy's.</summary>
+    public void NoteError(LuaStack s, int at)
+    {
+        if (!_isLate && s.TypeOf(at) == LuaType.String && s.Bytes(at).StartsWith("buoy:"u8))
+        {
+            NoteFault(s.Text(at));
+        }
+    }
+
     /// <summary>Adds the script's own frames, so that a time-out or a full heap has its file and line too.</summary>
     private string Describe(string error)
     {
         luaL_traceback(State.Main.Handle, Stack.Handle, 0, 0);
         var frames = State.Main.Text(-1).Split("\n\t").Skip(1)
-            .Where(static f => f is not ['[' or '(', ..] && !f.StartsWith("buoy.", StringComparison.Ordinal));
+            .Where(static f => f is not ['[' or '(', ..] && !f.StartsWith("buoy:", StringComparison.Ordinal));
         lua_settop(State.Main.Handle, -2);
         return $"{error} from {string.Join(", ", frames.Take(8).DefaultIfEmpty("its last statement"))}";
     }
@@ -152,33 +193,52 @@ internal sealed unsafe class LuaCall
         }
     }
 
-    public static void InstallHook(nint l, int instructions) =>
-        lua_sethook(l, (nint)(delegate* unmanaged<nint, nint, void>)&Hook, CountHook, instructions);
+    private static void InstallHook(nint l, int events, int instructions) =>
+        lua_sethook(l, (nint)(delegate* unmanaged<nint, int*, void>)&Hook, events, instructions);
+
+    private static bool IsInApi(nint l, int level) => SourceOf(l, level).StartsWith("=buoy:"u8);
 
     /// <summary>
     /// In a hook lua_yieldk returns normally. After a time-out, lua_error itself becomes the hook, at every
     /// instruction so that no pcall holds it. A script's own coroutine is never made to yield: that would change its
-    /// results.
+    /// results. Nor is a function of the API, since other streams use the scope meanwhile: a yield that is due there
+    /// comes when it returns to the script.
     /// </summary>
     [UnmanagedCallersOnly]
-    private static void Hook(nint l, nint activation)
+    private static void Hook(nint l, int* hookEvent)
     {
         if (_current is not { IsStartup: false, IsActive: true } call)
         {
             return;
         }
 
+        if (*hookEvent == ReturnEvent)
+        {
+            if (!IsInApi(l, 1))
+            {
+                InstallHook(l, CountHook, 1);
+            }
+
+            return;
+        }
+
+        var settings = call.State.Runtime.Settings;
         long now = ThreadMicroseconds(),
             slice = now - (call._sliceStart = call._sliceStart == 0 ? now : call._sliceStart);
+        bool canYield = call.Wake is not null && l == call.Stack.Handle && lua_isyieldable(l) != 0;
         call._isLate |= call._used + slice > call._limit
-            || (call.State.Runtime.Settings.BurstMs is > 0 and var burst && slice > burst * 1000L);
+            || (!canYield && settings.BurstMs > 0 && slice > settings.BurstMs * 1000L);
         if (call._isLate)
         {
             lua_sethook(l, ErrorFunction, CountHook, 1);
             lua_sethook(call.Stack.Handle, ErrorFunction, CountHook, 1);
+            return;
         }
-        else if (call.Wake is not null && slice >= SliceMicroseconds && l == call.Stack.Handle
-            && lua_isyieldable(l) != 0)
+
+        bool isDue = canYield && slice >= settings.SliceMicroseconds && call.ExitCode is null;
+        bool isDeferred = isDue && IsInApi(l, 0);
+        InstallHook(l, isDeferred ? CountHook | ReturnHook : CountHook, settings.Instructions);
+        if (isDue && !isDeferred)
         {
             _ = lua_yieldk(l, 0, 0, 0);
         }
@@ -188,7 +248,7 @@ internal sealed unsafe class LuaCall
     public void PushTransaction()
     {
         lua_createtable(Stack.Handle, 0, 0);
-        _ = Stack.PushKept(State.TransactionClass);
+        _ = Stack.PushKept(Scope is { Http: true } ? State.HttpTransactionClass : State.TcpTransactionClass);
         _ = lua_setmetatable(Stack.Handle, -2);
     }
 }

@@ -1,5 +1,7 @@
+using System.Globalization;
 using System.Text;
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
 using Buoy.Balancer.State;
 using Buoy.Linux;
@@ -20,7 +22,22 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
     public string? NameOf(string method, bool isConverter) =>
         (isConverter ? SampleRegistry.AllConverters.Select(static c => c.Name).Concat(runtime.Samples.Converters.Keys)
             : SampleRegistry.AllFetches.Select(static f => f.Name).Concat(runtime.Samples.Fetches.Keys))
-        .FirstOrDefault(name => name.Replace('.', '_').Replace('-', '_').Replace('+', '_') == method);
+        .FirstOrDefault(name => name.Replace('.', '_').Replace('-', '_').Replace('+', '_') == method)
+        ?? Spellings(method).FirstOrDefault(name =>
+            IsBuoys(isConverter ? UnsupportedSamples.OfConverter(name) : UnsupportedSamples.OfFetch(name)));
+
+    /// <summary>What Buoy lacks must be a method too: a call of nil would count as the script's error.</summary>
+    private static IEnumerable<string> Spellings(string method) =>
+        Enumerable.Range(1, 3).Select(parts => string.Join('.', method.Split('_', parts)))
+            .Append(method.Replace('_', '-'));
+
+    /// <summary>The parser refuses what HAProxy refuses, unless Buoy lacks a feature or a library.</summary>
+    private static bool IsBuoys(string error) => error.Contains("not supported", StringComparison.Ordinal)
+        || error.Contains("cannot be loaded", StringComparison.Ordinal);
+
+    /// <summary>These refuse some arguments that HAProxy takes from a script.</summary>
+    private static bool IsStricter(string name) =>
+        name is "ipv4" or "ipv6" or "fc_pp_tlv" or "url_param" or "urlp" or "urlp_val" or "rfc7239_field" or "bytes";
 
     /// <summary>The expression for the name at 1 of the stack, with the arguments from <c>first</c> on.</summary>
     public SampleExpression Find(LuaCall call, LuaStack s, int first, bool isConverter)
@@ -33,7 +50,7 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
 
         for (int i = first; i <= count; i++)
         {
-            length += s.Bytes(i).Length + 2;
+            length += Argument(s, i).Length + 2;
         }
 
         // A table or a backend that is left out is that of the current section.
@@ -41,7 +58,7 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
         int section = isConverter ? -2 : call.Scope!.CurrentProxy, at = Append(key, section, s.Bytes(1));
         for (int i = first; i <= count; i++)
         {
-            at += Append(key[at..], -1, s.Bytes(i));
+            at += Append(key[at..], -1, Argument(s, i));
         }
 
         if (_cached.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(key, out var known)
@@ -64,6 +81,21 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
         return (isMap ? _maps : _cached)[new(key)] = Compile(call, s, first..(count + 1), isConverter);
     }
 
+    /// <summary>As in HAProxy, true is 1, and any other value that is no string or number is 0.</summary>
+    private static ReadOnlySpan<byte> Argument(LuaStack s, int at) => s.TypeOf(at) switch
+    {
+        LuaType.String or LuaType.Number => s.Bytes(at),
+        LuaType.Boolean when s.IsTrue(at) => "1"u8,
+        _ => "0"u8,
+    };
+
+    /// <summary>Where an integer is expected, HAProxy takes 2.0 for 2, and a fraction for 0.</summary>
+    private static string Quote(string text, ArgumentType? type) =>
+        type is ArgumentType.Integer or ArgumentType.Mask4 or ArgumentType.Mask6 && !long.TryParse(text, out _)
+            && double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
+            ? (double.IsInteger(number) ? (long)number : 0).ToString(CultureInfo.InvariantCulture)
+            : $"\"{text.Replace("\\", "\\\\").Replace("\"", "\\\"")}\"";
+
     private static int Append(Span<char> key, int mark, ReadOnlySpan<byte> text)
     {
         (key[0], key[1]) = ((char)mark, (char)(mark >> 16));
@@ -72,16 +104,19 @@ internal sealed class LuaExpressions(LuaRuntime runtime)
 
     private SampleExpression Compile(LuaCall call, LuaStack s, Range arguments, bool isConverter)
     {
-        var quoted = Enumerable.Range(arguments.Start.Value, Math.Max(0, arguments.End.Value - arguments.Start.Value))
-            .Select(i => $"\"{s.Text(i).Replace("\\", "\\\\").Replace("\"", "\\\"")}\"");
         var context = new SampleContext
         {
             Patterns = runtime.Patterns, Added = runtime.Samples, Place = runtime.Loading?.Place ?? new("Lua", 0),
         };
+        var types = (isConverter ? context.FindConverter(s.Text(1))?.Arguments
+            : context.FindFetch(s.Text(1))?.Arguments)?.Types ?? [];
+        var quoted = Enumerable.Range(arguments.Start.Value, Math.Max(0, arguments.End.Value - arguments.Start.Value))
+            .Select((at, i) => Quote(ByteText.Of(Argument(s, at)), i < types.Count ? types[i] : null));
 
         // A variable has any type, so each converter may follow it.
         string text = $"{(isConverter ? "var(txn.input)," : "")}{s.Text(1)}({string.Join(',', quoted)})";
-        var expression = SampleParser.Parse(text, context, out string error) ?? throw new LuaException(error);
+        var expression = SampleParser.Parse(text, context, out string error)
+            ?? throw (IsBuoys(error) || IsStricter(s.Text(1)) ? new LuaFaultException(error) : new LuaException(error));
         context.Pending.ForEach(pending => Resolve(pending.Argument, call.Scope!));
         return expression;
     }

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
@@ -8,7 +9,7 @@ using Buoy.Linux;
 namespace Buoy.Balancer.Extensions.Lua;
 
 /// <summary><c>lua-load</c> and its settings, and the actions and services named <c>lua.NAME</c>.</summary>
-internal sealed class LuaParser(LoadingContext context) : ConfigurationExtension
+internal sealed partial class LuaParser(LoadingContext context) : ConfigurationExtension
 {
     private const string Prefix = "lua.", Tuning = "tune.lua.";
     private readonly LuaRuntime _runtime = new(context.Patterns, context.Samples) { Loading = context };
@@ -55,8 +56,19 @@ internal sealed class LuaParser(LoadingContext context) : ConfigurationExtension
         if (error is not null)
         {
             context.Abort($"error in Lua file '{ByteText.FromSystem(path)}': {error}.");
+            return;
+        }
+
+        foreach (Match use in UnsupportedCall().Matches(ByteText.Of(NamedFiles.ReadAllBytes(path))))
+        {
+            context.Advise($"config : parsing [{context.Place}] : the script uses '{use.Groups[1]}', which is not "
+                + "supported yet. A request that reaches that call gets status 500.");
         }
     }
+
+    [GeneratedRegex(@"^(?:(?!--).)*?\b(core\.(?:queue|get_patref)|CertCache\.set|get_mailers)\b",
+        RegexOptions.Multiline)]
+    private static partial Regex UnsupportedCall();
 
     public override Func<ActionReader, RuleAction?>? FindAction(string ruleset, string name) =>
         name.StartsWith(Prefix, StringComparison.Ordinal) ? ReadAction : null;

@@ -148,5 +148,5 @@ internal sealed class LuaRuntime(PatternStore patterns, AddedSamples samples) : 
     }
 
     /// <summary>Scripts log what clients send, which must not start a line of its own.</summary>
-    private static string Printable(string text) => string.Concat(text.Select(static c => c < ' ' ? '.' : c));
+    public static string Printable(string text) => string.Concat(text.Select(static c => c < ' ' ? '.' : c));
 }

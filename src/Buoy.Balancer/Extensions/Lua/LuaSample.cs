@@ -1,4 +1,5 @@
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Extensions.Lua;
 
@@ -34,7 +35,7 @@ internal sealed class LuaSample(LuaFunction function)
         // Each level has Lua's whole allowance of C stack for itself.
         if (_depth > 1)
         {
-            throw new LuaException("Lua fetches and converters are nested too deeply");
+            return scope.Fail("Lua fetches and converters are nested too deeply");
         }
 
         var (state, call, iterates) = (function.StateOf(scope.Shard), _spare ?? new(), scope.Iterate);
@@ -57,8 +58,10 @@ internal sealed class LuaSample(LuaFunction function)
             _ = stack.Push(arguments[i]!.Bytes);
         }
 
+        // core.done yields the API's marker, and then the result.
         _depth++;
-        bool exists = call.Resume() == LuaProgress.Done && call.ExitCode is null && stack.Count > 0;
+        bool exists = call.Resume() == LuaProgress.Done
+            && (call.ExitCode is null ? stack.Count > 0 : stack.Count > 1 && stack.TypeOf(1) == LuaType.Table);
         _depth--;
         if (exists)
         {

@@ -29,7 +29,7 @@ internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
 
         public bool HasMore => HasEnded;
 
-        protected override IEnumerable<string> Arguments => _headers is null ? [] : [_headers];
+        protected override IEnumerable<string> Arguments => _headers is null ? [] : [_headers, $"{_request.Length}"];
 
         public void Begin(StreamRules stream)
         {
@@ -43,6 +43,9 @@ internal sealed class LuaService(LuaFunction function, bool isHttp) : IGateway
         {
             Call.Scope = link.Scope();
             base.OnTurn();
+
+            // No rules run here that would take the failure from the shard's scope.
+            Call.Scope.Failure = null;
             if (Call.Error is not null && isHttp && !_hasDelivered)
             {
                 var page = ErrorReplies.Get(

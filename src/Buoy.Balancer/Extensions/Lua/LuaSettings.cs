@@ -16,6 +16,9 @@ internal sealed class LuaSettings
 
     public int Instructions { get; private set; } = 10_000;
 
+    /// <summary>CPU time before a script lets other clients have their turn; 0 with <c>forced-yield</c>.</summary>
+    public int SliceMicroseconds { get; private set; } = 1000;
+
     public long MemoryBytes { get; private set; }
 
     public bool HasBooleans { get; private set; }
@@ -38,9 +41,11 @@ internal sealed class LuaSettings
                 TaskMs = name == "task-timeout" ? ms : TaskMs;
                 BurstMs = name == "burst-timeout" ? ms : BurstMs;
                 return null;
+            case "forced-yield" when number > 0:
+                (Instructions, SliceMicroseconds) = (number, 0);
+                return null;
             case "maxmem" or "forced-yield":
                 MemoryBytes = name == "maxmem" ? (long)number << 20 : MemoryBytes;
-                Instructions = name == "forced-yield" && number > 0 ? number : Instructions;
                 return isNumber ? null : "a number";
             case "bool-sample-conversion":
                 HasBooleans = value == "normal";

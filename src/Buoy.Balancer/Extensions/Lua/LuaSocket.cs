@@ -6,7 +6,7 @@ namespace Buoy.Balancer.Extensions.Lua;
 /// <summary>A connection of <c>core.tcp</c> or <c>core.httpclient</c>, on the shard that opened it.</summary>
 internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
 {
-    private const int LingerMs = 5000;
+    private const int LingerMs = 5000, SocketsPerCollection = 64;
     private static long _lastId;
     private Action? _waiter;
     private ResponseReader? _response;
@@ -37,7 +37,11 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
             throw new LuaException($"connect: cannot parse destination address '{target}'");
         }
 
-        var socket = new LuaSocket(call) { Secure = s.IsTrue(3) ? call.State.Runtime.Tls.For(host) : null };
+        var socket = new LuaSocket(call)
+        {
+            Secure = s.IsTrue(3) ? call.State.Runtime.Tls.For(host) : null, AllowsHalfClose = host is null,
+            InputLimit = ResponseReader.LongestHeaders(call.Shard!.Context.Config),
+        };
         if (address is null && path is null)
         {
             socket.Resolve(target, port);
@@ -49,7 +53,13 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
 
         long id = Interlocked.Increment(ref _lastId);
         call.State.Sockets[id] = socket;
-        call.OpenSockets++;
+
+        // A task may drop its sockets without closing them, and the collector sees only their few bytes.
+        if (++call.OpenSockets % SocketsPerCollection == 0)
+        {
+            call.State.Collect();
+        }
+
         return s.Push(id);
     }
 
@@ -104,7 +114,8 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
 
     private static LuaSocket Of(LuaCall call, LuaStack s)
     {
-        var socket = call.State.Sockets.GetValueOrDefault(s.Integer(1)) ?? throw new LuaException("socket is closed");
+        var socket = call.State.Sockets.GetValueOrDefault(s.Integer(1))
+            ?? throw new LuaFaultException("socket is closed");
         socket._waiter = socket.Shard == call.Shard
             ? call.Wake : throw new LuaException("cannot use socket on other thread");
         return socket;
@@ -121,13 +132,13 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
     private int ReadResponse(LuaStack s)
     {
         ResumeReading();
-        return (_response ??= new(isHead: s.IsTrue(2))).Read(s, Input, HasEnded);
+        return (_response ??= new(isHead: s.IsTrue(2), Shard.Context.Config)).Read(s, Input, HasEnded);
     }
 
     private int Read(LuaStack s)
     {
         ResumeReading();
-        _ = Input.Length > 0 ? s.Push(Input.Bytes) : HasEnded ? s.Push(false) : s.PushNil();
+        _ = Input.Length > 0 ? s.Push(Input.Bytes) : HasEnded || IsHalfClosed ? s.Push(false) : s.PushNil();
         Input.Clear();
         return 1;
     }

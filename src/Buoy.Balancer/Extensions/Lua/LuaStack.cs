@@ -5,8 +5,11 @@ using static Buoy.Linux.LuaLibrary;
 
 namespace Buoy.Balancer.Extensions.Lua;
 
-/// <summary>A script has used the API wrongly. It gets the message as a Lua error.</summary>
+/// <summary>A script has used the API in a way for which HAProxy raises an error too.</summary>
 internal sealed class LuaException(string message) : Exception(message);
+
+/// <summary>A limit or a missing feature of Buoy's own. See <see cref="LuaCall.Fault"/>.</summary>
+internal sealed class LuaFaultException(string message) : Exception(message);
 
 /// <summary>A function that scripts call. It gives the number of results that it has pushed.</summary>
 internal delegate int LuaNative(LuaCall call, LuaStack s);

@@ -13,7 +13,7 @@ internal sealed unsafe class LuaState
     private static readonly (string Name, LuaNative Run)[] Natives =
     [
         .. CoreNatives.All, .. SampleNatives.All, .. MessageNatives.All, .. ControlNatives.All, .. LuaSocket.Natives,
-        .. LuaApplet.Natives,
+        .. LuaApplet.Natives, .. TableNatives.All, .. LuaRegexes.Natives, .. LuaChange.Natives,
     ];
 
     private static readonly string[] Api = ["core", "txn", "socket", "httpclient", "applet", "proxies"];
@@ -36,7 +36,7 @@ internal sealed unsafe class LuaState
             using var source = typeof(LuaState).Assembly.GetManifestResourceStream($"{name}.lua")!;
             byte[] code = new byte[source.Length];
             source.ReadExactly(code);
-            if (Run(code, $"=buoy.{name}", s => s.PushKept(natives) + s.Push(thread)) is { } error)
+            if (Run(code, $"=buoy:{name}", s => s.PushKept(natives) + s.Push(thread)) is { } error)
             {
                 throw new InvalidOperationException(error);
             }
@@ -64,7 +64,11 @@ internal sealed unsafe class LuaState
 
     public LuaExpressions Samples { get; }
 
-    public int TransactionClass => field != 0 ? field : field = Functions["api TXN"];
+    public LuaRegexes Regexes { get; } = new();
+
+    public int HttpTransactionClass => field != 0 ? field : field = Functions["api HTTP TXN"];
+
+    public int TcpTransactionClass => field != 0 ? field : field = Functions["api TCP TXN"];
 
     /// <summary>Only a script's own allocations may be refused: that is a longjmp.</summary>
     public ref bool IsInScript => ref _heap->IsInScript;
@@ -101,7 +105,6 @@ internal sealed unsafe class LuaState
         }
 
         nint l = lua_newthread(Main.Handle);
-        LuaCall.InstallHook(l, Runtime.Settings.Instructions);
         return (new(l), luaL_ref(Main.Handle, Registry));
     }
 
@@ -179,13 +182,20 @@ internal sealed unsafe class LuaState
         call.State.IsInScript = false;
         try
         {
-            return Natives[lua_tointegerx(l, Registry - 1, null)].Run(call, stack);
+            int results = Natives[lua_tointegerx(l, Registry - 1, null)].Run(call, stack);
+            return call.Scope?.Failure is { } failure ? throw new LuaFaultException(failure) : results;
         }
         catch (Exception e)
         {
+            string error = e is LuaException or LuaFaultException or IOException ? e.Message : $"internal error: {e}";
+            if (e is not LuaException)
+            {
+                call.NoteFault(error);
+            }
+
             lua_settop(l, 0);
             lua_pushvalue(l, Registry - 2);
-            _ = stack.Push(e is LuaException or IOException ? e.Message : $"internal error: {e}");
+            _ = stack.Push(error);
             lua_rawseti(l, -2, 1);
             lua_toclose(l, -1);
             return 0;

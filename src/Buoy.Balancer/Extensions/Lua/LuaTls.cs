@@ -32,7 +32,7 @@ internal sealed class LuaTls
     /// <param name="host">The name that the server must have; null = it is not verified.</param>
     public Func<ISocketBelow, IChannel?> For(string? host)
     {
-        var context = TlsLibrary.Problem is { } problem ? throw new LuaException(problem)
+        var context = TlsLibrary.Problem is { } problem ? throw new LuaFaultException(problem)
             : (host is null ? _unverified : _verified).Value;
         string? serverName = IPAddress.TryParse(host, out _) ? null : host;
         var buffers = _buffers ??= new();

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Buoy.Balancer.Rules;
 
 namespace Buoy.Balancer.Extensions.Lua;
@@ -11,6 +12,7 @@ internal sealed class LuaTransaction : StreamAttachment, IPendingAction
     private LuaAction _action = null!;
     private StreamWaker _waker;
     private Action? _wake;
+    private List<byte[]>? _kept;
 
     public (LuaState State, int Reference)? Private { get; set; }
 
@@ -33,7 +35,22 @@ internal sealed class LuaTransaction : StreamAttachment, IPendingAction
 
     public void Cancel() => _call.Cancel();
 
+    /// <summary>A copy that stays in its place until the request ends.</summary>
+    public nint Keep(ReadOnlySpan<byte> bytes)
+    {
+        byte[] copy = GC.AllocateUninitializedArray<byte>(bytes.Length, pinned: true);
+        bytes.CopyTo(copy);
+        (_kept ??= []).Add(copy);
+        return Marshal.UnsafeAddrOfPinnedArrayElement(copy, 0);
+    }
+
     public override void Reset()
+    {
+        _kept = null;
+        ReleasePrivate();
+    }
+
+    public void ReleasePrivate()
     {
         if (Private is var (state, reference))
         {

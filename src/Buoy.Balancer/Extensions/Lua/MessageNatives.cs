@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text;
-using Buoy.Balancer.Expressions.Patterns;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Rules;
@@ -14,6 +13,8 @@ namespace Buoy.Balancer.Extensions.Lua;
 /// <summary>What api/txn.lua does to messages and buffers. Most take, first, whether they mean the response.</summary>
 internal static unsafe class MessageNatives
 {
+    private const string BadLine = "a line break or a NUL is not allowed in HTTP headers";
+    private static readonly SearchValues<byte> LineEnds = SearchValues.Create("\r\n\0"u8);
     private static readonly SearchValues<byte> Token =
         SearchValues.Create("!#$%&'*+-.^_`|~0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
 
@@ -24,14 +25,16 @@ internal static unsafe class MessageNatives
         ("add_header", AddHeader),
         ("del_header", DeleteHeader),
         ("rewrite", Rewrite),
-        ("reply", BeginReply),
+        ("reply", WriteReply),
+        ("input", MeasureInput),
         ("adjust", Adjust),
         ("buffer", ReadBuffer),
         ("set_buffer", ReplaceBuffer),
         ("send", SendToClient),
     ];
 
-    private static RuleRun RulesOf(LuaCall call) => call.Run ?? throw new LuaException("only an action can do that");
+    private static RuleRun RulesOf(LuaCall call) =>
+        call.Run ?? throw new LuaFaultException("only an action can do that");
 
     private static HttpMessage MessageOf(LuaCall call, LuaStack s) =>
         (s.IsTrue(1) ? SampleNatives.StreamOf(call).Response : SampleNatives.StreamOf(call).Request)
@@ -39,13 +42,13 @@ internal static unsafe class MessageNatives
             : throw new LuaException($"the HTTP {(s.IsTrue(1) ? "response" : "request")} is not available here");
 
     private static ReadOnlySpan<byte> Line(LuaStack s, int at) =>
-        s.Bytes(at) is var text && !text.ContainsAny("\r\n\0"u8)
-        ? text : throw new LuaException("a line break or a NUL is not allowed in HTTP headers");
+        s.Bytes(at) is var text && !text.ContainsAny(LineEnds) ? text : throw new LuaFaultException(BadLine);
 
+    /// <summary>What a fetch takes of the scope's memory lasts only as long as its expression.</summary>
     private static byte* Keep(LuaCall call, ReadOnlySpan<byte> bytes)
     {
-        var copy = default(Sample);
-        return copy.SetCopy(call.Scope!, bytes) ? copy.Data : throw new LuaException("a rule's memory is used up");
+        byte* copy = call.Run is { } run ? run.Keep(bytes) : (byte*)SampleNatives.TransactionOf(call).Keep(bytes);
+        return copy != null ? copy : throw new LuaFaultException("a rule's memory is used up");
     }
 
     /// <summary>A table by name, of tables whose values count from 0.</summary>
@@ -76,19 +79,39 @@ internal static unsafe class MessageNatives
     private static int AddHeader(LuaCall call, LuaStack s)
     {
         var message = MessageOf(call, s);
-        ReadOnlySpan<byte> name = s.Bytes(2), value = Line(s, 3);
-        if (name.IsEmpty || name.ContainsAnyExcept(Token))
+        ReadOnlySpan<byte> name = s.Bytes(2), value = s.Bytes(3);
+        if (value.ContainsAny(LineEnds))
         {
-            throw new LuaException($"invalid header name '{s.Text(2)}'");
+            throw new LuaException(BadLine);
         }
 
         _ = s.IsTrue(4) ? DeleteHeader(call, s) : 0;
+
+        // HAProxy too leaves out a header for which the buffer has no room.
+        if (RuledHead.Size(message) + name.Length + value.Length > call.Scope!.BufferSize)
+        {
+            return s.Push(false);
+        }
+
+        bool changesUri = Add(call, message, name, value) == KnownField.Host && !s.IsTrue(1)
+            && message.UriBytes is not [(byte)'/', ..];
+        return !changesUri || HeaderNames.FollowHost(RulesOf(call), value) ? s.Push(true)
+            : throw new LuaFaultException("there is no room for the new URI");
+    }
+
+    private static KnownField Add(LuaCall call, HttpMessage message, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    {
+        if (name.IsEmpty || name.ContainsAnyExcept(Token))
+        {
+            throw new LuaFaultException($"invalid header name '{ByteText.Of(name)}'");
+        }
+
         byte* lower = Keep(call, name);
         _ = Ascii.ToLowerInPlace(new Span<byte>(lower, name.Length), out _);
         var known = HeaderNames.Known(ByteText.Of(new(lower, name.Length)));
-        return s.Push(RuledHead.Size(message) + name.Length + value.Length + RuledHead.Reserve < call.Scope!.BufferSize
+        return RuledHead.Size(message) + name.Length + value.Length + RuledHead.Reserve < call.Scope!.BufferSize
             && message.Add(lower, name.Length, Keep(call, value), value.Length, known)
-            && (known != KnownField.Host || s.IsTrue(1) || HeaderNames.FollowHost(RulesOf(call), value)));
+            ? known : throw new LuaFaultException($"there is no room for the header '{ByteText.Of(name)}'");
     }
 
     private static int DeleteHeader(LuaCall call, LuaStack s)
@@ -109,36 +132,49 @@ internal static unsafe class MessageNatives
     private sealed class Literal(byte[] text) : IFormatString
     {
         public int Write(SampleScope scope, byte* into, int capacity) => text.AsSpan().TryCopyTo(new(into, capacity))
-            ? text.Length : throw new LuaException($"the text is longer than {capacity} bytes");
+            ? text.Length : throw new LuaFaultException($"the text is longer than {capacity} bytes");
     }
 
     /// <summary>Then: what is rewritten, its new text, and a status or a header's name and pattern.</summary>
     private static int Rewrite(LuaCall call, LuaStack s)
     {
         _ = MessageOf(call, s);
+        if (s.Bytes(3).Length > call.Scope!.BufferSize)
+        {
+            return s.Push(false);
+        }
+
         var text = new Literal(Line(s, 3).ToArray());
         RuleAction action = s.Text(2) switch
         {
             "status" when s.Integer(4) is >= 100 and <= 999 and var status => new StatusAction((int)status, text),
-            "status" => throw new LuaException("a status is between 100 and 999"),
+            "status" => throw new LuaFaultException("a status is between 100 and 999"),
             "header" or "value" => new ReplaceHeaderAction(s.Text(4),
-                ByteRegex.Create(s.Text(5), ignoreCase: false, capture: true, out string error)
+                call.State.Regexes.Find(s.Text(5), ignoreCase: false, out string error)
                 ?? throw new LuaException(error), text, values: s.Text(2) == "value"),
             var part => new LineAction(Enum.Parse<LinePart>(part, ignoreCase: true), null, text),
         };
-        return s.Push(action.Run(RulesOf(call)) == RuleResult.Continue);
+        return action.Run(RulesOf(call)) == RuleResult.Continue ? s.Push(true)
+            : throw new LuaFaultException($"there is no room for the new {s.Text(2)}");
     }
 
-    /// <summary>Arguments: status, reason, body. Its headers are added as those of the response.</summary>
-    private static int BeginReply(LuaCall call, LuaStack s)
+    /// <summary>Arguments: status, reason, body, and then the name and the value of each header.</summary>
+    private static int WriteReply(LuaCall call, LuaStack s)
     {
-        var run = RulesOf(call);
-        var (response, status) = (run.Scope.Response, (int)s.Integer(1));
+        var run = call.Run ?? throw new LuaException("only an action can reply");
+        var response = run.Scope.Response;
+        int status = s.Integer(1) is >= 100 and <= 999 and var given ? (int)given
+            : throw new LuaFaultException("a status is between 100 and 999");
         byte* reason = Keep(call, Line(s, 2)), body = Keep(call, s.Bytes(3));
         response.Clear();
         (response.Present, response.Minor, response.Status) = (true, 1, status);
         response.SetReason(reason, s.Bytes(2).Length);
         response.SetBody(body, s.Bytes(3).Length, complete: true);
+        for (int at = 4; at < s.Count; at += 2)
+        {
+            _ = Add(call, response, s.Bytes(at), Line(s, at + 1));
+        }
+
         (run.ReplyWritten, run.ReplyStatus, run.ReplyCause) = (true, status, 'L');
         return 0;
     }
@@ -147,22 +183,35 @@ internal static unsafe class MessageNatives
     private static int Adjust(LuaCall call, LuaStack s)
     {
         const int Class = PriorityAction.MaxClass, Offset = PriorityAction.MaxOffset;
-        var (run, number) = (RulesOf(call), s.Integer(2));
+        var run = call.Shard?.Streams.Run is { } own && own.Scope == call.Scope ? own : RulesOf(call);
+        var (stream, number) = (run.Scope.Stream!, s.Integer(2));
         _ = s.Text(1) switch
         {
-            "loglevel" => run.Stream.LogLevel = number is >= 0 and <= 7 ? (int)number : StreamRules.Silent,
-            "priority_class" => run.Stream.PriorityClass = (int)Math.Clamp(number, -Class, Class),
-            "priority_offset" => run.Stream.PriorityOffset = (int)Math.Clamp(number, -Offset, Offset),
+            "loglevel" => stream.LogLevel = number is >= 0 and <= 7 ? (int)number : StreamRules.Silent,
+            "priority_class" => stream.PriorityClass = (int)Math.Clamp(number, -Class, Class),
+            "priority_offset" => stream.PriorityOffset = (int)Math.Clamp(number, -Offset, Offset),
             "tos" or "fc_tos" => run.Tos = (byte)number,
             _ => run.Mark = (uint)number,
         };
         return 0;
     }
 
+    /// <summary>Gives how many bytes a channel holds, and the buffer's size. It works in both modes.</summary>
+    private static int MeasureInput(LuaCall call, LuaStack s)
+    {
+        // HAProxy counts its own form of a message: a fixed part of the start line, and no separators.
+        const int StartLine = 28, Separators = 4;
+        var scope = SampleNatives.StreamOf(call);
+        var (m, bytes) = s.IsTrue(1) ? (scope.Response, scope.ResponseLength) : (scope.Request, scope.RequestLength);
+        return s.Push(!scope.Http ? bytes
+            : m.Present ? StartLine + RuledHead.Size(m) - (Separators * m.Count) + 1 + m.BodyLength : 0)
+            + s.Push(scope.BufferSize);
+    }
+
     private static SampleScope TcpOf(LuaCall call) => SampleNatives.StreamOf(call) is { Http: false } scope ? scope
         : throw new LuaException("Cannot manipulate HAProxy channels in HTTP mode.");
 
-    /// <summary>Gives the bytes, for how many ms more may come (or false), and the buffer's size.</summary>
+    /// <summary>Gives the bytes, and for how many ms more may come (or false).</summary>
     private static int ReadBuffer(LuaCall call, LuaStack s)
     {
         var (scope, isResponse) = (TcpOf(call), s.IsTrue(1));
@@ -170,7 +219,7 @@ internal static unsafe class MessageNatives
             : new(scope.RequestBytes, scope.RequestLength));
         _ = call.Run is { } run && !scope.Final && isResponse == scope.IsResponse
             ? s.Push(run.Stream.Cursor.InspectUntil - scope.Now) : s.Push(false);
-        return 2 + s.Push(scope.BufferSize);
+        return 2;
     }
 
     private static int ReplaceBuffer(LuaCall call, LuaStack s)
@@ -179,7 +228,7 @@ internal static unsafe class MessageNatives
         var bytes = s.Bytes(2);
         if (s.IsTrue(1) != RulesOf(call).Scope.IsResponse)
         {
-            throw new LuaException("a rule can change only its own direction");
+            throw new LuaFaultException("a rule can change only its own direction");
         }
 
         if (bytes.Length > scope.BufferSize)

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Filters;
 using Buoy.Balancer.Language;
 using Buoy.Http;
@@ -8,10 +9,8 @@ using Buoy.Http.Http2;
 namespace Buoy.Balancer.Extensions.Lua;
 
 /// <summary>Reads a response for <c>core.httpclient</c>, with the parsers that servers' responses pass.</summary>
-internal sealed unsafe class ResponseReader(bool isHead)
+internal sealed unsafe class ResponseReader(bool isHead, BalancerConfig config)
 {
-    private const int LongestHeaders = 65536;
-
     /// <summary>The script gets the body as one string. Interim responses count too.</summary>
     private const int MostBytes = 256 << 20;
 
@@ -23,9 +22,12 @@ internal sealed unsafe class ResponseReader(bool isHead)
     private bool _hasHeaders;
     private long _bytes;
 
+    /// <summary>So many bytes must fit the socket's input.</summary>
+    public static int LongestHeaders(BalancerConfig config) => Math.Max(65536, config.Global.BufferSize);
+
     /// <summary>
     /// Pushes the next part: first the status and the headers as lines, then pieces of the body, then true. False: the
-    /// response is malformed, cut short or too long. Nil: more bytes are needed.
+    /// response is malformed or cut short. Nil: more bytes are needed.
     /// </summary>
     public int Read(LuaStack s, ByteQueue input, bool hasEnded)
     {
@@ -35,21 +37,21 @@ internal sealed unsafe class ResponseReader(bool isHead)
         }
 
         int before = input.Length;
-        int pushed = _bytes > MostBytes ? s.Push(false) : !_hasHeaders ? ReadHeaders(s, input, hasEnded)
-            : input.Length == 0 ? s.PushNil() : ReadBody(s, input);
+        int pushed = _bytes > MostBytes ? throw new LuaFaultException("a response is limited to 256 MB")
+            : !_hasHeaders ? ReadHeaders(s, input, hasEnded) : input.Length == 0 ? s.PushNil() : ReadBody(s, input);
         _bytes += before - input.Length;
         return pushed;
     }
 
     private int ReadHeaders(LuaStack s, ByteQueue input, bool hasEnded)
     {
-        var head = _head ??= new();
+        var head = _head ??= new(Math.Max(HttpHead.MaxFields, config.Global.Tuning.HeadLines));
         for (; input.Length > 0; input.Skip(head.Length))
         {
             fixed (byte* p = input.Bytes)
             {
                 var result = head.ParseResponse(p, input.Length);
-                if (result == ParseResult.Incomplete && input.Length < LongestHeaders)
+                if (result == ParseResult.Incomplete && input.Length < LongestHeaders(config))
                 {
                     break;
                 }

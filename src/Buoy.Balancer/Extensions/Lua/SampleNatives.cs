@@ -4,7 +4,7 @@ using Buoy.Balancer.Rules;
 namespace Buoy.Balancer.Extensions.Lua;
 
 /// <summary>Fetches, converters, variables and the private value of a transaction.</summary>
-internal static class SampleNatives
+internal static unsafe class SampleNatives
 {
     public static readonly (string, LuaNative)[] All =
     [
@@ -20,9 +20,9 @@ internal static class SampleNatives
     ];
 
     public static SampleScope StreamOf(LuaCall call) =>
-        call.Scope ?? throw new LuaException("there is no transaction here");
+        call.Scope ?? throw new LuaFaultException("there is no transaction here");
 
-    private static SampleScope AnyScope(LuaCall call)
+    public static SampleScope AnyScope(LuaCall call)
     {
         if (call.Scope is { } own)
         {
@@ -31,6 +31,7 @@ internal static class SampleNatives
 
         var bare = call.State.Samples.Bare;
         bare.Temporary.Reset();
+        (bare.Failure, bare.Settings) = (null, call.State.Runtime.Control?.State.Config);
         bare.ProcessVariables = call.State.Runtime.Control?.State.Variables;
         return bare;
     }
@@ -39,8 +40,11 @@ internal static class SampleNatives
     private static int Fetch(LuaCall call, LuaStack s)
     {
         var scope = StreamOf(call);
+        var mark = scope.Temporary.Mark;
         bool exists = call.State.Samples.Find(call, s, 3, isConverter: false).Evaluate(scope, out var sample);
-        return Push(call, s, scope, exists, ref sample, asText: s.IsTrue(2));
+        _ = Push(call, s, scope, exists, ref sample, asText: s.IsTrue(2));
+        scope.Temporary.Mark = mark;
+        return 1;
     }
 
     /// <summary>Likewise, with the input before the converter's arguments.</summary>
@@ -50,10 +54,19 @@ internal static class SampleNatives
         var (scope, sample) = (AnyScope(call), s.SampleAt(3));
         var mark = scope.Temporary.Mark;
 
-        // Lua's strings must not be changed in place.
-        bool exists = (!sample.IsText || sample.SetCopy(scope, sample.Bytes))
-            && SampleCasts.Apply(scope, ref sample, entry.Input) && entry.Run(scope, arguments, ref sample);
-        _ = Push(call, s, scope, exists, ref sample, asText: s.IsTrue(2));
+        // Lua's strings must not be changed in place, and may be larger than the memory of rules.
+        fixed (byte* large = sample.IsText && sample.Length > scope.BufferSize ? sample.Bytes.ToArray() : null)
+        {
+            if (large != null)
+            {
+                sample.SetText(large, sample.Length);
+            }
+
+            bool exists = (!sample.IsText || large != null || sample.SetCopy(scope, sample.Bytes))
+                && SampleCasts.Apply(scope, ref sample, entry.Input) && entry.Run(scope, arguments, ref sample);
+            _ = Push(call, s, scope, exists, ref sample, asText: s.IsTrue(2));
+        }
+
         scope.Temporary.Mark = mark;
         return 1;
     }
@@ -85,9 +98,13 @@ internal static class SampleNatives
     {
         var text = s.Count >= 3 ? s.Bytes(2) : throw new LuaException("'set_var' needs a name and a value");
         bool creates = !s.IsTrue(4) || !text.StartsWith("proc."u8);
-        return s.Push(call.State.Variables.Find("", text, creates, out _) is { } name
-            && StreamOf(call).SetVariable(name, s.SampleAt(3)));
+        return call.State.Variables.Find("", text, creates, out string error) is { } name
+            ? s.Push(StreamOf(call).SetVariable(name, s.SampleAt(3)))
+            : creates && IsValidName(s.Text(2)) ? throw new LuaFaultException(error) : s.Push(false);
     }
+
+    private static bool IsValidName(string name) =>
+        VariableName.Parse(name, out string error, mostNames: 0) is not null || error.Length == 0;
 
     private static int UnsetVariable(LuaCall call, LuaStack s)
     {
@@ -97,18 +114,18 @@ internal static class SampleNatives
             StreamOf(call).UnsetVariable(name.Value);
         }
 
-        return s.Push(name is not null);
+        return s.Push(name is not null || IsValidName(s.Text(2)));
     }
 
     private static int SetPrivate(LuaCall call, LuaStack s)
     {
         var transaction = s.Count == 2 ? TransactionOf(call) : throw new LuaException("'set_priv' needs one value");
-        transaction.Reset();
+        transaction.ReleasePrivate();
         transaction.Private = (call.State, s.Keep(2));
         return 0;
     }
 
-    private static LuaTransaction TransactionOf(LuaCall call) =>
+    public static LuaTransaction TransactionOf(LuaCall call) =>
         (call.Scope as StreamScope)?.Stream?.Attachment<LuaTransaction>(call.State)
-        ?? throw new LuaException("there is no transaction here");
+        ?? throw new LuaFaultException("there is no transaction here");
 }

@@ -1,5 +1,6 @@
 -- AppletTCP and AppletHTTP, for services and commands. An HTTP applet writes an HTTP/1.1 response.
 local native = ...
+local _ENV = native.globals
 local fail, class, await, expect = native.fail, native.class, native.await, native.expect
 
 local function has_room() return native.applet_write("") or nil end
@@ -34,6 +35,7 @@ function Http:start_response()
   local status, reason = self.reply.status, self.reply.reason or native.reason(self.reply.status)
   if string.find(reason, "%c") then fail("the reason has a control character") end
   local lines, seen = native.header_lines(self.reply.headers, {["transfer-encoding"] = true})
+  if not lines then fail(seen) end
   self.framing = (self.method == "HEAD" or status == 204 or status == 304) and "none"
     or (seen["content-length"] or self.version == "HTTP/1.0") and "plain" or "chunked"
   if self.framing == "chunked" then lines = lines .. "transfer-encoding: chunked\r\n" end
@@ -42,21 +44,21 @@ end
 
 function Http:send(data)
   if not self.framing then fail("'send' needs 'start_response' first") end
-  data = data .. ""
+  data = expect(data, "string")
   if data ~= "" and self.framing ~= "none" then
     write(self.framing == "chunked" and ("%x\r\n"):format(#data) .. data .. "\r\n" or data)
   end
   return #data
 end
 
-local function serve_http(service, request)
+local function serve_http(service, request, arrived)
   local method, target, version, lines = request:match("^(%S+) (.-) (%S+)\r\n(.*)")
   local path, query = target:gsub("^%a+://[^/]*", ""):match("^([^?]*)%??(.*)")
   local headers = native.parse_headers(lines)
   local applet = setmetatable({
     method = method, path = path, qs = query, headers = headers,
     version = ({ version, "HTTP/2.0", "HTTP/3.0" })[native.stream.f:fc_http_major()],
-    length = headers["content-length"] and tonumber(headers["content-length"][0]) or 0,
+    length = tonumber(headers["content-length"] and headers["content-length"][0] or arrived),
     expects_continue = headers.expect and version ~= "HTTP/1.0",
     reply = setmetatable({status = 200, headers = {}}, native.Reply),
   }, Http)
@@ -71,8 +73,8 @@ end
 function core.register_service(name, mode, service)
   expect(service, "function")
   if mode ~= "http" and mode ~= "tcp" then fail(("a service's mode is 'http' or 'tcp', not '%s'"):format(mode)) end
-  native.register(mode .. " service", name, function(request)
-    if request then serve_http(service, request) else service(setmetatable({}, Applet)) end
+  native.register(mode .. " service", name, function(request, arrived)
+    if request then serve_http(service, request, arrived) else service(setmetatable({}, Applet)) end
   end)
 end
 

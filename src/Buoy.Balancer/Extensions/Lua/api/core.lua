@@ -1,12 +1,17 @@
 -- The `core` and `act` objects of HAProxy's Lua API. `native` has the balancer's functions, and what these files share.
 local native, thread = ...
+
+-- These files have their own copy of the globals, because scripts overwrite names such as `type` and `table`.
+native.globals = {}
+for name, value in pairs(_G) do native.globals[name] = value end
+local _ENV = native.globals
 local yield, getinfo, pack, unpack, type = coroutine.yield, debug.getinfo, table.pack, table.unpack, type
 
--- Raises an error at the script's own line.
+-- Raises the script's error, at its own line. It is only for what HAProxy refuses too: see `native.fault` otherwise.
 local function fail(message)
   local level = 2
   for frame in function() return getinfo(level, "S") end do
-    if frame.what ~= "C" and not frame.source:find("^=buoy%.") then break end
+    if frame.what ~= "C" and not frame.source:find("^=buoy:") then break end
     level = level + 1
   end
   error(message, level - 1)
@@ -14,7 +19,10 @@ end
 native.fail = fail
 setmetatable(native, {__close = function() fail(native[1]) end})
 
+-- Strings and numbers are converted, as by Lua's own libraries.
 function native.expect(value, wanted)
+  if wanted == "string" and type(value) == "number" then return tostring(value) end
+  if wanted == "number" then value = tonumber(value) or value end
   if type(value) ~= wanted then fail(("bad argument (%s expected, got %s)"):format(wanted, type(value))) end
   return value
 end
@@ -22,7 +30,7 @@ local expect = native.expect
 
 function native.refuse(class, title, names)
   for name in names:gmatch("%S+") do
-    class[name] = function() fail(("'%s.%s' is not supported yet"):format(title, name)) end
+    class[name] = function() native.fault(("'%s.%s' is not supported yet"):format(title, name)) end
   end
   return class
 end
@@ -39,19 +47,33 @@ local function wait(ms, for_bytes)
 end
 native.pause = wait
 
+-- An error of these files must not vanish in a script's protected call.
+local function noted(ok, ...)
+  if not ok then native.caught((...)) end
+  return ok, ...
+end
+function _G.pcall(f, ...) return noted(pcall(f, ...)) end
+function _G.xpcall(f, handler, ...)
+  expect(handler, "function")
+  return xpcall(f, function(problem)
+    native.caught(problem)
+    return handler(problem)
+  end, ...)
+end
+
 local resume = coroutine.resume
 local function pass_waits(co, ok, ...)
-  if not ok or not rawequal((...), native) then return ok, ... end
-  yield(native)
+  if not ok or not rawequal((...), native) then return noted(ok, ...) end
+  yield(...)
   return pass_waits(co, resume(co))
 end
 local function unwrap(ok, ...)
   if not ok then error((...), 0) end
   return ...
 end
-function coroutine.resume(co, ...) return pass_waits(co, resume(co, ...)) end
+function coroutine.resume(co, ...) return pass_waits(co, resume(expect(co, "thread"), ...)) end
 function coroutine.wrap(f)
-  local co = coroutine.create(f)
+  local co = coroutine.create(expect(f, "function"))
   return function(...) return unwrap(pass_waits(co, resume(co, ...))) end
 end
 
@@ -69,20 +91,25 @@ end
 core = {silent = -1, emerg = 0, alert = 1, crit = 2, err = 3, warning = 4, notice = 5, info = 6, debug = 7}
 core.thread = thread
 act = {CONTINUE = 0, STOP = 1, YIELD = 2, ERROR = 3, DONE = 4, DENY = 5, ABORT = 6, INVALID = 7}
+_G.core, _G.act = core, act
 native.levels = {Alert = core.alert, Warning = core.warning, Info = core.info, Debug = core.debug}
 
 function core.log(level, text) native.log(level, text) end
 for name, level in pairs(native.levels) do core[name] = function(text) native.log(level, text) end end
 
-function core.yield() wait(0) end
-function core.msleep(ms)
-  if ms + 0 > 0 then native.await(ms + 0, function() end) else wait(0) end
+function core.yield()
+  if native.can_wait() then wait(0) end
 end
-function core.sleep(seconds) core.msleep(seconds * 1000) end
+function core.msleep(ms)
+  if expect(ms, "number") > 0 then native.await(ms + 0, function() end) else wait(0) end
+end
+function core.sleep(seconds) core.msleep(expect(seconds, "number") * 1000) end
+function core.wait(ms) wait(ms or math.maxinteger) end
 
-function core.done(code)
-  native.exit(math.type(code) == "integer" and code or act.CONTINUE)
-  yield(native)
+function core.done(...)
+  local code = ...
+  native.exit(math.tointeger(tonumber(code) or 0) or act.CONTINUE)
+  yield(native, ...)
 end
 
 -- A hint for HAProxy's scheduler. Tasks take equal turns here.
@@ -97,6 +124,7 @@ for form in ("http imf rfc850 asctime"):gmatch("%S+") do core[form .. "_date"] =
 function core.get_var(name) return native.get_var(nil, name) end
 
 function core.tokenize(text, separators, skip_empty)
+  text, separators = expect(text, "string"), expect(separators, "string")
   local tokens = {}
   local pattern = separators == "" and ".*" or "[^" .. separators:gsub("%W", "%%%0") .. "]*"
   for token in string.gmatch(text, pattern) do
@@ -107,11 +135,11 @@ end
 
 local Concat = native.class {dump = function(self) return table.concat(self) end}
 Concat.__tostring = Concat.dump
-function Concat:add(text) self[#self + 1] = text .. "" end
+function Concat:add(text) self[#self + 1] = expect(text, "string") end
 function core.concat() return setmetatable({}, Concat) end
 
 function core.parse_addr(text)
-  local host, suffix = text:match("^([^/]*)/?(.*)")
+  local host, suffix = expect(text, "string"):match("^([^/]*)/?(.*)")
   local bytes = native.address(host)
   if not bytes then return nil end
   local bits, mask = suffix == "" and 128 or tonumber(suffix:match("^%d+$") or ""), ""
@@ -123,7 +151,7 @@ function core.parse_addr(text)
 end
 
 function core.match_addr(a, b)
-  if #a.bytes ~= #b.bytes then return false end
+  if type(a) ~= "table" or type(b) ~= "table" or #a.bytes ~= #b.bytes then return false end
   for i = 1, #a.bytes do
     if (a.bytes:byte(i) ~ b.bytes:byte(i)) & a.mask:byte(i) & b.mask:byte(i) ~= 0 then return false end
   end
@@ -133,17 +161,22 @@ end
 local wake_times = setmetatable({}, {__mode = "k"})
 function act.wake_time(ms, after_colon) wake_times[coroutine.running()] = after_colon or ms end
 
+-- Of several results HAProxy takes the last. One that is no number does not undo a refusal before it.
+local function code_of(first, ...)
+  return select("#", ...) > 0 and code_of(...) or tonumber(first)
+end
+
 local rulesets = {["tcp-req"] = 1, ["tcp-res"] = 1, ["http-req"] = 1, ["http-res"] = 1, ["http-after-res"] = 1}
 function core.register_action(name, places, action, count)
   expect(action, "function")
   local YIELD = act.YIELD
   local function run(...)
-    local code = action(...)
+    local code = code_of(action(...))
     while code == YIELD do
       local co = coroutine.running()
       wait(wake_times[co] or 0)
       wake_times[co] = nil
-      code = action(...)
+      code = code_of(action(...))
     end
     return code
   end
@@ -174,10 +207,19 @@ native.register("api", "init", function()
   initializers = nil
 end)
 
-native.refuse(core, "core", "register_filter queue wait get_patref disable_legacy_mailers use_native_mailers_config")
-Regex = native.refuse({}, "Regex", "new")
-CertCache = native.refuse({}, "CertCache", "set")
-filter = native.refuse({}, "filter", "register_data_filter unregister_data_filter wake_time")
+native.refuse(core, "core", "register_filter queue get_patref disable_legacy_mailers use_native_mailers_config")
+_G.CertCache = native.refuse({}, "CertCache", "set")
+_G.filter = native.refuse({CONTINUE = 1, WAIT = 0, ERROR = -1, FLT_CFG_FL_HTX = 1}, "filter",
+  "register_data_filter unregister_data_filter wake_time")
+
+local Regex = native.class {}
+function Regex.new(pattern, has_case)
+  local problem = native.regex_error(pattern, not expect(has_case, "boolean"))
+  return not problem, problem or setmetatable({pattern = pattern, ignores_case = not has_case}, Regex)
+end
+function Regex:match(text) return native.regex_match(self.pattern, self.ignores_case, text) end
+function Regex:exec(text) return (Regex.match(self, text)) end
+_G.Regex = Regex
 
 os.getenv = native.getenv
 native.register("api", "prepend", function(pattern, kind) package[kind] = pattern .. ";" .. package[kind] end)
@@ -191,7 +233,10 @@ table.insert(package.searchers, 2, function(name)
       if package.searchpath(name, pattern) then return end
     else
       local source = native.source(path)
-      if source then return assert(load(source, "@" .. path)), path end
+      if source then
+        local chunk, problem = load(source, "@" .. path)
+        return chunk or error(problem, 0), path
+      end
     end
   end
 end)
@@ -199,5 +244,9 @@ end)
 -- Debian 12's HAProxy has Lua 5.3, so its users' modules are installed for that.
 table.insert(package.searchers, function(name)
   local old = package.searchpath(name, ((package.path .. ";" .. package.cpath):gsub("5%.4", "5.3")))
-  return old and ("'%s' is for Lua 5.3: install that module for Lua 5.4"):format(old)
+  local problem = old and ("'%s' is for Lua 5.3: install that module for Lua 5.4"):format(old)
+
+  -- The fault is only noted, so that `require` goes on to any later searcher, and reports in its own words.
+  if problem then pcall(native.fault, problem) end
+  return problem
 end)

@@ -1,18 +1,23 @@
 -- core.httpclient: one HTTP/1.1 request on a socket of its own.
 local native = ...
+local _ENV = native.globals
 local fail = native.fail
 
 -- Gives the lines, and a value for each lower-case name. Those that `omitted` names get no line.
+-- Gives nil and an error if a header cannot be sent.
 function native.header_lines(headers, omitted)
-  local lines, seen = {}, {}
+  local lines, seen, problem = {}, {}, nil
   native.each_header(headers, function(name, value)
+    -- A key that was read from a file often has its line end still.
+    value = value:gsub("\r?\n$", "")
     if not string.find(name, "^[%w!#$%%&'*+.^_`|~-]+$") or string.find(value, "[\r\n%z]") then
-      fail(("the header %q has an invalid name or value"):format(name))
+      problem = ("the header %q has an invalid name or value"):format(name)
     end
     name = string.lower(name)
     seen[name] = value
     if not (omitted and omitted[name]) then lines[#lines + 1] = name .. ": " .. value .. "\r\n" end
   end)
+  if problem then return nil, problem end
   return table.concat(lines), seen
 end
 
@@ -35,9 +40,14 @@ end
 local framing = {["content-length"] = true, ["transfer-encoding"] = true, connection = true}
 local function send(method, request)
   local url = native.expect(native.expect(request, "table").url, "string")
-  local scheme, authority, target = url:match("^(https?)://([^/?#]+)([^#]*)")
-  if not scheme or url:find("[%c ]") or authority:find("@") then fail(("invalid URL %q"):format(url)) end
+  local scheme, authority, target = url:match("^(%a+)://([^/?#]*)([^#]*)")
+  if not scheme then fail(("invalid URL %q"):format(url)) end
+  scheme, authority = scheme:lower(), authority:match("^.*@(.*)") or authority
+  local timeout = request.timeout and math.max(0, native.expect(request.timeout, "number"))
+
+  -- HAProxy sends such a request, and the server refuses it. An error would skip the script's own refusal.
   local lines, seen = native.header_lines(request.headers, framing)
+  if not lines or url:find("[%c ]") or not scheme:find("^https?$") then return failure(400) end
   for name, value in pairs {host = authority, accept = "*/*", ["user-agent"] = "HAProxy"} do
     if not seen[name] then lines = name .. ": " .. value .. "\r\n" .. lines end
   end
@@ -46,10 +56,11 @@ local function send(method, request)
 
   local socket <close> = core.tcp()
   local host, port = native.split_address(authority)
+  if not request.dst and (host == "" or (port or 0) > 65535) then return failure(503) end
   local tls = scheme == "https"
-  socket:settimeout((request.timeout or 5000) / 1000)
+  socket:settimeout((timeout or 5000) / 1000)
   if not native.connect(socket, request.dst or host, port or tls and 443 or 80, tls, host) then return failure(503) end
-  socket:settimeout((request.timeout or 0) / 1000)
+  socket:settimeout((timeout or 0) / 1000)
   socket:send(("%s /%s HTTP/1.1\r\n%sconnection: close\r\n\r\n"):format(method, target:gsub("^/", ""), lines) .. body)
 
   local parts = {}

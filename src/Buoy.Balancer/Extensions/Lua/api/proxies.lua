@@ -1,6 +1,7 @@
 -- Proxy, Server, Listener, StickTable and server events. Changes are commands of the runtime API.
 local native = ...
-local fail, class, command = native.fail, native.class, native.command
+local _ENV = native.globals
+local class = native.class
 local FRONTEND, BACKEND, SERVER, LISTENER = 0, 1, 2, 3
 
 for name in ("set_map del_map add_acl del_acl"):gmatch("%S+") do
@@ -8,16 +9,16 @@ for name in ("set_map del_map add_acl del_acl"):gmatch("%S+") do
 end
 
 function core.get_info()
-  local info = {}
-  for name, kind, value in command("show", "info", "typed"):gmatch("%d+%.([^.\n]+)%.%d+:%a+:(%w+):([^\n]*)") do
-    info[name] = kind ~= "str" and tonumber(value) or value
-  end
+  local info = native.info()
+
+  -- `show info` keeps the misspelling of older HAProxy versions.
+  info.TotalSplicedBytesOut = info.TotalSplicdedBytesOut
   return info
 end
 
-local function change(...) return command(...):match("[^\n]+") end
+local function change(...) return (native.change(...) or native.await(nil, native.change_response)):match("[^\n]+") end
 
-local Server = native.refuse(class {}, "Server", "get_rid tracking get_trackers")
+local Server = class {}
 local function path(server) return server.proxy.name .. "/" .. server.name end
 function Server:get_name() return self.name end
 function Server:get_puid() return self.puid end
@@ -28,10 +29,31 @@ function Server:get_addr() return native.server_address(self.index) end
 function Server:get_stats() return native.stats(self.proxy.index, SERVER, self.puid) end
 function Server:is_draining()
   local stats = self:get_stats()
-  return stats.uweight == 0 or stats.status:find("^DRAIN") ~= nil
+  return stats and (stats.uweight == 0 or stats.status:find("^DRAIN") ~= nil)
+end
+function Server:get_rid()
+  return self.dynamic and native.fault("'Server.get_rid' is not supported yet for a server that was added") or 0
+end
+function Server:tracking()
+  if not self.track then return nil end
+  local backend, name = self.track:match("^(.*)/(.*)")
+  return (backend and core.backends[backend] or self.proxy).servers[name or self.track]
+end
+function Server:get_trackers()
+  local trackers = {}
+  for _, backend in pairs(core.backends) do
+    for _, server in pairs(backend.servers) do
+      local tracked = server:tracking()
+      if tracked and tracked.index == self.index then trackers[#trackers + 1] = server end
+    end
+  end
+  return trackers
 end
 for name, column in pairs {cur_sess = "scur", pend_conn = "qcur", maxconn = "slim", weight = "uweight"} do
-  Server["get_" .. name] = function(self) return self:get_stats()[column] or 0 end
+  Server["get_" .. name] = function(self)
+    local stats = self:get_stats()
+    return stats and (stats[column] or 0)
+  end
 end
 
 function Server:set_weight(weight) return change("set", "server", path(self), "weight", weight) end
@@ -53,34 +75,13 @@ for prefix, kind in pairs {check = "health", agent = "agent"} do
 end
 
 local StickTable = class {}
-local escapes = {t = "\t", n = "\n", r = "\r", e = "\27"}
-local function unescape(sign, digits)
-  return sign == "x" and string.char(tonumber(digits, 16)) or (escapes[sign] or sign) .. digits
-end
-local function entries(...)
-  local text, found = command("show", "table", ...), {}
-  for key, fields in text:gmatch(": key=([^\n]-) use=%d+ exp=%d+([^\n]*)") do
-    local entry = {}
-    for name, value in fields:gmatch(" ([%w_]+)[%d()]*=(%S*)") do entry[name] = tonumber(value) or value end
-    entry.shard = nil
-    found[key:gsub("\\(.)(%x?%x?)", unescape)] = entry
-  end
-  return found, text
-end
-function StickTable:lookup(key)
-  local found, text = entries(self.name, "key", key)
-  local _, entry = next(found)
-  if entry then
-    local use, expire = text:match(" use=(%d+) exp=(%d+)")
-    entry.use, entry.expire = tonumber(use), tonumber(expire)
-  end
-  return entry
-end
+function StickTable:lookup(key) return native.table_lookup(self.name, key) end
 function StickTable:dump(filters)
   local words = {}
-  for _, f in ipairs(filters or {}) do table.move({"data." .. f[1], f[2], f[3]}, 1, 3, #words + 1, words) end
-  local found, text = entries(self.name, table.unpack(words))
-  return text:find("^# table") and found or fail(text)
+  for _, f in ipairs(native.expect(filters or {}, "table")) do
+    table.move({"data." .. f[1], f[2] or "", math.tointeger(f[3]) or f[3] or ""}, 1, 3, #words + 1, words)
+  end
+  return native.table_dump(self.name, table.unpack(words))
 end
 function StickTable:info() return native.table_info(self.name) end
 
@@ -174,7 +175,7 @@ local known = {SERVER = true, SERVER_ADD = true, SERVER_DEL = true, SERVER_UP = 
 local function subscribe(types, handler, server)
   local s = setmetatable({types = {}, handler = native.expect(handler, "function"), server = server}, Subscription)
   for _, name in ipairs(types) do
-    s.types[name] = known[name] or fail(("the event '%s' is not supported yet"):format(name))
+    s.types[name] = known[name] or native.fault(("the event '%s' is not supported yet"):format(name))
   end
   subscriptions[s] = true
   if native.subscribe() then core.register_task(dispatch) end

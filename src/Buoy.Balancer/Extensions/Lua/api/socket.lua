@@ -1,6 +1,7 @@
 -- core.tcp, and the buffered reader that applets use too.
 local native = ...
-local fail, class, await = native.fail, native.class, native.await
+local _ENV = native.globals
+local fail, class, await, expect = native.fail, native.class, native.await, native.expect
 
 -- `fill` gives more bytes, false at their end, or nil after a time-out. `ended` keeps which it was.
 local Reader = class {}
@@ -25,7 +26,9 @@ function Reader:read(count, is_line)
   return table.concat(parts), true
 end
 
-local Socket = class {timeout = 5000}
+-- Without `settimeout` only the connect has a time limit.
+local CONNECT_MS = 5000
+local Socket = class {}
 function core.tcp() return setmetatable({}, Socket) end
 
 function Socket:close()
@@ -35,7 +38,8 @@ end
 Socket.__gc, Socket.__close = Socket.close, Socket.close
 
 function native.split_address(text)
-  text = text:gsub("^ipv[46]@", ""):gsub("^unix@", ""):gsub("^abns@", "\0")
+  text = text:gsub("^stream%+", ""):gsub("^ipv?[46]?@", ""):gsub("^tcp[46]?@", "")
+  text = text:gsub("^unix@", ""):gsub("^uxst@", ""):gsub("^abns@", "\0")
   if text:find("^[/%z]") then return text, 0 end
   local host, port = text:match("^%[(.*)%]:?(%d*)$")
   if not host then host, port = text:match("^(.*):(%d*)$") end
@@ -44,14 +48,19 @@ end
 
 function native.connect(socket, address, port, tls, host)
   if socket.id then fail("connect: the socket is connected already") end
+  address = expect(address, "string")
   local target, own_port = native.split_address(address)
   if port and address:find(":.*:") and native.address(address) then target, own_port = address, nil end
   port = own_port or tonumber(port or "")
-  if not port or port < 0 or port > 65535 then fail("connect: port missing or out of range") end
+  if address:find("^[%w+]+@") and not target:find("^[/%z]") and not native.address(target) then
+    native.fault(("connect: the address '%s' is not supported yet"):format(address))
+  end
+  if not port then fail("connect: port missing or out of range") end
+  if port < 0 or port > 65535 then return nil, "Can't connect" end
   local id = native.socket_open(target, port, tls, host)
   socket.id, socket.peer = id, (target:find(":") and "[%s]:%d" or "%s:%d"):format(target, port)
   socket.reader = native.reader(function() return await(socket.timeout, native.socket_read, id) end)
-  if await(socket.timeout, native.socket_connected, id) then return 1 end
+  if await(socket.timeout == nil and CONNECT_MS or socket.timeout, native.socket_connected, id) then return 1 end
   socket:close()
   return nil, "Can't connect"
 end
@@ -59,13 +68,13 @@ function Socket:connect(address, port) return native.connect(self, address, port
 function Socket:connect_ssl(address, port) return native.connect(self, address, port, true) end
 
 function Socket:settimeout(seconds)
-  if seconds + 0 < 0 then fail("settimeout: cannot set negative values") end
+  if expect(seconds, "number") < 0 then fail("settimeout: cannot set negative values") end
   self.timeout = seconds + 0 > 0 and seconds * 1000
   return 1
 end
 
 function Socket:send(data, first, last)
-  data = string.sub(data, first or 1, last or -1)
+  data = string.sub(expect(data, "string"), first or 1, last or -1)
   return self.id and await(self.timeout, native.socket_write, self.id, data) and #data or -1
 end
 

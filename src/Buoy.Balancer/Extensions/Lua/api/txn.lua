@@ -1,10 +1,12 @@
 -- TXN with its fetches, converters, HTTP, channels and replies, and Map. Each acts on the current stream.
 local native = ...
-local fail, class = native.fail, native.class
+local _ENV = native.globals
+local fail, class, expect = native.fail, native.class, native.expect
 
 local function samples(is_converter, as_text)
   local run = is_converter and native.convert or native.fetch
   return setmetatable({}, {__index = function(self, method)
+    if type(method) ~= "string" then return nil end
     local name = native.sample_name(method, is_converter)
     self[method] = name and function(_, ...) return (run(name, as_text, ...)) end
     return rawget(self, method)
@@ -35,13 +37,13 @@ for _, part in ipairs {"method", "path", "query", "uri"} do
 end
 function http:res_set_status(status, reason) native.rewrite(true, "status", reason or native.reason(status), status) end
 
-local Channel = native.refuse(class {}, "Channel", "forward")
+local Channel = class {}
 function Channel:is_resp() return self.response end
-function Channel:input() return #native.buffer(self.response) end
-function Channel:may_recv() return select(2, native.buffer(self.response)) ~= false end
+function Channel:input() return (native.input(self.response)) end
+function Channel:may_recv() return native.is_http() or select(2, native.buffer(self.response)) ~= false end
 function Channel:is_full()
-  local bytes, _, size = native.buffer(self.response)
-  return #bytes >= size
+  local length, size = native.input(self.response)
+  return length >= size
 end
 
 -- Nothing is forwarded while rules run.
@@ -69,6 +71,7 @@ function Channel:dup() return (native.buffer(self.response)) end
 
 function Channel:set(text, offset, length)
   local bytes = native.buffer(self.response)
+  text = expect(text, "string")
   offset = (offset or 0) < 0 and math.max(0, #bytes + offset) or offset or 0
   if offset > #bytes then fail("offset out of range") end
   local rest = (length or -1) < 0 and "" or bytes:sub(offset + length + 1)
@@ -88,61 +91,85 @@ local function consume(channel, bytes)
 end
 function Channel:get() return consume(self, self:data()) end
 function Channel:getline() return consume(self, self:line()) end
+
+-- In HTTP mode the call is the script's error, which reading the buffer raises.
+local function lacks(feature)
+  native.buffer()
+  native.fault(feature)
+end
+function Channel:forward() lacks("'Channel.forward' is not supported yet") end
 function Channel:send(text)
-  if not self.response then fail("'Channel.send' is not supported yet towards the server: use 'prepend'") end
+  if not self.response then lacks("'Channel.send' is not supported yet towards the server: use 'prepend'") end
   return native.send(text)
 end
 
+local function text_of(value) return (type(value) == "string" or type(value) == "number") and tostring(value) or nil end
+
 -- Calls f(name, value) for a table of headers whose values are strings, or lists that count from 0 or 1.
+-- Like HAProxy, it skips anything else.
 function native.each_header(headers, f)
-  for name, values in pairs(headers or {}) do
+  for name, values in next, type(headers) == "table" and headers or {} do
     if type(values) ~= "table" then values = {values} end
-    for i = values[0] and 0 or 1, #values do f(name, values[i]) end
+    for i = values[0] and 0 or 1, #values do
+      if type(name) == "string" and text_of(values[i]) then f(name, text_of(values[i])) end
+    end
   end
 end
 
 local Reply = class {}
 function Reply:set_status(status, reason)
-  status = math.tointeger(tonumber(status))
+  status = math.tointeger(expect(status, "number"))
   if not status or status < 100 or status > 599 then return false end
   self.status, self.reason = status, reason
   return true
 end
 function Reply:add_header(name, value)
+  name, value = expect(name, "string"), expect(value, "string")
   self.headers[name] = self.headers[name] or {}
-  table.insert(self.headers[name], value .. "")
+  table.insert(self.headers[name], value)
   return true
 end
-function Reply:del_header(name) self.headers[name] = nil end
-function Reply:set_body(body) self.body = body end
+function Reply:del_header(name)
+  self.headers[expect(name, "string")] = nil
+  return true
+end
+function Reply:set_body(body)
+  self.body = body
+  return true
+end
 native.Reply = Reply
 
-local TXN = {http = http}
+local TXN = {}
 TXN.req, TXN.res = setmetatable({response = false}, Channel), setmetatable({response = true}, Channel)
 for name, member in pairs(native.stream) do TXN[name] = member end
-native.register("api", "TXN", class(TXN))
 
 function TXN:reply(given)
-  given = given or {}
-  local reply = setmetatable({status = 200, headers = {}, body = given.body}, Reply)
-  reply:set_status(given.status or 200, given.reason)
+  given = type(given) == "table" and given or {}
+  local status = math.tointeger(tonumber(given.status) or 200) or 0
+  local reason = text_of(given.reason) or native.reason(status)
+  local reply = setmetatable({status = status, reason = reason, headers = {}, body = text_of(given.body)}, Reply)
   native.each_header(given.headers, function(name, value) reply:add_header(name, value) end)
   return reply
 end
 
-function TXN:done(reply)
-  if type(reply) == "table" and native.is_http() then
-    reply = TXN:reply(reply)
+local function write_reply(reply)
+  local body = reply.status ~= 204 and reply.status ~= 304 and reply.body or ""
+  local fields = {}
+  local function add(name, value) table.move({name, value}, 1, 2, #fields + 1, fields) end
+  native.each_header(reply.headers, function(name, value)
+    if name:lower() ~= "content-length" and name:lower() ~= "transfer-encoding" then add(name, value) end
+  end)
+  if reply.status ~= 204 then add("content-length", #body) end
+  native.reply(reply.status, reply.reason or native.reason(reply.status), body, table.unpack(fields))
+end
 
-    -- An invalid header must fail before the reply replaces a server's response.
-    native.header_lines(reply.headers)
-    local body = reply.status ~= 204 and reply.status ~= 304 and tostring(reply.body or "") or ""
-    native.reply(reply.status, reply.reason or native.reason(reply.status), body)
-    native.each_header(reply.headers, function(name, value) native.add_header(true, name, value) end)
-    native.del_header(true, "transfer-encoding")
-    if reply.status ~= 204 then native.add_header(true, "content-length", #body, true) end
-  end
-  core.done(act.ABORT)
+local yield, ERROR, ABORT = coroutine.yield, act.ERROR, act.ABORT
+function TXN:done(reply)
+  -- From here on the request ends, even if time or memory runs out before the reply is written.
+  native.exit(ERROR)
+  if type(reply) == "table" and native.is_http() then write_reply(TXN:reply(reply)) end
+  native.exit(ABORT)
+  yield(native)
 end
 
 function TXN:log(level, text) native.log(level, text, true) end
@@ -152,8 +179,15 @@ for setting in ("loglevel tos mark fc_tos fc_mark priority_class priority_offset
   TXN["set_" .. setting] = function(_, number) native.adjust(setting, number) end
 end
 
-Map = class {}
-for method in ("str beg sub dir dom end reg ip int"):gmatch("%S+") do
+-- Scripts test `txn.http` to learn the mode.
+local HttpTXN = {http = http}
+for name, member in pairs(TXN) do HttpTXN[name] = member end
+native.register("api", "HTTP TXN", class(HttpTXN))
+native.register("api", "TCP TXN", class(TXN))
+
+local Map = class {}
+_G.Map = Map
+for method in ("str beg sub dir dom end reg regm ip int"):gmatch("%S+") do
   Map[method], Map["_" .. method] = method, method
 end
 function Map:lookup(key) return native.convert(self.converter, false, key, self.file) end

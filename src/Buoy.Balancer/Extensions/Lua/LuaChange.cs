@@ -1,0 +1,61 @@
+using Buoy.Balancer.Control;
+using Buoy.Balancer.Control.Cli;
+using static Buoy.Linux.LuaLibrary;
+
+namespace Buoy.Balancer.Extensions.Lua;
+
+/// <summary>
+/// A script's change to a server or a proxy: a command of the runtime API, on this node alone. It is posted, and the
+/// script yields until it is done. The shard must not block, since a health check may be waiting for the same state.
+/// </summary>
+internal sealed class LuaChange(ControlPlane plane, string[] words)
+{
+    /// <summary>A fetch cannot yield, so nothing else keeps it from outrunning the control thread.</summary>
+    private const int MostPending = 100_000;
+    private static int _pending;
+    private volatile string? _response;
+
+    public static readonly (string, LuaNative)[] Natives =
+    [
+        ("change", Begin),
+        ("change_response", static (call, s) => s.Push(call.Change!._response)),
+    ];
+
+    /// <summary>Takes the command's words. Gives its response, or nil if the script is to wait for that.</summary>
+    private static int Begin(LuaCall call, LuaStack s)
+    {
+        var control = ControlNatives.ControlOf(call);
+        var change = new LuaChange(control, [.. Enumerable.Range(1, s.Count).Select(s.Text)]);
+        if (control.IsOwner)
+        {
+            return s.Push(change.Run());
+        }
+
+        if (Volatile.Read(ref _pending) >= MostPending)
+        {
+            throw new LuaFaultException($"{MostPending} changes are waiting for the control thread");
+        }
+
+        var (shard, wake) = (call.Shard, call.Wake);
+        bool waits = wake is not null && lua_isyieldable(s.Handle) != 0 && lua_isyieldable(call.Stack.Handle) != 0;
+        _ = Interlocked.Increment(ref _pending);
+        control.Post(() =>
+        {
+            _ = Interlocked.Decrement(ref _pending);
+            change._response = change.Run();
+            if (waits)
+            {
+                shard!.Post(wake!);
+            }
+        });
+        call.Change = waits ? change : call.Change;
+        return s.Push(waits ? null : "");
+    }
+
+    private string Run()
+    {
+        var reply = CliCommands.RunHere(plane.Cli.Context(), words);
+        plane.Flush();
+        return reply.Text;
+    }
+}
