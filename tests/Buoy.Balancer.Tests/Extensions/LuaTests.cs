@@ -34,7 +34,34 @@ public sealed class LuaTests : IDisposable
     [InlineData("setmetatable({}, {__gc = txn.set_var}) collectgarbage() error('survived')", "a.lua:2: survived")]
     public void Failure_OfAnAction_EndsOnlyThatCall(string code, string expected)
     {
+        RunFailure(code, expected, forcedYield: "0");
+        RunFailure(code, expected, forcedYield: "1");
+    }
+
+    [Fact]
+    public void ForcedYield_InterruptsTheScript_ButNoCallOfTheApi()
+    {
+        static int Yields(int calls, int tokens)
+        {
+            var runtime = new LuaRuntime(new(), new()) { Loading = new(static _ => null) };
+            _ = runtime.Settings.Set("forced-yield", "1");
+            Assert.Null(runtime.Load("a.lua", ByteText.Bytes("core.register_fetches('f', function() "
+                + $"for _ = 1, {calls} do core.tokenize(('a,'):rep({tokens}), ',') end end)"), [], false));
+            int yields = 0;
+            Assert.Null(Call(runtime, "f", 0, () => yields++));
+            return yields;
+        }
+
+        Assert.Equal(Yields(calls: 1, tokens: 1), Yields(calls: 1, tokens: 5000));
+
+        // The loop has nine instructions.
+        Assert.Equal(9, Yields(calls: 3, tokens: 1) - Yields(calls: 2, tokens: 1));
+    }
+
+    private static void RunFailure(string code, string expected, string forcedYield)
+    {
         var runtime = new LuaRuntime(new(), new()) { Loading = new(static _ => null) };
+        _ = runtime.Settings.Set("forced-yield", forcedYield);
         _ = runtime.Settings.Set("maxmem", "2");
         Assert.Null(runtime.Load("a.lua", ByteText.Bytes($"core.register_fetches('bad', function(txn)\n{code}\nend) "
             + "core.register_fetches('good', function() return ('x'):rep(99999) end)"), [], isPerThread: false));
@@ -55,7 +82,7 @@ public sealed class LuaTests : IDisposable
         Assert.Null(calls.Result.Good);
     }
 
-    private static string? Call(LuaRuntime runtime, string name, int limitMs)
+    private static string? Call(LuaRuntime runtime, string name, int limitMs, Action? onYield = null)
     {
         var call = new LuaCall { Wake = static () => { } };
         using var entered = call.Enter(runtime.States[0]);
@@ -64,6 +91,7 @@ public sealed class LuaTests : IDisposable
         while (call.Resume() == LuaProgress.Waiting)
         {
             Assert.Equal(0, call.WaitMs);
+            onYield?.Invoke();
         }
 
         call.End();

@@ -27,6 +27,21 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
         runs.Require($"ours {Files.IsRealTime(script)}", Files.InTierOf(script), script, s => AsHaproxy(s, ours));
     }
 
+    public static TheoryData<string> LuaScripts => [.. WithLua];
+
+    private static IEnumerable<string> WithLua => Files.Names.Where(static s =>
+        !Files.IsRealTime(s) && File.ReadAllText(Files[s]).Contains("liblua5.4-0", StringComparison.Ordinal));
+
+    /// <summary>Where a script is interrupted must not change any result.</summary>
+    [Theory, MemberData(nameof(LuaScripts))]
+    public void Ours_WithAYieldAfterEveryLuaInstruction(string script)
+    {
+        RequireTools();
+        RequirePackages(script);
+        string ours = VtcRuns.Ours();
+        runs.Require("yields", WithLua, script, s => AsHaproxy(s, ours, "tune.lua.forced-yield 1"));
+    }
+
     /// <summary>Scripts in which Buoy talks to a program of Debian unstable.</summary>
     [Theory]
     [InlineData("tls_peers", "usr/sbin/haproxy")]
@@ -94,19 +109,22 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
         }
     }
 
-    private static string AsHaproxy(string script, string ours)
+    private static string AsHaproxy(string script, string ours, string moreGlobal = "")
     {
         using var scratch = new Control.Scratch();
         File.CreateSymbolicLink(scratch["haproxy"], ours);
-        return Difference(script, scratch["haproxy"]);
+        return Difference(script, scratch["haproxy"], moreGlobal);
     }
 
-    private static string Difference(string script, string haproxy)
+    private static string Difference(string script, string haproxy, string moreGlobal = "")
     {
         var start = new ProcessStartInfo(Files["run"], [script])
         {
             RedirectStandardOutput = true, RedirectStandardError = true,
-            Environment = { ["HAPROXY"] = haproxy, ["BUOY_ORIGINALS"] = NewestOriginal.Root },
+            Environment =
+            {
+                ["HAPROXY"] = haproxy, ["BUOY_ORIGINALS"] = NewestOriginal.Root, ["MORE_GLOBAL"] = moreGlobal,
+            },
         };
         using var p = System.Diagnostics.Process.Start(start)!;
         var errors = p.StandardError.ReadToEndAsync();

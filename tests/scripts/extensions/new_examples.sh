@@ -6,7 +6,7 @@
 printf '%s\n' '<?php echo "PHP\n";' >index.php
 fpm; export DOCROOT=$PWD PHP_SOCKET=127.0.0.1:9000
 for name in fastcgi lua spoe; do
-  cp -r "$examples/$name" .; sed -i s/:9000/:9001/ $name/haproxy.cfg
+  cp -r "$examples/$name" .; sed -i "s/:9000/:9001/; s/^global\$/&\n${MORE_GLOBAL:-}/" $name/haproxy.cfg
   [ $name != spoe ] || { python3 spoe/agent.py 9001 2>/dev/null & listens 9001; }
   "$HAPROXY" -db -f $name/haproxy.cfg 2>log & old=$!; up 8080
   exec 3<>/dev/tcp/127.0.0.1/8080; printf 'GET / HTTP/1.0\r\n' >&3
