@@ -128,6 +128,14 @@ public static class BalancerProgram
         Messages messages, TextWriter output)
     {
         messages.ProcessId = role?.Master ?? messages.ProcessId;
+
+        // The daemon reads the files and reports their errors. Reading them here too would run Lua scripts twice.
+        bool mayDetach = !line.Check && !line.Foreground && !line.Notify && !Daemon.IsChild && role is null;
+        if (mayDetach && line.Daemon)
+        {
+            return Daemon.Spawn(prefix, args, messages);
+        }
+
         var loaded = ListedLoad.Run(
             line.Files,
             new LoadOptions
@@ -146,8 +154,7 @@ public static class BalancerProgram
         }
 
         bool managed = role is not null || line.MasterWorker || config.Global.MasterWorker;
-        bool daemon = !line.Check && !line.Foreground && !line.Notify && (line.Daemon || config.Global.Daemon);
-        if (daemon && !Daemon.IsChild && role is null)
+        if (mayDetach && config.Global.Daemon)
         {
             return Daemon.Spawn(prefix, args, messages);
         }
