@@ -435,6 +435,11 @@ public static class BalancerProgram
                 messages.Write(Severity.Warning, "'setcap' names a capability that the process was started without.");
             }
 
+            if (!global.Kept.ContainsKey("insecure-setuid-wanted") && !NoNewPrivileges.Set())
+            {
+                messages.Write(Severity.Warning, "Cannot set no_new_privs, so setuid programs keep their effect.");
+            }
+
             step = "Failed to set the dumpable flag, no core will be dumped.";
             if (global.Tuning.Dumpable)
             {

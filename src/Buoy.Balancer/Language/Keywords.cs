@@ -68,9 +68,9 @@ public static class Keywords
         + "ssl-server-verify tune.ssl.capture-buffer-size noepoll insecure-fork-wanted dns-accept-family setcap "
         + "ssl-dh-param-file close-spread-time tune.ssl.lifetime tune.ssl.cachesize tune.ssl.default-dh-param "
         + "tune.stick-counters nosplice tune.disable-fast-forward tune.disable-zero-copy-forwarding "
-        + "tune.pattern.cache-size",
+        + "tune.pattern.cache-size insecure-setuid-wanted",
         "ssl-mode-async maxpipes maxzlibmem no-memory-trimming noevports nogetaddrinfo nokqueue nopoll "
-        + "profiling.tasks busy-polling insecure-setuid-wanted numa-cpu-mapping thread-group thread-groups "
+        + "profiling.tasks busy-polling numa-cpu-mapping thread-group thread-groups "
         + "tune.buffers.reserve tune.chksize tune.comp.maxlevel tune.fd.edge-triggered tune.idletimer "
         + "tune.listener.multi-queue "
         + "tune.maxaccept tune.maxpollevents "
