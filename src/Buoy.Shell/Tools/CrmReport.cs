@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Formats.Tar;
 using System.Globalization;
 using System.IO.Compression;
+using System.Reflection;
 using System.Text.RegularExpressions;
 using Buoy.Cib;
 using Buoy.Linux;
@@ -23,7 +24,7 @@ internal sealed partial class CrmReport(ShellServices services)
           -f, --from=TIME          from this time on (YYYY-M-D H:M:S)
           -t, --to=TIME            until this time; without it until now
           -l, --logfile=FILE       also this log; may be repeated
-          -p, --mask=PATTERN       parameters whose values are masked, besides passw.*
+          -p, --mask=PATTERN       parameters whose values are masked, besides known secrets
           -M, --no-search          no logs but those of -l
           -S, --single-node        accepted: a report is of one node, call it on each
           -d, --as-directory       a folder instead of an archive
@@ -93,38 +94,38 @@ internal sealed partial class CrmReport(ShellServices services)
             {
                 string to = Path.Combine(full, Path.GetRelativePath(folder, file));
                 Directory.CreateDirectory(Path.GetDirectoryName(to)!);
-                File.Copy(file, to, overwrite: true);
+                using FileStream copy = CreatePrivate(to);
+                copy.Write(File.ReadAllBytes(file));
             }
 
             return full;
         }
 
-        using FileStream archive = File.Create(full + ".tar.gz");
+        using FileStream archive = CreatePrivate(full + ".tar.gz");
         using var zip = new GZipStream(archive, CompressionLevel.Optimal);
         TarFile.CreateFromDirectory(folder, zip, includeBaseDirectory: true);
         return full + ".tar.gz";
     }
 
-    /// <summary>Each matches a whole name, or its end after a dash or a dot.</summary>
-    private static string[] Masks(ToolCall c) => [.. c.Options.All.Where(static o => o.Name == "mask")
-        .Select(static o => o.Value).Prepend("passw.*").Select(static mask => $"(^|[-.])({mask})$")];
-
-    private static string Masked(string text, string[] masks)
+    /// <summary>A new file, since an earlier one would keep its mode and its owner.</summary>
+    private static FileStream CreatePrivate(string path)
     {
-        string[] names = [.. ParameterName().Matches(text).Select(static m => m.Value).Distinct()];
-        string secret = string.Join('|', masks.SelectMany(mask => names.Zip(PosixRegex.Match(mask, names)))
-            .Where(static n => n.Second is not null).Select(static n => Regex.Escape(n.First)));
-        return secret == "" ? text : Regex.Replace(
-            Regex.Replace(text, $"(name=\"(?:{secret})\"[^<>]*? value=\")[^\"]*", "$1******"),
-            $"\\b((?:{secret})=)(\"[^\"]*\"|\\S+)", "$1******");
+        File.Delete(path);
+        return new(path, new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew, Access = FileAccess.Write,
+            UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+        });
     }
 
-    [GeneratedRegex("""(?<=name=")[^"]+|[\w.-]+(?==)""")]
-    private static partial Regex ParameterName();
+    private static IEnumerable<string> Masks(ToolCall c) =>
+        c.Options.All.Where(static o => o.Name == "mask").Select(static o => ReportSecrets.PatternOf(o.Value!));
 
     private void Gather(ToolCall c, string folder, DateTimeOffset from, DateTimeOffset to)
     {
         IReadOnlyDictionary<string, ToolMain> tools = ToolTable.Create(services);
+        void Write(string file, string text) =>
+            File.WriteAllText(Path.Combine(folder, Path.GetFileName(file)), ReportSecrets.Mask(text, Masks(c)));
         foreach ((string file, string tool, string arguments) in Answers)
         {
             var said = new StringWriter();
@@ -138,24 +139,26 @@ internal sealed partial class CrmReport(ShellServices services)
                 said.Write(e.Message);
             }
 
-            File.WriteAllText(Path.Combine(folder, file), Masked(said.ToString(), Masks(c)));
+            Write(file, said.ToString());
         }
 
         foreach (string file in Files.Where(File.Exists))
         {
-            File.WriteAllText(Path.Combine(folder, Path.GetFileName(file)), Password().Replace(
-                File.ReadAllText(file), "$1******"));
+            Write(file, File.ReadAllText(file));
         }
 
         string[] logs = [.. c.Options.Has("no-search") ? [] : Logs(),
             .. c.Options.All.Where(o => o.Name == "logfile").Select(o => o.Value!)];
         foreach (string log in logs.Where(File.Exists))
         {
-            File.WriteAllLines(Path.Combine(folder, Path.GetFileName(log)), Within(log, from, to));
+            Write(log, string.Concat(Within(log, from, to).Select(static line => line + "\n")));
         }
 
+        // It has the commit after a plus.
+        string? version = typeof(CrmReport).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
+            ?.InformationalVersion;
         File.WriteAllText(Path.Combine(folder, "report.txt"), $"node {HostName.Full}\nfrom {from:u}\nto {to:u}\n"
-            + $"system {Environment.OSVersion}\nprocesses\n{Processes()}");
+            + $"buoy {version}\nsystem {Environment.OSVersion}\nprocesses\n{Processes()}");
     }
 
     private static IEnumerable<string> Logs() => new[] { "/var/log/corosync", "/var/log/cluster", "/var/log/pacemaker",
@@ -191,8 +194,4 @@ internal sealed partial class CrmReport(ShellServices services)
 
     [GeneratedRegex(@"^(\d{4}-\d\d-\d\d[T ])?([A-Z][a-z]{2} +\d+ )?\d\d:\d\d:\d\d([.,]\d+)?")]
     private static partial Regex Stamp();
-
-    /// <summary>Passwords of userlists and of the statistics.</summary>
-    [GeneratedRegex(@"((?:insecure-)?password\s+|stats auth \S+?:)\S+")]
-    private static partial Regex Password();
 }

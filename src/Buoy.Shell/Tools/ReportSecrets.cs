@@ -1,0 +1,92 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Buoy.Linux;
+
+namespace Buoy.Shell.Tools;
+
+/// <summary>
+/// Masks the secrets in a support report. Logs and error messages quote the CIB, haproxy.cfg and corosync.conf, so each
+/// pattern applies to every text. A pattern's groups named <c>s</c> are the secret.
+/// </summary>
+internal static partial class ReportSecrets
+{
+    private const RegexOptions Lines = RegexOptions.IgnoreCase | RegexOptions.Multiline | RegexOptions.ExplicitCapture;
+
+    /// <summary>A word with its quotes and escapes, or the rest of the line after a quote that is not closed.</summary>
+    private const string Word = """(?>("(\\.|[^"\\\n])*"?|'[^'\n]*'?|\\.|[^\s"'])+)""";
+
+    /// <summary>A name that holds one of these names a secret.</summary>
+    private const string Hint = @"(passw|passphrase|secret|credential|community|authorization|signature|apikey"
+        + @"|(access|auth|api|private|license)(key|token)|(?<![a-z])(pass|pwd?|psk|jwt|auth|key|token)(?![\w-]))";
+
+    /// <summary>A user's mask matches a whole name, or its end after a dash or a dot.</summary>
+    public static string PatternOf(string mask) => $"(^|[-.])({mask})$";
+
+    /// <param name="masks">Further names of parameters, from <see cref="PatternOf"/>.</param>
+    public static string Mask(string text, IEnumerable<string> masks)
+    {
+        string[] names = [.. Parameter().Matches(text).Select(static m => m.Groups["name"].Value).Distinct()];
+        HashSet<string> secret =
+        [
+            .. names.Where(static name => SecretName().IsMatch(name) && !PublicName().IsMatch(name)),
+            .. masks.SelectMany(mask => names.Zip(PosixRegex.Match(mask, names)))
+                .Where(static n => n.Second is not null).Select(static n => n.First),
+        ];
+        var found = Parameter().Matches(text).Where(m => secret.Contains(m.Groups["name"].Value))
+            .Concat(Setting().Matches(text)).Concat(Rule().Matches(text)).Concat(Credential().Matches(text));
+        var (masked, at) = (new StringBuilder(), 0);
+        foreach (var value in found.Select(static m => m.Groups["s"]).OrderBy(static s => s.Index))
+        {
+            if (value.Index >= at)
+            {
+                masked.Append(text, at, value.Index - at).Append("******");
+            }
+
+            at = Math.Max(at, value.Index + value.Length);
+        }
+
+        return masked.Append(text.AsSpan(at)).ToString();
+    }
+
+    [GeneratedRegex(Hint, Lines)]
+    private static partial Regex SecretName();
+
+    /// <summary>The CIB's status has these, and a report is of little use without them.</summary>
+    [GeneratedRegex("^(transition-key|(operation|op)_key)$")]
+    private static partial Regex PublicName();
+
+    /// <summary>An nvpair, a member of JSON, and NAME=VALUE. Values are only looked at: they may hold more.</summary>
+    [GeneratedRegex("""\bname="(?<name>[^"]+)"(?=[^<>]*?\svalue="(?<s>[^"]*))"""
+        + """|\bvalue="(?=(?<s>[^"]*)"[^<>]*?\sname="(?<name>[^"]+))"""
+        + """|"(?<name>[\w.-]+)"(?=: *"(?<s>(\\.|[^"\\\n])*))"""
+        + """|(?<![\w.-])(?<name>[\w.-]+)=(?="(?<s>(\\.|[^"\\\n])*)|'(?<s>[^'\n]*)"""
+        + """|(?<s>([^\s"]|"(?![\s/>]))+))""", Lines)]
+    private static partial Regex Parameter();
+
+    /// <summary>Keywords of haproxy.cfg, corosync.conf and command lines that are followed by a secret.</summary>
+    [GeneratedRegex(@"\bstats[ \t]+auth[ \t]+[^\s:]*:(?<s>.+)"
+        + @"|(\b(password|cluster-secret|dynamic-cookie-key|anonkey|tcp-md5sig|auth_pass)|--(passwd|token|secret))"
+        + $@"[ \t]+(backend[ \t]+\S+[ \t]+)?(?<s>{Word})"
+        + @"|\b(pre)?setenv[ \t]+\S+[ \t]+(?<s>.+)"
+        + @"|\b(lua-load(-per-thread)?|set ssl tls-key)[ \t]+\S+[ \t]+(?<s>\S.*)"
+        + @"|\b(tcp-check[ \t]+send\S*|agent-send|acme-vars|http-check[ \t]+send\b.*?\sbody(-lf)?)[ \t]+(?<s>.+)"
+        + @"|(^[ \t#]*key|\btotem\.key|passw\w*|secret)[ \t]*(\(\w+\) =|:)[ \t]*(?<s>.+)", Lines)]
+    private static partial Regex Setting();
+
+    /// <summary>Rules that set or compare a header, a variable or a cookie with a secret's name, and keys.</summary>
+    [GeneratedRegex($@"\b((set|add|replace)-(header|value)|set-var(-fmt)?|set-param|hdr|acl)[ \t]+\S*?({Hint}|cookie)"
+        + @"\S*[ \t]+(?<s>.+)"
+        + $@"|\b(set-var|var|f?hdr|cook|urlp|url_param)[\w-]*\([^()\s]*?{Hint}[^()\s]*\)(?<s>[^}}\n].*)"
+        + @"|\b(http_auth_(pass|bearer)|cook\w*\([^()\s]*\))\S*[ \t]+(?<s>.+)"
+        + @"|\b(hmac|jwt_verify|jwt_decrypt_secret|aes_(gcm|cbc)_(enc|dec))\([^,()]*,(?<s>.+)"
+        + @"|\blua\.[\w.-]+(\(|(?<=(request|response|content)[ \t]+\S+)[ \t]+(?!if |unless ))(?<s>.+)"
+        + $@"|\boption[ \t]+httpchk\b.*?({Hint}|cookie):(?<s>.+)", Lines)]
+    private static partial Regex Rule();
+
+    /// <summary>What is a secret by its form: in a URL, in an HTTP header, a JWT, a webhook, a private key.</summary>
+    [GeneratedRegex("""://[^\s/:@]*:(?<s>[^\s/"]+)@|\b(Basic|Bearer)\\? +(?<s>[\w+/=.~-]{4,})"""
+        + """|\b(authorization|cookie|[\w]+-(key|token)):[ \t]*(?<s>[^"\n]+)|\b(?<s>eyJ[\w-]+\.[\w-]+\.[\w-]*)"""
+        + """|(://hooks\.[\w.]+/|/webhook\w*/|/bot(?=\d+:))(?<s>[^\s"']+)"""
+        + """|PRIVATE KEY-----(?<=BEGIN [A-Z ]+-----)(?<s>[\s\S]*?)(-----END|\z)""", Lines)]
+    private static partial Regex Credential();
+}
