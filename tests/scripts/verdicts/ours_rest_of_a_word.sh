@@ -18,6 +18,7 @@ listen l
   timeout connect 1s
   tcp-request inspect-delay 1m30s
   server s 127.0.0.1:81 weight 1.5 maxconn 10,000
+  server t 127.0.0.1:+x
 X
 "$HAPROXY" -c -f a.cfg >said 2>&1; echo "exit $?"
 sed -n 's/.*parsing //p' said
@@ -29,3 +30,4 @@ sed -n 's/.*parsing //p' said
 #> [a.cfg:14] : '1m30s' is read as 60000 ms; expected a whole number with one of us, ms, s, m, h and d.
 #> [a.cfg:15] : '1.5' is read as 1; expected a whole number without a unit.
 #> [a.cfg:15] : '10,000' is read as 10; expected a whole number without a unit.
+#> [a.cfg:16] : '+x' is read as 0; expected a whole number without a unit.
