@@ -28,7 +28,7 @@ internal sealed unsafe class QuicShard : IShardTransport
     private readonly Queue<QuicConnection> _touched = new();
     private readonly QuicGate _gate;
 
-    /// <summary>The engine's wheel ticks every 4 ms, which is too coarse for pacing.</summary>
+    /// <summary>The engine's wheel is too coarse for pacing.</summary>
     private readonly SortedSet<QuicConnection> _timers = new(Comparer<QuicConnection>.Create(
         static (a, b) => a.Due != b.Due ? a.Due.CompareTo(b.Due) : a.Number.CompareTo(b.Number)));
 
