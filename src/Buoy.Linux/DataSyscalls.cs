@@ -77,6 +77,7 @@ public static unsafe partial class DataSyscalls
     public const int TCP_FASTOPEN = 23;
     public const int MSG_DONTWAIT = 0x40;
     public const int MSG_NOSIGNAL = 0x4000;
+    public const int MSG_PEEK = 2;
     public const int MSG_MORE = 0x8000;
     public const int SHUT_RD = 0;
     public const int SHUT_WR = 1;

@@ -18,6 +18,9 @@ internal sealed unsafe class TcpRules<TPoller>(
     /// <summary>After a client that said nothing at first, so many are not asked.</summary>
     private const int SilentClients = 15;
 
+    /// <summary>A bound for the wait for bytes that are already in the socket.</summary>
+    private const int DeliveryMs = 1000;
+
     private readonly ShardContext _shard = shard;
     private readonly BalancerConfig _config = shard.Config;
     private readonly Workspace _work = work;
@@ -59,7 +62,22 @@ internal sealed unsafe class TcpRules<TPoller>(
         st.NextRequest();
         st.Phase = RulePhase.FrontendContent;
         st.Captures.Reset(frontend.Rules?.RequestCaptures.Length ?? 0, frontend.Rules?.ResponseCaptures.Length ?? 0);
-        return Run(c, ended: false);
+        if (length > 0 || !HasUnread(c, frontend))
+        {
+            return Run(c, ended: false);
+        }
+
+        // Rules that do not wait, such as set-var, must see what has arrived. The poller delivers it next turn.
+        st.WaitUntil = _shard.Now + DeliveryMs;
+        Hold(c, st);
+        return Next.Wait;
+    }
+
+    private bool HasUnread(Stream* c, ProxyConfig frontend)
+    {
+        byte first;
+        return (frontend.Rules is { Content.Length: > 0 } || _config.Binds[c->Bind].DeferAccept)
+            && !c->Client.Has(LinkFlags.Channeled) && recv(c->Client.Fd, &first, 1, MSG_PEEK) > 0;
     }
 
     /// <summary>
@@ -145,6 +163,9 @@ internal sealed unsafe class TcpRules<TPoller>(
         }
 
         var run = _streams.FillScope(c, st);
+
+        // A wait for the first bytes is not one that a rule has to resume.
+        st.WaitUntil = st is { Pending: null, Cursor.InspectUntil: 0 } ? 0 : st.WaitUntil;
         run.Scope.RequestBytes = _scratch;
         run.Scope.RequestLength = have;
         run.NothingMore = ended || have >= _work.HeadLimit;
