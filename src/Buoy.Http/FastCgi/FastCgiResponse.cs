@@ -80,9 +80,6 @@ public sealed class FastCgiResponse(
     private void EndRecord()
     {
         _recordFilled = 0;
-
-        // The client may have its whole response by now, so later output must not decide whether that is valid.
-        _isBodiless |= _hasHeaders && _left == 0;
         if (Type == RecordType.EndRequest)
         {
             IsComplete = _hasHeaders;
@@ -129,8 +126,10 @@ public sealed class FastCgiResponse(
             WriteLine(default);
             WriteLine(content);
         }
-        else if (!_isBodiless && !(HasFailed = _left >= 0 && content.Length + _content > _left))
+        else if (!_isBodiless)
         {
+            // Output beyond the length is mostly a blank line after a script's "?>".
+            content = _left >= 0 && _left < content.Length ? content[..(int)_left] : content;
             _left -= _left < 0 ? 0 : content.Length;
             _output.Append(content);
         }

@@ -39,5 +39,5 @@ echo "ports in TIME_WAIT: $(ss -Htn state time-wait dport = :9000 | wc -l)"
 #> [304 0]
 #> [200 0]
 #> full [200 0]
-#> [502 0]
+#> full [200 0]
 #> ports in TIME_WAIT: 0
