@@ -22,6 +22,11 @@ listen l
   http-request deny unless { var(txn.t),jwt_verify(txn.alg,"HIDE") 1 }
   http-request set-header a %[path,hmac(sha256,HIDE)]
   http-request lua.SHOW HIDE
+  http-request set-header X-Auth-Token-V2 HIDE
+  http-request set-var(txn.signingkey) str(HIDE)
+  set-param DB_PASS_RO HIDE
+  stats auth "SHOW SHOW:HIDE"
+  command SHOW -token HIDE
   http-check send hdr Cookie HIDE
   option httpchk GET /SHOW HTTP/1.1\r\nAuthorization:\ Basic\ HIDE
   tcp-check send AUTH\ HIDE\r\n

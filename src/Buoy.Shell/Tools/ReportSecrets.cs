@@ -17,7 +17,8 @@ internal static partial class ReportSecrets
 
     /// <summary>A name that holds one of these names a secret.</summary>
     private const string Hint = @"(passw|passphrase|secret|credential|community|authorization|signature|apikey"
-        + @"|(access|auth|api|private|license)(key|token)|(?<![a-z])(pass|pwd?|psk|jwt|auth|key|token)(?![\w-]))";
+        + @"|(access|auth|api|private|license|signing)(key|token)|origin.verify"
+        + @"|(?<![a-z])((pass|pwd?|psk|key|token|salt)(?![a-z])|(jwt|auth)(?![\w-])))";
 
     /// <summary>A user's mask matches a whole name, or its end after a dash or a dot.</summary>
     public static string PatternOf(string mask) => $"(^|[-.])({mask})$";
@@ -64,8 +65,9 @@ internal static partial class ReportSecrets
     private static partial Regex Parameter();
 
     /// <summary>Keywords of haproxy.cfg, corosync.conf and command lines that are followed by a secret.</summary>
-    [GeneratedRegex(@"\bstats[ \t]+auth[ \t]+[^\s:]*:(?<s>.+)"
-        + @"|(\b(password|cluster-secret|dynamic-cookie-key|anonkey|tcp-md5sig|auth_pass)|--(passwd|token|secret))"
+    [GeneratedRegex(@"\bstats[ \t]+auth[ \t]+[^\n:]*:(?<s>.+)"
+        + @"|(\b(password|cluster-secret|dynamic-cookie-key|anonkey|tcp-md5sig|auth_pass)"
+        + @"|(?<!\w)-(passwd|token|secret))"
         + $@"[ \t]+(backend[ \t]+\S+[ \t]+)?(?<s>{Word})"
         + @"|\b(pre)?setenv[ \t]+\S+[ \t]+(?<s>.+)"
         + @"|\b(lua-load(-per-thread)?|set ssl tls-key)[ \t]+\S+[ \t]+(?<s>\S.*)"
