@@ -15,7 +15,7 @@ serve < <(sections)
 first=$(text 8002/rand)
 try 0 '{"a":[]}' '{"a":[ "x", {"y":[1]} ]}' '{"a":[1' '{"a":{}}' '{"b":[1,],"a":2}' '{"a":1e999}'
 try 1 '{"a":[1]}' '{"a":"x"}' '{"a":"12"}' '{"a":9007199254740991}' '{"a":9007199254740993}'
-try 2 "e30.$(printf '{"a":["ops","x"] }' | base64).e30"
+try 2 "e30.$(printf '{"a":["ops","x"] }' | base64)"{.e30,,.e30.e30}
 try 3 /a/ /a// /a/b
 try 4 '' // /a/
 try 5 a%00b a%30b
@@ -34,6 +34,8 @@ again '' < <(sections)
 #> {"a":9007199254740991} json_query('$.a',int) <9007199254740991>
 #> {"a":9007199254740993} json_query('$.a',int) <none>
 #> e30.eyJhIjpbIm9wcyIsIngiXSB9.e30 jwt_payload_query('$.a') <["ops","x"]>
+#> e30.eyJhIjpbIm9wcyIsIngiXSB9 jwt_payload_query('$.a') <["ops","x"]>
+#> e30.eyJhIjpbIm9wcyIsIngiXSB9.e30.e30 jwt_payload_query('$.a') <["ops","x"]>
 #> /a/ word(2,/) <none>
 #> /a// word(2,/) <none>
 #> /a/b word(2,/) <b>

@@ -80,13 +80,14 @@ internal static unsafe class JsonConverters
     {
         var rest = sample.Bytes;
         int first = rest.IndexOf((byte)'.');
-        int second = first < 0 ? -1 : rest[(first + 1)..].IndexOf((byte)'.');
-        if (second < 0 || rest[(first + second + 2)..].Contains((byte)'.'))
+        if (part > 0 && first < 0)
         {
             return false;
         }
 
-        var encoded = part == 0 ? rest[..first] : rest.Slice(first + 1, second);
+        // A token with too few or too many parts must not get past a rule on its claims.
+        rest = part == 0 ? rest : rest[(first + 1)..];
+        var encoded = rest.IndexOf((byte)'.') is >= 0 and var end ? rest[..end] : rest;
         byte* p = scope.Temporary.Take(encoded.Length);
         int n = p == null ? -1 : Base64Text.Decode(encoded, new Span<byte>(p, encoded.Length), url: true);
         if (n < 0)
