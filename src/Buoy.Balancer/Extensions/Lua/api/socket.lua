@@ -79,7 +79,8 @@ function Socket:send(data, first, last)
 end
 
 function Socket:receive(pattern, prefix)
-  pattern = tonumber(pattern or "") or (pattern or "*l"):match("^%*?([al])") or fail("Unsupported pattern.")
+  if not pattern or pattern == "" then pattern = "*l" end
+  pattern = tonumber(pattern) or pattern:match("^%*?([al])") or fail("Unsupported pattern.")
   if not self.id then return nil, "connection closed." end
   local data, is_whole = self.reader:read(tonumber(pattern), pattern == "l")
   if self.reader.ended == "timeout" then self:close() end
