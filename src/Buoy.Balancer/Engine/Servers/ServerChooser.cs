@@ -163,9 +163,15 @@ internal sealed unsafe class ServerChooser
         return leaves ? picker.Pick(_plane, new PickKey(false, 0, full)) : server;
     }
 
-    /// <summary>Likewise for an extension's request.</summary>
-    public int Choose(SideRequest request) => !HasAny(request.Backend) ? ServerPicker.None : _pickers[request.Backend]!
-        .Pick(_plane, new PickKey(request.Hash.HasValue, request.Hash ?? 0, request.Avoid, NextSeed()));
+    /// <summary>
+    /// Likewise for an extension's request. It waits for a full server rather than return to one that has failed.
+    /// </summary>
+    public int Choose(SideRequest request)
+    {
+        var picker = _pickers[request.Backend]!;
+        int server = picker.Pick(_plane, new(request.Hash.HasValue, request.Hash ?? 0, request.Avoid, NextSeed()));
+        return server == request.Avoid && picker.HasOther(server) ? ServerPicker.None : server;
+    }
 
     /// <summary>
     /// Another server for a stream that nothing ties to the one it has, as the algorithm chooses under that load.

@@ -183,10 +183,12 @@ internal sealed class AgentConnection : SideLink
         Close();
         Input.Clear();
         _pool.Remove(this, _server.Index);
+        bool retries = !WasConnected
+            || _pool.Backend.RetryOn.HasFlag(_session.Status is null ? RetryOn.EmptyResponse : RetryOn.JunkResponse);
         foreach (var exchange in _exchanges.ToArray())
         {
             _ = Take(exchange);
-            if (!WasConnected && exchange.Retry(_server.Index, timedOut: Shard.Now >= _connectUntil))
+            if (retries && exchange.Retry(_server.Index, timedOut: Shard.Now >= _connectUntil))
             {
                 _pool.Count(_server.Index, Counter.Retries, 1);
                 continue;

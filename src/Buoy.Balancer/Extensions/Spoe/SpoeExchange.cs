@@ -67,7 +67,7 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
     }
 
     /// <summary>
-    /// Plans the next attempt after a failed connect; false if none is left. The other servers are tried at once and
+    /// Plans the next attempt after a failed one; false if none is left. The other servers are tried at once and
     /// cost no retry, so that the retries still outlast a restart of all agents.
     /// </summary>
     public bool Retry(int server, bool timedOut)
@@ -81,7 +81,7 @@ internal sealed unsafe class SpoeExchange : StreamAttachment, IPendingAction
         bool redispatches = ++_redispatches < backend.Servers.Count && _redispatches <= backend.Retries;
         (_retries, _redispatches) = redispatches ? (_retries, _redispatches) : (_retries + 1, 0);
         _retryAt = _pool.Shard.Now + (redispatches || timedOut ? 0 : Deadlines.RetryPause(backend.Timeouts.Connect));
-        Request.Avoid = server;
+        (Request.Avoid, Request.Hash) = (server, null);
         _waker.Wake();
         return true;
     }

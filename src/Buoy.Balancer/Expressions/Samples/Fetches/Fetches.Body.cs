@@ -39,8 +39,19 @@ internal static unsafe class BodyFetches
     /// HAProxy always cuts there, and the files of web firewalls count on the room that this leaves in a frame. The
     /// length is cut too, so that a rule can tell that the agent has not seen all.
     /// </summary>
-    private static int Shown(SampleScope scope, HttpMessage m) => scope.Settings is { CutsBodies: true } settings
-        ? Math.Clamp(settings.BufferSize - settings.RewriteRoom - m.ReceivedLength, 0, m.BodyLength) : m.BodyLength;
+    private static int Shown(SampleScope scope, HttpMessage m)
+    {
+        if (m.BodyLength == 0 || scope.Settings is not { CutsBodies: true } settings)
+        {
+            return m.BodyLength;
+        }
+
+        int Beside(int head) => Math.Clamp(settings.BufferSize - settings.RewriteRoom - head, 0, m.BodyLength);
+
+        // Added headers may have taken the room of a body that nobody waited for. Its rest has then not arrived yet.
+        int shown = Beside(m.ReceivedLength), headers = Rules.RuledHead.Size(m);
+        return headers + shown <= settings.BufferSize ? shown : Beside(headers);
+    }
 
     private static bool Body(SampleScope scope, HttpMessage m, ref Sample sample)
     {
