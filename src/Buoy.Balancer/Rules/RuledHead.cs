@@ -9,18 +9,6 @@ internal static unsafe class RuledHead
     /// <summary>Bytes for what is added behind: start line's fixed parts, connection, x-forwarded-for.</summary>
     public const int Reserve = 512;
 
-    /// <summary>Bytes of start line and fields at most.</summary>
-    public static int Size(HttpMessage m)
-    {
-        int size = m.MethodLength + m.UriLength + m.ReasonLength;
-        for (int i = 0; i < m.Count; i++)
-        {
-            size += m.Lines[i].NameLength + m.Lines[i].ValueLength + 4;
-        }
-
-        return size;
-    }
-
     /// <summary>The complete head with all its fields, to be read again.</summary>
     public static void WriteAsReceived(ref HeadWriter w, HttpMessage m)
     {

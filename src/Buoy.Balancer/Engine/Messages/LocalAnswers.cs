@@ -213,7 +213,7 @@ internal sealed unsafe class LocalAnswers<TPoller>(
         var run = _streams.FillScope(c, st);
         run.Scope.Response.LoadResponse(_head, _scratch);
         if (!_stage.RunAfterResponse(c, run, st)
-            || RuledHead.Size(run.Scope.Response) + RuledHead.Reserve > _work.ScratchSize)
+            || run.Scope.Response.HeadSize() + RuledHead.Reserve > _work.ScratchSize)
         {
             return false;
         }

@@ -193,7 +193,7 @@ internal sealed unsafe class Replies<TPoller>(
         bool close = m.Closes || m.SaysClose || c->Client.Has(LinkFlags.CloseAfter) || c->Client.Mode != InMode.Done
             || !framed || _shard.Draining;
         c->Client.Set(LinkFlags.CloseAfter, close);
-        if (RuledHead.Size(m) + RuledHead.Reserve > _work.ScratchSize)
+        if (m.HeadSize() + RuledHead.Reserve > _work.ScratchSize)
         {
             _ = run.Scope.Fail("the headers of a response are far longer than tune.bufsize");
             return Outcome.Fail(0, cause, phase);

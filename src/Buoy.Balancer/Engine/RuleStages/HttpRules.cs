@@ -271,7 +271,7 @@ internal sealed unsafe class HttpRules<TPoller>(
     /// </summary>
     private Outcome WaitForMore(Stream* c, RuleRun run, StreamRules st, HttpMessage m, int have, int headLength)
     {
-        int size = RuledHead.Size(m) + RuledHead.Reserve;
+        int size = m.HeadSize() + RuledHead.Reserve;
         if (!_stage.KeepFraming(run, m) || size + have - headLength > _work.ScratchSize)
         {
             return InternalError(c, 'R');
@@ -322,7 +322,7 @@ internal sealed unsafe class HttpRules<TPoller>(
         run.Begin(run.Scope.Response, st);
         run.NothingMore = true;
         var result = _stage.RunResponse(c, run, st);
-        if (result == RuleResult.Wait && RuledHead.Size(run.Message) + RuledHead.Reserve <= _work.ScratchSize)
+        if (result == RuleResult.Wait && run.Message.HeadSize() + RuledHead.Reserve <= _work.ScratchSize)
         {
             var w = new HeadWriter(_headOut);
             RuledHead.WriteResponse(ref w, run.Message, hopByHop: true);
@@ -513,7 +513,7 @@ internal sealed unsafe class HttpRules<TPoller>(
     {
         int behind = have - _head.Length;
         _ = _stage.KeepFraming(run, m, response: true);
-        if (RuledHead.Size(m) + RuledHead.Reserve + behind > _work.ScratchSize)
+        if (m.HeadSize() + RuledHead.Reserve + behind > _work.ScratchSize)
         {
             return Outcome.Fail(502, 'P', 'H');
         }

@@ -435,7 +435,7 @@ internal sealed unsafe class RuleStage
     public bool RewriteHead(HttpMessage m, bool response, ref int have)
     {
         int behind = have - _head.Length;
-        if (RuledHead.Size(m) + RuledHead.Reserve > Math.Min(_work.HeadLimit, _work.ScratchRoom - behind))
+        if (m.HeadSize() + RuledHead.Reserve > Math.Min(_work.HeadLimit, _work.ScratchRoom - behind))
         {
             return false;
         }

@@ -279,6 +279,18 @@ internal sealed unsafe class HttpMessage
         }
     }
 
+    /// <summary>Bytes of start line and fields at most.</summary>
+    public int HeadSize()
+    {
+        int size = MethodLength + UriLength + ReasonLength;
+        for (int i = 0; i < Count; i++)
+        {
+            size += Lines[i].NameLength + Lines[i].ValueLength + 4;
+        }
+
+        return size;
+    }
+
     private void LoadFields(HttpHead head, byte* data)
     {
         Minor = head.Minor;

@@ -88,7 +88,7 @@ internal static unsafe class MessageNatives
         _ = s.IsTrue(4) ? DeleteHeader(call, s) : 0;
 
         // HAProxy too leaves out a header for which the buffer has no room.
-        if (RuledHead.Size(message) + name.Length + value.Length > call.Scope!.BufferSize)
+        if (message.HeadSize() + name.Length + value.Length > call.Scope!.BufferSize)
         {
             return s.Push(false);
         }
@@ -109,7 +109,7 @@ internal static unsafe class MessageNatives
         byte* lower = Keep(call, name);
         _ = Ascii.ToLowerInPlace(new Span<byte>(lower, name.Length), out _);
         var known = HeaderNames.Known(ByteText.Of(new(lower, name.Length)));
-        return RuledHead.Size(message) + name.Length + value.Length + RuledHead.Reserve < call.Scope!.BufferSize
+        return message.HeadSize() + name.Length + value.Length + RuledHead.Reserve < call.Scope!.BufferSize
             && message.Add(lower, name.Length, Keep(call, value), value.Length, known)
             ? known : throw new LuaFaultException($"there is no room for the header '{ByteText.Of(name)}'");
     }
@@ -204,7 +204,7 @@ internal static unsafe class MessageNatives
         var scope = SampleNatives.StreamOf(call);
         var (m, bytes) = s.IsTrue(1) ? (scope.Response, scope.ResponseLength) : (scope.Request, scope.RequestLength);
         return s.Push(!scope.Http ? bytes
-            : m.Present ? StartLine + RuledHead.Size(m) - (Separators * m.Count) + 1 + m.BodyLength : 0)
+            : m.Present ? StartLine + m.HeadSize() - (Separators * m.Count) + 1 + m.BodyLength : 0)
             + s.Push(scope.BufferSize);
     }
 

@@ -29,7 +29,7 @@ internal sealed unsafe class HeaderAction(string name, IFormatString format, boo
             }
         }
 
-        int size = RuledHead.Size(m) + _name.Length + length + ": \r\n".Length;
+        int size = m.HeadSize() + _name.Length + length + ": \r\n".Length;
         return size + Math.Max(RuledHead.Reserve, HeldBody(run, m)) <= run.Scope.BufferSize
             && m.Add(_name.Data, _name.Length, value, length, _known)
             && (_known != KnownField.Host || HeaderNames.FollowHost(run, new ReadOnlySpan<byte>(value, length)))

@@ -49,7 +49,7 @@ internal static unsafe class BodyFetches
         int Beside(int head) => Math.Clamp(settings.BufferSize - settings.RewriteRoom - head, 0, m.BodyLength);
 
         // Added headers may have taken the room of a body that nobody waited for. Its rest has then not arrived yet.
-        int shown = Beside(m.ReceivedLength), headers = Rules.RuledHead.Size(m);
+        int shown = Beside(m.ReceivedLength), headers = m.HeadSize();
         return headers + shown <= settings.BufferSize ? shown : Beside(headers);
     }
 
