@@ -11,7 +11,7 @@ until_true() { # until_true COMMAND…
   for _ in $(seq 600); do "$@" && return; sleep 0.05; done; echo "never true: $*"
 }
 serve() { # serve [LINES of global] <SECTIONS: runs them beside the proxy of "listen 8001"; its log goes to "lines"
-  { listen 8001 "  stats socket $PWD/sock level admin\n${MORE_GLOBAL:-}\n${1:-}"; cat; } > haproxy.cfg
+  { listen 8001 "  stats socket $PWD/sock level admin\n${MORE_GLOBAL:+$MORE_GLOBAL\n}${1:-}"; cat; } > haproxy.cfg
   "$HAPROXY" -db -f haproxy.cfg >lines 2>log & p=$!
   until_true eval '[ -S sock ] || ! kill -0 $p 2>/dev/null'
   [ -S sock ] && up 8001 || { cat log; exit 1; }

@@ -34,7 +34,8 @@ internal sealed unsafe class ChannelRig : IDisposable
         var (work, wheel, queue) = (Own(new Workspace(shard.Config.Global)), new TimerWheel(0), new RunQueue());
         _wire = Own(new Wire<ScriptedPoller>(shard, work, wheel, queue));
         _wire.Open();
-        _services = new(shard, new RuleStreams(shard, work, new ClientDestinations(shard)), wheel, queue, work, _wire);
+        var streams = new RuleStreams(shard, work, new ClientDestinations(shard));
+        _services = new(shard, streams, wheel, queue, work, _wire, new(shard, work, streams), new(shard, streams));
         _server = shard.Config.Servers[0];
         Link = _wire.TakeServer(-1, 0, kept: true);
         foreach (string layer in layers)
