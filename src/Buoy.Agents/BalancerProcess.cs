@@ -55,6 +55,9 @@ internal sealed class BalancerProcess : IDisposable
     /// <summary>Raised once when the process has exited; the argument says how.</summary>
     public event Action<string>? Ended;
 
+    /// <summary>A signal has ended it, and none that stops a balancer on purpose.</summary>
+    public bool HasCrashed { get; private set; }
+
     /// <summary>It says that it listens.</summary>
     public event Action? BecameReady;
 
@@ -322,6 +325,8 @@ internal sealed class BalancerProcess : IDisposable
             { Code: < 0 } => "not our child",
             _ => $"exit status {end.Code}",
         };
+        HasCrashed = end.Signalled
+            && end.Code is not (ProcessControl.SigKill or ProcessControl.SigTerm or ProcessControl.SigUsr1);
         Dispose();
         string words = end.Signalled ? BalancerWords.Trace(_errors) : LastWords;
         Ended?.Invoke($"balancer process {Pid} exited ({how}){(words.Length > 0 ? ": " : "")}{words}");

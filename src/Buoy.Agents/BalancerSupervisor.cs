@@ -422,6 +422,11 @@ internal sealed class BalancerSupervisor(
                 options.Log(new AgentLogLine(resource, "standby", true, words));
             }
         }
+        else if (process.HasCrashed)
+        {
+            // No monitor reports a process that drains or stops, but its connections have ended.
+            options.Log(new AgentLogLine(resource, "stop", true, words));
+        }
 
         WriteList();
         Follow();
