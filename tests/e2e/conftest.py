@@ -1,7 +1,11 @@
-"""A scenario of any tier fails unless it has run the manual's commands that manual/commands.txt credits it with."""
+"""
+A scenario of any tier fails if a node has logged a bug or contradicts another at the end, and unless it has run the
+manual's commands that manual/commands.txt credits it with.
+"""
 import pytest
 
-from lab import machine
+from lab import machine, verdicts
+from lab.known import Broken
 from lab.manual import record
 from lab.plugin import name_of
 
@@ -20,3 +24,6 @@ def pytest_collection_modifyitems(config, items):
 def pytest_runtest_call(item):
     if missing := [c for c in record.load().get(name_of(item), ()) if not record.was_run(c, machine.SCRIPTS_RUN)]:
         pytest.fail("\n".join([f"{record.FILE.name} lists commands that were not run:", *missing]), pytrace=False)
+    expected = [marker.args[0] for marker in item.iter_markers("logs")]
+    if findings := verdicts.contradiction(machine.MACHINES) | verdicts.logged_bugs(expected):
+        raise Broken(findings)

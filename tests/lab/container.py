@@ -136,6 +136,9 @@ class Container(Machine):
     def freeze(self, frozen: bool) -> None:
         Path(self._cgroup, "cgroup.freeze").write_text(str(int(frozen)))
 
+    def own_logs(self) -> str:
+        return super().own_logs() + sh(f"journalctl -q -m -o short-precise --root={self.root}", check=False)
+
     def save_journal(self) -> None:
         """With the machine's state, beside the other logs."""
         state = self.attempt("buoy status; crm status; buoy drain; "

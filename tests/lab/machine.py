@@ -16,6 +16,7 @@ ENVIRONMENT = ["HOME=/root", "TERM=dumb", "LC_ALL=C.UTF-8",
 DISK_SIZE, OFF, TIMED_OUT, NOT_FOUND = "600m", 255, 124, 127
 # What the machines of this sandbox have run. The manual's commands are checked against it.
 SCRIPTS_RUN: list[str] = []
+MACHINES: list["Machine"] = []
 # The shell stays as process 1 and reaps orphans.
 BOOT = """cd "$1"; hostname "$2"
 mount --rbind /dev dev; mount -t tmpfs shm dev/shm; [ ! -S dev/log ] || mount --bind /dev/null dev/log
@@ -45,6 +46,7 @@ class Machine(Host):
             mkdir upper work; mount -t overlay root {self.root} \
                 -o lowerdir={':'.join(map(str, [*layers, base]))},upperdir=$PWD/upper,workdir=$PWD/work""")
         self.prepare()
+        MACHINES.append(self)
 
     def prepare(self) -> None:
         """The lab's own machine may have a cluster's files."""
@@ -56,6 +58,10 @@ class Machine(Host):
 
     def file(self, path: str) -> Path:
         return self.root / path.lstrip("/")
+
+    def own_logs(self) -> str:
+        """What it has logged on its disk, in all its boots."""
+        return "".join(log.read_text(errors="replace") for log in self.file("/var/log/corosync").glob("*.log"))
 
     def write(self, path: str, content: str | bytes, mode: int = 0o644) -> None:
         """Replaces a file in one step."""

@@ -79,6 +79,10 @@ class History:
         """The owners of each address."""
         return self._rounds[-1][1]
 
+    def others(self, owner: int, since: float) -> list[float]:
+        """When another node than that one has answered."""
+        return [at for at, owners in self._rounds if at > since and any(set(some) - {owner} for some in owners)]
+
     def overlap(self, since: float) -> float:
         """For how many seconds two nodes have answered, at the worst address."""
         return max(sum(end - start for (start, _), (end, owners) in itertools.pairwise(self._rounds)

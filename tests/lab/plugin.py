@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 from _pytest.runner import runtestprotocol
 
-from . import known
+from . import gate, known, turns
+from .machine import MACHINES
 from .sandbox import Sandbox, keep_logs
 from .system import LOGS, REPOSITORY, Failure
 
@@ -21,11 +22,16 @@ def name_of(item: pytest.Item) -> str:
     return f"{item.path.relative_to(SCENARIOS).parts[0]}/{item.name.removeprefix('test_')}"
 
 
+def without_round(name: str) -> str:
+    return re.sub(r"\[round\d+]|round\d+-|-round\d+", "", name)
+
+
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("lab")
     group.addoption("--filter", action="append", metavar="NAME", help="a part of a scenario's name; * is a wildcard")
     group.addoption("--list", action="store_true", help="print the scenarios and run none")
     group.addoption("--known", action="store_true", help=f"run only those of {known.FILE.name}")
+    group.addoption("--gate", metavar="PART", help=f"run that part of {gate.FILE.name}, and repeat nothing")
     group.addoption("--full", action="store_true", help="with the counts of docs/figures.md; can take an hour")
     group.addoption("--rounds", type=int, default=1, help="how often each scenario runs")
     group.addoption("--logs", action="store_true", help="keep the logs of scenarios that pass too")
@@ -33,6 +39,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "limit(seconds): the scenario's time limit; 600 s without it")
+    config.addinivalue_line("markers", "logs(pattern): the scenario causes such a crash or error on purpose")
     config.addinivalue_line("markers", "outside: the scenario gets no sandbox; it makes its own, or needs none")
     config.addinivalue_line("markers", "prepare(call=function): runs before the sandbox is made, so it can download")
 
@@ -45,8 +52,13 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     names = chosen = {name_of(item) for item in items}
-    if config.option.known and (gone := (chosen := set(known.load())) - names):
-        raise pytest.UsageError(f"{known.FILE.name} lists what is no scenario: {', '.join(sorted(gone))}")
+    if config.option.known or config.option.gate:
+        file, listed = ((gate.FILE, gate.load()[config.option.gate].scenarios) if config.option.gate
+                        else (known.FILE, list(known.load())))
+        if gone := set(listed) - set(map(without_round, names)):
+            raise pytest.UsageError(f"{file.name} lists what is no scenario: {', '.join(sorted(gone))}")
+        chosen = {name for name in names if without_round(name) in listed}
+        items.sort(key=lambda item: listed.index(without_round(name_of(item))) if name_of(item) in chosen else 0)
     matches = {part: fnmatch.filter(chosen, f"*{part}*".replace("[", "[[]")) for part in config.option.filter or [""]}
     if unmatched := [part for part, found in matches.items() if part and not found]:
         raise pytest.UsageError(f"no scenario's name contains '{unmatched[0]}'; --list prints them")
@@ -62,33 +74,39 @@ def pytest_runtestloop(session: pytest.Session) -> bool | None:
 
 
 @pytest.hookimpl(tryfirst=True)
-def pytest_runtest_protocol(item: pytest.Item) -> bool | None:
-    if item.get_closest_marker("outside"):
-        return None
+def pytest_runtest_protocol(item: pytest.Item) -> bool:
+    item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
+    # Without a next item all is torn down, so the sandbox of the next scenario inherits nothing.
+    for report in runtestprotocol(item, log=False) if item.get_closest_marker("outside") else _sandboxed(item):
+        item.ihook.pytest_runtest_logreport(report=report)
+    item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
+    return True
+
+
+def _sandboxed(item: pytest.Item) -> list[pytest.TestReport]:
     hook, limit = item.ihook, item.get_closest_marker("limit")
-    hook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
     try:
         for marker in item.iter_markers("prepare"):
             marker.kwargs["call"]()
-        for _ in range(1 + VOID_RUNS):
-            sandbox = Sandbox(lambda: [hook.pytest_report_to_serializable(config=item.config, report=report) for report
-                                       in runtestprotocol(item, log=False)], *(limit.args if limit else ()))
-            reports = [hook.pytest_report_from_serializable(config=item.config, data=data) for data in sandbox.result()]
+        for _ in range(1 if item.config.option.gate else 1 + VOID_RUNS):
+            with turns.kernel(alone=False):
+                results = Sandbox(lambda: [hook.pytest_report_to_serializable(config=item.config, report=r) for r in
+                                           runtestprotocol(item, log=False)], *(limit.args if limit else ())).result()
+            reports = [hook.pytest_report_from_serializable(config=item.config, data=data) for data in results]
             if not (void := "".join(getattr(report, "void", "") for report in reports)):
                 break
             item.user_properties.append(("figures", f"void, the machine stalled: {void}"))
     except Failure as failure:
         reports = [pytest.TestReport(item.nodeid, item.location, {}, "failed", str(failure), "call")]
-    for report in reports:
-        hook.pytest_runtest_logreport(report=report)
-    hook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
-    return True
+    return reports
 
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
     report = (yield).get_result()
-    entry = known.load().get(re.sub(r"\[round\d+]|round\d+-|-round\d+", "", name_of(item)))
+    if report.skipped and item.config.option.gate:
+        report.outcome, report.longrepr = "failed", f"the gate skips nothing: {report.longrepr}"
+    entry = known.load().get(without_round(name_of(item)))
     if isinstance(error := call.excinfo and call.excinfo.value, known.Void):
         report.void = str(error).splitlines()[0]
     if entry and isinstance(error, known.Broken) and entry.excuses(error.promises):
@@ -96,8 +114,12 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
     elif entry and entry.always and report.passed and call.when == "call":
         report.outcome, report.longrepr = "failed", f"it passes: remove it from {known.FILE.name}"
     if LOGS.exists() and (report.failed or item.config.option.logs):
+        for machine in MACHINES:
+            (LOGS / f"{machine.name}-disk.txt").write_text(machine.own_logs())
         keep_logs(directory := RESULTS / re.sub(r"[^\w/.]+", "-", name_of(item)).rstrip("-"))
         report.sections.append(("logs", str(directory)))
+    if report.failed and (part := item.config.option.gate):
+        report.sections.append(("to repeat it", f"./buoy test --release {part} --filter '{name_of(item)}'"))
 
 
 def pytest_terminal_summary(terminalreporter: Any) -> None:

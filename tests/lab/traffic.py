@@ -18,7 +18,7 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from .network import Host
-from .system import CACHE, HERE, Failure, now, require
+from .system import CACHE, HERE, WORK, Failure, now, require
 
 PORTS = {"tcp": 6443, "http": 8080, "tls": 8443, "h2": 8444, "h3": 8445, "udp": 5353}
 PERIOD = 1_000_003
@@ -34,6 +34,8 @@ KINDS = {"echo": (200, 0.1, 0), "bulk": (60_000, 0.25, 0), "watch": (200, 0, 0),
 FLOWS = {"watch": 0.1, "stream": 0.01, "trickle": 0.5, "upload": 0.005}
 USUAL = ("echo", "bulk", "watch", "idle")
 PORTION = 20_000
+# While this file exists, servers let each new connection wait: longer than a health check does, but not a client.
+SLOW, SLOW_SECONDS = WORK / "slow", 1.3
 COMMAND = ["env", f"PYTHONPATH={HERE.parent}", sys.executable, "-B", "-m", "lab.traffic"]
 WITH_AIOQUIC = str(CACHE / "aioquic/bin/python")
 Reader = asyncio.StreamReader
@@ -112,6 +114,8 @@ async def _servers(tcp_port: str, http_port: str, *addresses: str) -> None:
     async def guarded(handler: Callable[[Reader, Writer], Awaitable[None]], reader: Reader, writer: Writer) -> None:
         # Health checks send nothing, and clients are cut off on purpose.
         with contextlib.suppress(*FAILURES, ValueError):
+            if SLOW.exists():
+                await asyncio.sleep(SLOW_SECONDS)
             await handler(reader, writer)
         writer.close()
 
@@ -338,11 +342,14 @@ class _Load:
         self.start(self.ticks())
         while (order := (await asyncio.to_thread(sys.stdin.readline)).split() or ["end", "0"])[0] != "end":
             self.holding |= order[0] == "hold"
+            for record in self.seen.connections if order[0] == "forget" else ():
+                record.wait = 0
             for target in self.targets:
                 for kind in order[1:]:
                     self.start(self.long_lived(target, kind))
             await asyncio.sleep(0)
             print(json.dumps(dict(served=min((times or [0])[-1] for times in self.seen.served.values()),
+                                  failed=max((at for at, _ in self.seen.failed), default=0),
                                   opening=sum(not c.opened and not c.ended for c in self.seen.connections))),
                   flush=True)
         self.seen.end = now()
@@ -387,10 +394,19 @@ class Client(Remote):
         served = float(self._ask("state")["served"])
         return now() - served
 
+    def faultless(self) -> float:
+        """Seconds since the last request began that has failed."""
+        failed = float(self._ask("state")["failed"])
+        return now() - failed
+
     def open(self, kinds: Sequence[str] = USUAL, wait: bool = True) -> None:
         """One more long-lived connection of each kind to each target."""
         self._ask(" ".join(["open", *kinds]))
         require(20, lambda: not wait or not self._ask("state")["opening"], "the client's connections are open", 0.05)
+
+    def forget_waits(self) -> None:
+        """Before an event. On a busy machine the first exchange over HTTP/3 takes seconds, which is no hang."""
+        self._ask("forget")
 
     def hold(self) -> None:
         """No more requests. Only the long-lived connections go on."""

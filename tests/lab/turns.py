@@ -27,6 +27,15 @@ def _turn(own: str, other: str) -> Iterator[None]:
         yield
 
 
+@contextlib.contextmanager
+def kernel(alone: bool) -> Iterator[None]:
+    """All namespaces share some of the kernel's locks, so a crowded node would stall the nodes of other scenarios."""
+    with contextlib.ExitStack() as held:
+        with lock("kernel-gate"):
+            held.enter_context(lock("kernel", fcntl.LOCK_EX if alone else fcntl.LOCK_SH))
+        yield
+
+
 def busy() -> contextlib.AbstractContextManager[None]:
     return _turn("busy", "calm")
 

@@ -1,6 +1,7 @@
 """The command line of ./buoy test."""
 import argparse
 import os
+import re
 import signal
 import sys
 import time
@@ -12,12 +13,12 @@ import tiers
 DESCRIPTION = """\
 Builds and runs the tests. The last line is "N passed, N failed, N skipped".
 
-Without --long it runs the default tier, whose tests wait for events and never
+Without options it runs the default tier, whose tests wait for events and never
 for time. Each test program has a network namespace of its own, and several run
 side by side; where no namespace can be made, they run one at a time."""
 
 EPILOG = """\
-tiers of --long (their packages: .ci/run --long):
+areas (their packages: .ci/run --long):
   realtime  real clusters with the product's timers, and bounds on outages.
             Wants a machine that does nothing else.
   compare   Buoy beside HAProxy, Pacemaker, Corosync and crmsh. Reference tests
@@ -25,12 +26,12 @@ tiers of --long (their packages: .ci/run --long):
   soak      tests that take minutes, and the default tier's properties and
             simulations with new seeds. BUOY_SEED_FROM=n repeats a run.
   promise   configurations times events; takes arguments of its own, see
-            --long promise --help
-  nemesis   seeded faults on booted machines; see --long nemesis --help
+            --area promise --help
+  nemesis   seeded faults on booted machines; see --area nemesis --help
   explore   drawn situations, judged by what clients get; see
-            --long explore --help
+            --area explore --help
 
-The lab's tiers take --list, --filter NAME and --jobs N (docs/lab.md):
+The lab's areas take --list, --filter NAME and --jobs N (docs/lab.md):
   network   connection protection behind NAT, narrow links and firewalls
   routed    floating IPs behind BGP routers and at a cloud provider
   failover  moves, crashes, drains and rolling upgrades under load, with figures
@@ -43,6 +44,7 @@ The lab's tiers take --list, --filter NAME and --jobs N (docs/lab.md):
   switch    Buoy beside Pacemaker and keepalived; switchovers of databases
   kernels   connection protection on Debian's kernels under qemu
   simulator the simulator's seeds that are known to fail
+  times     outages, as medians; wants a machine that does nothing else
   known     the scenarios of tests/known-failures.txt
 
 A test that passes its time limit fails, and the others go on. A skip fails
@@ -63,8 +65,13 @@ def parse(words):
     parser.add_argument("projects", nargs="*", metavar="PROJECT",
                         help="part of a test project's name: Membership, Shell, Lab, runner; all without one")
     parser.add_argument("--filter", metavar="NAME", help="part of a test's full name, in any case; * is a wildcard")
+    parser.add_argument("--release", nargs="?", metavar="PART", help="the release gate; see --release --help")
+    parser.add_argument("--hunt", metavar="MINUTES", help="look for faults with new seeds; see --hunt --help")
+    parser.add_argument("--area", dest="long", choices=[*tiers.LONG, *tiers.SCRIPTS], metavar="NAME",
+                        help="run one of the areas below")
+    parser.add_argument("--once", action="store_true", help="side by side, without reference tests and repetition")
     parser.add_argument("--long", nargs="?", const="all", choices=[*tiers.LONG, *tiers.SCRIPTS, "all"], metavar="TIER",
-                        help="run a long tier, or all; PROJECT and --filter leave out promise and those after it")
+                        help="as --area, or all areas; PROJECT and --filter leave out promise and those after it")
     parser.add_argument("--list", action="store_true", help="print each selected test's tier and name, and run none")
     parser.add_argument("--verbose", action="store_true", help="print every test's result, time and output")
     parser.add_argument("--jobs", type=positive, default=len(os.sched_getaffinity(0)) + 1, metavar="N",
@@ -82,13 +89,15 @@ def parse(words):
 
 def exec_script(words):
     """The tiers that are programs of their own get all other arguments, also --help."""
-    for tier in tiers.SCRIPTS:
-        for option in (["--long", tier], [f"--long={tier}"]):
-            for at in range(len(words)):
-                if words[at:at + len(option)] == option:
-                    if "BUOY" not in os.environ:
-                        projects.build_native()
-                    os.execvp(tiers.script(tier)[0], tiers.script(tier) + words[:at] + words[at + len(option):])
+    words = [part for word in words
+             for part in (word.split("=", 1) if re.match("--(long|area|hunt|release)=", word) else [word])]
+    for tier, option in [("release", ["--release"]), ("hunt", ["--hunt"]),
+                         *((tier, [name, tier]) for tier in tiers.SCRIPTS for name in ("--area", "--long"))]:
+        for at in range(len(words)):
+            if words[at:at + len(option)] == option:
+                if "BUOY" not in os.environ and "--help" not in words:
+                    projects.build_native()
+                os.execvp(tiers.script(tier)[0], tiers.script(tier) + words[:at] + words[at + len(option):])
 
 
 def run(options):
@@ -104,6 +113,8 @@ def run(options):
 
     built = time.monotonic()
     cases = projects.list_cases(chosen, options.filter)
+    if options.once:
+        cases = {project: [case for case in found if case.tier != "reference"] for project, found in cases.items()}
     if options.list:
         signal.signal(signal.SIGPIPE, signal.SIG_DFL)
         selected = {case for tier in names for job in tiers.jobs(tier, cases) for case in job.cases}

@@ -107,7 +107,7 @@ def run(tier, cases, options):
         if tier in SCRIPTS:
             return [_run_script(tier)]
         planned, results = _with_other_poller(jobs(tier, cases))
-        calm = tier in ("realtime", "compare")
+        calm = tier in ("realtime", "compare") and not options.once
         if not processes.can_isolate():
             print("no network namespace can be made: one test program at a time")
         with ThreadPoolExecutor(options.jobs if processes.can_isolate() and not calm else 1) as pool:

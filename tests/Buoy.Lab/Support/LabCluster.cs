@@ -215,10 +215,18 @@ internal sealed class LabCluster : IDisposable
         + World.InNode(n, ["sh", "-c", "tail -n 30 /var/log/corosync/corosync.log /var/log/buoy.out"]).Output))
         + (Client is null ? "" : $"\n--- the client: {Client.State}");
 
+    /// <summary>Fails the test if a node that is still on has logged a bug.</summary>
     public void Dispose()
     {
-        Client?.Dispose();
-        Power.Dispose();
-        World.Dispose();
+        string[] search = ["grep", "-aihsP", "-f-", "/var/log/corosync/corosync.log", "/var/log/buoy.out"];
+        using (World)
+        using (Power)
+        using (Client)
+        {
+            var lines = File.ReadLines(Path.Combine(SharedData.Repository, "tests/bugs-in-logs.txt"));
+            string pattern = string.Join('|', lines.Where(static line => line is not ['#', ..]));
+            string bugs = string.Concat(World.Nodes.Select(node => World.InNode(node, search, pattern).Output));
+            Assert.True(bugs.Length == 0, $"A node has logged a bug:\n{bugs}");
+        }
     }
 }

@@ -6,6 +6,7 @@ from lab.qemu import images
 from lab.qemu.guest import Hardware
 from lab.sandbox import Sandbox, keep_logs
 from lab.system import Failure
+from lab.verdicts import logged_bugs
 
 from . import checks
 from .cluster import Cluster
@@ -54,6 +55,8 @@ def failures(hardware, steps, wants_logs):
             except (Failure, OSError) as failure:
                 failed[check, node] = f"{failure}\nlogs: {logs}"
                 cluster.save_state(f"{hardware[node]}/{check.__name__}")
+        for bug in logged_bugs().values():
+            failed.setdefault(steps[-1], bug)
         if failed or wants_logs:
             keep_logs(logs)
         return failed

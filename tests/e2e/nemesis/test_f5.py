@@ -7,7 +7,7 @@ import pytest
 from lab import container, turns
 from lab.booted.configurations import EXAMPLE, FLOATING_IP
 from lab.booted.site import Site
-from lab.booted.verdict import failure
+from lab.booted.verdict import NO_SERVICE, failure
 from lab.browser import PATIENCE, Chromium
 from lab.system import now
 
@@ -26,7 +26,7 @@ def at_rest(site):
 
 
 @pytest.mark.parametrize("event", ["poweroff", "reboot", "powercut"])
-def test_f5(event):
+def test_f5(event, pytestconfig):
     def press():
         if event == "powercut":
             # It is over in an instant, so F5 must not come first. That case is the next test.
@@ -46,7 +46,8 @@ def test_f5(event):
             ((seconds, page), _), stalls = turns.calm(press)
             print(saw := f"F5 {delay} s after {event}: a page after {seconds:.2f} s")
             assert ON_THE_PAGE in page
-            if seconds > (ALLOWED_WITH_LOST_SYN if (event, delay) == ("powercut", 0) else ALLOWED):
+            allowed = ALLOWED_WITH_LOST_SYN if (event, delay) == ("powercut", 0) else ALLOWED
+            if seconds > (NO_SERVICE if pytestconfig.option.gate else allowed):
                 raise failure({"outage": saw}, max((end - start for start, end in stalls), default=0))
 
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from lab import container, turns
+from lab import container, turns, verdicts
 from lab.booted import nemesis
 from lab.booted.configurations import CONFIGURATIONS
 from lab.booted.site import Site
@@ -85,17 +85,20 @@ def play(site, steps):
     site.start_client()
     site.client.open()
     time.sleep(2.5)
-    began, site.refused, site.undone = now(), [], []
+    began, first, site.refused, site.undone = now(), site.active, [], []
     steps, stalls = turns.calm(lambda: inflict(site, steps))
     # A node that was alone may have had an older configuration, in which there was nothing to undo.
     if site.undone and nemesis.may_lose_changes(steps) and until(30, lambda: all(map(site.sees_all, site.nodes))):
         for command in site.undone:
             site.anywhere(command)
-    stuck, seen = site.settle(RECOVERY), site.client.end(LAST_BYTES)
+    stuck = site.settle(RECOVERY)
+    wrong = verdicts.lasting_wrong_status(site.nodes, lambda: site.client.unserved() < 1)
+    seen = site.client.end(LAST_BYTES)
     seen.stalls += stalls
     figures = measure(seen, began, site.configuration.protects, site.owners.overlap(began))
     print(f"    {figures}", *site.refused, sep="\n    ")
-    findings = client_findings(site.configuration, seen, figures, steps)
+    findings = client_findings(site.configuration, seen, figures, steps) | wrong
+    findings |= verdicts.needless(site.owners.others(first.number, began), [], verdicts.calm_until(steps))
     findings |= {"needs-a-human": stuck} if stuck else cluster_findings(site)
     if any(findings.values()):
         raise failure({promise: str(what) for promise, what in findings.items() if what}, figures.stall)

@@ -5,10 +5,10 @@ from concurrent.futures import ThreadPoolExecutor, wait
 
 import pytest
 
-from lab import container, turns
+from lab import container, turns, verdicts
 from lab.booted.configurations import CONFIGURATIONS
 from lab.booted.site import Site
-from lab.booted.verdict import EVENTS, HANG, NODE_IS_DEAF, broken, failure, measure, prediction
+from lab.booted.verdict import EVENTS, HANG, LEASE, NODE_IS_DEAF, broken, failure, measure, miscounted, prediction
 from lab.system import LOGS, now, require, until
 
 pytestmark = pytest.mark.prepare(call=container.debian)
@@ -48,23 +48,29 @@ def play(site, event):
     with ThreadPoolExecutor() as pool, turns.lock("event"):
         require(5, lambda: site.is_served() and site.owners.current()[0] == [site.active.number],
                 f"{site.active.name} still serves before the event")
+        site.client.forget_waits()
         began, fault = now(), pool.submit(site.inflict, event.fault, node, event.seconds)
         wait([fault], 0 if event.seconds else 1)
         time.sleep(ALONE)
     fault.result()
     time.sleep(max(2, began + (event.seconds or 0) + AFTERMATH - now()))
     until(RECOVERY, site.is_served)
+    findings = verdicts.lasting_wrong_status(site.nodes, lambda: site.client.unserved() < HANG)
     seen = site.client.end(HANG + 2)
+    if event.kind == "unnoticed" and (event.node == "passive" or event.fault == "reload"):
+        # A node that receives nothing must take the other for dead. That split brain has a verdict of its own.
+        since = began + event.seconds + 2 * LEASE if event.fault == "drop_in" else began
+        findings |= verdicts.needless(site.owners.others(site.active.number, since), [])
     assert not site.refused
     assert event.fault not in ("standby", "move") or [node.number] not in site.owners.current(), "nothing has moved"
-    return seen, began
+    return seen, began, findings
 
 
 @pytest.fixture(autouse=True)
-def spare_cpu(name, worker_id):
+def spare_cpu(name, worker_id, pytestconfig):
     """Six cells saturate two cores, and then the lab's own gaps exceed the 0.1 s of a planned event."""
     event = EVENTS[name.split("/")[1]]
-    if event.kind != "crash" and event.node == "active" and worker_id != "master":
+    if event.kind != "crash" and event.node == "active" and worker_id != "master" and not pytestconfig.option.gate:
         with turns.lock(f"planned{int(worker_id.removeprefix('gw')) % PLANNED_AT_ONCE}"):
             yield
     else:
@@ -81,12 +87,14 @@ def test_cell(name, pytestconfig, record_property):
         prepare(site)
         predicted = prediction(site.active.attempt("buoy check")[1], event)
     with site.journals(pytestconfig.option.logs):
-        (seen, began), stalls = turns.calm(lambda: play(site, event))
+        (seen, began, findings), stalls = turns.calm(lambda: play(site, event))
         # Logs and the machines' end cost CPU time too.
         with turns.busy():
             seen.stalls += stalls
             f = measure(seen, began, c.protects, site.owners.overlap(began))
         (LOGS / "client.log").write_text(f"began at {began}, {began - now() + time.time()}\n{seen}\n")
         record_property("figures", f"{f}, predicted {'-' if predicted is None else predicted}")
-        if promises := broken(f, event, predicted, bool(c.arbiter), bool(c.slow_because), c.routed):
-            raise failure(dict.fromkeys(promises, str(f)), f.stall)
+        promises = (miscounted(f, seen, event, bool(c.slow_because and predicted)) if pytestconfig.option.gate
+                    else broken(f, event, predicted, bool(c.arbiter), bool(c.slow_because), c.routed))
+        if findings := findings | dict.fromkeys(promises, str(f)):
+            raise failure(findings, f.stall)

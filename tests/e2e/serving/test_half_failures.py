@@ -19,33 +19,20 @@ def test_standby_dies_beside_a_bad_disk(fault):
     check(Situation(f"{fault} A 22; wait 1; powercut B 20"))
 
 
-def test_standby_boots_behind_a_blocked_port():
-    check(Situation("boot_behind_blocked_port B 22"))
-
-
 def test_front_port_is_dead():
     check(Situation("port_dead A 22", network="two"))
-
-
-def test_gateway_is_lost():
-    check(Situation("gateway_lost A 22"))
 
 
 def test_standby_loses_its_servers():
     check(Situation("server_link_lost B 22"))
 
 
-def test_announcements_are_missed():
-    check(Situation("announcements_missed A 22; wait 1; powercut A 20", long_arp=True))
-
-
 def test_changes_on_both_sides_of_a_partition():
     check(Situation("peers_lost B 22", automation=True))
 
 
-@pytest.mark.parametrize("fault", ["route_lost", "server_link_lost", "balancer_without_descriptors"])
-def test_active_node_cannot_serve(fault):
-    check(Situation(f"{fault} A 22"))
+def test_active_balancer_has_no_descriptors():
+    check(Situation("balancer_without_descriptors A 22"))
 
 
 @pytest.mark.parametrize("fault", ["gateway_lost", "route_lost"])
@@ -87,10 +74,6 @@ def test_daemons_restart_beside_a_read_only_disk():
 @pytest.mark.parametrize("network", ["one", "two"])
 def test_switch_restarts(network):
     check(Situation("switch_restarts A 22", network=network, long_arp=True))
-
-
-def test_router_dies_with_the_active_node():
-    check(Situation("dies_with_router A 22", clients="segment", network="two", long_arp=True))
 
 
 def test_witness_nat_runtime_changes_and_apply_meet():

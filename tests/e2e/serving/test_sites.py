@@ -1,4 +1,4 @@
-"""What the four verdicts do not see: needless moves, single clients, and what the operator is told."""
+"""What the verdicts do not see: trouble that comes and goes, single clients, and what the operator is told."""
 import random
 import re
 import select
@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+from lab import verdicts
 from lab.explore.half_failures import port_closed
 from lab.explore.site import BACK, FLOATING, ROUTER, SERVER_PORTS
 from lab.explore.verdict import Run, Situation
@@ -121,3 +122,13 @@ def test_remedy_of_buoy_check_protects_servers_on_a_second_interface():
 def test_init_protects_servers_on_a_second_interface():
     run, *_ = start(steps="move A 3; wait 6; powercut B 6", network="two", server_gateway=True)
     assert run.play().ended == 0
+
+
+@pytest.mark.logs(r"exited \(signal 6\)")
+def test_crash_of_a_draining_balancer_is_logged():
+    _, site, active, _ = start(protocol="http")
+    old = active.shell("cat /run/haproxy.pid").strip()
+    site.inflict("reload", active, 1)
+    require(20, lambda: active.shell("cat /run/haproxy.pid").strip() != old, "a new balancer runs")
+    active.shell(f"kill -ABRT {old}")
+    require(20, verdicts.logged_bugs, "the crash is in a log")

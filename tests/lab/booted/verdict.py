@@ -17,6 +17,8 @@ FENCE_AGENT = 1.0
 STALL, LEASE = 0.1, 1.0
 # A request that began so long before something happened can fail because of it.
 IN_FLIGHT = 0.1
+# Where only counts are judged: the longest outage, and for how long before the end no request may have failed.
+NO_SERVICE, RECOVERED = 10, 1
 TIMES = {"outage", "two-owners", "prediction"}
 
 
@@ -74,6 +76,7 @@ class Figures:
     failed: int
     unserved: float  # the time that the failed requests stand for
     failed_besides: int  # those that began neither at the event nor during the outage
+    refused_later: int  # those of them that were refused or reset when the service had long been back
     ended: int
     ended_protected: int
     hanging: int
@@ -110,6 +113,8 @@ def measure(seen: Seen, began: float, protects: Callable[[str], bool], two_owner
     return Figures(
         outage=outage, failed=len(failed), unserved=len(failed) * seen.interval / len(seen.served),
         failed_besides=len(besides),
+        refused_later=sum(at in besides and at > began + outage + RECOVERED and why != "TimeoutError"
+                          for at, why in seen.failed),
         ended=len(ended), ended_protected=sum(protects(c.protocol) for c in ended), hanging=len(hanging),
         connections=len(connections), two_owners=two_owners,
         wrong_bytes=[*(why for _, why in seen.failed), *(c.why for c in connections)].count("WrongBytes"),
@@ -120,6 +125,20 @@ def measure(seen: Seen, began: float, protects: Callable[[str], bool], two_owner
 def failure(findings: dict[str, str], stall: float) -> Broken:
     """A stall excuses times: never a failed request, an ended connection or a wrong byte."""
     return (Void if stall >= STALL and set(findings) <= TIMES else Broken)(findings)
+
+
+def miscounted(f: Figures, seen: Seen, event: Event, may_fail: bool = False) -> list[str]:
+    """The broken promises that no busy machine explains. `may_fail`: `buoy check` has predicted an outage."""
+    is_crash = event.kind == "crash" or may_fail
+    still_fails = any(at > seen.end - RECOVERED for at, _ in seen.failed)
+    checks = {
+        "unserved": f.outage > NO_SERVICE,
+        "failed": f.refused_later or still_fails if is_crash else f.failed,
+        "ended": f.ended if event.kind == "unnoticed" and not may_fail else f.ended_protected,
+        "hanging": any(c.why == "hangs" for c in seen.connections),
+        "split-brain": f.two_owners > 2 * LEASE,
+        "wrong-bytes": f.wrong_bytes}
+    return [name for name, is_broken in checks.items() if is_broken]
 
 
 def broken(figures: Figures, event: Event, predicted: float | None, has_witness: bool, is_slow: bool = False,

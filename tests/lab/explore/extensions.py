@@ -8,7 +8,8 @@ GATE = """core.register_action("gate", {"tcp-req"}, function(txn)
   txn:set_var("txn.waf.verdict", "allow")
 end)
 """
-RELAY = """<?php $from = fopen("http://%s$_SERVER[REQUEST_URI]", "r");
+RELAY = """<?php $from = @fopen("http://%s$_SERVER[REQUEST_URI]", "r");
+if (!$from) { http_response_code(502); exit; }
 header($length = $http_response_header[1]);
 for ($left = (int)substr($length, 16); $left > 0 && !feof($from); $left -= strlen($part)) {
   echo $part = fread($from, min($left, 8192)); flush();
@@ -21,7 +22,7 @@ REQUIRE_VERDICT = "  tcp-request content reject unless { var(txn.waf.verdict) -m
 GLOBAL = {"lua": "  lua-load /etc/haproxy/gate.lua\n"}
 # They continue the file's last section.
 LINES = {
-    "lua": "  tcp-request content lua.gate\n" + REQUIRE_VERDICT,
+    "lua": "  tcp-request inspect-delay 5s\n  tcp-request content lua.gate\n" + REQUIRE_VERDICT,
     "spoe": "  filter spoe engine waf config /etc/haproxy/waf.conf\n  tcp-request content send-spoe-group waf request\n"
             + REQUIRE_VERDICT + "backend agents\n  server a 127.0.0.1:9000\n",
     "fastcgi": "  use_backend php\nbackend php\n  mode http\n  use-fcgi-app php\n  server p 127.0.0.1:9000 proto fcgi\n"

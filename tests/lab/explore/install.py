@@ -7,7 +7,8 @@ from ..stack import COROSYNC_CONF, HAPROXY_CFG, RUNTIME_API, Keepalived, Rival, 
 from ..system import HERE, REPOSITORY, WORK, Failure, certificate, require, sh
 from ..traffic import PORTS
 from . import extensions
-from .site import FLOATING, NODE_AS, ROUTER, ROUTER_AS, SERVER_PORTS, WITNESS, Site
+from .site import (FLOATING, MINOR_PORT, MINOR_SERVER_PORT, NODE_AS, ROUTER, ROUTER_AS, SERVER_PORTS, SPARE_SERVER_PORT,
+                   STATISTICS_PORT, WITNESS, Site)
 
 MAP, NOTES = "/etc/haproxy/runtime.map", "/etc/haproxy/applied.map"
 AWAIT_DAEMON = """#!/bin/sh
@@ -17,15 +18,16 @@ case $* in *buoy*) rm -r /run/systemd; touch /run/wanted; until crm_node -l; do 
 
 def install(site: Site) -> None:
     s, stack, pem = site.situation, site.stack, certificate("lab")
-    if "disk_hangs" in s.steps:
-        sh(f"gcc -shared -fPIC -o {WORK}/disk.so '{HERE}/explore/disk.c'")
+    preloaded = [name for fault, name in (("disk_hangs", "disk"), ("no_inotify", "inotify")) if fault in s.steps]
+    for name in preloaded:
+        sh(f"gcc -shared -fPIC -o {WORK}/{name}.so '{HERE}/explore/{name}.c'")
     for node in site.nodes:
         for path, text in {HAPROXY_CFG: _haproxy_cfg(site), "/etc/haproxy/site.pem": pem, MAP: "", NOTES: ""}.items():
             node.write(path, text)
         extensions.install(site, node)
-        if "disk_hangs" in s.steps:
-            node.write("/etc/disk.so", (WORK / "disk.so").read_bytes())
-            node.write("/etc/ld.so.preload", "/etc/disk.so\n")
+        for name in preloaded:
+            node.write(f"/etc/{name}.so", (WORK / f"{name}.so").read_bytes())
+        node.write("/etc/ld.so.preload", "".join(f"/etc/{name}.so\n" for name in preloaded))
         if isinstance(stack, Rival):
             stack.start_haproxy(node)
     if isinstance(stack, Keepalived):
@@ -44,6 +46,9 @@ def _haproxy_cfg(site: Site) -> str:
     address = f"{'::' * site.ipv6}:{PORTS[protocol]}"
     quic = f"quic{6 if site.ipv6 else 4}@" * (protocol == "h3")
     udp = f"udp-lb queries\n  dgram-bind {address}\n  proxy-requests 1\n  proxy-responses 1\n" * (protocol == "udp")
+    # Only a check that waits for a response notices a slow server.
+    check = (f"  option httpchk GET /echo/0\n  default-server port {SERVER_PORTS['http']}\n"
+             * ("servers_slow" in site.situation.steps and not udp))
     return f"""global
   stats socket {RUNTIME_API} level admin
   maxconn 1000
@@ -51,12 +56,30 @@ def _haproxy_cfg(site: Site) -> str:
   timeout connect 5s
   timeout client 1m
   timeout server 1m
-listen service
+{_minor_sections(site)}listen service
   mode {mode}
   bind {quic}{address} {'ssl crt /etc/haproxy/site.pem' * (protocol in ('tls', 'h2', 'h3'))}
   acl listed src,map({MAP}),map({NOTES}) -m found
-{udp}""" + "".join(f"  server s{i} {a}:{SERVER_PORTS[mode]} check inter 1s\n"
+{check}{udp}""" + "".join(f"  server s{i} {a}:{SERVER_PORTS[mode]} check inter 1s\n"
                    for i, a in enumerate(site.server_addresses)) + extensions.LINES.get(extension, "")
+
+
+def _minor_sections(site: Site) -> str:
+    """No client of the lab uses them."""
+    everywhere, server, backends = "::" * site.ipv6, site.server_addresses[0], site.situation.backends
+    minor = f"""listen statistics
+  mode http
+  bind {everywhere}:{STATISTICS_PORT}
+  stats uri /
+listen minor
+  bind {everywhere}:{MINOR_PORT}
+  server m {server}:{MINOR_SERVER_PORT} check inter 1s
+"""
+    spare = f"""  use_backend spare if {{ src 192.0.2.1 }}
+backend spare
+  server off {server}:{SPARE_SERVER_PORT} check inter 1s
+"""
+    return minor * (backends != "one") + spare * (backends == "one-down")
 
 
 def _keepalived_conf(site: Site, node: Machine) -> str:

@@ -12,13 +12,12 @@ from dataclasses import dataclass
 from ..sandbox import Sandbox
 from ..stack import RELEASES, release
 from ..system import Failure, now
-from .situation import Pair, Situation, draw
+from .situation import CROWDS, KINDS, Pair, Situation, draw
 from .verdict import RESULTS, Outcome, judge
 
 TRIED = RESULTS / "pairs.json"
-# So many seeds are searched for an untried basic situation. Else the one with the most untried pairs runs, of
-# only a few: the best of many would always be the largest cluster.
-CANDIDATES, COMPARED = 100, 3
+# Of so many seeds of one kind, the first runs whose faults are untried.
+CANDIDATES = 20
 
 
 def shrink(situation: Situation) -> Generator[Situation, bool, None]:
@@ -59,11 +58,10 @@ class Search:
         self.counts = Counter[str]()
 
     def explore(self) -> Job:
-        self.seed += self.candidates
-        seeds = range(self.seed - self.candidates, self.seed)
-        seed = next((s for s in seeds if draw(s).plain() - self.tried),
-                    max(seeds[:COMPARED], key=lambda s: len(draw(s).pairs() - self.tried)))
-        self.tried |= draw(seed).plain()
+        seeds = range(self.seed, self.seed + self.candidates * len(KINDS), len(KINDS))
+        self.seed = seeds.stop + 1
+        seed = next((s for s in seeds if draw(s).plot() not in self.tried), seeds[0])
+        self.tried.add(draw(seed).plot())
         findings = yield (situation := draw(seed)), str(seed), True
         verdict = "broken lab" if "lab" in findings else "failed" if findings else "passed"
         self.counts[verdict] += 1
@@ -72,8 +70,10 @@ class Search:
             shutil.rmtree(RESULTS / str(seed))
         if verdict != "broken lab":
             self.tried |= situation.pairs()
-            self.waiting += [Finding(seed, promise, what, situation) for promise, what in findings.items()
-                             if promise != "green" or "unserved" not in findings]
+            # To simplify a crowded node's finding, each attempt would need the whole machine.
+            (self.reported if situation.has(*CROWDS) else self.waiting).extend(
+                Finding(seed, promise, what, situation) for promise, what in findings.items()
+                if promise != "green" or "unserved" not in findings)
 
     def simplify(self) -> Job:
         """The finding that is least like those before it."""
@@ -133,7 +133,7 @@ class Search:
 
 
 def main(words: Sequence[str]) -> int:
-    parser = argparse.ArgumentParser("./buoy test --long explore", description=__doc__,
+    parser = argparse.ArgumentParser("./buoy test --area explore", description=__doc__,
                                      epilog="BUOY names the program (default: out/buoy). See docs/lab.md.")
     parser.add_argument("--minutes", type=float, default=10, help="no run begins after that time (default: 10)")
     parser.add_argument("--jobs", type=int, default=8, help="runs side by side (default: 8)")
@@ -155,7 +155,7 @@ def main(words: Sequence[str]) -> int:
         print("interrupted")
     TRIED.write_text(json.dumps(sorted(tried)))
     print("--- scenarios for tests/e2e/serving", *search.reported, *search.waiting, sep="\n\n")
-    possible = {pair for seed in range(20000) for pair in draw(seed).pairs()}
+    possible = {pair for seed in range(20000) for pair in draw(seed).pairs() if pair[0] != "plot"}
     print(f"{len(tried & possible)} of {len(possible)} pairs of choices are tried, by this and earlier runs. "
           f"{search.counts['broken lab']} situations did not come up. Logs: {RESULTS}")
     print(f"{search.counts['passed']} passed, {search.counts.total() - search.counts['passed']} failed, 0 skipped")

@@ -7,6 +7,7 @@ The network, the servers and the machines of a situation.
 import contextlib
 import shlex
 import socket
+import threading
 
 from .. import traffic
 from ..faults import Cluster
@@ -20,6 +21,10 @@ from .situation import Situation
 FRONT, BACK, UPLINK, PODS, ANNOUNCED, FARM, OUTSIDE = 1, 2, 3, 4, 7, 8, 9
 ROUTER, SERVERS, CLIENT, WITNESS, ASKER, SPARE, FLOATING = 254, 8, 9, 10, 11, 20, 100
 SERVER_PORTS, CANARY_PORT = {"tcp": 7001, "http": 7002}, 7009
+# With several backends. Nothing listens on the spare port.
+MINOR_PORT, STATISTICS_PORT, MINOR_SERVER_PORT, SPARE_SERVER_PORT = 8081, 8404, 7003, 7004
+# The servers also respond on ports that are so much higher, where they stand for those of another deployment.
+OTHER_SERVERS = 10
 NODE_AS, ROUTER_AS = 65001, 65000
 DHCP_HOOK = """#!/bin/sh
 case $1 in bound | renew) ip address replace "$ip/24" brd + dev eth0 valid_lft "$lease" preferred_lft "$lease" ;; esac
@@ -39,6 +44,8 @@ class Site(Cluster):
         self.uplinks = [network for network in self.networks if network != BACK]
         self.pods: dict[Machine, Host] = {}
         self.acknowledged: list[tuple[str, str, float]] = []  # the kind of change, its name, and when it was asked for
+        self.findings: dict[str, str] = {}
+        self._asking = threading.Lock()
         self._add_router()
         self.client = self.attach(Host("client"), FRONT if s.clients == "segment" else OUTSIDE, CLIENT)
         if s.long_arp:
@@ -52,6 +59,10 @@ class Site(Cluster):
             self.servers = self.attach(Host("servers"), network, SERVERS)
             traffic.serve(self.servers, self.address(network, SERVERS), **SERVER_PORTS)
             self.server_addresses = [self.address(network, SERVERS)] * 2
+            if s.needs_server_host():
+                ports = {MINOR_SERVER_PORT: SERVER_PORTS["tcp"]} | {p + OTHER_SERVERS: p for p in SERVER_PORTS.values()}
+                self.servers.rules("prerouting", *(f"meta l4proto {{ tcp, udp }} th dport {alias} redirect to {port}"
+                                                   for alias, port in ports.items()), kind="nat", priority=-100)
         old = Stack(release(RELEASES[-1])) if s.released and not isinstance(stack, Rival) else stack
         self.nodes = [Machine(f"n{n}", n, self._wire, (old if n == 2 else stack).layers())
                       for n in range(1, s.nodes + 1)]
@@ -143,13 +154,14 @@ class Site(Cluster):
     def owners(self) -> list[Machine]:
         """The nodes to which clients can be sent."""
         if not self.situation.is_routed:
-            return [node for number in self.probe.ask() for node in self.nodes if node.number == number]
+            with self._asking:
+                return [node for number in self.probe.ask() for node in self.nodes if node.number == number]
         route = self.router.run("ip", "route", "get", self.floating[0], check=False)
         return [n for n in self.nodes if any(f"via {self.address(u, n.number)} " in route for u in self.uplinks)]
 
     def could_serve(self, node: Machine) -> bool:
         """Measured, not predicted: the node reaches a server, and the client reaches the node."""
-        if not node.is_on() or node in self.excused:
+        if not node.is_on() or node in self.excused or traffic.SLOW.exists():
             return False
         is_bare = self.situation.network == "bare"
         number = node.number + SPARE * is_bare

@@ -16,14 +16,22 @@ CHOICES: dict[str, tuple[object, ...]] = dict(
     files=("init", "example", "migrate"), released=(False, False, False, True),
     protocol=("tcp", "http", "tls", "h2", "h3", "udp"),
     peers=("echo", "slow", "pausing", "idle"), automation=(False, False, True),
-    extension=("none", "none", "none", "lua", "spoe", "fastcgi"))
+    extension=("none", "none", "none", "lua", "spoe", "fastcgi"), backends=("one", "one", "several", "one-down"))
 # A node is alive but impaired, for long enough that an outage counts as lasting.
 HALF_FAILURES = ("port_dead", "gateway_lost", "route_lost", "server_link_lost", "peers_lost", "announcements_missed",
                  "boot_behind_blocked_port", "switch_restarts", "dies_with_router", "disk_read_only", "disk_hangs",
                  "daemon_without_descriptors", "balancer_without_descriptors", "port_closed")
+# No client notices these by themselves.
+STANDING = ("bad_edit", "old_file", "staged_file", "minor_port_closed", "minor_servers_lost", "forgotten_move",
+            "restarted_daemon", "no_inotify")
+# What follows a standing defect: the node is gone, is alive and cannot serve, or its servers restart.
+BLOWS = ("powercut", "port_dead", "servers_refuse")
+UNTIDY = ("pause_machine", "own_address_lost", "each_balancer_hangs", "servers_slow", "servers_filter",
+          "servers_refuse")
+CROWDS = ("many_rules", "many_interfaces", "many_addresses", "many_routes")
 # The nemesis draws the others too.
 CONDITIONS = (*HALF_FAILURES * 3, "disk_full", "drop_all", "drop_in", "drop_out", "drop_some", "unplug", "pause_daemon",
-              "pause_balancer", "freeze", "bad_edit")
+              "pause_balancer", "freeze", "bad_edit", *UNTIDY)
 EVENTS = ("powercut", "powercut", "powercut", "poweroff", "reboot", "stop", "restart", "standby", "move", "reload",
           "kill_daemon", "kill_balancer", "reload_firewall", "apply", "runtime_command", "cib_change", "refresh",
           "maintenance")
@@ -53,11 +61,19 @@ class Situation:
     peers: str = "echo"
     automation: bool = False
     extension: str = "none"
+    backends: str = "one"
     server_gateway: bool = False  # not drawn: releases lack that option of buoy init
 
     @property
     def is_routed(self) -> bool:
         return self.network.startswith("bgp")
+
+    def has(self, *faults: str) -> bool:
+        return any(step.fault in faults for step in self.faults())
+
+    def needs_server_host(self) -> bool:
+        return self.backends != "one" or self.has("old_file", "staged_file", "servers_slow", "servers_filter",
+                                                  "servers_refuse")
 
     def problem(self) -> str:
         """Why it cannot be built; empty if it can."""
@@ -73,6 +89,8 @@ class Situation:
             (self.extension == "fastcgi" and self.protocol in ("tcp", "tls"), "FastCGI needs HTTP"),
             (self.protocol == "udp" and self.extension != "none", "UDP has no extensions"),
             (self.protocol == "udp" and self.servers in ("nodes", "masqueraded"), "those servers have no UDP"),
+            (self.needs_server_host() and self.servers in ("nodes", "masqueraded"), "that needs a host for servers"),
+            (self.backends == "one" and "minor_" in self.steps, "minor ports and servers need several backends"),
             (self.witness and self.nodes != 2, "a witness is for two nodes"),
             (self.is_routed and self.files == "migrate", "keepalived has no BGP to migrate"),
             (self.network == "bare" and self.files == "init", "buoy init needs a node address on the segment"),
@@ -87,11 +105,11 @@ class Situation:
 
     def pairs(self) -> set[Pair]:
         choices = {f"{name}={getattr(self, name)}" for name in CHOICES} | {step.fault for step in self.faults()}
-        return set(itertools.combinations(sorted(choices), 2)) | self.plain()
+        return set(itertools.combinations(sorted(choices), 2)) | {self.plot()}
 
-    def plain(self) -> set[Pair]:
-        """Its mark, if it is one of BASIC on the usual site."""
-        return {("basic", self.steps)} if self.steps in BASIC and not self.unusual() else set()
+    def plot(self) -> Pair:
+        """Its faults and their nodes, without the site and the times."""
+        return "plot", ", ".join(f"{step.fault} {step.node}" for step in self.faults())
 
     def contains(self, other: "Situation") -> bool:
         """It has all that sets the other one apart."""
@@ -117,17 +135,47 @@ class Situation:
         return f"Situation({self.steps!r}{more})".replace("'", '"')
 
 
+def _overlapping(dice: random.Random) -> str:
+    """Mostly one condition, and up to two events while it lasts."""
+    steps = [f"{dice.choice(CONDITIONS)} {dice.choice('AB')} {LASTING}"] if dice.random() < 0.9 else []
+    for _ in range(dice.choice((0, 1, 1, 1, 2)) + (not steps)):
+        steps += [f"wait {dice.choice((0.2, 1, 2))}"] * bool(steps)
+        steps.append(f"{dice.choice(EVENTS)} {dice.choice('AB')} {dice.choice((3, LASTING - 2, LASTING - 2))}")
+    return "; ".join(steps)
+
+
+def _after_a_defect(dice: random.Random) -> str:
+    """Mostly the standby has the defect. The checks get time to notice it."""
+    node, other = dice.choice([("B", "A")] * 6 + [("A", "B"), ("A", "A")])
+    blow = dice.choice(BLOWS if dice.random() < 0.8 else (*CONDITIONS, *EVENTS))
+    return f"{dice.choice(STANDING)} {node} {LASTING + 6}; wait 7; {blow} {other} {LASTING - 2}"
+
+
+def _untidy(dice: random.Random) -> str:
+    fault = dice.choice(UNTIDY)
+    return f"{fault} A {dice.choice((0.6, 0.6, 2)) if fault == 'pause_machine' else LASTING}"
+
+
+def _crowded(dice: random.Random) -> str:
+    return dice.choice(CROWDS) + dice.choice((" A 15", " A 15", " B 15; wait 2; powercut A 13"))
+
+
+# The seeds' remainders choose among these, so that a few seeds in a row have each kind. A crowded node has the machine
+# to itself, which costs as much time as all the others.
+ROUND = (_after_a_defect, _untidy, _after_a_defect, _overlapping, _after_a_defect, lambda dice: dice.choice(BASIC))
+KINDS = (*ROUND * 3, _crowded)
+
+
 def draw(seed: int) -> Situation:
-    """Mostly one condition, and up to two events while it lasts. Some seeds leave most choices at their defaults."""
+    """Many seeds leave most choices at their defaults: a witness or a third node can hide a fault."""
     dice = random.Random(seed)
-    share = dice.choice((0, 0.3, 1))
+    steps, share = KINDS[seed % len(KINDS)](dice), dice.choice((0, 0, 0.3, 1))
+    # No site would make a wrong step right.
+    parse(steps, 2)
     while True:
-        steps = [f"{dice.choice(CONDITIONS)} {dice.choice('AB')} {LASTING}"] if dice.random() < 0.9 else []
-        for _ in range(dice.choice((0, 1, 1, 1, 2)) + (not steps)):
-            steps += [f"wait {dice.choice((0.2, 1, 2))}"] * bool(steps)
-            steps.append(f"{dice.choice(EVENTS)} {dice.choice('AB')} {dice.choice((3, LASTING - 2, LASTING - 2))}")
-        steps = [dice.choice(BASIC)] if not share or dice.random() < 0.2 else steps
-        values: dict[str, Any] = {name: dice.choice(values) for name, values in CHOICES.items()
-                                  if dice.random() < share}
-        if not (situation := Situation("; ".join(steps), **values)).problem():
+        # These three decide what a fault does, so they vary on the usual site too.
+        values: dict[str, Any] = dict(network=dice.choice(("one", "two")), protocol=dice.choice(("tcp", "http")),
+                                      backends=dice.choice(("one", "one", "one", "several")))
+        values |= {name: dice.choice(values) for name, values in CHOICES.items() if dice.random() < share}
+        if not (situation := Situation(steps, **values)).problem():
             return situation

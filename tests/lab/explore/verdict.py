@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from .. import turns, verdicts
 from ..faults import parse
 from ..known import Broken
 from ..machine import Machine
@@ -13,12 +14,12 @@ from ..sandbox import Sandbox, keep_logs
 from ..stack import RELEASES, Keepalived, Rival, Stack, release
 from ..system import LOGS, REPOSITORY, Failure, each, now, require, until
 from ..traffic import Client, Seen
-from . import changes, half_failures
+from . import changes, crowded, half_failures, untidy
 from .install import install
 from .site import Site
-from .situation import Situation
+from .situation import CROWDS, Situation
 
-__all__ = ["Outcome", "Situation", "check", "half_failures", "judge"]
+__all__ = ["Outcome", "Situation", "check", "crowded", "half_failures", "judge", "untidy"]
 # An outage is lasting after so many seconds without a new fault. Token and consensus of five nodes take 11 s.
 GRACE = 12
 # Shorter gaps between two responses are no outage, and smaller differences from the rival are noise.
@@ -46,7 +47,7 @@ def measure(seen: Seen, began: float) -> Outcome:
 
 
 def worse(ours: Outcome, rival: Outcome) -> dict[str, str]:
-    is_worse = ours.outage > rival.outage + MARGIN or (ours.ended and not rival.ended and rival.outage <= ours.outage)
+    is_worse = ours.outage > rival.outage + MARGIN or (ours.ended and not rival.ended)
     return {"worse": f"no service for {ours.outage:.1f} s, and {ours.ended} connections ended; with keepalived "
                      f"{rival.outage:.1f} s and {rival.ended}"} if is_worse else {}
 
@@ -60,8 +61,10 @@ def remarks(status: str) -> set[str]:
 class Run:
     def __init__(self, situation: Situation, stack: Stack) -> None:
         self.site = site = Site(situation, stack)
-        self.steps, self.findings = parse(situation.steps, situation.nodes), dict[str, str]()
+        self.steps, self.findings = parse(situation.steps, situation.nodes), site.findings
+        self.has_majority, self.moves = situation.nodes > 2 or situation.witness, list[float]()
         self.is_judged, self.over, self.looked = not isinstance(stack, Rival), threading.Event(), 0.0
+        self.ended = threading.Event()
         install(site)
         targets = [f"{situation.protocol}@{a}" for a in sorted({site.floating[0], site.floating[-1]})]
         self.clients = [Client(site.client, targets, 0.1)]
@@ -82,6 +85,23 @@ class Run:
     def unserved(self) -> float:
         return max(client.unserved() for client in self.clients)
 
+    def is_served(self) -> bool:
+        return self.unserved() < GAP and min(client.faultless() for client in self.clients) > GRACE / 2
+
+    def watch_owners(self) -> None:
+        while self.is_judged and not self.ended.wait(0.2):
+            if set(self.site.owners()) - {self.active}:
+                self.moves.append(now())
+
+    def needless(self, seen: Seen) -> dict[str, str]:
+        s = self.site.situation
+        # A server on a node ends with that node, and UDP has no connections.
+        may_end = s.servers in ("nodes", "masqueraded") or s.protocol == "udp"
+        # The client gives its connection up at a 503, which any balancer sends while it has no server.
+        may_end |= s.protocol not in ("tcp", "tls") and s.has("servers_refuse", "servers_slow")
+        ends = [c.ended for c in seen.connections if c.why not in ("", "hangs") and not may_end]
+        return verdicts.needless(self.moves, ends, verdicts.calm_until(self.steps, self.has_majority))
+
     def status(self, node: Machine) -> set[str]:
         text = node.attempt("crm status", 3)[1] if self.is_judged else ""
         with (LOGS / "status.log").open("a") as log:
@@ -94,19 +114,24 @@ class Run:
         if not self.is_judged or now() - since < GRACE or self.looked == since:
             return
         self.looked, unserved, owners = since, self.unserved() > GRACE / 2, site.owners()
+        was_served, reports = self.is_served(), verdicts.statuses(site.nodes)
+        with (LOGS / "status.log").open("a") as log:
+            print(*(f"--- buoy status on {name}\n{text}" for name, (_, text) in reports.items()), sep="\n", file=log)
         is_green = all(status <= self.healthy for status in each(self.status, site.nodes))
         able = [node.name for node, can in zip(site.nodes, each(site.could_serve, site.nodes)) if can]
         unable = [n.name for n in site.nodes if is_green and n.name not in able and n not in site.excused
                   and n not in owners and not any(site.could_serve(n) for _ in range(2))]
         # What ends while it is looked at, or meets the next fault, has not lasted.
         unserved &= self.unserved() > GRACE / 2
-        has_majority = len(site.nodes) > 2 or site.situation.witness
+        is_clear = unserved or (was_served and self.is_served())
+        wrong = verdicts.wrong_status(reports, is_served=not unserved) if is_clear else {}
         for promise, is_broken, what in [
+                *((promise, True, what) for promise, what in wrong.items()),
                 ("unserved", unserved and able, f"clients are not served, although {' '.join(able)} could"),
                 ("green", unserved and is_green, "clients are not served, and no node's status has changed"),
                 ("blind", owners and able and unable,
                  f"{' '.join(unable)} could not take over, and no status has changed"),
-                ("two-owners", has_majority and len(owners) > 1 and owners == site.owners(),
+                ("two-owners", self.has_majority and len(owners) > 1 and owners == site.owners(),
                  f"{' and '.join(node.name for node in owners)} own the floating IP")]:
             if is_broken and site.changed == since:
                 self.findings.setdefault(promise, f"after {now() - self.began:.0f} s {what}")
@@ -118,6 +143,7 @@ class Run:
 
     def play(self) -> Outcome:
         site = self.site
+        threading.Thread(target=self.watch_owners, daemon=True).start()
         with ThreadPoolExecutor() as pool:
             automation = pool.submit(lambda: each(self.automate, site.nodes))
             try:
@@ -133,7 +159,14 @@ class Run:
         time.sleep(4)
         until(GRACE - 4, lambda: self.unserved() < GAP / 2 and len(site.owners()) == 1, 0.5)
         self.look()
+        # While clients fail, `look` has judged the status, and a wait would add to our outage but not to the rival's.
+        if self.is_judged and self.unserved() < GAP:
+            for promise, what in verdicts.lasting_wrong_status(site.nodes, lambda: self.unserved() < GAP).items():
+                self.findings.setdefault(promise, f"at the end {what}")
         seen = self.clients[0].end()
+        self.ended.set()
+        if self.is_judged:
+            self.findings |= self.needless(seen) | verdicts.logged_bugs()
         if self.is_judged and site.acknowledged:
             until(2 * GRACE, lambda: len(site.owners()) == 1 and not self.lost(), 1)
             self.findings |= self.lost()
@@ -158,7 +191,8 @@ def run(situation: Situation, stack: Stack, logs: Path) -> Outcome:
         raise Failure(problem)
     if situation.released:
         release(RELEASES[-1])
-    return Sandbox(work, 300).result()
+    with turns.kernel(alone=situation.has(*CROWDS)):
+        return Sandbox(work, 300).result()
 
 
 def has_rival(situation: Situation) -> bool:
@@ -173,8 +207,8 @@ def has_rival(situation: Situation) -> bool:
 def judge(situation: Situation, logs: Path, with_rival: bool = True) -> Outcome:
     """The rival runs only if clients noticed something that no other verdict explains."""
     ours = run(situation, Stack(), logs / "buoy")
-    is_noticed = (ours.outage > MARGIN or ours.ended) and "unserved" not in ours.findings
-    if with_rival and is_noticed and has_rival(situation):
+    is_noticed = ours.outage > MARGIN or (ours.ended and "needless" not in ours.findings)
+    if with_rival and is_noticed and "unserved" not in ours.findings and has_rival(situation):
         ours.findings |= worse(ours, run(situation, Keepalived(), logs / "keepalived"))
     return ours
 

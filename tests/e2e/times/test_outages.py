@@ -1,0 +1,53 @@
+"""The outages that README promises, each as the median of five on one boot. Nothing else may run meanwhile."""
+import statistics
+import time
+
+import pytest
+
+from lab import container
+from lab.booted.configurations import CONFIGURATIONS
+from lab.booted.site import Site
+from lab.booted.verdict import (EVENTS, NO_SERVICE, OUTAGE, OUTAGE_WHEN_PLANNED, OUTAGE_WITH_WITNESS, measure,
+                                prediction)
+from lab.faults import FAULTS
+from lab.known import Broken
+from lab.system import now, require, until
+
+pytestmark = pytest.mark.prepare(call=container.debian)
+LIMITS = {"example/move": OUTAGE_WHEN_PLANNED, "example/powercut": OUTAGE, "witness/powercut": OUTAGE_WITH_WITNESS,
+          "example/kill-balancer": OUTAGE}
+ROUNDS = 5
+# A node that has just joined takes over early only when it knows its neighbours and has the witness's vote.
+WARM_UP = 3.5
+
+
+def outage(site, event):
+    site.start_client()
+    time.sleep(WARM_UP if event.fault == "powercut" else 1)
+    require(30, lambda: "a failover would work" in site.active.attempt("buoy status")[1], "a standby is ready")
+    began, fault = now(), FAULTS[event.fault](site, site.active) or iter(())
+    next(fault, None)
+    time.sleep(1.5)
+    until(NO_SERVICE, site.is_served)
+    seen = site.client.end()
+    assert not site.refused
+    assert event.fault == "kill_balancer" or site.owners.others(site.active.number, began), "nothing has moved"
+    next(fault, None)
+    figures = measure(seen, began, site.configuration.protects, 0)
+    assert not figures.wrong_bytes and (event.kind == "crash" or not figures.failed), figures
+    # The client sees each end of an outage up to one interval off.
+    return max(0, figures.outage - 2 * seen.interval)
+
+
+@pytest.mark.parametrize("name", LIMITS)
+def test_median(name, record_property):
+    configuration, event = name.split("/")
+    with (site := Site(CONFIGURATIONS[configuration])).journals():
+        site.start()
+        outages = [outage(site, EVENTS[event]) for _ in range(ROUNDS)]
+        predicted = prediction(site.next_to(site.active).attempt("buoy check")[1], EVENTS[event])
+        median, limit = statistics.median(outages), min(LIMITS[name], predicted or NO_SERVICE)
+        figures = f"median {median:.2f} s ({min(outages):.2f} to {max(outages):.2f}), limit {limit} s"
+        record_property("figures", figures)
+        if median > limit or max(outages) > NO_SERVICE:
+            raise Broken({"outage": figures})
