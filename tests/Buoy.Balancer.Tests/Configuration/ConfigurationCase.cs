@@ -14,7 +14,7 @@ internal static partial class ConfigurationCase
         var output = new StringWriter();
         var error = new StringWriter();
         int code = Buoy.Balancer.Host.BalancerProgram.Run(["-c", "-f", path], new Host.FakeParts(), [], output, error);
-        return Plain(error.ToString(), path) + $"exit {code}\n";
+        return Plain(RestOfAWord().Replace(error.ToString(), ""), path) + $"exit {code}\n";
     }
 
     /// <summary>The original's, or a skip where it is not installed.</summary>
@@ -58,6 +58,10 @@ internal static partial class ConfigurationCase
             .Select(l => Pid().Replace(l, "").Replace(path, Path.GetFileName(path)));
         return string.Concat(lines.Select(l => l + "\n"));
     }
+
+    /// <summary>HAProxy drops the rest of a number silently. Buoy's warning has a script of its own.</summary>
+    [GeneratedRegex(@"\[WARNING\].*' is read as .*; expected .*")]
+    private static partial Regex RestOfAWord();
 
     [GeneratedRegex(@"(?<=^\[\w+\]) +\(\d+\)")]
     private static partial Regex Pid();
