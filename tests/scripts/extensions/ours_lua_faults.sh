@@ -37,7 +37,8 @@ core.register_action("unsafe", {"http-req"}, function(t)
   t:done {status = core.httpclient():get {url = "http://127.0.0.1:8001/", headers = {a = {"b\r\nc: d"}}}.status}
 end)
 X
-serve 'lua-load a.lua' <<'X'
+# With a yield after every instruction, each of these errors under xpcall uses up this time-out.
+serve 'tune.lua.burst-timeout 100\nlua-load a.lua' <<'X'
 listen f
   bind 127.0.0.1:8002
   http-request lua.run if { path /action }
