@@ -17,6 +17,26 @@ groups:
         annotations:
           summary: "Nobody answers for {{ $labels.resource }}"
           description: "crm status names the reason under Failed Resource Actions; buoy explain {{ $labels.resource }} tells more."
+      - alert: BuoyClientsFail
+        expr: max by (address, port, step) (buoy_clients_failing) == 1
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "Clients of {{ $labels.address }}, port {{ $labels.port }}, are {{ $labels.step }}"
+          description: "This is counted on real clients. buoy status says where to look."
+      - alert: BuoyBackendMissed
+        expr: max by (backend) (buoy_backend_missed) == 1
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "Clients ask for backend {{ $labels.backend }}, which has no server up"
+          description: "buoy top has the result of each server's check."
+      - alert: BuoyAddressConflict
+        expr: max by (address) (buoy_address_conflict) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "Another host uses {{ $labels.address }}"
+          description: "It may get some of the clients. buoy status names its MAC address."
       - alert: BuoyAddressWithTwoHolders
         expr: sum by (resource) (max by (resource, node) (buoy_address_held)) > 1 unless on (resource) buoy_address_cloned
         for: 15s

@@ -1,3 +1,4 @@
+using Buoy.Agents.Fitness;
 using Buoy.Network.GuardHost;
 using Buoy.Replication;
 
@@ -16,6 +17,9 @@ public sealed class BalancerContext
 
     /// <summary>The addresses behind <c>source</c>. None is forgotten: a former process may still use it.</summary>
     public HashSet<string> Sources { get; } = [];
+
+    /// <summary>By resource, the process that listens on this node.</summary>
+    public Dictionary<string, RunningBalancer> Processes { get; } = [];
 
     public IQuicConnections? Quic { get; set; }
 

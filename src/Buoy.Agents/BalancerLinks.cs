@@ -15,7 +15,7 @@ internal sealed class BalancerLinks : IDisposable
     private readonly EventLoop _loop;
     private readonly ReplicaHub _hub;
     private readonly Roster _roster;
-    private readonly HashSet<string> _sources;
+    private readonly BalancerContext _shared;
     private readonly string _resource, _socket;
     private Link? _current, _next, _sender;
     private EventLoop.LoopTimer? _comparison;
@@ -25,7 +25,7 @@ internal sealed class BalancerLinks : IDisposable
     public BalancerLinks(EventLoop loop, BalancerContext shared, string resource, string socket)
     {
         (_loop, _hub, _roster, _resource, _socket) = (loop, shared.Hub, shared.RosterOf(resource), resource, socket);
-        _sources = shared.Sources;
+        _shared = shared;
         _hub.Received += OnReceived;
         _hub.Changed += OnHubChanged;
         _roster.Changed += OnRosterChanged;
@@ -78,6 +78,7 @@ internal sealed class BalancerLinks : IDisposable
             _ = ControlSocket.Send(fd, "_replicate\n"u8);
             _current?.Frames.Dispose();
             _current = new Link(_loop, fd, OnFrame) { Reload = reload };
+            _shared.Processes[_resource] = _current.Process;
         }
     }
 
@@ -88,6 +89,7 @@ internal sealed class BalancerLinks : IDisposable
         (_current, _next) = (isCurrent ? _next : _current, null);
         if (isCurrent && _current is { } link)
         {
+            _shared.Processes[_resource] = link.Process;
             _roster.Report(DigestScope.NoBalancer);
             if (link.Reload is { } reload)
             {
@@ -128,6 +130,8 @@ internal sealed class BalancerLinks : IDisposable
         {
             if (link == _current)
             {
+                _shared.Processes.Remove(_resource);
+                Checks?.NoteFiles(_resource, null);
                 _roster.Report(DigestScope.NoBalancer);
             }
 
@@ -194,7 +198,7 @@ internal sealed class BalancerLinks : IDisposable
                 _sender = null;
                 break;
             case FrameKind.Hello:
-                _sources.UnionWith(frame.Key.Split(' '));
+                _shared.Sources.UnionWith(frame.Key.Split(' '));
                 break;
             case FrameKind.Sync:
                 _hub.Confirm(() => link.Frames.Send(new Frame(FrameKind.Synced, Stamp: frame.Stamp)));
@@ -214,7 +218,11 @@ internal sealed class BalancerLinks : IDisposable
                 Checks?.NoteQuic(_resource, frame.Key);
                 break;
             case FrameKind.Checks when link == _current:
+                Checks?.NoteFiles(_resource, link.Process.Digest);
                 Checks?.Note(_resource, frame, _leads);
+                break;
+            case FrameKind.Traffic:
+                link.Process.Note(TrafficFrame.Read(frame.Body));
                 break;
         }
     }
@@ -255,6 +263,8 @@ internal sealed class BalancerLinks : IDisposable
         public Link(EventLoop loop, int fd, Action<Link, Frame> came) => Frames = new(loop, fd, f => came(this, f));
 
         public FrameLink Frames { get; }
+
+        public RunningBalancer Process { get; } = new();
 
         /// <summary>The entry that empties the journal once this process is the current one.</summary>
         public Frame? Reload { get; init; }

@@ -39,6 +39,9 @@ internal sealed class BalancerSupervisor(
     private string _files = "";
     private string? _problem;
     private long _neededAt, _retryAt;
+
+    /// <summary>When the started process last died or hung, and how long the last one took to listen.</summary>
+    private long? _failedAt, _launchMs;
     private int _retryMs = FirstRetryMs;
     private bool _isLeft, _isDisposed;
 
@@ -55,6 +58,9 @@ internal sealed class BalancerSupervisor(
 
     /// <summary>The process of the resource; null: it is not started here, or has died.</summary>
     public BalancerProcess? Started { get => field == _current ? field : null; private set; }
+
+    /// <summary>A process listens and responds, whether the resource is started or not.</summary>
+    public bool HasProcess => _current is { HangsForMs: null };
 
     public IReadOnlyList<int> Listeners => _listeners;
 
@@ -155,7 +161,10 @@ internal sealed class BalancerSupervisor(
             }
             else
             {
-                Launch(request, p, isStandby: false, isReload: anew, step, Done);
+                // A balancer that runs is worth more than files that do not load. The outcome keeps the reason.
+                Launch(request with { TimeoutMs = StartLimitMs(request) }, p, isStandby: false, isReload: anew, step,
+                    o => Done(anew || !HasProcess || o.Status == OperationStatus.Cancelled
+                        ? o : new Outcome(Ocf.Ok, o.Reason)));
             }
         });
         return step;
@@ -317,6 +326,16 @@ internal sealed class BalancerSupervisor(
         _retryMs = well ? FirstRetryMs : Math.Min(2 * _retryMs, LastRetryMs);
     }
 
+    /// <summary>
+    /// After a failure nobody is served until the next balancer listens. If that takes far longer than it did before,
+    /// the start fails in favour of a standby that is ready.
+    /// </summary>
+    private int StartLimitMs(AgentRequest request) => EventLoop.Now - _failedAt < HoldMs && _launchMs is { } before
+        && _current is null && request.Task == "start" && options.Addresses is { } node
+        && node.Hosts.Where(h => node.BalancerOf(h.Resource) == resource).SelectMany(static h => h.Peers)
+            .Any(static p => p is { IsInView: true, Details.Outlook: { Ms: > 0, Obstacle: null } })
+            ? (int)Math.Min(request.TimeoutMs, HoldMs + (5 * before)) : request.TimeoutMs;
+
     private void AfterLaunch(OperationStep step, Action<Outcome> end, Action action)
     {
         if (_launching is null)
@@ -339,7 +358,7 @@ internal sealed class BalancerSupervisor(
         AgentRequest request, HaproxyParameters p, bool isStandby, bool isReload, OperationStep step,
         Action<Outcome> end)
     {
-        string files = Files(p);
+        var (files, began) = (Files(p), EventLoop.Now);
         bool inherits = _current is { HangsForMs: null } && !RunsOutside;
         bool wasOutdated = _isOutdated;
         _isOutdated = false;
@@ -355,6 +374,7 @@ internal sealed class BalancerSupervisor(
             if (well)
             {
                 bool wasStarted = Started is not null;
+                _launchMs = EventLoop.Now - began;
                 Become(process!, files);
                 Started = wasStarted ? process : null;
             }
@@ -414,6 +434,7 @@ internal sealed class BalancerSupervisor(
             CloseListeners(HoldMs);
             if (wasStarted)
             {
+                _failedAt = EventLoop.Now;
                 report(new Outcome(Ocf.NotRunning, words));
                 launcher.DeletePidFile(_known!.Value.Parameters);
             }
@@ -436,6 +457,7 @@ internal sealed class BalancerSupervisor(
     {
         if (Started == process)
         {
+            _failedAt = EventLoop.Now;
             report(hangs ? Hanging(process) : new Outcome(Ocf.Ok));
         }
 

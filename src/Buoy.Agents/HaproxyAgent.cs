@@ -117,7 +117,8 @@ internal sealed class HaproxyAgent : IAgent, IDisposable
                 });
             case "stop":
                 bool keeps = request.Attributes.ContainsKey(AddressMove.Successor) && !_unwell.Contains(supervisor)
-                    && _options.Addresses?.HasClients(request.ResourceId) == true;
+                    && (_options.Addresses?.HasClients(request.ResourceId) == true
+                        || (p.BinPath is null && Readiness.HasProblem(request.ResourceId)));
                 _unwell.Remove(supervisor);
                 return supervisor.Stop(request, p, keeps, end);
             case "monitor" or "status":
@@ -172,7 +173,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable
             return null;
         }
 
-        if (!File.Exists(p.ConfFile))
+        if (!File.Exists(p.ConfFile) && !supervisor.HasProcess)
         {
             end(new Outcome(Ocf.NotInstalled, $"parameter conffile=\"{p.ConfFile}\": no such file"));
             return null;

@@ -63,6 +63,9 @@ internal sealed class HaproxyAgentReadiness(
     /// <summary>The resources that this node was asked about, with their last operation.</summary>
     public IEnumerable<AgentRequest> Known => _subjects.Values.Select(static s => s.Request);
 
+    /// <summary>A balancer that ends now could not be started again.</summary>
+    public bool HasProblem(string resource) => _subjects.GetValueOrDefault(resource)?.Problem is not null;
+
     /// <summary>An operation of a resource tells its parameters.</summary>
     public void Know(AgentRequest request, HaproxyParameters parameters)
     {
@@ -83,7 +86,7 @@ internal sealed class HaproxyAgentReadiness(
     }
 
     /// <summary>A start ended.</summary>
-    /// <param name="reason">Its words, where it failed.</param>
+    /// <param name="reason">Why it failed, or why it took a balancer with the previous files.</param>
     public void Started(string resource, bool well, string reason)
     {
         if (!_subjects.TryGetValue(resource, out var s))
@@ -92,7 +95,7 @@ internal sealed class HaproxyAgentReadiness(
         }
 
         (s.Failed, s.Explained) = (!well, false);
-        if (well)
+        if (well && reason.Length == 0)
         {
             Serves(s);
             return;

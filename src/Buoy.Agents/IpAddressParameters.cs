@@ -73,6 +73,9 @@ internal sealed record IpAddressParameters
     /// </summary>
     public long DrainIdleMs { get; init; }
 
+    /// <inheritdoc cref="Network.Floating.AddressPlan.ResetDelayMs"/>
+    public long ResetDelayMs { get; init; }
+
     public required AnnounceTerms Announce { get; init; }
 
     public IReadOnlyList<PortMap> PortMaps { get; init; } = [];
@@ -139,6 +142,7 @@ internal sealed record IpAddressParameters
             MovesToFittest = r.Flag("move_to_fittest"),
             DrainMs = r.Time("drain_limit", LongestDrainMs,
                 "a time up to 24h, such as 30min; 0: a move closes all connections"),
+            ResetDelayMs = r.Time("reset_delay", 60_000, "a time up to 60s, such as 1500ms; 0: no delay"),
             IsDrainAsked = r.Given("drain_limit") is not null,
             DrainIdleMs = r.Time("drain_idle", LongestDrainMs,
                 "a time up to 24h, as 5min; not below drain_limit: never"),

@@ -68,9 +68,16 @@ public static class BuiltInAgents
                     + "takes over while the cluster still waits for the token. Only checks and the built-in balancer "
                     + "may be tied to the floating IP; the balancer then listens on the passive node too. "
                     + "\"buoy check\" reports both times."),
+            Time("reset_delay", "1500ms", "When an early takeover resets the lost node's clients",
+                "The active node may only be paused, as a virtual machine is for a snapshot. So its unprotected "
+                    + "connections are reset this long after the last contact, and go on if it returns before. "
+                    + "New and protected connections do not wait. 0: they are reset at the takeover.") with
+            {
+                IsReloadable = true,
+            },
             Flag("move_to_fittest", true, "Leave a node that cannot serve",
-                "The floating IP moves when its node lacks a gateway, a route, servers, descriptors or a disk, and "
-                    + "another node lacks less. This applies only where an early takeover is allowed. "
+                "The floating IP moves when its node lacks a gateway, a route, servers or descriptors, and "
+                    + "another node has them. This applies only where an early takeover is allowed. "
                     + "\"crm status\" reports what a node lacks in any case.") with
             {
                 IsReloadable = true,

@@ -39,6 +39,12 @@ internal enum RingMessageKind : byte
     /// <summary>The QUIC clients of a node.</summary>
     Quic = 14,
 
+    /// <summary>What becomes of the clients of a node's floating IPs.</summary>
+    Traffic = 20,
+
+    /// <summary>A drill's probes from another node.</summary>
+    Probe = 21,
+
     /// <summary>The controller's messages, which are JSON objects.</summary>
     Controller = (byte)'{',
 }

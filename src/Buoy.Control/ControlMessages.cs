@@ -99,6 +99,9 @@ public static class ControlCommand
     /// </summary>
     public const string Drain = "drain";
 
+    /// <summary>Argument <c>node</c>, by id: that node probes the frontends in the body, for a drill.</summary>
+    public const string Probe = "probe";
+
     /// <summary>Orderly stop: resources are stopped or moved, the node leaves, the daemon exits.</summary>
     public const string Shutdown = "shutdown";
 }
@@ -169,6 +172,9 @@ public sealed record MembershipReport
 
     /// <summary>By floating IP's resource, the node that answers for it. The CIB learns of a takeover later.</summary>
     public IReadOnlyDictionary<string, string>? Serving { get; init; }
+
+    /// <summary>One for each floating IP and node that has it. Nodes with 0.3.0 or earlier give none.</summary>
+    public IReadOnlyList<TrafficReport>? Traffic { get; init; }
 
     /// <summary>What corosync-qdevice-tool prints; null: there is no quorum device.</summary>
     public DeviceReport? Device { get; init; }
@@ -277,6 +283,7 @@ public sealed record FailoverStep(string What, double Milliseconds, long? Outage
 [JsonSerializable(typeof(MembershipReport))]
 [JsonSerializable(typeof(List<FailoverRecord>))]
 [JsonSerializable(typeof(List<DrainReport>))]
+[JsonSerializable(typeof(List<TrafficReport>))]
 [JsonSerializable(typeof(List<MapEntry>))]
 [JsonSerializable(typeof(List<GroupEntry>))]
 public sealed partial class ControlJson : JsonSerializerContext;

@@ -14,27 +14,42 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
     /// <summary>The kind of a balancer that would not start, or of a floating IP that cannot be announced.</summary>
     public const string Start = "start";
 
-    /// <summary>The kinds with which a node still serves.</summary>
+    /// <summary>The kinds with which a node still serves all clients.</summary>
     public const string Disk = "disk", Quic = "quic";
+
+    /// <summary>The balancer fails again and again; a move to this node has ended the service.</summary>
+    public const string Restarts = "restarts", Clients = "clients";
 
     /// <summary>The value of <see cref="FitterName"/> on a node that has just recovered.</summary>
     public const string Nobody = "none";
 
     private const string StartPrefix = "cannot-run-", Prefix = "cannot-serve-", FitterPrefix = "#fitter-";
+    private const string PartialPrefix = "#partial-";
+
+    /// <summary>
+    /// The node still serves some clients, and these nodes (by id) are worth a move. Null: it serves nobody, or its
+    /// release does not tell.
+    /// </summary>
+    public IReadOnlyList<string>? Partial { get; init; }
+
+    public bool ServesNobody => Partial is null && !IsMinor;
 
     /// <summary>A failover to this node would make things worse.</summary>
-    public bool PreventsTakeover => Kind == Start || (!IsMinor && Fitter.Count > 0);
+    public bool PreventsTakeover => Kind == Clients || (ServesNobody && (Kind == Start || Fitter.Count > 0));
 
     public bool IsMinor => Kind is Disk or Quic;
 
     public static string NameOf(string resource, string kind) =>
         kind == Start ? StartPrefix + resource : Prefix + kind + (resource.Length > 0 ? "-" + resource : "");
 
+    public static string PartialName(string resource, string kind) => $"{PartialPrefix}{kind}-{resource.Split(':')[0]}";
+
     public static string FitterName(string resource) => FitterPrefix + resource;
 
     /// <summary>Whether an attribute holds the result of the checks that run all the time.</summary>
     public static bool IsChecked(string name) =>
-        name.StartsWith(Prefix, StringComparison.Ordinal) || name.StartsWith(FitterPrefix, StringComparison.Ordinal);
+        name.StartsWith(Prefix, StringComparison.Ordinal) || name.StartsWith(FitterPrefix, StringComparison.Ordinal)
+        || name.StartsWith(PartialPrefix, StringComparison.Ordinal);
 
     /// <summary>What the nodes lack for the resources that are still configured.</summary>
     public static IEnumerable<NodeLack> All(XElement cib)
@@ -52,7 +67,11 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
                let resource = parts.ElementAtOrDefault(1) ?? ""
                where parts.Length > 0 && resources.Value.Contains(resource.Split(':')[0])
                select new NodeLack((string?)state.Attribute("uname") ?? "", resource, parts[0], attribute.Value,
-                   [.. attributes.GetValueOrDefault(FitterName(resource), Nobody).Split(' ').Except([Nobody])]);
+                   [.. attributes.GetValueOrDefault(FitterName(resource), Nobody).Split(' ').Except([Nobody])])
+               {
+                   Partial = attributes.GetValueOrDefault(PartialName(resource, parts[0]))?.Split(' ').Except([Nobody])
+                       .ToList(),
+               };
     }
 
     /// <summary>The transient attributes in a node_state.</summary>

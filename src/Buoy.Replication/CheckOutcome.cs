@@ -16,6 +16,9 @@ public enum BackendHealth
 
     /// <summary>So is every other backend, and it was not always so.</summary>
     AllDown = 3,
+
+    /// <summary>So is every other backend, since the balancer's start.</summary>
+    NoneUp = 4,
 }
 
 /// <summary>What a balancer tells its daemon of one backend, in a <see cref="FrameKind.Checks"/>.</summary>

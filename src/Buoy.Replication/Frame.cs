@@ -45,6 +45,9 @@ public enum FrameKind : byte
 
     /// <summary>From a balancer with QUIC binds: the key says why one does not listen, or is empty.</summary>
     QuicBinds = 14,
+
+    /// <summary>From a balancer: a <see cref="TrafficFrame"/>.</summary>
+    Traffic = 20,
 }
 
 /// <summary>The unit of replication, between a balancer and its daemon and between daemons.</summary>

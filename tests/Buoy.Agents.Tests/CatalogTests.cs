@@ -64,7 +64,7 @@ public sealed class CatalogTests
 
         var reload = Run("reload-agent", "on");
         Assert.Equal(0, reload.Rc);
-        Assert.Equal(["move_to_fittest", "protection"],
+        Assert.Equal(["reset_delay", "move_to_fittest", "protection"],
             BuiltInAgents.IpAddress.Parameters.Select(static p => p.Name).Except(reload.Definition!.NotReloadable!));
     }
 

@@ -208,19 +208,29 @@ public sealed class EarlyPolicyTests
     [InlineData("one/!gateway-vip/x,one/#fitter-vip/2 3", "125000", "two")]
     [InlineData("one/!gateway-vip/x,one/#fitter-vip/3", "200", "three")]
     [InlineData("one/!gateway-vip/x", "200", "one")]
-    [InlineData("one/!gateway-vip/x,one/#fitter-vip/2 3", "INFINITY", "one")]
+    [InlineData("one/!gateway-vip/x,one/#fitter-vip/2 3", "INFINITY", "two")]
+    [InlineData("one/!gateway-vip/x,one/#fitter-vip/2,two/standby/on,three/standby/on", "INFINITY", "one")]
+    [InlineData("one/!gateway-vip/x,one/#fitter-vip/2,two/!servers-lb/x,two/#partial-servers-lb/none", "200", "two")]
+    [InlineData("one/!gateway-vip/x,one/#fitter-vip/2,two/cannot-run-lb/x,two/#partial-start-lb/none", "200", "two")]
+    [InlineData("one/!port-vip/x,one/#fitter-vip/2,one/#partial-port-vip/none", "200", "one")]
+    [InlineData("one/!port-vip/x,one/#fitter-vip/2,one/#partial-port-vip/2", "200", "two")]
+    [InlineData("one/!port-vip/x,one/#fitter-vip/2,one/#partial-port-vip/2", "INFINITY", "one")]
+    [InlineData("one/!clients-vip/x,one/#partial-clients-vip/3,three/!gateway-vip/x", "200", "three")]
+    [InlineData("one/!gateway-vip/x,one/#fitter-vip/2,two/!clients-vip/x,two/#partial-clients-vip/1", "200", "one")]
+    [InlineData("one/!restarts-lb/x", "200", "two")]
+    [InlineData("one/!restarts-lb/x,two/!restarts-lb/x,three/!restarts-lb/x", "200", "one")]
     [InlineData("one/!gateway-vip/x,one/#fitter-vip/2,two/!servers-lb/x", "200", "one")]
     [InlineData("one/!gateway-vip/x,one/!servers-lb/x,one/#fitter-vip/2,two/!servers-lb/x", "200", "two")]
     [InlineData("one/!gateway-vip/x,one/#fitter-vip/2,two/!disk/x", "200", "two")]
     [InlineData("one/!gateway-vip/x,one/#fitter-vip/2,two/cannot-run-lb/x", "200", "one")]
-    [InlineData("one/!disk/x,one/#fitter-/2", "200", "two")]
+    [InlineData("one/!disk/x,one/#fitter-/2", "200", "one")]
     [InlineData("one/cannot-run-lb/x", "200", "one")]
     [InlineData("two/!servers-lb/x", "-INFINITY", "three")]
     [InlineData("two/!servers-lb/x,three/!servers-lb/x", "-INFINITY", "two")]
     [InlineData("two/#fitter-vip/none", "15", "one")]
     [InlineData("one/!gateway-vip/x,one/#fitter-vip/2 3", "200", "one", "move_to_fittest")]
     [InlineData("one/!gateway-vip/x,one/#fitter-vip/2 3", "200", "one", "early_takeover")]
-    public void Address_Moves_ToANodeThatProvablyLacksLess(string lacks, string preferred, string to, string off = "")
+    public void Address_Moves_ToANodeThatProvablyServesMore(string lacks, string preferred, string to, string off = "")
     {
         var cib = Cib(Colocation + $"<rsc_location id='p1' rsc='lb' node='one' score='{preferred}'/>", "", "false");
         cib.Descendants("nvpair").Single(static p => (string?)p.Attribute("id") == "i2")

@@ -26,6 +26,26 @@ public sealed class StoredChangeTests
         AssertEverywhere("a=1 b=2");
     }
 
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(2, 0)]
+    public void EachSideBansANode_TheMergeLeavesOneForTheResource(int bannedBySecond, int conflicts)
+    {
+        uint[] all = Start(2);
+        Set(1, "stonith-enabled", "false");
+        Create(1, "resources", "<primitive id='r' class='ocf' provider='heartbeat' type='Dummy'/>");
+        Views([1], [2]);
+        Create(1, "constraints", "<rsc_location id='a' rsc='r' node='node2' score='-INFINITY'/>");
+        Create(2, "constraints", $"<rsc_location id='b' rsc='r' node='node{bannedBySecond}' score='-INFINITY'/>");
+        Views(all);
+        _c.AssertReplicasEqual();
+        Assert.Equal((conflicts, 2 - conflicts),
+            (_c.Nodes[1].Controller.Conflicts.Count, _c.Nodes[1].Controller.Cib.Descendants("rsc_location").Count()));
+
+        void Create(uint node, string section, string xml) => Assert.Equal(0,
+            Response(_c.Apply(node, new CibOperation(CibOperationKind.Create, section, Xml: xml))).Status);
+    }
+
     /// <summary>It still believes in its quorum, and reaches a higher epoch than the majority.</summary>
     [Fact]
     public void NodeInARingThatTheOthersLeft_WarnsAndDisplacesNothing()

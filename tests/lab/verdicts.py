@@ -2,7 +2,6 @@
 import re
 from collections.abc import Callable, Mapping, Sequence
 
-from . import known
 from .faults import Step
 from .machine import MACHINES, TIMED_OUT, Machine
 from .system import LOGS, REPOSITORY, each, until
@@ -12,9 +11,8 @@ SETTLING = 12
 BUG = re.compile("|".join(line for line in (REPOSITORY / "tests/bugs-in-logs.txt").read_text().splitlines()
                           if not line.startswith("#")), re.IGNORECASE)
 CRASHED = {132, 134, 135, 136, 139}
-# Only the active node reports a backend without servers, and many scenarios end with one. While this scenario is a
-# known failure, it stands for them all.
-EMPTY_BACKEND = "serving/untidy[servers-refuse]"
+# A node that is cut off cannot tell that from the death of the others. It raises the alarm, and says so.
+CUT_OFF = "; unknown here: whether they reach"
 # The active node can serve throughout these, even if it has them itself.
 HARMLESS = {"announcements_missed", "apply", "bad_edit", "cib_change", "disk_full", "disk_hangs", "disk_read_only",
             "flush_firewall", "forgotten_move", "maintenance", "many_addresses", "many_interfaces", "many_routes",
@@ -51,7 +49,8 @@ def wrong_status(reports: Mapping[str, tuple[int, str]], is_served: bool) -> dic
             return {"no-status": f"buoy status crashes on {name}: {text[:300]}"}
     first_lines = {name: (status, text.partition("\n")[0]) for name, (status, text) in reports.items()}
     wrong = "; ".join(f"{name} says '{line}'" for name, (status, line) in first_lines.items()
-                      if (status == CRITICAL if is_served else status == OK or ": clients are served" in line))
+                      if (status == CRITICAL and CUT_OFF not in line if is_served
+                          else status == OK or ": clients are served" in line))
     if not wrong:
         return {}
     return {"false-alarm": f"all are served, and {wrong}"} if is_served else {"green": f"clients fail, and {wrong}"}
@@ -73,7 +72,7 @@ def contradiction(nodes: Sequence[Machine]) -> dict[str, str]:
     def lines() -> list[str]:
         reports = {text.partition(":")[0]: f"{name} says '{text.splitlines()[0]}'"
                    for name, (_, text) in statuses(nodes).items() if text.startswith(("OK:", "CRITICAL:"))
-                   and not ("has no server up" in text and EMPTY_BACKEND in known.load())}
+                   and CUT_OFF not in text}
         return list(reports.values()) if len(reports) > 1 else []
 
     found = [] if until(SETTLING, lambda: not lines(), 1) else lines()

@@ -1,3 +1,4 @@
+using System.Net;
 using Buoy.Network.Fitness;
 using Buoy.Network.Floating;
 using Buoy.Network.GuardHost;
@@ -15,6 +16,9 @@ internal sealed class BalancerChecks(AddressNode node)
     private readonly HashSet<string> _reachedAsStandby = [];
     private long _standbyFrom;
 
+    /// <inheritdoc cref="NodeFitness.SetLoaded"/>
+    public void NoteFiles(string resource, string? digest) => node.Fitness.SetLoaded(resource, digest);
+
     public void Note(string resource, Frame frame, bool isActive)
     {
         var (fitness, now) = (node.Fitness, node.Clock.Now);
@@ -28,14 +32,14 @@ internal sealed class BalancerChecks(AddressNode node)
                 _ = now >= _standbyFrom && _reachedAsStandby.Add(backend);
                 fitness.Pass(need);
             }
-            else if (isActive || _reachedAsStandby.Contains(backend) || !MayNeedFloatingIp)
+            else if (isActive || _reachedAsStandby.Contains(backend) || !MayNeedFloatingIp(frame.Key, backend))
             {
                 fitness.Fail(need, $"no server of backend {backend} passes its check", health switch
                 {
                     BackendHealth.AllDown => Certainty.Certain,
-                    BackendHealth.Down => Certainty.Relative,
+                    BackendHealth.Down or BackendHealth.NoneUp => Certainty.Relative,
                     _ => Certainty.Suspected,
-                }, ageMs);
+                }, ageMs, isOneOfMany: health is not (BackendHealth.AllDown or BackendHealth.NoneUp));
             }
         }
     }
@@ -55,6 +59,11 @@ internal sealed class BalancerChecks(AddressNode node)
     }
 
     /// <summary>The servers may be on a segment where only the active node has an address.</summary>
-    private bool MayNeedFloatingIp =>
-        node.Hosts.Any(static h => h.Kernel is LinuxAddressKernel { HasOwnAddress: false });
+    /// <param name="servers">A line for each failing backend: its name, and its servers' addresses.</param>
+    private bool MayNeedFloatingIp(string servers, string backend) => node.Hosts.Any(h =>
+        h.Kernel is LinuxAddressKernel { HasOwnAddress: false, Info: var floating }
+        && servers.Split('\n').Select(static line => line.Split(' ')).Where(words => words[0] == backend)
+            .SelectMany(static words => words.Skip(1)).DefaultIfEmpty().Any(word =>
+                !IPAddress.TryParse(word, out var server)
+                || new IPNetwork(floating.Address, floating.PrefixLength).Contains(server)));
 }

@@ -227,6 +227,10 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     /// <summary>Rules of the section; null = none, and nothing is paid for them.</summary>
     internal Rules.ProxyRules? Rules { get; init; }
 
+    public bool HasRules => Rules is not null;
+
+    public bool SwitchesBackends => Rules is { Backends.Length: > 0 };
+
     bool ILoggedSection.IsHttp => Mode == ProxyMode.Http;
 
     bool ILoggedSection.HasRules => Rules is not null;

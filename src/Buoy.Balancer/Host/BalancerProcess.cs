@@ -117,8 +117,8 @@ internal sealed class BalancerProcess : IDisposable
         }
 
         _supervisor?.Listen(_loop, SetServing);
-        Ready();
         StartHeartbeat();
+        Ready();
         _serves = true;
         if (_stopAsked)
         {
@@ -298,7 +298,9 @@ internal sealed class BalancerProcess : IDisposable
     {
         if (Descriptor("BUOY_HEARTBEAT_FD") is { } fd && ProcessControl.MakeNonBlocking(fd))
         {
+            // The daemon's watch begins with the first byte, and must also see shards that never respond.
             _heartbeat = fd;
+            Answered();
             Beat();
         }
     }

@@ -20,6 +20,8 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
 
     internal InternalErrors InternalErrors { get; } = new();
 
+    internal ClientTallies Tallies { get; } = new();
+
     internal void ReportInternalError(string message)
     {
         if (InternalErrors.Add())

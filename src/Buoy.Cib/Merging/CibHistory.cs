@@ -38,6 +38,9 @@ public sealed class CibHistory
     public ulong Digest => _seen.Concat(Conflicts.Select(static c => ~c.Key))
         .Aggregate(Origin ^ Parts.Digest, static (sum, id) => sum + id);
 
+    /// <summary>Seconds since 1970.</summary>
+    public long LastChangeAt => Writers.Values.Select(static w => w.At).DefaultIfEmpty().Max();
+
     internal CibParts Parts { get; }
 
     internal IReadOnlyDictionary<ulong, CibChange> Writers { get; }

@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cib.Merging;
+using Buoy.Cluster.Controller.Fitness;
 using Buoy.Membership;
 
 namespace Buoy.Cluster.Controller;
@@ -100,7 +101,12 @@ internal sealed class CibExchange(ControllerDesk desk, ClusterView view)
         {
             var (before, other) = (history.Digest, CibHistory.TakeFrom(_transfers[id].Received!));
             bool isRelated = NewestCib.AreRelated(best, States[id]);
-            history = isRelated ? CibMerge.Of(history, other, CountProblems) : CibMerge.Overrule(history, other);
+            var common = States.Values.All(static s => s.Protocol > ClusterProtocol.Fourth)
+                ? new CommonResources(cib, _transfers[id].Received!, [.. States.Values.Select(static s => s.Name)],
+                    Math.Max(history.LastChangeAt, other.LastChangeAt))
+                : null;
+            history = isRelated ? CibMerge.Of(history, other, c => CountProblems(c) + ((common?.Stopped(c) ?? 0) << 16))
+                : CibMerge.Overrule(history, other);
             if (isRelated && history.Digest != before)
             {
                 desk.Log(LogTopic.Configuration, $"merged CIB {States[id].Version} from {States[id].Name}");

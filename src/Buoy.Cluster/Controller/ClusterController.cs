@@ -206,6 +206,9 @@ public sealed class ClusterController
                 break;
             case StepSeen:
                 break;
+            case AddressGivenBack back:
+                _parts.Failovers.OnGivenBack(back.Resource);
+                break;
             case OutageSeen o:
                 _parts.Failovers.NoteOutage(o);
                 break;

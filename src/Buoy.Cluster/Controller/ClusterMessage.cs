@@ -157,7 +157,11 @@ public sealed record WrittenMessage(CibVersion Version) : ClusterMessage;
 /// <summary>The sender saw a step of the failover under way, for everybody's record of it.</summary>
 /// <param name="AgoMs">It happened so long before it was sent.</param>
 /// <param name="OutageMs">It ended an outage of this length.</param>
-public sealed record StepMessage(string What, long? AgoMs = null, long? OutageMs = null) : ClusterMessage;
+public sealed record StepMessage(string What, long? AgoMs = null, long? OutageMs = null) : ClusterMessage
+{
+    /// <summary>The step is a takeover of which the ring has seen nothing, so it has a record of its own.</summary>
+    public string? Cause { get; init; }
+}
 
 /// <summary>Forget failures and history of a resource (null = all) on a node (null = all).</summary>
 public sealed record CleanupMessage(uint Origin, long RequestId, string? Resource, string? Node) : ClusterMessage;

@@ -23,8 +23,11 @@ internal static class ClusterProtocol
     /// <summary>Release b901071d. It accepts fence devices that need an SBD disk.</summary>
     public const int Third = 2;
 
+    /// <summary>Release 44f5f870. Its merge of two CIBs does not ask what would run afterwards.</summary>
+    public const int Fourth = 3;
+
     /// <summary>This program's.</summary>
-    public const int Current = 3;
+    public const int Current = 4;
 
     /// <summary>Why a member of the first release refuses a change that is valid today; null: it does not.</summary>
     public static string? FirstRefuses(XElement before, XElement after)

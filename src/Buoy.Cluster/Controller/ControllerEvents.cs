@@ -60,6 +60,9 @@ public sealed record StepSeen(string What) : ControllerEvent;
 /// <summary>This node answers for a floating IP, for which no node did between two monotonic times.</summary>
 public sealed record OutageSeen(string Resource, long BeganMs, long EndedMs) : ControllerEvent;
 
+/// <summary>This node has given a floating IP back without the cluster's order.</summary>
+public sealed record AddressGivenBack(string Resource) : ControllerEvent;
+
 /// <summary>Why a resource failed on this node is over, as is known or guessed: it may be tried here again.</summary>
 public sealed record FailureOver(string ResourceId, bool IsKnown = true) : ControllerEvent;
 

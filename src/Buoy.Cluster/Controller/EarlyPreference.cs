@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Cluster.Controller.Fitness;
 using Buoy.Scheduler;
 
@@ -18,6 +19,7 @@ public sealed class EarlyPreference(
     public Transition Compute(XElement cib, DateTimeOffset now)
     {
         var states = cib.Element("status")?.Elements("node_state") ?? [];
+        var scores = FittestNode.Scores(cib, serverOf).ToList();
         var preferences = (
             from address in EarlyPolicy.Addresses(cib)
             let server = serverOf(address)
@@ -26,16 +28,22 @@ public sealed class EarlyPreference(
             from state in states
             where (string?)state.Attribute("id") == $"{server}"
             select Prefer("early-takeover", address, state, 1)).Concat(
-            from fit in FittestNode.Scores(cib, serverOf)
+            from fit in scores
             where fit.Score > 0
             select Prefer("can-serve", fit.Address, fit.Node, fit.Score)).ToList();
-        if (preferences.Count > 0)
+        var plan = scheduler.Compute(With(cib, preferences), now);
+        var bans = scores.FindAll(static s => s.Score == FittestNode.Ban);
+        if (!bans.Exists(b => RunsAfter(plan, cib, b.Address, b.Node)))
         {
-            cib = new XElement(cib);
-            cib.Element("configuration")?.Element("constraints")?.Add(preferences);
+            return plan;
         }
 
-        return scheduler.Compute(cib, now);
+        // A score of INFINITY keeps a floating IP on a node that serves nobody.
+        var forced = scheduler.Compute(
+            With(cib, [.. preferences, .. bans.Select(static b => Prefer("serves-none", b.Address, b.Node, b.Score))]),
+            now);
+        return new CibResources(cib).Primitives.Any(p => states.Any(s => RunsAfter(plan, cib, p.Id, s))
+            && !states.Any(s => RunsAfter(forced, cib, p.Id, s))) ? plan : forced;
     }
 
     /// <inheritdoc/>
@@ -43,6 +51,26 @@ public sealed class EarlyPreference(
 
     /// <inheritdoc/>
     public string? Explain(XElement cib, DateTimeOffset now, string resource) => scheduler.Explain(cib, now, resource);
+
+    private static XElement With(XElement cib, List<XElement> constraints)
+    {
+        if (constraints.Count > 0)
+        {
+            cib = new XElement(cib);
+            cib.Element("configuration")?.Element("constraints")?.Add(constraints.Select(static c => new XElement(c)));
+        }
+
+        return cib;
+    }
+
+    private static bool RunsAfter(Transition plan, XElement cib, string resource, XElement node)
+    {
+        var tasks = plan.Synapses.Select(static s => s.Action)
+            .Where(a => a.Resource?.Id == resource && a.Node == (string?)node.Attribute("uname"))
+            .Select(static a => a.Task).ToList();
+        return tasks.Contains("start")
+            || (!tasks.Contains("stop") && EarlyPolicy.HoldersOf(cib, resource).Contains(node));
+    }
 
     /// <summary>It does not run on the server, or also on another node, as only a clone should.</summary>
     private static bool MayPullAway(XElement cib, string balancer, string server)

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Buoy.Control;
 using Buoy.Membership;
+using Buoy.Network.Floating;
 
 namespace Buoy.Cluster.Controller;
 
@@ -40,6 +41,19 @@ internal sealed class FailoverHistory(ControllerDesk desk)
     public string ToJson() => JsonSerializer.Serialize(_records, ControlJson.Default.ListFailoverRecord);
 
     public void NoteOutage(OutageSeen outage) => _outages[outage.Resource] = outage;
+
+    /// <summary>A takeover that ends before the token is lost changes no view, and would be in no record.</summary>
+    public void OnGivenBack(string resource)
+    {
+        if (_open is not { Tentative: false } && _outages.Remove(resource, out var outage)
+            && desk.Now.Ms - outage.EndedMs < AddressTimes.DecideMs)
+        {
+            desk.Send(StepOf(outage) with
+            {
+                Cause = $"the active node was out of contact: {desk.NodeName} took over until it returned",
+            });
+        }
+    }
 
     /// <summary>A view that lacks a member opens a record.</summary>
     public void OnView(ClusterView view)
@@ -90,7 +104,9 @@ internal sealed class FailoverHistory(ControllerDesk desk)
     /// <summary>A step that a member saw; it may say so again.</summary>
     public void NoteStep(StepMessage step)
     {
-        var record = _open ?? (desk.Now.Ms < _closed?.Until ? _closed.Value.Record : null);
+        var record = step.Cause is { } cause
+            ? Undone(cause, desk.Now.ExactMs - (step.AgoMs ?? 0) - (step.OutageMs ?? 0))
+            : _open ?? (desk.Now.Ms < _closed?.Until ? _closed.Value.Record : null);
         if (record?.Steps.Exists(s => s.What == step.What) == false)
         {
             Add(record, step.What, step.AgoMs ?? 0, step.OutageMs);
@@ -102,19 +118,10 @@ internal sealed class FailoverHistory(ControllerDesk desk)
         if (_open is { } o && (!o.Tentative || o.Scheduled))
         {
             Step("idle");
-            _failovers++;
-            _failoverMs += desk.Now.ExactMs - o.FirstSignMs;
-            _closed = (o, desk.Now.Ms + LateStepMs);
-            _records.Add(new FailoverRecord { At = o.At, Cause = o.Cause, Steps = o.Steps });
-            if (_records.Count > MaxRecords)
-            {
-                _records.RemoveAt(0);
-            }
-
+            Keep(o, LateStepMs);
             foreach (var outage in _outages.Values.Where(each => each.EndedMs > o.FirstSignMs - LateStepMs))
             {
-                desk.Send(new StepMessage(
-                    $"{outage.Resource} answered", desk.Now.Ms - outage.EndedMs, outage.EndedMs - outage.BeganMs));
+                desk.Send(StepOf(outage));
             }
 
             _outages.Clear();
@@ -134,9 +141,41 @@ internal sealed class FailoverHistory(ControllerDesk desk)
             return;
         }
 
-        _open = new OpenedRecord(
-            desk.Now.Wall - TimeSpan.FromMilliseconds(Math.Max(0, desk.Now.ExactMs - firstSignMs)), cause,
-            firstSignMs, tentative);
+        _open = Begin(cause, firstSignMs, tentative);
+    }
+
+    private OpenedRecord Begin(string cause, double firstSignMs, bool tentative) => new(
+        desk.Now.Wall - TimeSpan.FromMilliseconds(Math.Max(0, desk.Now.ExactMs - firstSignMs)), cause, firstSignMs,
+        tentative);
+
+    private StepMessage StepOf(OutageSeen outage) =>
+        new($"{outage.Resource} answered", desk.Now.Ms - outage.EndedMs, outage.EndedMs - outage.BeganMs);
+
+    /// <summary>The floating IPs of one pause share a record.</summary>
+    private OpenedRecord Undone(string cause, double firstSignMs)
+    {
+        if (_closed?.Record is { } last && last.Cause == cause
+            && firstSignMs < last.FirstSignMs + last.Steps[^1].Milliseconds)
+        {
+            return last;
+        }
+
+        var record = Begin(cause, firstSignMs, tentative: false);
+        Add(record, "given back");
+        Keep(record, lateMs: 0);
+        return record;
+    }
+
+    private void Keep(OpenedRecord o, int lateMs)
+    {
+        _failovers++;
+        _failoverMs += desk.Now.ExactMs - o.FirstSignMs;
+        _closed = (o, desk.Now.Ms + lateMs);
+        _records.Add(new FailoverRecord { At = o.At, Cause = o.Cause, Steps = o.Steps });
+        if (_records.Count > MaxRecords)
+        {
+            _records.RemoveAt(0);
+        }
     }
 
     private void Add(OpenedRecord record, string what, long agoMs = 0, long? outageMs = null)

@@ -154,7 +154,7 @@ internal sealed class GuardStanding
             EarlyPolicy.MayMoveTo(_controller.Cib, address, _controller.NodeName, _scheduler, _controller.Wall));
 
     private void Judge() => _node.SetDenied(_quorate || _controller.KeepsWithoutQuorum
-        ? _node.BalancerFault() ?? _node.Yield.Reason(_node.Clock.Now) : "this node has no quorum");
+        ? _node.BalancerFault() ?? _node.Yield.Reason : "this node has no quorum");
 
     private void Configure()
     {

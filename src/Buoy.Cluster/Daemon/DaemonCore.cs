@@ -29,6 +29,7 @@ internal sealed class DaemonCore : IDisposable
     private readonly SleepGauge _sleep;
     private readonly EventQueue<ControllerEvent> _events;
     private readonly Queue<byte[]> _outbox = new();
+    private readonly RestartCount _restarts = new();
     private readonly long _startedAt;
     private readonly bool _renewsWithoutQuorum;
     private ILoopTimer? _timer;
@@ -53,8 +54,9 @@ internal sealed class DaemonCore : IDisposable
         LookAtClock();
         if (_addresses is { } node)
         {
-            _ = new LackPublisher(Controller, node, Feed, text => Log.Guard(log, text), () =>
+            var lacks = new LackPublisher(Controller, node, Feed, text => Log.Guard(log, text), () =>
             {
+                _restarts.Report(Controller.Cib, node);
                 node.Fitness.Note(new("", NodeLack.Disk), _host.DiskProblem);
                 node.Fitness.Note(new("", Need.Descriptors),
                     _host.IsOutOfDescriptors ? "the cluster daemon is out of descriptors" : null);
@@ -62,7 +64,9 @@ internal sealed class DaemonCore : IDisposable
             {
                 ForeignListeners = () => _executor.ForeignListeners,
             };
+            _executor.ReadinessChanged += lacks.OnReadiness;
             node.NoteOutage = (resource, began, ended) => Feed(new OutageSeen(resource, began, ended));
+            node.GivenBack += resource => Feed(new AddressGivenBack(resource));
             node.NoteStep = what =>
             {
                 Feed(new StepSeen(what));
@@ -189,7 +193,11 @@ internal sealed class DaemonCore : IDisposable
                 Send(m.Payload);
                 break;
             case ExecuteOperation x:
-                _executor.Execute(x.Request, r => Feed(new OperationEnded(x.CallId, r)));
+                _executor.Execute(x.Request, r =>
+                {
+                    _restarts.Note(x.Request, r.Rc, _loop.Now);
+                    Feed(new OperationEnded(x.CallId, r));
+                });
                 break;
             case CancelOperation c:
                 _executor.Cancel(c.ResourceId, c.Task, c.IntervalMs);

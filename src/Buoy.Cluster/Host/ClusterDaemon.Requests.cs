@@ -30,6 +30,9 @@ public sealed partial class ClusterDaemon
             case ControlCommand.ReloadResource:
                 _reload.Ask(id, r);
                 break;
+            case ControlCommand.Probe:
+                _probes.Ask(id, r);
+                break;
             case ControlCommand.Reload:
                 Answer(Reload());
                 break;
@@ -121,6 +124,7 @@ public sealed partial class ClusterDaemon
             Takeovers = _options.Addresses is not { } floating ? null : [.. floating.Outlooks().Select(o =>
                 new TakeoverReport(o.Resource, NameOf(o.Node, null), o.Outlook.Ms, o.Outlook.Obstacle,
                     floating.Plans.GetValueOrDefault(o.Resource).NoEarly is not null))],
+            Traffic = _traffic?.Reports.ToList(),
             Sharing = _sharing?.Report(),
             Serving = _options.Addresses?.Hosts.Select(h => (h.Resource, Node: _options.Addresses.ServerOf(h.Resource)))
                 .Where(static a => a.Node is not null)

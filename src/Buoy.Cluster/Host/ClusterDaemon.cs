@@ -10,6 +10,7 @@ using Buoy.Cluster.Controller.Alerts;
 using Buoy.Cluster.Daemon;
 using Buoy.Cluster.Quic;
 using Buoy.Cluster.Sharing;
+using Buoy.Cluster.Traffic;
 using Buoy.Cluster.Witness;
 using Buoy.Control;
 using Buoy.Linux;
@@ -51,6 +52,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     private readonly QuicHost? _quic;
     private readonly ReplicaHost? _replica;
     private readonly SharingHost? _sharing;
+    private readonly TrafficHost? _traffic;
+    private readonly ProbeRelay _probes;
     private readonly CibWriter _writer;
     private readonly ParameterFiles _parameters;
     private readonly WatchdogKeeper? _watchdog;
@@ -118,6 +121,10 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _replica = options.Balancers is null ? null : new ReplicaHost(loop, engine, options.Balancers.Hub, _core.Send);
         _sharing = options.Balancers is null ? null
             : new SharingHost(loop, engine, executor, _controller, options, id => NameOf(id, null));
+        _traffic = options is not { Addresses: { } node, Balancers: { } balancers } ? null
+            : new TrafficHost(loop, node, balancers, _controller, _core.Send, text => Log.Guard(_log, text));
+        _probes = new ProbeRelay(loop, engine.LocalNodeId, options.Probe, _core.Send,
+            (id, response) => _control.Answer(id, response));
         _folder = new RunFolderKeeper(loop, options.RunFolder, () => _control.IsReachable && _services.IsReachable,
             () =>
         {
@@ -241,6 +248,14 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         {
             _reload.OnMessage(sender, payload);
         }
+        else if (TrafficHost.Owns(payload))
+        {
+            _traffic?.OnMessage(sender, payload);
+        }
+        else if (ProbeRelay.Owns(payload))
+        {
+            _probes.OnMessage(sender, payload);
+        }
         else if (AcmeHost.Owns(payload))
         {
             _acme.OnMessage(payload);
@@ -276,6 +291,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _acme.Dispose();
         _quic?.Dispose();
         _sharing?.Dispose();
+        _traffic?.Dispose();
         _services.Dispose();
         _core.Dispose();
         _guard?.Dispose();
@@ -317,6 +333,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _quic?.OnView(view);
         _replica?.OnView(view);
         _sharing?.OnView(view);
+        _traffic?.OnView(view.Left);
         _splice?.OnView(view);
     }
 

@@ -24,6 +24,9 @@ public sealed record ClusterDaemonOptions
     /// <summary>How long a node that comes up alone waits for the others, ms.</summary>
     public long StartupWindowMs { get; init; } = 2000;
 
+    /// <summary>Sends the probes of another node's drill, and returns what has failed. Called on any thread.</summary>
+    public Func<string, string> Probe { get; init; } = static _ => "this daemon sends no probes";
+
     /// <summary>What dc-version says.</summary>
     public string DcVersion { get; init; } = $"{typeof(ClusterDaemon).Assembly.GetName().Version!.ToString(3)}-buoy";
 

@@ -46,19 +46,12 @@ internal sealed class RunFolderKeeper : IDisposable
 
     private void Watch()
     {
-        try
+        _watch = new FileChanges(_loop, _ =>
         {
-            _watch = new FileChanges(_loop, _ =>
-            {
-                _timer?.Cancel();
-                _timer = _loop.Schedule(SettleMs, Look);
-            });
-            _ = _watch.Add(_folder);
-        }
-        catch (LinuxException)
-        {
-            // No watch is left on this machine: the timer alone looks.
-        }
+            _timer?.Cancel();
+            _timer = _loop.Schedule(SettleMs, Look);
+        });
+        _ = _watch.Add(_folder);
     }
 
     private void Unwatch()

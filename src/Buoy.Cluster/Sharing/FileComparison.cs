@@ -66,9 +66,12 @@ internal sealed class FileComparison
             survey = _surveys[setup.Resource] = new FileSurvey(setup, _tools);
         }
 
-        _worker.Run(survey.Look, seen =>
+        var process = _context.Processes.GetValueOrDefault(setup.Name);
+        _worker.Run(() => (Seen: survey.Look(), Loaded: survey.LoadedDigest(local)), result =>
         {
+            var seen = result.Seen;
             _looking.Remove(setup.Resource);
+            process?.Digest = result.Loaded;
             if (seen.Digests is { } digests)
             {
                 _journal.Put(digests, ClusterJournal.Digests, setup.Name, $"{_context.Hub.Self}");

@@ -24,6 +24,7 @@ internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
     private (FileList? Present, FileList? Loaded) _reported;
     private long _notBefore = EventLoop.Now + FirstCheckMs;
     private bool _isValid;
+    private (FileList? Of, LocalFiles? Without, string Text) _digest;
 
     public BalancerSetup Setup => setup;
 
@@ -34,6 +35,10 @@ internal sealed class FileSurvey(BalancerSetup setup, FileTools tools)
     public static string? Describe(IReadOnlyList<string> unloaded) => unloaded.Count == 0 ? null
         : $"has not loaded the changes of {unloaded[0]}"
             + (unloaded.Count > 1 ? $" and {unloaded.Count - 1} more" : "");
+
+    /// <summary>Of the shared files that the newest balancer has loaded. Empty: unknown. After a look.</summary>
+    public string LoadedDigest(LocalFiles local) => (_digest = (_digest.Of, _digest.Without) == (_loaded, local)
+        ? _digest : (_loaded, local, $"{_loaded?.Digest(path => !local.Contains(path)):x}")).Text;
 
     /// <returns>A <see cref="FileSet"/> of digests if files have changed, and whether they are not loaded.</returns>
     public (byte[]? Digests, bool IsOutdated) Look()

@@ -17,6 +17,9 @@ public sealed unsafe partial class FileChanges : IDisposable
     private readonly Dictionary<int, string> _folders = [];
     private readonly int _fd;
 
+    /// <summary>In place of inotify, whose instances other programs may have used up.</summary>
+    private readonly FolderPoll? _poll;
+
     /// <param name="loop">Where changes are told.</param>
     /// <param name="changed"> Gets the path of what was written, made, renamed or removed; the folder's own path when
     /// it is gone itself; an empty text when changes were lost. </param>
@@ -26,7 +29,8 @@ public sealed unsafe partial class FileChanges : IDisposable
         _fd = inotify_init1(NonBlocking | CloseOnExec);
         if (_fd < 0)
         {
-            throw new LinuxException("inotify_init1", Marshal.GetLastPInvokeError());
+            _poll = new FolderPoll(loop, changed);
+            return;
         }
 
         _loop.Add(_fd, PollEvents.Readable, _ => Read());
@@ -37,6 +41,11 @@ public sealed unsafe partial class FileChanges : IDisposable
     /// </summary>
     public bool Add(string folder)
     {
+        if (_poll is not null)
+        {
+            return _poll.Add(folder);
+        }
+
         int id = inotify_add_watch(_fd, folder, Mask);
         if (id >= 0)
         {
@@ -49,6 +58,12 @@ public sealed unsafe partial class FileChanges : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
+        if (_poll is not null)
+        {
+            _poll.Dispose();
+            return;
+        }
+
         _loop.Remove(_fd);
         ProcessControl.Close(_fd);
     }

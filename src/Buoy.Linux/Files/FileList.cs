@@ -48,6 +48,11 @@ public sealed class FileList
 
     public void Remove(string path) => _ = _versions.Remove(path) && _checksums.Remove(path);
 
+    /// <summary>The same for the same contents of the chosen files, on any node.</summary>
+    public ulong Digest(Func<string, bool> counts) => _checksums.Where(c => c.Value != 0 && counts(c.Key))
+        .OrderBy(static c => c.Key, StringComparer.Ordinal)
+        .Aggregate(0UL, static (sum, c) => unchecked((sum * 31) + c.Value));
+
     public bool IsSame(FileList? other) => other is not null && _versions.SequenceEqual(other._versions);
 
     /// <summary>

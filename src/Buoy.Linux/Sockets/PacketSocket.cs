@@ -58,11 +58,12 @@ public sealed unsafe partial class PacketSocket : IDisposable
     /// Opens one that receives the TCP SYNs to the addresses (4 or 16 bytes) that match under a mask, on all
     /// interfaces. Those behind IPv6 extension headers are left out.
     /// </summary>
-    public static PacketSocket OpenForSyns(ReadOnlySpan<byte> address, ReadOnlySpan<byte> mask)
+    /// <param name="withResets">Also every other segment with SYN or RST.</param>
+    public static PacketSocket OpenForSyns(ReadOnlySpan<byte> address, ReadOnlySpan<byte> mask, bool withResets = false)
     {
         const ushort Word = 0x20, Half = 0x28, Byte = 0x30, ByteBehind = 0x50, HeaderLength = 0xB1, And = 0x54;
-        const ushort IsEqual = 0x15, Return = 0x06;
-        const uint Tcp = 6, FlagsAt = 13, Syn = 2, Ack = 16, FragmentOffset = 0x1FFF;
+        const ushort IsEqual = 0x15, HasAny = 0x45, Return = 0x06;
+        const uint Tcp = 6, FlagsAt = 13, Syn = 2, Rst = 4, Ack = 16, FragmentOffset = 0x1FFF;
         bool v4 = address.Length == 4;
         var steps = new List<(ushort Code, uint Value)>();
         for (int i = 0; i < address.Length; i += 4)
@@ -76,11 +77,12 @@ public sealed unsafe partial class PacketSocket : IDisposable
             ? [(Byte, 9), (IsEqual, Tcp), (Half, 6), (And, FragmentOffset), (IsEqual, 0), (HeaderLength, 0),
                 (ByteBehind, FlagsAt)]
             : [(Byte, 6), (IsEqual, Tcp), (Byte, 40 + FlagsAt)]);
-        steps.AddRange([(And, Syn | Ack), (IsEqual, Syn), (Return, 0xFFFF), (Return, 0)]);
+        steps.AddRange(withResets ? [(HasAny, Syn | Rst)] : [(And, Syn | Ack), (IsEqual, Syn)]);
+        steps.AddRange([(Return, 0xFFFF), (Return, 0)]);
 
         // Each comparison that fails goes to the last step.
         return Open(0, v4 ? ProtocolIPv4 : ProtocolIPv6, receive: true, [.. steps.Select((s, i) =>
-            Filter(s.Code, 0, s.Code == IsEqual ? (byte)(steps.Count - 2 - i) : (byte)0, s.Value))]);
+            Filter(s.Code, 0, s.Code is IsEqual or HasAny ? (byte)(steps.Count - 2 - i) : (byte)0, s.Value))]);
     }
 
     /// <summary>

@@ -124,6 +124,9 @@ public static unsafe partial class TcpNumbers
     /// <summary>How many segments have arrived, a reset too.</summary>
     public static uint SegmentsIn(int fd) => InfoAt(fd, 140) ?? 0;
 
+    /// <summary>How many of those had data, also data that cannot be read yet.</summary>
+    public static uint DataSegmentsIn(int fd) => InfoAt(fd, 152) ?? 0;
+
     private static uint? InfoAt(int fd, uint offset)
     {
         uint length = offset + sizeof(uint);

@@ -8,7 +8,17 @@ public readonly record struct Need(string Resource, string Kind, string Item = "
 {
     public const string Gateway = "gateway", Segment = "segment", Route = "route", Servers = "servers";
     public const string Descriptors = "descriptors", Carrier = "carrier", Port = "port", Loss = "loss", Quic = "quic";
+    public const string Disk = "disk";
+
+    /// <summary>A move to this node has ended the service. The item is the id of the node that served before.</summary>
+    public const string Clients = "clients";
 }
+
+/// <summary>What real clients show of a resource on this node. It weighs a failed check, and never replaces one.
+/// </summary>
+/// <param name="AreServed">Some have been served in the last seconds.</param>
+/// <param name="FailAt">The ports or backends at which they fail.</param>
+public sealed record ClientEvidence(bool AreServed, IReadOnlyCollection<string> FailAt);
 
 /// <summary>What a failed check means.</summary>
 public enum Certainty

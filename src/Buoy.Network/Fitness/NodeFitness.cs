@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Buoy.Network.Floating;
 
@@ -13,7 +14,7 @@ namespace Buoy.Network.Fitness;
 /// <param name="send">Sends to all members, in the ring's order.</param>
 public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
 {
-    private const byte Lacking = 1, Having = 2;
+    private const byte Lacking = 1, Having = 2, Loaded = 3;
     private const int LeastRounds = 2, MostRounds = 16, MostNamed = 3;
 
     /// <summary>A node that has failed the same check within this time needs four times the rounds.</summary>
@@ -33,9 +34,13 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
     /// <summary>Until when other nodes lacked something.</summary>
     private readonly Dictionary<(uint Node, Need Need), long> _theirs = [];
     private readonly Dictionary<string, long> _recoveringUntil = [];
-    private readonly HashSet<Need> _asked = [], _passed = [];
+    private readonly HashSet<Need> _asked = [], _passed = [], _everPassed = [];
     private readonly List<long> _provedAt = [];
-    private bool _asks, _isFlushing;
+
+    /// <summary>By balancer, the digest of its files: here, and on each other node. Release 0.3.0 tells none.</summary>
+    private readonly Dictionary<string, string> _loaded = [];
+    private readonly Dictionary<uint, List<Need>> _loadedThere = [];
+    private bool _asks, _tellsLoaded, _isFlushing;
 
     /// <summary><see cref="Lacks"/> or <see cref="Fitter"/> may have changed.</summary>
     public event Action? Changed;
@@ -48,14 +53,41 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
 
     private long Now => clock().Now;
 
-    /// <summary>A balancer had servers, and all of them are down.</summary>
-    public bool HasNoServer(string balancer) => _lacks.Any(l =>
-        (l.Key.Resource.Split(':')[0], l.Key.Kind, l.Value.Certainty) == (balancer, Need.Servers, Certainty.Certain));
+    private IEnumerable<KeyValuePair<Need, Lack>> Reported =>
+        _lacks.Where(static l => l.Value.Certainty == Certainty.Certain || l.Value.Fitter.Count > 0);
+
+    /// <summary>By floating IP and balancer.</summary>
+    public Dictionary<string, ClientEvidence> Clients { get; } = [];
+
+    /// <summary>The balancers that have a process on this node.</summary>
+    public IEnumerable<string> Running => _loaded.Keys;
+
+    /// <summary>This node has lost something without which a floating IP has no clients.</summary>
+    /// <param name="unlike">What this node lacks too does not count.</param>
+    public bool ServesNobody(string address, string? balancer, uint? unlike) => _lacks.Any(l =>
+        l.Value.Certainty == Certainty.Certain && !(unlike is { } other && HasFailed(other, l.Key, 0))
+        && l.Key.Resource.Split(':')[0] is var resource && (resource == address || resource == balancer)
+        && (l.Key.Kind is Need.Servers or Need.Route
+            || (l.Key.Kind == Need.Gateway && Clients.GetValueOrDefault(address) is not { AreServed: true })));
+
+    /// <param name="digest">Of the files that a balancer runs. Empty: not known yet. Null: it has no process.</param>
+    public void SetLoaded(string balancer, string? digest)
+    {
+        if (_loaded.GetValueOrDefault(balancer) != digest)
+        {
+            _ = _loaded.Remove(balancer) | (digest is not null && _loaded.TryAdd(balancer, digest));
+            _tellsLoaded = true;
+            CompareAgain();
+        }
+    }
 
     /// <summary>Another node has passed a check that fails here, and the proof waits for this node's next one.
     /// </summary>
     public bool AwaitsCheck(Need need) => _lacks.TryGetValue(need, out var lack)
         && lack.Proofs.Any(p => p.Value.PassedAt is not null && !lack.Fitter.Contains(p.Key));
+
+    /// <summary>A check fails here that has passed before.</summary>
+    public bool IsFailing(Need need) => _lacks.ContainsKey(need) && _everPassed.Contains(need);
 
     public bool IsAsked(Need need) => _asked.Contains(need);
 
@@ -69,8 +101,7 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
 
     /// <summary>One for each resource and kind.</summary>
     public IEnumerable<(string Resource, string Kind, string Reason)> Lacks() =>
-        from lack in _lacks
-        where lack.Value.Certainty == Certainty.Certain || lack.Value.Fitter.Count > 0
+        from lack in Reported
         group lack.Value.Reason by (lack.Key.Resource, lack.Key.Kind) into reasons
         let more = reasons.Count() - MostNamed
         select (reasons.Key.Resource, reasons.Key.Kind,
@@ -78,12 +109,25 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
                 + (more > 0 ? $"; and {more} more" : ""));
 
     /// <summary>By resource, the nodes that have something which this one lacks. None: it has just recovered.</summary>
-    public IEnumerable<(string Resource, IEnumerable<uint> Nodes)> Fitter() => _recoveringUntil.Keys.Select(resource =>
-        (resource, _lacks.Where(l => l.Key.Resource == resource).SelectMany(static l => l.Value.Fitter).Distinct()));
+    public IEnumerable<(string Resource, IEnumerable<uint> Nodes)> Fitter() =>
+        from resource in _recoveringUntil.Keys
+        let worst = Reported.Where(l => l.Key.Resource == resource).GroupBy(IsTotal).MaxBy(static g => g.Key)
+        select (resource, worst?.SelectMany(static l => l.Value.Fitter).Distinct() ?? []);
+
+    /// <summary>The lacks with which this node still serves some, and the nodes that are worth a move for each.
+    /// </summary>
+    public IEnumerable<(string Resource, string Kind, IEnumerable<uint> Nodes)> Partial() =>
+        from lack in Reported
+        group lack by (lack.Key.Resource, lack.Key.Kind) into same
+        where !same.Any(IsTotal)
+        select (same.Key.Resource, same.Key.Kind, same.SelectMany(l =>
+            l.Key.Kind == Need.Clients ? [uint.Parse(l.Key.Item, CultureInfo.InvariantCulture)]
+            : l.Value.Fitter.Where(n => (l.Key.Kind == Need.Loss || Hurts(l.Key)) && HasSameFiles(n))).Distinct());
 
     /// <summary>A check has passed just now.</summary>
     public void Pass(Need need)
     {
+        _everPassed.Add(need);
         bool hasRecovered = _lacks.Remove(need);
         Reconnections += hasRecovered && need.Kind is Need.Gateway or Need.Segment or Need.Route ? 1 : 0;
         if ((_asked.Remove(need) && _passed.Add(need)) || hasRecovered)
@@ -94,7 +138,8 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
 
     /// <summary>A check has failed. Repeat that every few seconds for as long as it is the last one.</summary>
     /// <param name="ageMs">Since the check began.</param>
-    public void Fail(Need need, string reason, Certainty certainty, long ageMs = 0)
+    /// <param name="isOneOfMany">Other ports or backends pass their checks.</param>
+    public void Fail(Need need, string reason, Certainty certainty, long ageMs = 0, bool isOneOfMany = false)
     {
         if (!_lacks.TryGetValue(need, out var lack))
         {
@@ -107,7 +152,7 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
             Flush(asks: false);
         }
 
-        (lack.Reason, lack.Certainty, lack.SeenAt) = (reason, certainty, Now);
+        (lack.Reason, lack.Certainty, lack.SeenAt, lack.IsOneOfMany) = (reason, certainty, Now, isOneOfMany);
         foreach (var (node, proof) in lack.Proofs.Where(p => !lack.Fitter.Contains(p.Key)))
         {
             if (proof.PassedAt <= Now - ageMs)
@@ -166,6 +211,13 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
     {
         // Each member says again what it lacks. It may be another daemon than the one that said so before.
         _theirs.Keys.Select(static t => t.Node).Distinct().ToList().ForEach(EndLacksOf);
+        _ = RemoveWhere(_loadedThere, l => !nodes.Contains(l.Key));
+        if (_loaded.Count > 0)
+        {
+            _tellsLoaded = true;
+            Flush(asks: false);
+        }
+
         foreach (var lack in _lacks.Values)
         {
             lack.Proofs.Keys.Except(nodes).ToList().ForEach(lack.Forget);
@@ -177,16 +229,24 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
     /// </summary>
     public void Hear(uint node, ReadOnlySpan<byte> message)
     {
-        if (message is not [Lacking or Having, .. var text])
+        if (message is not [Lacking or Having or Loaded, .. var text])
         {
             return;
         }
 
         var needs = Encoding.UTF8.GetString(text).Split('\0').Chunk(3).Where(static n => n.Length == 3)
             .Select(static n => new Need(n[0], n[1], n[2]));
+        if (message[0] == Loaded)
+        {
+            _loadedThere[node] = [.. needs];
+            CompareAgain();
+            return;
+        }
+
         if (message[0] == Having)
         {
-            foreach (var lack in needs.Select(need => _lacks.GetValueOrDefault(need)).OfType<Lack>())
+            foreach (var lack in needs.Where(need => need.Kind != Need.Servers || HasSameFiles(node))
+                .Select(need => _lacks.GetValueOrDefault(need)).OfType<Lack>())
             {
                 _ = lack.Proofs.TryAdd(node, new Proof());
                 lack.Proofs[node].PassedAt ??= Now;
@@ -212,6 +272,24 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
         Dictionary<TKey, TValue> all, Func<KeyValuePair<TKey, TValue>, bool> isOver)
         where TKey : notnull => all.Count > 0 && all.Where(isOver).ToList().Count(each => all.Remove(each.Key)) > 0;
 
+    private bool HasSameFiles(uint node) => _loadedThere.GetValueOrDefault(node, []).TrueForAll(there =>
+        !_loaded.TryGetValue(there.Resource, out string? own) || (own == there.Item && own.Length > 0));
+
+    /// <summary>In another configuration, a backend of the same name may have other servers.</summary>
+    private void CompareAgain()
+    {
+        var compared = _lacks.Where(static l => l.Key.Kind == Need.Servers).Select(static l => l.Value).ToList();
+        compared.ForEach(lack => lack.Proofs.Keys.Where(n => !HasSameFiles(n)).ToList().ForEach(lack.Forget));
+        Flush(asks: compared.Count > 0);
+    }
+
+    private bool Hurts(Need need) => Clients.GetValueOrDefault(need.Resource)?.FailAt.Contains(need.Item) == true;
+
+    /// <summary>The node serves nobody. One port or backend of many counts so if it is the only one in use.</summary>
+    private bool IsTotal(KeyValuePair<Need, Lack> l) =>
+        l.Key.Kind is not (Need.Loss or Need.Quic or Need.Disk or Need.Clients)
+        && (!l.Value.IsOneOfMany || (Hurts(l.Key) && !Clients[l.Key.Resource].AreServed));
+
     private void EndLacksOf(uint node) => _theirs.Where(t => t.Key.Node == node && t.Value == long.MaxValue).ToList()
         .ForEach(t => _theirs[t.Key] = Now);
 
@@ -230,9 +308,10 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
     {
         var (lacking, having) = (_asks ? Write(Lacking, _lacks.Keys) : null,
             _passed.Count > 0 ? Write(Having, _passed) : null);
-        (_asks, _isFlushing) = (false, false);
+        byte[]? loaded = _tellsLoaded ? Write(Loaded, _loaded.Select(static l => new Need(l.Key, "", l.Value))) : null;
+        (_asks, _tellsLoaded, _isFlushing) = (false, false, false);
         _passed.Clear();
-        foreach (byte[] message in ((byte[]?[])[lacking, having]).OfType<byte[]>())
+        foreach (byte[] message in ((byte[]?[])[loaded, lacking, having]).OfType<byte[]>())
         {
             send(message);
         }
@@ -260,6 +339,8 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
         public Certainty Certainty { get; set; }
 
         public long SeenAt { get; set; }
+
+        public bool IsOneOfMany { get; set; }
 
         public Dictionary<uint, Proof> Proofs { get; } = [];
 

@@ -119,7 +119,10 @@ public sealed class PortWatch : IDisposable
             bool isOpen = TcpNumbers.EndsOf(fd) is not null
                 || (ControlSocket.ConnectError(fd) == Refused && TcpNumbers.SegmentsIn(fd) > 0);
             Close(fd);
-            _checks.OnResult(node, (ushort)to.Port, isOpen ? true : MayLeave(to) ? false : null, began);
+
+            // A node whose own port is dead finds every other port closed.
+            bool isCutOff = Hosts.Exists(h => _node.Fitness.IsFailing(new(h.Resource, Need.Segment)));
+            _checks.OnResult(node, (ushort)to.Port, isOpen ? true : !isCutOff && MayLeave(to) ? false : null, began);
             if (_timeouts.Count == 0)
             {
                 Plan(0, Look);
@@ -170,12 +173,15 @@ public sealed class PortWatch : IDisposable
 
     private void Judge(List<AddressHost> hosts, ILookup<ushort, uint> listeners)
     {
-        foreach (var (port, at) in _checks.Closed(EventLoop.Now))
+        var closed = _checks.Closed(EventLoop.Now).ToList();
+        bool hasOpen = listeners.Select(static l => l.Key).Order().Take(MostPorts)
+            .Except(closed.Select(static c => c.Port)).Any();
+        foreach (var (port, at) in closed)
         {
             // A balancer at its maxconn drops SYNs too, and a move would only double the servers' load.
             Action<Need> note = listeners[port].Any(static waiting => waiting > 0) ? _node.Fitness.Pass
                 : need => _node.Fitness.Fail(need, $"other nodes cannot connect to port {port}: see the firewall",
-                    Certainty.Relative, EventLoop.Now - at);
+                    Certainty.Relative, EventLoop.Now - at, hasOpen);
             hosts.ForEach(h => note(NeedOf(h, port)));
         }
     }

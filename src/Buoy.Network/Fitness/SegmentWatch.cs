@@ -30,7 +30,7 @@ public sealed class SegmentWatch : IDisposable
     private List<(AddressHost Host, ISegmentAddress Kernel)> _addresses = [];
     private ILoopTimer _timer;
     private long _askedAt;
-    private bool _hadRoute;
+    private bool _hadRoute, _hadAddress;
 
     public SegmentWatch(EventLoop loop, NetworkStack stack, AddressNode node, int link, AddressFamily family)
         : this(loop, node, link, family, watch =>
@@ -120,6 +120,9 @@ public sealed class SegmentWatch : IDisposable
     {
         bool hasRoute = _probe.HasDefaultRoute(_place.Family);
         _hadRoute |= hasRoute;
+
+        // A route that went with the node's own address is as lost as any other.
+        _hadAddress |= _probe.HasAddress;
         long age = _loop.Now - _askedAt;
         foreach (var (host, kernel) in _addresses)
         {
@@ -154,10 +157,10 @@ public sealed class SegmentWatch : IDisposable
             {
                 _node.Fitness.Pass(new(host.Resource, Need.Route));
             }
-            else if (host.Answers || (_probe.HasAddress && _node.PlanOf(host.Resource).NoEarly is null))
+            else if (host.Answers || (_hadAddress && _node.PlanOf(host.Resource).NoEarly is null))
             {
                 _node.Fitness.Fail(new(host.Resource, Need.Route), $"there is no default route for {link.Name}",
-                    _hadRoute && _probe.HasAddress ? Certainty.Certain : Certainty.Relative);
+                    _hadRoute && _hadAddress ? Certainty.Certain : Certainty.Relative);
             }
 
             // A node that receives nothing must not draw the clients away from its successor.

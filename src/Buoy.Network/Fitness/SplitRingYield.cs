@@ -1,11 +1,14 @@
+using Buoy.Network.Floating;
+using Buoy.Network.Guard;
+
 namespace Buoy.Network.Fitness;
 
 /// <summary>
-/// One cable can carry both the ring and the way to the servers. Without it no planned move is possible, and the other
-/// node's probes for the floating IP are all that arrives. A node without any server has no client to lose, so it lets
-/// its lease end for a moment. The other node takes over if it can. Pure.
+/// One fault can take both the ring and the way to the clients or servers. No planned move is possible then, and the
+/// other node's probes for the floating IP are all that arrives. A node that serves nobody has no client to lose, so it
+/// lets its lease end for a moment. The other node takes over if it can. No I/O.
 /// </summary>
-public sealed class SplitRingYield
+public sealed class SplitRingYield(AddressNode node)
 {
     /// <summary>A lease, and the other node's next two tries. If that did not help, the pause before the next time.
     /// </summary>
@@ -19,13 +22,36 @@ public sealed class SplitRingYield
     /// </summary>
     public bool MayBeOutvoted { get; set; }
 
-    /// <summary>This node has lost all servers or quorum, and one outside its view probes for its floating IP.
-    /// </summary>
-    public void Begin(long now) =>
-        (_since, MayBeOutvoted) = (now - _since < PauseMs && !MayBeOutvoted ? _since : now, false);
-
     /// <summary>Why no lease is renewed; null: nothing is against it.</summary>
-    public string? Reason(long now) =>
-        now - _since < SilentMs
-            ? "this node has lost the ring, and its servers or quorum; another node may have them" : null;
+    public string? Reason => node.Clock.Now - _since < SilentMs
+        ? "this node has lost the ring, and its route, servers or quorum; another node may have them" : null;
+
+    /// <summary>The other node probes all the time, so it takes over as soon as this one is silent.</summary>
+    internal bool IsUrgent { get => field && Reason is not null; private set; }
+
+    /// <summary>Leases are denied for the whole node, so none of its addresses may have anything to serve.</summary>
+    internal void OnProbe(LinkAddress from)
+    {
+        long now = node.Clock.Now;
+        if (!node.Members.TryGetValue(from, out var member) || !node.HoldsAny)
+        {
+            return;
+        }
+
+        bool isOutvoted = MayBeOutvoted && !member.InView;
+        if (!isOutvoted && (now - _since < PauseMs || !node.Hosts.All(h => !h.IsOwn || LetsGo(h))))
+        {
+            return;
+        }
+
+        (_since, MayBeOutvoted, IsUrgent) = (now, false, member.InView);
+        node.Clock.After(0, () => node.SetDenied(node.Denied ?? Reason));
+
+        // Before the ring has decided, only a lack counts that the other node is not known to share.
+        bool LetsGo(AddressHost h) => node.PlanOf(h.Resource) is { MovesToFittest: true } plan
+            && h.Peers.FirstOrDefault(p => p.Status.Mac == from) is var peer
+            && (!member.InView || (peer is not null && peer.IsSuspect(now)
+                && now - peer.Contact.ContactAt >= AddressTimes.TakeMs))
+            && node.Fitness.ServesNobody(h.Resource, plan.Balancer, member.InView ? peer?.Node : null);
+    }
 }

@@ -135,5 +135,8 @@ public sealed record ReportFailure(string Reason) : AddressEffect;
 /// <param name="Closes">Its connections are closed first.</param>
 public sealed record EndService(bool Closes) : AddressEffect;
 
+/// <summary>An early takeover begins, and the active node may only be paused.</summary>
+public sealed record SpareClients(AddressPeer Of) : AddressEffect;
+
 /// <summary>A line for the log.</summary>
 public sealed record AddressNote(AddressNotice Notice, string Text) : AddressEffect;

@@ -55,6 +55,8 @@ public sealed partial class AddressHost
 
     public string Resource { get; }
 
+    public AddressConflict Conflict { get; } = new();
+
     internal WorkSlices Work => _node.Work;
 
     /// <summary>Null: no operation has named the address and its interface yet.</summary>
@@ -249,7 +251,7 @@ public sealed partial class AddressHost
     internal void TellContext()
     {
         _guardEvents.Enqueue(new MembersChanged(_node.Members));
-        OnGuardEvent(new RightChanged(_node.Denied));
+        OnGuardEvent(new RightChanged(_node.Denied, _node.Yield.IsUrgent));
     }
 
     /// <summary>Does what is due. A call from within is left to the turn that runs.</summary>
@@ -424,6 +426,9 @@ public sealed partial class AddressHost
             case PrepareAddress:
                 Try("address", () => p.Kernel.SetAddress(true));
                 break;
+            case SpareClients spare:
+                Clients.Spare(spare.Of);
+                break;
             case AnswerStart a:
                 var started = _started;
                 _started = null;
@@ -444,6 +449,7 @@ public sealed partial class AddressHost
                 break;
             case AddressNote n:
                 Log(n.Notice, n.Text);
+                _node.OnNotice(Resource, n.Notice);
                 break;
         }
     }

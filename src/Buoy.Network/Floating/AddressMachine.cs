@@ -207,7 +207,7 @@ public sealed partial class AddressMachine(
         }
         else if (!IsStarted && seen.Taker is { } taker && !AwaitsOtherStops && !_facts.IsPreparingDrain)
         {
-            if (IsProvisional)
+            if (IsProvisional || (_purpose == Purpose.Early && _stoppedAt < _activeAt))
             {
                 Note(AddressNotice.GivenBack, $"{address} is given back to the node on which the cluster has it");
             }
@@ -352,6 +352,7 @@ public sealed partial class AddressMachine(
             && (seen.Server is null || seen.Server == _watch.Owner) && seen.AgreeOnLossOf(_watch.Owner!, _now))
         {
             BeginTake(Purpose.Early, _watch.Owner, seen);
+            _effects.Add(new SpareClients(_watch.Owner!));
             Tell(new TakeAsked(_epoch, Released: false));
         }
     }

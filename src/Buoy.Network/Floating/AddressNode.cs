@@ -49,6 +49,10 @@ public sealed partial class AddressNode
     /// <summary>A floating IP's resource is deleted, and its host with it.</summary>
     public event Action<string>? Deleted;
 
+    /// <summary>This node has given a resource's address back, because the node from which it took over is alive.
+    /// </summary>
+    public event Action<string>? GivenBack;
+
     /// <summary>Id of this node.</summary>
     public uint Node { get; set; }
 
@@ -81,7 +85,7 @@ public sealed partial class AddressNode
     /// <summary>Why leases may not be renewed; null: they may.</summary>
     public string? Denied { get; private set; }
 
-    public SplitRingYield Yield { get; } = new();
+    public SplitRingYield Yield => field ??= new(this);
 
     /// <summary>The ring is silent.</summary>
     public bool Suspicious { get; private set; }
@@ -322,14 +326,11 @@ public sealed partial class AddressNode
 
     public void TellStationsChanged() => StationsChanged?.Invoke();
 
-    /// <summary>Leases are denied for the whole node, so none of its addresses may have anything to serve.</summary>
-    internal void OnProbe(LinkAddress from)
+    internal void OnNotice(string resource, AddressNotice notice)
     {
-        if (Members.TryGetValue(from, out var member) && !member.InView && HoldsAny
-            && Array.TrueForAll(_all, h => !h.IsOwn || Yield.MayBeOutvoted
-                || (PlanOf(h.Resource) is { MovesToFittest: true, Balancer: { } b } && Fitness.HasNoServer(b))))
+        if (notice is AddressNotice.GivenBack or AddressNotice.Displaced)
         {
-            Yield.Begin(Clock.Now);
+            Clock.After(0, () => GivenBack?.Invoke(resource));
         }
     }
 

@@ -15,6 +15,9 @@ public static class AddressTimes
     /// <summary>The same with a witness. The active node's right ends <see cref="MarginMs"/> earlier.</summary>
     public const int WitnessTakeMs = 700;
 
+    /// <summary>Without contact for so long, the active node counts as dead and not as paused.</summary>
+    public const int ResetDelayMs = 1500;
+
     /// <summary>For clocks that drift, and the grain of the kernel's timers.</summary>
     public const int MarginMs = 30;
 

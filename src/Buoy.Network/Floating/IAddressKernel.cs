@@ -100,6 +100,9 @@ public interface IAddressKernel : IDisposable
 
     void CloseConnections(bool onlyIdle);
 
+    /// <summary>For so long, packets of connections that this node does not know get no reset. 0 ends that.</summary>
+    void HoldResets(uint node, long ms);
+
     /// <summary>Makes each client send a packet. The active node resets it if its connection is over.</summary>
     void ResetClients(IEnumerable<FlowKey> flows);
 
@@ -174,6 +177,9 @@ public readonly record struct AddressPlan(string? Balancer, bool Drains, string?
 
     /// <summary>An early takeover is left out only because the ring decides at least as soon.</summary>
     public bool IsRingFaster { get; init; }
+
+    /// <summary>From the last contact until an early takeover resets that node's clients; null: the default.</summary>
+    public long? ResetDelayMs { get; init; }
 
     /// <summary>The operator has stopped it, so no successor will come.</summary>
     public bool IsDisabled { get; init; }

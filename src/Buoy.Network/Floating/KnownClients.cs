@@ -33,17 +33,41 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     private bool _isUnchecked, _isSlow, _wasFull, _isResetting;
     private int _reconnections;
 
+    /// <summary>The node from which this one took over early, and until when it may only be paused.</summary>
+    private (AddressPeer? Peer, long Until) _spared;
+
     /// <summary>When <see cref="ResetLost"/> has something to do.</summary>
     public long NextAt => _isResetting ? long.MaxValue : _lost.NextAt;
 
     private long Now => node.Clock.Now;
 
+    private long ResetDelayMs => node.PlanOf(host.Resource).ResetDelayMs ?? AddressTimes.ResetDelayMs;
+
+    /// <summary>A reset cannot be undone, so the clients of a node that may return get none for a while.</summary>
+    public void Spare(AddressPeer peer)
+    {
+        long until = peer.Contact.ContactAt + ResetDelayMs, left = until - Now;
+        if (left > 0 && _spared != (peer, until))
+        {
+            _spared = (peer, until);
+            host.Try("reset delay", () => host.Kernel?.HoldResets(node.Node, left));
+            node.Clock.After(left, host.Turn);
+        }
+    }
+
     /// <summary>The other nodes get the whole list again.</summary>
     public void Repeat() => _ledger.Restart();
 
     /// <summary>A node has a new daemon, which may know nothing of the clients that it had.</summary>
-    public void OnNewDaemon(AddressPeer peer) =>
+    public void OnNewDaemon(AddressPeer peer)
+    {
         _lost.Add([.. peer.Clients, .. peer.NewClients.Take()], areCertain: false);
+        if (IsSpared(peer))
+        {
+            _spared = default;
+            host.Try("reset delay", () => host.Kernel?.HoldResets(node.Node, 0));
+        }
+    }
 
     /// <summary>Takes those that a previous daemon knew.</summary>
     public void Load(IAddressKernel kernel)
@@ -226,11 +250,16 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     /// <summary>The ring is enough: a firewall may have begun to drop the heartbeats.</summary>
     private bool IsInTouch(AddressMachine m) => !node.Suspicious && m.Watch.Owner?.IsInTouch(Now) != false;
 
+    private bool IsSpared(AddressPeer peer) => _spared.Peer == peer && Now < _spared.Until;
+
     /// <summary>It neither serves nor drains. Only a node that forwards can tell whether a drain has died.</summary>
     private bool IsLost(AddressMachine m, AddressPeer peer, (uint Node, ulong Epoch) server) => server.Node == node.Node
-        ? !ForwardPlan.IsInCircle(m, peer, Now) && peer.Status.Epoch <= server.Epoch
+        ? !ForwardPlan.IsInCircle(m, peer, Now) && peer.Status.Epoch <= server.Epoch && !IsSpared(peer)
         : peer.Node != server.Node && !peer.Status.Drains && !peer.IsLegacy
-            && (peer.Status.Epoch < server.Epoch || !peer.IsHeard(Now));
+            && (peer.Status.Epoch < server.Epoch || !peer.IsHeard(Now))
+
+            // A client responds to one such ACK in half a second, and the active node's must be that one.
+            && !(peer.IsSuspect(Now) && Now - peer.Contact.ContactAt < ResetDelayMs);
 
     private void InBatches(IAddressKernel kernel, IEnumerator<FlowKey[]> batches, Action<IEnumerable<FlowKey>> send,
         Func<bool> may, Action? ended = null, int pauseMs = PauseMs)

@@ -11,6 +11,9 @@ internal sealed class OutageWatch
     private long? _servedAt;
     private bool _answered, _wasRingSilent;
 
+    /// <summary>A node has answered for the address, and nobody has stopped it since.</summary>
+    public bool WasServed => _servedAt is not null;
+
     /// <summary>Returns when the outage began that this node has ended just now, or null.</summary>
     /// <param name="answers">This node does.</param>
     /// <param name="beats">Heartbeats are exchanged. Without them an overdue token is the first sign.</param>

@@ -125,6 +125,7 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
                 OnHolderAnswered(a);
                 break;
             case RightChanged r:
+                _leaseUntil = r is { Denied: not null, AtOnce: true } ? Math.Min(_leaseUntil, now) : _leaseUntil;
                 OnRightChanged(r.Denied, now);
                 break;
             case MembersChanged m:

@@ -90,7 +90,8 @@ public sealed record Heard(Sighting Sighting) : GuardEvent;
 public sealed record HolderAnswered(LinkAddress Mac, bool Holds) : GuardEvent;
 
 /// <summary>Whether the lease may be renewed; a reason: it may not.</summary>
-public sealed record RightChanged(string? Denied) : GuardEvent;
+/// <param name="AtOnce">A lease that may not be renewed does not run out, but ends now.</param>
+public sealed record RightChanged(string? Denied, bool AtOnce = false) : GuardEvent;
 
 /// <summary>Stations of the cluster's nodes, also of those that are away.</summary>
 public sealed record MembersChanged(IReadOnlyDictionary<LinkAddress, GuardMember> Members) : GuardEvent;

@@ -16,7 +16,11 @@ internal static class QuicRules
 
     private static ReadOnlySpan<byte> Prefix => [0xB0, 0x79];
 
-    public static void Mark(NftBatch b, Action<Action> rule, uint node)
+    public static void Mark(NftBatch b, Action<Action> rule, uint node) =>
+        Find(b, rule, node, () => b.SetPriority(Foreign));
+
+    /// <param name="then">The expressions for a packet of another node than <paramref name="node"/>.</param>
+    public static void Find(NftBatch b, Action<Action> rule, uint node, Action then)
     {
         byte[] own = new byte[sizeof(uint)];
         BinaryPrimitives.WriteUInt32BigEndian(own, node);
@@ -31,7 +35,7 @@ internal static class QuicRules
             b.Compare(0, [form]);
             b.Match(new(NftBase.Transport, UdpBytes + at, start));
             b.Exclude(new(NftBase.Transport, UdpBytes + at + (uint)start.Length, own));
-            b.SetPriority(Foreign);
+            then();
         });
     }
 }

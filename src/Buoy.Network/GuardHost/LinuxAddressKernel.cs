@@ -406,6 +406,9 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
         _idle.Close(Address, onlyIdle);
     }
 
+    public void HoldResets(uint node, long ms) =>
+        (_options.Session is { } session ? _shared.Resets(session, Info.IsIPv4) : null)?.Hold(Address, node, ms);
+
     public void ResetClients(IEnumerable<FlowKey> flows)
     {
         using var socket = new RawSocket(Address);

@@ -50,8 +50,19 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
             "node"),
         NodeLacks = Gauge("buoy_node_lacks",
             "1 for each thing that a node lacks for serving: gateway, segment, loss, port, route, servers, "
-                + "descriptors, disk or start.",
+                + "descriptors, restarts, clients, disk or start.",
             "node", "resource", "kind"),
+        PortServed = Gauge("buoy_clients_served",
+            "Whether real clients were served at a port in the last ten seconds.", "address", "port", "node"),
+        PortFailing = Gauge("buoy_clients_failing",
+            "1 while real clients of a port are not-accepted or not-answered.", "address", "port", "node", "step"),
+        PortClients = new("buoy_clients_total", MetricKind.Counter,
+            "Connections that arrived and were accepted, and responses, since the floating IP came to the node.",
+            "address", "port", "node", "step"),
+        BackendDown = Gauge("buoy_backend_missed",
+            "For each backend without a server on an active node, whether clients ask for it.", "backend", "node"),
+        AddressConflict = Gauge("buoy_address_conflict",
+            "1 if a host outside the cluster has claimed a floating IP in the last five minutes.", "address", "node"),
         ForeignListeners = Gauge("buoy_foreign_listener",
             "1 while another process listens on a port of a balancer.", "node", "resource"),
         Conflicts = Gauge("buoy_configuration_conflicts",
@@ -126,12 +137,34 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
         Nodes(to, view);
         Resources(to, view);
         Moves(to);
+        Clients(to);
     }
 
     private static Metric Gauge(string name, string help, params string[] labels) =>
         new(name, MetricKind.Gauge, help, labels);
 
     private static Metric Counter(string name, string help) => new(name, MetricKind.Counter, help);
+
+    private void Clients(MetricText to)
+    {
+        foreach (var at in facts.Membership.Traffic ?? [])
+        {
+            to.Add(AddressConflict, Number(at.Stranger is not null), at.Address, at.Node);
+            at.Down.ToList().ForEach(d => to.Add(BackendDown, Number(d.Value), d.Key, at.Node));
+            foreach (var p in at.Ports ?? [])
+            {
+                string port = p.Port.ToString(CultureInfo.InvariantCulture);
+                to.Add(PortServed, Number(p.State == PortState.Served), at.Address, port, at.Node);
+                to.Add(PortClients, p.Arrived, at.Address, port, at.Node, "arrived");
+                to.Add(PortClients, p.Accepted, at.Address, port, at.Node, "accepted");
+                to.Add(PortClients, p.Answered, at.Address, port, at.Node, "answered");
+                if (p.IsFailing)
+                {
+                    to.Add(PortFailing, 1, at.Address, port, at.Node, Overview.ClientFindings.Name(p.State));
+                }
+            }
+        }
+    }
 
     private void Ring(MetricText to)
     {

@@ -24,7 +24,9 @@ public sealed class ClusterOverview
             .Concat(addresses.Select(Unconfirmed).OfType<string>().Distinct().Select(static node =>
                 new Finding(Health.Warning, "Under way", $"{node} serves; the cluster has yet to confirm it.")))
             .DefaultIfEmpty(new(Health.Neutral, "Nothing to take over", "No online node holds an address."))];
-        Problems = [.. RingProblems().Concat(ResourceProblems()).OrderByDescending(static p => p.Health)];
+        Clients = new(facts.Membership.Traffic ?? []);
+        Problems = [.. Clients.Problems.Concat(RingProblems()).Concat(ResourceProblems())
+            .OrderByDescending(static p => p.Health)];
     }
 
     public ClusterFacts Facts { get; }
@@ -41,6 +43,8 @@ public sealed class ClusterOverview
 
     /// <summary>One finding for each node that holds an address.</summary>
     public IReadOnlyList<Finding> Takeover { get; }
+
+    public ClientFindings Clients { get; }
 
     /// <summary>What else is wrong, worst first.</summary>
     public IReadOnlyList<Finding> Problems { get; }

@@ -16,16 +16,23 @@ public enum ServiceState
 /// <param name="Nodes">The nodes that have it now.</param>
 public sealed record FloatingIpSummary(string Resource, string Address, IReadOnlyList<string> Nodes);
 
+/// <summary>The real clients of one port, since its floating IP came to the node.</summary>
+public sealed record ClientSummary(string At, string Node, string State, long Arrived, long Accepted, long Answered);
+
 /// <param name="Advice">What to do; null: the text says it.</param>
 public sealed record ServiceProblem(ServiceState State, string Text, string? Advice);
 
 /// <summary>What <c>buoy status</c> reports. Its JSON has these properties, so they are never renamed.</summary>
 public sealed record ServiceSummary(ServiceState State, string Summary)
 {
-    private const string CheckServers = "Check the servers and the way to them; buoy top has each check's result.";
-
-    /// <summary>Null: unknown.</summary>
+    /// <summary>Nothing shows that clients fail; <see cref="Clients"/> has what is measured. Null: unknown.</summary>
     public bool? Served { get; init; }
+
+    /// <summary>Each port that has had clients, the worst first.</summary>
+    public IReadOnlyList<ClientSummary> Clients { get; init; } = [];
+
+    /// <summary>What the answer does not rest on.</summary>
+    public IReadOnlyList<string> NotChecked { get; init; } = [];
 
     /// <summary>Null: unknown.</summary>
     public bool? FailoverReady { get; init; }
@@ -65,7 +72,8 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
                 { IsSharedFloatingIp: true } shared && ips.Exists(i => i.Resource == shared.Id && i.Nodes.Count > 0)))
             .Select(static a => Problem(a.Second with { Title = "", Text = char.IsLower(a.Second.Text[0])
                 ? $"{a.Second.Title} {a.Second.Text}" : a.Second.Text })).ToList();
-        List<ServiceProblem> outages = [.. Outages(o, configured, active, isActive ? rows : [])];
+        List<ServiceProblem> outages =
+            [.. Outages(o, configured, active, isActive && !o.Clients.AreCounted ? rows : [])];
         bool isServed = active.Count > 0 && addresses.Concat(outages).All(static p => p.State < ServiceState.Critical);
         bool isReady = active.Count > 0 && o.Takeover.All(static t => t.Health <= Health.Good);
         List<ServiceProblem> problems = [.. addresses, .. outages];
@@ -81,16 +89,30 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
 
         var state = ips.Count > 0 && !isServed ? ServiceState.Critical
             : problems.Select(static p => p.State).DefaultIfEmpty().Max();
+
+        // A node that is cut off cannot tell that from the death of the others, so it still raises the alarm.
+        string absent = string.Join(" and ", o.View.Nodes.Where(static n => !n.Online).Select(static n => n.Name));
+        bool isUnknown = ips.Count > 0 && absent != "" && !o.Clients.AreServed
+            && (!isServed || !o.Facts.Membership.Quorate);
         string summary = ips.Count == 0 ? "no floating IP is configured"
-            : active.Count == 0 ? "clients are not served"
-            : !isServed ? $"some or all clients are not served; active: {string.Join(" and ", active)}"
-            : $"clients are served by {string.Join(" and ", active)}, "
-                + (!isReady ? "but a failover would not work now"
-                    : o.Files?.Health == Health.Warning ? "but a failover would change the service"
-                    : "and a failover would work");
+            : (active.Count == 0 ? "clients are not served"
+                : !isServed ? $"some or all clients are not served; active: {string.Join(" and ", active)}"
+                : Lacks(o, active).Any() ? $"some clients may not be served; active: {string.Join(" and ", active)}"
+                : $"clients are served by {string.Join(" and ", active)}, "
+                    + (!isReady ? "but a failover would not work now"
+                        : o.Files?.Health == Health.Warning ? "but a failover would change the service"
+                        : "and a failover would work")
+                    + (o.Clients.Unmeasured is { } why ? $" (not checked: {why})" : ""))
+                + (isUnknown ? $"; unknown here: whether they reach {absent}" : "");
         return new ServiceSummary(state, summary)
         {
             Served = isServed, FailoverReady = isReady, FloatingIps = ips,
+            Clients = [.. o.Clients.Ports.Select(static p => new ClientSummary(ClientFindings.Name(p.At, p.Counts),
+                p.At.Node, ClientFindings.Name(p.Counts.State),
+                p.Counts.Arrived, p.Counts.Accepted, p.Counts.Answered))],
+            NotChecked = [.. active.Count > 0 && o.Clients.Unmeasured is { } reason
+                    ? [$"real clients: {reason}"] : (string[])[],
+                .. isReady ? ["real clients on the standby: buoy drill tries it"] : (string[])[]],
             Failover = [.. o.Takeover.Select(static t => t.Health == Health.Good ? $"{t.Title} {t.Text}" : t.Title)],
             Nodes = o.View.Nodes.DistinctBy(static n => n.Name).ToDictionary(static n => n.Name, static n =>
                 !n.Online ? "offline" : n.Standby ? "standby" : n.Maintenance ? "maintenance" : "online"),
@@ -106,14 +128,20 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
         o.Unconfirmed(address) is { } early ? [early]
             : address.On.Where(static on => on.Node.Online).Select(static on => on.Node.Name);
 
+    /// <summary>The checks by which an active node serves nobody.</summary>
+    private static IEnumerable<NodeLack> Lacks(ClusterOverview o, List<string> active) => NodeLack.All(o.Facts.Cib.Root)
+        .Where(l => active.Contains(l.Node)
+            && l is { ServesNobody: true, Kind: not (NodeLack.Start or NodeLack.Restarts) });
+
     /// <summary>Why a node that has the floating IP still does not serve.</summary>
     private static IEnumerable<ServiceProblem> Outages(
         ClusterOverview o, CibResources configured, List<string> active, IReadOnlyList<ServerRow> rows)
     {
-        var lacks = NodeLack.All(o.Facts.Cib.Root)
-            .Where(l => active.Contains(l.Node) && l.Kind is "servers" or "port" or "carrier").ToList();
+        // Real clients outweigh a check, but for that of the servers: the balancer itself goes by it.
+        var lacks = Lacks(o, active).Where(l => l.Kind == "servers" || !o.Clients.AreServed).ToList();
         return
         [
+            .. o.Clients.Problems.Where(static p => p.Health == Health.Critical).Select(Problem),
             .. from r in o.Resources
                group r by configured.Find(r.Id.Split(':')[0]) into instances
                where instances.Key is { IsBalancer: true } or { IsBalancerService: true }
@@ -125,10 +153,12 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
                        $"For the reason: buoy explain {instances.Key.Id}")),
             .. lacks.Select(static l => Problem(new(Health.Critical, ReadinessSection.Title(l), "")
             {
-                Quote = l.Reason, Advice = l.Kind == "servers" ? CheckServers : ReadinessSection.Advice(l),
+                Quote = l.Reason,
+                Advice = l.Kind == "servers" ? ClientFindings.CheckServers : ReadinessSection.Advice(l),
             })),
             .. rows.Where(r => lacks.Count == 0 && r.Name == "BACKEND" && IsDown(r)).Select(static r =>
-                new ServiceProblem(ServiceState.Critical, $"Backend {r.Proxy} has no server up.", CheckServers)),
+                new ServiceProblem(ServiceState.Critical, $"Backend {r.Proxy} has no server up.",
+                    ClientFindings.CheckServers)),
         ];
     }
 

@@ -28,7 +28,7 @@ public static class ReadinessSection
                 && new CibResources(cib.Root).Find(n.Resource)?.IsFloatingIp != true
                 ? "; the one that runs there has its previous configuration" : ""));
 
-    /// <summary>An operator's move wins, so it only gets warnings.</summary>
+    /// <summary>An operator's move is not refused, though the floating IP stays off a node that serves nobody.</summary>
     public static void WarnOfMove(CibDocument cib, string node, Action<string> warn) =>
         Lines(cib, node: node).ToList().ForEach(line => warn($"WARNING: {line}"));
 
@@ -36,7 +36,9 @@ public static class ReadinessSection
         .GroupBy(static l => (l.Node, l.Reason, l.Kind == NodeLack.Start ? l.Resource : ""))
         .Select(static g => (g.First(), Title(g.First()) + (g.Count() > 1 ? $" and {g.Count() - 1} more" : "")));
 
-    public static string Advice(NodeLack lack) => $"Correct that on {lack.Node}; it checks again by itself.";
+    public static string Advice(NodeLack lack) => lack.Kind == NodeLack.Clients
+        ? $"Check the firewall and the routes of {lack.Node}. This ends when it serves that port: buoy drill tries it."
+        : $"Correct that on {lack.Node}; it checks again by itself.";
 
     public static string Title(NodeLack lack) => lack.Resource.Length == 0 ? $"{lack.Node} is impaired"
         : $"{lack.Node} cannot {(lack.Kind == NodeLack.Start ? "run" : "serve")} {lack.Resource}";

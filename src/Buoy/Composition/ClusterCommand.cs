@@ -136,6 +136,7 @@ internal static class ClusterCommand
                         _ = ToolLinks.Lay(logger);
                         overview?.Open();
                     },
+                    Probe = Drill.WireCheck.Serve,
                     Priority = config.Scheduling,
                     Watchdog = NamedWatchdog(),
                     Panic = static () => File.WriteAllText("/proc/sysrq-trigger", "b"),

@@ -29,6 +29,10 @@ internal static class DrillCommand
         {
             Description = "also probe this TCP port of another service; may be repeated", HelpName = "PORT",
         };
+        var skipped = new Option<ushort[]>("--skip")
+        {
+            Description = "leave out the frontend on this port; may be repeated", HelpName = "PORT",
+        };
         var timeout = new Option<ushort>("--timeout")
         {
             Description = "time limit of each move", HelpName = "SECONDS", DefaultValueFactory = static _ => 60,
@@ -40,13 +44,14 @@ internal static class DrillCommand
         };
         var root = new Command("drill", "Moves a floating IP to another node and back, probes every frontend "
             + "meanwhile, and reports what a client noticed. The exit status is 0 if it passed, 1 if not, and 2 if "
-            + "it did not start.") { resource, yes, ports, timeout, stay };
-        root.SetAction(p => Run(
-            p.GetValue(resource), p.GetValue(yes), p.GetValue(ports) ?? [], p.GetValue(timeout), p.GetValue(stay)));
+            + "it did not start.") { resource, yes, ports, skipped, timeout, stay };
+        root.SetAction(p => Run(p.GetValue(resource), p.GetValue(yes), p.GetValue(ports) ?? [],
+            p.GetValue(skipped) ?? [], p.GetValue(timeout), p.GetValue(stay)));
         return root;
     }
 
-    private static int Run(string? resource, bool isConfirmed, ushort[] ports, int seconds, int? givenStay)
+    private static int Run(
+        string? resource, bool isConfirmed, ushort[] ports, ushort[] skipped, int seconds, int? givenStay)
     {
         using var daemon = new ControlConnection(null, TimeSpan.FromSeconds(30));
         bool hasStarted = false;
@@ -67,7 +72,7 @@ internal static class DrillCommand
                 Say($"It stays on {plan.To} for {stay} s (--stay). Scripts in the background must end within that.");
             }
 
-            var probes = Prepare(plan, ports);
+            var probes = Prepare(plan, ports, skipped);
             if (!isConfirmed && !Confirm())
             {
                 throw DrillPlan.Refusal("it was not confirmed (--yes does that)");
@@ -95,22 +100,28 @@ internal static class DrillCommand
         }
     }
 
-    private static List<ProbeSeries> Prepare(DrillPlan plan, ushort[] ports)
+    private static List<ProbeSeries> Prepare(DrillPlan plan, ushort[] ports, ushort[] skipped)
     {
         List<ProbeSeries> probes = [.. plan.Frontends()
             .Concat(ports.Select(port => new Frontend("port", new IPEndPoint(IPAddress.Parse(plan.Ip.Address), port))))
-            .DistinctBy(static f => f.At)
+            .DistinctBy(static f => f.At).Where(f => !skipped.Contains((ushort)f.At.Port))
             .Select(f => new ProbeSeries(f, plan.AddressOf(plan.Facts.Membership.NodeName)))];
-        if (plan.From != plan.Facts.Membership.NodeName && probes.Exists(static p => p.IsAnsweredHere()))
+        if (plan.From != plan.Facts.Membership.NodeName
+            && probes.Exists(static p => p.Frontend.IsAnsweredHere().Result))
         {
             throw DrillPlan.Refusal("this node still drains, and would answer its own probes: see buoy drain");
         }
 
         Task.WaitAll(probes.Select(static p => p.Calibrate()));
         Say("Each frontend gets up to 20 connections a second from this node. At present:");
-        probes.ForEach(static p => Say($"  {Label(p)}: {p.Before.Text}"
-            + (p.Before.Reach == Reach.Nothing ? " (left out)" : "")));
-        return probes.FindAll(static p => p.Before.Reach > Reach.Nothing) is [_, ..] usable ? usable
+        var down = (plan.Facts.Membership.Traffic ?? []).SelectMany(static t => t.Down.Keys).ToList();
+        var dead = probes.FindAll(p => p.Before.Reach == Reach.Nothing || (p.Before.Reach < Reach.Service
+            && (!p.Frontend.MayRefuse || down.Exists(backend => backend == (p.Frontend.Backend ?? backend)))));
+        probes.ForEach(p => Say($"  {Label(p)}: {p.Before.Text}" + (p.Before.Reach == Reach.Service || dead.Contains(p)
+            ? "" : " (it refuses the probe; its servers are not checked)")));
+        return dead.Count > 0 ? throw DrillPlan.Refusal($"{string.Join(", ", dead.Select(Label))} fails already. "
+                + $"If that is intended: {string.Join(' ', dead.Select(static p => $"--skip {p.Frontend.At.Port}"))}")
+            : probes.Count > 0 ? probes
             : throw DrillPlan.Refusal($"this node reaches no frontend on {plan.Ip.Address}; --port names a service");
     }
 

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Xml.Linq;
 using Buoy.Agents;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Loading;
@@ -24,6 +25,9 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
     /// <exception cref="CibException">A drill would be unsafe or would prove nothing.</exception>
     public static DrillPlan Make(ClusterFacts facts, string? resource)
     {
+        // A drill is the way to try a node again from which a move was taken back.
+        facts.Cib.Root.Elements("status").Descendants("nvpair").Where(static p => ((string?)p.Attribute("name"))?
+            .StartsWith(NodeLack.NameOf("", NodeLack.Clients), StringComparison.Ordinal) == true).Remove();
         var overview = new ClusterOverview(facts, DateTimeOffset.Now);
         var summary = ServiceSummary.Of(overview, []);
         if (summary is not { Served: true, FailoverReady: true } || overview.Files?.Health == Health.Warning
@@ -100,6 +104,10 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
                where address is not null
                let port = bind.EndPoint!.Port
                select new Frontend(proxy.Name, new IPEndPoint(address, map.GetValueOrDefault(port, port)),
-                   proxy.Mode == ProxyMode.Http, bind.Tls is not null, bind.AcceptProxy);
+                   proxy.Mode == ProxyMode.Http, bind.Tls is not null, bind.AcceptProxy)
+               {
+                   MayRefuse = bind.Tls is not null || proxy.HasRules,
+                   Backend = proxy.SwitchesBackends ? null : config.Proxies[proxy.DefaultBackend ?? proxy.Index].Name,
+               };
     }
 }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Shell.Cluster;
+using Buoy.Shell.Overview;
 using Buoy.Shell.Status;
 
 namespace Buoy.Drill;
@@ -11,7 +12,7 @@ namespace Buoy.Drill;
 internal sealed class DrillRun(
     ControlConnection daemon, DrillPlan plan, List<ProbeSeries> probes, TimeSpan limit, Action<string> say)
 {
-    private const int PollMs = 100, DrainMs = 4000, ProbesAtRest = 15, FailedInARow = 2;
+    private const int PollMs = 100, CountedMs = 2500, ProbesAtRest = 15, FailedInARow = 2;
 
     /// <summary>The least time on the other node, unless the probes fail there.</summary>
     public TimeSpan Stay { get; init; }
@@ -42,13 +43,14 @@ internal sealed class DrillRun(
                 }
 
                 say($"{node} has {plan.Ip.Address} after {clock.Elapsed.TotalSeconds:0.0} s");
-                if (node != plan.Facts.Membership.NodeName && ConfirmFromAfar(node, interrupted) is { } fault)
+                if (ConfirmOverTheWire(node) is { Length: > 0 } fault)
                 {
                     return fault;
                 }
 
                 counts = [.. probes.Select(static p => p.Count)];
-                leavesAt = clock.Elapsed + stay;
+                leavesAt = clock.Elapsed + TimeSpan.FromMilliseconds(
+                    node == plan.To ? Math.Max(stay.TotalMilliseconds, CountedMs) : 0);
             }
 
             // Only probes that began after the move count.
@@ -58,13 +60,14 @@ internal sealed class DrillRun(
                 return $"{failing.Frontend.Name} fails on {node}";
             }
 
-            if (clock.Elapsed >= leavesAt
-                && fresh.TrueForAll(static f => f.Count >= ProbesAtRest && f.Probe.Streak > 0))
+            bool isDone = clock.Elapsed >= leavesAt
+                && fresh.TrueForAll(static f => f.Count >= ProbesAtRest && f.Probe.Streak > 0);
+            if ((node == plan.To ? ByCounters(node, isDone) : null) is var counted && (isDone || counted is not null))
             {
-                return null;
+                return counted;
             }
 
-            if (clock.Elapsed > limit + (counts is null ? TimeSpan.Zero : stay))
+            if (clock.Elapsed > limit + (counts is null ? TimeSpan.Zero : leavesAt))
             {
                 return $"the move to {node} was not complete after {limit.TotalSeconds:0} s";
             }
@@ -73,39 +76,43 @@ internal sealed class DrillRun(
         return "it was interrupted";
     }
 
-    /// <summary>
-    /// If this node drains and answers its own probes, they say nothing about the new owner. That is probed at its
-    /// own address first. Then the probes pause, because their connections would keep the drain going.
-    /// </summary>
-    private string? ConfirmFromAfar(string node, CancellationToken interrupted)
+    /// <summary>The probes of the node with the floating IP use loopback, so the other node confirms them.</summary>
+    private string ConfirmOverTheWire(string node)
     {
-        var direct = probes.Where(static p => p.IsAnsweredHere()).Select(p => (Probe: p,
-            Result: plan.AddressOf(node) is { } address ? p.ProbeAt(address) : default)).ToList();
-        var worse = direct.FindAll(static d => d.Result.Reach < d.Probe.Before.Reach);
-        if (worse.Find(static d => d.Result.Reach > Reach.Nothing) is ({ } failing, var result))
+        var check = new WireCheck(node, plan.AddressOf(node)?.ToString(), IsReturn: node == plan.From,
+            [.. probes.Select(static p => new WireTarget(p.Frontend.Name, $"{p.Frontend.At}", p.Frontend.IsHttp,
+                p.Frontend.IsTls, p.Frontend.NeedsProxyLine, p.Before.Reach))]);
+        if (node != plan.Facts.Membership.NodeName)
         {
-            return $"{failing.Frontend.Name} fails on {node}: {result.Text}";
+            // Connections that this node answers itself would keep its drain going.
+            probes.ForEach(static p => p.IsPaused = p.Frontend.IsAnsweredHere().Result);
+            string fault = check.Run();
+            probes.ForEach(static p => p.IsPaused = false);
+            return fault;
         }
 
-        probes.ForEach(static p => p.IsPaused = true);
-        bool Drains() => direct.Exists(static d => d.Probe.IsLocal());
-        for (int waited = 0; waited < DrainMs && Drains() && !interrupted.IsCancellationRequested; waited += PollMs)
+        try
         {
-            Thread.Sleep(PollMs);
+            return check.IsReturn ? "" : daemon.Call(ControlCommand.Probe, check.ToJson(),
+                ("node", $"{plan.Facts.Membership.Members.First(m => m.Name == plan.From).NodeId}"));
         }
-
-        probes.ForEach(static p => p.IsPaused = false);
-        if (!Drains())
+        catch (CibException e)
         {
-            return null;
+            return $"{plan.From} did not probe {node} ({e.Message}); run the drill there";
         }
-
-        say($"This node still drains and answers its own probes, so {node} was probed at its own address");
-
-        // On the way back, the probes before the drill have confirmed that node.
-        return worse is [var mute, ..] && node == plan.To
-            ? $"{mute.Probe.Frontend.Name} could not be confirmed on {node}; run the drill there" : null;
     }
+
+    /// <summary>
+    /// A TCP connection also stays open while the balancer tries in vain to reach a server, and real clients may fail
+    /// where the nodes do not. The node's counters show both.
+    /// </summary>
+    private string? ByCounters(string node, bool isFinal) => (
+        from at in daemon.Membership().Traffic ?? []
+        from port in at.Ports ?? []
+        from frontend in probes.Where(static p => p.Before.Reach == Reach.Service).Select(static p => p.Frontend)
+        where at.Node == node && $"{frontend.At}" == ClientFindings.Name(at, port)
+            && (port.IsFailing || (isFinal && port is { State: PortState.Idle, Accepted: > 0 } && !frontend.MayRefuse))
+        select $"{frontend.Name} fails on {node}: no connection got a response").FirstOrDefault();
 
     private IEnumerable<string> Owners() => ResourceQueries.NodesOf(
         new StatusView(new LiveCibSource(daemon).Query(), DateTimeOffset.Now), plan.Ip.Resource);

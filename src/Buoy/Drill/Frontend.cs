@@ -1,9 +1,11 @@
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Buoy.Network;
 
 namespace Buoy.Drill;
 
@@ -25,6 +27,51 @@ internal sealed record Frontend(
 
     /// <summary>A TCP proxy without a server closes at once, so a connection that stays open so long has one.</summary>
     private const int OpenMs = 50;
+
+    private const int LoopbackMs = 300;
+
+    /// <summary>Its rules or its TLS settings can turn a probe away although clients are served.</summary>
+    public bool MayRefuse { get; init; }
+
+    /// <summary>Its only backend; null: rules choose one.</summary>
+    public string? Backend { get; init; }
+
+    /// <summary>
+    /// Whether this node has both ends of a connection. A draining node does, unless its kernel passes its own
+    /// programs on to the active node (address.md, "Programs on the nodes").
+    /// </summary>
+    public async Task<bool> IsAnsweredHere()
+    {
+        if (!IsLocal())
+        {
+            return false;
+        }
+
+        using var socket = new Socket(At.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        using var limit = new CancellationTokenSource(LoopbackMs);
+        try
+        {
+            await socket.ConnectAsync(At, limit.Token);
+        }
+        catch (Exception e) when (e is SocketException or OperationCanceledException)
+        {
+            // This node would have answered by now.
+            return false;
+        }
+
+        var client = (IPEndPoint)socket.LocalEndPoint!;
+        return IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpConnections().Any(c =>
+            c.LocalEndPoint.Port == At.Port && c.RemoteEndPoint.Port == client.Port
+            && c.RemoteEndPoint.Address.MapToIPv6().Equals(client.Address.MapToIPv6()));
+    }
+
+    /// <summary>This node has the address, or a local route while it drains.</summary>
+    public bool IsLocal()
+    {
+        const byte LocalRoute = 2;
+        using var stack = new NetworkStack();
+        return stack.RouteTo(At.Address)?.Kind == LocalRoute;
+    }
 
     /// <summary>One request on a new connection.</summary>
     /// <param name="source">Null: the kernel chooses.</param>

@@ -1,8 +1,5 @@
 using System.Diagnostics;
 using System.Net;
-using System.Net.NetworkInformation;
-using System.Net.Sockets;
-using Buoy.Network;
 
 namespace Buoy.Drill;
 
@@ -31,43 +28,6 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
 
     public bool IsPaused { get; set; }
 
-    /// <summary>
-    /// Whether this node has both ends of a connection. A draining node does, unless its kernel passes its own
-    /// programs on to the active node (address.md, "Programs on the nodes").
-    /// </summary>
-    public bool IsAnsweredHere()
-    {
-        if (!IsLocal())
-        {
-            return false;
-        }
-
-        using var socket = new Socket(frontend.At.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        using var limit = new CancellationTokenSource(Frontend.PatienceMs);
-        try
-        {
-            socket.ConnectAsync(frontend.At, limit.Token).AsTask().GetAwaiter().GetResult();
-        }
-        catch (Exception e) when (e is SocketException or OperationCanceledException)
-        {
-            // Nobody answers, which the probes will report.
-            return false;
-        }
-
-        var client = (IPEndPoint)socket.LocalEndPoint!;
-        return IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpConnections().Any(c =>
-            c.LocalEndPoint.Port == frontend.At.Port && c.RemoteEndPoint.Port == client.Port
-            && c.RemoteEndPoint.Address.MapToIPv6().Equals(client.Address.MapToIPv6()));
-    }
-
-    /// <summary>This node has the address, or a local route while it drains.</summary>
-    public bool IsLocal()
-    {
-        const byte LocalRoute = 2;
-        using var stack = new NetworkStack();
-        return stack.RouteTo(frontend.At.Address)?.Kind == LocalRoute;
-    }
-
     public async Task Calibrate()
     {
         for (int i = 0; i < BaselineProbes && Before.Reach > Reach.Nothing; i++)
@@ -76,9 +36,6 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
             Before = result.Reach <= Before.Reach ? result : Before;
         }
     }
-
-    public (Reach Reach, string Text) ProbeAt(IPAddress node) =>
-        (frontend with { At = new(node, frontend.At.Port) }).Probe(null).Result;
 
     public async Task Run(CancellationToken end)
     {
@@ -120,20 +77,20 @@ internal sealed class ProbeSeries(Frontend frontend, IPAddress? own)
     /// </summary>
     private async Task<(Reach Reach, string Text)?> ProbeUndisturbed()
     {
-        bool wasLocal = IsLocal();
+        bool wasLocal = frontend.IsLocal();
         var probe = Probe();
         while (await Task.WhenAny(probe, Task.Delay(2 * PauseMs)) != probe)
         {
-            if (IsLocal() != wasLocal)
+            if (frontend.IsLocal() != wasLocal)
             {
                 return null;
             }
         }
 
         var result = await probe;
-        return result.Reach < Before.Reach && IsLocal() != wasLocal ? null : result;
+        return result.Reach < Before.Reach && frontend.IsLocal() != wasLocal ? null : result;
     }
 
     /// <summary>The kernel would choose the floating IP as the source, and that is about to go.</summary>
-    private Task<(Reach Reach, string Text)> Probe() => frontend.Probe(IsLocal() ? own : null);
+    private Task<(Reach Reach, string Text)> Probe() => frontend.Probe(frontend.IsLocal() ? own : null);
 }

@@ -45,12 +45,15 @@ internal static class StatusCommand
         [
             ("Floating IP", s.FloatingIps.GroupBy(static ip => string.Join(" and ", ip.Nodes.DefaultIfEmpty("no node")))
                 .Select(static g => $"{string.Join(", ", Few(g.Select(static ip => ip.Address)))} on {g.Key}")),
+            ("Clients", s.Clients.Select(static c =>
+                $"{c.At} {c.State}: {c.Arrived} arrived, {c.Accepted} accepted, {c.Answered} responses")),
             ("Failover", s.Failover),
             ("Nodes", [string.Join("; ", s.Nodes.GroupBy(static n => n.Value, static n => n.Key)
                 .Select(static g => $"{string.Join(", ", Few(g))} {g.Key}"))]),
             ("Servers", s.Servers is null ? [] : [$"{s.ServersUp} of {s.Servers} up, seen from this node"]),
             ("Draining", s.DrainingConnections == 0 ? [] : [$"{s.DrainingConnections} open; buoy drain lists them"]),
             ("Last event", s.LastEvent is null ? [] : [s.LastEvent]),
+            ("Not checked", s.NotChecked),
         ];
         yield return "";
         foreach (string row in rows.SelectMany(r => Few(r.Values).Select((v, i) => $"{(i > 0 ? "" : r.Label),-13}{v}")))

@@ -20,10 +20,10 @@ internal sealed class TrafficSection
 
     private sealed record Reading(long At, long Open, long Rate);
 
-    /// <summary>Backends that lack servers.</summary>
+    /// <summary>Backends that lack servers. The overview says whether clients miss one.</summary>
     public IEnumerable<Finding> Problems => Servers.GroupBy(static s => s.Proxy)
         .Where(static b => b.Any(s => HealthOf(s) == Health.Critical) || !b.Any(IsUp))
-        .Select(static b => new Finding(b.Any(IsUp) ? Health.Warning : Health.Critical, $"Backend {b.Key}",
+        .Select(static b => new Finding(Health.Warning, $"Backend {b.Key}",
             $"has {b.Count(IsUp)} of {b.Count()} servers up."));
 
     private IEnumerable<ServerRow> Servers => _rows.Where(static r => r.IsServer);

@@ -214,7 +214,7 @@ internal sealed class AddressSegment(ClusterWorld world)
         {
             Faults.Add($"connection {connection} is refused by {at.Machine.Name} at {world.Now}");
         }
-        else if (!at.Sockets.Contains(connection))
+        else if (!at.Sockets.Contains(connection) && !at.HoldsResets)
         {
             End(connection, at.Machine, $"connection {connection} is reset by {at.Machine.Name} at {world.Now}");
         }

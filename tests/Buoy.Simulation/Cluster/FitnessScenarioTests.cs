@@ -61,6 +61,20 @@ public sealed class FitnessScenarioTests
         Assert.InRange(world.Watch.Takeovers, 3, 11);
     });
 
+    [Fact]
+    public void StandbyWithOtherFiles_ProvesNothing_UntilItHasTheSame() => Play(2, world =>
+    {
+        var standby = world.Machines.Single(static m => !m.Kernel.Speaks);
+        world.Machines.ToList().ForEach(m =>
+            m.Daemon!.Context.Fitness.SetLoaded(ClusterSetup.Balancer, m == standby ? "old" : "new"));
+        Check(world, "web", m => m == standby);
+        world.Run(20_000);
+        Assert.False(standby.Kernel.Speaks);
+        standby.Daemon!.Context.Fitness.SetLoaded(ClusterSetup.Balancer, "new");
+        world.Run(6000);
+        Assert.True(standby.Kernel.Speaks);
+    });
+
     private static IEnumerable<NodeLack> Lacks(Machine at) => NodeLack.All(at.Daemon!.Controller.Cib);
 
     /// <summary>Each node checks a backend, at times of its own.</summary>

@@ -31,7 +31,7 @@ internal sealed class SimulatedChecks(Machine machine)
             (_failed, HasPassed) = machine.Lacks(Impairment.Servers) ? (_failed + 1, HasPassed) : (0, true);
 
             // A server that has never passed is down after its first check.
-            var health = _failed == 0 ? BackendHealth.Passed : !HasPassed ? BackendHealth.Down
+            var health = _failed == 0 ? BackendHealth.Passed : !HasPassed ? BackendHealth.NoneUp
                 : _failed < Fall ? BackendHealth.Failing : BackendHealth.AllDown;
             checks.Note(ClusterSetup.Balancer,
                 new Frame(FrameKind.Checks, Body: CheckOutcome.Write([new("servers", health, 0)])),

@@ -20,7 +20,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
     private SimulatedDaemon? _daemon;
     private Action<IReadOnlyList<FlowKey>>? _awaitsClients;
     private Queue<FlowKey>? _syns;
-    private long _ticketUntil, _leaseUntil, _openUntil;
+    private long _ticketUntil, _leaseUntil, _openUntil, _resetsFrom;
     private bool _isLocal, _listens;
     private int _announcement;
 
@@ -75,6 +75,8 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
 
     /// <summary>Packets to the address reach its TCP.</summary>
     public bool Receives => (HasAddress || _isLocal) && (!HasRules || Now < _openUntil);
+
+    public bool HoldsResets => Now < _resetsFrom;
 
     private ClusterWorld World => machine.World;
 
@@ -262,6 +264,8 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
     public IReadOnlyCollection<ushort> OpenPorts() => machine.Listens ? [Port] : [];
 
     public void CloseConnections(bool onlyIdle) => World.Segment.End(this, "its drain is over");
+
+    public void HoldResets(uint node, long ms) => _resetsFrom = Now + ms;
 
     public void ResetClients(IEnumerable<FlowKey> flows)
     {

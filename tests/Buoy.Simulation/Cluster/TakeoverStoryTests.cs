@@ -49,6 +49,22 @@ public sealed class TakeoverStoryTests
             SleepShorter(world, first, static () => { });
         }));
 
+    [Theory]
+    [InlineData(400)]
+    [InlineData(900)]
+    [InlineData(1400)]
+    public void Node_ThatIsPaused_LosesNoConnection_AndTheTakeoverIsRecorded(int ms) =>
+        Assert.Empty(ClusterStory.Run(ClusterSetup.TwoNodes with { TokenMs = 3000 }, world =>
+        {
+            world.Segment.BeginClients();
+            world.Run(4000);
+            Owner(world).Sleep(ms);
+            world.Run(6000);
+            Assert.Empty(world.Segment.Faults);
+            Assert.All(world.Machines, static m =>
+                Assert.EndsWith("took over until it returned", m.Daemon!.Controller.LastFailover!.Cause));
+        }));
+
     /// <summary>A machine that shuts down may be gone before a second look at its sockets.</summary>
     [Fact]
     public void Node_ThatGivesTheAddressAway_TellsItsYoungestClientsToo() =>

@@ -12,8 +12,8 @@ from lab.browser import PATIENCE, Chromium
 from lab.system import now
 
 pytestmark = pytest.mark.prepare(call=container.debian)
-# TCP sends a lost SYN again after a second.
-ALLOWED, ALLOWED_WITH_LOST_SYN = 0.7, 1.2
+# A kept connection is reset only when its node cannot be merely paused.
+ALLOWED, ALLOWED_WITH_RESET = 0.7, 1.7
 PORT, ON_THE_PAGE = 32700, "kube-mast01"
 
 
@@ -46,7 +46,7 @@ def test_f5(event, pytestconfig):
             ((seconds, page), _), stalls = turns.calm(press)
             print(saw := f"F5 {delay} s after {event}: a page after {seconds:.2f} s")
             assert ON_THE_PAGE in page
-            allowed = ALLOWED_WITH_LOST_SYN if (event, delay) == ("powercut", 0) else ALLOWED
+            allowed = max(ALLOWED, ALLOWED_WITH_RESET - delay) if event == "powercut" else ALLOWED
             if seconds > (NO_SERVICE if pytestconfig.option.gate else allowed):
                 raise failure({"outage": saw}, max((end - start for start, end in stalls), default=0))
 
@@ -63,5 +63,5 @@ def test_request_during_a_powercut():
             began, fault = now(), pool.submit(node.cut_power)
             with pytest.raises(ConnectionResetError):
                 client.recv(1)
-            assert now() - began <= ALLOWED
+            assert now() - began <= ALLOWED_WITH_RESET
         fault.result()

@@ -7,6 +7,9 @@ pytestmark = pytest.mark.outside
 CASES = {
     "old-file-on-the-standby": Situation("old_file B 28; wait 7; servers_refuse A 20"),
     "typo-on-the-standby": Situation("bad_edit B 28; wait 7; drop_in A 20", network="two"),
+    "typo-and-a-power-cut": Situation("bad_edit B 28; wait 7; powercut A 20"),
+    "typo-and-a-dead-port": Situation("bad_edit B 28; wait 7; port_dead A 20", network="two"),
+    "staged-file": Situation("staged_file B 28; wait 7; servers_refuse A 20"),
     "forgotten-move": Situation("forgotten_move B 28; wait 7; port_dead A 20", network="two"),
     "standby-lacks-minor-servers": Situation(
         "minor_servers_lost B 28; wait 7; port_dead A 20", network="two", backends="several"),

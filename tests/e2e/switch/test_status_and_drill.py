@@ -66,8 +66,8 @@ def test_status_in_faults(pair):
         {"resource": "address", "address": "192.0.2.20", "nodes": ["n1"]}]
 
     second.write(HAPROXY_CFG, CONFIGURATION + "nonsense\n")
-    status(first, 1, "n2 cannot run haproxy")
-    drill(first, 2, "n2 cannot run haproxy")
+    status(first, 1, "n2 could not start haproxy now")
+    drill(first, 2, "n2 could not start haproxy now")
     second.write(HAPROXY_CFG, CONFIGURATION)
     status(first, 0, "")
 

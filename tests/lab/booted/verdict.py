@@ -8,6 +8,8 @@ from ..traffic import Seen
 
 OUTAGE, OUTAGE_WITH_WITNESS, OUTAGE_WHEN_PLANNED = 0.4, 1.0, 0.1
 HANG = 1.0
+# A connection that ends with its node is reset only when that node cannot be merely paused.
+RESET = 1.7
 # A late reply to one probe is counted with the next, so a clean takeover can look like two owners for one probe.
 TWO_OWNERS = 0.05
 # Without heartbeats, two owners find each other at the next renewal of a lease.
@@ -108,7 +110,7 @@ def measure(seen: Seen, began: float, protects: Callable[[str], bool], two_owner
     besides = [at for at in failed if not any(a - IN_FLIGHT < at < b for a, b in [(began, began + OUTAGE), *gaps])]
     connections = seen.connections
     # TCP's back-off can make a connection wait twice as long as the outage. Only what is beyond that is a hang.
-    hanging = [c for c in connections if c.why == "hangs" or c.wait > 2 * outage + HANG]
+    hanging = [c for c in connections if c.why == "hangs" or c.wait > max(2 * outage + HANG, RESET * bool(c.why))]
     ended = [c for c in connections if c.why not in ("", "hangs")]
     return Figures(
         outage=outage, failed=len(failed), unserved=len(failed) * seen.interval / len(seen.served),

@@ -53,16 +53,19 @@ internal sealed class CheckReporter(EventLoop loop, ControlPlane plane, Func<boo
     public void Report()
     {
         (_isPlanned, _sentAt) = (false, EventLoop.Now);
-        bool areAllDown = _hasPassed && _failed.Count > 0 && !plane.Servers.Any(static s => s.Counts);
+        bool areAllDown = _failed.Count > 0 && !plane.Servers.Any(static s => s.Counts);
         var failing =
             from failed in _failed
             let servers = failed.Key.Servers.Where(Counts)
             where isActive() || !servers.Any(HasSource)
             where servers.Any() && servers.All(static s => s.CheckResult == CheckResult.Failed || !TakesClients(s))
-            select new CheckOutcome(failed.Key.Config.Name, areAllDown ? BackendHealth.AllDown
+            select new CheckOutcome(failed.Key.Config.Name,
+                areAllDown ? _hasPassed ? BackendHealth.AllDown : BackendHealth.NoneUp
                 : servers.Any(TakesClients) ? BackendHealth.Failing : BackendHealth.Down,
                 _sentAt - failed.Value);
-        send(new Frame(FrameKind.Checks, Stamp: DescriptorBudget.IsExhausted() ? 1 : 0, Body: CheckOutcome.Write(
+        string addresses = isActive() ? "" : string.Join('\n', _failed.Keys.Select(static b =>
+            $"{b.Config.Name} {string.Join(' ', b.Servers.Where(Counts).Select(static s => s.Address).Distinct())}"));
+        send(new Frame(FrameKind.Checks, addresses, DescriptorBudget.IsExhausted() ? 1 : 0, CheckOutcome.Write(
             _passed.Select(static b => new CheckOutcome(b.Config.Name, BackendHealth.Passed, 0)).Concat(failing))));
         _passed.Clear();
         if (plane.State.Quic is { IsListening: true } or { Skipped.Count: > 0 })

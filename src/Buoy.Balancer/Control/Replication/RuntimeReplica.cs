@@ -37,6 +37,7 @@ internal sealed class RuntimeReplica : IDisposable
     private readonly Twins _twins;
     private readonly Dictionary<long, Action> _syncs = [];
     private readonly CheckReporter _checks;
+    private readonly TrafficReporter _traffic;
     private readonly RuntimeDigests _digests;
     private readonly long _startedAt = Journal.StampOf(DateTimeOffset.UtcNow);
     private FrameLink? _link;
@@ -60,6 +61,7 @@ internal sealed class RuntimeReplica : IDisposable
         _tls = new TlsChanges(plane.State.Config);
         _twins = new Twins(_journal, _lists);
         _checks = new CheckReporter(loop, plane, () => _leads, frame => _link?.Send(frame));
+        _traffic = new TrafficReporter(plane);
         Totals = new SharedTotals(plane);
         Tables = new SharedTables(
             loop, plane.State.Tables, plane.Options.SumsCounters, frame => _link?.Send(frame), Sync);
@@ -93,6 +95,7 @@ internal sealed class RuntimeReplica : IDisposable
         _link?.Dispose();
         EndSyncs();
         _hasReported = false;
+        _traffic.Restart();
         _link = new FrameLink(_loop, fd, OnFrame) { Ended = EndSyncs };
         _link.Send(new Frame(FrameKind.Hello, string.Join(' ', _checks.Sources)));
         foreach (var entry in _journal.Entries)
@@ -521,6 +524,11 @@ internal sealed class RuntimeReplica : IDisposable
     {
         _loop.Schedule(TickMs, Tick);
         Tables.Limit();
+        if (IsHeard && _traffic.Report() is { } traffic)
+        {
+            _link?.Send(traffic);
+        }
+
         if (IsHeard)
         {
             _checks.Report();

@@ -62,6 +62,7 @@ internal sealed unsafe class Acceptor<TPoller>(
     private readonly Wire<TPoller> _wire = wire;
     private readonly TimerWheel _wheel = wheel;
     private readonly RunQueue _runQueue = runQueue;
+    private readonly ClientCensus _census = new(shard.Plane.State.Tallies);
     private readonly List<nint> _listeners = [];
     private readonly Dictionary<int, nint> _unwatched = [];
 
@@ -88,7 +89,7 @@ internal sealed unsafe class Acceptor<TPoller>(
             {
                 Frontend = bind.Proxy, Bind = bind.Index,
                 FrontendCounters = _counters.Block(_id, _counters.Frontend(bind.Proxy)),
-                BindCounters = _counters.Block(_id, _counters.Bind(bind.Index)),
+                BindCounters = _counters.Block(_id, _counters.Bind(bind.Index)), Tally = _census.Uncounted,
             },
             IsShared = shared, IsSocketPair = bind.IsSocketPair,
         };
@@ -280,6 +281,7 @@ internal sealed unsafe class Acceptor<TPoller>(
             _plane.TlsRate.Count();
         }
 
+        _census.Accept(c);
         return Count(c);
     }
 
@@ -456,6 +458,7 @@ internal sealed unsafe class Acceptor<TPoller>(
 
     public void Dispose()
     {
+        _census.Dispose();
         foreach (nint l in _made)
         {
             NativeMemory.Free((void*)l);

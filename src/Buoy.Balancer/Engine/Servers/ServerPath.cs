@@ -476,6 +476,7 @@ internal sealed unsafe class ServerPath<TPoller>(
         c->StateSince = c->ConnectAt = c->Client.LastActivity = s->LastActivity = _shard.Now;
         if (!c->Has(StreamFlags.Http))
         {
+            c->Entrance->Tally->Connected++;
             _sticks.StoreTcp(c);
             _accounts.LogEarly(c);
         }

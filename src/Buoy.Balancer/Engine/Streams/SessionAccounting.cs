@@ -157,6 +157,11 @@ internal sealed unsafe class SessionAccounting
         }
 
         c->Flags &= ~StreamFlags.InTransaction;
+        if (c->EndCause != 0 || c->BytesOut == 0)
+        {
+            ClientCensus.End(c, _config, _shard.Now);
+        }
+
         if (c->Has(StreamFlags.Http))
         {
             CountIn(c, -c->RequestBody.TakeFraming());

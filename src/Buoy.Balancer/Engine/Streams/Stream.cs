@@ -145,6 +145,7 @@ internal unsafe struct Entrance
     public int Bind;
     public long* FrontendCounters;
     public long* BindCounters;
+    public State.ClientTally* Tally;
 
     /// <summary>So many TCP clients are not asked for first bytes.</summary>
     public int Silent;

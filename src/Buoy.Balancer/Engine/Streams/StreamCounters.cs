@@ -153,6 +153,11 @@ internal static unsafe class StreamCounters
 
     public static void CountOut(Stream* c, nint bytes)
     {
+        if (c->BytesOut == 0 && bytes > 0 && !c->Has(StreamFlags.Http))
+        {
+            c->Entrance->Tally->Answered++;
+        }
+
         c->BytesOut += bytes;
         c->FrontendCounters[(int)Counter.BytesOut] += bytes;
         c->BindCounters[(int)Counter.BytesOut] += bytes;
@@ -183,6 +188,7 @@ internal static unsafe class StreamCounters
     public static void CountStatus(Stream* c, int status, bool own = false)
     {
         var counter = CounterOf(status);
+        c->Entrance->Tally->Answered += !own || (char)c->EndCause is '\0' or 'P' or 'L' ? 1 : 0;
         c->FrontendCounters[(int)counter]++;
         if (c->Has(StreamFlags.InBackend))
         {

@@ -5,13 +5,16 @@ using Buoy.Control;
 namespace Buoy.Cluster.Controller.Fitness;
 
 /// <summary>
-/// Scores that move a floating IP to a node which lacks strictly less than the active one. None is negative, so where
-/// all nodes lack something the address stays. docs/design/fitness.md has the rules.
+/// Scores that move a floating IP from a node that serves nobody to one that serves some. Where all nodes lack the
+/// same, the address stays. docs/design/fitness.md has the rules.
 /// </summary>
 internal static class FittestNode
 {
-    /// <summary>Their gaps exceed any usual stickiness. Their sum is below INFINITY, so bans and moves win.</summary>
+    /// <summary>Their gaps exceed any usual stickiness. Their sum is below INFINITY, so bans win.</summary>
     private const int FitterScore = 450_000, SoundScore = 250_000;
+
+    /// <summary>It outweighs a forgotten move, so it may apply only if the floating IP then runs elsewhere.</summary>
+    public const int Ban = -1_000_000;
 
     public const string Parameter = "move_to_fittest";
 
@@ -48,10 +51,15 @@ internal static class FittestNode
             var owner = nodes.Find(n => n.State == active);
             foreach (var node in nodes.Exists(static n => n.IsImpaired) ? nodes : [])
             {
-                bool isFitter = owner is null ? !nodes.Exists(n => n.IsOnline && n.LacksLessThan(node))
-                    : node.LacksLessThan(owner) && owner.HasProofOf(node);
-                yield return (first.Id, node.State, node == owner ? SoundScore : !node.CanStart ? 0
+                bool isFitter = owner is null ? !nodes.Exists(n => n is { IsOnline: true, CanServe: true }
+                    && n.ServesMoreThan(node)) : owner.YieldsTo(node);
+                yield return (first.Id, node.State, node == owner ? SoundScore : !node.CanServe ? 0
                     : (isFitter ? FitterScore : 0) + (node.IsImpaired ? 0 : SoundScore));
+                if (isOn && node.IsChecked && nodes.Exists(n => n is { IsOnline: true, CanServe: true }
+                    && n.ServesMoreThan(node) && node.HasProofOf(n)))
+                {
+                    yield return (first.Id, node.State, Ban);
+                }
             }
         }
     }
@@ -59,27 +67,38 @@ internal static class FittestNode
     private sealed class Candidate(XElement state, string balancer, List<NodeLack> lacks, bool isRecovering)
     {
         /// <summary>A broken file does not harm a running balancer, so that is no reason to leave a node.</summary>
-        private readonly HashSet<(string Resource, string Kind)> _serious = [.. lacks
-            .Where(static l => !l.IsMinor).Select(static l => (l.Resource.Split(':')[0], l.Kind))
+        private readonly HashSet<(string Resource, string Kind)> _total = [.. lacks
+            .Where(static l => l.ServesNobody).Select(static l => (l.Resource.Split(':')[0], l.Kind))
             .Where(l => l != (balancer, NodeLack.Start))];
 
         public XElement State => state;
 
         public bool IsOnline => (string?)state.Attribute("in_ccm") is not "false";
 
-        public bool CanStart => !lacks.Exists(l => (l.Resource.Split(':')[0], l.Kind) == (balancer, NodeLack.Start));
+        /// <summary>It has a balancer or can start one, and no move to it was taken back.</summary>
+        public bool CanServe => !lacks.Exists(l => l.Kind == NodeLack.Clients
+            || (l.ServesNobody && (l.Resource.Split(':')[0], l.Kind) == (balancer, NodeLack.Start)));
 
-        public bool IsImpaired => _serious.Count > 0 || LacksMinor || isRecovering;
+        public bool IsImpaired =>
+            _total.Count > 0 || lacks.Exists(static l => l.Kind != NodeLack.Start) || isRecovering;
 
-        private bool LacksMinor => lacks.Exists(static l => l.IsMinor);
+        /// <summary>A check has shown that it serves nobody.</summary>
+        public bool IsChecked => _total.Any(static l => l.Kind != NodeLack.Start);
 
-        /// <summary>Serving needs no disk and no QUIC, so those only break a tie.</summary>
-        public bool LacksLessThan(Candidate other) => _serious.IsSubsetOf(other._serious)
-            && (_serious.Count < other._serious.Count || (other.LacksMinor && !LacksMinor && !isRecovering));
+        private string? Id => (string?)state.Attribute("id");
+
+        private bool LacksPart => lacks.Exists(static l => l is { Partial: not null, IsMinor: false }
+            && l.Kind != NodeLack.Start);
+
+        /// <summary>What both lack decides nothing: without a gateway, clients on the segment are left.</summary>
+        public bool ServesMoreThan(Candidate other) => _total.IsProperSubsetOf(other._total);
+
+        public bool YieldsTo(Candidate other) => (other.ServesMoreThan(this) && HasProofOf(other))
+            || lacks.Exists(l => l.Partial?.Contains(other.Id) == true
+                && (l.Kind == NodeLack.Clients || (other._total.IsSubsetOf(_total) && !other.LacksPart)));
 
         /// <summary>Whether it can announce is each node's own finding, also in earlier releases.</summary>
-        public bool HasProofOf(Candidate other) => lacks.Exists(l =>
-            l.Fitter.Contains((string?)other.State.Attribute("id")))
-            || _serious.Except(other._serious).Any(static l => l.Kind == NodeLack.Start);
+        public bool HasProofOf(Candidate other) => lacks.Exists(l => l.ServesNobody && l.Fitter.Contains(other.Id))
+            || _total.Except(other._total).Any(static l => l.Kind is NodeLack.Start or NodeLack.Restarts);
     }
 }

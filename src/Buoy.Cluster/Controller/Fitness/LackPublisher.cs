@@ -13,6 +13,7 @@ internal sealed class LackPublisher
     private readonly Action<ControllerEvent> _feed;
     private readonly Action<string> _log;
     private readonly Action _check;
+    private readonly HashSet<string> _unstartable = [];
     private Dictionary<string, string> _sent = [];
     private HashSet<string> _reasons = [];
 
@@ -31,6 +32,17 @@ internal sealed class LackPublisher
     public static ControlAsked Update(string name, string? value) => new(ClusterController.Nobody,
         new ControlRequest(AttributeCommand.Update, value is null ? new Dictionary<string, string> { ["name"] = name }
             : new Dictionary<string, string> { ["name"] = name, ["value"] = value }));
+
+    /// <summary>This node could not start a resource now; null: it could again.</summary>
+    public void OnReadiness(string resource, string? problem)
+    {
+        string name = resource.Split(':')[0];
+        _ = problem is null ? _unstartable.Remove(name) : _unstartable.Add(name);
+        Publish();
+    }
+
+    private static string Ids(IEnumerable<uint> nodes) =>
+        string.Join(' ', nodes.Order().Select(static n => $"{n}").DefaultIfEmpty(NodeLack.Nobody));
 
     private void Look()
     {
@@ -55,14 +67,20 @@ internal sealed class LackPublisher
             return;
         }
 
-        var wanted = _node.Fitness.Lacks().ToDictionary(
+        var lacks = _node.Fitness.Lacks().ToDictionary(
             static l => NodeLack.NameOf(l.Resource, l.Kind), static l => StatusWriter.XmlText(l.Reason));
-        HashSet<string> reasons = [.. wanted.Values];
+
+        // Without its class a lack counts as total. So the class is set before it, and removed after it.
+        var wanted = _node.Fitness.Partial().Concat(_node.Fitness.Running.Intersect(_unstartable)
+                .Select(static balancer => (Resource: balancer, Kind: NodeLack.Start, Nodes: Enumerable.Empty<uint>())))
+            .Select(static p => KeyValuePair.Create(NodeLack.PartialName(p.Resource, p.Kind), Ids(p.Nodes)))
+            .DistinctBy(static p => p.Key).Concat(lacks).ToDictionary();
+        HashSet<string> reasons = [.. lacks.Values];
         reasons.Except(_reasons).ToList().ForEach(reason => _log($"this node is impaired: {reason}"));
         _reasons.Except(reasons).ToList().ForEach(reason => _log($"no longer reported: {reason}"));
         foreach (var (resource, nodes) in _node.Fitness.Fitter())
         {
-            wanted[NodeLack.FitterName(resource)] = nodes.Any() ? string.Join(' ', nodes.Order()) : NodeLack.Nobody;
+            wanted[NodeLack.FitterName(resource)] = Ids(nodes);
         }
 
         foreach (var (resource, text) in ForeignListeners())
@@ -70,7 +88,7 @@ internal sealed class LackPublisher
             wanted[ForeignListener.Prefix + resource] = StatusWriter.XmlText(text);
         }
 
-        var changed = wanted.Keys.Union(_sent.Keys)
+        var changed = wanted.Keys.Union(_sent.Keys.OrderBy(static name => name[0] == '#'))
             .Where(name => wanted.GetValueOrDefault(name) != _sent.GetValueOrDefault(name)).ToList();
         (_sent, _reasons) = (wanted, reasons);
         changed.ForEach(name => _feed(Update(name, wanted.GetValueOrDefault(name))));

@@ -1,0 +1,25 @@
+using Buoy.Replication;
+
+namespace Buoy.Agents.Fitness;
+
+/// <summary>What the daemon knows of one balancer process.</summary>
+public sealed class RunningBalancer
+{
+    /// <summary>Of the files that it has loaded; empty: not known yet.</summary>
+    public string Digest { get; set; } = "";
+
+    /// <summary>The ports of its binds. Null: it does not count its clients.</summary>
+    public IReadOnlySet<int>? Ports { get; set; }
+
+    /// <summary>Its backends without a server.</summary>
+    public IReadOnlyList<DownBackend> Down { get; private set; } = [];
+
+    /// <summary>What it has counted since somebody emptied this list.</summary>
+    public List<ClientCounts> Counts { get; } = [];
+
+    internal void Note(TrafficFrame frame)
+    {
+        (Ports, Down) = (frame.Ports.Count > 0 ? frame.Ports.ToHashSet() : Ports, frame.Down);
+        Counts.AddRange(frame.Counts);
+    }
+}

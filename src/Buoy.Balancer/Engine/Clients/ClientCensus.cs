@@ -1,0 +1,91 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Runtime.InteropServices;
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.State;
+using Buoy.Linux;
+
+namespace Buoy.Balancer.Engine;
+
+/// <summary>Counts a shard's clients by the address and port that they came to, for <c>buoy status</c>.</summary>
+internal sealed unsafe class ClientCensus(ClientTallies tallies) : IDisposable
+{
+    /// <summary>A transparent bind can have any number of destinations.</summary>
+    private const int MostDestinations = 4096;
+
+    /// <summary>A client that leaves sooner has not waited for a response, as a port check does not.</summary>
+    private const int WaitedMs = 900;
+
+    private readonly Dictionary<(int Bind, ushort Port, UInt128 Address), nint> _entrances = [];
+
+    /// <summary>For the clients that are not counted.</summary>
+    public ClientTally* Uncounted { get; } = tallies.Add(null);
+
+    /// <summary>A request or a TCP stream ends.</summary>
+    public static void End(Stream* c, BalancerConfig config, long now)
+    {
+        bool hasWaited = now - c->Begin >= WaitedMs, isClients = (char)c->EndCause is '\0' or 'C' or 'c';
+        if ((char)c->EndPhase is 'C' or 'Q' or 'H'
+            && ((char)c->EndCause is 'S' or 's' or 'R' or 'I' || (isClients && hasWaited)))
+        {
+            // Scanners ask for what no backend serves, and for backends that are down by design.
+            c->Entrance->Tally->Failed += c->Server >= 0 || c->EndPhase == 'Q' || (c->Backend >= 0
+                && c->Backend == (config.Proxies[c->Frontend].DefaultBackend ?? c->Frontend)
+                && config.Proxies[c->Backend].Servers.Count > 0) ? 1 : 0;
+        }
+        else if (hasWaited && (isClients || c->EndCause == 's') && c->BytesOut == 0 && !c->Has(StreamFlags.NotFirst)
+            && (c->BytesIn > 0 || TcpNumbers.DataSegmentsIn(c->Client.Fd) > 0))
+        {
+            // Behind an MTU black hole only a request's last segment arrives, which cannot be read.
+            c->Entrance->Tally->Silent++;
+        }
+    }
+
+    /// <summary>Counts an accepted client, and gives it the entrance of its destination.</summary>
+    public void Accept(Stream* c)
+    {
+        SocketAddressBytes local;
+        uint length = (uint)sizeof(SocketAddressBytes);
+        if (!tallies.AreWanted || c->Client.Fd < 0 || DataSyscalls.getsockname(c->Client.Fd, &local, &length) != 0
+            || AddressOf(&local) is not { } address)
+        {
+            return;
+        }
+
+        var key = (c->Bind, ((ushort*)&local)[1], address);
+        if (!_entrances.TryGetValue(key, out nint entrance))
+        {
+            if (_entrances.Count == MostDestinations || Sockets.Read(&local) is not { } at)
+            {
+                return;
+            }
+
+            _entrances[key] = entrance = (nint)NativeMemory.Alloc((nuint)sizeof(Entrance));
+            *(Entrance*)entrance = *c->Entrance;
+            ((Entrance*)entrance)->Tally =
+                tallies.Add(at.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(at.Address.MapToIPv4(), at.Port) : at);
+        }
+
+        var client = AddressOf(&c->Address) ?? 0;
+        c->Entrance = (Entrance*)entrance;
+        c->Entrance->Tally->Accepted++;
+        c->Entrance->Tally->LastClient = (uint)(client ^ (client >> 32) ^ (client >> 64) ^ (client >> 96));
+    }
+
+    public void Dispose()
+    {
+        foreach (nint entrance in _entrances.Values)
+        {
+            NativeMemory.Free((void*)entrance);
+        }
+    }
+
+    /// <summary>An IPv4 address is the same number on a socket of either family.</summary>
+    private static UInt128? AddressOf(SocketAddressBytes* socket) => *(ushort*)socket switch
+    {
+        DataSyscalls.AF_INET => BinaryPrimitives.ReadUInt32BigEndian(new((byte*)socket + 4, 4)),
+        DataSyscalls.AF_INET6 when BinaryPrimitives.ReadUInt128BigEndian(new((byte*)socket + 8, 16)) is var wide =>
+            wide >> 32 == 0xFFFF ? (uint)wide : wide,
+        _ => null,
+    };
+}

@@ -1,0 +1,69 @@
+using Buoy.Control;
+using Buoy.Network.Guard;
+using Buoy.Replication;
+
+namespace Buoy.Cluster.Traffic;
+
+/// <summary>The ports of one floating IP: measured while it is here, and remembered from other nodes. Pure.</summary>
+internal sealed class AddressTraffic
+{
+    /// <summary>A scanner can ask for each port of a range.</summary>
+    private const int MostPorts = 256;
+
+    private readonly SortedDictionary<int, PortTraffic> _ports = [];
+    private readonly Dictionary<int, (IReadOnlyList<uint> Regulars, long? ServedAt)> _known = [];
+    private uint? _previous;
+    private bool _isHere;
+
+    public MoveTrial Trial { get; } = new();
+
+    /// <summary>The ports at which clients are not accepted. On a new site, whoever arrives counts as one.</summary>
+    public IEnumerable<int> Closed => _ports.Where(p => p.Value.State == PortState.NotAccepted
+        || (p.Value.IsAsked && !_ports.Values.Any(static any => any.HasHadClients))).Select(static p => p.Key);
+
+    /// <summary>Another node's report.</summary>
+    public void Learn(uint node, TrafficReport report, long now)
+    {
+        _previous = node;
+        foreach (var port in report.Ports ?? [])
+        {
+            _known[port.Port] = (port.Regulars ?? [], port.State == PortState.Served ? now
+                : port.IsFailing ? null : _known.GetValueOrDefault(port.Port).ServedAt);
+        }
+    }
+
+    /// <summary>This node does not have the address.</summary>
+    public void Leave()
+    {
+        _ports.Clear();
+        _isHere = false;
+    }
+
+    /// <summary>Once a second while the address is here.</summary>
+    public List<PortReport> Look(Func<int, bool> listens, IEnumerable<(FlowKey Flow, bool IsReset)> syns,
+        IEnumerable<ClientCounts> counted, long now)
+    {
+        if (!_isHere && _previous is { } from)
+        {
+            Trial.Begin(from, _known.Where(k => now - k.Value.ServedAt < MoveTrial.TrialMs).Select(k => k.Key), now);
+        }
+
+        (_isHere, _previous) = (true, null);
+        var (arrived, counts) = (syns.ToLookup(static s => (int)s.Flow.Port), counted.ToLookup(static c => c.At.Port));
+        _ports.Keys.Where(p => !listens(p) && !counts.Contains(p)).ToList().ForEach(p => _ports.Remove(p));
+        foreach (int port in counts.Select(static c => c.Key)
+            .Union(_known.Keys.Union(arrived.Select(static a => a.Key)).Where(listens)).Except(_ports.Keys)
+            .Take(MostPorts - _ports.Count).ToList())
+        {
+            var (regulars, servedAt) = _known.GetValueOrDefault(port, ([], null));
+            _ports[port] = new PortTraffic(port, regulars) { AcceptedAt = servedAt };
+        }
+
+        foreach (var (port, traffic) in _ports)
+        {
+            traffic.Look(arrived[port], [.. counts[port]], now);
+        }
+
+        return [.. _ports.Values.Where(static p => p.HasHadClients).Select(static p => p.Report)];
+    }
+}

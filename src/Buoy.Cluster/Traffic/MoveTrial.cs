@@ -1,0 +1,70 @@
+using Buoy.Control;
+
+namespace Buoy.Cluster.Traffic;
+
+/// <summary>
+/// Takes back a move that has ended the service: a port was served on the previous node, and fails here before it
+/// has served anybody. The mark that sends the floating IP back stays for as long as that helps. Pure.
+/// </summary>
+internal sealed class MoveTrial
+{
+    /// <summary>How long a move is on trial, and how long before it a port must have been served.</summary>
+    public const int TrialMs = 60_000;
+
+    /// <summary>A node whose checks say that it serves nobody has so long to show the opposite.</summary>
+    private const int ConfirmMs = 15_000;
+
+    private readonly HashSet<int> _ports = [];
+    private HashSet<string> _lacked = [];
+    private uint _from;
+    private long _until;
+    private bool _isConfirmed;
+
+    /// <summary>The node to go back to, and the port that failed here; null: no move is taken back.</summary>
+    public (uint Node, int Port)? Mark { get; private set; }
+
+    public bool IsOpen => _ports.Count > 0 || Mark is not null;
+
+    /// <summary>The floating IP has come here from a node that served these ports.</summary>
+    public void Begin(uint from, IEnumerable<int> ports, long now)
+    {
+        if (Mark is null)
+        {
+            _ports.Clear();
+            _ports.UnionWith(ports);
+            (_from, _until) = (from, now + TrialMs);
+        }
+    }
+
+    /// <param name="here">Null: this node does not have the floating IP.</param>
+    /// <param name="nodeOf">A node's report and the kinds for which it serves nobody; null: it is no member.</param>
+    public void Look(TrafficReport? here, Func<uint, (TrafficReport? Report, HashSet<string> Lacks)?> nodeOf, long now)
+    {
+        if (nodeOf(_from) is not var (there, lacks))
+        {
+            _ports.Clear();
+            Mark = null;
+            return;
+        }
+
+        if (Mark is var (_, port))
+        {
+            _isConfirmed |= lacks.Count == 0 || StateOf(there, port) == PortState.Served;
+            bool helps = lacks.IsSubsetOf(_lacked) && (_isConfirmed || now < _until)
+                && StateOf(there, port) <= PortState.Served && StateOf(here, port) != PortState.Served;
+            Mark = helps ? Mark : null;
+            return;
+        }
+
+        _ = _ports.RemoveWhere(p => here is null || now >= _until || StateOf(here, p) == PortState.Served
+            || (lacks.Count > 0 && here.IsServed));
+        if (_ports.Where(p => StateOf(here, p) > PortState.Served).ToList() is [var failing, ..])
+        {
+            _ports.Clear();
+            (Mark, _lacked, _until, _isConfirmed) = ((_from, failing), lacks, now + ConfirmMs, false);
+        }
+    }
+
+    private static PortState StateOf(TrafficReport? report, int port) =>
+        report?.Ports?.FirstOrDefault(p => p.Port == port)?.State ?? PortState.Idle;
+}

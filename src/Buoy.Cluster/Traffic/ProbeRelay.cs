@@ -1,0 +1,58 @@
+using System.Text;
+using Buoy.Control;
+using Buoy.Linux;
+
+namespace Buoy.Cluster.Traffic;
+
+/// <summary>
+/// Has another node send a drill's probes. Those of the node with the floating IP would not cross the wire.
+/// <code>
+/// a message: "ask" or "result" | the node that it is for | the tool's request | the text
+/// </code>
+/// </summary>
+/// <param name="probe">Runs on another thread.</param>
+internal sealed class ProbeRelay(
+    EventLoop loop, uint self, Func<string, string> probe, Action<byte[]> send, Action<long, ControlResponse> answer)
+{
+    private const byte Mark = (byte)RingMessageKind.Probe;
+    private const int PatienceMs = 15_000;
+    private readonly HashSet<long> _open = [];
+
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
+
+    public void Ask(long id, ControlRequest r)
+    {
+        _open.Add(id);
+        Send($"ask {r.Arguments.GetValueOrDefault("node")} {id} {r.Body}");
+        _ = loop.Schedule(PatienceMs, () => End(id, new(ControlStatus.Timeout, "", "that node does not respond")));
+    }
+
+    public void OnMessage(uint sender, ReadOnlySpan<byte> message)
+    {
+        if (Encoding.UTF8.GetString(message[1..]).Split(' ', 4) is not [var kind, var to, var number, var text]
+            || to != $"{self}" || !long.TryParse(number, out long id))
+        {
+            return;
+        }
+
+        if (kind == "ask")
+        {
+            _ = Task.Run(() => probe(text)).ContinueWith(done => loop.Post(() => Send($"result {sender} {id} "
+                + (done.Exception?.GetBaseException().Message ?? done.Result))), TaskScheduler.Default);
+        }
+        else
+        {
+            End(id, new ControlResponse(ControlStatus.Ok, text));
+        }
+    }
+
+    private void Send(string text) => send([Mark, .. Encoding.UTF8.GetBytes(text)]);
+
+    private void End(long id, ControlResponse response)
+    {
+        if (_open.Remove(id))
+        {
+            answer(id, response);
+        }
+    }
+}

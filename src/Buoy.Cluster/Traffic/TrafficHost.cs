@@ -1,0 +1,179 @@
+using System.Net;
+using System.Text.Json;
+using Buoy.Agents;
+using Buoy.Cluster.Controller;
+using Buoy.Control;
+using Buoy.Linux;
+using Buoy.Network.Fitness;
+using Buoy.Network.Floating;
+using Buoy.Network.GuardHost;
+
+namespace Buoy.Cluster.Traffic;
+
+/// <summary>
+/// Measures the clients of this node's floating IPs, and keeps every member's last report. The status reads only what
+/// has come through the ring, so it is the same on all nodes.
+/// </summary>
+internal sealed class TrafficHost(
+    EventLoop loop, AddressNode node, BalancerContext balancers, ClusterController controller, Action<byte[]> send,
+    Action<string> problem) : IDisposable
+{
+    private const byte Mark = (byte)RingMessageKind.Traffic;
+
+    /// <summary>A change of state is sent at once. Mere numbers wait, because each message wakes the ring.</summary>
+    private const int LookMs = 1000, NumbersMs = 5000;
+
+    private readonly SortedDictionary<uint, List<TrafficReport>> _reports = [];
+    private readonly Dictionary<string, AddressTraffic> _addresses = [];
+    private readonly List<SynSample> _samples = [];
+    private HashSet<IPAddress> _sampled = [];
+    private (string? States, long Numbers, long At) _sent = ("", 0, 0);
+    private EventLoop.LoopTimer? _timer;
+
+    public IEnumerable<TrafficReport> Reports => _reports.Values.SelectMany(static all => all)
+        .Select(static r => r with { Ports = r.Ports?.Select(static p => p with { Regulars = null }).ToList() });
+
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
+
+    /// <param name="left">Also a node that is back already, with another daemon.</param>
+    public void OnView(IEnumerable<uint> left)
+    {
+        left.ToList().ForEach(id => _reports.Remove(id));
+        _sent.States = _sent.States == "" ? "" : null;
+        _timer ??= loop.ScheduleAligned(LookMs, Look);
+    }
+
+    public void OnMessage(uint sender, ReadOnlySpan<byte> message)
+    {
+        try
+        {
+            _reports[sender] = JsonSerializer.Deserialize(message[1..], ControlJson.Default.ListTrafficReport) ?? [];
+            (sender == node.Node ? [] : _reports[sender]).ForEach(r => Of(r.Resource).Learn(sender, r, EventLoop.Now));
+        }
+        catch (JsonException e)
+        {
+            _reports.Remove(sender);
+            problem($"cannot read the client counters of node {sender}: {e.Message}");
+        }
+    }
+
+    public void Dispose()
+    {
+        _timer?.Cancel();
+        _samples.ForEach(static s => s.Dispose());
+    }
+
+    private AddressTraffic Of(string resource) =>
+        _addresses.GetValueOrDefault(resource) ?? (_addresses[resource] = new AddressTraffic());
+
+    private void Look()
+    {
+        _timer = loop.ScheduleAligned(LookMs, Look);
+        var own = node.Hosts.Where(static h => h.Machine?.Role == AddressRole.Active).ToList();
+        var reports = Measure(own);
+        var lacks = new Lazy<List<NodeLack>>(() => [.. NodeLack.All(controller.Cib)]);
+        foreach (var (resource, traffic) in _addresses)
+        {
+            if (!reports.TryGetValue(resource, out var report))
+            {
+                traffic.Leave();
+            }
+
+            if (traffic.Trial.IsOpen)
+            {
+                Judge(resource, traffic.Trial, report, lacks.Value);
+            }
+        }
+
+        Publish([.. reports.Values]);
+    }
+
+    private Dictionary<string, TrafficReport> Measure(List<AddressHost> own)
+    {
+        var counting = balancers.Processes.Where(static p => p.Value.Ports is not null).ToList();
+        var counts = counting.SelectMany(static p => p.Value.Counts).ToLookup(static c => c.At.Address);
+        balancers.Processes.Values.ToList().ForEach(static p => p.Counts.Clear());
+        var syns = Arrivals(balancers.Setups.Count == 0 ? [] : [.. own.Select(static h => h.Kernel!.Address)])
+            .ToLookup(static s => s.To, static s => (s.Flow, s.IsReset));
+        var (reports, evidence) = (new Dictionary<string, TrafficReport>(), node.Fitness.Clients);
+        evidence.Clear();
+        foreach (var host in own)
+        {
+            var (address, traffic) = (host.Kernel!.Address, Of(host.Resource));
+            var behind = counting.FindAll(p => (node.BalancerOf(host.Resource) ?? p.Key) == p.Key);
+            bool Listens(int port) => behind.Exists(p => p.Value.Ports!.Contains(
+                (host.Kernel as LinuxAddressKernel)?.PortMaps.FirstOrDefault(m => m.Port == port)?.ListenerPort
+                    ?? port));
+            var report = reports[host.Resource] = new(host.Resource, $"{address}", controller.NodeName,
+                behind.Count == 0 ? null : traffic.Look(Listens, syns[address], counts[address], EventLoop.Now),
+
+                // The addresses of one balancer name its backends once.
+                behind.Where(p => !evidence.ContainsKey(p.Key)).SelectMany(static p => p.Value.Down)
+                    .DistinctBy(static d => d.Name).ToDictionary(static d => d.Name, static d => d.IsMissed),
+                host.Conflict.Stranger(EventLoop.Now)?.ToString());
+            evidence[host.Resource] = new(report.IsServed, [.. traffic.Closed.Select(static port => $"{port}")]);
+            foreach (var (name, process) in behind)
+            {
+                evidence[name] = new(report.IsServed || evidence.GetValueOrDefault(name) is { AreServed: true },
+                    [.. process.Down.Where(d => d.IsMissed || (!report.IsServed
+                        && report.Ports!.Any(static p => p.State == PortState.NotAnswered))).Select(d => d.Name)]);
+            }
+        }
+
+        return reports;
+    }
+
+    private List<(IPAddress To, Network.Guard.FlowKey Flow, bool IsReset)> Arrivals(HashSet<IPAddress> addresses)
+    {
+        try
+        {
+            var arrived = _samples.SelectMany(static s => s.Read()).ToList();
+            if (!_sampled.SetEquals(addresses))
+            {
+                _samples.ForEach(static s => s.Dispose());
+                _samples.Clear();
+                _sampled = [];
+                _samples.AddRange(addresses.GroupBy(static a => a.AddressFamily).Select(static a => new SynSample(a)));
+                _sampled = addresses;
+            }
+
+            return arrived;
+        }
+        catch (LinuxException e)
+        {
+            problem($"cannot count the clients that arrive: {e.Message}");
+            return [];
+        }
+    }
+
+    private void Judge(string resource, MoveTrial trial, TrafficReport? here, List<NodeLack> lacks)
+    {
+        var before = trial.Mark;
+        bool moves = node.Find(resource)?.Machine is { IsShared: false };
+        trial.Look(here, id => !moves || !node.Nodes.Contains(id) ? null
+            : (_reports.GetValueOrDefault(id)?.Find(r => r.Resource == resource),
+                [.. lacks.Where(l => l.ServesNobody && l.Node == NameOf(id)).Select(static l => l.Kind)]),
+            EventLoop.Now);
+        if ((trial.Mark ?? before) is var (from, port))
+        {
+            node.Fitness.Note(new Need(resource, Need.Clients, $"{from}"), trial.Mark is null ? null
+                : $"clients of port {port} were served by {NameOf(from)}, and failed after the move to this node");
+        }
+    }
+
+    private string? NameOf(uint id) =>
+        (string?)StatusWriter.FindNode(controller.Cib.Element("status")!, $"{id}")?.Attribute("uname");
+
+    private void Publish(List<TrafficReport> reports)
+    {
+        string states = string.Concat(reports.Select(static r => $"{r.Resource} {r.Stranger} {string.Concat(r.Down)} "
+            + string.Concat(r.Ports?.Select(static p => $"{p.Port} {p.State} {p.Accepted > 0},") ?? ["-"])));
+        long numbers = reports.SelectMany(static r => r.Ports ?? []).Sum(static p => p.Arrived + p.Answered);
+        if (controller.AllKnow
+            && (states != _sent.States || (numbers != _sent.Numbers && EventLoop.Now - _sent.At >= NumbersMs)))
+        {
+            _sent = (states, numbers, EventLoop.Now);
+            send([Mark, .. JsonSerializer.SerializeToUtf8Bytes(reports, ControlJson.Default.ListTrafficReport)]);
+        }
+    }
+}

@@ -1,0 +1,41 @@
+using System.Text.Json.Serialization;
+
+namespace Buoy.Control;
+
+/// <summary>What real clients get at one port. Released names never change.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<PortState>))]
+public enum PortState
+{
+    /// <summary>Nobody was served in the last ten seconds, and nothing shows that clients fail.</summary>
+    Idle,
+    Served,
+
+    /// <summary>Clients arrive, and the balancer gets none of them.</summary>
+    NotAccepted,
+
+    /// <summary>The balancer gets clients, and none of them gets a response.</summary>
+    NotAnswered,
+}
+
+/// <summary>The TCP clients of one port. The numbers are totals since the floating IP came to its node.</summary>
+/// <param name="Arrived">At least so many. Of those that are not accepted, about a hundred a second are seen.</param>
+public sealed record PortReport(int Port, PortState State, long Arrived, long Accepted, long Answered)
+{
+    [JsonIgnore]
+    public bool IsFailing => State > PortState.Served;
+
+    /// <summary>Only between daemons: recent clients, so that the next active node tells them from scanners.</summary>
+    public IReadOnlyList<uint>? Regulars { get; init; }
+}
+
+/// <summary>What the node that has a floating IP measures there.</summary>
+/// <param name="Ports">Those that have had clients. Null: no built-in balancer counts them.</param>
+/// <param name="Down">Backends without a server, and whether clients miss each.</param>
+/// <param name="Stranger">The MAC address of another host that uses the address.</param>
+public sealed record TrafficReport(
+    string Resource, string Address, string Node, IReadOnlyList<PortReport>? Ports,
+    IReadOnlyDictionary<string, bool> Down, string? Stranger = null)
+{
+    [JsonIgnore]
+    public bool IsServed => Ports?.Any(static p => p.State == PortState.Served) == true;
+}

@@ -1,0 +1,57 @@
+using System.Net;
+
+namespace Buoy.Replication;
+
+/// <summary>What became of the TCP clients of one address and port since the last report.</summary>
+/// <param name="Connected">TCP streams that have reached a server. A one-way protocol gets no further.</param>
+/// <param name="Answered">Requests with a response, also a rule's refusal, and TCP streams that got a byte.</param>
+/// <param name="Failed">Streams that got no server, or no response from it.</param>
+/// <param name="Silent">Clients that sent something, waited, and left without a byte.</param>
+/// <param name="LastClient">The last accepted client's address: the exclusive or of its big-endian words.</param>
+public readonly record struct ClientCounts(
+    IPEndPoint At, int Accepted, int Connected, int Answered, int Failed, int Silent, uint LastClient);
+
+/// <summary>A backend without a server that is up.</summary>
+/// <param name="IsMissed">It had one, and clients keep asking for it.</param>
+public readonly record struct DownBackend(string Name, bool IsMissed);
+
+/// <summary>What a balancer tells its daemon of its clients, once a second while there is news.</summary>
+/// <param name="Ports">Of its binds, in the first frame only.</param>
+public sealed record TrafficFrame(
+    IReadOnlyList<int> Ports, IReadOnlyList<ClientCounts> Counts, IReadOnlyList<DownBackend> Down)
+{
+    public static TrafficFrame Read(ReadOnlyMemory<byte> body)
+    {
+        using var r = new BinaryReader(new MemoryStream(body.ToArray()));
+        return new(List(r.ReadInt32),
+            List(() => new ClientCounts(IPEndPoint.Parse(r.ReadString()), r.ReadInt32(), r.ReadInt32(), r.ReadInt32(),
+                r.ReadInt32(), r.ReadInt32(), r.ReadUInt32())),
+            List(() => new DownBackend(r.ReadString(), r.ReadBoolean())));
+
+        List<T> List<T>(Func<T> read) => [.. Enumerable.Range(0, r.ReadInt32()).Select(_ => read())];
+    }
+
+    public byte[] Write()
+    {
+        using var bytes = new MemoryStream();
+        using var w = new BinaryWriter(bytes);
+        w.Write(Ports.Count);
+        Ports.ToList().ForEach(w.Write);
+        w.Write(Counts.Count);
+        foreach (var c in Counts)
+        {
+            w.Write(c.At.ToString());
+            Array.ForEach([c.Accepted, c.Connected, c.Answered, c.Failed, c.Silent], w.Write);
+            w.Write(c.LastClient);
+        }
+
+        w.Write(Down.Count);
+        foreach (var backend in Down)
+        {
+            w.Write(backend.Name);
+            w.Write(backend.IsMissed);
+        }
+
+        return bytes.ToArray();
+    }
+}

@@ -1,0 +1,89 @@
+using System.Net;
+using Buoy.Cluster.Traffic;
+using Buoy.Control;
+using Buoy.Network.Guard;
+using Buoy.Replication;
+
+namespace Buoy.Cluster.Tests;
+
+/// <summary>What the counters of real clients conclude.</summary>
+public sealed class ClientCounterTests
+{
+    private const uint Regular = 1, Other = 2;
+
+    /// <param name="seconds">
+    /// A letter each. The regular client is answered (a), only reaches a server (o), fails (f), leaves in silence (s),
+    /// is not accepted (x), or makes half a handshake (h). Another one is answered (b) or not accepted (y). A crowd is
+    /// not accepted (c). Nobody comes for a second (.) or a minute (_).
+    /// </param>
+    [Theory]
+    [InlineData("aaa", PortState.Served)]
+    [InlineData("aaa_", PortState.Idle)]
+    [InlineData("ooo", PortState.Served)]
+    [InlineData("ooossss", PortState.Served)]
+    [InlineData("aaasss", PortState.NotAnswered)]
+    [InlineData("aaassssssssss", PortState.NotAnswered)]
+    [InlineData("fff", PortState.NotAnswered)]
+    [InlineData("ffaffaff", PortState.Served)]
+    [InlineData("f_f_f", PortState.Idle)]
+    [InlineData("aaaxx", PortState.Served)]
+    [InlineData("aaaxx.x", PortState.NotAccepted)]
+    [InlineData("aaa_xxx", PortState.NotAccepted)]
+    [InlineData("aaaxxxa", PortState.Served)]
+    [InlineData("aaaxxx_", PortState.Idle)]
+    [InlineData("aaa_hhhhh", PortState.Idle)]
+    [InlineData("aaa_yyyyy", PortState.Idle)]
+    [InlineData("aaaabb_yyyyy", PortState.Idle)]
+    [InlineData("xxxccc", PortState.Idle)]
+    [InlineData("aaaccc", PortState.NotAccepted)]
+    [InlineData("aaa_ccc", PortState.Idle)]
+    public void Port_IsJudgedByItsClients(string seconds, PortState expected)
+    {
+        var (port, now) = (new PortTraffic(80, []), 0L);
+        foreach (char second in seconds)
+        {
+            now += second == '_' ? 60_000 : 1000;
+            var flow = new FlowKey(second is 'b' or 'y' ? Other : Regular, (ushort)(now / 1000), 80);
+            int If(string letters) => letters.Contains(second) ? 1 : 0;
+            port.Look(second switch
+            {
+                '.' or '_' => [],
+                'h' => [(flow, false), (flow, true)],
+                'c' => Enumerable.Range(10, 10).Select(n => (flow with { Client = (uint)n }, false)),
+                _ => [(flow, false)],
+            }, [new ClientCounts(new(IPAddress.Any, 80), If("abofs"), If("abos"), If("ab"), If("f"), If("s"),
+                (uint)flow.Client)], now);
+        }
+
+        Assert.Equal(expected, port.State);
+    }
+
+    /// <param name="steps">
+    /// Ten seconds each: the port here, the port on the previous node (served, failing, idle, or no address), and the
+    /// kinds for which that node serves nobody.
+    /// </param>
+    [Theory]
+    [InlineData("f-", true)]
+    [InlineData("s- f-", false)]
+    [InlineData("i- i- i- i- i- i- f-", false)]
+    [InlineData("f- -s -i -i -i -i -i -i", true)]
+    [InlineData("f- -s s-", false)]
+    [InlineData("f- -f", false)]
+    [InlineData("f-g -sg -ig -ig", true)]
+    [InlineData("f-g -ig -ig", false)]
+    [InlineData("f- -s -ig", false)]
+    public void Move_IsTakenBack_OnlyWhileThatHelps(string steps, bool isMarked)
+    {
+        var (trial, now) = (new MoveTrial(), 0L);
+        trial.Begin(1, [80], now);
+        foreach (string step in steps.Split(' '))
+        {
+            trial.Look(Report(step[0]), _ => (Report(step[1]), [.. step[2..].Select(k => $"{k}")]), now += 10_000);
+        }
+
+        Assert.Equal(isMarked, trial.Mark is not null);
+
+        static TrafficReport? Report(char state) => state == '-' ? null : new("vip", "", "",
+            [new(80, (PortState)"isf".IndexOf(state), 0, 0, 0)], new Dictionary<string, bool>());
+    }
+}
