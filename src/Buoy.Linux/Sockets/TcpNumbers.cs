@@ -195,6 +195,7 @@ public struct TcpInfo
     [FieldOffset(56)] public uint SinceAckReceived;
     [FieldOffset(60)] public uint PathMtu;
     [FieldOffset(64)] public uint ReceiveThreshold;
+    [FieldOffset(68)] public uint RoundTripMicros;
     [FieldOffset(84)] public uint AdvertisedMss;
     [FieldOffset(120)] public ulong BytesAcked;
     [FieldOffset(128)] public ulong BytesReceived;

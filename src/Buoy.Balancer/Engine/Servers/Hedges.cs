@@ -30,6 +30,9 @@ internal sealed unsafe class Hedges<TPoller>(
     /// <summary>The other servers are full: one may have a place by then, ms.</summary>
     private const int FullMs = 30;
 
+    /// <summary>What depends on the address from which an attempt comes.</summary>
+    private const StreamFlags Protection = StreamFlags.MayLeave | StreamFlags.Reason;
+
     private readonly ShardContext _shard = shard;
     private readonly Plane _plane = shard.Plane;
     private readonly BalancerConfig _config = shard.Config;
@@ -195,7 +198,7 @@ internal sealed unsafe class Hedges<TPoller>(
         var flags = c->Flags;
         c->Server = server;
         int fd = _sockets.Open(c, out _);
-        var leaves = c->Flags & StreamFlags.MayLeave;
+        var leaves = c->Flags & Protection;
         c->Server = own;
         c->Flags = flags;
         if (fd < 0)
@@ -264,8 +267,12 @@ internal sealed unsafe class Hedges<TPoller>(
         }
 
         var former = c->ServerLink;
+
+        // The server may ignore only the floating IP. It would then lose every race, and be blamed for that.
+        bool wasFloating = c->Has(StreamFlags.MayLeave);
+        _ = wasFloating ? _plane.Splices!.Sources.Doubt(c) : null;
         Replace(c, s);
-        if (!KeepForObserver(former))
+        if (wasFloating || !KeepForObserver(former))
         {
             Leave(former);
         }
@@ -406,7 +413,7 @@ internal sealed unsafe class Hedges<TPoller>(
         c->Server = s->Server;
         c->ServerLink = s;
         c->ServerCounters = _plane.State.Counters.Block(_shard.Id, _plane.State.Counters.Server(s->Server));
-        c->Flags = (c->Flags & ~StreamFlags.MayLeave) | (StreamFlags)s->OwnerFlags;
+        c->Flags = (c->Flags & ~Protection) | (StreamFlags)s->OwnerFlags;
         s->OwnerFlags = 0;
         StreamCounters.Arrive(c);
         _names.Choose(c, c->Hold, c->HoldLength);

@@ -303,7 +303,47 @@ internal sealed unsafe class ServerPath<TPoller>(
             return ConnectFailed(c, timedOut: false, resources: false);
         }
 
-        int fd = _sockets.Open(c, out bool resources);
+        return Open(c, fromNode: false);
+    }
+
+    /// <summary>A stream's timer has fired before its deadline. Null: it goes on waiting.</summary>
+    public Outcome? Look(Stream* c)
+    {
+        if (c->State == StreamState.Connecting)
+        {
+            if (IsFromFloatingIp(c) && _plane.Splices!.Sources.IsIgnored(c, _shard.Now))
+            {
+                return ConnectFromNode(c);
+            }
+
+            _hedges.Look(c);
+        }
+        else if (Deadlines.AwaitsHello(c) && _shard.Now - c->StateSince >= Deadlines.HelloMs
+            && Volatile.Read(ref _shard.Servers[c->Server].Eligible) != 1)
+        {
+            _ = GoesOnElsewhere(c);
+        }
+
+        return null;
+    }
+
+    private static bool IsFromFloatingIp(Stream* c) => c->Has(StreamFlags.MayLeave) && c->ServerLink != null;
+
+    /// <summary>
+    /// The attempt that would have been made without protection. It has the whole time-out, and is no retry.
+    /// </summary>
+    private Outcome ConnectFromNode(Stream* c)
+    {
+        _hedges.End(c);
+        Part(c);
+        SpliceSources.Withdraw(c, Splice.Unprotected.NoAnswer);
+        c->StateSince = _shard.Now;
+        return Open(c, fromNode: true);
+    }
+
+    private Outcome Open(Stream* c, bool fromNode)
+    {
+        int fd = _sockets.Open(c, out bool resources, fromNode);
         if (fd < 0)
         {
             c->Retries = resources ? NoMore : c->Retries;
@@ -330,6 +370,11 @@ internal sealed unsafe class ServerPath<TPoller>(
     /// </summary>
     public Outcome ConnectFailed(Stream* c, bool timedOut, bool resources)
     {
+        if (!resources && IsFromFloatingIp(c))
+        {
+            return ConnectFromNode(c);
+        }
+
         bool refused = !timedOut && !resources;
         if (c->ServerLink != null)
         {
@@ -376,7 +421,7 @@ internal sealed unsafe class ServerPath<TPoller>(
     }
 
     /// <summary>
-    /// The server ended the connection without a word. True: another one is asked
+    /// The server has sent nothing, and has closed or is out of service. True: another one is asked
     /// (<see cref="Hedges{TPoller}.Repeats"/>).
     /// </summary>
     public bool GoesOnElsewhere(Stream* c)
@@ -405,6 +450,11 @@ internal sealed unsafe class ServerPath<TPoller>(
         var c = (Stream*)s->Peer;
         if (!s->Has(LinkFlags.Channeled))
         {
+            if (c->Unprotected == Splice.Unprotected.NoAnswer && !c->Has(StreamFlags.MayLeave))
+            {
+                _plane.Splices!.Sources.Recheck(c);
+            }
+
             _hedges.Answered(c);
             Settle(c, _shard.Now);
             if (_names.HasFailed(c))

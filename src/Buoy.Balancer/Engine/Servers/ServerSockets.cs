@@ -81,7 +81,8 @@ internal sealed unsafe class ServerSockets(
     /// A socket on its way to the server of a stream. Negative where that failed; <paramref name="resources"/> tells
     /// whether it failed here, so that trying again is of no use.
     /// </summary>
-    public int Open(Stream* c, out bool resources)
+    /// <param name="fromNode">Not from a floating IP.</param>
+    public int Open(Stream* c, out bool resources, bool fromNode = false)
     {
         ref var slot = ref _servers[c->Server];
 
@@ -121,17 +122,17 @@ internal sealed unsafe class ServerSockets(
             family = *(ushort*)&address;
         }
 
-        return Open(c, family, &address, size, out resources);
+        return Open(c, family, &address, size, fromNode, out resources);
     }
 
     /// <summary>
     /// A socket on its way to the server of a stream. Negative where that failed; <paramref name="resources"/> tells
     /// whether it failed here, so that trying again is of no use.
     /// </summary>
-    private int Open(Stream* c, int family, SocketAddressBytes* address, uint size, out bool resources)
+    private int Open(Stream* c, int family, SocketAddressBytes* address, uint size, bool fromNode, out bool resources)
     {
         var source = size > 0 ? SourceOf(c->Server) : null;
-        bool mayLeave = _plane.Splices is not null;
+        bool mayLeave = !fromNode && _plane.Splices is not null;
         for (int left = Range(source); ; left--)
         {
             resources = true;
@@ -197,11 +198,14 @@ internal sealed unsafe class ServerSockets(
             }
 
             // A port of the range that has a connection to this server already.
-            bool next = _shard.Errno == EADDRNOTAVAIL && (left > 1 || c->Has(StreamFlags.MayLeave));
+            bool isTaken = _shard.Errno == EADDRNOTAVAIL;
+            bool next = (isTaken && left > 1) || c->Has(StreamFlags.MayLeave);
+            if (c->Has(StreamFlags.MayLeave))
+            {
+                // Or the floating IP has no route there: the kernel chooses, and the stream stays here.
+                SpliceSources.Withdraw(c, isTaken ? Splice.Unprotected.Full : Splice.Unprotected.NoAnswer);
+            }
 
-            // Its port is in use with this server: the kernel chooses, and the stream stays here.
-            c->Unprotected = c->Has(StreamFlags.MayLeave) ? Splice.Unprotected.Full : c->Unprotected;
-            c->Flags &= ~StreamFlags.MayLeave;
             mayLeave = false;
             _ = close(fd);
             if (!next)

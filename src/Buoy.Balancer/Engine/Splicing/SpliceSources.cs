@@ -24,6 +24,12 @@ internal sealed unsafe class SpliceSources
     /// <summary>What a socket may hold unsent until the hand-over: a slow reader must take all of it first.</summary>
     private const int MostUnsent = 1 << 16;
     private const int MostTries = 8, Pad = 8;
+
+    /// <summary>A connect is late after so many round trips, but not before so many ms.</summary>
+    private const int LateTrips = 3, LateMs = 100;
+
+    /// <summary>The kernel has repeated a lost SYN by then, ms.</summary>
+    private const int RepeatedMs = 1100;
     private readonly BalancerState _state;
     private readonly SpliceTrials _trials;
     private readonly bool[] _sensitive;
@@ -109,6 +115,42 @@ internal sealed unsafe class SpliceSources
         }
     }
 
+    /// <summary>
+    /// Whether a connect from the floating IP has waited long enough. A new trial tells a lost SYN from a filter.
+    /// </summary>
+    public bool IsIgnored(Stream* c, long now)
+    {
+        long late = now - c->ServerLink->LastActivity
+            - Math.Max(LateMs, LateTrips * (_trials.TargetOf(c->Server).Info.RoundTripMicros / 1000));
+        return late >= 0 && Sockets.IsConnecting(c->ServerLink->Fd)
+            && (late >= RepeatedMs || Doubt(c) is not { } trial || !(_trials.Await(trial, now) || trial.Responds));
+    }
+
+    /// <inheritdoc cref="SpliceTrials.Doubt"/>
+    public SpliceTrials.Trial? Doubt(Stream* c) =>
+        TrialOf(c) is { } trial ? _trials.Doubt(trial, c->ServerLink->LastActivity) : null;
+
+    /// <inheritdoc cref="SpliceTrials.Recheck"/>
+    public void Recheck(Stream* c)
+    {
+        if (TrialOf(c) is { } trial)
+        {
+            _trials.Recheck(trial, c->ServerLink->LastActivity);
+        }
+    }
+
+    /// <summary>Undoes what was noted in a stream for a connect from the floating IP.</summary>
+    public static void Withdraw(Stream* c, Unprotected reason)
+    {
+        if (c->Has(StreamFlags.LeavesAtOnce))
+        {
+            TcpNumbers.LimitUnsent(c->Client.Fd, 0);
+        }
+
+        c->Flags &= ~(StreamFlags.MayLeave | StreamFlags.LeavesAtOnce);
+        c->Unprotected = reason;
+    }
+
     /// <summary>A daemon of 0.2.0 frees ports by their number alone, so all its connections share one path.</summary>
     public Flow PathOf(IPAddress source, IPEndPoint server) =>
         _known.NamesPaths ? Flow.Between(source, server) : default;
@@ -161,6 +203,10 @@ internal sealed unsafe class SpliceSources
 
         return Unprotected.Full;
     }
+
+    private SpliceTrials.Trial? TrialOf(Stream* c) =>
+        _known is { IsEmpty: false } known && known.Find(FrontOf(c)) is { } local
+            ? TrialOf(known, local, _trials.TargetOf(c->Server), c->Backend) : null;
 
     /// <summary>The trial of the address from which a client of a floating IP would be connected to a server.</summary>
     private SpliceTrials.Trial? TrialOf(

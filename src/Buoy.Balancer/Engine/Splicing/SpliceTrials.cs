@@ -62,6 +62,12 @@ internal sealed unsafe class SpliceTrials(
         /// <summary>When a stream first waited for it; 0: none has.</summary>
         public long AwaitedSince;
 
+        /// <summary>When the server responded.</summary>
+        public long RespondedAt;
+
+        /// <summary>It follows a connect without a response, so it may fail only because the server is down.</summary>
+        public bool FollowsSilence { get; init; }
+
         public Front Front => front;
 
         public Target Target => target;
@@ -137,6 +143,21 @@ internal sealed unsafe class SpliceTrials(
         var old = Volatile.Read(ref front.Trials[target.Server]);
         return old?.Target == target && (old.Responds || old.Generation == target.Generation) ? old
             : Renew(old, new Trial(front, target));
+    }
+
+    /// <summary>A connect from the floating IP has no response. An older result is void.</summary>
+    /// <param name="since">When that connect began.</param>
+    public Trial? Doubt(Trial trial, long since) => trial.Responds && trial.RespondedAt <= since
+        ? Renew(trial, new Trial(trial.Front, trial.Target) { FollowsSilence = true }) : trial;
+
+    /// <summary>The server has accepted the node's address in place of the floating IP, so it is up.</summary>
+    /// <param name="since">When that connect began.</param>
+    public void Recheck(Trial trial, long since)
+    {
+        if (trial.Responds ? trial.RespondedAt <= since : trial.FollowsSilence)
+        {
+            _ = Renew(trial, new Trial(trial.Front, trial.Target));
+        }
     }
 
     private Trial? Renew(Trial? old, Trial next)
@@ -229,6 +250,7 @@ internal sealed unsafe class SpliceTrials(
             if (TcpNumbers.Info(fd, out var info) && info.State is TcpInfo.Established or TcpInfo.CloseWait)
             {
                 trial.Target.Info = info;
+                trial.RespondedAt = MonotonicMs();
                 trial.Responds = true;
             }
 

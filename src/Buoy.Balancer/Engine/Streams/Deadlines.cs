@@ -32,6 +32,12 @@ internal sealed unsafe class Deadlines
     /// <summary>Between two looks at a send queue, ms: no event says that it has become empty.</summary>
     private const int SendQueueMs = 1000;
 
+    /// <summary>Between two looks at a connect from a floating IP, ms.</summary>
+    private const int SourceMs = 50;
+
+    /// <summary>Between two looks at a server that has not responded to a TLS hello, ms.</summary>
+    public const int HelloMs = 500;
+
     public Deadlines(ShardContext shard, RuleStreams streams, TimerWheel wheel)
     {
         _shard = shard;
@@ -41,6 +47,10 @@ internal sealed unsafe class Deadlines
     }
 
     private static long After(long from, int? timeout) => timeout is int t ? from + t : Never;
+
+    /// <summary>Its TLS hello is kept, because the server has sent nothing yet.</summary>
+    public static bool AwaitsHello(Stream* c) =>
+        !c->Has(StreamFlags.Http) && c->State == StreamState.Joined && c->BytesOut == 0 && c->HoldLength > 0;
 
     public void Arm(Stream* c)
     {
@@ -74,9 +84,11 @@ internal sealed unsafe class Deadlines
     {
         if (c->State != StreamState.Joined)
         {
-            return due;
+            return c->Has(StreamFlags.MayLeave) && c->State == StreamState.Connecting
+                ? Math.Min(due, _shard.Now + SourceMs) : due;
         }
 
+        due = AwaitsHello(c) ? Math.Min(due, _shard.Now + HelloMs) : due;
         int? client = ClientTimeout(c);
         int? server = _streams.Of(c)?.ServerTimeout ?? _config.Proxies[c->Backend].Timeouts.Server;
         due = Math.Min(due, Math.Min(After(_shard.Now, client), After(_shard.Now, server)));

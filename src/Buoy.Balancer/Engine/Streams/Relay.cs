@@ -310,6 +310,7 @@ internal sealed unsafe class Relay<TPoller>(
         else if (src == &c->Client && _free[c->Backend] && Hedges<TPoller>.IsHello(_scratch, length))
         {
             _wire.Hold(c, _scratch, length);
+            wheel.FileNoLaterThan(&c->Client, _shard.Now + Deadlines.HelloMs);
         }
     }
 

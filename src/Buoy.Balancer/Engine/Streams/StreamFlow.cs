@@ -503,9 +503,9 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
         if (due > _shard.Now)
         {
             _deadlines.File(c, due);
-            if (c->State == StreamState.Connecting)
+            if (_path.Look(c) is { } next)
             {
-                _hedges.Look(c);
+                Follow(c, next);
             }
 
             return;
