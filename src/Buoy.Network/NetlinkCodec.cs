@@ -51,14 +51,21 @@ public static class NetlinkCodec
         new NetlinkWriter(GetNeighbourType, Dump, sequence, NeighbourBodyBytes).Finish();
 
     /// <summary>Asks which route the kernel takes to <paramref name="destination"/>.</summary>
-    public static byte[] LookupRoute(uint sequence, IPAddress destination)
+    public static byte[] LookupRoute(uint sequence, IPAddress destination, IPAddress? source = null, uint mark = 0)
     {
+        const ushort sourceAttribute = 2, markAttribute = 16;
         var w = new NetlinkWriter(GetRouteType, 0, sequence, RouteBodyBytes);
         w.Body[0] = Family(destination.AddressFamily);
         byte[] bytes = destination.GetAddressBytes();
         w.Body[1] = (byte)(bytes.Length * 8);
         w.Attribute(1, bytes);
-        return w.Finish();
+        if (source is not null)
+        {
+            w.Body[2] = w.Body[1];
+            w.Attribute(sourceAttribute, source.GetAddressBytes());
+        }
+
+        return (mark == 0 ? w : w.Number(markAttribute, mark)).Finish();
     }
 
     /// <summary>Sets an interface administratively up.</summary>

@@ -75,9 +75,9 @@ public sealed class NetworkStack : IDisposable
             : [.. _messages.Select(static m => m.Neighbour).OfType<NeighbourInfo>()];
 
     /// <summary>The route that the kernel would take to an address; null: it is unreachable.</summary>
-    public RouteInfo? RouteTo(IPAddress address)
+    public RouteInfo? RouteTo(IPAddress address, IPAddress? source = null, uint mark = 0)
     {
-        int errno = Run(NetlinkCodec.LookupRoute(++_sequence, address), dump: false);
+        int errno = Run(NetlinkCodec.LookupRoute(++_sequence, address, source, mark), dump: false);
         return errno == 0 ? _messages.FirstOrDefault(static m => m.Route is not null).Route : null;
     }
 

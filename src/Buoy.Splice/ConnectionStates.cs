@@ -10,7 +10,7 @@ internal struct ConnectionState
     public long Since, ToldAt, AskedAt;
     public long? OverSince, OrphanUntil;
     public uint Generation;
-    public bool IsOurs, IsInherited, IsClosing, AwaitsOwner;
+    public bool IsOurs, IsInherited, IsClosing, AwaitsOwner, HasStandbyRoutes;
 }
 
 /// <summary>

@@ -1,42 +1,87 @@
+using System.Net;
 using Buoy.Linux;
 
 namespace Buoy.Splice;
 
 /// <summary>
-/// Connection tracking sees a spliced connection's handshakes and never its end. Its two entries would stay for five
-/// days, and a full table refuses every new connection of the node.
+/// Connection tracking sees a spliced connection's handshakes and nothing after them. The firewall's connection limits
+/// count its entries, so they are renewed while the connection lives. Left alone they could stay for five days after
+/// its end, and a full table refuses every new connection of the node.
 /// </summary>
 internal sealed class Conntrack : IDisposable
 {
+    /// <summary>A round through the largest table takes 256 s. Without a daemon the entries expire.</summary>
+    private const ushort LifeSeconds = 600;
+    private const int RoundMs = 60_000, RenewedAtOnce = 1024;
+    private readonly HashSet<(Endpoint From, Endpoint To)> _kept = [];
+    private Queue<(Endpoint From, Endpoint To)> _round = [];
     private ConntrackTable? _table;
+    private long _nextRound;
 
-    /// <summary>Deletes both entries, but not that of a peer on this node: its packets still pass conntrack.</summary>
-    public void Forget(in SpliceRecord record, Links links = default)
+    /// <summary>Keeps both entries, but not that of a peer on this node: its packets still pass conntrack.</summary>
+    public void Keep(in SpliceRecord record, Links links)
     {
-        if (_table is null && !ConntrackTable.IsLoaded)
+        if (_table is not null || ConntrackTable.IsLoaded)
         {
-            return;
+            Keep((record.Client, record.Front), links.Client);
+            Keep((record.Source, record.Server), links.Server);
+        }
+    }
+
+    /// <summary>Deletes those that were kept.</summary>
+    public void Forget(in SpliceRecord record)
+    {
+        Forget((record.Client, record.Front));
+        Forget((record.Source, record.Server));
+    }
+
+    /// <summary>Renews the next few entries. It is called four times a second.</summary>
+    public void Turn(long now)
+    {
+        if (_round.Count == 0 && now >= _nextRound)
+        {
+            (_round, _nextRound) = (new(_kept), now + RoundMs);
         }
 
-        try
+        for (int i = 0; i < RenewedAtOnce && _round.TryDequeue(out var entry); i++)
         {
-            Delete(record.Client, record.Front, links.Client);
-            Delete(record.Source, record.Server, links.Server);
-        }
-        catch (LinuxException)
-        {
-            // No netlink for netfilter: nothing can be deleted.
+            _ = _kept.Contains(entry) && Renew(entry);
         }
     }
 
     /// <inheritdoc/>
     public void Dispose() => _table?.Dispose();
 
-    private void Delete(in Endpoint from, in Endpoint to, int link)
+    private static IPEndPoint Of(Endpoint end) => new(end.Address.Address, end.Port);
+
+    private void Keep((Endpoint From, Endpoint To) entry, int link) =>
+        _ = link != Links.Loopback && Renew(entry) && _kept.Add(entry);
+
+    private bool Renew((Endpoint From, Endpoint To) entry)
     {
-        if (link != Links.Loopback)
+        try
         {
-            (_table ??= new()).Delete(new(from.Address.Address, from.Port), new(to.Address.Address, to.Port));
+            return (_table ??= new()).Renew(Of(entry.From), Of(entry.To), LifeSeconds);
+        }
+        catch (LinuxException)
+        {
+            // There is no netlink for netfilter.
+            return false;
+        }
+    }
+
+    private void Forget((Endpoint From, Endpoint To) entry)
+    {
+        try
+        {
+            if (_kept.Remove(entry))
+            {
+                _table!.Delete(Of(entry.From), Of(entry.To));
+            }
+        }
+        catch (LinuxException)
+        {
+            // It expires.
         }
     }
 }

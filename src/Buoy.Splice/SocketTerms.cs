@@ -9,9 +9,13 @@ internal static class SocketTerms
     private const int EcnBits = 3;
 
     /// <summary>Whether it has an option that the kernel's program cannot honour.</summary>
-    public static bool NeedsSocket(int fd, bool v6) =>
-        TcpNumbers.Option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT) != 0 || TcpNumbers.Option(fd, SOL_SOCKET, SO_MARK) != 0
-        || TcpNumbers.Option(fd, SOL_SOCKET, SO_LINGER) != 0
+    /// <param name="terms">
+    /// Our keepalive also probes while bytes are unacknowledged, so it stands in for a user time-out of its own length.
+    /// </param>
+    public static bool NeedsSocket(int fd, bool v6, in PeerTerms terms = default) =>
+        (TcpNumbers.Option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT) is not 0 and var ms
+            && ms != 1000L * (terms.KeepIdle + (terms.KeepCount * terms.KeepInterval)))
+        || TcpNumbers.Option(fd, SOL_SOCKET, SO_MARK) != 0 || TcpNumbers.Option(fd, SOL_SOCKET, SO_LINGER) != 0
         || (TcpNumbers.Option(fd, v6 ? IPPROTO_IPV6 : IPPROTO_IP, v6 ? IPV6_TCLASS : IP_TOS) & ~EcnBits) != 0;
 
     /// <summary>The terms with the socket's keepalive.</summary>

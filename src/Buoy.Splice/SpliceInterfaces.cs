@@ -7,10 +7,14 @@ namespace Buoy.Splice;
 public interface ISpliceNetwork
 {
     /// <summary>The Ethernet interface to another host, or lo to this node; 0: there is none.</summary>
-    int LinkTo(IPAddress peer);
+    /// <param name="source">The floating IP, which may be on another node now.</param>
+    int LinkTo(IPAddress peer, IPAddress source);
 
     /// <summary>Whether no router is between this node and a host.</summary>
-    bool IsNeighbour(IPAddress peer) => false;
+    bool IsNeighbour(IPAddress peer, IPAddress source) => false;
+
+    /// <summary>Whether packets with a firewall mark take another route.</summary>
+    bool RoutesByMark(IPAddress peer, IPAddress source, uint mark) => false;
 
     /// <summary>The Ethernet interfaces that have addresses.</summary>
     IReadOnlyList<SpliceLink> Links();
@@ -42,8 +46,8 @@ internal sealed class SpliceInterfaces(Attachments attachments, ISpliceNetwork n
                 Keep(needed: true);
             }
 
-            int client = network.LinkTo(record.Client.Address.Address);
-            int server = network.LinkTo(record.Server.Address.Address);
+            int client = network.LinkTo(record.Client.Address.Address, record.Front.Address.Address);
+            int server = network.LinkTo(record.Server.Address.Address, record.Source.Address.Address);
             return client > 0 && server > 0 && Attach(client) && Attach(server) ? new Links(client, server) : null;
         }
         catch (LinuxException)
@@ -58,7 +62,21 @@ internal sealed class SpliceInterfaces(Attachments attachments, ISpliceNetwork n
     /// </summary>
     public bool IsBehindNode(in SpliceRecord record, Links links, int[] floating) =>
         links.Client != Links.Loopback && links.Client != links.Server && floating.Length > 0
-        && !floating.Contains(links.Client) && network.IsNeighbour(record.Client.Address.Address);
+        && !floating.Contains(links.Client)
+        && network.IsNeighbour(record.Client.Address.Address, record.Front.Address.Address);
+
+    /// <summary>Whether packets are known to take the same route without their mark.</summary>
+    public bool IgnoresMark(WireAddress peer, WireAddress source, uint mark)
+    {
+        try
+        {
+            return !network.RoutesByMark(peer.Address, source.Address, mark);
+        }
+        catch (LinuxException)
+        {
+            return false;
+        }
+    }
 
     /// <summary>Attaches them at every interface at which packets for a floating IP may arrive, or at none.</summary>
     public void Keep(bool needed)

@@ -19,4 +19,7 @@ internal readonly record struct SpliceOffer(int ClientFd, int ServerFd, SpliceRe
 
     /// <summary>The interfaces that have a floating IP.</summary>
     public IReadOnlyCollection<int> Floating { get; init; } = [];
+
+    /// <summary>Whether packets to a peer, from a source, can do without a firewall mark; null: they cannot.</summary>
+    public Func<WireAddress, WireAddress, uint, bool>? IgnoresMark { get; init; }
 }

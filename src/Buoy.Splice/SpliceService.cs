@@ -49,6 +49,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     private readonly HashSet<Unprotected> _logged = [];
     private readonly byte[] _buffer = new byte[SpliceChannel.BufferBytes];
     private SpliceFronts _fronts = SpliceFronts.None;
+    private HashSet<WireAddress> _auto = [];
     private int[] _floating = [];
     private ulong _lastTag;
     private long _keptAt;
@@ -96,6 +97,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     public void Use(SpliceFronts fronts) => _splicer.Post(() =>
     {
         _fronts = fronts;
+        _auto = [.. fronts.Auto.Select(WireAddress.Of)];
         Connections.Colocated = [.. fronts.Colocated.Select(WireAddress.Of)];
         if (fronts.LastPort > 0 && (fronts.FirstPort < _ownPorts.First || fronts.LastPort > _ownPorts.Last))
         {
@@ -165,6 +167,11 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     /// <summary>Closes the connections of an address that carry nothing at the moment.</summary>
     public void CloseIdle(IPAddress front) =>
         _splicer.Post(() => Connections.CloseIdle(WireAddress.Of(front), MonotonicMs()));
+
+    /// <summary>Resets the connections of some clients that pass here.</summary>
+    /// <param name="done">Gets their number, on the splicer's thread.</param>
+    public void Disconnect(IPNetwork clients, Action<int> done) =>
+        _splicer.Post(() => done(_splicer.Disconnect(client => clients.Contains(client.Address))));
 
     /// <summary>The connections of an address that pass here, and their packets. Waits for the splicer.</summary>
     public (IReadOnlyList<SpliceRecord> Records, long Packets) List(IPAddress front)
@@ -462,13 +469,14 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
             m.ClientFd, m.ServerFd, record with { Bytes = (m.End.FromClient, m.End.FromServer) }, default, claim)
         {
             ForServer = m.ForServer, ForClient = m.ForClient, Floating = _floating,
+            IgnoresMark = _auto.Contains(record.Front.Address) ? null : _interfaces.IgnoresMark,
         };
         bool v6 = !record.Front.Address.IsIPv4;
         if (record.Client == default)
         {
             ((ISpliceOwner)this).Returned(offer, Unprotected.Closing, default);
         }
-        else if (SocketTerms.NeedsSocket(m.ClientFd, v6) || SocketTerms.NeedsSocket(m.ServerFd, v6))
+        else if (SocketTerms.NeedsSocket(m.ClientFd, v6) || SocketTerms.NeedsSocket(m.ServerFd, v6, terms.Server))
         {
             ((ISpliceOwner)this).Returned(offer, Unprotected.SocketOption, default);
         }

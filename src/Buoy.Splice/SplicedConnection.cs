@@ -21,6 +21,9 @@ internal readonly unsafe record struct SplicedConnection(nint Address, int Place
     /// <summary>Some of its packets may have passed another node.</summary>
     public ref bool IsInherited => ref State->IsInherited;
 
+    /// <summary>Its routes were looked up while another node had the floating IP, which a rule may name.</summary>
+    public ref bool HasStandbyRoutes => ref State->HasStandbyRoutes;
+
     /// <summary>Since when this node would have seen its packets: silence counts from then at the earliest.</summary>
     public ref long Since => ref State->Since;
 

@@ -63,6 +63,9 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     /// <inheritdoc cref="SpliceFronts.Colocated"/>
     public HashSet<WireAddress> Colocated { get; set; } = [];
 
+    /// <summary>Hears of each end.</summary>
+    public Conntrack? Conntrack { get; init; }
+
     /// <summary>All, wherever they pass.</summary>
     public IReadOnlyCollection<SplicedConnection> All => _byPlace.Values;
 
@@ -242,6 +245,7 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         {
             // The wake-up takes its time, and those that it has not reached must not all be probed at once.
             (c.IsInherited, c.Since, c.AskedAt) = (true, now, now + (i / AskedPerMs));
+            c.HasStandbyRoutes = true;
             SetOurs(c, true);
             if (c.IsOpen)
             {
@@ -306,6 +310,14 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         {
             Close(c, SpliceCause.Closed, now);
         }
+    }
+
+    /// <summary>Resets those of some clients that pass here, and counts them.</summary>
+    public int Disconnect(Func<WireAddress, bool> isMeant, long now)
+    {
+        var meant = Ours.Where(c => isMeant(c.Record.Client.Address)).ToList();
+        meant.ForEach(c => Close(c, SpliceCause.Closed, now, CloseKind.Reset));
+        return meant.Count;
     }
 
     /// <summary>Its balancer wants it closed.</summary>
@@ -503,10 +515,10 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
             || (now > c.AskedAt && (MayBeLost(c.Record.Client, k.Client) || MayBeLost(c.Record.Server, k.Server)));
         bool stuck = again && (!placed
             || (rests && (mayBeOver || Timeouts.Holds(k.Client, k.Server) || Timeouts.Holds(k.Server, k.Client))));
-        if (stuck)
+        if (stuck || (c.HasStandbyRoutes && now - c.AskedAt > RestMs))
         {
             // The route to a peer may have changed, or what is known of the peers is out of date.
-            c.AskedAt = now;
+            (c.AskedAt, c.HasStandbyRoutes) = (stuck ? now : c.AskedAt, false);
             (k.Server.Interface, k.Client.Interface) =
                 owner.LinksOf(c.Record) ?? new Links(k.Server.Interface, k.Client.Interface);
         }
@@ -570,6 +582,11 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
         if (c is { IsOpen: true, IsOurs: true })
         {
             owner.Ended(c.Record);
+        }
+
+        if (c.IsOpen)
+        {
+            Conntrack?.Forget(c.Record);
         }
 
         AssignNow(c);

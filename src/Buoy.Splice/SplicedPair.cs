@@ -157,7 +157,14 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
         // A server answers a probe before it knows that the connection is up, so it must have said or taken something.
         ref var k = ref kernel[place];
         bool awake = server.BytesAcked > 1 || server.BytesReceived > 0;
-        if (!IsSeen(_client.Fd, k.Client) | !(awake && IsSeen(_server.Fd, k.Server)))
+        bool isSeen = IsSeen(_client.Fd, k.Client) & (awake && IsSeen(_server.Fd, k.Server));
+        if (NeedsMark(k.Client, _record.Client, _record.Front) || NeedsMark(k.Server, _record.Server, _record.Source))
+        {
+            Refuse(Unprotected.Marked);
+            return;
+        }
+
+        if (!isSeen)
         {
             // A segment may be on its way between the program and the socket for a moment.
             var (c, s) = _first ??= (client, server);
@@ -187,6 +194,10 @@ internal sealed class SplicedPair(SpliceKernel kernel, SpliceTable table, Splice
             Switch(client, server, now);
         }
     }
+
+    /// <summary>Until the switch, the egress program notes the socket's mark in <see cref="Side.SentTo"/>.</summary>
+    private bool NeedsMark(in Side side, in Endpoint peer, in Endpoint own) =>
+        side.SentTo != 0 && offer.IgnoresMark?.Invoke(peer.Address, own.Address, side.SentTo) != true;
 
     /// <summary>Whether both programs have seen packets of this socket. If not, it is made to exchange some.</summary>
     private static bool IsSeen(int fd, in Side side)

@@ -51,17 +51,13 @@ internal sealed unsafe class Splicer : IDisposable
         Watch(kernel.EventsFd, KernelSpoke, EPOLLIN, EPOLL_CTL_ADD);
         _barrier = new PacketBarrier(() => Post(TurnSettling));
         _injector = new Injector(kernel);
-        _connections = new SplicedConnections(kernel, _table, _injector, owner);
+        _connections = new SplicedConnections(kernel, _table, _injector, owner) { Conntrack = _conntrack };
         long now = _lookedAround = MonotonicMs();
         foreach (int place in _table.Adopt())
         {
             bool closing = kernel[place].State == KernelState.Closing;
-            _connections.Add(place, _table[place], now,
-                end: closing ? SpliceCause.Closed : null);
-            if (closing)
-            {
-                _conntrack.Forget(_table[place]);
-            }
+            _conntrack.Keep(_table[place], new Links(kernel[place].Server.Interface, kernel[place].Client.Interface));
+            _connections.Add(place, _table[place], now, end: closing ? SpliceCause.Closed : null);
         }
 
         _thread = new Thread(Run, 512 * 1024) { IsBackground = true, Name = "splicer" };
@@ -120,6 +116,13 @@ internal sealed unsafe class Splicer : IDisposable
         _connections.Close(claim, MonotonicMs());
     }
 
+    /// <summary>Resets those of some clients, and counts them; on its thread.</summary>
+    public int Disconnect(Func<WireAddress, bool> isMeant)
+    {
+        End(p => isMeant(p.Record.Client.Address));
+        return _connections.Disconnect(isMeant, MonotonicMs());
+    }
+
     /// <summary>Does something on the splicer's thread.</summary>
     public void Post(Action action)
     {
@@ -141,6 +144,12 @@ internal sealed unsafe class Splicer : IDisposable
             }
         });
         _thread.Join();
+        foreach (var moved in _connections.All.Where(static c => !c.IsOurs))
+        {
+            // This node will not hear of their end.
+            _conntrack.Forget(moved.Record);
+        }
+
         _injector.Dispose();
         _conntrack.Dispose();
         _barrier.Dispose();
@@ -182,6 +191,7 @@ internal sealed unsafe class Splicer : IDisposable
             {
                 _lookedAround = now;
                 _connections.LookAround(now);
+                _conntrack.Turn(now);
                 _lookAround(now);
             }
 
@@ -322,7 +332,7 @@ internal sealed unsafe class Splicer : IDisposable
         {
             long now = MonotonicMs();
             pair.Close();
-            _conntrack.Forget(pair.Record, pair.Offer.Links);
+            _conntrack.Keep(pair.Record, pair.Offer.Links);
             _connections.Add(pair.Place, pair.Record, now, pair.Offer.Claim,
                 pair.State == PairState.Over ? pair.Cause : null);
             return;

@@ -53,4 +53,7 @@ public enum Unprotected : byte
 
     /// <summary>All nodes have its floating IP, and this one has no other that the server responds to.</summary>
     NoReturnAddress,
+
+    /// <summary>The node's firewall marks its packets, which the kernel's program would send without a mark.</summary>
+    Marked,
 }

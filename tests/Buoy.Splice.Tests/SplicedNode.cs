@@ -159,7 +159,7 @@ internal sealed class SplicedNode : ISpliceJournal, ISpliceNetwork, IDisposable
 
     public void Ended(in SpliceRecord record) => Records.TryRemove(record.Client, out _);
 
-    public int LinkTo(IPAddress peer) => _link;
+    public int LinkTo(IPAddress peer, IPAddress source) => _link;
 
     public IReadOnlyList<SpliceLink> Links() => [new(_link, "eth0", [])];
 

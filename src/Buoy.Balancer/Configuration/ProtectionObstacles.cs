@@ -19,10 +19,15 @@ public static class ProtectionObstacles
             ("no fixed server address", servers.Any(static s => s is { IsName: false, UnixPath: null }
                 && s.Address?.GetAddressBytes().Any(static b => b != 0) != true)),
             ("tcp-ut", proxy.Binds.Any(static b => b.TcpUserTimeout is not null)
-                || servers.Any(static s => s.TcpUserTimeout is not null)),
+                || servers.Any(s => s.TcpUserTimeout is { } ms && ms != KeepAliveMs(proxy))),
             ("set-tos or set-mark", rules.Any(static rule => rule.Action.MarksPackets)),
             ("option nolinger", proxy.NoLinger),
         ];
         return [.. all.Where(static o => o.IsUsed).Select(static o => o.Keyword)];
     }
+
+    /// <summary>After how long keepalives give a silent server up; null: the section does not say.</summary>
+    public static long? KeepAliveMs(ProxyConfig proxy) =>
+        proxy is { TcpKeepAliveServer: true, ServerKeepAlive: { Idle: > 0, Count: > 0, Interval: > 0 } k }
+            ? 1000 * (k.Idle + ((long)k.Count * k.Interval)) : null;
 }

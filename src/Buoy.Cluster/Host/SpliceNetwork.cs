@@ -11,9 +11,10 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
     /// <summary>How long an answer of the kernel is used, and how many are kept.</summary>
     private const int HoldMs = 1000, Most = 4096;
     private const int Ethernet = 1;
-    private readonly Dictionary<IPAddress, RouteInfo?> _known = [];
+    private readonly Dictionary<(IPAddress Peer, IPAddress Source, uint Mark), RouteInfo?> _known = [];
     private HashSet<int> _ethernet = [];
     private HashSet<IPAddress> _own = [];
+    private List<(IPNetwork Subnet, IPAddress Own)> _subnets = [];
     private long _since;
 
     /// <summary>Loads the BPF programs. Throws <see cref="LinuxException"/> where this node cannot splice.</summary>
@@ -51,13 +52,21 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
     }
 
     /// <inheritdoc/>
-    public bool IsNeighbour(IPAddress peer) => RouteTo(peer) is { Gateway: null };
+    public bool IsNeighbour(IPAddress peer, IPAddress source) => RouteTo(peer, source) is { Gateway: null };
 
     /// <inheritdoc/>
-    public int LinkTo(IPAddress peer) => _own.Contains(peer) ? Splice.Links.Loopback
-        : RouteTo(peer) is { } route && _ethernet.Contains(route.Interface) ? route.Interface : 0;
+    public bool RoutesByMark(IPAddress peer, IPAddress source, uint mark) =>
+        RouteTo(peer, source) is not { } plain || RouteTo(peer, source, mark) is not { } marked
+        || plain.Interface != marked.Interface || !Equals(plain.Gateway, marked.Gateway);
 
-    private RouteInfo? RouteTo(IPAddress peer)
+    /// <inheritdoc/>
+    public int LinkTo(IPAddress peer, IPAddress source) => _own.Contains(peer) ? Splice.Links.Loopback
+        : RouteTo(peer, source) is { } route && _ethernet.Contains(route.Interface) ? route.Interface : 0;
+
+    /// <summary>
+    /// Linux names no IPv4 route from an address that it lacks. A standby asks with its own address in that subnet.
+    /// </summary>
+    private RouteInfo? RouteTo(IPAddress peer, IPAddress source, uint mark = 0)
     {
         if (EventLoop.Now - _since > HoldMs || _known.Count > Most)
         {
@@ -65,8 +74,12 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
             _since = EventLoop.Now;
         }
 
-        return _known.TryGetValue(peer, out var route) ? route : _known[peer] = stack.RouteTo(peer);
+        return _known.TryGetValue((peer, source, mark), out var route) ? route : _known[(peer, source, mark)] =
+            stack.RouteTo(peer, source, mark) ?? stack.RouteTo(peer, Beside(source), mark);
     }
+
+    private IPAddress? Beside(IPAddress floating) =>
+        _subnets.Find(s => s.Subnet.Contains(floating) && !s.Own.Equals(floating)).Own;
 
     /// <inheritdoc/>
     public IReadOnlyList<SpliceLink> Links()
@@ -75,8 +88,10 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
         _ethernet = [.. links.Select(static l => l.Index)];
 
         // Ports of bonds and bridges, and most containers' interfaces, have at most a link-local address.
-        var addresses = stack.Addresses().Where(static a => !a.Address.IsIPv6LinkLocal)
-            .ToLookup(static a => a.Interface, static a => a.Address);
+        var all = stack.Addresses().Where(static a => !a.Address.IsIPv6LinkLocal).ToList();
+        var addresses = all.ToLookup(static a => a.Interface, static a => a.Address);
+        _subnets = [.. all.Where(a => _ethernet.Contains(a.Interface))
+            .Select(static a => (new IPNetwork(a.Address, a.PrefixLength), a.Address))];
         _own = [.. links.Where(Announcer.Applies).SelectMany(l => addresses[l.Index])];
         return [.. links.Where(l => addresses.Contains(l.Index))
             .Select(l => new SpliceLink(l.Index, l.Name, [.. addresses[l.Index]]))];

@@ -37,6 +37,8 @@ internal static class UnprotectedReasons
         Unprotected.Successor => new("successor", "another node could not continue them"),
         Unprotected.NoReturnAddress => new("no_return_address",
             "all nodes are active; give each a floating IP of its own, to which the servers respond"),
+        Unprotected.Marked => new("marked",
+            "the node's firewall marks their packets; protection=on ignores marks that choose no route"),
         _ => Unreported,
     };
 }

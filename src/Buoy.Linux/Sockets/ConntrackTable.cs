@@ -24,6 +24,14 @@ public sealed class ConntrackTable : IDisposable
     public void Delete(IPEndPoint from, IPEndPoint to) =>
         _ = Request(Remove, Acknowledge, Original, from, to).Ask(_socket);
 
+    /// <summary>Sets the time after which a connection's entry expires. False: it has none.</summary>
+    public bool Renew(IPEndPoint from, IPEndPoint to, ushort seconds)
+    {
+        const ushort timeout = 7;
+        return Request(Entry, Acknowledge, Original, from, to)
+            .Attribute(timeout, [0, 0, (byte)(seconds >> 8), (byte)seconds]).Ask(_socket) == 0;
+    }
+
     /// <summary>The port that a socket's client has connected to, before NAT; null: it has no such entry.</summary>
     public ushort? OriginalPort(IPEndPoint local, IPEndPoint client)
     {

@@ -34,7 +34,7 @@ struct side {
     u32 window_scale;               // the peer's own
     // While the local sockets exist.
     u32 expected;                   // OVERLAP: the next byte that the local socket expects. LEARNING: the interface
-    u32 sent_to;                    // where the local socket's bytes for this peer end
+    u32 sent_to;                    // where the local socket's bytes for this peer end. LEARNING: their mark
     // Written here.
     u32 flags;
     u32 tsval, seq;                 // the furthest

@@ -140,8 +140,12 @@ INLINE int from_socket(struct __sk_buff *skb, const int v6)
     if (!find(&key, &p))
         return NOT_OURS;
     u32 state = state_of(&p);
-    if (state == LEARNING && skb->ifindex == p.other->interface && !(p.s->flags & REACHED))
-        p.s->flags |= REACHED;
+    if (state == LEARNING && !(p.s->flags & REACHED)) {
+        // The daemon reads the mark when it has seen the flag.
+        *(volatile u32 *)&p.s->sent_to = skb->mark;
+        if (skb->ifindex == p.other->interface)
+            *(volatile u32 *)&p.s->flags |= REACHED;
+    }
     if (state == LEARNING || state == FREE)
         return NOT_OURS;
 
