@@ -35,7 +35,7 @@ notices="$(find "${NUGET_PACKAGES:-$HOME/.nuget/packages}"/runtime.linux-*.micro
   2>/dev/null | sort -V | tail -1)" || notices=
 pages() { # pages FOLDER: the manual
   mkdir -p "$1/examples"; cp -r "$root"/*.md "$root/docs" "$1/"
-  cp -r "$root"/examples/{ansible,web-acme,postgresql,three-nodes,bgp,lua,spoe,fastcgi} "$1/examples/"
+  cp -r "$root"/examples/{ansible,web-acme,postgresql,three-nodes,bgp,lua,spoe,fastcgi,fail2ban} "$1/examples/"
   [ -z "$notices" ] || tr -d '\r' <"$notices" >"$1/THIRD-PARTY-NOTICES"
 }
 glibc="$(readelf -V "$program" 2>/dev/null | grep -o 'GLIBC_[0-9.]*' | sort -uV | tail -1 | cut -d_ -f2)"

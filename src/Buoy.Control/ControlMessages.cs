@@ -102,6 +102,9 @@ public static class ControlCommand
     /// <summary>Argument <c>node</c>, by id: that node probes the frontends in the body, for a drill.</summary>
     public const string Probe = "probe";
 
+    /// <summary>Argument <c>clients</c>: a network whose connections all members close. Output: a line each.</summary>
+    public const string Disconnect = "disconnect";
+
     /// <summary>Orderly stop: resources are stopped or moved, the node leaves, the daemon exits.</summary>
     public const string Shutdown = "shutdown";
 }

@@ -108,6 +108,28 @@ public sealed class SocketTable : IDisposable
         return idle;
     }
 
+    /// <summary>The connections with some peers that can still carry bytes, each with this node's end.</summary>
+    public List<(IPEndPoint Own, IdleSocket Socket)> With(IPNetwork peers)
+    {
+        List<(IPEndPoint, IdleSocket)> found = [];
+        foreach (byte family in (byte[])[FamilyIPv4, FamilyIPv6])
+        {
+            int length = family == FamilyIPv4 ? 4 : 16;
+            Dump(family, ~((1u << Listen) | (1u << Close) | (1u << TimeWait)), null, (_, s) =>
+            {
+                if (peers.Contains(Plain(new IPAddress(s.Slice(24, length)))))
+                {
+                    found.Add((new IPEndPoint(Plain(new IPAddress(s.Slice(8, length))), Port(s, 4)),
+                        new IdleSocket(BinaryPrimitives.ReadUInt32LittleEndian(s[68..]), [family, .. s.Slice(4, 48)])));
+                }
+            });
+        }
+
+        return found;
+
+        static IPAddress Plain(IPAddress a) => a.IsIPv4MappedToIPv6 ? a.MapToIPv4() : a;
+    }
+
     /// <summary>Ends a connection with a reset (SOCK_DESTROY); false: it is over, or the kernel cannot.</summary>
     public bool Reset(IdleSocket socket)
     {

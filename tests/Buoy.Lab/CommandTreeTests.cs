@@ -10,7 +10,7 @@ public sealed class CommandTreeTests
     private static readonly Dictionary<string, int> Clients = new()
     {
         ["status"] = 3, ["top"] = 102, ["history"] = 1, ["explain"] = 66, ["drill"] = 2, ["diff"] = 2, ["apply"] = 1,
-        ["reload"] = 102, ["drain"] = 102,
+        ["reload"] = 102, ["drain"] = 102, ["disconnect"] = 102,
     };
 
     /// <summary>These work without a daemon. A new command must be in one of the two lists.</summary>
@@ -37,11 +37,22 @@ public sealed class CommandTreeTests
         if (!Independent.Contains(name))
         {
             // Nagios reads only standard output.
-            var alone = Run(name == "explain" ? [name, "address"] : [name]);
+            var alone = Run(name == "explain" ? [name, "address"] : name == "disconnect" ? [name, "::2"] : [name]);
             Assert.Equal(Clients[name], alone.Status);
             Assert.Contains("to start it: systemctl start buoy", name == "status" ? alone.Output : alone.Errors);
         }
     }
+
+    [Theory]
+    [InlineData("192.0.2.1", "192.0.2.1/32")]
+    [InlineData("::ffff:192.0.2.1", "192.0.2.1/32")]
+    [InlineData("2001:db8::1/64", "2001:db8::/64")]
+    [InlineData("192.0.2", null)]
+    [InlineData("192.0.2.1/33", null)]
+    [InlineData("[2001:db8::1]:80", null)]
+    [InlineData("", null)]
+    public void Disconnect_TakesAnAddressOrANetwork(string text, string? clients) =>
+        Assert.Equal(clients, DisconnectCommand.Read(text)?.ToString());
 
     [Theory]
     [InlineData("buoy cluster --engine c", "corosync\n")]

@@ -27,6 +27,9 @@ public sealed partial class ClusterDaemon
             case ControlCommand.Drain:
                 _control.Answer(id, Drain(r));
                 break;
+            case ControlCommand.Disconnect when _splice is not null:
+                _splice.Disconnect(r, node => NameOf(node, null), response => _control.Answer(id, response));
+                break;
             case ControlCommand.ReloadResource:
                 _reload.Ask(id, r);
                 break;

@@ -17,7 +17,7 @@ internal sealed class SpliceHost : IDisposable
 {
     internal const byte Mark = (byte)RingMessageKind.Protection;
 
-    /// <summary>Second byte; 1, 2 and 5 are those of <see cref="RecordKind"/>.</summary>
+    /// <summary>Second byte; <see cref="RecordKind"/> has 1, 2 and 5, and <see cref="Disconnects"/> 6.</summary>
     private const byte Figures = 3, Note = 4;
 
     private const int LookMs = 250, SettledMs = 10_000, FewAddresses = 16, GatherMs = 10;
@@ -34,6 +34,7 @@ internal sealed class SpliceHost : IDisposable
     private readonly ProtectedConnections _protected;
     private readonly ProtectionLedger _ledger = new();
     private readonly SplicedDrain _drain;
+    private readonly Disconnects _disconnects;
     private ProtectionPlan _plan;
     private IReadOnlyCollection<IPAddress> _floating = [];
     private SpliceFronts _fronts = SpliceFronts.None;
@@ -60,6 +61,7 @@ internal sealed class SpliceHost : IDisposable
         _isLeft = SpliceNetwork.IsLeft();
         _replication = new SpliceReplication(loop, () => _service, () => controller.AllKnow, send);
         _protected = new ProtectedConnections(loop, _held, address => _plan.IsOff(address), OnCounted);
+        _disconnects = new Disconnects(loop, engine.LocalNodeId, () => _service, () => _floating, send, log);
         context.Drain = _drain = new SplicedDrain(() => _service);
         context.Connect = () => SpliceNetwork.SocketForBalancer(_service, folder);
         context.Taken = address => Hold(address, true, static (s, a) => s.Take(a));
@@ -134,9 +136,19 @@ internal sealed class SpliceHost : IDisposable
         Update();
     }
 
+    /// <inheritdoc cref="Disconnects.Ask"/>
+    public void Disconnect(ControlRequest request, Func<uint, string> name, Action<ControlResponse> respond) =>
+        _disconnects.Ask(request, _ledger.Members, name, respond);
+
     /// <summary>A member's report or records.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
+        if (message is [_, Disconnects.Kind, ..])
+        {
+            _disconnects.OnMessage(sender, message);
+            return;
+        }
+
         if (sender == _engine.LocalNodeId && message is [_, not (Figures or Note), ..])
         {
             _replication.OnSent();
@@ -174,6 +186,7 @@ internal sealed class SpliceHost : IDisposable
     {
         _timer?.Cancel();
         _gathering?.Cancel();
+        _disconnects.Dispose();
         _replication.Dispose();
         _protected.Dispose();
         _service?.Dispose();

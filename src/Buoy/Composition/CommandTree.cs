@@ -39,6 +39,7 @@ internal static class CommandTree
             ApplyCommand.Apply),
         new("reload", "load a changed haproxy.cfg without closing connections", ReloadCommand.Create),
         new("drain [--now]", "list or close connections that drain after a planned move", DrainCommand.Create),
+        new("disconnect CLIENT", "close a client's connections on all nodes", DisconnectCommand.Create),
         new("crm [LEVEL COMMAND ...]", "configure and operate the cluster, as with crmsh", null),
         new("init [--address IP]", "make this machine the first node of a cluster, and invite the next",
             InitCommand.Create),

@@ -115,6 +115,7 @@ def replace_a_certificate(node, names):
 
 
 def drain(site, node, names):
+    shows(node, "buoy disconnect 203.0.113.7", "0 closed")
     # Protected connections would continue on the other node, and nothing would drain.
     on(node, f"crm resource param {names.address} set protection off", IDLE)
     with site.load(ended=WATCHES):

@@ -1,0 +1,63 @@
+using System.CommandLine;
+using System.Net;
+using Buoy.Cib;
+using Buoy.Control;
+using Buoy.Shell.Cluster;
+
+namespace Buoy.Composition;
+
+/// <summary><c>buoy disconnect</c>: the part of a ban that a firewall rule cannot do.</summary>
+internal static class DisconnectCommand
+{
+    public static Command Create()
+    {
+        var client = new Argument<string>("client") { Description = "IP address, or network as in 192.0.2.0/24" };
+        var root = new Command("disconnect",
+            "Closes a client's TCP connections to the floating IPs on all nodes, also protected and draining ones. "
+                + "It does not keep the client from connecting again.")
+        {
+            client,
+        };
+        root.SetAction(p =>
+            Run(p.GetRequiredValue(client), p.InvocationConfiguration.Output, p.InvocationConfiguration.Error));
+        return root;
+    }
+
+    /// <summary>Null: it is neither an address nor a network.</summary>
+    internal static IPNetwork? Read(string text)
+    {
+        // The library also takes 10.1 for an address, and ignores a port behind brackets.
+        string host = text.Split('/')[0];
+        if (!IPAddress.TryParse(host, out var address) || (host.Contains(':') ? host[0] == '[' : host != $"{address}"))
+        {
+            return null;
+        }
+
+        if (text.Contains('/'))
+        {
+            return IPNetwork.TryParse(text, out var network) ? network : null;
+        }
+
+        // A listener for both families logs IPv4 clients in this form.
+        address = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+        return new IPNetwork(address, 8 * address.GetAddressBytes().Length);
+    }
+
+    private static int Run(string client, TextWriter output, TextWriter error)
+    {
+        try
+        {
+            var clients = Read(client) ?? throw new CibException(ControlStatus.Error,
+                $"the client is '{client}', expected an IP address, or a network as in 192.0.2.0/24");
+            using var daemon = new ControlConnection(null);
+            output.WriteLine(daemon.IsUp ? daemon.Call(ControlCommand.Disconnect, null, ("clients", $"{clients}"))
+                : throw new CibException(ControlStatus.NotConnected, $"{ControlClient.Absence()}"));
+            return 0;
+        }
+        catch (CibException e)
+        {
+            error.WriteLine($"buoy disconnect: {e.Message}");
+            return e.Status;
+        }
+    }
+}
