@@ -4,9 +4,9 @@ import os
 import pytest
 
 from lab.protection.bench import Lab
-from . import cases_neighbours, cases_owners, cases_paths, cases_settings, cases_timers
+from . import cases_neighbours, cases_owners, cases_paths, cases_rules, cases_settings, cases_timers
 
-CASES = [case for module in (cases_paths, cases_neighbours, cases_timers, cases_owners, cases_settings)
+CASES = [case for module in (cases_paths, cases_neighbours, cases_timers, cases_owners, cases_settings, cases_rules)
          for case in module.CASES]
 
 
