@@ -19,6 +19,7 @@ public sealed partial class ManualTests
         "tutorial", "concepts", "comparison", "install", "migrate", "operate", "status", "maintenance", "failover",
         "protection", "witness", "fencing", "tls", "monitoring", "console", "troubleshoot", "security", "ring",
         "timeouts", "impaired", "changes", "keepalived", "upgrade", "automation", "examples", "drill",
+        "kubernetes-listener",
         "settings", "pair", "routed", "clouds", "reference",
         "http3", "lua", "spoe", "fastcgi", "udp",
     ];

@@ -93,7 +93,7 @@ public sealed class KubernetesTests
         Assert.Throws<FormatException>(() => servers.MissingIn(section.Replace("4.23", "4.24")));
         Assert.Contains(string.Join("\n    ", section.Split('\n').Where(static l =>
                 l != "" && !l.Contains('#') && !l.Contains("cp2") && !l.Contains("cp3"))),
-            File.ReadAllText(Path.Combine(Buoy.Tests.SharedData.Repository, "docs", "kubernetes.md")));
+            File.ReadAllText(Path.Combine(Buoy.Tests.SharedData.Repository, "docs", "kubernetes-listener.md")));
     }
 
     [Fact]
@@ -112,6 +112,25 @@ public sealed class KubernetesTests
         var (status, output, errors) = c.World.Buoy(c.First, null, "check", "--files", "/run");
         Assert.Equal((0, ""), (status, errors));
         Assert.Contains("No warnings.", output);
+    }
+
+    [Fact]
+    public void Check_OfAnEarlierListener_PrintsTheNewOne()
+    {
+        var directory = Directory.CreateTempSubdirectory();
+        File.WriteAllText(Path.Combine(directory.FullName, "haproxy.cfg"), """
+            listen kubernetes
+              bind [fd00::20]:6442 transparent
+              option httpchk GET /readyz
+              default-server check check-ssl verify none on-marked-down shutdown-sessions
+              server a [fd00::21]:6443
+
+            """);
+        using var output = new StringWriter();
+        _ = CommandTree.Run(["check", "--files", directory.FullName], output, TextWriter.Null);
+        directory.Delete(recursive: true);
+        Assert.Contains(ApiListener.Sections("  bind [fd00::20]:6442 transparent\n", [("a", "[fd00::21]:6443")]),
+            $"{output}".Replace("\n        ", "\n"));
     }
 
     private static ControlPlane Plane(string[] nodes) => new(["192.168.4.20"], nodes, null, null, null);

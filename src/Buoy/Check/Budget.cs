@@ -66,8 +66,8 @@ internal static class Budget
             : "for ever: a monitor only sees whether the service runs");
         foreach (var proxy in f.Balancer?.Proxies.Where(p => p.HasBackend && !p.Disabled) ?? [])
         {
-            foreach (var kind in
-                proxy.Servers.GroupBy(s => (s.Check, s.Inter, s.Fall, s.Rise, s.FastInter, s.DownInter)))
+            foreach (var kind in proxy.Servers.Where(static s => s.Track is null)
+                .GroupBy(s => (s.Check, s.Inter, s.Fall, s.Rise, s.FastInter, s.DownInter)))
             {
                 string names = $"a server of {proxy.Name} dies";
                 if (!kind.Key.Check)

@@ -17,7 +17,10 @@ internal static class Traps
     private const int ShortSilenceMs = 10 * 60_000;
 
     public static IEnumerable<Trap> Of(CheckedFiles f) =>
-        [.. f.Balancer is null ? [] : OfBalancer(f.Balancer), .. f.Ring is null ? [] : OfRing(f.Ring), .. OfCluster(f)];
+    [
+        .. f.Balancer is null ? [] : OfBalancer(f.Balancer).Concat(KubernetesTraps.Of(f.Balancer)),
+        .. f.Ring is null ? [] : OfRing(f.Ring), .. OfCluster(f),
+    ];
 
     private static IEnumerable<Trap> OfBalancer(BalancerConfig c)
     {
@@ -65,7 +68,8 @@ internal static class Traps
         var clients = c.Proxies.Where(f => f.HasFrontend
             && (f.Index == p.Index || f.DefaultBackend == p.Index)).Select(f => f.Timeouts.Client);
         int? silence = p.Timeouts.Tunnel ?? Least(p.Timeouts.Server, clients.Aggregate((int?)null, Least));
-        bool ends = p.Servers.All(static s => s.OnMarkedDown is not null || !s.Check);
+        bool ends = p.Servers.All(static s => s.OnMarkedDown is not null || !s.Check)
+            || ProtectionObstacles.KeepAliveMs(p) < ShortSilenceMs;
         if (p.Mode == ProxyMode.Tcp && silence < ShortSilenceMs)
         {
             yield return new Trap($"{p.Place}",

@@ -11,6 +11,8 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
     public const int DefaultPort = 6443;
     public const string Name = "kubernetes";
 
+    private const string Checked = "default-server tcp-ut 8s check inter 2s fastinter 500ms";
+
     private const string Common = """
           mode tcp
           balance roundrobin
@@ -18,6 +20,11 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
           option redispatch 1
           # Watches and kubectl exec are silent for long.
           timeout tunnel 4h
+          # No check closes a connection. It ends when the server's machine is silent for 3 + 5 x 1 s, as in tcp-ut.
+          option srvtcpka
+          srvtcpka-idle 3s
+          srvtcpka-intvl 1s
+          srvtcpka-cnt 5
 
         """;
 
@@ -42,34 +49,55 @@ internal sealed record ApiListener(IReadOnlyList<IPAddress> Addresses, int Port,
     public static string Endpoint(string host, int port) => host.Contains(':') ? $"[{host}]:{port}" : $"{host}:{port}";
 
     /// <param name="servers">Names, and addresses with ports.</param>
-    public string Text(IReadOnlyList<(string Name, string Endpoint)> servers) => $"listen {Name}\n"
-        + (SharesPort ? $"  # Clients use port {Port}, which the floating IP's port_map leads here.\n" : "")
-        + Binds(ListenerPort, SharesPort) + Common + $"""
+    public string Text(IReadOnlyList<(string Name, string Endpoint)> servers) => Sections(
+            (SharesPort ? $"  # Clients use port {Port}, which the floating IP's port_map leads here.\n" : "")
+            + Binds(ListenerPort, SharesPort), servers)
+        + (JoinPort is not { } join ? "" : JoinSection(Binds(join - 1, isTransparent: true),
+            servers.Select(s => (s.Name, $"{s.Endpoint[..s.Endpoint.LastIndexOf(':')]}:{join}"))));
+
+    /// <summary>New connections go to the best class of servers that has one.</summary>
+    /// <param name="binds">Whole lines.</param>
+    public static string Sections(string binds, IReadOnlyList<(string Name, string Endpoint)> servers) =>
+        $"listen {Name}\n" + binds + Common + $"""
           # A server whose machine has just died costs a new connection one short wait.
           timeout connect 250ms
-          # When etcd stalls, it does so for all servers, and their watches can go on.
+          # When etcd stalls, it does so for all servers.
           option httpchk GET /readyz?exclude=etcd&exclude=etcd-readiness
-          # 401 and 403: anonymous access is off. L7OKC: a server that is not ready keeps its connections.
-          http-check expect error-status L7OKC status 200,401,403
+          # L7OKC: one response is enough to take a server out, and to bring it back.
+          http-check expect error-status L7OKC status 200
           # While only some servers reach etcd, those get the new connections. One alone may be etcd's dead leader.
           acl some_have_etcd nbsrv({Name}-etcd),set-var(sess.with_etcd) -m int gt 1
           acl some_lack_etcd nbsrv({Name}),sub(sess.with_etcd) -m int gt 0
           use_backend {Name}-etcd if some_have_etcd some_lack_etcd
-          default-server check check-ssl verify none inter 2s fastinter 500ms on-marked-down shutdown-sessions
+          acl none_ready nbsrv({Name}) eq 0
+          use_backend {Name}-any if none_ready
+          {Checked} check-ssl verify none
 
-        """ + Servers(servers) + $"\nbackend {Name}-etcd\n" + Common + """
+        """ + Servers(servers) + """
+          # Second best is a late response, or 401 or 403: anonymous access is off, or the server is starting.
+          option allbackups
+
+        """ + Servers(servers.Select(static s =>
+            ($"{s.Name}-unknown", $"{s.Endpoint} backup no-check track {Name}-etcd/{s.Name}")))
+        + $"\nbackend {Name}-etcd\n" + Common + $"""
           # A server waits for etcd before it responds. With timeout check, the handshake has only timeout connect.
           timeout connect 2s
           timeout check 20s
           option httpchk GET /readyz
           http-check expect error-status L7OKC status 200,401,403
-          default-server check check-ssl verify none inter 2s on-marked-down shutdown-sessions
+          {Checked} check-ssl verify none
 
-        """ + Servers(servers)
-        + (JoinPort is not { } join ? "" : $"\nlisten {Name}-join\n" + Binds(join - 1, isTransparent: true) + Common
-            + "  timeout connect 250ms\n"
-            + "  default-server check inter 2s fastinter 500ms on-marked-down shutdown-sessions\n"
-            + Servers(servers.Select(s => (s.Name, $"{s.Endpoint[..s.Endpoint.LastIndexOf(':')]}:{join}"))));
+        """ + Servers(servers) + $"\nbackend {Name}-any\n" + Common + $"""
+          # No client is refused while a server accepts connections.
+          timeout connect 2s
+          option tcp-check
+          tcp-check connect
+          {Checked}
+
+        """ + Servers(servers);
+
+    private static string JoinSection(string binds, IEnumerable<(string Name, string Endpoint)> servers) =>
+        $"\nlisten {Name}-join\n{binds}{Common}  timeout connect 250ms\n  {Checked}\n{Servers(servers)}";
 
     /// <summary>The balancer and its floating IPs, for <c>crm configure</c>.</summary>
     /// <param name="more">Further parameters of an address, each with a blank before it.</param>

@@ -60,7 +60,7 @@ internal sealed class KubeVipPlan : IMigrationPlan
             + listener.Text([.. nodes.Select(n => (n.Name, ApiListener.Endpoint(n.Address, port)))]);
         Advice = (front != port ? "" : $"The API servers keep port {port}: port_map in cluster.crm leads clients to "
                 + "the balancer.\n")
-            + "Without anonymous access /readyz responds with 401, which counts as ready.\n"
+            + "Without anonymous access /readyz responds with 401, which counts as ready while none gives 200.\n"
             + (hasBgp ? $"Install bird2 on each machine, with bird.conf as {BirdFile.Path}.\n" : "")
             + (_isRouted ? "One node is active at a time; docs/routed.md shows how all can be.\n" : "")
             + "Remove kube-vip from all machines before the cluster starts: an address that it still holds is not "

@@ -4,11 +4,12 @@ import dataclasses
 import socket
 import ssl
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from lab import stack
-from lab.kubernetes.clients import Clients
+from lab.kubernetes.clients import WATCH, Clients, server_of
 from lab.kubernetes.standin import ApiServer, Site
 from lab.system import each, require
 
@@ -170,7 +171,7 @@ def test_address_of_kube_vip():
 
 
 def test_readyz():
-    """401 is ready. A server that is not ready gets no new connections, and keeps its watches."""
+    """401 is better than 500. A server that is not ready gets no new connections, and keeps its watches."""
     site = Site()
     clients = site.clients()
     for server, status in zip(site.servers.values(), (401, 403, 500)):
@@ -180,6 +181,83 @@ def test_readyz():
     assert (outcome.failed, outcome.ended, outcome.hanging) == ([], [], [])
     assert {site.endpoint.server(site.outside) for _ in range(6)} == {"cp1", "cp2"}
     assert "cp3 is stopping" in site.active().log.read_text()
+
+
+def handshakes(site, seconds):
+    """The certificates that six clients get at once."""
+    def one(_):
+        with site.outside.entered():
+            return ssl.get_server_certificate((site.address, 6443), timeout=seconds)
+    with ThreadPoolExecutor(6) as pool:
+        return set(pool.map(one, range(6)))
+
+
+def test_classes_of_servers():
+    """Servers start, lose anonymous access, and at last none is ready. The best ones get the clients."""
+    site = Site()
+    clients, active = site.clients(), site.active()
+    for statuses, best in [((200, 200, 403), "12"), ((401, 200, 403), "2"), ((401,) * 3, "123"), ((500,) * 3, "123")]:
+        for server, status in zip(site.servers.values(), statuses):
+            server.readyz = status
+        time.sleep(4)
+        assert {site.endpoint.server(site.outside) for _ in range(18)} == {f"cp{n}" for n in best}
+        assert (active.attempt("buoy status")[0] == 0) == (500 not in statuses)
+    outcome = clients.finish()
+    assert (outcome.failed, outcome.ended, outcome.hanging) == ([], [], [])
+
+
+def test_slow_servers():
+    """Their watches are silent for longer than the keepalives wait for a dead machine."""
+    site = Site()
+    clients, active = site.clients(), site.active()
+    for server in site.servers.values():
+        server.delay, server.has_events = 3, False
+    time.sleep(14)
+    assert handshakes(site, 5)
+    for server in site.servers.values():
+        server.delay, server.has_events = 0, True
+    outcome = clients.finish()
+    assert (outcome.ended, outcome.hanging, site.active()) == ([], [], active)
+
+
+def test_silent_watches_move():
+    """Keepalives reach the servers on all nodes from the new active node too."""
+    site = Site()
+    clients = site.clients()
+    for server in site.servers.values():
+        server.has_events = False
+    site.active().shell("crm -w node standby")
+    time.sleep(11)
+    for server in site.servers.values():
+        server.has_events = True
+    outcome = clients.finish()
+    assert (outcome.ended, outcome.hanging) == ([], [])
+
+
+def test_server_that_does_not_read():
+    site = Site()
+    site.servers[site.nodes[2]].reads = False
+    assert len(handshakes(site, 14)) == 2
+
+
+@pytest.mark.parametrize("protection", ["on", "off"])
+def test_machine_of_a_server_dies(protection):
+    """Linux sends no keepalive while a request is unacknowledged."""
+    site = Site()
+    site.nodes[0].shell(f"crm -w resource param address set protection {protection}")
+    lost = next(node for node in site.nodes if node is not site.active())
+    talking, = (connection for connection in [site.endpoint.get(site.outside, WATCH) for _ in site.nodes]
+                if server_of(connection) == lost.name)
+    clients = site.clients()
+    lost.cut_power()
+    talking.sendall(b"a further request")
+    time.sleep(10)
+    with contextlib.suppress(ConnectionError, ssl.SSLError):
+        while talking.recv(1 << 16):
+            pass
+    outcome = clients.finish([lost.name], 2)
+    assert outcome.ended
+    assert (outcome.hanging, outcome.needless([lost.name])) == ([], [])
 
 
 def test_one_server_loses_etcd():

@@ -17,6 +17,7 @@ class ApiServer:
 
     def __init__(self, node: Machine, port: int = PORT) -> None:
         self.readyz, self.etcd = 200, 200
+        self.delay, self.reads, self.has_events = 0.0, True, True
         (pem := WORK / f"{node.name}.pem").write_text(certificate(node.name))
         self._tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self._tls.load_cert_chain(pem)
@@ -30,13 +31,16 @@ class ApiServer:
 
     def _serve(self, plain: socket.socket) -> None:
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        time.sleep(self.delay)
+        while not self.reads:
+            time.sleep(0.1)
         with contextlib.suppress(OSError), self._tls.wrap_socket(plain, server_side=True) as client:
             request = client.recv(4096)
             status = max(self.readyz if b"/readyz" in request else 200, 200 if b"=etcd" in request else self.etcd)
             client.sendall(b"HTTP/1.1 %d -\r\n\r\n" % status)
             while b"watch" in request:
                 # Several segments on the wire, and one on lo.
-                client.sendall(b"event" * 1000)
+                client.sendall(b"event" * 1000 * self.has_events)
                 time.sleep(0.2)
 
 
