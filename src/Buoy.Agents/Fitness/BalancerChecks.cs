@@ -39,7 +39,7 @@ internal sealed class BalancerChecks(AddressNode node)
                     BackendHealth.AllDown => Certainty.Certain,
                     BackendHealth.Down or BackendHealth.NoneUp => Certainty.Relative,
                     _ => Certainty.Suspected,
-                }, ageMs, isOneOfMany: health is not (BackendHealth.AllDown or BackendHealth.NoneUp));
+                }, ageMs, servesSome: health is not (BackendHealth.AllDown or BackendHealth.NoneUp));
             }
         }
     }

@@ -138,8 +138,8 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
 
     /// <summary>A check has failed. Repeat that every few seconds for as long as it is the last one.</summary>
     /// <param name="ageMs">Since the check began.</param>
-    /// <param name="isOneOfMany">Other ports or backends pass their checks.</param>
-    public void Fail(Need need, string reason, Certainty certainty, long ageMs = 0, bool isOneOfMany = false)
+    /// <param name="servesSome">Other ports or backends pass their checks, or the balancer runs again.</param>
+    public void Fail(Need need, string reason, Certainty certainty, long ageMs = 0, bool servesSome = false)
     {
         if (!_lacks.TryGetValue(need, out var lack))
         {
@@ -152,7 +152,7 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
             Flush(asks: false);
         }
 
-        (lack.Reason, lack.Certainty, lack.SeenAt, lack.IsOneOfMany) = (reason, certainty, Now, isOneOfMany);
+        (lack.Reason, lack.Certainty, lack.SeenAt, lack.ServesSome) = (reason, certainty, Now, servesSome);
         foreach (var (node, proof) in lack.Proofs.Where(p => !lack.Fitter.Contains(p.Key)))
         {
             if (proof.PassedAt <= Now - ageMs)
@@ -288,7 +288,7 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
     /// <summary>The node serves nobody. One port or backend of many counts so if it is the only one in use.</summary>
     private bool IsTotal(KeyValuePair<Need, Lack> l) =>
         l.Key.Kind is not (Need.Loss or Need.Quic or Need.Disk or Need.Clients)
-        && (!l.Value.IsOneOfMany || (Hurts(l.Key) && !Clients[l.Key.Resource].AreServed));
+        && (!l.Value.ServesSome || (Hurts(l.Key) && !Clients[l.Key.Resource].AreServed));
 
     private void EndLacksOf(uint node) => _theirs.Where(t => t.Key.Node == node && t.Value == long.MaxValue).ToList()
         .ForEach(t => _theirs[t.Key] = Now);
@@ -340,7 +340,7 @@ public sealed class NodeFitness(Func<IAddressClock> clock, Action<byte[]> send)
 
         public long SeenAt { get; set; }
 
-        public bool IsOneOfMany { get; set; }
+        public bool ServesSome { get; set; }
 
         public Dictionary<uint, Proof> Proofs { get; } = [];
 

@@ -34,33 +34,13 @@ public sealed partial class AddressHost
     private void Carry(Parts p, GuardEffect effect)
     {
         var kernel = p.Kernel;
+        if (GuardSteps.ResultOf(effect, kernel, p.Machine.Epoch, p.Settings.Guard.LeaseMs, Now) is { } result)
+        {
+            _guardEvents.Enqueue(result);
+        }
+
         switch (effect)
         {
-            case SendProbe probe:
-                if (kernel.Send(probe.Claiming ? SightingKind.Probe : SightingKind.Watch, p.Machine.Epoch, probe.To)
-                    is { } error)
-                {
-                    _guardEvents.Enqueue(new ProbeFailed(error));
-                }
-
-                break;
-            case PlaceTicket ticket:
-                var placed = GuardSteps.Place(kernel, ticket);
-                if (ticket.Confirm)
-                {
-                    _guardEvents.Enqueue(placed);
-                }
-
-                break;
-            case Activate a:
-                _guardEvents.Enqueue(
-                    GuardSteps.Activate(kernel, Math.Clamp(a.Until - Now, 1, p.Settings.Guard.LeaseMs)));
-                break;
-            case RenewLease r:
-                // Rules that are gone end a lease as time does, but then this daemon was not late.
-                _guardEvents.Enqueue(kernel.Renew(p.Settings.Guard.LeaseMs, r.Until) ? new LeaseRenewed(true)
-                    : kernel.HasRules ? new LeaseRenewed(false) : new RulesRemoved());
-                break;
             case RestoreRules r:
                 Try("rules", () => kernel.Open(r.OpenMs, r.LeaseMs));
                 break;

@@ -6,7 +6,23 @@ namespace Buoy.Network.Floating;
 /// <summary>The guard's steps in the kernel whose result, a failure too, goes back to it as an event.</summary>
 internal static class GuardSteps
 {
-    public static TicketPlaced Place(IAddressKernel kernel, PlaceTicket ticket)
+    /// <summary>Carries out an effect whose result the guard may need. Null: there is none to report.</summary>
+    public static GuardEvent? ResultOf(GuardEffect effect, IAddressKernel kernel, ulong epoch, int leaseMs, long now) =>
+        effect switch
+        {
+            SendProbe probe =>
+                kernel.Send(probe.Claiming ? SightingKind.Probe : SightingKind.Watch, epoch, probe.To) is { } error
+                    ? new ProbeFailed(error) : null,
+            PlaceTicket ticket => Place(kernel, ticket) is var placed && ticket.Confirm ? placed : null,
+            Activate a => Activate(kernel, Math.Clamp(a.Until - now, 1, leaseMs)),
+
+            // Rules that are gone end a lease as time does, but then this daemon was not late.
+            RenewLease r => kernel.Renew(leaseMs, r.Until) ? new LeaseRenewed(true)
+                : kernel.HasRules ? new LeaseRenewed(false) : new RulesRemoved(),
+            _ => null,
+        };
+
+    private static TicketPlaced Place(IAddressKernel kernel, PlaceTicket ticket)
     {
         try
         {
@@ -24,7 +40,7 @@ internal static class GuardSteps
         }
     }
 
-    public static Activated Activate(IAddressKernel kernel, long ms)
+    private static Activated Activate(IAddressKernel kernel, long ms)
     {
         try
         {

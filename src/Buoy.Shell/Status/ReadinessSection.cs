@@ -28,7 +28,7 @@ public static class ReadinessSection
                 && new CibResources(cib.Root).Find(n.Resource)?.IsFloatingIp != true
                 ? "; the one that runs there has its previous configuration" : ""));
 
-    /// <summary>An operator's move is not refused, though the floating IP stays off a node that serves nobody.</summary>
+    /// <summary>A move is not refused, though the floating IP stays off a node that serves nobody.</summary>
     public static void WarnOfMove(CibDocument cib, string node, Action<string> warn) =>
         Lines(cib, node: node).ToList().ForEach(line => warn($"WARNING: {line}"));
 

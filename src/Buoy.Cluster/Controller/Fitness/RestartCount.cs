@@ -14,6 +14,9 @@ namespace Buoy.Cluster.Controller.Fitness;
 internal sealed class RestartCount
 {
     private const int Failures = 3, WithinMs = 60_000;
+
+    /// <summary>For so long after its latest failure it counts as serving nobody.</summary>
+    private const int AcuteMs = 3000;
     private const string Threshold = "migration-threshold";
     private readonly List<(string Resource, long At)> _failures = [];
 
@@ -32,10 +35,17 @@ internal sealed class RestartCount
     {
         foreach (string balancer in node.Plans.Values.Select(static p => p.Balancer).OfType<string>().Distinct())
         {
-            bool isSick = _failures.Count(f => f.Resource == balancer && node.Clock.Now - f.At <= WithinMs) >= Failures
-                && !HasThreshold(cib, balancer);
-            node.Fitness.Note(new Need(balancer, NodeLack.Restarts),
-                isSick ? $"the balancer has failed {Failures} times within a minute" : null);
+            var need = new Need(balancer, NodeLack.Restarts);
+            var ages = _failures.Where(f => f.Resource == balancer).Select(f => node.Clock.Now - f.At).ToList();
+            if (ages.Count(static age => age <= WithinMs) < Failures || HasThreshold(cib, balancer))
+            {
+                node.Fitness.Pass(need);
+            }
+            else
+            {
+                node.Fitness.Fail(need, $"the balancer has failed {Failures} times within a minute", Certainty.Certain,
+                    servesSome: ages[^1] > AcuteMs);
+            }
         }
     }
 
