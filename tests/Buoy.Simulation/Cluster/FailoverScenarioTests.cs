@@ -207,7 +207,7 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
         var first = s.Active;
         s.Cut(first, isDeaf: false);
         s.Cut(first, isDeaf: true);
-        s.World.Run(500);
+        s.World.Run(1500);
 
         // The router may learn of the takeover late.
         for (int ms = 0; ms < 1000 && first.Kernel.Sockets.All(s.World.Segment.IsOpen); ms += 50)

@@ -201,7 +201,7 @@ def test_classes_of_servers():
             server.readyz = status
         time.sleep(4)
         assert {site.endpoint.server(site.outside) for _ in range(18)} == {f"cp{n}" for n in best}
-        assert (active.attempt("buoy status")[0] == 0) == (500 not in statuses)
+        assert active.attempt("buoy status")[0] == (1 if 500 in statuses else 0)
     outcome = clients.finish()
     assert (outcome.failed, outcome.ended, outcome.hanging) == ([], [], [])
 
