@@ -110,6 +110,7 @@ internal static class StatusCommand
             WitnessSection.Print(crm.Output, crm.Source, crm.Connection, cib);
             ReadinessSection.Print(crm.Output, cib, view);
             ListenerSection.Print(crm.Output, cib);
+            ClientSection.Print(crm.Output, crm.Source, crm.Connection);
             ConflictSection.Print(crm.Output, crm.Source, crm.Connection);
             SharingSection.Print(crm.Output, crm.Source, crm.Connection, view);
             crm.Output.Write("\n");

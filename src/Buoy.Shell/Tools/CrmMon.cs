@@ -233,6 +233,7 @@ internal sealed class CrmMon(ShellServices services)
             WitnessSection.Print(output, source, connection, cib);
             ReadinessSection.Print(output, cib, view);
             ListenerSection.Print(output, cib);
+            ClientSection.Print(output, source, connection);
             ConflictSection.Print(output, source, connection);
             SharingSection.Print(output, source, connection, view);
             return ExitCode.Ok;

@@ -62,6 +62,8 @@ def test_clients_that_fail_are_reported_on_each_node_and_move_nothing(addressing
 @pytest.mark.parametrize("protocol", ["tcp", "http"])
 def test_clients_behind_an_mtu_black_hole_are_reported(protocol):
     run, site, active, _ = start(protocol=protocol)
+    # The client's FIN waits behind the lost segments, so only a time-out ends such a connection.
+    active.shell(f"echo '  timeout client 2s' >>{HAPROXY_CFG}; buoy apply")
     run.clients[0].end()
     with site.front.dropping(f"oifname {active.name} tcp dport {PORTS[protocol]} meta length > 1200"):
         site.client.ip("link set eth0 gso_max_segs 1")
@@ -90,7 +92,7 @@ def test_scanners_rules_and_one_way_clients_raise_no_alarm():
                   lambda: visit(site.client, site, port, b"GET /private HTTP/1.0\r\n\r\n"),
                   lambda: visit(site.client, site, MINOR_PORT, b"a line for the log", 1.1)):
         with during(noise, 0.1):
-            assert not until(6, lambda: active.attempt("buoy status")[0] != 1, 1), active.attempt("buoy status")
+            assert not until(6, lambda: active.attempt("buoy status")[0] > 1, 1), active.attempt("buoy status")
     says(site, 1, "not checked: no new TCP client")
     assert json.loads(active.attempt("buoy status --json")[1])["served"]
 
@@ -131,14 +133,15 @@ def test_drill_passes_no_closed_node_and_no_dead_frontend():
     for node in standby, active:
         status, text = node.attempt("buoy drill --yes", 60)
         assert status == 1 and f"service fails on {standby.name}" in text, text
-    site.servers.rules("input", f"tcp dport {MINOR_SERVER_PORT} reject with tcp reset")
+    for node in site.nodes:
+        node.rules("output", f"tcp dport {MINOR_SERVER_PORT} reject with tcp reset")
     says(site, 1, "Backend minor has no server up")
     status, text = standby.attempt("buoy drill --yes", 60)
     assert status == 2 and f"--skip {MINOR_PORT}" in text, text
 
 
 def test_standby_without_an_own_address_says_that_it_lacks_the_servers():
-    _, site, _, standby = start(network="bare")
+    _, site, _, standby = start(network="bare", files="migrate")
     standby.rules("output", f"tcp dport {SERVER_PORTS['tcp']} reject with tcp reset")
     site.inflict("restart", standby, 0)
     says(site, 1, "but a failover would not work now")
