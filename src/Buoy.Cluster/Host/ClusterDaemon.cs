@@ -123,6 +123,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             : new SharingHost(loop, engine, executor, _controller, options, id => NameOf(id, null));
         _traffic = options is not { Addresses: { } node, Balancers: { } balancers } ? null
             : new TrafficHost(loop, node, balancers, _controller, _core.Send, text => Log.Guard(_log, text));
+        _splice?.Disconnects.Requested += clients => _traffic?.OnDisconnected(clients);
         _probes = new ProbeRelay(loop, engine.LocalNodeId, options.Probe, _core.Send,
             (id, response) => _control.Answer(id, response));
         _folder = new RunFolderKeeper(loop, options.RunFolder, () => _control.IsReachable && _services.IsReachable,

@@ -27,6 +27,9 @@ internal sealed class Disconnects(
     private Task _work = Task.CompletedTask;
     private volatile bool _isDisposed;
 
+    /// <summary>On every member.</summary>
+    public event Action<IPNetwork>? Requested;
+
     /// <summary>Responds when all members have closed the connections, or after five seconds.</summary>
     public void Ask(
         ControlRequest request, IEnumerable<uint> members, Func<uint, string> name, Action<ControlResponse> respond)
@@ -70,6 +73,8 @@ internal sealed class Disconnects(
         switch (message is [_, _, 0, .. var body] ? Encoding.UTF8.GetString(body).Split(' ', 3) : [])
         {
             case [Close, var id, var text] when IPNetwork.TryParse(text, out var clients):
+                Requested?.Invoke(clients);
+
                 // A walk through all sockets must not hold up the loop.
                 HashSet<IPAddress> addresses = [.. floating()];
                 _work = _work.ContinueWith(_ => Work(id, clients, addresses), TaskScheduler.Default);

@@ -34,7 +34,6 @@ internal sealed class SpliceHost : IDisposable
     private readonly ProtectedConnections _protected;
     private readonly ProtectionLedger _ledger = new();
     private readonly SplicedDrain _drain;
-    private readonly Disconnects _disconnects;
     private ProtectionPlan _plan;
     private IReadOnlyCollection<IPAddress> _floating = [];
     private SpliceFronts _fronts = SpliceFronts.None;
@@ -61,7 +60,7 @@ internal sealed class SpliceHost : IDisposable
         _isLeft = SpliceNetwork.IsLeft();
         _replication = new SpliceReplication(loop, () => _service, () => controller.AllKnow, send);
         _protected = new ProtectedConnections(loop, _held, address => _plan.IsOff(address), OnCounted);
-        _disconnects = new Disconnects(loop, engine.LocalNodeId, () => _service, () => _floating, send, log);
+        Disconnects = new Disconnects(loop, engine.LocalNodeId, () => _service, () => _floating, send, log);
         context.Drain = _drain = new SplicedDrain(() => _service);
         context.Connect = () => SpliceNetwork.SocketForBalancer(_service, folder);
         context.Taken = address => Hold(address, true, static (s, a) => s.Take(a));
@@ -136,16 +135,18 @@ internal sealed class SpliceHost : IDisposable
         Update();
     }
 
+    public Disconnects Disconnects { get; }
+
     /// <inheritdoc cref="Disconnects.Ask"/>
     public void Disconnect(ControlRequest request, Func<uint, string> name, Action<ControlResponse> respond) =>
-        _disconnects.Ask(request, _ledger.Members, name, respond);
+        Disconnects.Ask(request, _ledger.Members, name, respond);
 
     /// <summary>A member's report or records.</summary>
     public void OnMessage(uint sender, ReadOnlySpan<byte> message)
     {
         if (message is [_, Disconnects.Kind, ..])
         {
-            _disconnects.OnMessage(sender, message);
+            Disconnects.OnMessage(sender, message);
             return;
         }
 
@@ -186,7 +187,7 @@ internal sealed class SpliceHost : IDisposable
     {
         _timer?.Cancel();
         _gathering?.Cancel();
-        _disconnects.Dispose();
+        Disconnects.Dispose();
         _replication.Dispose();
         _protected.Dispose();
         _service?.Dispose();

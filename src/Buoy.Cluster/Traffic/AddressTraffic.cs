@@ -5,14 +5,15 @@ using Buoy.Replication;
 namespace Buoy.Cluster.Traffic;
 
 /// <summary>The ports of one floating IP: measured while it is here, and remembered from other nodes. Pure.</summary>
-internal sealed class AddressTraffic
+/// <param name="isImpaired">Whether a node fails a check. A move from any other node is the operator's wish.</param>
+internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
 {
     /// <summary>A scanner can ask for each port of a range.</summary>
     private const int MostPorts = 256;
 
     private readonly SortedDictionary<int, PortTraffic> _ports = [];
     private readonly Dictionary<int, (IReadOnlyList<uint> Regulars, long? ServedAt)> _known = [];
-    private uint? _previous;
+    private (uint Node, TrafficReport Report)? _previous;
     private bool _isHere;
 
     public MoveTrial Trial { get; } = new();
@@ -24,7 +25,7 @@ internal sealed class AddressTraffic
     /// <summary>Another node's report.</summary>
     public void Learn(uint node, TrafficReport report, long now)
     {
-        _previous = node;
+        _previous = (node, report);
         foreach (var port in report.Ports ?? [])
         {
             _known[port.Port] = (port.Regulars ?? [], port.State == PortState.Served ? now
@@ -43,9 +44,10 @@ internal sealed class AddressTraffic
     public List<PortReport> Look(Func<int, bool> listens, IEnumerable<(FlowKey Flow, bool IsReset)> syns,
         IEnumerable<ClientCounts> counted, long now)
     {
-        if (!_isHere && _previous is { } from)
+        if (!_isHere && _previous is var (from, last) && isImpaired(from))
         {
-            Trial.Begin(from, _known.Where(k => now - k.Value.ServedAt < MoveTrial.TrialMs).Select(k => k.Key), now);
+            Trial.Begin(from, _known.Where(k => now - k.Value.ServedAt < MoveTrial.TrialMs).Select(k => k.Key),
+                last.Ports ?? [], now);
         }
 
         (_isHere, _previous) = (true, null);

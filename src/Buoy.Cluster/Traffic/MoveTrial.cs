@@ -15,6 +15,8 @@ internal sealed class MoveTrial
     private const int ConfirmMs = 15_000;
 
     private readonly HashSet<int> _ports = [];
+    private Dictionary<int, long> _use = [];
+    private List<int> _failedThere = [];
     private HashSet<string> _lacked = [];
     private uint _from;
     private long _until;
@@ -25,13 +27,17 @@ internal sealed class MoveTrial
 
     public bool IsOpen => _ports.Count > 0 || Mark is not null;
 
-    /// <summary>The floating IP has come here from a node that served these ports.</summary>
-    public void Begin(uint from, IEnumerable<int> ports, long now)
+    /// <summary>The floating IP has come here because a node lacks something.</summary>
+    /// <param name="ports">That node has served them.</param>
+    /// <param name="there">Its last report.</param>
+    public void Begin(uint from, IEnumerable<int> ports, IReadOnlyList<PortReport> there, long now)
     {
         if (Mark is null)
         {
             _ports.Clear();
             _ports.UnionWith(ports);
+            _use = there.ToDictionary(static p => p.Port, static p => p.Accepted + p.Answered);
+            _failedThere = [.. there.Where(static p => p.IsFailing).Select(static p => p.Port)];
             (_from, _until) = (from, now + TrialMs);
         }
     }
@@ -58,12 +64,16 @@ internal sealed class MoveTrial
 
         _ = _ports.RemoveWhere(p => here is null || now >= _until || StateOf(here, p) == PortState.Served
             || (lacks.Count > 0 && here.IsServed));
-        if (_ports.Where(p => StateOf(here, p) > PortState.Served).ToList() is [var failing, ..])
+        if (_ports.Where(p => StateOf(here, p) > PortState.Served).ToList() is [var failing, ..] lost
+            && UseOf(lost) >= UseOf(_failedThere.Where(p => StateOf(here, p) == PortState.Served)))
         {
             _ports.Clear();
             (Mark, _lacked, _until, _isConfirmed) = ((_from, failing), lacks, now + ConfirmMs, false);
         }
     }
+
+    /// <summary>A move that has saved the main port is not taken back for a statistics page.</summary>
+    private long UseOf(IEnumerable<int> ports) => ports.Sum(p => _use.GetValueOrDefault(p));
 
     private static PortState StateOf(TrafficReport? report, int port) =>
         report?.Ports?.FirstOrDefault(p => p.Port == port)?.State ?? PortState.Idle;

@@ -50,7 +50,9 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars)
         // Silence is normal for a one-way protocol.
         Track(_silences, counts.Any(static c => c.Silent > 0) && (_silences.Count > 0 || 2 * _answered > _connected),
             answered > 0, now);
-        _servedAt = answered + connected > 0 ? now : _servedAt;
+
+        // The kernel of a server that hangs still accepts. That counts only where nothing more is ever seen.
+        _servedAt = answered > 0 || (connected > 0 && _answered == 0) ? now : _servedAt;
         State = IsBlocked() ? PortState.NotAccepted
             : Math.Max(_failures.Count, _silences.Count) >= BadSeconds ? PortState.NotAnswered
             : now - _servedAt < RecentMs ? PortState.Served : PortState.Idle;

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using Buoy.Agents;
 using Buoy.Cluster.Controller;
@@ -22,10 +23,12 @@ internal sealed class TrafficHost(
 
     /// <summary>A change of state is sent at once. Mere numbers wait, because each message wakes the ring.</summary>
     private const int LookMs = 1000, NumbersMs = 5000;
+    private const int MostBans = 64;
 
     private readonly SortedDictionary<uint, List<TrafficReport>> _reports = [];
     private readonly Dictionary<string, AddressTraffic> _addresses = [];
     private readonly List<SynSample> _samples = [];
+    private readonly Queue<IPNetwork> _banned = [];
     private HashSet<IPAddress> _sampled = [];
     private (string? States, long Numbers, long At) _sent = ("", 0, 0);
     private EventLoop.LoopTimer? _timer;
@@ -57,6 +60,13 @@ internal sealed class TrafficHost(
         }
     }
 
+    /// <summary>A client that was busiest until its ban keeps trying, and its failures are intended.</summary>
+    public void OnDisconnected(IPNetwork clients)
+    {
+        _banned.Enqueue(clients);
+        _ = _banned.Count > MostBans && _banned.TryDequeue(out _);
+    }
+
     public void Dispose()
     {
         _timer?.Cancel();
@@ -64,7 +74,10 @@ internal sealed class TrafficHost(
     }
 
     private AddressTraffic Of(string resource) =>
-        _addresses.GetValueOrDefault(resource) ?? (_addresses[resource] = new AddressTraffic());
+        _addresses.GetValueOrDefault(resource) ?? (_addresses[resource] = new AddressTraffic(IsImpaired));
+
+    private bool IsImpaired(uint id) =>
+        NodeLack.All(controller.Cib).Any(l => l.Node == NameOf(id) && !l.IsMinor && l.Kind != NodeLack.Clients);
 
     private void Look()
     {
@@ -127,7 +140,8 @@ internal sealed class TrafficHost(
     {
         try
         {
-            var arrived = _samples.SelectMany(static s => s.Read()).ToList();
+            var arrived = _samples.SelectMany(static s => s.Read()).Where(s => _banned.Count == 0
+                || !IsBanned(s.Flow.Address(s.To.AddressFamily == AddressFamily.InterNetwork))).ToList();
             if (!_sampled.SetEquals(addresses))
             {
                 _samples.ForEach(static s => s.Dispose());
@@ -145,6 +159,8 @@ internal sealed class TrafficHost(
             return [];
         }
     }
+
+    private bool IsBanned(IPAddress client) => _banned.Any(network => network.Contains(client));
 
     private void Judge(string resource, MoveTrial trial, TrafficReport? here, List<NodeLack> lacks)
     {

@@ -13,7 +13,7 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
 
     /// <summary>Why nothing is known of real clients; null: something is.</summary>
     public string? Unmeasured => !AreCounted ? "no balancer counts its clients"
-        : Ports.All(static p => p.Counts.State == PortState.Idle) ? "no new TCP client in the last 10 s" : null;
+        : Ports.All(static p => p.Counts.State == PortState.Idle) ? "no new TCP response in the last 10 s" : null;
 
     /// <summary>The worst first.</summary>
     public IEnumerable<(TrafficReport At, PortReport Counts)> Ports =>

@@ -25,7 +25,7 @@ public sealed class ClusterOverview
                 new Finding(Health.Warning, "Under way", $"{node} serves; the cluster has yet to confirm it.")))
             .DefaultIfEmpty(new(Health.Neutral, "Nothing to take over", "No online node holds an address."))];
         Clients = new(facts.Membership.Traffic ?? []);
-        Problems = [.. Clients.Problems.Concat(RingProblems()).Concat(ResourceProblems())
+        Problems = [.. RingProblems().Concat(ResourceProblems()).Concat(Clients.Problems)
             .OrderByDescending(static p => p.Health)];
     }
 

@@ -100,7 +100,8 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
                 : Lacks(o, active).Any() ? $"some clients may not be served; active: {string.Join(" and ", active)}"
                 : $"clients are served by {string.Join(" and ", active)}, "
                     + (!isReady ? "but a failover would not work now"
-                        : o.Files?.Health == Health.Warning ? "but a failover would change the service"
+                        : o.Files?.Health == Health.Warning || StandbysLack(o, active)
+                            ? "but a failover would change the service"
                         : "and a failover would work")
                     + (o.Clients.Unmeasured is { } why ? $" (not checked: {why})" : ""))
                 + (isUnknown ? $"; unknown here: whether they reach {absent}" : "");
@@ -127,6 +128,12 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
     private static IEnumerable<string> Owners(ClusterOverview o, ResourceView address) =>
         o.Unconfirmed(address) is { } early ? [early]
             : address.On.Where(static on => on.Node.Online).Select(static on => on.Node.Name);
+
+    /// <summary>Each standby lacks something that another node has.</summary>
+    private static bool StandbysLack(ClusterOverview o, List<string> active) =>
+        o.View.Nodes.Where(static n => n.Online).Select(static n => n.Name).Except(active).ToList() is [_, ..] standbys
+        && !standbys.Except(NodeLack.All(o.Facts.Cib.Root).Where(static l => !l.IsMinor && l.Fitter.Count > 0)
+            .Select(static l => l.Node)).Any();
 
     /// <summary>The checks by which an active node serves nobody.</summary>
     private static IEnumerable<NodeLack> Lacks(ClusterOverview o, List<string> active) => NodeLack.All(o.Facts.Cib.Root)

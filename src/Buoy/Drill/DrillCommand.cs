@@ -158,6 +158,12 @@ internal static class DrillCommand
         Say($"\n{"frontend".PadRight(width)}  probes  failed  longest wait");
         probes.ForEach(p => Say(
             $"{Label(p).PadRight(width)}  {p.Count,6}  {p.Failed,6}  {p.LongestWaitMs,9} ms  {p.FirstFailure}"));
+        if (probes.Where(static p => p.Before.Reach < Reach.Service || !p.Frontend.IsHttp)
+            .Select(static p => p.Frontend.Name).Distinct().ToList() is [_, ..] shallow)
+        {
+            Say($"\nNot checked: whether the servers of {string.Join(", ", shallow)} respond to a request.");
+        }
+
         faults.AddRange(failed > 0 ? [$"{failed} of the probes failed"] : []);
         Say(faults.Count == 0 ? "\nPassed: no probe failed." : $"\nNot passed: {string.Join("; ", faults)}.");
         return faults.Count == 0 ? 0 : NotPassed;

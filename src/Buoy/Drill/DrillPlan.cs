@@ -103,11 +103,12 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
                        : bound.Equals(IPAddress.IPv6Any) && bind.V6Only != true))
                where address is not null
                let port = bind.EndPoint!.Port
+               let backend = config.Proxies[proxy.DefaultBackend ?? proxy.Index]
                select new Frontend(proxy.Name, new IPEndPoint(address, map.GetValueOrDefault(port, port)),
                    proxy.Mode == ProxyMode.Http, bind.Tls is not null, bind.AcceptProxy)
                {
-                   MayRefuse = bind.Tls is not null || proxy.HasRules,
-                   Backend = proxy.SwitchesBackends ? null : config.Proxies[proxy.DefaultBackend ?? proxy.Index].Name,
+                   MayRefuse = bind.Tls is not null || proxy.HasRules || backend.Servers.Count == 0,
+                   Backend = proxy.SwitchesBackends ? null : backend.Name,
                };
     }
 }

@@ -91,6 +91,12 @@ internal sealed class DrillRun(
             return fault;
         }
 
+        if (!check.IsReturn && plan.Facts.Membership.Traffic?.Any(t => t.Node == plan.From) != true)
+        {
+            say($"{plan.From} runs 0.3.0 or older and cannot probe, so the way to {node} is not checked");
+            return "";
+        }
+
         try
         {
             return check.IsReturn ? "" : daemon.Call(ControlCommand.Probe, check.ToJson(),
@@ -111,7 +117,8 @@ internal sealed class DrillRun(
         from port in at.Ports ?? []
         from frontend in probes.Where(static p => p.Before.Reach == Reach.Service).Select(static p => p.Frontend)
         where at.Node == node && $"{frontend.At}" == ClientFindings.Name(at, port)
-            && (port.IsFailing || (isFinal && port is { State: PortState.Idle, Accepted: > 0 } && !frontend.MayRefuse))
+            && (port.IsFailing || (isFinal && !frontend.MayRefuse
+                && port is { State: PortState.Idle, Accepted: > 0, Answered: 0 }))
         select $"{frontend.Name} fails on {node}: no connection got a response").FirstOrDefault();
 
     private IEnumerable<string> Owners() => ResourceQueries.NodesOf(

@@ -20,6 +20,7 @@ public sealed class ClientCounterTests
     [InlineData("aaa", PortState.Served)]
     [InlineData("aaa_", PortState.Idle)]
     [InlineData("ooo", PortState.Served)]
+    [InlineData("aaa_ooo", PortState.Idle)]
     [InlineData("ooossss", PortState.Served)]
     [InlineData("aaasss", PortState.NotAnswered)]
     [InlineData("aaassssssssss", PortState.NotAnswered)]
@@ -58,6 +59,23 @@ public sealed class ClientCounterTests
         Assert.Equal(expected, port.State);
     }
 
+    /// <summary>The move saves port 80 with its 100 clients, and loses port 81.</summary>
+    [Theory]
+    [InlineData(true, 500, true)]
+    [InlineData(true, 5, false)]
+    [InlineData(false, 500, false)]
+    public void Move_IsTakenBack_IfItWasForALackAndCostsMore(bool wasImpaired, int lost, bool isMarked)
+    {
+        var traffic = new AddressTraffic(_ => wasImpaired);
+        traffic.Learn(1, Report(PortState.NotAccepted, PortState.Served), 0);
+        traffic.Look(static _ => true, [], [], 1000);
+        traffic.Trial.Look(Report(PortState.Served, PortState.NotAccepted), static _ => (null, []), 5000);
+        Assert.Equal(isMarked, traffic.Trial.Mark is not null);
+
+        TrafficReport Report(PortState first, PortState second) => new("vip", "", "",
+            [new(80, first, 100, 100, 100), new(81, second, lost, lost, lost)], new Dictionary<string, bool>());
+    }
+
     /// <param name="steps">
     /// Ten seconds each: the port here, the port on the previous node (served, failing, idle, or no address), and the
     /// kinds for which that node serves nobody.
@@ -75,7 +93,7 @@ public sealed class ClientCounterTests
     public void Move_IsTakenBack_OnlyWhileThatHelps(string steps, bool isMarked)
     {
         var (trial, now) = (new MoveTrial(), 0L);
-        trial.Begin(1, [80], now);
+        trial.Begin(1, [80], [], now);
         foreach (string step in steps.Split(' '))
         {
             trial.Look(Report(step[0]), _ => (Report(step[1]), [.. step[2..].Select(k => $"{k}")]), now += 10_000);

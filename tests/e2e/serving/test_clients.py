@@ -93,7 +93,7 @@ def test_scanners_rules_and_one_way_clients_raise_no_alarm():
                   lambda: visit(site.client, site, MINOR_PORT, b"a line for the log", 1.1)):
         with during(noise, 0.1):
             assert not until(6, lambda: active.attempt("buoy status")[0] > 1, 1), active.attempt("buoy status")
-    says(site, 1, "not checked: no new TCP client")
+    says(site, 1, "not checked: no new TCP response")
     assert json.loads(active.attempt("buoy status --json")[1])["served"]
 
 
@@ -116,13 +116,16 @@ def test_move_that_ends_the_service_is_taken_back():
     says(site, 0, "a failover would work")
 
 
-def test_backend_that_clients_miss_moves_the_floating_ip():
+@pytest.mark.parametrize("then", ["true", "crm resource reload haproxy"], ids=["running", "reloaded"])
+def test_backend_that_clients_miss_moves_the_floating_ip(then):
     _, site, active, standby = start(backends="several")
     active.rules("output", f"tcp dport {MINOR_SERVER_PORT} reject with tcp reset")
+    active.shell(then)
     says(site, 1, "no server of backend minor")
     assert site.owners() == [active]
     with during(lambda: visit(site.client, site, MINOR_PORT), 0.3):
-        require(20, lambda: site.owners() == [standby], "the floating IP moves")
+        require(30, lambda: site.owners() == [standby], "the floating IP moves")
+    says(site, 1, "but a failover would change the service")
 
 
 def test_drill_passes_no_closed_node_and_no_dead_frontend():

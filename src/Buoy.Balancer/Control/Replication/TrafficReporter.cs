@@ -11,14 +11,21 @@ internal sealed class TrafficReporter
     /// <summary>A backend is missed if clients have asked for it in so many of the last 32 seconds.</summary>
     private const int AskedSeconds = 3;
 
+    /// <summary>The same for one that this process has never seen up. It may be down by design, and scanned.</summary>
+    private const int AskedSecondsIfNeverUp = 10;
+
     private readonly ControlPlane _plane;
 
-    /// <summary>Of the backends that have had a server: their sessions, and a bit for each second with new ones.
-    /// </summary>
-    private readonly Dictionary<ProxyRuntime, (long Sessions, uint Asked)> _demand = [];
+    /// <summary>Each backend's sessions, and a bit for each second with new ones.</summary>
+    private readonly Dictionary<ProxyRuntime, (long? Sessions, uint Asked, bool WasUp)> _demand = [];
     private List<DownBackend>? _down;
 
     public TrafficReporter(ControlPlane plane) => (_plane, plane.State.Tallies.AreWanted) = (plane, true);
+
+    /// <summary>The backends to which a frontend can lead; -1 stands for all.</summary>
+    private HashSet<int> Routed => field ??= [.. _plane.State.Config.Proxies.Where(static p => p.HasFrontend)
+        .SelectMany(static p => (p.Rules?.Backends ?? []).Select(static r => r.Backend)
+            .Append(p.DefaultBackend ?? p.Index))];
 
     /// <summary>Another daemon listens, and knows nothing yet.</summary>
     public void Restart() => _down = null;
@@ -62,19 +69,23 @@ internal sealed class TrafficReporter
                 if (backend.Servers.Any(static s =>
                     s.Counts && (!s.CheckEnabled || s.CheckResult == CheckResult.Passed)))
                 {
-                    _demand[backend] = (long.MaxValue, 0);
+                    _demand[backend] = (null, 0, true);
                 }
 
                 continue;
             }
 
-            if (_demand.TryGetValue(backend, out var demand))
-            {
-                long sessions = counters.Sum(counters.Backend(backend.Config.Index), Counter.SessionsTotal);
-                _demand[backend] = demand = (sessions, (demand.Asked << 1) | (sessions > demand.Sessions ? 1u : 0));
-            }
+            var (before, asked, wasUp) = _demand.GetValueOrDefault(backend);
+            long sessions = counters.Sum(counters.Backend(backend.Config.Index), Counter.SessionsTotal);
+            asked = (asked << 1) | (sessions > before ? 1u : 0);
+            _demand[backend] = (sessions, asked, wasUp);
 
-            yield return new(backend.Config.Name, BitOperations.PopCount(demand.Asked) >= AskedSeconds);
+            // Some backends exist only for their checks, such as those that ask Redis Sentinel for the master.
+            if (sessions > 0 || Routed.Overlaps([backend.Config.Index, -1]))
+            {
+                yield return new(backend.Config.Name,
+                    BitOperations.PopCount(asked) >= (wasUp ? AskedSeconds : AskedSecondsIfNeverUp));
+            }
         }
     }
 }

@@ -220,7 +220,7 @@ internal sealed unsafe class Replies<TPoller>(
 
         c->Status = (short)status;
         c->Flags |= StreamFlags.Answered;
-        CountStatus(c, status, own: true);
+        CountStatus(c, status, own: true, isMonitor: silent);
         bool redirects = cause == 'L' && phase == 'R' && m.Find("location"u8) >= 0
             && c->RequestBody.Kind != BodyKind.None;
         CountOwn(

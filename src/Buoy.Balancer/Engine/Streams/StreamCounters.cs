@@ -185,10 +185,11 @@ internal static unsafe class StreamCounters
     /// <param name="c">The stream.</param>
     /// <param name="status">Of its answer.</param>
     /// <param name="own">The answer is the balancer's, not the server's.</param>
-    public static void CountStatus(Stream* c, int status, bool own = false)
+    /// <param name="isMonitor">It is for monitor-uri, and says nothing of the service.</param>
+    public static void CountStatus(Stream* c, int status, bool own = false, bool isMonitor = false)
     {
         var counter = CounterOf(status);
-        c->Entrance->Tally->Answered += !own || (char)c->EndCause is '\0' or 'P' or 'L' ? 1 : 0;
+        c->Entrance->Tally->Answered += !isMonitor && (!own || (char)c->EndCause is '\0' or 'P' or 'L') ? 1 : 0;
         c->FrontendCounters[(int)counter]++;
         if (c->Has(StreamFlags.InBackend))
         {
