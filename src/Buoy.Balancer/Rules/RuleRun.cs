@@ -54,6 +54,8 @@ internal sealed unsafe class RuleRun : IDisposable
     /// <summary>tcp-response content close: the answer goes on, the server's connection ends with it.</summary>
     public bool ClosesServer { get; set; }
 
+    public Filters.Caching.CacheBuffer CacheBuffer => field ??= new();
+
     /// <summary>The service that answers at <see cref="RuleResult.Service"/>.</summary>
     public string? Service { get; set; }
 

@@ -200,6 +200,7 @@ internal sealed class StreamRules : IDisposable
         Counters.Release(now);
         RequestCounted = false;
         ClientTimeout = null;
+        CacheRequest?.Release();
         EndRules();
     }
 
@@ -215,20 +216,14 @@ internal sealed class StreamRules : IDisposable
 
     public CompressionConfig? CompressionOf { get; set; }
 
-    /// <summary>
-    /// cache-use: what an answer is kept under; the answer that is given instead of a server's; its section.
-    /// </summary>
+    /// <summary>Null until the first cache-use.</summary>
     public CacheRequest? CacheRequest { get; set; }
 
-    public CacheEntry? Cached { get; set; }
-
-    public int CachedIn { get; set; }
+    /// <summary>The same, if a cache has the response.</summary>
+    public CacheRequest? Cached => CacheRequest is { IsHit: true } hit ? hit : null;
 
     /// <summary>The client has the kept answer already.</summary>
     public bool NotModified { get; set; }
-
-    /// <summary>cache-store: the answer is being kept.</summary>
-    public CacheWriter? Storing { get; set; }
 
     /// <summary>The response has its persistence cookie already.</summary>
     public bool IsCookieApplied { get; set; }
@@ -323,10 +318,8 @@ internal sealed class StreamRules : IDisposable
         (ServerMark, ServerTos) = (null, null);
         Compression = CompressionAlgorithm.None;
         CompressionOf = null;
-        CacheRequest = null;
-        Cached = null;
+        CacheRequest?.Reset();
         NotModified = Compressed = UsesExporter = ForcePersist = IgnorePersist = IsCookieApplied = false;
-        Storing = null;
         LastRule = null;
         Line.Forget();
     }

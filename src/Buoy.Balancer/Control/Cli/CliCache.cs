@@ -1,7 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Buoy.Balancer.Filters.Caching;
-using Buoy.Balancer.Language;
 
 namespace Buoy.Balancer.Control.Cli;
 
@@ -19,20 +17,17 @@ internal static class CliCache
             s.Append(CultureInfo.InvariantCulture,
                 $"0x{number:x12}: {cache.Config.Name} (shctx:0x{number + 1:x12}, available "
                     + $"blocks:{cache.Config.Blocks})\n");
-            foreach (var (hash, e) in cache.Snapshot().Where(e => e.Head.Expires > now).Select(e => (Hash(e), e))
-                .OrderBy(x => x.Item1))
+            long entry = number + 1L;
+            foreach (var e in cache.List(now).OrderBy(static e => e.Hash))
             {
-                int entry = System.Runtime.CompilerServices.RuntimeHelpers.GetHashCode(e);
-                s.Append(CultureInfo.InvariantCulture, $"0x{entry:x12} hash:{hash} ")
+                s.Append(CultureInfo.InvariantCulture, $"0x{++entry:x12} hash:{e.Hash} ")
                     .Append(CultureInfo.InvariantCulture,
-                        $"vary:0x{(uint)e.Vary.Coding:x8}{e.Vary.Referer:x8} size:{e.Size} ")
+                        $"vary:0x{(uint)e.Vary.Coding:x8}{e.Vary.Referer:x8} size:{e.Length} ")
                     .Append(CultureInfo.InvariantCulture,
-                        $"({e.Blocks} blocks), refcount:0, expire:{e.Head.Expires - now}\n");
+                        $"({e.Blocks} blocks), refcount:0, expire:{e.Expires - now}\n");
             }
         }
 
         return new CliReply(s.ToString());
     }
-
-    private static uint Hash(CacheEntry e) => System.IO.Hashing.XxHash32.HashToUInt32(ByteText.Bytes(e.Key));
 }

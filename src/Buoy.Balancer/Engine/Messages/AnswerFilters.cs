@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Filters;
@@ -80,13 +79,13 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
         if (c->ResponseBody.Kind == BodyKind.None || c->Has(StreamFlags.HeadRequest)
             || run.Scope.Response.Status is 204 or 304)
         {
-            st.Storing = null;
+            st.CacheRequest?.Release();
             return;
         }
 
         bool compress = st.Compression != CompressionAlgorithm.None
             && CompressionChoice.Begin(run.Scope, st.Compression, st.CompressionOf!);
-        if (st.Storing is { } store)
+        if (st.CacheRequest is { IsStoring: true } store)
         {
             st.FiltersOf(response: true).Add(store);
         }
@@ -101,7 +100,7 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
             DropTrailers(st.FiltersOf(response: true), c->ResponseBody);
         }
 
-        (st.Compressed, st.Storing) = (compress, null);
+        st.Compressed = compress;
         MarkLinks(c, st);
     }
 
@@ -132,35 +131,28 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
 
     public static bool LoadCached(RuleRun run, StreamRules st)
     {
-        var entry = st.Cached!;
+        var hit = st.Cached!;
         var m = run.Scope.Response;
+        hit.Load(run.CacheBuffer, m, withBody: !st.NotModified);
         if (st.CachedHeaders is { } changed)
         {
+            byte* body = m.Body;
+            int length = m.BodyLength;
             bool isWritten = changed.Write(run);
-            m.SetBody(st.NotModified ? null : entry.Body, st.NotModified ? 0 : entry.BodyLength, complete: true);
+            m.SetBody(body, length, complete: true);
             return isWritten;
         }
 
-        m.Clear();
-        m.Present = true;
-        m.Minor = 1;
-        m.Status = st.NotModified ? 304 : entry.Head.Status;
-        var reason = st.NotModified ? NotModified : entry.Head.Reason;
-        m.SetReason(reason.Data, reason.Length);
-        foreach (var (name, value, known) in entry.Head.Fields)
+        if (st.NotModified)
         {
-            m.Add(name.Data, name.Length, value.Data, value.Length, known);
+            m.Status = 304;
+            m.SetReason(NotModified.Data, NotModified.Length);
         }
 
         Span<byte> digits = stackalloc byte[20];
-        long age = entry.Head.Age + Math.Max(0, run.Scope.Clock().ToUnixTimeSeconds() - entry.Head.Stored);
+        long age = hit.Times.Age + Math.Max(0, run.Scope.Clock().ToUnixTimeSeconds() - hit.Times.Stored);
         _ = age.TryFormat(digits, out int n, default, System.Globalization.CultureInfo.InvariantCulture);
         byte* text = run.Keep(digits[..n]);
-        if (!st.NotModified)
-        {
-            m.SetBody(entry.Body, entry.BodyLength, complete: true);
-        }
-
         return text != null && m.Add(Age.Data, Age.Length, text, n);
     }
 
@@ -168,37 +160,35 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
     private static readonly SampleArgument Age = new(ArgumentType.Text, "age");
 
     /// <summary>
-    /// The body of a kept answer as it is sent: compressed, or in a chunk where its head says so. The result must live
-    /// as long as the message points to it.
+    /// The body of the scope's response as it is sent. That of a cache hit is compressed, or put in a chunk if its
+    /// headers say so. It is valid until the shard encodes another body.
     /// </summary>
-    public byte[]? EncodeCached(Stream* c, RuleRun run, StreamRules st)
+    public ReadOnlySpan<byte> OwnBody(Stream* c, RuleRun run, StreamRules st)
     {
         var m = run.Scope.Response;
-        if (st.Cached is not { } entry || m.Body != entry.Body || c->Has(StreamFlags.HeadRequest))
+        var body = new ReadOnlySpan<byte>(m.Body, c->Has(StreamFlags.HeadRequest) ? 0 : m.BodyLength);
+        if (st.Cached is not { } hit || !hit.IsBodyOf(run.CacheBuffer, m, out var trailers)
+            || c->Has(StreamFlags.HeadRequest))
         {
-            return null;
+            return body;
         }
 
         bool compress = st.Compression != CompressionAlgorithm.None
             && CompressionChoice.Begin(run.Scope, st.Compression, st.CompressionOf!);
         if (!compress && m.Find("transfer-encoding"u8) < 0)
         {
-            return null;
+            return body;
         }
 
         var algorithm = compress ? st.Compression : CompressionAlgorithm.Identity;
-        var output = AtOnce.Compress(algorithm, Encoded)
-            .Take(new(entry.Body, entry.BodyLength), last: true, trailers: entry.Trailers);
+        var output = AtOnce.Compress(algorithm, Encoded).Take(body, last: true, trailers: trailers);
         st.Compressed = compress;
         if (compress)
         {
-            CountCompression(c->FrontendCounters, algorithm, entry.BodyLength, output.Length);
-            CountCompression(c->BackendCounters, algorithm, entry.BodyLength, output.Length);
+            CountCompression(c->FrontendCounters, algorithm, body.Length, output.Length);
+            CountCompression(c->BackendCounters, algorithm, body.Length, output.Length);
         }
 
-        byte[] bytes = GC.AllocateUninitializedArray<byte>(output.Length, pinned: true);
-        output.CopyTo(bytes);
-        m.SetBody((byte*)Marshal.UnsafeAddrOfPinnedArrayElement(bytes, 0), bytes.Length, complete: true);
-        return bytes;
+        return output;
     }
 }

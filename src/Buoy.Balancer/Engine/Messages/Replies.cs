@@ -186,8 +186,8 @@ internal sealed unsafe class Replies<TPoller>(
 
         c->NoteEnd(cause, phase);
         c->FrontendCounters[(int)Counter.Intercepted] += cause == 'L' && phase == 'R' ? 1 : 0;
-        byte[]? encoded = _filters.EncodeCached(c, run, st);
-        int bodyLength = c->Has(StreamFlags.HeadRequest) ? 0 : m.BodyLength;
+        var body = _filters.OwnBody(c, run, st);
+        int bodyLength = body.Length;
         bool framed = m.Find("content-length"u8) >= 0 || m.Find("transfer-encoding"u8) >= 0
             || m.Status is 204 or 304 or < 200;
         bool close = m.Closes || m.SaysClose || c->Client.Has(LinkFlags.CloseAfter) || c->Client.Mode != InMode.Done
@@ -215,7 +215,7 @@ internal sealed unsafe class Replies<TPoller>(
         bool apart = w.Length + bodyLength > _work.ScratchSize;
         if (bodyLength > 0 && !apart)
         {
-            w.Raw(m.Body, bodyLength);
+            w.Raw(body);
         }
 
         c->Status = (short)status;
@@ -231,9 +231,10 @@ internal sealed unsafe class Replies<TPoller>(
             c->Flags &= ~StreamFlags.InTransaction;
         }
 
-        var next = Send(c, _headOut, w.Length, apart ? m.Body : null, apart ? bodyLength : 0);
-        GC.KeepAlive(encoded);
-        return next;
+        fixed (byte* p = body)
+        {
+            return Send(c, _headOut, w.Length, p, apart ? bodyLength : 0);
+        }
     }
 
     /// <summary>Sends a complete answer of ours; the transaction is over, the connection perhaps not.</summary>

@@ -1,65 +1,35 @@
-using Buoy.Balancer.Expressions.Samples;
-
 namespace Buoy.Balancer.Filters.Caching;
 
-/// <summary>A kept answer. Its bytes do not move and never change, so that messages may point to them.</summary>
-internal sealed unsafe class CacheEntry
+/// <summary>
+/// The first bytes of a stored response. Its key, the request's Origin, the entity tag, the reason, the header fields,
+/// the body and the trailers follow in that order, in a chain of blocks. They never change once it is complete.
+/// </summary>
+internal unsafe struct CacheEntry
 {
-    /// <summary>Bytes the original needs for an entry beside head and body.</summary>
-    private const int Overhead = 200;
-    private readonly byte[] _bytes;
+    public CacheEntry* NextInBucket, Older, Newer;
+    public CacheTimes Times;
+    public VaryKey Vary;
+    public uint Hash;
 
-    public CacheEntry(string key, VaryKey vary, CacheHead head, ReadOnlySpan<byte> body, ReadOnlySpan<byte> trailers)
-    {
-        (Key, Vary, Head, BodyLength) = (key, vary, head, body.Length);
-        Trailers = trailers.ToArray();
-        _bytes = GC.AllocateUninitializedArray<byte>(Math.Max(1, body.Length), pinned: true);
-        body.CopyTo(_bytes);
-    }
+    /// <summary>One for the index, and one for each stream that reads or writes it.</summary>
+    public int References;
+    public int KeyLength, OriginLength, TagLength, ReasonLength, FieldsLength, BodyLength;
 
-    public string Key { get; }
+    /// <summary>Of everything, with this struct.</summary>
+    public int Length;
+    public bool IsIndexed, IsComplete;
 
-    public VaryKey Vary { get; }
+    public readonly int OriginAt => sizeof(CacheEntry) + KeyLength;
 
-    public CacheHead Head { get; }
+    public readonly int TagAt => OriginAt + OriginLength;
 
-    public int BodyLength { get; }
+    public readonly int ReasonAt => TagAt + TagLength;
 
-    /// <summary>Trailer lines of a chunked answer.</summary>
-    public byte[] Trailers { get; }
+    public readonly int BodyAt => ReasonAt + ReasonLength + FieldsLength;
 
-    /// <summary>As long as the entry lives.</summary>
-    public byte* Body => (byte*)System.Runtime.CompilerServices.Unsafe.AsPointer(ref _bytes[0]);
-
-    public int Size => Overhead + Head.Size + BodyLength;
-
-    public int Blocks => (Size + CacheConfig.BlockSize - 1) / CacheConfig.BlockSize;
+    public readonly int Blocks => ((Length - 1) / CacheConfig.BlockSize) + 1;
 }
 
-/// <summary>The head of a kept answer, as it was when the rule that keeps it was run.</summary>
-internal sealed record CacheHead
-{
-    public required int Status { get; init; }
-
-    public required SampleArgument Reason { get; init; }
-
-    /// <summary>Lower-case names; without Age, which is told anew.</summary>
-    public required IReadOnlyList<(SampleArgument Name, SampleArgument Value,
-        Buoy.Http.KnownField Known)> Fields { get; init; }
-
-    /// <summary>Its age when it came, seconds.</summary>
-    public long Age { get; init; }
-
-    /// <summary>When it came, and until when it is good: seconds since 1970.</summary>
-    public long Stored { get; init; }
-
-    public long Expires { get; init; }
-
-    /// <summary>Null = it has none.</summary>
-    public string? EntityTag { get; init; }
-
-    /// <summary>Last-Modified, else Date, else when it came; seconds since 1970.</summary>
-    public long Modified { get; init; }
-
-    public int Size => Reason.Length + Fields.Sum(f => f.Name.Length + f.Value.Length + 8);
-}
+/// <summary>A response's age on arrival, and three dates, in seconds.</summary>
+/// <param name="Modified">Last-Modified, else Date, else the arrival.</param>
+internal readonly record struct CacheTimes(long Age, long Stored, long Expires, long Modified);

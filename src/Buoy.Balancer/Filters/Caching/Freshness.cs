@@ -11,17 +11,16 @@ namespace Buoy.Balancer.Filters.Caching;
 /// </summary>
 internal static class Freshness
 {
-    /// <summary>The head to be kept; null where the answer must not be.</summary>
-    public static CacheHead? Keep(HttpMessage m, CacheConfig config, long now)
+    /// <summary>Null if the response must not be stored.</summary>
+    public static CacheTimes? Of(HttpMessage m, CacheConfig config, long now)
     {
         if (m.Status != 200 || !Lifetime(m, now, out long? lifetime))
         {
             return null;
         }
 
-        string? tag = Text(m, "etag"u8);
         long? modified = Date(m, "last-modified"u8);
-        if (lifetime is null && tag is null && m.Find("last-modified"u8) < 0)
+        if (lifetime is null && m.Find("etag"u8) < 0 && m.Find("last-modified"u8) < 0)
         {
             return null;
         }
@@ -31,28 +30,8 @@ internal static class Freshness
             return null;
         }
 
-        var fields = new List<(SampleArgument, SampleArgument, KnownField)>(m.Count);
-        for (int i = 0; i < m.Count; i++)
-        {
-            ref readonly var line = ref m.Lines[i];
-            if (!line.NameBytes.SequenceEqual("age"u8))
-            {
-                fields.Add((Copy(line.NameBytes), Copy(line.ValueBytes), line.Known));
-            }
-        }
-
-        if (m.Framing != Framing.Fields && m.Find("content-length"u8) < 0)
-        {
-            // Only its stream told where the body ends.
-            fields.Add((Copy("transfer-encoding"u8), Copy("chunked"u8), KnownField.TransferEncoding));
-        }
-
-        return new CacheHead
-        {
-            Status = m.Status, Reason = Copy(m.ReasonBytes), Fields = fields, Age = age, Stored = now,
-            Expires = now + Math.Min(lifetime ?? config.MaxAge, config.MaxAge), EntityTag = tag,
-            Modified = modified ?? Date(m, "date"u8) ?? now,
-        };
+        long expires = now + Math.Min(lifetime ?? config.MaxAge, config.MaxAge);
+        return new(age, now, expires, modified ?? Date(m, "date"u8) ?? now);
     }
 
     /// <summary>
@@ -137,6 +116,4 @@ internal static class Freshness
 
     private static long? Date(HttpMessage m, ReadOnlySpan<byte> name) =>
         Text(m, name) is { } text ? HttpDates.Read(text) : null;
-
-    private static SampleArgument Copy(ReadOnlySpan<byte> bytes) => new(ArgumentType.Text, ByteText.Of(bytes));
 }

@@ -1,148 +1,259 @@
 namespace Buoy.Balancer.Filters.Caching;
 
 /// <summary>
-/// The answers that one cache section keeps, for all shards. What is oldest leaves first when a new one needs its room.
+/// The responses of one cache section, for all shards. Those that are still arriving count towards its size. The least
+/// recently used one leaves when a block is needed, and its blocks are free once no stream uses it.
 /// </summary>
-internal sealed class HttpCache(CacheConfig config)
+internal sealed unsafe class HttpCache(CacheConfig config)
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<string, List<CacheEntry>> _entries = new(StringComparer.Ordinal);
-    private readonly LinkedList<CacheEntry> _age = new();
-    private int _used;
+    private CacheEntry* _oldest, _newest;
 
     public CacheConfig Config { get; } = config;
 
-    /// <summary>Largest answer with its head, bytes.</summary>
+    public CacheBlocks Blocks { get; } = new(config.Blocks);
+
+    /// <summary>Largest response with its headers, bytes.</summary>
     public long MaxObjectSize { get; } = config.MaxObjectSize > 0 ? config.MaxObjectSize
         : (long)config.Blocks * CacheConfig.BlockSize / 256;
 
+    /// <summary>The first stored of the fresh responses that fit, or null. The caller releases it.</summary>
+    public CacheEntry* Find(CacheRequest request, long now)
+    {
+        lock (_lock)
+        {
+            for (var e = First(request); e != null; e = From(e->NextInBucket, request))
+            {
+                if (e->IsComplete && e->Times.Expires > now && e->Vary.Fits(request) && FitsOrigin(e, request))
+                {
+                    Interlocked.Increment(ref e->References);
+                    LeaveOrder(e);
+                    JoinOrder(e);
+                    return e;
+                }
+            }
+
+            return null;
+        }
+    }
+
     /// <summary>
-    /// The answer for a request, null = none that is still good. <paramref name="now"/> in seconds since 1970.
+    /// Begins an entry, which the caller releases. Null without room, or while another stream stores the same.
     /// </summary>
-    public CacheEntry? Find(CacheRequest request, long now)
+    /// <param name="last">Its last block.</param>
+    public CacheEntry* Begin(CacheRequest request, VaryKey vary, CacheTimes times, ref byte* last)
     {
         lock (_lock)
         {
-            return _entries.GetValueOrDefault(request.Key)?.Find(
-                e => e.Head.Expires > now && e.Vary.Fits(request));
+            for (var other = First(request); other != null; other = From(other->NextInBucket, request))
+            {
+                // A fresh variant for a content coding is not replaced, as in HAProxy.
+                if (other->Vary == vary && FitsOrigin(other, request) && other->Times.Expires > times.Stored
+                    && (!other->IsComplete || vary.Coding != ContentCodings.None))
+                {
+                    return null;
+                }
+            }
+
+            if (!Blocks.Reserve() || (last = TakeBlock()) == null)
+            {
+                return null;
+            }
+
+            var e = (CacheEntry*)last;
+            var origin = vary.ByOrigin ? request.Origin : default;
+            *e = new CacheEntry
+            {
+                Times = times, Vary = vary, Hash = request.Hash, References = 2, Length = sizeof(CacheEntry),
+                KeyLength = request.Key.Length, OriginLength = origin.Length, IsIndexed = true,
+            };
+            if (!Append(e, ref last, request.Key) || !Append(e, ref last, origin))
+            {
+                Blocks.Return((byte*)e);
+                return null;
+            }
+
+            *LinkTo(null, e->Hash) = e;
+            JoinOrder(e);
+            return e;
         }
     }
 
-    /// <summary>Keeps an answer in the place of the one before it.</summary>
-    public void Add(CacheEntry entry, long now)
+    /// <summary>Adds to an entry that is not complete. False if there is no room, or it was evicted.</summary>
+    public bool Append(CacheEntry* e, ref byte* last, ReadOnlySpan<byte> bytes)
+    {
+        while (!bytes.IsEmpty)
+        {
+            int used = e->Length % CacheConfig.BlockSize;
+            if (used == 0)
+            {
+                lock (_lock)
+                {
+                    if (!e->IsIndexed || (Blocks.Next(last) = TakeBlock()) == null)
+                    {
+                        return false;
+                    }
+
+                    last = Blocks.Next(last);
+                }
+            }
+
+            int length = Math.Min(bytes.Length, CacheConfig.BlockSize - used);
+            bytes[..length].CopyTo(new(last + used, length));
+            e->Length += length;
+            bytes = bytes[length..];
+        }
+
+        return true;
+    }
+
+    /// <summary>The entry replaces its predecessor, unless its key has too many variants.</summary>
+    public void Complete(CacheEntry* entry, CacheRequest request)
     {
         lock (_lock)
         {
-            if (!_entries.TryGetValue(entry.Key, out var list))
+            int variants = 0;
+            for (CacheEntry* e = First(request), next; e != null && entry->IsIndexed; e = next)
             {
-                _entries.Add(entry.Key, list = []);
+                next = From(e->NextInBucket, request);
+                if (e != entry
+                    && ((e->Vary == entry->Vary && FitsOrigin(e, request)) || e->Times.Expires <= entry->Times.Stored))
+                {
+                    Remove(e);
+                }
+                else if (e->IsComplete)
+                {
+                    variants++;
+                }
             }
 
-            // Who is valid and stands for the same kind of request stays, as in the original.
-            if (entry.Vary.Coding != ContentCodings.None
-                && list.Exists(e => e.Vary == entry.Vary && e.Head.Expires > now))
-            {
-                return;
-            }
-
-            foreach (var old in list.Where(e => e.Vary == entry.Vary || e.Head.Expires <= now).ToList())
-            {
-                Remove(old);
-            }
-
-            int most = entry.Vary == default ? int.MaxValue : Config.MaxSecondaryEntries;
-            if (list.Count >= most || entry.Blocks > Config.Blocks)
-            {
-                return;
-            }
-
-            while (_used + entry.Blocks > Config.Blocks && _age.First is { } oldest)
-            {
-                Remove(oldest.Value);
-            }
-
-            // The last of this address may have gone just now, and its list with it.
-            _entries[entry.Key] = list;
-            list.Add(entry);
-            _age.AddLast(entry);
-            _used += entry.Blocks;
+            entry->IsComplete = entry->Vary == default || variants < Config.MaxSecondaryEntries;
         }
     }
 
-    /// <summary>Something was changed at that address: what was kept of it is wrong.</summary>
-    public void Forget(string key)
+    /// <summary>A stream is done with an entry. One that is not complete is dropped.</summary>
+    public void Release(CacheEntry* e)
+    {
+        if (!e->IsComplete)
+        {
+            lock (_lock)
+            {
+                Remove(e);
+            }
+        }
+
+        DropReference(e);
+    }
+
+    /// <summary>Removes all responses for the request's key, also those that are still arriving.</summary>
+    public void Forget(CacheRequest request)
     {
         lock (_lock)
         {
-            foreach (var e in _entries.GetValueOrDefault(key)?.ToList() ?? [])
+            for (var e = First(request); e != null; e = First(request))
             {
                 Remove(e);
             }
         }
     }
 
-    /// <summary>All entries, for the runtime API.</summary>
-    public IReadOnlyList<CacheEntry> Snapshot()
+    /// <summary>The fresh entries, for the runtime API. Traffic waits for one bucket at most.</summary>
+    public List<(uint Hash, VaryKey Vary, int Length, int Blocks, long Expires)> List(long now)
     {
-        lock (_lock)
+        var all = new List<(uint, VaryKey, int, int, long)>();
+        for (int i = 0; i < Config.Blocks && Blocks.Buckets != null; i++)
         {
-            return [.. _age];
+            lock (_lock)
+            {
+                for (var e = Blocks.Buckets[i]; e != null; e = e->NextInBucket)
+                {
+                    if (e->IsComplete && e->Times.Expires > now)
+                    {
+                        all.Add((e->Hash, e->Vary, e->Length, e->Blocks, e->Times.Expires));
+                    }
+                }
+            }
+        }
+
+        return all;
+    }
+
+    private CacheEntry** Bucket(uint hash) => Blocks.Buckets + (hash % (uint)Config.Blocks);
+
+    private CacheEntry* First(CacheRequest request) =>
+        Blocks.Buckets == null ? null : From(*Bucket(request.Hash), request);
+
+    /// <summary>The next entry with the request's key, from this one on.</summary>
+    private CacheEntry* From(CacheEntry* e, CacheRequest request)
+    {
+        while (e != null && !(e->Hash == request.Hash && e->KeyLength == request.Key.Length
+            && Blocks.Has((byte*)e, sizeof(CacheEntry), request.Key)))
+        {
+            e = e->NextInBucket;
+        }
+
+        return e;
+    }
+
+    private bool FitsOrigin(CacheEntry* e, CacheRequest request) => !e->Vary.ByOrigin
+        || (e->OriginLength == request.Origin.Length && Blocks.Has((byte*)e, e->OriginAt, request.Origin));
+
+    /// <summary>The pointer to an entry in its bucket; for null, the bucket's end.</summary>
+    private CacheEntry** LinkTo(CacheEntry* e, uint hash)
+    {
+        var link = Bucket(hash);
+        while (*link != e)
+        {
+            link = &(*link)->NextInBucket;
+        }
+
+        return link;
+    }
+
+    private byte* TakeBlock()
+    {
+        byte* block;
+        while ((block = Blocks.Take()) == null && _oldest != null)
+        {
+            Remove(_oldest);
+        }
+
+        return block;
+    }
+
+    private void Remove(CacheEntry* e)
+    {
+        if (e->IsIndexed)
+        {
+            e->IsIndexed = false;
+            *LinkTo(e, e->Hash) = e->NextInBucket;
+            LeaveOrder(e);
+            DropReference(e);
         }
     }
 
-    private void Remove(CacheEntry entry)
+    private void DropReference(CacheEntry* e)
     {
-        if (!_entries.TryGetValue(entry.Key, out var list) || !list.Remove(entry))
+        if (Interlocked.Decrement(ref e->References) == 0)
         {
-            return;
-        }
-
-        _age.Remove(entry);
-        _used -= entry.Blocks;
-        if (list.Count == 0)
-        {
-            _entries.Remove(entry.Key);
+            lock (_lock)
+            {
+                Blocks.Return((byte*)e);
+            }
         }
     }
-}
 
-/// <summary>What of a request decides which answer it may have.</summary>
-/// <param name="Key">Host and target.</param>
-/// <param name="Safe">The method changes nothing.</param>
-/// <param name="MayKeep">Its answer may be kept.</param>
-internal sealed record CacheRequest(
-    HttpCache Cache, string Key, ContentCodings Codings, uint Referer, string Origin, bool Safe, bool MayKeep);
-
-/// <summary>Collects one answer, and keeps it when it is complete.</summary>
-internal sealed class CacheWriter(CacheRequest request, CacheHead head, VaryKey vary) : IBodyFilter
-{
-    private byte[] _body = [];
-    private int _length;
-    private bool _tooLarge;
-
-    public void Add(ReadOnlySpan<byte> content)
+    private void LeaveOrder(CacheEntry* e)
     {
-        _tooLarge |= head.Size + _length + content.Length > request.Cache.MaxObjectSize;
-        if (_tooLarge)
-        {
-            _body = [];
-            return;
-        }
-
-        if (_length + content.Length > _body.Length)
-        {
-            Array.Resize(ref _body, Math.Max(_length + content.Length, _body.Length * 2));
-        }
-
-        content.CopyTo(_body.AsSpan(_length));
-        _length += content.Length;
+        (e->Older == null ? ref _oldest : ref e->Older->Newer) = e->Newer;
+        (e->Newer == null ? ref _newest : ref e->Newer->Older) = e->Older;
     }
 
-    public void Complete(ReadOnlySpan<byte> trailers)
+    private void JoinOrder(CacheEntry* e)
     {
-        if (!_tooLarge)
-        {
-            request.Cache.Add(new CacheEntry(request.Key, vary, head, _body.AsSpan(0, _length), trailers), head.Stored);
-        }
+        e->Older = _newest;
+        e->Newer = null;
+        (_newest == null ? ref _oldest : ref _newest->Newer) = e;
+        _newest = e;
     }
 }

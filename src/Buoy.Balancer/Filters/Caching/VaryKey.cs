@@ -10,11 +10,7 @@ namespace Buoy.Balancer.Filters.Caching;
 /// </summary>
 internal readonly record struct VaryKey(ContentCodings Coding, uint Referer)
 {
-    /// <summary>A scheme, a host name and a port fit. Longer values would take memory that is not counted.</summary>
-    private const int LongestOrigin = 300;
-
-    /// <summary>The request's Origin itself, since it decides on access; null = it does not vary by it.</summary>
-    public string? Origin { get; private init; }
+    public bool ByOrigin { get; private init; }
 
     /// <summary>
     /// The key of an answer; null where it varies by what is not managed, or has a coding nobody knows.
@@ -42,9 +38,9 @@ internal readonly record struct VaryKey(ContentCodings Coding, uint Referer)
                 {
                     key = key with { Referer = request.Referer };
                 }
-                else if (System.Text.Ascii.EqualsIgnoreCase(name, "origin"u8) && request.Origin.Length <= LongestOrigin)
+                else if (System.Text.Ascii.EqualsIgnoreCase(name, "origin"u8))
                 {
-                    key = key with { Origin = request.Origin };
+                    key = key with { ByOrigin = true };
                 }
                 else if (!name.IsEmpty)
                 {
@@ -64,20 +60,7 @@ internal readonly record struct VaryKey(ContentCodings Coding, uint Referer)
         return i < 0 ? 1 : XxHash32.HashToUInt32(request.Lines[i].ValueBytes) | 2;
     }
 
-    /// <summary>All Origin fields of a request, each with a line feed.</summary>
-    public static string OriginOf(HttpMessage request)
-    {
-        string all = "";
-        for (int i = request.Find("origin"u8); i >= 0 && all.Length <= LongestOrigin;
-            i = request.Find("origin"u8, i + 1))
-        {
-            all += Language.ByteText.Of(request.Lines[i].ValueBytes) + "\n";
-        }
-
-        return all;
-    }
-
-    /// <summary>May an answer of this kind be given to such a request?</summary>
+    /// <summary>Do the coding and the Referer fit the request? The cache compares the Origin.</summary>
     public bool Fits(CacheRequest request) => (Coding & ~request.Codings) == 0
-        && (Referer == 0 || Referer == request.Referer) && (Origin is null || Origin == request.Origin);
+        && (Referer == 0 || Referer == request.Referer);
 }

@@ -36,26 +36,33 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
         bool get = m.MethodBytes.SequenceEqual("GET"u8);
         bool safe = get || m.MethodBytes.SequenceEqual("HEAD"u8) || m.MethodBytes.SequenceEqual("OPTIONS"u8)
             || m.MethodBytes.SequenceEqual("TRACE"u8);
-        bool vary = cache.Config.ProcessVary;
-        var request = st.CacheRequest = new CacheRequest(
-            cache, Key(m), vary ? AcceptedEncodings.Of(m) : ContentCodings.All, vary ? VaryKey.HashReferer(m) : 0,
-            vary ? VaryKey.OriginOf(m) : "", safe, get && !IsPrivate(m));
+        var request = st.CacheRequest ??= new();
+        request.Begin(cache, m);
+        (request.IsSafe, request.MayStore) = (safe, get && !IsPrivate(m));
+        if (cache.Config.ProcessVary && (IsRepeated(m, "origin"u8) || IsRepeated(m, "referer"u8)))
+        {
+            // The server may read another of the values than the cache.
+            request.MayStore = false;
+            return RuleResult.Continue;
+        }
+
         if (!(get || m.MethodBytes.SequenceEqual("HEAD"u8)) || AsksAnew(m))
         {
             return RuleResult.Continue;
         }
 
         Count(run.Scope, Counter.CacheLookups);
-        st.Cached = cache.Find(request, run.Scope.Clock().ToUnixTimeSeconds());
-        if (st.Cached is { } entry)
+        if (request.Find(run.CacheBuffer, run.Scope.Clock().ToUnixTimeSeconds()))
         {
             Count(run.Scope, Counter.CacheHits);
-            st.CachedIn = run.Scope.CurrentProxy;
-            st.NotModified = IsKnown(m, entry.Head);
+            st.NotModified = IsKnown(m, request, run.CacheBuffer);
         }
 
         return RuleResult.Continue;
     }
+
+    private static bool IsRepeated(HttpMessage m, ReadOnlySpan<byte> name) =>
+        m.Find(name) is >= 0 and var first && m.Find(name, first + 1) >= 0;
 
     private static unsafe void Count(SampleScope scope, Counter counter)
     {
@@ -65,15 +72,6 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
             int side = proxy == scope.Frontend ? state.Counters.Frontend(proxy) : state.Counters.Backend(proxy);
             state.Counters.Block(scope.Shard, side)[(int)counter]++;
         }
-    }
-
-    private static string Key(HttpMessage m)
-    {
-        string uri = ByteText.Of(m.UriBytes);
-        int host = uri.StartsWith('/') ? m.Find("host"u8) : -1;
-
-        // With the scheme, which the same request has in HTTP/2 over TLS.
-        return host < 0 ? uri : $"https://{ByteText.Of(m.Lines[host].ValueBytes)}{uri}";
     }
 
     /// <summary>The answer is for this client only (RFC 9111, 5.2.1.5). A kept one may still be given.</summary>
@@ -117,21 +115,24 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
     }
 
     /// <summary>The client has it already (RFC 9110, 13.2.2).</summary>
-    private static bool IsKnown(HttpMessage m, CacheHead head)
+    private static bool IsKnown(HttpMessage m, CacheRequest hit, CacheBuffer buffer)
     {
         int match = m.Find("if-none-match"u8);
         if (match < 0)
         {
             int since = m.Find("if-modified-since"u8);
             return since >= 0 && HttpDates.Read(ByteText.Of(m.Lines[since].ValueBytes)) is { } date
-                && head.Modified <= date;
+                && hit.Times.Modified <= date;
         }
 
+        var own = Weak(hit.EntityTag(buffer));
         for (; match >= 0; match = m.Find("if-none-match"u8, match + 1))
         {
-            foreach (string tag in ByteText.Of(m.Lines[match].ValueBytes).Split(','))
+            var value = m.Lines[match].ValueBytes;
+            foreach (var range in value.Split((byte)','))
             {
-                if (tag.Trim() == "*" || (head.EntityTag is { } own && Weak(tag.Trim()) == Weak(own)))
+                var tag = HttpHead.Trim(value[range]);
+                if (tag.SequenceEqual("*"u8) || (!own.IsEmpty && Weak(tag).SequenceEqual(own)))
                 {
                     return true;
                 }
@@ -141,7 +142,7 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
         return false;
     }
 
-    private static string Weak(string tag) => tag.StartsWith("W/", StringComparison.Ordinal) ? tag[2..] : tag;
+    private static ReadOnlySpan<byte> Weak(ReadOnlySpan<byte> tag) => tag.StartsWith("W/"u8) ? tag[2..] : tag;
 }
 
 /// <summary>http-response cache-store (configuration manual 6.2.2): the answer's head is taken as it is now.</summary>
@@ -159,11 +160,11 @@ internal sealed class CacheStoreAction(CacheReference reference) : RuleAction
             return RuleResult.Continue;
         }
 
-        if (!request.MayKeep)
+        if (!request.MayStore)
         {
-            if (!request.Safe && m.Status is >= 200 and < 400)
+            if (!request.IsSafe && m.Status is >= 200 and < 400)
             {
-                cache.Forget(request.Key);
+                cache.Forget(request);
             }
 
             return RuleResult.Continue;
@@ -175,9 +176,9 @@ internal sealed class CacheStoreAction(CacheReference reference) : RuleAction
             return RuleResult.Continue;
         }
 
-        if (Freshness.Keep(m, cache.Config, run.Scope.Clock().ToUnixTimeSeconds()) is { } head)
+        if (Freshness.Of(m, cache.Config, run.Scope.Clock().ToUnixTimeSeconds()) is { } times)
         {
-            st.Storing = new CacheWriter(request, head, vary);
+            request.Store(m, vary, times);
         }
 
         return RuleResult.Continue;

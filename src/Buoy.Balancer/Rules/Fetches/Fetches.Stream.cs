@@ -45,7 +45,7 @@ internal static class StreamFetches
             (SampleScope c, SampleArguments _, ref Sample s) => True(c.Stream?.Cached is not null, ref s)),
         new("res.cache_name", "", SampleType.Str, SampleSource.Server,
             (SampleScope c, SampleArguments _, ref Sample s) =>
-                Text(c, c.Stream is { Cached: not null } stream ? stream.CacheRequest?.Cache.Config.Name : null,
+                Text(c, c.Stream?.Cached?.Cache?.Config.Name,
                     ref s)),
         new("req.hdrs_bin", "", SampleType.Bin, SampleSource.RequestHeaders,
             (SampleScope c, SampleArguments _, ref Sample s) => Headers(c, c.Request, ref s)),

@@ -1,0 +1,196 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Language;
+using Buoy.Http;
+
+namespace Buoy.Balancer.Filters.Caching;
+
+/// <summary>
+/// One request's use of a cache: its key, and the entry that it reads or writes. It is pooled with the stream's rules.
+/// </summary>
+internal sealed unsafe class CacheRequest : IBodyFilter
+{
+    private readonly KeptText _key = new(), _origin = new();
+    private CacheEntry* _entry;
+    private byte* _lastBlock;
+
+    /// <summary>Precedes the name and the value of a stored field.</summary>
+    private readonly record struct FieldHeader(int ValueLength, ushort NameLength, ushort Known);
+
+    /// <summary>Null while the request uses none.</summary>
+    public HttpCache? Cache { get; private set; }
+
+    public ReadOnlySpan<byte> Key => _key.Bytes;
+
+    public uint Hash { get; private set; }
+
+    /// <summary>All Origin fields, each with a line feed. They decide on access, so no hash replaces them.</summary>
+    public ReadOnlySpan<byte> Origin => _origin.Bytes;
+
+    public ContentCodings Codings { get; private set; }
+
+    public uint Referer { get; private set; }
+
+    /// <summary>The method changes nothing.</summary>
+    public bool IsSafe { get; set; }
+
+    public bool MayStore { get; set; }
+
+    public bool IsHit { get; private set; }
+
+    public bool IsStoring => !IsHit && _entry != null;
+
+    /// <summary>Of a hit.</summary>
+    public CacheTimes Times => _entry->Times;
+
+    public void Begin(HttpCache cache, HttpMessage m)
+    {
+        Reset();
+        Cache = cache;
+        int host = m.UriBytes.StartsWith((byte)'/') ? m.Find("host"u8) : -1;
+
+        // With the scheme, which the same request has in HTTP/2 over TLS.
+        _ = (host < 0 ? _key.Set([]) : _key.Set("https://"u8).Append(m.Lines[host].ValueBytes)).Append(m.UriBytes);
+
+        // Clients choose the keys, and the hash of strings has a secret seed. It leaves out an odd last byte.
+        Hash = unchecked((uint)string.GetHashCode(MemoryMarshal.Cast<byte, char>(Key)) + (Key.IsEmpty ? 0u : Key[^1]));
+        bool varies = cache.Config.ProcessVary;
+        (Codings, Referer) = varies ? (AcceptedEncodings.Of(m), VaryKey.HashReferer(m)) : (ContentCodings.All, 0);
+        _ = _origin.Set([]);
+        for (int i = varies ? m.Find("origin"u8) : -1; i >= 0; i = m.Find("origin"u8, i + 1))
+        {
+            _ = _origin.Append(m.Lines[i].ValueBytes).Append("\n"u8);
+        }
+    }
+
+    /// <summary>Looks for a response. One for which the buffer finds no memory is a miss.</summary>
+    public bool Find(CacheBuffer buffer, long now)
+    {
+        _entry = Cache!.Find(this, now);
+        if (_entry != null && !buffer.Reserve(_entry->Length))
+        {
+            Release();
+        }
+
+        return IsHit = _entry != null;
+    }
+
+    /// <summary>Of a hit; empty if it has none.</summary>
+    public ReadOnlySpan<byte> EntityTag(CacheBuffer buffer)
+    {
+        Cache!.Blocks.Read((byte*)_entry, new(buffer.Start, _entry->ReasonAt));
+        return new(buffer.Start + _entry->TagAt, _entry->TagLength);
+    }
+
+    /// <summary>Copies a hit into the buffer, and points the message to it.</summary>
+    public void Load(CacheBuffer buffer, HttpMessage m, bool withBody)
+    {
+        Cache!.Blocks.Read((byte*)_entry, new(buffer.Start, withBody ? _entry->Length : _entry->BodyAt));
+        m.Clear();
+        (m.Present, m.Minor, m.Status) = (true, 1, 200);
+        m.SetReason(buffer.Start + _entry->ReasonAt, _entry->ReasonLength);
+        byte* body = buffer.Start + _entry->BodyAt;
+        for (byte* at = body - _entry->FieldsLength; at < body;)
+        {
+            var header = Unsafe.ReadUnaligned<FieldHeader>(at);
+            at += sizeof(FieldHeader);
+            m.Add(at, header.NameLength, at + header.NameLength, header.ValueLength, (KnownField)header.Known);
+            at += header.NameLength + header.ValueLength;
+        }
+
+        m.SetBody(withBody ? body : null, withBody ? _entry->BodyLength : 0, complete: true);
+    }
+
+    /// <summary>Does the message still have the body that <see cref="Load"/> gave it?</summary>
+    public bool IsBodyOf(CacheBuffer buffer, HttpMessage m, out ReadOnlySpan<byte> trailers)
+    {
+        bool isLoaded = _entry != null && m.Body == buffer.Start + _entry->BodyAt;
+        trailers = isLoaded ? new(m.Body + m.BodyLength, _entry->Length - _entry->BodyAt - m.BodyLength) : default;
+        return isLoaded;
+    }
+
+    /// <summary>Begins to store a response, with the headers that it has now.</summary>
+    public void Store(HttpMessage m, VaryKey vary, CacheTimes times)
+    {
+        Release();
+        if ((_entry = Cache!.Begin(this, vary, times, ref _lastBlock)) == null)
+        {
+            return;
+        }
+
+        var tag = m.Find("etag"u8) is >= 0 and var line ? m.Lines[line].ValueBytes : default;
+        (_entry->TagLength, _entry->ReasonLength) = (tag.Length, m.ReasonLength);
+        Add(tag);
+        Add(m.ReasonBytes);
+        for (int i = 0; i < m.Count; i++)
+        {
+            if (!m.Lines[i].NameBytes.SequenceEqual("age"u8))
+            {
+                AddField(m.Lines[i].NameBytes, m.Lines[i].ValueBytes, m.Lines[i].Known);
+            }
+        }
+
+        if (m.Framing != Framing.Fields && m.Find("content-length"u8) < 0)
+        {
+            // Only its stream marked the end of the body.
+            AddField("transfer-encoding"u8, "chunked"u8, KnownField.TransferEncoding);
+        }
+
+        if (_entry != null)
+        {
+            _entry->FieldsLength = _entry->Length - _entry->BodyAt;
+        }
+    }
+
+    public void Add(ReadOnlySpan<byte> content)
+    {
+        if (_entry != null
+            && ((long)_entry->Length + content.Length > Math.Min(_entry->ReasonAt + Cache!.MaxObjectSize, int.MaxValue)
+                || !Cache.Append(_entry, ref _lastBlock, content)))
+        {
+            Release();
+        }
+    }
+
+    public void Complete(ReadOnlySpan<byte> trailers)
+    {
+        Add(trailers);
+        if (_entry != null)
+        {
+            _entry->BodyLength = _entry->Length - _entry->BodyAt - trailers.Length;
+            Cache!.Complete(_entry, this);
+            Release();
+        }
+    }
+
+    /// <summary>Gives the entry back. A response that is not complete is not stored.</summary>
+    public void Release()
+    {
+        if (_entry != null)
+        {
+            Cache!.Release(_entry);
+            _entry = null;
+        }
+    }
+
+    public void Reset()
+    {
+        Release();
+        (Cache, IsHit) = (null, false);
+    }
+
+    private void AddField(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, KnownField known)
+    {
+        if (name.Length > ushort.MaxValue)
+        {
+            Release();
+            return;
+        }
+
+        var header = new FieldHeader(value.Length, (ushort)name.Length, (ushort)known);
+        Add(new(&header, sizeof(FieldHeader)));
+        Add(name);
+        Add(value);
+    }
+}
