@@ -84,12 +84,7 @@ public sealed partial class ControlPlane
     internal void DeleteServer(ServerRuntime s)
     {
         _checker.Remove(s);
-        if (s.Resolution is { } resolution)
-        {
-            _resolvers.Leave(resolution);
-            s.Resolution = null;
-        }
-
+        Resolved.Remove(s);
         s.Tracked?.Trackers.Remove(s);
         _servers.Remove(s);
         s.Backend.Servers = s.Backend.Servers.FindAll(other => other != s);

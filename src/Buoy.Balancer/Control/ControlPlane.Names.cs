@@ -13,7 +13,7 @@ public sealed partial class ControlPlane
     /// <summary>Answers that are still good, and until when (ms).</summary>
     private readonly Dictionary<(string Section, string Name, bool Ipv4), (IPAddress? Address, long Until)> _names = [];
 
-    /// <summary>More names than that are not remembered: clients choose them.</summary>
+    /// <summary>More names than that are neither remembered nor asked for at once: clients choose them.</summary>
     private const int MostNames = 10_000;
 
     /// <summary>Told once, when no backend waits for its first addresses any more.</summary>
@@ -57,7 +57,8 @@ public sealed partial class ControlPlane
             return;
         }
 
-        if (!DnsMessage.IsName(name) || _resolvers.Join(section, name, ipv4) is not { } resolution)
+        if (!DnsMessage.IsName(name) || _askers.Count >= MostNames
+            || _resolvers.Join(section, name, ipv4) is not { } resolution)
         {
             answer(null);
             return;
@@ -71,6 +72,7 @@ public sealed partial class ControlPlane
         }
 
         _askers.Add(resolution, [answer]);
+        _resolvers.Hurry(resolution);
     });
 
     /// <summary>A round of a resolution ended: rules that wait for it go on.</summary>
@@ -87,8 +89,12 @@ public sealed partial class ControlPlane
             _names.Clear();
         }
 
-        _names[(resolution.Section.Name, resolution.Name.ToLowerInvariant(), resolution.PreferIpv4)] =
-            (address, EventLoop.Now + resolution.Hold());
+        if (address is not null)
+        {
+            _names[(resolution.Section.Name, resolution.Name.ToLowerInvariant(), resolution.PreferIpv4)] =
+                (address, EventLoop.Now + resolution.Section.HoldValid);
+        }
+
         foreach (var a in askers)
         {
             a(address);

@@ -39,6 +39,7 @@ public sealed partial class ControlPlane : IDisposable
     private readonly List<ProxyRuntime> _proxies = [];
     private readonly Cli.CliServer _cli;
     private IDataPlane? _dataPlane;
+    private EventLoop.LoopTimer? _afterAnswers;
     private bool _stopping;
     private bool _changed;
     private bool _started;
@@ -111,6 +112,7 @@ public sealed partial class ControlPlane : IDisposable
         }
 
         _resolvers = new ResolverService(_loop, OnResolved);
+        Resolved = new ResolvedServers(state.Config, _resolvers, _operations, Report);
         foreach (var r in state.Config.Resolvers)
         {
             _resolvers.AddSection(r);
@@ -168,6 +170,8 @@ public sealed partial class ControlPlane : IDisposable
     internal ServerRuntime ServerAt(int index) => _byIndex[index];
 
     internal ResolverService Resolvers => _resolvers;
+
+    internal ResolvedServers Resolved { get; }
 
     internal IDataPlane? DataPlane => _dataPlane;
 
@@ -396,25 +400,6 @@ public sealed partial class ControlPlane : IDisposable
         s.Tracked.Trackers.Add(s);
     }
 
-    /// <summary>A server joins the resolution of its name.</summary>
-    internal bool Resolve(ServerRuntime s, string name)
-    {
-        if (s.Config.Resolvers is not { } section
-                || _resolvers.Join(section, name, s.Config.ResolvePrefer == "ipv4") is not { } r)
-        {
-            return false;
-        }
-
-        if (s.Resolution is { } old)
-        {
-            _resolvers.Leave(old);
-        }
-
-        s.Fqdn = name;
-        s.Resolution = r;
-        return true;
-    }
-
     private void OnErrors(int server, string last) => _loop.Post(() =>
     {
         _operations.OnErrors(_byIndex[server], last, EventLoop.Now);
@@ -423,16 +408,7 @@ public sealed partial class ControlPlane : IDisposable
 
     private void Begin()
     {
-        foreach (var s in _servers.Where(s => s.Fqdn is not null))
-        {
-            Resolve(s, s.Fqdn!);
-        }
-
-        foreach (var s in _servers.Where(s => s.Service is not null))
-        {
-            JoinService(s);
-        }
-
+        Resolved.Begin(_servers, EventLoop.Now);
         _checker.Start(_servers);
         _peers.Start();
         State.Tables.KeepSwept(_loop);
@@ -460,64 +436,15 @@ public sealed partial class ControlPlane : IDisposable
     /// <summary>A round of a resolution ended: what does it mean for the servers of that name?</summary>
     private void OnResolved(Resolution r)
     {
-        long now = EventLoop.Now;
         AnswerNames(r);
-        if (r.IsService)
-        {
-            Assign(r, now);
-        }
+        Resolved.Apply(r, EventLoop.Now);
 
-        foreach (var s in _servers.Where(s => ReferenceEquals(s.Resolution, r)))
+        // Both look at all servers, so the answers of one turn share them.
+        _afterAnswers ??= _loop.Schedule(0, () =>
         {
-            if (r.Status == ResolutionStatus.Valid)
-            {
-                Choose(s, r, now);
-            }
-            else if (r.HoldExpired(now))
-            {
-                _operations.LoseAddress(s, Why(r.Status), now);
-            }
-        }
-
-        Flush();
-        LookForNames();
+            _afterAnswers = null;
+            Flush();
+            LookForNames();
+        });
     }
-
-    /// <summary>
-    /// The server keeps its address while it is among the answers; otherwise it takes the first that no other server of
-    /// the same name and port in its backend has.
-    /// </summary>
-    private void Choose(ServerRuntime s, Resolution r, long now)
-    {
-        var addresses = r.Addresses.OrderBy(a => s.Config.ResolveNets.Any(n => n.Contains(a)) ? 0 : 1).ToList();
-        var taken = s.Config.ResolveDuplicates ? [] : s.Backend.Servers
-            .Where(
-                o =>
-                    o != s && ReferenceEquals(o.Resolution, r) && o.Port == s.Port && o.Address is not null
-                        && !o.Health.InMaintenance)
-            .Select(o => o.Address!).ToHashSet();
-        var address = s.Address is { } current && addresses.Contains(current) && !taken.Contains(current)
-            ? current : addresses.Find(a => !taken.Contains(a));
-        if (address is null)
-        {
-            _operations.LoseAddress(s, "No IP for server ", now);
-            return;
-        }
-
-        var from = _resolvers.AnsweredBy(r);
-        if (!address.Equals(s.Address) && from is not null)
-        {
-            from.Counters.Updates++;
-        }
-
-        _operations.GainAddress(s, address, $"{r.Section.Name}/{from?.Name}", now);
-    }
-
-    private static string Why(ResolutionStatus status) => status switch
-    {
-        ResolutionStatus.Nx => "DNS NX status",
-        ResolutionStatus.Refused => "DNS refused status",
-        ResolutionStatus.Timeout => "DNS timeout status",
-        _ => "unspecified DNS error",
-    };
 }

@@ -13,6 +13,9 @@ namespace Buoy.Balancer.Loading;
 /// <param name="Addresses">By <see cref="ServerConfig.Index"/>; null = none yet, the server starts without one.</param>
 public sealed record InitialAddresses(IReadOnlyList<IPAddress?> Addresses, IReadOnlyList<Diagnostic> Diagnostics)
 {
+    /// <summary>More at once, with two queries each, would overflow a nameserver's socket.</summary>
+    private const int MostLookups = 100;
+
     /// <summary>Did a server that must have an address get none?</summary>
     public bool Failed => Diagnostics.Any(d => d.Severity == Severity.Alert);
 
@@ -21,11 +24,18 @@ public sealed record InitialAddresses(IReadOnlyList<IPAddress?> Addresses, IRead
     {
         lookup ??= Lookup;
         var names = config.Servers.Where(s => s.IsName && !s.Host.StartsWith('_') && s.InitAddr.Contains("libc"))
-            .Select(s => s.Host)
+            .Where(s => s.InitAddr[0] != "last" || Last(config, s) is null).Select(s => s.Host)
             .Distinct(StringComparer.Ordinal).ToArray();
         var found = new Dictionary<string, IReadOnlyList<IPAddress>>(StringComparer.Ordinal);
         var answers = new IReadOnlyList<IPAddress>[names.Length];
-        var threads = names.Select((name, i) => new Thread(() => answers[i] = lookup(name))).ToArray();
+        int taken = -1;
+        var threads = names.Take(MostLookups).Select(_ => new Thread(() =>
+        {
+            for (int i; (i = Interlocked.Increment(ref taken)) < names.Length;)
+            {
+                answers[i] = lookup(names[i]);
+            }
+        })).ToArray();
         Array.ForEach(threads, t => t.Start());
         Array.ForEach(threads, t => t.Join());
         for (int i = 0; i < names.Length; i++)

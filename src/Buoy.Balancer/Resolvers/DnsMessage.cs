@@ -33,7 +33,7 @@ public enum DnsOutcome
     /// <summary>Another error of the server (SERVFAIL …).</summary>
     Other,
 
-    /// <summary>The answer did not fit.</summary>
+    /// <summary>The answer did not fit. It has the SRV records that did.</summary>
     Truncated,
 
     /// <summary>Not an answer to this question, or malformed.</summary>
@@ -134,7 +134,8 @@ public static class DnsMessage
         at += 4;
         if ((m[2] & 2) != 0)
         {
-            return Failed(DnsOutcome.Truncated);
+            return type != DnsType.Srv || rcode != 0 ? Failed(DnsOutcome.Truncated)
+                : ReadRecords(m, at, answers, name, type) with { Outcome = DnsOutcome.Truncated };
         }
 
         return rcode != 0 ? Failed(OfCode(rcode)) : ReadRecords(m, at, answers, name, type);
@@ -148,20 +149,17 @@ public static class DnsMessage
         var services = new List<DnsService>();
         for (int i = 0; i < count; i++)
         {
-            if (!ReadName(m, ref at, out string of) || at + 10 > m.Length)
+            if (!ReadName(m, ref at, out string of) || at + 10 > m.Length
+                || at + 10 + BinaryPrimitives.ReadUInt16BigEndian(m[(at + 8)..]) > m.Length)
             {
-                return Failed(DnsOutcome.Invalid);
+                // A truncated message may end within a record.
+                return Failed(DnsOutcome.Invalid) with { Services = (m[2] & 2) != 0 ? services : [] };
             }
 
             int kind = BinaryPrimitives.ReadUInt16BigEndian(m[at..]), cls =
                 BinaryPrimitives.ReadUInt16BigEndian(m[(at + 2)..]);
             int length = BinaryPrimitives.ReadUInt16BigEndian(m[(at + 8)..]);
             at += 10;
-            if (at + length > m.Length)
-            {
-                return Failed(DnsOutcome.Invalid);
-            }
-
             if (cls == 1 && Same(of, owner))
             {
                 if (kind == (int)DnsType.Cname)

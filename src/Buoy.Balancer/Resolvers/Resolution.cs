@@ -31,13 +31,8 @@ public enum ResolutionEffect
 /// <summary>
 /// The resolution of one name in one resolvers section (configuration manual 5.3.2), shared by all servers of that
 /// name. Pure.
-/// <code>
-///   Idle ──OnDeadline──▶ Asking(preferred) ──no address──▶ Asking(other family) ──▶ Idle
-///                          │   ▲ │                            │
-///                          │   └─┘ OnDeadline: the other family, while retries are left
-///                          └── address ──▶ Idle (Valid)       └── error, no retries ──▶ Idle (Nx, Refused, Timeout,
-/// Other)
-/// </code>
+/// A round asks for the preferred family, and then for the other one. It takes the first answer with records, and waits
+/// for all nameservers otherwise. Only a valid answer, or failures for a whole <c>hold</c> time, take an address away.
 /// Rounds begin every <c>timeout resolve</c>; a time to live is not looked at, as HAProxy does not.
 /// </summary>
 public sealed class Resolution(ResolversConfig section, string name, bool preferIpv4, Func<ushort> newId)
@@ -47,11 +42,20 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
 
     private readonly List<(IPAddress Address, long Seen)> _records = [];
     private readonly List<(DnsService Service, long Seen, int Number)> _services = [];
-    private readonly HashSet<int> _failed = [];
+    private readonly Dictionary<int, DnsOutcome> _failed = [];
     private int _numbers;
     private int _triesLeft;
     private bool _bothAsked;
-    private DnsOutcome? _lastError;
+    private ResolutionStatus _failure;
+
+    /// <summary>The start of the first round since the last valid answer.</summary>
+    private long _failingSince;
+
+    /// <summary>Addresses of the preferred family are in use.</summary>
+    private bool _hasPreferred;
+
+    /// <summary>The weight of a service that no answer has named yet.</summary>
+    public const int Unconfirmed = -1;
 
     /// <summary>The section that it belongs to.</summary>
     public ResolversConfig Section => section;
@@ -83,11 +87,26 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
     /// <summary>The last round's end.</summary>
     public ResolutionStatus Status { get; private set; }
 
-    /// <summary>When the last valid answer came; null = never.</summary>
-    public long? LastValid { get; private set; }
-
     /// <summary>Addresses known now, those of the last answer first.</summary>
     public IEnumerable<IPAddress> Addresses => _records.Select(r => r.Address);
+
+    private DnsType Preferred => First(section, name, preferIpv4);
+
+    /// <summary>A server has started with this address.</summary>
+    public void NoteInitial(IPAddress address) => _hasPreferred |= Status == ResolutionStatus.None
+        && address.AddressFamily == AddressFamily.InterNetwork == (Preferred == DnsType.A);
+
+    /// <summary>A state file names this service. It is held like one of an earlier answer. Gives its number.</summary>
+    public int Restore(string host, int port, long now)
+    {
+        if (IndexOf(host, port) is >= 0 and var known)
+        {
+            return _services[known].Number;
+        }
+
+        _services.Insert(0, (new(host, port, 0, Unconfirmed, []), now - 1, ++_numbers));
+        return _numbers;
+    }
 
     /// <summary>A round is due, or an answer is late.</summary>
     public ResolutionEffect OnDeadline(long now)
@@ -96,16 +115,19 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         {
             _triesLeft = Math.Max(1, section.ResolveRetries);
             _bothAsked = IsService || section.Family is not null;
-            _lastError = null;
-            return Ask(First(section, name, preferIpv4), now);
+            _failingSince = Status is ResolutionStatus.None or ResolutionStatus.Valid ? now : _failingSince;
+            return Ask(Preferred, now);
         }
 
-        if (--_triesLeft > 0)
+        // The last try is for nameservers that drop all queries of one type.
+        if ((--_triesLeft == 1 || _failed.Count > 0) && MayAskOther(now))
         {
-            return Ask(Other(QueryType), now);
+            return AskOther(now);
         }
 
-        return End(_lastError is { } e ? Of(e) : ResolutionStatus.Timeout, now);
+        // The id stays, so that a late answer to an earlier try counts.
+        Deadline = now + section.TimeoutRetry;
+        return _triesLeft > 0 ? ResolutionEffect.Ask : End(_failure, now);
     }
 
     /// <summary>A nameserver could not be asked, or answered.</summary>
@@ -116,38 +138,35 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
             return ResolutionEffect.None;
         }
 
-        switch (answer.Outcome)
+        if (answer.Outcome == DnsOutcome.Valid || answer.Services.Count > 0)
         {
-            case DnsOutcome.Valid:
-                Learn(answer, now);
-                return End(ResolutionStatus.Valid, now);
-            case DnsOutcome.NoAddress:
-                return _bothAsked ? End(ResolutionStatus.Other, now) : AskOther(now);
+            Learn(answer, now);
+            return End(ResolutionStatus.Valid, now);
         }
 
-        _lastError = answer.Outcome;
-        _failed.Add(nameServer);
-        if (_failed.Count < section.NameServers.Count)
-        {
-            return ResolutionEffect.None;
-        }
-
-        return _bothAsked ? End(Of(answer.Outcome), now) : AskOther(now);
+        _failure = Of(_failed[nameServer] = answer.Outcome);
+        return _failed.Count < section.NameServers.Count ? ResolutionEffect.None
+            : MayAskOther(now) ? AskOther(now) : End(_failure, now);
     }
 
-    /// <summary>How long in ms an address outlives the last valid answer, given the last round's end.</summary>
-    public int Hold() => Status switch
+    /// <summary>A family that is in use is left when all nameservers deny it, or after the hold time.</summary>
+    private bool MayAskOther(long now) => !_bothAsked && (!_hasPreferred || now - _failingSince >= Hold(_failure)
+        || _failed.Values.Count(static o => o is DnsOutcome.NoAddress or DnsOutcome.Nx) == section.NameServers.Count);
+
+    private int Hold(ResolutionStatus failure) => failure switch
     {
         ResolutionStatus.Nx => section.HoldNx,
         ResolutionStatus.Refused => section.HoldRefused,
         ResolutionStatus.Timeout => section.HoldTimeout,
-        ResolutionStatus.Valid => section.HoldValid,
         _ => section.HoldOther,
     };
 
-    /// <summary>The failure has lasted longer than its hold time: servers lose their address.</summary>
+    /// <summary>The failure has lasted for its hold time: servers lose their address.</summary>
     public bool HoldExpired(long now) =>
-        Status is not (ResolutionStatus.None or ResolutionStatus.Valid) && (LastValid is not { } v || now - v > Hold());
+        Status is not (ResolutionStatus.None or ResolutionStatus.Valid) && now - _failingSince >= Hold(Status);
+
+    private int IndexOf(string host, int port) => _services.FindIndex(
+        s => s.Service.Port == port && s.Service.Host.Equals(host, StringComparison.OrdinalIgnoreCase));
 
     private void Learn(DnsAnswer answer, long now)
     {
@@ -157,8 +176,7 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
             // A SRV response may carry addresses of both families.
             var service = section.Family is not { } only ? offered
                 : offered with { Addresses = [.. offered.Addresses.Where(a => a.AddressFamily == only)] };
-            int known = _services.FindIndex(s => s.Service.Port == service.Port
-                && s.Service.Host.Equals(service.Host, StringComparison.OrdinalIgnoreCase));
+            int known = IndexOf(service.Host, service.Port);
             if (known >= 0)
             {
                 _services[known] = (service, now, _services[known].Number);
@@ -169,16 +187,18 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
             }
         }
 
-        _services.RemoveAll(s => s.Seen != now && now - s.Seen >= section.HoldObsolete);
+        // A truncated answer does not show that the other services are gone.
+        int hold = Math.Max(section.HoldObsolete, answer.Outcome == DnsOutcome.Truncated ? section.HoldOther : 0);
+        _services.RemoveAll(s => s.Seen != now && now - s.Seen >= hold);
         _records.RemoveAll(r => addresses.Contains(r.Address) || now - r.Seen >= section.HoldObsolete);
         _records.InsertRange(0, answer.Addresses.Distinct().Select(a => (a, now)));
-        LastValid = now;
+        _hasPreferred = QueryType == Preferred;
     }
 
     private ResolutionEffect AskOther(long now)
     {
         _bothAsked = true;
-        return Ask(Other(QueryType), now);
+        return Ask(QueryType == DnsType.A ? DnsType.Aaaa : DnsType.A, now);
     }
 
     private ResolutionEffect Ask(DnsType type, long now)
@@ -187,6 +207,7 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
         QueryType = type;
         QueryId = newId();
         _failed.Clear();
+        _failure = ResolutionStatus.Timeout;
         Deadline = now + section.TimeoutRetry;
         return ResolutionEffect.Ask;
     }
@@ -207,9 +228,6 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
     private static DnsType First(ResolversConfig section, string name, bool preferIpv4) =>
         name.StartsWith('_') ? DnsType.Srv
         : (section.Family is { } only ? only == AddressFamily.InterNetwork : preferIpv4) ? DnsType.A : DnsType.Aaaa;
-
-    private DnsType Other(DnsType t) =>
-        t == DnsType.Srv || section.Family is not null ? t : t == DnsType.A ? DnsType.Aaaa : DnsType.A;
 
     private static ResolutionStatus Of(DnsOutcome outcome) => outcome switch
     {

@@ -47,7 +47,17 @@ public sealed class NameServerCounters
 /// </summary>
 public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : IDisposable
 {
+    /// <summary>
+    /// So many rounds begin at once, which fits a socket's buffer on either side. Another one begins for each that
+    /// ends, and a whole burst after <see cref="BurstMs"/>.
+    /// </summary>
+    private const int Burst = 64;
+    private const int BurstMs = 20;
+
+    /// <summary>Half of the ids stay free for names that rules ask for.</summary>
+    private const int MostQueries = 32768;
     private readonly List<Section> _sections = [];
+    private readonly Dictionary<Resolution, Entry> _entries = [];
 
     /// <summary>One nameserver of a section.</summary>
     public sealed class NameServer(Section section, int index, NameServerConfig config)
@@ -55,7 +65,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         internal DnsConnection? Connection { get; set; }
 
         /// <summary>Questions on their way over TCP whose answers did not fit into a datagram.</summary>
-        internal HashSet<ushort> Truncated { get; } = [];
+        internal Dictionary<ushort, DnsAnswer> Truncated { get; } = [];
 
         /// <summary>It does not know EDNS: answers of more than 512 bytes come over TCP.</summary>
         internal bool Plain { get; set; }
@@ -96,10 +106,26 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         public IReadOnlyList<NameServer> NameServers { get; }
 
         internal Dictionary<(string, bool), Entry> Entries { get; } = [];
+
+        /// <summary>Those that wait for an answer, by the id of their query.</summary>
+        internal Dictionary<ushort, Entry> Queries { get; } = [];
+
+        /// <summary>Those whose next round waits for its turn.</summary>
+        internal LinkedList<Entry> Due { get; } = [];
+
+        /// <summary>Rounds of the current burst that have not ended.</summary>
+        internal HashSet<Entry> Begun { get; } = [];
+
+        internal EventLoop.LoopTimer? NextBurst { get; set; }
     }
 
-    internal sealed class Entry(Resolution resolution)
+    internal sealed class Entry(Section section, Resolution resolution)
     {
+        public Section Section { get; } = section;
+        public LinkedListNode<Entry> Turn => field ??= new(this);
+
+        /// <summary>Its key in <see cref="Section.Queries"/>.</summary>
+        public ushort? Id { get; set; }
         public Resolution Resolution { get; } = resolution;
         public EventLoop.LoopTimer? Timer { get; set; }
         public int Users { get; set; }
@@ -114,7 +140,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
     public long Failed { get; private set; }
 
     /// <summary>The nameserver whose answer ended a resolution's last round.</summary>
-    public NameServer? AnsweredBy(Resolution r) => Find(r)?.LastFrom;
+    public NameServer? AnsweredBy(Resolution r) => _entries.GetValueOrDefault(r)?.LastFrom;
 
     /// <summary>Adds a section of the configuration.</summary>
     public void AddSection(ResolversConfig config) => _sections.Add(new Section(config));
@@ -132,8 +158,9 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         var key = (name.ToLowerInvariant(), preferIpv4);
         if (!s.Entries.TryGetValue(key, out var e))
         {
-            e = new Entry(new Resolution(s.Config, name, preferIpv4, () => NewId(s)));
+            e = new Entry(s, new Resolution(s.Config, name, preferIpv4, () => NewId(s)));
             s.Entries.Add(key, e);
+            _entries.Add(e.Resolution, e);
             e.Timer = loop.Schedule(0, () => OnDeadline(s, e));
         }
 
@@ -144,12 +171,20 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
     /// <summary>Leaves a resolution; without users it ends.</summary>
     public void Leave(Resolution r)
     {
-        var s = _sections.First(x => x.Config.Name == r.Section.Name);
-        var key = (r.Name.ToLowerInvariant(), r.PreferIpv4);
-        if (s.Entries.TryGetValue(key, out var e) && --e.Users <= 0)
+        if (_entries.TryGetValue(r, out var e) && --e.Users <= 0)
         {
-            e.Timer?.Cancel();
-            s.Entries.Remove(key);
+            Withdraw(e);
+            _entries.Remove(r);
+            e.Section.Entries.Remove((r.Name.ToLowerInvariant(), r.PreferIpv4));
+        }
+    }
+
+    /// <summary>A client waits for the name: a round begins now, unless one is under way.</summary>
+    public void Hurry(Resolution r)
+    {
+        if (!r.Asking && _entries.TryGetValue(r, out var e))
+        {
+            Act(e.Section, e, r.OnDeadline(EventLoop.Now));
         }
     }
 
@@ -162,15 +197,28 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         }
     }
 
-    private Entry? Find(Resolution r) =>
-        _sections.SelectMany(s => s.Entries.Values).FirstOrDefault(e => ReferenceEquals(e.Resolution, r));
+    /// <summary>Cancels what the entry waits for: its deadline, its turn, and answers.</summary>
+    private static void Withdraw(Entry e)
+    {
+        e.Timer?.Cancel();
+        e.Turn.List?.Remove(e.Turn);
+        if (e.Id is { } id)
+        {
+            e.Id = null;
+            e.Section.Queries.Remove(id);
+            foreach (var n in e.Section.NameServers)
+            {
+                n.Truncated.Remove(id);
+            }
+        }
+    }
 
     private static ushort NewId(Section s)
     {
         while (true)
         {
             ushort id = Buoy.Linux.KernelRandom.UInt16();
-            if (s.Entries.Values.All(e => !e.Resolution.Asking || e.Resolution.QueryId != id))
+            if (!s.Queries.ContainsKey(id))
             {
                 return id;
             }
@@ -179,52 +227,72 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
 
     private void OnDeadline(Section s, Entry e)
     {
-        if (e.Resolution.Asking)
+        if (e.Id is not { } id)
         {
-            foreach (var n in s.NameServers.Where(n => !e.Answered.Contains(n.Index)))
+            s.Due.AddLast(e.Turn);
+            BeginRounds(s);
+            return;
+        }
+
+        foreach (var n in s.NameServers.Where(n => !e.Answered.Contains(n.Index)))
+        {
+            if (n.Truncated.GetValueOrDefault(id) is { Services.Count: > 0 } part)
             {
-                n.Counters.Timeouts++;
+                // A firewall may drop DNS over TCP.
+                Take(n, e, part);
+                return;
             }
+
+            n.Counters.Timeouts++;
         }
 
         Act(s, e, e.Resolution.OnDeadline(EventLoop.Now));
     }
 
-    private void Act(Section s, Entry e, ResolutionEffect effect)
+    private void BeginRounds(Section s)
     {
-        while (true)
+        while (s.Begun.Count < Burst && s.Queries.Count < MostQueries && s.Due.First?.Value is { } e)
         {
-            e.Timer?.Cancel();
-            e.Timer = loop.Schedule(e.Resolution.Deadline - EventLoop.Now, () => OnDeadline(s, e));
-            if (effect == ResolutionEffect.Ended)
+            s.Begun.Add(e);
+            Act(s, e, e.Resolution.OnDeadline(EventLoop.Now));
+        }
+
+        if (s.Due.Count > 0)
+        {
+            s.NextBurst ??= loop.Schedule(BurstMs, () =>
             {
-                if (e.Resolution.Status != ResolutionStatus.Valid)
-                {
-                    Failed++;
-                }
-
-                ended(e.Resolution);
-                return;
-            }
-
-            if (effect != ResolutionEffect.Ask)
-            {
-                return;
-            }
-
-            effect = SendToAll(s, e);
+                s.Begun.Clear();
+                s.NextBurst = null;
+                BeginRounds(s);
+            });
         }
     }
 
-    private ResolutionEffect SendToAll(Section s, Entry e)
+    private void Act(Section s, Entry e, ResolutionEffect effect)
     {
+        if (effect == ResolutionEffect.None)
+        {
+            return;
+        }
+
+        var r = e.Resolution;
+        Withdraw(e);
+        e.Timer = loop.Schedule(r.Deadline - EventLoop.Now, () => OnDeadline(s, e));
+        if (effect == ResolutionEffect.Ended)
+        {
+            Failed += r.Status == ResolutionStatus.Valid ? 0 : 1;
+            s.Begun.Remove(e);
+            ended(r);
+            return;
+        }
+
+        e.Id = r.QueryId;
+        s.Queries.Add(r.QueryId, e);
         e.Answered.Clear();
         foreach (var n in s.NameServers)
         {
-            Send(n, e.Resolution);
+            Send(n, r);
         }
-
-        return ResolutionEffect.None;
     }
 
     private void Send(NameServer n, Resolution r)
@@ -258,7 +326,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
     private void OnReadable(NameServer n)
     {
         byte[] buffer = _datagram;
-        for (int budget = 64; budget > 0 && n.Fd >= 0; budget--)
+        for (int budget = 8 * Burst; budget > 0 && n.Fd >= 0; budget--)
         {
             int got = ControlSocket.Receive(n.Fd, buffer);
             if (got == -ControlSocket.EAgain)
@@ -289,20 +357,19 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         n.Counters.SendErrors += failed ? 1 : 0;
         var open = n.Truncated.ToList();
         n.Truncated.Clear();
-        foreach (ushort id in open)
+        foreach (var (id, part) in open)
         {
             if (Asking(n.Section, id) is { } e)
             {
-                Take(n, e, new DnsAnswer(DnsOutcome.Truncated, [], false));
+                Take(n, e, part);
             }
         }
     }
 
-    private static Entry? Asking(Section s, ushort id) =>
-        s.Entries.Values.FirstOrDefault(x => x.Resolution.Asking && x.Resolution.QueryId == id);
+    private static Entry? Asking(Section s, ushort id) => s.Queries.GetValueOrDefault(id);
 
     /// <summary>Asks again over TCP; false where that cannot be begun.</summary>
-    private bool AskOverTcp(NameServer n, Entry e)
+    private bool AskOverTcp(NameServer n, Entry e, DnsAnswer part)
     {
         var r = e.Resolution;
         if (!Connection(n).Send(DnsMessage.Query(r.QueryId, r.Name, r.QueryType, n.PayloadSize)))
@@ -310,7 +377,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
             return false;
         }
 
-        n.Truncated.Add(r.QueryId);
+        n.Truncated[r.QueryId] = part;
         return true;
     }
 
@@ -328,7 +395,6 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
             return;
         }
 
-        n.Truncated.Remove(id);
         var e = Asking(n.Section, id);
         if (e is null)
         {
@@ -346,7 +412,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         var answer = DnsMessage.Read(message, e.Resolution.Name, e.Resolution.QueryType);
         n.Counters.Count(answer);
         if (answer.Outcome != DnsOutcome.Invalid
-            && !(answer.Outcome == DnsOutcome.Truncated && datagram && AskOverTcp(n, e)))
+            && !(answer.Outcome == DnsOutcome.Truncated && datagram && AskOverTcp(n, e, answer)))
         {
             Take(n, e, answer);
         }
@@ -357,6 +423,7 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         e.LastFrom = n;
         e.Answered.Add(n.Index);
         Act(n.Section, e, e.Resolution.OnAnswer(n.Index, answer, EventLoop.Now));
+        BeginRounds(n.Section);
     }
 
     private void Drop(NameServer n)

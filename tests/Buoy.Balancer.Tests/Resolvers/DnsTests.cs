@@ -203,6 +203,7 @@ public sealed class ResolutionTests
         var r = New();
         Assert.Equal(ResolutionEffect.Ask, r.OnDeadline(0));
         Assert.Equal(DnsType.Aaaa, r.QueryType);
+        Assert.Equal(ResolutionEffect.None, r.OnAnswer(1, Bad(DnsOutcome.NoAddress), 5));
         Assert.Equal(ResolutionEffect.Ask, r.OnAnswer(0, Bad(DnsOutcome.NoAddress), 10));
         Assert.Equal(DnsType.A, r.QueryType);
         Assert.Equal(ResolutionEffect.Ended, r.OnAnswer(0, Good("10.0.0.1"), 20));
@@ -219,6 +220,7 @@ public sealed class ResolutionTests
         var r = new Resolution(Section with { Family = family }, "x", preferIpv4: type != DnsType.A, () => 1);
         Assert.Equal((ResolutionEffect.Ask, type), (r.OnDeadline(0), r.QueryType));
         Assert.Equal((ResolutionEffect.Ask, type), (r.OnDeadline(300), r.QueryType));
+        Assert.Equal(ResolutionEffect.None, r.OnAnswer(1, Bad(DnsOutcome.NoAddress), 305));
         Assert.Equal(ResolutionEffect.Ended, r.OnAnswer(0, Bad(DnsOutcome.NoAddress), 310));
     }
 
@@ -241,7 +243,77 @@ public sealed class ResolutionTests
         Assert.Equal(ResolutionEffect.Ask, r.OnDeadline(600));
         Assert.Equal(ResolutionEffect.Ended, r.OnDeadline(900));
         Assert.Equal(ResolutionStatus.Timeout, r.Status);
-        Assert.True(r.HoldExpired(900));
+        Assert.False(r.HoldExpired(1999));
+        Assert.True(r.HoldExpired(2000));
+    }
+
+    /// <summary>The name has both families. Queries are lost, late or fail, and one nameserver may be stale.</summary>
+    [Fact]
+    public void Address_UnderLossDelayAndErrors_IsLostOnlyAfterAWholeHoldTime() => Gen.Int.SampleFixed(seed =>
+    {
+        const int Hold = 5000, Start = 1_000_000, End = Start + 200_000;
+        var (random, id) = (new Random(seed), (ushort)0);
+        var section = Section with
+        {
+            HoldTimeout = Hold, HoldOther = Hold, HoldRefused = Hold, HoldObsolete = 0,
+            ResolveRetries = random.Next(1, 5), TimeoutResolve = random.Next(100, 8000),
+        };
+        var r = new Resolution(section, "x", preferIpv4: true, () => ++id);
+        r.NoteInitial(IPAddress.Loopback);
+        var underWay = new PriorityQueue<(int Server, ushort Id, DnsAnswer Answer), long>();
+        var (faults, hasAddress, failsSince) = (random.Next(100), true, (long?)null);
+        for (long now = Start; now < End + 30_000;)
+        {
+            bool arrives = underWay.TryPeek(out var next, out long at) && at < r.Deadline;
+            now = Math.Max(now, arrives ? at : r.Deadline);
+            var effect = !arrives ? r.OnDeadline(now)
+                : underWay.Dequeue().Id == r.QueryId ? r.OnAnswer(next.Server, next.Answer, now) : default;
+            for (int server = 0; server < 2 && effect == ResolutionEffect.Ask; server++)
+            {
+                failsSince ??= now;
+                int fault = now < End && random.Next(100) < faults ? random.Next(1, 6) : 0;
+                var answer = fault switch
+                {
+                    _ when server == 1 && seed % 2 == 0 => Bad(seed % 4 == 0 ? DnsOutcome.NoAddress : DnsOutcome.Nx),
+                    1 => Bad(DnsOutcome.Other),
+                    2 => Bad(DnsOutcome.Refused),
+                    _ => Good(r.QueryType == DnsType.A ? "127.0.0.1" : "::1"),
+                };
+                long delay = fault > 3 ? int.MaxValue : random.Next(fault == 3 ? 2000 : 50);
+                underWay.Enqueue((server, r.QueryId, answer), now + delay);
+            }
+
+            if (effect == ResolutionEffect.Ended && (r.Status == ResolutionStatus.Valid || r.HoldExpired(now)))
+            {
+                hasAddress = !r.HoldExpired(now) && r.Addresses.Contains(IPAddress.Loopback);
+                Assert.True(hasAddress || now - failsSince >= Hold, $"lost after {now - failsSince} ms");
+                failsSince = hasAddress ? null : failsSince;
+            }
+        }
+
+        Assert.True(hasAddress);
+    }, iterations: 500);
+
+    [Fact]
+    public void Retry_KeepsItsIdAndType_AndTheLastOneTriesTheOtherFamily()
+    {
+        var r = New();
+        r.OnDeadline(0);
+        Assert.Equal((ResolutionEffect.Ask, DnsType.Aaaa, 1), (r.OnDeadline(300), r.QueryType, (int)r.QueryId));
+        Assert.Equal((ResolutionEffect.Ask, DnsType.A, 2), (r.OnDeadline(600), r.QueryType, (int)r.QueryId));
+    }
+
+    [Theory]
+    [InlineData(DnsOutcome.Valid, 1, "b")]
+    [InlineData(DnsOutcome.Truncated, 1, "b a")]
+    [InlineData(DnsOutcome.Truncated, 30_000, "b")]
+    public void Service_ThatAnAnswerLacks_StaysIfThatWasTruncated(DnsOutcome outcome, long now, string left)
+    {
+        var r = new Resolution(Section with { HoldObsolete = 0 }, "_x", false, () => 1);
+        r.Restore("a", 80, 0);
+        r.OnDeadline(now);
+        r.OnAnswer(0, Bad(outcome) with { Services = [new("b", 80, 0, 1, [])] }, now);
+        Assert.Equal(left.Split(' '), r.Services.Select(s => s.Service.Host));
     }
 
     [Fact]
@@ -257,8 +329,8 @@ public sealed class ResolutionTests
         r.OnAnswer(0, Bad(DnsOutcome.Nx), 1005);
         Assert.Equal(ResolutionEffect.Ended, r.OnAnswer(1, Bad(DnsOutcome.Nx), 1006));
         Assert.Equal(ResolutionStatus.Nx, r.Status);
-        Assert.False(r.HoldExpired(5000));
-        Assert.True(r.HoldExpired(5003));
+        Assert.False(r.HoldExpired(6001));
+        Assert.True(r.HoldExpired(6002));
     }
 
     [Fact]

@@ -437,7 +437,7 @@ internal static class CliSet
         }
 
         string? old = s.Fqdn;
-        if (s.Resolution is null || !c.Plane.Resolve(s, value))
+        if (s.Resolution is null || !c.Plane.Resolved.Join(s, value))
         {
             return CliReply.Error("set server <b>/<s> fqdn failed because no resolution is configured.");
         }

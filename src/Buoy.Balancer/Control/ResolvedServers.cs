@@ -1,0 +1,250 @@
+using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Health;
+using Buoy.Balancer.Resolvers;
+
+namespace Buoy.Balancer.Control;
+
+/// <summary>
+/// Gives servers the addresses of their names (configuration manual 5.3.1). Each SRV record takes the server of the
+/// backend that has been free longest. An address that came with the record is the server's; without one it resolves
+/// the record's host as any other name. Control thread only.
+/// </summary>
+internal sealed class ResolvedServers(
+    BalancerConfig config, ResolverService resolvers, ServerOperations operations, Action<int, int, string> report)
+{
+    private readonly Dictionary<Resolution, List<ServerRuntime>> _users = [];
+
+    /// <summary>By SRV name and backend.</summary>
+    private readonly Dictionary<Resolution, Dictionary<ProxyRuntime, List<ServerRuntime>>> _free = [];
+
+    public void Begin(List<ServerRuntime> servers, long now)
+    {
+        foreach (var s in servers)
+        {
+            if (s.Service is not null)
+            {
+                JoinService(s, now);
+            }
+            else if (s.Fqdn is { } name)
+            {
+                Join(s, name);
+            }
+        }
+    }
+
+    /// <summary>A server takes its address from this name. False if it has no resolvers.</summary>
+    public bool Join(ServerRuntime s, string name)
+    {
+        if (s.Config.Resolvers is not { } section
+            || resolvers.Join(section, name, s.Config.ResolvePrefer == "ipv4") is not { } r)
+        {
+            return false;
+        }
+
+        if (s.Resolution is null && s.Address is { } initial)
+        {
+            r.NoteInitial(initial);
+        }
+
+        Leave(s);
+        (s.Fqdn, s.Resolution) = (name, r);
+        _users.TryAdd(r, []);
+        _users[r].Add(s);
+        return true;
+    }
+
+    /// <summary>A server is deleted.</summary>
+    public void Remove(ServerRuntime s)
+    {
+        Leave(s);
+        if (s.ServiceResolution is { } r)
+        {
+            _free[r][s.Backend].Remove(s);
+            resolvers.Leave(r);
+        }
+    }
+
+    /// <summary>A round has ended.</summary>
+    public void Apply(Resolution r, long now)
+    {
+        if (r.IsService)
+        {
+            Assign(r, now);
+        }
+
+        foreach (var s in _users.GetValueOrDefault(r) ?? [])
+        {
+            if (r.Status == ResolutionStatus.Valid)
+            {
+                Choose(s, r, now);
+            }
+            else if (r.HoldExpired(now))
+            {
+                operations.LoseAddress(s, Why(r.Status), now);
+            }
+        }
+    }
+
+    private void Leave(ServerRuntime s)
+    {
+        if (s.Resolution is { } r)
+        {
+            s.Resolution = null;
+            resolvers.Leave(r);
+            if (_users[r].Remove(s) && _users[r].Count == 0)
+            {
+                _users.Remove(r);
+            }
+        }
+    }
+
+    /// <summary>A server keeps the target that the state file names, whose state it has restored.</summary>
+    private void JoinService(ServerRuntime s, long now)
+    {
+        if (s.Config.Resolvers is not { } section || resolvers.Join(section, s.Service!, false) is not { } r)
+        {
+            return;
+        }
+
+        s.ServiceResolution = r;
+        _free.TryAdd(r, []);
+        _free[r].TryAdd(s.Backend, []);
+        if (config.SavedServers.TryGetValue((s.Backend.Config.Name, s.Config.Name), out var saved)
+            && (saved.Fqdn is not null || saved.Address is not null))
+        {
+            // No record matches an address without a target, so the first answer releases that server.
+            int number = r.Restore(saved.Fqdn ?? s.FullName, saved.Port, now);
+            if (!s.Backend.Servers.Exists(o => o.ServiceResolution == r && o.ServiceNumber == number))
+            {
+                (s.ServiceNumber, s.Fqdn) = (number, saved.Fqdn);
+                s.Health.SetAdmin(AdminFlags.NameSet, now);
+                return;
+            }
+
+            Release(s, now);
+        }
+
+        _free[r][s.Backend].Add(s);
+    }
+
+    /// <summary>A round of a SRV name ended.</summary>
+    private void Assign(Resolution r, long now)
+    {
+        var services = r.Services.ToDictionary(s => s.Number, s => s.Service);
+        foreach (var (backend, free) in _free.GetValueOrDefault(r) ?? [])
+        {
+            var users = backend.Servers.FindAll(s => s.ServiceResolution == r);
+            foreach (var gone in users.Where(s => s.ServiceNumber is { } n && !services.ContainsKey(n))
+                .OrderByDescending(s => s.ServiceNumber))
+            {
+                Release(gone, now);
+                free.Add(gone);
+            }
+
+            foreach (var (service, number) in r.Services.Where(s => s.Service.Weight != Resolution.Unconfirmed))
+            {
+                if (users.Find(s => s.ServiceNumber == number) is { } known)
+                {
+                    Weigh(known, service, now);
+                    Settle(known, service, r, now);
+                }
+                else if (free is [var s, ..])
+                {
+                    free.RemoveAt(0);
+                    Take(s, service, number, r, now);
+                }
+            }
+        }
+    }
+
+    private void Take(ServerRuntime s, DnsService service, int number, Resolution of, long now)
+    {
+        const int Notice = 5;
+        s.ServiceNumber = number;
+        s.Port = service.Port;
+        s.Health.SetAdmin(AdminFlags.NameSet, now);
+        Weigh(s, service, now);
+        report(s.Backend.Config.Index, Notice,
+            $"{s.FullName} changed its FQDN from {s.Fqdn ?? "(null)"} to {service.Host} by 'SRV record'");
+        Settle(s, service, of, now);
+    }
+
+    /// <summary>Gives a server the address of its service.</summary>
+    private void Settle(ServerRuntime s, DnsService service, Resolution of, long now)
+    {
+        if (service.Addresses.Count > 0)
+        {
+            Leave(s);
+            s.Fqdn = service.Host;
+            bool ipv4 = s.Config.ResolvePrefer == "ipv4";
+            var address = s.Address is { } own && service.Addresses.Contains(own) ? own : service.Addresses
+                .OrderBy(a => (a.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork) == ipv4 ? 0
+                    : 1).First();
+            operations.GainAddress(s, address, $"{of.Section.Name}/{resolvers.AnsweredBy(of)?.Name}", now);
+        }
+        else if (s.Resolution is null && Join(s, service.Host)
+            && s.Resolution is { Status: ResolutionStatus.Valid } r)
+        {
+            Choose(s, r, now);
+        }
+    }
+
+    /// <summary>The record's weight, 0…65535, as a server's, 0…256; unless <c>resolve-opts ignore-weight</c>.</summary>
+    private void Weigh(ServerRuntime s, DnsService service, long now)
+    {
+        int weight = (service.Weight + 255) / 256;
+        if (s.Config.ResolveIgnoreWeight || s.UserWeight == weight)
+        {
+            return;
+        }
+
+        s.UserWeight = weight;
+        operations.Publish(s, now);
+        operations.Backend(s, now);
+    }
+
+    private void Release(ServerRuntime s, long now)
+    {
+        Leave(s);
+        s.ServiceNumber = null;
+        s.Fqdn = null;
+        s.Port = 0;
+        operations.LoseAddress(s, "entry removed from SRV record", now);
+    }
+
+    /// <summary>
+    /// The server keeps its address while it is among the answers; otherwise it takes the first that no other server of
+    /// the same name and port in its backend has.
+    /// </summary>
+    private void Choose(ServerRuntime s, Resolution r, long now)
+    {
+        var addresses = r.Addresses.OrderBy(a => s.Config.ResolveNets.Any(n => n.Contains(a)) ? 0 : 1).ToList();
+        var taken = s.Config.ResolveDuplicates ? [] : _users[r]
+            .Where(o => o != s && o.Backend == s.Backend && o.Port == s.Port && o.Address is not null
+                && !o.Health.InMaintenance)
+            .Select(o => o.Address!).ToHashSet();
+        var address = s.Address is { } current && addresses.Contains(current) && !taken.Contains(current)
+            ? current : addresses.Find(a => !taken.Contains(a));
+        if (address is null)
+        {
+            operations.LoseAddress(s, "No IP for server ", now);
+            return;
+        }
+
+        var from = resolvers.AnsweredBy(r);
+        if (!address.Equals(s.Address) && from is not null)
+        {
+            from.Counters.Updates++;
+        }
+
+        operations.GainAddress(s, address, $"{r.Section.Name}/{from?.Name}", now);
+    }
+
+    private static string Why(ResolutionStatus status) => status switch
+    {
+        ResolutionStatus.Nx => "DNS NX status",
+        ResolutionStatus.Refused => "DNS refused status",
+        ResolutionStatus.Timeout => "DNS timeout status",
+        _ => "unspecified DNS error",
+    };
+}
