@@ -216,9 +216,10 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
         _received.Clear();
         _trailers.Clear();
         _writer.Clear();
+        bool gaveUp = !_ended && _error == 0;
         (_ended, _error, _reason, _otherReason, Framing) = (false, 0, null, null, default);
         Link = null;
         Forget();
-        Session.Leave(this);
+        Session.Leave(this, gaveUp);
     }
 }

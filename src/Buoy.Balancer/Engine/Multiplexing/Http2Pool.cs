@@ -69,7 +69,7 @@ internal sealed unsafe class Http2Pool(ShardContext shard, ServerNames names, Se
     private bool Fits(Http2Session session, Stream* c) => !session.HasEnded && session.Connection.HasRoom
         && !IsUsedUp(session) && names.Serves(session.Carrier, c);
 
-    private bool IsUsedUp(Http2Session session) => sockets.IsRetired(session.Carrier)
+    private bool IsUsedUp(Http2Session session) => session.IsSilent || sockets.IsRetired(session.Carrier)
         || (_config.Servers[session.Carrier->Server].MaxReuse is >= 0 and var most && session.Connection.Opened > most);
 
     private Stream* ConnectionOf(Stream* c) =>

@@ -36,6 +36,15 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     /// <summary>The peer sends nothing more.</summary>
     public bool HasEnded { get; set; }
 
+    /// <summary>A server's: a stream was opened since its last bytes arrived.</summary>
+    public bool OwesResponse { get; set; }
+
+    /// <summary>When the first such stream was opened, or else when those bytes arrived.</summary>
+    public long QuietSince { get; set; }
+
+    /// <summary>A stream gave up on the quiet connection. It gets no new one until bytes arrive.</summary>
+    public bool IsSilent { get; set; }
+
     /// <summary>It is for one stream only: it may carry a login, or was made with its client's address.</summary>
     public bool IsSingle { get; init; }
 
@@ -84,11 +93,11 @@ internal sealed unsafe class Http2Session(Link* carrier, Http2Connection connect
     public void Wake(Http2Channel channel, LinkFlags flags) => streams.Wake(channel, flags);
 
     /// <summary>A stream's link is closed.</summary>
-    public void Leave(Http2Channel channel)
+    public void Leave(Http2Channel channel, bool gaveUp)
     {
         Live--;
         Touch();
-        streams.Leave(this, channel);
+        streams.Leave(this, channel, gaveUp);
     }
 }
 
@@ -99,7 +108,8 @@ internal interface IHttp2Streams
 
     void Touch(Http2Session session);
 
-    void Leave(Http2Session session, Http2Channel channel);
+    /// <param name="gaveUp">The peer had neither ended nor reset the stream.</param>
+    void Leave(Http2Session session, Http2Channel channel, bool gaveUp);
 
     /// <summary>A stream's link can do what the flags say, and has its turn.</summary>
     void Wake(Http2Channel channel, LinkFlags flags);

@@ -20,6 +20,9 @@ internal sealed unsafe class Http2Streams<TPoller>(
     /// <summary>Who has so many bytes to take is not asked for more.</summary>
     private const int MostUnsent = 262144;
 
+    /// <summary>A server counts as silent after so many ms, since clients may not wait for its time-out.</summary>
+    private const int LongestQuiet = 1000;
+
     private readonly ShardContext _shard = shard;
     private readonly Workspace _work = work;
     private readonly byte* _scratch = work.Scratch;
@@ -131,6 +134,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         channel.IsSecure = c->Client.Has(LinkFlags.Stream) ? _shard.Channels.StreamOf(&c->Client).IsSecure
             : session.Tls is not null || _shard.Channels.TlsOf(&c->Client) is not null;
         channel.IsUpgrade = c->Has(StreamFlags.UpgradeRequest) && c->RequestBody.Kind == BodyKind.None;
+        (session.QuietSince, session.OwesResponse) = (session.OwesResponse ? session.QuietSince : _shard.Now, true);
         session.Live++;
         return s;
     }
@@ -235,6 +239,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
         var c = session.Carrier;
         var connection = session.Connection;
         var input = new ReadOnlySpan<byte>(_scratch, have);
+        (session.QuietSince, session.OwesResponse, session.IsSilent) = (_shard.Now, false, false);
         while (true)
         {
             var met = connection.Next(ref input, _shard.Now);
@@ -456,7 +461,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
     // Ends.
 
     /// <inheritdoc/>
-    public void Leave(Http2Session session, Http2Channel channel)
+    public void Leave(Http2Session session, Http2Channel channel, bool gaveUp)
     {
         _free.Push(channel);
         var carrier = session.Carrier;
@@ -470,6 +475,11 @@ internal sealed unsafe class Http2Streams<TPoller>(
         if (client)
         {
             ((Stream*)carrier)->FrontendCounters[(int)Counter.Http2StreamsOpen]--;
+        }
+        else if (gaveUp)
+        {
+            int? timeout = _shard.Config.Proxies[_shard.Config.Servers[carrier->Server].Proxy].Timeouts.Server;
+            session.IsSilent |= _shard.Now - session.QuietSince >= Math.Min(LongestQuiet, timeout / 2 ?? LongestQuiet);
         }
 
         if (session.Live > 0)
