@@ -218,6 +218,9 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     /// </summary>
     public int DispatchServer { get; init; } = -1;
 
+    /// <summary>It has that and no <c>balance</c>: only rules and persistence lead to its other servers.</summary>
+    public bool OnlyDispatches { get; init; }
+
     /// <summary>email-alert; null = none.</summary>
     internal Mailers.EmailAlertConfig? EmailAlert { get; init; }
 

@@ -201,9 +201,8 @@ public sealed partial class ServerOperations(
     {
         ref var slot = ref state.Servers[s.Config.Index];
         int weight = s.EffectiveWeight(now);
-
-        // A shard that looks while the address changes must not connect to half of the old and half of the new one.
-        Volatile.Write(ref slot.Eligible, 0);
+        slot.Withheld = s.Health is { State: OperationalState.Starting, SlowStart: > 0 and var slow }
+            ? (int)Math.Clamp(1000 - (1000 * (now - s.Health.LastChange) / slow), 0, 1000) : 0;
         slot.Weight = s.Backend.HasSlowStart ? weight : (weight + 15) / 16;
         slot.MapPort = s.Config.MapPort ? 1 : 0;
         slot.MaxConn = s.MaxConn;
@@ -225,7 +224,7 @@ public sealed partial class ServerOperations(
     public void Backend(ServerRuntime s, long now)
     {
         var b = s.Backend;
-        bool has = b.Active + b.Backups > 0;
+        bool has = s.Counts || b.Servers.Exists(static o => o.Counts);
         if (has == b.HadServer)
         {
             return;

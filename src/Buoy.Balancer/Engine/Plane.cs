@@ -153,7 +153,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         _counted[s.Index] = s.Dynamic || s.MaxConn > 0 || s.MinConn > 0 || backend.BalanceFactor > 0
             || backend.Balance.Algorithm is "leastconn" or "random" or "first";
         _stamped[s.Index] = backend.Balance.Algorithm == "leastconn";
-        _minConn[s.Index] = s.MinConn ?? 0;
+        _minConn[s.Index] = s.MinConn < s.MaxConn ? s.MinConn.Value : 0;
         _lastChange[s.Index] = Interlocked.Increment(ref _changes);
     }
 
@@ -291,9 +291,31 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     /// <inheritdoc/>
     public int Limit(int server)
     {
-        int max = State.Servers[server].MaxConn;
-        int min = _minConn[server];
-        return min == 0 || max == 0 ? max : Ramp(server, min, max);
+        ref var slot = ref State.Servers[server];
+        int max = slot.MaxConn, min = _minConn[server], withheld = slot.Withheld;
+        int limit = min == 0 || min >= max ? max : Ramp(server, min, max);
+        return withheld == 0 || limit <= 0 ? limit : (int)Math.Max(1, limit * (1000L - withheld) / 1000);
+    }
+
+    public bool HasRoom(int server) => Limit(server) is var limit && (limit <= 0 || Connections(server) < limit);
+
+    /// <summary>Does a stream wait for one particular server of the backend, and that server has room?</summary>
+    public bool HasRoomForWaiting(int backend)
+    {
+        if (Volatile.Read(ref Waiting[backend]) == Queues.ForAny(backend))
+        {
+            return false;
+        }
+
+        foreach (var s in State.Config.Proxies[backend].Servers.Span)
+        {
+            if (Volatile.Read(ref ServerQueue(s.Index)) > 0 && HasRoom(s.Index))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private readonly int[] _served;
@@ -313,8 +335,7 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
     {
         int proxy = State.Config.Servers[server].Proxy;
         int backend = State.Counters.Backend(proxy);
-        long load = State.Counters.Sum(backend, Counter.SessionsCurrent)
-            - State.Counters.Sum(backend, Counter.QueueCurrent);
+        long load = State.Counters.Sum(backend, Counter.SessionsCurrent); // with those in the queue
         int full = _fullConn[proxy];
         return load >= full ? max : (int)Math.Max(min, max * load / full);
     }

@@ -189,7 +189,7 @@ internal sealed class ProxyBuilder(string name, ProxyKind kind, SourcePlace plac
             AcceptsInvalidResponses = s.Switch("accept-invalid-http-response"),
             CheckCache = s.Switch("checkcache"), DynamicCookieKey = s.DynamicCookieKey,
             PersistRdpCookie = s.PersistRdpCookie,
-            DispatchServer = dispatch, EmailAlert = s.EmailAlert,
+            DispatchServer = dispatch, OnlyDispatches = dispatch >= 0 && s.Balance is null, EmailAlert = s.EmailAlert,
             NoLinger = s.Switch("nolinger"), IgnoreProbes = s.Switch("http-ignore-probes"), SessionRate = s.SessionRate,
             Guid = s.Guid, IsForLogs = s.IsForLogs,
             DropsRequestTrailers = s.Switch("http-drop-request-trailers"),

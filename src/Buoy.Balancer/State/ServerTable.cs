@@ -55,6 +55,10 @@ public unsafe struct ServerSlot
     /// </summary>
     [FieldOffset(52)]
     public int Epoch;
+
+    /// <summary>Thousandths of the limit of connections that <c>slowstart</c> still holds back.</summary>
+    [FieldOffset(56)]
+    public int Withheld;
 }
 
 /// <summary>The slots of all servers, by <c>ServerConfig.Index</c>.</summary>
@@ -89,6 +93,12 @@ public sealed unsafe class ServerTable : IDisposable
         ref var s = ref _slots[server];
         bool moves = port != s.Port || !(address?.GetAddressBytes() ?? []).AsSpan()
             .SequenceEqual(AddressOf(server)?.GetAddressBytes());
+        if (moves)
+        {
+            // No shard must choose half of the old and half of the new address. The caller makes it eligible again.
+            Volatile.Write(ref s.Eligible, 0);
+        }
+
         s.Family = address is null ? 0 : address.AddressFamily == AddressFamily.InterNetworkV6 ? 10 : 2;
         s.Port = port;
         s.AnyAddress = IPAddress.Any.Equals(address) || IPAddress.IPv6Any.Equals(address) ? 1 : 0;

@@ -112,7 +112,7 @@ internal abstract class ServerPicker
     private static void Collect(ProxyConfig backend, ServerTable table, bool backups, List<Candidate> into)
     {
         into.Clear();
-        foreach (var s in backend.Disabled ? [] : backend.Servers)
+        foreach (var s in backend.Disabled || backend.OnlyDispatches ? [] : backend.Servers)
         {
             ref var slot = ref table[s.Index];
             if (Volatile.Read(ref slot.Eligible) == 1 && slot is { Family: not 0, Weight: > 0 and var weight }

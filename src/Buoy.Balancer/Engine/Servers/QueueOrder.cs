@@ -32,7 +32,9 @@ internal sealed class QueueOrder
     public static long Of(int priorityClass, long since) => ((long)priorityClass << 48) + since;
 
     /// <summary>Streams that any server of the backend would do for wait: then nobody passes them.</summary>
-    public bool IsAnyAwaited(int backend) => Volatile.Read(ref _forAny[backend]) > 0;
+    public bool IsAnyAwaited(int backend) => ForAny(backend) > 0;
+
+    public int ForAny(int backend) => Volatile.Read(ref _forAny[backend]);
 
     /// <summary>One more or one less that any server would do for.</summary>
     public void CountForAny(int backend, int change) => Interlocked.Add(ref _forAny[backend], change);

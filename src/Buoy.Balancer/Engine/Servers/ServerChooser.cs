@@ -129,6 +129,15 @@ internal sealed unsafe class ServerChooser
     public int Choose(Stream* c)
     {
         var picker = _pickers[c->Backend]!;
+        if (c->State == StreamState.Queued && c->Persist >= 0 && Volatile.Read(ref _servers[c->Persist].Eligible) == 0
+            && picker.Any && _config.Proxies[c->Backend] is { Redispatch: not 0, Persist: false }
+            && _streams.Of(c) is not { ForcePersist: true })
+        {
+            // Its server has gone down while it waited.
+            c->Persist = -1;
+            c->RequestCookie = c->RequestCookie == 'V' ? (byte)'D' : c->RequestCookie;
+        }
+
         if (c->Persist >= 0 && c->Avoid < 0 && Ask(c, c->Persist) is var server && server != ServerPicker.None)
         {
             return server;
@@ -184,12 +193,8 @@ internal sealed unsafe class ServerChooser
     private uint NextSeed() => _seed = unchecked(_seed + 0x9E3779B9);
 
     /// <summary>Room at a server that persistence wants: itself, a wait, or none where too many wait already.</summary>
-    private int Ask(Stream* c, int server)
-    {
-        int max = _plane.Limit(server);
-        return max <= 0 || _plane.Connections(server) < max ? server
-            : IsWaitedForTooMuch(server, c) ? ServerPicker.None : ServerPicker.WaitFor(server);
-    }
+    private int Ask(Stream* c, int server) => _plane.HasRoom(server) ? server
+        : IsWaitedForTooMuch(server, c) ? ServerPicker.None : ServerPicker.WaitFor(server);
 
     /// <summary>maxqueue; who waits already is not turned away.</summary>
     private bool IsWaitedForTooMuch(int server, Stream* c) =>
@@ -208,7 +213,7 @@ internal sealed unsafe class ServerChooser
                 || c->Has(StreamFlags.Authenticates)) && !c->HasKey
             && _config.Servers[server].Proxy == c->Backend
             && Volatile.Read(ref _servers[server].Eligible) == 1
-            && (_plane.Limit(server) is 0 || _plane.Connections(server) < _plane.Limit(server));
+            && _plane.HasRoom(server);
     }
 
     /// <summary>Takes the key from the request head in the scratch buffer, before it is rewritten.</summary>

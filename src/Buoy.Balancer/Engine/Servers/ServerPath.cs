@@ -78,7 +78,8 @@ internal sealed unsafe class ServerPath<TPoller>(
     /// <summary>Chooses a server, or a place in the queue, or the answer that there is none.</summary>
     public Outcome Dispatch(Stream* c, byte* payload, int length)
     {
-        if (!_chooser.HasAny(c->Backend) && c->Persist < 0)
+        if (!_chooser.HasAny(c->Backend)
+            && (c->Persist < 0 || (c->Avoid >= 0 && _config.Proxies[c->Backend].OnlyDispatches)))
         {
             if (_config.Proxies[c->Backend].DispatchServer is >= 0 and var dispatch)
             {
@@ -90,10 +91,13 @@ internal sealed unsafe class ServerPath<TPoller>(
         }
 
         int server = _chooser.Choose(c);
-        if (server >= 0 && (_plane.Queues.IsAnyAwaited(c->Backend) || !_plane.TakePlace(server)))
+        bool sticks = server >= 0 && server == c->Persist;
+        bool isBehind =
+            sticks ? Volatile.Read(ref _plane.ServerQueue(server)) > 0 : _plane.Queues.IsAnyAwaited(c->Backend);
+        if (server >= 0 && (isBehind || !_plane.TakePlace(server)))
         {
             // The place is on its way to somebody who waits, or another shard was faster.
-            server = ServerPicker.None;
+            server = sticks ? ServerPicker.WaitFor(server) : ServerPicker.None;
         }
 
         if (server >= 0)

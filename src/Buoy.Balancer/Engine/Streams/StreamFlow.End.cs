@@ -111,17 +111,18 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     private int ServeOne(int backend)
     {
         // Who waits for one full server does not hold up those behind that wait for others.
+        bool? hasRoom = null;
         var side = _queue.FirstSide(backend);
         for (var c = _queue.First(backend); c != null || side is not null;)
         {
             int server;
             if (side is not null && _queue.IsBefore(side, c))
             {
-                if ((server = _chooser.Choose(side)) >= 0 && _plane.TakePlace(server))
+                if ((server = _chooser.Choose(side)) >= 0 ? _plane.TakePlace(server) : !_chooser.HasAny(backend))
                 {
                     _queue.Leave(side);
                     side.Assign(server);
-                    return server;
+                    return Math.Max(0, server);
                 }
 
                 side = side.Entry.Next?.Value;
@@ -137,7 +138,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
                 c = ServerQueue.Behind(c);
             }
 
-            if (server == ServerPicker.None)
+            if (server == ServerPicker.None && !(hasRoom ??= _plane.HasRoomForWaiting(backend)))
             {
                 return server;
             }
