@@ -207,10 +207,11 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
 
     public void Close()
     {
-        // A client without a response may try again. For a message that was cut short, neither NO_ERROR nor
-        // REFUSED_STREAM is true.
+        // REFUSED_STREAM makes a client try again. For a message that was cut short, neither it nor NO_ERROR is true.
+        bool refuses = !Session.Connection.IsClient && !_writer.IsBegun
+            && (_otherReason == ErrorCode.RefusedStream || ((Stream*)Link)->MayBeRepeated);
         Session.Connection.Leave(
-            this, !Session.Connection.IsClient && !_writer.IsBegun ? ErrorCode.RefusedStream
+            this, refuses ? ErrorCode.RefusedStream
                 : _otherReason is { } code and not (ErrorCode.NoError or ErrorCode.RefusedStream) ? code
                 : ErrorCode.Cancel);
         _received.Clear();

@@ -454,6 +454,9 @@ internal unsafe struct Stream
 
     public void Set(StreamFlags flags, bool on) => Flags = on ? Flags | flags : Flags & ~flags;
 
+    /// <summary>No server has received the request, or a second time does no harm.</summary>
+    public bool MayBeRepeated => ConnectAt == 0 || Has(StreamFlags.IdempotentMethod);
+
     /// <summary>Why it ends (manual, 8.5). What came first stands.</summary>
     public void NoteEnd(char cause, char phase)
     {

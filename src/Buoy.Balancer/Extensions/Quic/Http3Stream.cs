@@ -227,8 +227,10 @@ internal sealed unsafe class Http3Stream(Http2Tools tools) : QuicStream, IMessag
     {
         if (!IsFinished)
         {
-            // As in HTTP/2, a client without a response may try again. RFC 9114, A.4, has the other codes.
-            Reset(!_writer.IsBegun && _error == 0 ? Http3Error.RequestRejected : _serverReason switch
+            // As in HTTP/2, a rejection makes the client try again. RFC 9114, A.4, has the other codes.
+            bool rejects = !_writer.IsBegun && _error == 0
+                && (_serverReason == ErrorCode.RefusedStream || ((Engine.Stream*)Link)->MayBeRepeated);
+            Reset(rejects ? Http3Error.RequestRejected : _serverReason switch
             {
                 ErrorCode.InternalError => Http3Error.Internal,
                 ErrorCode.ConnectError => Http3Error.Connect,
