@@ -30,6 +30,11 @@ core.register_converters("caught", caught)
 core.register_action("caught", {"http-res"}, caught)
 core.register_service("caught", "http", function(applet) caught() applet:start_response() end)
 caught()
+local execute = os.execute
+core.register_action("own", {"http-req"}, function(t)
+  guards[t.f:urlp_val("guard")](function() error("x", t.f:urlp_val("n")) end)
+end)
+core.register_action("last", {"http-req"}, function() return act.CONTINUE, act.DENY end)
 
 local replies = {{headers = {a = {"b\r\nc: d"}}}, {headers = {["a:"] = "b"}}, {reason = "a\nb"}, {status = 7}}
 core.register_action("reply", {"http-req"}, function(t) pcall(t.done, t, replies[t.f:urlp_val("n")]) end)
@@ -37,25 +42,28 @@ core.register_action("unsafe", {"http-req"}, function(t)
   t:done {status = core.httpclient():get {url = "http://127.0.0.1:8001/", headers = {a = {"b\r\nc: d"}}}.status}
 end)
 X
-# With a yield after every instruction, each of these errors under xpcall uses up this time-out.
-serve 'tune.lua.burst-timeout 100\nlua-load a.lua' <<'X'
+serve 'lua-load a.lua' <<'X'
 listen f
   bind 127.0.0.1:8002
   http-request lua.run if { path /action }
   http-request deny if { path /fetch } { lua.run -m str bad }
   http-request deny if { path /converter } { path,lua.caught -m str bad }
   http-request use-service lua.caught if { path /service }
+  http-request lua.own if { path /own }
+  http-request lua.last if { path /last }
   http-request lua.reply if { path /reply }
   http-request lua.unsafe if { path /unsafe }
   http-request return unless { path /response }
   http-response lua.caught
   server s 127.0.0.1:8001
 X
-for path in {action,fetch}'?n=[1-10]&guard=[1-4]' converter response 'reply?n=[1-4]' unsafe service next; do
+for path in {action,fetch}'?n=[1-10]&guard=[1-4]' converter response 'reply?n=[1-4]' unsafe service next \
+  'own?n=[1-4]&guard=[1-4]' last; do
   echo "${path%\?*}: $(statuses "8002/$path")"
 done
 finish
 grep -o "the script uses '[a-z.]*'" log
+grep -o "the script starts programs" log
 grep -om1 "'core.queue' is not supported yet from [^ ]*" log | sed 's|/.*/||'
 #> action: 40 500
 #> fetch: 40 500
@@ -65,5 +73,8 @@ grep -om1 "'core.queue' is not supported yet from [^ ]*" log | sed 's|/.*/||'
 #> unsafe: 1 400
 #> service: 1 500
 #> next: 1 200
+#> own: 16 200
+#> last: 1 403
 #> the script uses 'core.queue'
+#> the script starts programs
 #> 'core.queue' is not supported yet from a.lua:2:

@@ -14,7 +14,8 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
     private const string Prefix = "lua.", Tuning = "tune.lua.";
     private readonly LuaRuntime _runtime = new(context.Patterns, context.Samples) { Loading = context };
 
-    private SourcePlace? _restriction;
+    private SourcePlace? _restriction, _fork;
+    private bool _mayFork;
 
     public override IEnumerable<IExtension> Parts => _runtime.States.Count > 0 ? [_runtime] : [];
 
@@ -34,6 +35,9 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
             case ["lua-prepend-path", ..]:
                 context.Ignored(context.Keyword, "it expects a pattern, and then perhaps 'path' or 'cpath'");
                 return true;
+            case ["insecure-fork-wanted"]:
+                _mayFork = !context.Negated;
+                return false;
             case ["tune.lua.openlibs", ..]:
                 _restriction = context[1] == "all" ? null : context.Place;
                 return true;
@@ -64,7 +68,12 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
             context.Advise($"config : parsing [{context.Place}] : the script uses '{use.Groups[1]}', which is not "
                 + "supported yet. A request that reaches that call gets status 500.");
         }
+
+        _fork ??= ForkingCall().IsMatch(ByteText.Of(NamedFiles.ReadAllBytes(path))) ? context.Place : null;
     }
+
+    [GeneratedRegex(@"^(?:(?!--).)*?\b(os\.execute|io\.popen)\b", RegexOptions.Multiline)]
+    private static partial Regex ForkingCall();
 
     [GeneratedRegex(@"^(?:(?!--).)*?\b(core\.(?:queue|get_patref)|CertCache\.set|get_mailers)\b",
         RegexOptions.Multiline)]
@@ -104,6 +113,12 @@ internal sealed partial class LuaParser(LoadingContext context) : ConfigurationE
     public override void Finish(IReadOnlyList<ProxyBuilder> proxies)
     {
         _runtime.Loading = null;
+        if (_fork is not null && !_mayFork)
+        {
+            context.Advise($"config : parsing [{_fork}] : the script starts programs. HAProxy prevents that without "
+                + "'insecure-fork-wanted', but Buoy does not.");
+        }
+
         if (_restriction is not null && _runtime.States.Count > 0)
         {
             context.Ignored("tune.lua.openlibs", "scripts get all of Lua's libraries", _restriction);

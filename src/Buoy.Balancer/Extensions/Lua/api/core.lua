@@ -11,7 +11,7 @@ local yield, getinfo, pack, unpack, type = coroutine.yield, debug.getinfo, table
 local function fail(message)
   local level = 2
   for frame in function() return getinfo(level, "S") end do
-    if frame.what ~= "C" and not frame.source:find("^=buoy:") then break end
+    if not frame.source:find("^=%[") and not frame.source:find("^=buoy:") then break end
     level = level + 1
   end
   error(message, level - 1)
@@ -52,14 +52,21 @@ local function noted(ok, ...)
   if not ok then native.caught((...)) end
   return ok, ...
 end
-function _G.pcall(f, ...) return noted(pcall(f, ...)) end
-function _G.xpcall(f, handler, ...)
+local function noting(handler)
   expect(handler, "function")
-  return xpcall(f, function(problem)
-    native.caught(problem)
+  return function(problem)
+    -- A native raises a noted fault again, and that would call this handler until the stack is full.
+    pcall(native.caught, problem)
     return handler(problem)
-  end, ...)
+  end
 end
+
+-- They have a chunk of their own: a script's error(text, 3) names their line, and must not look like one of the API.
+_G.pcall, _G.xpcall = load([[
+  local pcall, xpcall, noted, noting = ...
+  return function(f, ...) return noted(pcall(f, ...)) end,
+    function(f, handler, ...) return xpcall(f, noting(handler), ...) end
+]], "=[pcall]")(pcall, xpcall, noted, noting)
 
 local resume = coroutine.resume
 local function pass_waits(co, ok, ...)
