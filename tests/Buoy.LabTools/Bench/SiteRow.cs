@@ -22,6 +22,17 @@ internal sealed record SiteRow(string Name, string Rules)
 
     private const string BotRule = "http-request deny if { req.fhdr(user-agent) -m reg -i -f @/bots }";
 
+    /// <summary>The page is the same for each path, so all requests but the first for each host are hits.</summary>
+    private const string CacheRules = """
+        http-request set-uri /
+        http-request cache-use pages
+        http-response set-header cache-control max-age=3600 unless { res.cache_hit }
+        http-response cache-store pages
+        cache pages
+        total-max-size 128
+        max-age 3600
+        """;
+
     private static string Log => $"log 127.0.0.1:{BenchSide.ServerPort} local0\noption httplog";
 
     public static SiteRow[] All() =>
@@ -36,6 +47,7 @@ internal sealed record SiteRow(string Name, string Rules)
         new("bots", BotRule) { Bots = 700 },
         new("bots-10x", BotRule) { Bots = 7000 },
         new("bots-new", BotRule) { Bots = 700, HasNewAgents = true },
+        new("cache", CacheRules),
     ];
 
     public static string Host(int number) => $"www.{Word(number)}.example";
