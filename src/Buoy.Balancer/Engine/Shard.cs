@@ -225,6 +225,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
             }
             while (_carriers.HasMore);
 
+            _wire.HandOver();
             _wire.FreeDead();
         }
 

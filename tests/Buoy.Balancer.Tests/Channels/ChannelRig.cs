@@ -59,6 +59,8 @@ internal sealed unsafe class ChannelRig : IDisposable
 
     public Link* Link { get; }
 
+    public Wire<ScriptedPoller> Wire => _wire;
+
     /// <summary>Turns a part of the body into the bytes that the peer sends for it.</summary>
     public Func<byte[], byte[]> Encode { get; private set; } = static bytes => bytes;
 

@@ -16,7 +16,7 @@ internal readonly unsafe struct ScriptedPoller : IPoller
     [field: ThreadStatic]
     public static bool HasEnded { get; set; }
 
-    public static bool SendsTogether => false;
+    public static bool SendsTogether => true;
 
     public void Open()
     {
@@ -57,7 +57,7 @@ internal readonly unsafe struct ScriptedPoller : IPoller
 
     public int Wait(Readiness* into, int max, int timeoutMs) => throw new NotSupportedException();
 
-    public void SendLater(int fd, byte* data, int length, int number) => throw new NotSupportedException();
+    public void SendLater(int fd, byte* data, int length, int number) => Send(fd, data, length);
 
     public bool TakeUnsent(out int number, out nint result) => throw new NotSupportedException();
 

@@ -144,19 +144,8 @@ internal sealed unsafe partial class Wire<TPoller>
     {
         while (_next < _parcelCount)
         {
-            int i = _next++;
-            var to = _parcels[i].To;
-            if (to == null)
-            {
-                continue;
-            }
-
-            if (TPoller.SendsTogether && !to->Has(LinkFlags.Channeled))
-            {
-                to->Parcel = 0;
-                _poller.SendLater(to->Fd, _outbox + _parcels[i].Offset, _parcels[i].Length, i);
-            }
-            else if (!Deliver(to))
+            var to = _parcels[_next++].To;
+            if (to != null && (!TPoller.SendsTogether || to->Has(LinkFlags.Channeled)) && !Deliver(to))
             {
                 return to;
             }
@@ -170,6 +159,19 @@ internal sealed unsafe partial class Wire<TPoller>
         }
 
         return null;
+    }
+
+    /// <summary>Leaves the rest to the next wait. Once in a turn, after all other sends and closes.</summary>
+    public void HandOver()
+    {
+        for (int i = 0; TPoller.SendsTogether && i < _parcelCount; i++)
+        {
+            if (_parcels[i].To != null)
+            {
+                _parcels[i].To->Parcel = 0;
+                _poller.SendLater(_parcels[i].To->Fd, _outbox + _parcels[i].Offset, _parcels[i].Length, i);
+            }
+        }
     }
 
     /// <summary>After the wait that took the messages along; as <see cref="DeliverAll"/>.</summary>
