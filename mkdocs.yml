@@ -48,6 +48,7 @@ nav:
       - docs/fastcgi.md
       - docs/udp.md
       - docs/haproxy-3.2.md
+      - docs/differences.md
       - docs/haproxy-keywords.md
   - Reference:
       - docs/settings.md

@@ -21,7 +21,7 @@ public sealed partial class ManualTests
         "timeouts", "impaired", "changes", "keepalived", "upgrade", "automation", "examples", "drill",
         "kubernetes-listener",
         "settings", "pair", "routed", "clouds", "reference",
-        "http3", "lua", "spoe", "fastcgi", "udp",
+        "http3", "lua", "spoe", "fastcgi", "udp", "differences",
     ];
 
     /// <summary>Commands that a test outside the lab runs: its file, and words of it that show this.</summary>
