@@ -16,6 +16,11 @@ public static class TlsLibrary
     public static unsafe string? Version =>
         Problem is null ? Marshal.PtrToStringUTF8((nint)OpenSsl.OpenSSL_version(6)) : null;
 
+    /// <summary>Any digest that OpenSSL knows, into 64 bytes. Gives its length, or 0 after a failure.</summary>
+    public static int Digest(string name, ReadOnlySpan<byte> data, Span<byte> into) => Problem is null
+        && OpenSslCertificates.EVP_Q_digest(0, name, 0, data, (nuint)data.Length, into[..64], out nuint length) == 1
+        ? (int)length : 0;
+
     /// <summary>
     /// Before SSL_read. The runtime's cryptography leaves its errors in the same queue, and OpenSSL would take one of
     /// them for a failure of this connection (SSL_get_error(3)). Looking is cheaper than clearing.

@@ -1,3 +1,6 @@
+using System.Text.RegularExpressions;
+using Buoy.Balancer.Language;
+
 namespace Buoy.House.Tests;
 
 /// <summary>
@@ -11,14 +14,43 @@ public sealed class CallerTests
 
     private static readonly string[][] Listed = [.. RepositoryFiles.List("uncalled.txt").Select(l => l.Split('\t'))];
 
+    /// <summary>By directory, since a project that is gone may have left its assembly behind.</summary>
+    private static readonly Lazy<Callers> Product = new(static () =>
+        new Callers(Directory.GetDirectories(Path.Combine(SharedData.Repository, "src"))
+            .Select(static d => Path.GetFileName(d) is not "Buoy" and var project ? project : "buoy")
+            .Select(static name => Path.Combine(AppContext.BaseDirectory, name + ".dll"))));
+
+    /// <summary>A setting that is only parsed looks supported. It belongs in <c>IgnoredKeywords</c>.</summary>
+    [Fact]
+    public void Settings_OfTheBalancer_AreAllRead()
+    {
+        string unread = string.Join('\n', Product.Value.Unread().Where(static p =>
+            Regex.IsMatch(p, @" Buoy\.(Balancer|Tls)\.(Configuration\.|\S*(Config|Settings)\.get_(?!Place))")));
+        Assert.True(unread.Length == 0, unread);
+    }
+
+    /// <summary>Options and global settings are also stored by name, without a property.</summary>
+    [Fact]
+    public void Keywords_ThatAreListedAsSupported_AreNamedByTheCode()
+    {
+        string[] alwaysOn = ["splice-auto", "splice-request", "splice-response", "http-no-delay", "contstats"];
+        string root = Path.Combine(SharedData.Repository, "src", "Buoy.Balancer");
+        string code = string.Concat(Directory.GetFiles(root, "*.cs", SearchOption.AllDirectories)
+            .Where(static f => Path.GetFileName(f) is not ("Keywords.cs" or "AcceptedSettings.cs"))
+            .Select(File.ReadAllText));
+
+        // Some parsers take a common beginning off first.
+        Assert.Equal(alwaysOn, Keywords.Global.Concat(Keywords.Options).Concat(Keywords.Proxy)
+            .Where(static k => k.Value == KeywordStatus.Supported)
+            .Select(static k => Regex.Replace(k.Key, @"^(tune\.(lua|quic)|.*ocsp-update)\.(fe\.|frontend\.)?", "")
+                .Replace("unsafe-violations-in", "invalid", StringComparison.Ordinal))
+            .Where(k => !code.Contains(k + '"', StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void TypesAndMethods_WithoutACaller_AreThoseListed()
     {
-        // A project that is gone may have left its assembly behind.
-        var uncalled = new Callers(Directory.GetDirectories(Path.Combine(SharedData.Repository, "src"))
-            .Select(static d => Path.GetFileName(d) is not "Buoy" and var project ? project : "buoy")
-            .Select(static name => Path.Combine(AppContext.BaseDirectory, name + ".dll")))
-            .Uncalled(new Callers([Path.Combine(AppContext.BaseDirectory, "buoy-lab.dll")]));
+        var uncalled = Product.Value.Uncalled(new Callers([Path.Combine(AppContext.BaseDirectory, "buoy-lab.dll")]));
         string[] listed = [.. Listed.Select(static l => l[0])];
         string[] problems =
         [

@@ -17,7 +17,7 @@ internal sealed class Callers : ISignatureTypeProvider<string, object?>
     private static readonly Dictionary<short, OperandType> Operands = typeof(OpCodes).GetFields()
         .Select(static f => (OpCode)f.GetValue(null)!).ToDictionary(static o => o.Value, static o => o.OperandType);
 
-    private readonly HashSet<string> _types = [], _used = [];
+    private readonly HashSet<string> _types = [], _used = [], _properties = [], _read = [];
     private readonly Dictionary<string, (string Type, string Name)> _methods = [];
     private MetadataReader _reader = null!;
     private string _type = "", _method = "";
@@ -55,6 +55,9 @@ internal sealed class Callers : ISignatureTypeProvider<string, object?>
             ],
             StringComparer.Ordinal);
     }
+
+    /// <summary>Properties that nothing reads but the text that a record prints of itself.</summary>
+    public IEnumerable<string> Unread() => _properties.Except(_read).Order(StringComparer.Ordinal);
 
     private static bool IsWithin(string type, string outer) =>
         type == outer || type.StartsWith(outer + "+", StringComparison.Ordinal);
@@ -97,6 +100,12 @@ internal sealed class Callers : ISignatureTypeProvider<string, object?>
             {
                 string parameters = string.Join(", ", signature.ParameterTypes.Select(Short));
                 _methods[_method] = (_type, $"{_type}.{name}({parameters})");
+            }
+
+            if (written && name.StartsWith("get_", StringComparison.Ordinal)
+                && !method.Attributes.HasFlag(MethodAttributes.Virtual))
+            {
+                _properties.Add(_method);
             }
 
             UseAttributes(method.GetCustomAttributes());
@@ -230,6 +239,11 @@ internal sealed class Callers : ISignatureTypeProvider<string, object?>
         if (key != _method)
         {
             _used.Add(key);
+        }
+
+        if (!_method.Contains(".PrintMembers`", StringComparison.Ordinal))
+        {
+            _read.Add(key);
         }
     }
 

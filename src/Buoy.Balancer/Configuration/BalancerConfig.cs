@@ -131,8 +131,6 @@ public sealed record GlobalConfig
     public string? LogTag { get; init; }
     public string? LogSendHostname { get; init; }
     public string? Chroot { get; init; }
-    public string? User { get; init; }
-    public string? Group { get; init; }
     public int? Uid { get; init; }
     public int? Gid { get; init; }
     public bool Daemon { get; init; }

@@ -133,11 +133,6 @@ public sealed record ProxyConfig : ICheckedSection, ILoggedSection
     /// <summary>option socket-stats: listeners have lines of their own in the statistics.</summary>
     public bool SocketStats { get; init; }
 
-    /// <summary>max-keep-alive-queue: the last server is preferred while no more wait for it; -1 = always.</summary>
-    public int MaxKeepAliveQueue { get; init; } = -1;
-    public bool SpliceRequest { get; init; }
-    public bool SpliceResponse { get; init; }
-    public bool SpliceAuto { get; init; }
     public bool AbortOnClose { get; init; }
     public bool AllBackups { get; init; }
 

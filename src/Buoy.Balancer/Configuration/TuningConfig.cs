@@ -73,7 +73,7 @@ public sealed record TuningConfig
                 "tune.h2.fe.initial-window-size", Number("tune.h2.initial-window-size", 0)),
             TlsConnections = Number("maxsslconn", 0), TlsRate = Number("maxsslrate", 0),
             CapturedHello = Number("tune.ssl.capture-buffer-size", Number("tune.ssl.capture-cipherlist-size", 0)),
-            Files = Number("fd-hard-limit", 0), Dumpable = kept.ContainsKey("set-dumpable"),
+            Files = Number("fd-hard-limit", 0), Dumpable = kept.GetValueOrDefault("set-dumpable", "off") != "off",
         };
 
         int Number(string keyword, int otherwise) =>

@@ -28,9 +28,9 @@ public sealed partial class ServerOperations
                 break;
         }
 
-        if (reply?.Percent is { } percent)
+        if ((reply?.Weight ?? (s.Config.Weight * (long?)reply?.Percent / 100)) is { } weight)
         {
-            s.UserWeight = (int)Math.Min(256, s.Config.Weight * (long)percent / 100);
+            s.UserWeight = (int)Math.Min(256, weight);
             Publish(s, now);
             Backend(s, now);
             if (s.Health.Draining)

@@ -138,6 +138,8 @@ internal sealed unsafe class Plane : IServerLoad, IDisposable
         {
             Prepare(s);
         }
+
+        state.ServerLimit = Limit;
     }
 
     /// <summary>Before a server takes its first connection: what is counted of it.</summary>

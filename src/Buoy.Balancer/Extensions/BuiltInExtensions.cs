@@ -20,6 +20,7 @@ internal static class BuiltInExtensions
         new FastCgiParser(context),
         new QuicParser(context),
         new SpoeParser(context),
+        new PrometheusService(),
         new LuaParser(context),
     ];
 }

@@ -22,6 +22,9 @@ public sealed record AgentReply
     /// <summary>Percent of the initial weight; null = unchanged.</summary>
     public int? Percent { get; init; }
 
+    /// <summary>An absolute weight; null = unchanged.</summary>
+    public int? Weight { get; init; }
+
     /// <summary>Limit of connections; null = unchanged.</summary>
     public int? MaxConn { get; init; }
 
@@ -42,7 +45,7 @@ public sealed record AgentReply
         }
 
         string? state = null, admin = null, error = null, warning = null, extra = null;
-        int? percent = null, max = null;
+        int? percent = null, max = null, weight = null;
         foreach (string word in line.Split(Separators, StringSplitOptions.RemoveEmptyEntries))
         {
             string w = word.ToLowerInvariant();
@@ -54,6 +57,19 @@ public sealed record AgentReply
             {
                 admin = w;
             }
+            else if (w.StartsWith("weight:", StringComparison.Ordinal))
+            {
+                bool isRelative = w.EndsWith('%');
+                if (int.TryParse(w[7..^(isRelative ? 1 : 0)], NumberStyles.None, null, out int n)
+                    && (isRelative || n <= 256))
+                {
+                    (percent, weight) = (isRelative ? n : null, isRelative ? null : n);
+                }
+                else
+                {
+                    warning = "Absolute weight can only be between 0 and 256 inclusive.";
+                }
+            }
             else if (w.Contains('%') && char.IsAsciiDigit(w[0]))
             {
                 if (!w.EndsWith('%'))
@@ -63,7 +79,7 @@ public sealed record AgentReply
                 else if (int.TryParse(
                     w.AsSpan(0, w.Length - 1), NumberStyles.None, CultureInfo.InvariantCulture, out int n))
                 {
-                    percent = n;
+                    (percent, weight) = (n, null);
                 }
                 else
                 {
@@ -97,7 +113,7 @@ public sealed record AgentReply
             : state is not null ? $"via agent : {state}{Bracket(more)}" : "";
         return new AgentReply
         {
-            Info = info, Admin = admin, Percent = percent, MaxConn = max,
+            Info = info, Admin = admin, Percent = percent, Weight = weight, MaxConn = max,
             Status = state?.ToLowerInvariant() switch
             {
                 "up" => CheckStatus.L7Ok, null => CheckStatus.Checked, _ => CheckStatus.L7Status,

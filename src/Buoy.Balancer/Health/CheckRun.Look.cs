@@ -83,7 +83,7 @@ public sealed partial class CheckRun
 
     private CheckEffect LookHttp(CheckExpect e)
     {
-        _http ??= new HttpCheckReply(script.MaxHeaders);
+        _http ??= new HttpCheckReply(script.MaxHeaders, script.IsRelaxed);
         var outcome = _http.Read(System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_data), _closed,
             _data.Count >= script.BufferSize);
         if (outcome == HttpReadOutcome.More)

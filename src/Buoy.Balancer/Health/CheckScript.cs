@@ -35,6 +35,9 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
     /// <summary>tune.http.maxhdr.</summary>
     public int MaxHeaders { get; init; }
 
+    /// <summary>Header names may have blanks.</summary>
+    public bool IsRelaxed { get; init; }
+
     /// <summary>No rule says where to connect: the server line does.</summary>
     public bool ImplicitConnect => !Steps.Any(s => s is CheckConnect);
 
@@ -66,7 +69,7 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
             CheckKind.Http => new(CheckFlavor.Http, HttpSteps(section.HttpCheck, r.Http))
             {
                 DisableOn404 = r.DisableOn404, SendState = r.SendState, BufferSize = bufferSize,
-                MaxHeaders = maxHeaders,
+                MaxHeaders = maxHeaders, IsRelaxed = section.AcceptsInvalidResponses,
             },
             CheckKind.SslHello => new(CheckFlavor.BuiltIn, SslHello()),
             CheckKind.Mysql => new(CheckFlavor.BuiltIn, Mysql(r.User, r.Pre41)),

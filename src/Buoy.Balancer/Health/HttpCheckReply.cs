@@ -19,7 +19,7 @@ internal enum HttpReadOutcome
 /// <summary>
 /// The reply to a health check (RFC 9112), strictly read: status line, headers, body with its framing.
 /// </summary>
-internal sealed class HttpCheckReply(int maxHeaders)
+internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
 {
     private readonly List<(string Name, string Value)> _headers = [];
     private byte[] _body = [];
@@ -164,7 +164,7 @@ internal sealed class HttpCheckReply(int maxHeaders)
         foreach (string line in lines.Skip(1))
         {
             int colon = line.IndexOf(':');
-            if (colon <= 0 || line.AsSpan(0, colon).IndexOfAny(' ', '\t') >= 0)
+            if (colon <= 0 || (!isRelaxed && line.AsSpan(0, colon).ContainsAny(' ', '\t')))
             {
                 return false;
             }

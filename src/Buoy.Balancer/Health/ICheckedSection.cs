@@ -17,4 +17,7 @@ public interface ICheckedSection
 
     /// <summary>Its rules send and expect datagrams.</summary>
     bool HasUdpChecks => false;
+
+    /// <summary>option accept-unsafe-violations-in-http-response.</summary>
+    bool AcceptsInvalidResponses => false;
 }

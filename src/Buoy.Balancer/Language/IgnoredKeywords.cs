@@ -57,6 +57,7 @@ internal static class IgnoredKeywords
         ("tune.fail-alloc stress-level force-cfg-parser-pause", "it is for debugging HAProxy"));
 
     public static IReadOnlyDictionary<string, string> Proxy { get; } = Table(
+        ("max-keep-alive-queue", "the last server is preferred only while it has room"),
         ("max-session-srv-conns", "'pool-max-conn' alone limits idle connections"));
 
     public static IReadOnlyDictionary<string, string> Options { get; } = Table(

@@ -114,7 +114,7 @@ public static class Keywords
         + "dynamic-cookie-key persist dispatch email-alert "
         + "transparent "
         + "quic-initial ssl-f-use log-steps hash-preserve-affinity "
-        + "max-keep-alive-queue clitcpka-cnt clitcpka-idle clitcpka-intvl srvtcpka-cnt srvtcpka-idle srvtcpka-intvl",
+        + "clitcpka-cnt clitcpka-idle clitcpka-intvl srvtcpka-cnt srvtcpka-idle srvtcpka-intvl",
         "bind-process",
         "appsession block clitimeout contimeout grace monitor-net srvtimeout "
         + "be-unpublished force-be-switch",

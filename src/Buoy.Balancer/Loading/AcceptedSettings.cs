@@ -52,7 +52,7 @@ internal static class AcceptedSettings
         string a = context[1];
         if (In(Switches, k))
         {
-            return context.AtMost(0);
+            return context.AtMost(k == "set-dumpable" && a is "on" or "off" or "libs" ? 1 : 0);
         }
 
         if ((In(Integers, k) || In(Choices, k) || In(OneWord, k)) && !context.AtMost(1))

@@ -53,6 +53,11 @@ internal sealed class ConfigurationFinisher(
         foreach (var proxy in proxies)
         {
             Number(proxy, servers, addresses);
+        }
+
+        // Hidden servers come last, since use-server rules have counted the others already.
+        foreach (var proxy in proxies)
+        {
             int? backend = proxy.Settings.DefaultBackend is { } name && proxy.HasFrontend
                 ? _byName.Backend(name)!.Index
                 : proxy.Kind == ProxyKind.Listen ? proxy.Index : null;

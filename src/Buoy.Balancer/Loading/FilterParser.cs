@@ -16,7 +16,7 @@ internal static class FilterParser
         "unknown keyword '{0}'. Registered keywords :\n    [CACHE] cache\n    [COMP] compression\n"
         + "    [FCGI] fcgi-app\n    [  OT] opentracing\n    [SPOE] spoe\n    [TRACE] trace";
 
-    public static void Compression(LoadingContext context, ProxyBuilder? proxy, ProxySettings settings)
+    public static void Compression(LoadingContext context, ProxySettings settings)
     {
         var whole = settings.Compression ?? new CompressionConfig();
         bool ofRequests = context[1] is "algo-req" or "type-req" or "minsize-req";
@@ -58,9 +58,6 @@ internal static class FilterParser
                 break;
             case "direction":
                 context.Alert($"'compression direction' expects 'request', 'response' or 'both', got '{context[2]}'.");
-                return;
-            case "offload" when proxy is null:
-                context.Warning("'compression' : 'offload' ignored in 'defaults' section.");
                 return;
             case "offload":
                 config = config with { Offload = true };

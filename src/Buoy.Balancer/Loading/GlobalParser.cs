@@ -359,7 +359,7 @@ internal sealed class GlobalParser(LoadingContext context, Func<string, int?> fi
                 return;
             }
 
-            _global = user ? _global with { User = name, Uid = id } : _global with { Group = name, Gid = id };
+            _global = user ? _global with { Uid = id } : _global with { Gid = id };
         }
 
         _userSeen |= user;

@@ -120,7 +120,6 @@ internal static class LogFormatParser
     public static ProxyFormats? Compile(LoadingContext context, ProxyBuilder proxy)
     {
         var s = proxy.Settings;
-        bool http = s.Mode == ProxyMode.Http;
         s.IsFollowed = s.Logs.Exists(static l => l.Profile is not null);
         if ((s.Format ?? s.StructuredFormat ?? s.UniqueIdFormat ?? s.ErrorFormat) is null)
         {
@@ -152,7 +151,7 @@ internal static class LogFormatParser
                 Pending = context.Rules.Pending,
                 FindAcl = new RuleParsers.RuleSection(context, proxy, s, namedDefaults: false).FindAcl,
             };
-            var format = LogFormat.Parse(text.Text, http, among, out string error);
+            var format = LogFormat.Parse(text.Text, among, out string error);
             if (format is null)
             {
                 context.Add(

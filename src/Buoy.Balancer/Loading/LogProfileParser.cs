@@ -82,7 +82,7 @@ internal sealed class LogProfileParser
             Places = SamplePlaces.Log, What = "log-profile", Place = _context.Place, Patterns = _context.Patterns,
             Pending = _context.Rules.Pending, Added = _context.Samples,
         };
-        var format = LogFormat.Parse(text, http: true, among, out string error);
+        var format = LogFormat.Parse(text, among, out string error);
         if (format is null)
         {
             _context.Alert($"failed to parse the format : {error}.");

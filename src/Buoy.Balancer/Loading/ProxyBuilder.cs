@@ -68,7 +68,6 @@ internal sealed class ProxySettings
     public Mailers.EmailAlertConfig? EmailAlert { get; set; }
     public KeepAliveConfig? ClientKeepAlive { get; set; }
     public KeepAliveConfig? ServerKeepAlive { get; set; }
-    public int MaxKeepAliveQueue { get; set; } = -1;
     public string? DynamicCookieKey { get; set; }
     public string? PersistRdpCookie { get; set; }
 
@@ -169,9 +168,7 @@ internal sealed class ProxyBuilder(string name, ProxyKind kind, SourcePlace plac
             TcpKeepAliveClient = s.Switch("clitcpka"),
             ClientKeepAlive = s.ClientKeepAlive, ServerKeepAlive = s.ServerKeepAlive,
             SocketStats = s.Switch("socket-stats"),
-            MaxKeepAliveQueue = s.MaxKeepAliveQueue,
-            TcpKeepAliveServer = s.Switch("srvtcpka"), SpliceRequest = s.Switch("splice-request"),
-            SpliceResponse = s.Switch("splice-response"), SpliceAuto = s.Switch("splice-auto"),
+            TcpKeepAliveServer = s.Switch("srvtcpka"),
             AbortOnClose = s.Switch("abortonclose"), AllBackups = s.Switch("allbackups"), ErrorFiles = s.ErrorFiles,
             Stats = s.Mode == ProxyMode.Http ? s.Stats : null, HttpConnection = s.HttpConnection,
             HttpReuse = s.HttpReuse,

@@ -258,9 +258,6 @@ internal sealed class ProxyParser(
             case "srvtcpka-cnt" or "srvtcpka-idle" or "srvtcpka-intvl" when !Misplaced(k, frontend: false):
                 KeepAliveParser.Parse(context, settings);
                 break;
-            case "max-keep-alive-queue":
-                KeepAliveQueue(k, a);
-                break;
             case "transparent":
                 settings.Switches[k] = true;
                 break;
@@ -271,7 +268,7 @@ internal sealed class ProxyParser(
                 settings.Guid = a;
                 break;
             case "compression":
-                Loading.FilterParser.Compression(context, proxy, settings);
+                Loading.FilterParser.Compression(context, settings);
                 break;
             case "filter":
                 Loading.FilterParser.Filter(context, proxy, settings);
@@ -348,23 +345,6 @@ internal sealed class ProxyParser(
         catch (ConfigurationException e)
         {
             context.Alert($"'dispatch' : {e.Message}");
-        }
-    }
-
-    private void KeepAliveQueue(string k, string a)
-    {
-        long most = Units.Atol(a, out string rest);
-        if (a.Length == 0)
-        {
-            context.Alert($"'{k}' expects expects an integer value (or -1 to disable)");
-        }
-        else if (rest.Length > 0)
-        {
-            context.Alert($"'{k}' : unexpected character '{rest[0]}' in integer value '{a}'");
-        }
-        else if (!Misplaced(k, frontend: false))
-        {
-            settings.MaxKeepAliveQueue = (int)Math.Clamp(most, -1, int.MaxValue);
         }
     }
 

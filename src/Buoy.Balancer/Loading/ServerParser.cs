@@ -365,7 +365,7 @@ internal static class ServerParser
             throw new ConfigurationException($"'{option}' expects a type from 0 to 255 in parentheses.");
         }
 
-        var format = LogFormat.Parse(text, http: true, samples, out string error)
+        var format = LogFormat.Parse(text, samples, out string error)
             ?? throw new ConfigurationException($"'{option}' : {error}.");
         return server with { ProxyValues = [.. server.ProxyValues, (type, format)] };
     }

@@ -23,6 +23,8 @@ internal static class ServerStateFile
     /// <summary>Columns that the oldest files of version 1 have.</summary>
     private const int Least = 19;
 
+    private const string Missing = "No such file or directory";
+
     /// <summary>Reads the files that the sections name; by backend and server.</summary>
     public static Dictionary<(string, string), SavedServer> Load(
         LoadingContext context, List<ProxyBuilder> proxies, GlobalConfig global)
@@ -36,8 +38,7 @@ internal static class ServerStateFile
             string? problem = Read(path, common = []);
             if (problem is not null)
             {
-                context.Add(Severity.Warning,
-                    $"config : config: Can't open global server state file '{path}': {problem}");
+                Warn(context, problem, $"config : config: Can't open global server state file '{path}': {problem}");
             }
         }
 
@@ -59,7 +60,7 @@ internal static class ServerStateFile
                     var own = new Dictionary<(string, string), SavedServer>();
                     if (Read(path, own) is { } problem && proxy.Servers.Count > 0)
                     {
-                        context.Add(Severity.Warning,
+                        Warn(context, problem,
                             $"config : Proxy '{proxy.Name}': Can't open server state file '{path}': {problem}.");
                     }
 
@@ -101,6 +102,10 @@ internal static class ServerStateFile
         };
     }
 
+    /// <summary>The first start has no file yet, and must pass <c>zero-warning</c>.</summary>
+    private static void Warn(LoadingContext context, string problem, string text) =>
+        context.Diagnostics.Add(new Diagnostic(Severity.Warning, text) { Advisory = problem == Missing });
+
     private static string? Read(string path, Dictionary<(string, string), SavedServer> into)
     {
         string[] lines;
@@ -110,7 +115,7 @@ internal static class ServerStateFile
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
-            return "No such file or directory";
+            return Missing;
         }
         catch (UnauthorizedAccessException)
         {

@@ -84,7 +84,7 @@ internal sealed class UdpSectionParser(LoadingContext context, ProxyBuilder prox
     }
 
     private static bool HasSample(string format) =>
-        LogFormat.Parse(format, http: true, static (_, _, out error) => (error = "").Length, out _) is { } parsed
+        LogFormat.Parse(format, static (_, _, out error) => (error = "").Length, out _) is { } parsed
         && parsed.Needs.HasFlag(LogNeeds.Samples);
 
     private int ReadCount()

@@ -39,6 +39,17 @@ public readonly unsafe struct LogAddress
             : Linux.DataSyscalls.getsockname(fd, &raw, &length)) == 0 ? Of(raw) : null;
     }
 
+    /// <summary>Where a socket has tried to connect. Unlike getpeername, SO_PEERNAME needs no connection.</summary>
+    internal static LogAddress? TargetOf(int fd)
+    {
+        const int PeerName = 28;
+        SocketAddressBytes raw = default;
+        uint length = (uint)sizeof(SocketAddressBytes);
+        return Linux.DataSyscalls.getsockname(fd, &raw, &length) == 0 && Of(raw) is not null
+            && Linux.DataSyscalls.getsockopt(fd, Linux.DataSyscalls.SOL_SOCKET, PeerName, &raw, &length) == 0
+            ? Of(raw) : null;
+    }
+
     /// <summary>Writes the address alone.</summary>
     internal void Write(ref LogText into, LogFlags flags)
     {

@@ -20,14 +20,22 @@ internal sealed unsafe partial class LogFormat : IFormatString
         _samples.Any(s => s.Fetch.FollowsStream || s.Converters.Any(c => c.Entry.Name == "when"));
 
     /// <summary>A sample asks for what is kept only of streams that rules look at.</summary>
-    public bool NeedsStream => AsksProgress || _samples.Any(s => s.Fetch.NeedsStream);
+    public bool NeedsStream => AsksProgress || ServerSamples.Any() || _samples.Any(s => s.Fetch.NeedsStream
+        || s.Fetch.Name is "method" or "acl" or "fc_rcvd_proxy" or "fc_src_is_local" or "fc_dst_is_local"
+        || s.Fetch.Name.StartsWith("fc_pp_", StringComparison.Ordinal));
+
+    /// <summary>Those that need the server's connection itself, which is gone when the line is written.</summary>
+    public IEnumerable<SampleExpression> ServerSamples => _samples.Where(s =>
+        s.Fetch.Name is "bc_rtt" or "bc_rttvar" or "bc_nb_streams" or "bc_settings_streams_limit" or "bs.id"
+        || s.Fetch.Name.StartsWith("ssl_bc", StringComparison.Ordinal)
+        || s.Fetch.Name.StartsWith("ssl_s_", StringComparison.Ordinal));
 
     /// <summary>Reads a format whose samples are parsed in that context.</summary>
     public static LogFormat? Parse(
-        string text, bool http, SampleContext context, out string error, bool forMessage = false)
+        string text, SampleContext context, out string error, bool forMessage = false)
     {
         var samples = new List<SampleExpression>();
-        var reader = new Reader(text, http, Take);
+        var reader = new Reader(text, Take);
         error = reader.Read() ?? "";
         return error.Length > 0
             ? null : new LogFormat(reader.Parts) { _samples = [.. samples], ForMessage = forMessage };

@@ -90,7 +90,7 @@ internal sealed unsafe partial class LogFormat
 
     /// <summary>A format of the manual that cannot be wrong.</summary>
     public static LogFormat BuiltIn(string text) =>
-        Parse(text, http: true, (LogSampleReader?)null, out string error) ?? throw new InvalidOperationException(error);
+        Parse(text, (LogSampleReader?)null, out string error) ?? throw new InvalidOperationException(error);
 
     /// <summary>This format with a variable and more text behind it.</summary>
     public LogFormat Then(LogVariable variable, string text) =>
@@ -98,17 +98,16 @@ internal sealed unsafe partial class LogFormat
 
     /// <summary>Reads a format; null and the reason, in the original's words, where it is wrong.</summary>
     /// <param name="text">Latin-1.</param>
-    /// <param name="http">May it use what only mode http has?</param>
     /// <param name="sample">Takes a sample expression and returns its number, or -1 and the reason.</param>
-    public static LogFormat? Parse(string text, bool http, LogSampleReader? sample, out string error)
+    public static LogFormat? Parse(string text, LogSampleReader? sample, out string error)
     {
-        var reader = new Reader(text, http, sample);
+        var reader = new Reader(text, sample);
         error = reader.Read() ?? "";
         return error.Length == 0 ? new LogFormat(reader.Parts) : null;
     }
 
     /// <summary>Cuts the text into parts.</summary>
-    private sealed class Reader(string text, bool http, LogSampleReader? sample)
+    private sealed class Reader(string text, LogSampleReader? sample)
     {
         private readonly StringBuilder _literal = new();
         private LogFlags _all;
@@ -256,16 +255,11 @@ internal sealed unsafe partial class LogFormat
                 return null;
             }
 
-            var (variable, httpOnly) = LogVariables.Find(name);
+            var variable = LogVariables.Find(name);
             if (variable == LogVariable.None)
             {
                 return $"no such format variable '{name}'. If you wanted to emit the '%' character verbatim, you need "
                     + "to use '%%'";
-            }
-
-            if (httpOnly && !http)
-            {
-                return $"format variable '{name}' is reserved for HTTP mode";
             }
 
             Flush();

@@ -207,44 +207,32 @@ internal enum LogVariable : byte
 /// <summary>The table of names.</summary>
 internal static class LogVariables
 {
-    private static readonly Dictionary<string,
-    (LogVariable Variable, bool HttpOnly)> Names = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, LogVariable> Names = new(StringComparer.Ordinal)
     {
-        ["B"] = (LogVariable.BytesRead, false), ["CC"] = (LogVariable.RequestCookie, true),
-        ["CS"] = (LogVariable.ResponseCookie, true), ["H"] = (LogVariable.HostName, false),
-        ["HM"] = (LogVariable.Method, true), ["HP"] = (LogVariable.Path, true), ["HPO"] = (LogVariable.PathOnly, true),
-        ["HQ"] = (LogVariable.Query, true), ["HU"] = (LogVariable.Uri, true), ["HV"] = (LogVariable.Version, true),
-        ["ID"] = (LogVariable.UniqueId, false), ["ST"] = (LogVariable.Status, false),
-        ["T"] = (LogVariable.DateGmt, false),
-        ["Ta"] = (LogVariable.ActiveTime, true), ["Tc"] = (LogVariable.ConnectTime, false),
-        ["Td"] = (LogVariable.DataTime, false), ["Tl"] = (LogVariable.DateLocal, false),
-        ["Th"] = (LogVariable.HandshakeTime, false), ["Ti"] = (LogVariable.IdleTime, true),
-        ["Tq"] = (LogVariable.QueryTime, true), ["TR"] = (LogVariable.RequestTime, true),
-        ["Tr"] = (LogVariable.ResponseTime, true), ["Ts"] = (LogVariable.Timestamp, false),
-        ["Tt"] = (LogVariable.TotalTime, false), ["Tu"] = (LogVariable.UserTime, false),
-        ["Tw"] = (LogVariable.QueueTime, false), ["U"] = (LogVariable.BytesUploaded, false),
-        ["ac"] = (LogVariable.ActiveConnections, false), ["b"] = (LogVariable.Backend, false),
-        ["bc"] = (LogVariable.BackendConnections, false), ["bi"] = (LogVariable.BackendSourceIp, false),
-        ["bp"] = (LogVariable.BackendSourcePort, false), ["bq"] = (LogVariable.BackendQueue, false),
-        ["ci"] = (LogVariable.ClientIp, false), ["cp"] = (LogVariable.ClientPort, false),
-        ["f"] = (LogVariable.Frontend, false), ["fc"] = (LogVariable.FrontendConnections, false),
-        ["fi"] = (LogVariable.FrontendIp, false), ["fp"] = (LogVariable.FrontendPort, false),
-        ["ft"] = (LogVariable.FrontendTransport, false), ["lc"] = (LogVariable.LogCounter, false),
-        ["hr"] = (LogVariable.RequestHeaders, false), ["hrl"] = (LogVariable.RequestHeadersClf, false),
-        ["hs"] = (LogVariable.ResponseHeaders, false), ["hsl"] = (LogVariable.ResponseHeadersClf, false),
-        ["ms"] = (LogVariable.Milliseconds, false), ["pid"] = (LogVariable.Pid, false),
-        ["r"] = (LogVariable.Request, true),
-        ["OG"] = (LogVariable.Origin, false),
-        ["rc"] = (LogVariable.Retries, false), ["rt"] = (LogVariable.RequestCounter, false),
-        ["s"] = (LogVariable.Server, false), ["sc"] = (LogVariable.ServerConnections, false),
-        ["si"] = (LogVariable.ServerIp, false), ["sp"] = (LogVariable.ServerPort, false),
-        ["sq"] = (LogVariable.ServerQueue, false), ["sslc"] = (LogVariable.TlsCipher, false),
-        ["sslv"] = (LogVariable.TlsVersion, false),
-        ["t"] = (LogVariable.Date, false), ["tr"] = (LogVariable.RequestDate, true),
-        ["trg"] = (LogVariable.RequestDateGmt, true), ["trl"] = (LogVariable.RequestDateLocal, true),
-        ["ts"] = (LogVariable.Termination, false), ["tsc"] = (LogVariable.TerminationCookie, true),
+        ["B"] = LogVariable.BytesRead, ["CC"] = LogVariable.RequestCookie, ["CS"] = LogVariable.ResponseCookie,
+        ["H"] = LogVariable.HostName, ["HM"] = LogVariable.Method, ["HP"] = LogVariable.Path,
+        ["HPO"] = LogVariable.PathOnly, ["HQ"] = LogVariable.Query, ["HU"] = LogVariable.Uri,
+        ["HV"] = LogVariable.Version, ["ID"] = LogVariable.UniqueId, ["ST"] = LogVariable.Status,
+        ["T"] = LogVariable.DateGmt, ["Ta"] = LogVariable.ActiveTime, ["Tc"] = LogVariable.ConnectTime,
+        ["Td"] = LogVariable.DataTime, ["Tl"] = LogVariable.DateLocal, ["Th"] = LogVariable.HandshakeTime,
+        ["Ti"] = LogVariable.IdleTime, ["Tq"] = LogVariable.QueryTime, ["TR"] = LogVariable.RequestTime,
+        ["Tr"] = LogVariable.ResponseTime, ["Ts"] = LogVariable.Timestamp, ["Tt"] = LogVariable.TotalTime,
+        ["Tu"] = LogVariable.UserTime, ["Tw"] = LogVariable.QueueTime, ["U"] = LogVariable.BytesUploaded,
+        ["ac"] = LogVariable.ActiveConnections, ["b"] = LogVariable.Backend, ["bc"] = LogVariable.BackendConnections,
+        ["bi"] = LogVariable.BackendSourceIp, ["bp"] = LogVariable.BackendSourcePort, ["bq"] = LogVariable.BackendQueue,
+        ["ci"] = LogVariable.ClientIp, ["cp"] = LogVariable.ClientPort, ["f"] = LogVariable.Frontend,
+        ["fc"] = LogVariable.FrontendConnections, ["fi"] = LogVariable.FrontendIp, ["fp"] = LogVariable.FrontendPort,
+        ["ft"] = LogVariable.FrontendTransport, ["lc"] = LogVariable.LogCounter, ["hr"] = LogVariable.RequestHeaders,
+        ["hrl"] = LogVariable.RequestHeadersClf, ["hs"] = LogVariable.ResponseHeaders,
+        ["hsl"] = LogVariable.ResponseHeadersClf, ["ms"] = LogVariable.Milliseconds, ["pid"] = LogVariable.Pid,
+        ["r"] = LogVariable.Request, ["OG"] = LogVariable.Origin, ["rc"] = LogVariable.Retries,
+        ["rt"] = LogVariable.RequestCounter, ["s"] = LogVariable.Server, ["sc"] = LogVariable.ServerConnections,
+        ["si"] = LogVariable.ServerIp, ["sp"] = LogVariable.ServerPort, ["sq"] = LogVariable.ServerQueue,
+        ["sslc"] = LogVariable.TlsCipher, ["sslv"] = LogVariable.TlsVersion, ["t"] = LogVariable.Date,
+        ["tr"] = LogVariable.RequestDate, ["trg"] = LogVariable.RequestDateGmt, ["trl"] = LogVariable.RequestDateLocal,
+        ["ts"] = LogVariable.Termination, ["tsc"] = LogVariable.TerminationCookie,
     };
 
-    /// <summary>The variable of a name, and whether it needs mode http; None = there is no such variable.</summary>
-    public static (LogVariable Variable, bool HttpOnly) Find(string name) => Names.GetValueOrDefault(name);
+    /// <summary>The variable of a name; None = there is no such variable.</summary>
+    public static LogVariable Find(string name) => Names.GetValueOrDefault(name);
 }

@@ -27,9 +27,6 @@ internal enum RuleResult
     /// <summary>The connection's bytes are HTTP from here on (switch-mode).</summary>
     Upgrade,
 
-    /// <summary>A service of the balancer answers: <see cref="RuleRun.Service"/>.</summary>
-    Service,
-
     /// <summary>The request is for monitor-uri, whose page stands in the scope's response.</summary>
     Monitor,
 

@@ -56,9 +56,6 @@ internal sealed unsafe class RuleRun : IDisposable
 
     public Filters.Caching.CacheBuffer CacheBuffer => field ??= new();
 
-    /// <summary>The service that answers at <see cref="RuleResult.Service"/>.</summary>
-    public string? Service { get; set; }
-
     /// <summary>TOS byte and mark to be set on the client's socket; -1 = as it is.</summary>
     public long Tos { get; set; } = -1;
 

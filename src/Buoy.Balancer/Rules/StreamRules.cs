@@ -167,6 +167,9 @@ internal sealed class StreamRules : IDisposable
     /// <summary>Why the server has reset its stream. The log line comes after that is closed.</summary>
     public uint? ServerResetCode { get; set; }
 
+    /// <summary>What the log needs of the server's connection.</summary>
+    public FetchedSamples? OfServer { get; set; }
+
     /// <summary>The status as the server gave it; 0 = none did.</summary>
     public int ServerStatus { get; set; }
 
@@ -201,6 +204,7 @@ internal sealed class StreamRules : IDisposable
         RequestCounted = false;
         ClientTimeout = null;
         CacheRequest?.Release();
+        OfServer?.Clear();
         EndRules();
     }
 
@@ -319,6 +323,7 @@ internal sealed class StreamRules : IDisposable
         Compression = CompressionAlgorithm.None;
         CompressionOf = null;
         CacheRequest?.Reset();
+        OfServer?.Clear();
         NotModified = Compressed = UsesExporter = ForcePersist = IgnorePersist = IsCookieApplied = false;
         LastRule = null;
         Line.Forget();

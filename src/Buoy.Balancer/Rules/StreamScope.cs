@@ -34,8 +34,6 @@ internal sealed class StreamScope : SampleScope, ILoggedScope
     /// <summary>What rules keep of the current stream; null outside of one.</summary>
     public StreamRules? Stream { get; set; }
 
-    /// <summary>Why the client's connection failed.</summary>
-    public ConnectionError ClientError { get; set; }
 }
 
 /// <summary>
@@ -54,9 +52,6 @@ internal static class ScopeOfStream
     {
         /// <summary>What rules keep of the stream; null where there is none.</summary>
         public StreamRules? Stream => (scope as StreamScope)?.Stream;
-
-        /// <summary>Why the client's connection failed.</summary>
-        public ConnectionError ClientError => (scope as StreamScope)?.ClientError ?? ConnectionError.None;
 
         /// <summary>
         /// The tracked counter of a number, the connection's before the stream's; without an entry where there is none.

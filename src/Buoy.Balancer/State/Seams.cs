@@ -50,6 +50,9 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
     /// <summary>The process is on its way out and accepts nothing new.</summary>
     public bool Stopping { get; set; }
 
+    /// <summary>A server's current limit of connections, once the data plane is there.</summary>
+    internal Func<int, int>? ServerLimit { get; set; }
+
     /// <summary>
     /// Asks a resolvers section for a name: section, name, IPv4 first, who is told (null = no address).
     /// </summary>

@@ -57,6 +57,16 @@ internal static class StatsAdmin
         };
     }
 
+    /// <summary>A form of another site must not act with the credentials that a browser has stored.</summary>
+    public static bool IsSameSite(LocalRequest request)
+    {
+        return (Field("origin") ?? Field("referer")) is not { } from || (from.Split("://", 2) is [_, var rest]
+            && rest.Split('/')[0].Equals(Field("host"), StringComparison.OrdinalIgnoreCase));
+
+        string? Field(string name) =>
+            request.Headers.FirstOrDefault(h => h.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Value;
+    }
+
     /// <summary>Does what the form asks; returns DONE, NONE, PART, DENY or ERRP.</summary>
     public static string Act(ControlPlane plane, ProxyConfig page, string form)
     {

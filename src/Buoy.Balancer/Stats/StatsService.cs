@@ -93,7 +93,8 @@ public sealed class StatsService : ILocalService
         bool admin = StatsAdmin.Allowed(stats, request);
         if (request.Method == "POST")
         {
-            string result = admin ? StatsAdmin.Act(_plane, proxy, ByteText.Of(request.Body)) : "DENY";
+            string result = admin && StatsAdmin.IsSameSite(request)
+                ? StatsAdmin.Act(_plane, proxy, ByteText.Of(request.Body)) : "DENY";
             // The original does not keep a scope of one letter.
             string scope = wanted.Scope is { Length: > 1 } part
                 ? "?scope=" + Uri.EscapeDataString(ByteText.ToSystem(part)) : "";

@@ -27,7 +27,8 @@ internal static class StickParser
                 case "type":
                     type = value switch
                     {
-                        "ip" => StickKeyType.Ip, "ipv6" => StickKeyType.Ipv6, "integer" => StickKeyType.Integer,
+                        "ip" or "ipv4" => StickKeyType.Ip,
+                        "ipv6" => StickKeyType.Ipv6, "integer" => StickKeyType.Integer,
                         "string" => StickKeyType.String, "binary" => StickKeyType.Binary, _ => null,
                     };
                     bool sized = type is StickKeyType.String or StickKeyType.Binary;

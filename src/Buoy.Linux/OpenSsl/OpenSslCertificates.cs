@@ -100,4 +100,9 @@ internal static unsafe partial class OpenSslCertificates
 
     [LibraryImport(OpenSsl.Crypto)]
     public static partial void OCSP_RESPONSE_free(nint response);
+
+    [LibraryImport(OpenSsl.Crypto, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int EVP_Q_digest(
+        nint library, string name, nint properties, ReadOnlySpan<byte> data, nuint length, Span<byte> into,
+        out nuint written);
 }

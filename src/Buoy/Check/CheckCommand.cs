@@ -116,12 +116,9 @@ internal static class CheckCommand
         }
 
         var loaded = ConfigurationLoader.Load([path]);
-        if (loaded.Config is null)
+        foreach (var d in loaded.Diagnostics.Where(d => d.Advisory || loaded.Config is null))
         {
-            foreach (var d in loaded.Diagnostics)
-            {
-                error.WriteLine(d.Format(Environment.ProcessId));
-            }
+            error.WriteLine(d.Format(Environment.ProcessId));
         }
 
         return loaded.Config;

@@ -54,6 +54,11 @@ public sealed class QueueTwinTests
                             && Column(side, "s1", 4) + Column(side, "BACKEND", 2) == i,
                         TimeSpan.FromSeconds(30)),
                         $"no stream {i} at {(side == twin.Ours ? "ours" : "the original")}: {side.Cli("show stat")}");
+
+                // HAProxy looks at its queue only when a request ends or a limit is set.
+                _ = side.Cli($"set maxconn server b/s1 {Column(side, "s1", 6)}");
+                Assert.True(SpinWait.SpinUntil(
+                    () => Column(side, "s1", 4) + Column(side, "BACKEND", 2) == i, TimeSpan.FromSeconds(30)));
                 seen.Append(CultureInfo.InvariantCulture, $"{Column(side, "s1", 4)} {Column(side, "BACKEND", 2)}\n");
             }
 

@@ -143,7 +143,7 @@ public sealed class StrictnessTwinTests
 
     /// <summary>Both versions take these or both refuse them, but the response is still that of 2.6.</summary>
     private static readonly string[] AsInOlder =
-        ["Content-Length: 3\r\nContent-Length: 4", "GET http://h HTTP", "CONNECT h:443 ", new('a', 20000)];
+        ["Content-Length: 3\r\nContent-Length: 4", "GET http://h HTTP", "CONNECT h:443 "];
 
     [Theory]
     [InlineData(true)]

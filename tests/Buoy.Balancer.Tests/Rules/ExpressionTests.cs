@@ -21,7 +21,8 @@ public sealed unsafe class ExpressionTests
     public void Expressions_InTheOriginal_GiveWhatTheFileSays(string name)
     {
         var file = ExpressionFile.Open(name);
-        var results = new OriginalEvaluator().Evaluate(file.Cases, file.Request);
+        var results = new OriginalEvaluator(newest: name.StartsWith("new_", StringComparison.Ordinal))
+            .Evaluate(file.Cases, file.Request);
         if (Environment.GetEnvironmentVariable("BUOY_REWRITE") == "1")
         {
             file.Rewrite(results);

@@ -97,7 +97,7 @@ public sealed partial class TrackingTwinTests
     }
 
     private static string Plain(string text) =>
-        Regex.Replace(Regex.Replace(NewerOutput.Removed(text), "0x[0-9a-f]+: ", ""), @"exp=[1-9]\d*", "exp=N");
+        Regex.Replace(Regex.Replace(NewerOutput.Removed(text), "0x[0-9a-f]+: | shard=0", ""), @"exp=[1-9]\d*", "exp=N");
 
     [Theory]
     [InlineData(1)]
@@ -143,7 +143,7 @@ public sealed partial class TrackingTwinTests
               tcp-request connection track-sc0 src
               stick-table type ip size 10 store conn_cur,conn_cnt,sess_cnt
               http-request return status 200 content-type text/plain lf-string "%[sc0_conn_cur] %[sc0_trackers] %[src_conn_cur] %[src,table_trackers]"
-            """);
+            """, newest: true);
         string Table(Side side) => Plain(side.Cli("show table f"));
         Begin(twin, "f");
         twin.Same(side =>

@@ -122,7 +122,12 @@ get $f/passed?port=8010{,,} | uniq | wc -l | say "transparent connections"
 get $f/named?{1,2} | say ids
 get $f/aged{,} | uniq | wc -l | say "answers with a wrong age"
 get 127.0.0.1:8003
-for way in strict lax; do get -H "big: $(printf %014500d 0)" -w '%{http_code}\n' $f/full?$way | grep -E '^[0-9]' | say "a full buffer, $way"; done
+# HAProxy 2.6 has no 431.
+too_long=431; "$HAPROXY" -v | grep -q 'version 2\.6' && too_long=400
+for way in strict lax; do
+  get -H "big: $(printf %014500d 0)" -w '%{http_code}\n' $f/full?$way | grep -E '^[0-9]' |
+    sed "s/$too_long/431/" | say "a full buffer, $way"
+done
 api show stat typed | grep -E 'wrew.*:[1-9]$' | cut -d. -f1,2 | say "failed rewrites"
 get $f/much >/dev/null
 api show stat typed | grep -E 'spliced.*:[1-9][0-9]*$' | cut -d. -f1,5 | say spliced
@@ -150,7 +155,7 @@ until_true grep -q 'spop is DOWN' log; grep -o 'reason.*, check' log | sort -u
 #> answers with a wrong age: 2
 #> 1 here
 #> a full buffer, strict: 500
-#> a full buffer, lax: 400
+#> a full buffer, lax: 431
 #> failed rewrites: F.4 B.13
 #> spliced: F.h1_spliced_bytes_out B.h1_spliced_bytes_in
 #> lines of get var: 1

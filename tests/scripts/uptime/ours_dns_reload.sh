@@ -23,8 +23,8 @@ serve <sections
 until_true is '9 2 1' addresses
 zone 1 3 4; until_true is '9 1 4 3' addresses
 api set server w/s3 state maint
-api show servers state >state
-zone fail; again 'server-state-file state' <sections
+api show servers state >saved
+zone fail; again 'server-state-file saved' <sections
 until_true eval "api show resolvers | grep -qE 'other: +[0-9]{2}'"
 addresses; text 8002
 zone 4 1 5; until_true is '9 5 1 4m' addresses

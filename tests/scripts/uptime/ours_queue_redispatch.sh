@@ -13,6 +13,7 @@ listen w
 X
 code 8002/first -b S=b >first & until_true is 1 held /first
 text 8002/now -b S=b & until_true is 1 counter w b qcur
+api show sess older 1h
 api disable server w/b
 wait $!
 #> 127.0.1.1

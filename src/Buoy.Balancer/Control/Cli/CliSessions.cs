@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Language;
 using Buoy.Balancer.State;
 
 namespace Buoy.Balancer.Control.Cli;
@@ -26,7 +27,13 @@ internal static class CliSessions
             id = IdOf(which);
         }
 
-        var sessions = Ask(c);
+        var filters = new List<Predicate<SessionInfo>>();
+        if (ReadFilters(c, words, filters) is { } error)
+        {
+            return CliReply.Error(error);
+        }
+
+        var sessions = Ask(c).Where(x => filters.TrueForAll(passes => passes(x)));
         var s = new StringBuilder();
         if (id is not null || which == "all")
         {
@@ -43,11 +50,52 @@ internal static class CliSessions
             Line(s, c, one);
         }
 
+        if (filters.Count > 0)
+        {
+            return new CliReply(s.ToString());
+        }
+
         s.Append(
             "0x1: proto=unix_stream src=unix:1 fe=GLOBAL be=<NONE> srv=<none> ts=00 epoch=0 age=0s calls=1 rate=0 ")
             .Append("cpu=0 lat=0 rq[f=0h,i=0,an=00h,rx=,wx=,ax=] rp[f=0h,i=0,an=00h,rx=,wx=,ax=] scf=[8,0h,fd=-1] ")
             .Append("scb=[8,0h,fd=-1] exp= rc=0 c_exp=\n");
         return new CliReply(s.ToString());
+    }
+
+    /// <summary>Scripts shut down what is listed, so a filter that is wrong lists nothing. Gives its error.</summary>
+    private static string? ReadFilters(CliContext c, string[] words, List<Predicate<SessionInfo>> filters)
+    {
+        var proxies = c.Plane.State.Config.Proxies;
+        for (int i = 2; i < words.Length; i++)
+        {
+            string kind = words[i];
+            string value = kind is "older" or "frontend" or "backend" or "server" && ++i < words.Length ? words[i] : "";
+            switch (kind)
+            {
+                case "older" when value.Length > 0
+                    && Units.Time(value, out int ms, out _, 1000) == Units.TimeError.None:
+                    filters.Add(x => x.Age >= ms);
+                    break;
+                case "older":
+                    return "Expects a minimum age (in seconds by default).";
+                case "frontend" when proxies.FirstOrDefault(p => p.HasFrontend && p.Name == value) is { } frontend:
+                    filters.Add(x => x.Frontend == frontend.Index);
+                    break;
+                case "backend" when proxies.FirstOrDefault(p => p.HasBackend && p.Name == value) is { } backend:
+                    filters.Add(x => x.Backend == backend.Index);
+                    break;
+                case "server" when c.Plane.Servers.FirstOrDefault(s => s.FullName == value) is { } server:
+                    filters.Add(x => x.Server == server.Config.Index);
+                    break;
+                case "frontend" or "backend" or "server":
+                    return $"No such {kind}.";
+                case "susp":
+                    filters.Add(static _ => false);
+                    break;
+            }
+        }
+
+        return null;
     }
 
     /// <summary>shutdown session ID.</summary>

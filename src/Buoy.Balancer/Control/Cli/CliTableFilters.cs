@@ -5,7 +5,7 @@ namespace Buoy.Balancer.Control.Cli;
 
 /// <summary>
 /// Conditions of show table and clear table: <c>data.TYPE OPERATOR VALUE</c>, up to four, of which all must hold
-/// (management manual 9.3). Arrays are compared by their first element, the server's key by nothing.
+/// (management manual 9.3). An array without an index is compared by its first element.
 /// </summary>
 internal sealed class CliTableFilters
 {
@@ -15,7 +15,7 @@ internal sealed class CliTableFilters
 
     /// <summary>Words before the first filter.</summary>
     private const int First = 3;
-    private readonly List<(StickData Type, Func<int, bool> Sign, long Value)> _filters = [];
+    private readonly List<(StickData Type, int Index, Func<int, bool> Sign, long Value)> _filters = [];
     private readonly StickLayout _layout;
 
     private CliTableFilters(StickLayout layout) => _layout = layout;
@@ -38,7 +38,8 @@ internal sealed class CliTableFilters
             }
 
             string place = FormattableString.Invariant($"Filter entry #{number}: ");
-            if (Stored(table.Layout, words[i], out var type) is { } error)
+            var (name, index) = Element(words[i]);
+            if (Stored(table.Layout, name, out var type) is { } error)
             {
                 return place + error;
             }
@@ -58,7 +59,7 @@ internal sealed class CliTableFilters
                 return place + "Require a valid integer value to compare against";
             }
 
-            filters._filters.Add((type, sign, value));
+            filters._filters.Add((type, index, sign, value));
         }
 
         return null;
@@ -67,10 +68,9 @@ internal sealed class CliTableFilters
     /// <summary>Do they all hold for an entry?</summary>
     public bool Pass(StickEntry e, long now)
     {
-        foreach (var (type, sign, wanted) in _filters)
+        foreach (var (type, index, sign, wanted) in _filters)
         {
-            _ = _layout.Read(e, type, 0, now, out long value);
-            if (!sign(value.CompareTo(wanted)))
+            if (!_layout.Read(e, type, index, now, out long value) || !sign(value.CompareTo(wanted)))
             {
                 return false;
             }
@@ -78,6 +78,10 @@ internal sealed class CliTableFilters
 
         return true;
     }
+
+    /// <summary>Splits <c>data.TYPE[INDEX]</c>.</summary>
+    public static (string Name, int Index) Element(string word) => word.Split('[', ']') is [var array, var digits, ""]
+        ? (array, int.TryParse(digits, out int at) ? at : -1) : (word, 0);
 
     /// <summary>The type that a word <c>data.TYPE</c> names, or what is wrong with it.</summary>
     public static string? Stored(StickLayout layout, string word, out StickData type)

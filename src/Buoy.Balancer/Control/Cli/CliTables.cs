@@ -232,8 +232,7 @@ internal static class CliTables
         {
             for (int i = 5; i < words.Length && Error is null; i += 2)
             {
-                var (name, index) = words[i].Split('[', ']') is [var array, var digits, ""]
-                    ? (array, int.TryParse(digits, out int at) ? at : -1) : (words[i], 0);
+                var (name, index) = CliTableFilters.Element(words[i]);
                 if (!words[i].StartsWith("data.", StringComparison.Ordinal))
                 {
                     Error = "\"data.<type>\" followed by a value expected";

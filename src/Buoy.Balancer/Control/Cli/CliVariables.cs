@@ -63,7 +63,7 @@ internal static unsafe class CliVariables
         var value = default(Sample);
         if (words[3] == "fmt" && words.Length > 4)
         {
-            if (Logging.LogFormat.Parse(words[4], http: false, context, out error) is not { } format)
+            if (Logging.LogFormat.Parse(words[4], context, out error) is not { } format)
             {
                 return CliReply.Error(error);
             }

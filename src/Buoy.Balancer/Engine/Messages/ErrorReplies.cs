@@ -37,13 +37,20 @@ internal static class ErrorReplies
     /// making a message of them.
     /// </summary>
     public static byte[] Unread(ProxyConfig proxy, int status) =>
-        proxy.ErrorFiles.TryGetValue(status, out var file) ? file : UnreadPages[status];
+        proxy.ErrorFiles.TryGetValue(status, out var file) ? file
+        : proxy.Rules?.Errors.GetValueOrDefault(status) is { Complete: true } page ? Encoding.Latin1.GetBytes(
+            $"HTTP/1.{page.Minor} {page.Status} {page.Reason}\r\n"
+            + string.Concat(page.FixedHeaders.Select(static h => $"{h.Name.Text}: {h.Value.Text}\r\n"))
+            + $"connection: close\r\n\r\n{page.Body?.Text}")
+        : UnreadPages[status];
 
     private static readonly Dictionary<int, byte[]> UnreadPages = new()
     {
         [400] = MakeUnread("400 Bad request", "Your browser sent an invalid request."),
         [408] = MakeUnread("408 Request Time-out", "Your browser didn't send a complete request in time."),
         [413] = MakeUnread("413 Payload Too Large", "The request entity exceeds the maximum allowed."),
+        [414] = MakeUnread("414 URI Too Long", "The URI provided was too long for the server to process."),
+        [431] = MakeUnread("431 Request Header Fields Too Large", "Request Header Fields Too Large."),
         [422] = MakeUnread("422 Unprocessable Content", "The server cannot process the contained instructions."),
     };
 

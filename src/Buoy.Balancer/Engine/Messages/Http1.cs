@@ -91,7 +91,7 @@ internal sealed unsafe class Http1<TPoller>(
             switch (_head.ReadRequest(_scratch, have, _channels.FramingOf(&c->Client)))
             {
                 case ParseResult.Complete when _work.IsTooLong():
-                    return new Outcome(Next.BadRequest, status: 400);
+                    return new Outcome(Next.BadRequest, status: _work.TooLongStatus(have));
                 case ParseResult.Complete when c->State != StreamState.Held && _chooser.WantsBody(c):
                     if (!AnswerExpect(c, ref have))
                     {
@@ -119,6 +119,8 @@ internal sealed unsafe class Http1<TPoller>(
 
                     break;
                 case ParseResult.Incomplete:
+                    NoteError(c, request: true, have);
+                    return new Outcome(Next.BadRequest, status: _work.TooLongStatus(have));
                 case ParseResult.Bad:
                 default:
                     NoteError(c, request: true, have);

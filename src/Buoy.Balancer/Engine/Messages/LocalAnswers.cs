@@ -42,8 +42,7 @@ internal sealed unsafe class LocalAnswers<TPoller>(
     /// <param name="c">The stream.</param>
     /// <param name="have">Bytes there.</param>
     /// <param name="proxy">Whose page it asks for.</param>
-    /// <param name="service">What answers; null = the statistics.</param>
-    public Outcome Begin(Stream* c, int have, int proxy, string? service = null)
+    public Outcome Begin(Stream* c, int have, int proxy)
     {
         if (proxy != c->Frontend)
         {
@@ -74,8 +73,7 @@ internal sealed unsafe class LocalAnswers<TPoller>(
             new byte[length],
             Sockets.Read(&c->Address))
         {
-            Service = service, Admin = service is null
-                && _streams.Of(c) is { StatsAdmin: true }, Old = c->Has(StreamFlags.Http10),
+            Admin = _streams.Of(c) is { StatsAdmin: true }, Old = c->Has(StreamFlags.Http10),
         };
         int behind = have - _head.Length;
         int body = Math.Min(length, behind);

@@ -56,6 +56,10 @@ internal sealed unsafe class Workspace : IDisposable
     /// <summary>Does the head leave no room for what rules may add (tune.maxrewrite)? Most are far from it.</summary>
     public bool IsTooLong() => Head.Length > _storedLimit - FarFromLimit && Head.StoredSize > _storedLimit;
 
+    /// <summary>For a request in the scratch buffer that is too long: 414 if its first line alone is.</summary>
+    public int TooLongStatus(int have) => Head.IsPacked ? 400
+        : new ReadOnlySpan<byte>(Scratch, have).Contains((byte)'\n') ? 431 : 414;
+
     /// <summary>
     /// How many bytes in the scratch buffer from <paramref name="at"/> on belong to the body; -1 = broken framing.
     /// Chunks that others could read in another way stand there written anew afterwards.

@@ -124,17 +124,17 @@ internal sealed unsafe class HttpRules<TPoller>(
                 return Forward(c, run, m, have, c->Backend);
             case RuleResult.LocalServer:
                 c->FrontendCounters[(int)Counter.Intercepted] += run.Scope.CurrentProxy == c->Frontend ? 1 : 0;
+                if (st.UsesExporter)
+                {
+                    c->NoteEnd('L', 'R');
+                }
+
                 return Forward(c, run, m, have, run.Scope.CurrentProxy);
             case RuleResult.Monitor:
                 st.CountRequest(_shard.Now);
                 return Answer(c, have, headLength + body, 'L', 'R', silent: true);
             case RuleResult.Wait:
                 return WaitForMore(c, run, st, m, have, headLength);
-            case RuleResult.Service:
-                st.Phase = RulePhase.None;
-                st.UsesExporter = true;
-                _filters.ChooseCompression(c, st, m, c->Backend);
-                return new Outcome(Next.Service, have, c->Frontend);
             case RuleResult.Reject or RuleResult.SilentDrop:
                 CountAtEntrance(c, Counter.DeniedRequests);
                 if (st.Phase == RulePhase.FrontendContent)
@@ -469,9 +469,8 @@ internal sealed unsafe class HttpRules<TPoller>(
             return true;
         }
 
-        // The page is that of the response's own status, as in HAProxy.
         c->BackendCounters[(int)Counter.DeniedResponses]++;
-        next = Outcome.Fail(_head.Status, 'P', 'H');
+        next = Outcome.Fail(502, 'P', 'H');
         return false;
     }
 

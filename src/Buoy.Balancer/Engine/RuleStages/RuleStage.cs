@@ -242,6 +242,12 @@ internal sealed unsafe class RuleStage
                     }
 
                     bool hasOwnRules = c->Backend >= 0 && c->Backend != c->Frontend;
+                    if (hasOwnRules)
+                    {
+                        // What a listen section has set was for its own servers.
+                        st.ServerTimeout = st.TunnelTimeout = null;
+                    }
+
                     st.Phase = hasOwnRules ? RulePhase.FrontendRedirect : RulePhase.BackendRedirect;
                     break;
                 case RulePhase.BackendContent when !http:

@@ -385,6 +385,7 @@ internal sealed unsafe class ServerPath<TPoller>(
             // A server that took the connection and fails at TLS is not hidden behind another one.
             var s = c->ServerLink;
             refused &= !s->Has(LinkFlags.Channeled);
+            _accounts.NoteParting(c);
             c->ServerLink = null;
             _wire.Close(s);
         }

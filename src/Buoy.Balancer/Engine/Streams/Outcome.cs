@@ -23,9 +23,6 @@ internal enum Next : byte
     /// <summary>It asks for the statistics page of a proxy.</summary>
     Serve,
 
-    /// <summary>The service that a rule names answers it.</summary>
-    Service,
-
     /// <summary>It waits for room at a server; who waits longest is looked at again.</summary>
     Queued,
 

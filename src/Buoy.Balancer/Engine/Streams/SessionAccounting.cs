@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text;
 using Buoy.Balancer.Configuration;
+using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Logging;
 using Buoy.Balancer.Rules;
@@ -49,6 +50,9 @@ internal sealed unsafe class SessionAccounting
     /// <summary>By section: the profiles of its targets.</summary>
     private readonly LogProfile[][] _profiles;
 
+    /// <summary>By frontend: <see cref="LogFormat.ServerSamples"/> of all its formats.</summary>
+    private readonly SampleExpression[][] _serverSamples;
+
     /// <summary>What the samples of a log format look at, made for the first line that has some.</summary>
     private StreamScope? _logScope;
     private Stream* _logged;
@@ -74,6 +78,7 @@ internal sealed unsafe class SessionAccounting
         _streams = streams;
         _profiles = [.. _config.Proxies.Select(p => p.Logs.Select(static l => l.Profile).OfType<string>().Distinct()
             .Select(name => _config.LogProfiles[name]).ToArray())];
+        _serverSamples = new SampleExpression[_config.Proxies.Count][];
         var needs = new LogNeeds[_config.Proxies.Count];
         foreach (var p in _config.Proxies.Where(p => p.HasFrontend))
         {
@@ -91,6 +96,8 @@ internal sealed unsafe class SessionAccounting
                 needs[p.Index] |= format.Needs | (format.AsksServer ? LogNeeds.ServerAddresses : LogNeeds.None);
             }
 
+            _serverSamples[p.Index] = [.. _profiles[p.Index].SelectMany(static profile => profile.Formats)
+                .Append(SessionLine.Of(p)).Append(p.Formats?.Structured).SelectMany(f => f?.ServerSamples ?? [])];
             _hasSteps |= p.LogSteps is not null;
             _numbered |= (needs[p.Index] & LogNeeds.RequestNumber) != 0;
         }
@@ -347,8 +354,7 @@ internal sealed unsafe class SessionAccounting
         bool untaken = c->Backend < 0 && c->EndPhase == (byte)'C'; // no backend: it never was a stream's request
         bool tarpit = http && c->EndPhase == (byte)'T'; // its time counts as waiting, and the request's is not told
         var counters = _counters;
-        var ends = (needs & LogNeeds.ServerAddresses) != 0 && c->ConnectAt > 0 && c->Client.Index < _serverEnds.Length
-            ? _serverEnds[c->Client.Index] : default;
+        var ends = (needs & LogNeeds.ServerAddresses) != 0 ? ServerEnds(c) : default;
         return new SessionLog
         {
             Frontend = c->Frontend,
@@ -414,8 +420,8 @@ internal sealed unsafe class SessionAccounting
             BackendConnections = scope.Backend < 0
                 ? 0 : (int)_counters.Sum(_counters.Backend(scope.Backend), Counter.SessionsCurrent)
                 + (c->Has(StreamFlags.InBackend) ? 0 : 1),
-            ServerSource = s != null ? LogAddress.Of(s->Fd, remote: false) : null, ServerAddress = s != null
-                ? LogAddress.Of(s->Fd, remote: true) : null,
+            ServerSource = s != null ? LogAddress.Of(s->Fd, remote: false) : ServerEnds(c).Source,
+            ServerAddress = s != null ? LogAddress.Of(s->Fd, remote: true) : ServerEnds(c).Server,
         };
     }
 
@@ -440,6 +446,38 @@ internal sealed unsafe class SessionAccounting
         }
 
         _uniqueIds.Remove(c);
+        if (c->Client.Index < _serverEnds.Length)
+        {
+            _serverEnds[c->Client.Index] = default;
+        }
+    }
+
+    private (LogAddress? Source, LogAddress? Server) ServerEnds(Stream* c) =>
+        (c->ConnectAt > 0 || c->Server >= 0) && c->Client.Index < _serverEnds.Length
+            ? _serverEnds[c->Client.Index] : default;
+
+    /// <summary>The stream is about to leave its server's connection: notes what the log needs of that.</summary>
+    public void NoteParting(Stream* c)
+    {
+        if (_logNeeds is null || c->ServerLink == null)
+        {
+            return;
+        }
+
+        if (c->State == StreamState.Connecting && (Needs(c) & LogNeeds.ServerAddresses) != 0)
+        {
+            KeepServerEnds(c, LogAddress.Of(c->ServerLink->Fd, remote: false), LogAddress.TargetOf(c->ServerLink->Fd));
+        }
+
+        if (_serverSamples[c->Frontend] is [_, ..] samples && _streams.Of(c) is { } st)
+        {
+            var scope = LogScope(c, named: false);
+            (st.OfServer ??= new()).Clear();
+            foreach (var sample in samples)
+            {
+                st.OfServer.Fetch(scope, sample);
+            }
+        }
     }
 
     /// <summary>The connection to the server stands: notes its addresses where a format wants them.</summary>
@@ -527,9 +565,10 @@ internal sealed unsafe class SessionAccounting
         scope.ClientFd = c->Client.Fd;
         scope.ClientTls = _shard.Channels.TlsOf(&c->Client);
         scope.ServerTls = _shard.Channels.TlsOf(c->ServerLink);
+        scope.ServerFd = c->ServerLink != null ? c->ServerLink->Fd : -1;
+        scope.Fetched = c->ServerLink == null ? st?.OfServer : null;
         scope.ServerSource = scope.ServerDestination = default;
-        if (c->ConnectAt > 0 && c->Client.Index < _serverEnds.Length
-            && _serverEnds[c->Client.Index] is ({ } near, { } far))
+        if (ServerEnds(c) is ({ } near, { } far))
         {
             // The connection itself may be gone, or serve another.
             (scope.ServerSource, scope.ServerDestination) = (near.Raw, far.Raw);
@@ -587,10 +626,11 @@ internal sealed unsafe class SessionAccounting
             Local = LogAddress.Of(c->Client.Fd, remote: false) ?? LogAddress.Of(_destinations.Kept(c)),
             Accepted = DateTimeOffset.UtcNow.AddMilliseconds(c->Begin - _shard.Now),
             Termination = c->Has(StreamFlags.Http)
-                ? "----" : "--", RequestMs = -1, QueueMs = -1, ConnectMs = -1, ResponseMs = -1,
-            Status = -1, BindId = _config.Binds[c->Bind].Id, ActiveConnections = _plane.ActiveConnections,
+                ? "PR--" : "PR", RequestMs = -1, QueueMs = -1, ConnectMs = -1, ResponseMs = -1,
+            BindId = _config.Binds[c->Bind].Id, ActiveConnections = _plane.ActiveConnections,
             FrontendConnections = (int)_counters.Sum(_counters.Frontend(c->Frontend), Counter.SessionsCurrent),
             Scope = scope, Step = LogStep.Error,
+            Tls = scope.ClientTls is { } tls ? new TlsLog(tls.Version, tls) : null,
         };
         log.Text = format is null ? usual : Written(format, log);
         Send(c, ref log);

@@ -21,6 +21,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
     /// <summary>Parts client and server; the server's connection goes to the pool or is closed.</summary>
     private void DetachServer(Stream* c, bool keep)
     {
+        _accounts.NoteParting(c);
         var s = c->ServerLink;
         c->ServerLink = null;
         if (s != null)
@@ -187,7 +188,7 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             return _replies.SendRuledError(c, ruled, why.Status);
         }
 
-        return c->EndPhase == 'R' && why.Status is 400 or 408 or 413 or 422
+        return c->EndPhase == 'R' && why.Status is 400 or 408 or 413 or 414 or 422 or 431
             ? _replies.SendUnread(c, why.Status) : _replies.SendError(c, why.Status);
     }
 

@@ -86,9 +86,6 @@ internal sealed unsafe partial class StreamFlow<TPoller>(
                 case Next.Serve:
                     outcome = _local.Begin(c, outcome.Have, outcome.Proxy);
                     break;
-                case Next.Service:
-                    outcome = _local.Begin(c, outcome.Have, outcome.Proxy, _streams.Run!.Service);
-                    break;
                 case Next.Queued:
                     // A server may have come free on another shard between the look and the entry into the queue.
                     ServeQueue(c->Backend);

@@ -27,12 +27,12 @@ internal static class WordMatch
         return pattern[start..end];
     }
 
-    /// <summary>Does the word stand anywhere in the text? An empty one never does.</summary>
+    /// <summary>Does the word stand anywhere in the text? An empty one only in an empty text.</summary>
     public static bool Find(ReadOnlySpan<byte> text, ReadOnlySpan<byte> word, MatchMethod method, bool fold)
     {
         if (word.IsEmpty)
         {
-            return false;
+            return text.IsEmpty;
         }
 
         for (int at = 0; (at = TextFold.IndexOf(text, word, fold, at)) >= 0; at++)

@@ -232,14 +232,15 @@ internal static unsafe class SampleCasts
         var six = s.AddressSpan;
         bool mapped = six[..10].IndexOfAnyExcept((byte)0) < 0
             && BinaryPrimitives.ReadUInt16BigEndian(six[10..]) == MapTag;
-        if (mapped)
+        bool is6to4 = six is [0x20, 0x02, ..];
+        if (mapped || is6to4)
         {
             Span<byte> four = stackalloc byte[4];
-            six[12..].CopyTo(four);
+            six.Slice(mapped ? 12 : 2, 4).CopyTo(four);
             s.SetAddress(four);
         }
 
-        return mapped;
+        return mapped || is6to4;
     }
 
     private static bool ToV6(ref Sample s)

@@ -52,7 +52,7 @@ internal sealed class SampleExpression(
 
     /// <summary>
     /// The first value where <paramref name="sample"/> is zeroed, else the next one: how an ACL sees all values of a
-    /// header. False = none, or this one could not be converted. NotLast tells that there is another.
+    /// header. False = none, or this one could not be converted, which ends the search. NotLast: there is another.
     /// </summary>
     public bool Next(SampleScope scope, ref Sample sample)
     {
@@ -65,13 +65,14 @@ internal sealed class SampleExpression(
 
     private bool Run(SampleScope scope, ref Sample sample)
     {
-        if (!Fetch.Run(scope, Arguments, ref sample))
+        if ((scope.Fetched?.Recall(scope, this, ref sample) != true && !Fetch.Run(scope, Arguments, ref sample))
+            || !Convert(scope, ref sample))
         {
             sample.Flags &= ~SampleFlags.NotLast;
             return false;
         }
 
-        return Convert(scope, ref sample);
+        return true;
     }
 
     /// <summary>Runs only its converters, on that sample.</summary>

@@ -78,6 +78,12 @@ internal unsafe class SampleScope : IDisposable
     /// <summary>Likewise of the server's.</summary>
     public Buoy.Tls.TlsConnection? ServerTls { get; set; }
 
+    /// <summary>Why the client's connection failed.</summary>
+    public Engine.ConnectionError ClientError { get; set; }
+
+    /// <summary>In the log: what was fetched from the server's connection before the stream left it.</summary>
+    public FetchedSamples? Fetched { get; set; }
+
     /// <summary>Is this stream in HTTP mode?</summary>
     public bool Http { get; set; }
 

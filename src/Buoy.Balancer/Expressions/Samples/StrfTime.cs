@@ -31,16 +31,27 @@ internal static class StrfTime
                 continue;
             }
 
+            char flag = c is '-' or '_' or '0' or '^' && i + 1 < format.Length ? c : default;
+            c = flag == default ? c : format[++i];
             if (c is 'E' or 'O' && i + 1 < format.Length)
             {
                 c = format[++i];
             }
 
-            s.Append(One(c, time, zone) ?? $"%{c}");
+            s.Append(One(c, time, zone) is { } text ? Flagged(text, flag) : flag == default ? $"%{c}" : $"%{flag}{c}");
         }
 
         return s.ToString();
     }
+
+    /// <summary>The flags of the GNU C library: no padding, spaces, zeros, upper case.</summary>
+    private static string Flagged(string text, char flag) => flag switch
+    {
+        '^' => text.ToUpperInvariant(),
+        '-' or '_' or '0' when long.TryParse(text, NumberStyles.AllowLeadingWhite, C, out long number) =>
+            number.ToString(C).PadLeft(flag == '-' ? 0 : text.Length, flag == '_' ? ' ' : '0'),
+        _ => text,
+    };
 
     private static string? One(char c, DateTimeOffset t, string zone) => c switch
     {

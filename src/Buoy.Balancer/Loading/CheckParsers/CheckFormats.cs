@@ -9,8 +9,7 @@ namespace Buoy.Balancer.Loading.CheckParsers;
 /// Log-formats, expressions and variables of check rules (configuration manual 4.2 <c>tcp-check set-var</c> …).
 /// </summary>
 /// <param name="proxy">Name of the section, empty in defaults: names without a section in expressions mean it.</param>
-/// <param name="http">The section is in HTTP mode up to here.</param>
-internal sealed class CheckFormats(LoadingContext context, string proxy, bool http)
+internal sealed class CheckFormats(LoadingContext context, string proxy)
 {
     /// <summary>A log-format as an argument; <paramref name="shown"/> is what the message calls it.</summary>
     public CheckText Text(string text, string shown)
@@ -28,7 +27,7 @@ internal sealed class CheckFormats(LoadingContext context, string proxy, bool ht
     /// <summary>A log-format; the error is the reader's own.</summary>
     public CheckText Text(string text)
     {
-        var format = LogFormat.Parse(text, http, Samples("log-format"), out string error);
+        var format = LogFormat.Parse(text, Samples("log-format"), out string error);
         return format is null ? throw new ConfigurationException(error) : new CheckText(text) { Format = format };
     }
 

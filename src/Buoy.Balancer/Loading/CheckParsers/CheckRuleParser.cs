@@ -12,7 +12,7 @@ internal static class CheckRuleParser
     /// <param name="proxy">Name of the section, empty in defaults.</param>
     public static void Parse(LoadingContext context, ProxySettings settings, string proxy)
     {
-        var formats = new CheckFormats(context, proxy, settings.Mode == ProxyMode.Http);
+        var formats = new CheckFormats(context, proxy);
         bool http = context.Keyword == "http-check";
         string action = context[1];
         string verb = Verb(action);

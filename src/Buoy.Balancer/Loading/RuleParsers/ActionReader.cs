@@ -57,9 +57,8 @@ internal sealed class ActionReader(RuleSection section, IReadOnlyList<string> wo
     /// <param name="raw">It becomes a value, not a part of a message.</param>
     public IFormatString? Format(string text, bool raw = false)
     {
-        bool http = Section.Settings.Mode == Configuration.ProxyMode.Http;
         var format = Logging.LogFormat.Parse(
-            text, http, Section.Samples(Places, FormatOf), out string error, forMessage: !raw);
+            text, Section.Samples(Places, FormatOf), out string error, forMessage: !raw);
         Error = error;
         return format;
     }

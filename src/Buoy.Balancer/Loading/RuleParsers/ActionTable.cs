@@ -511,8 +511,7 @@ internal static class ActionTable
 
         string name = r.Take();
         bool http = r.Ruleset == Request;
-        return http && name == ServiceAction.Prometheus ? new ServiceAction(name)
-            : !http && r.Section.Settings.Mode == ProxyMode.Http ? r.Fail("a TCP service needs 'mode tcp'")
+        return !http && r.Section.Settings.Mode == ProxyMode.Http ? r.Fail("a TCP service needs 'mode tcp'")
             : r.Section.Context.FromExtensions(e => e.FindService(name, http)) is { } service
                 ? new LocalServerAction(name, service)
             : r.Fail($"'{name}' unknown service name.");

@@ -56,7 +56,7 @@ internal static class InitialVariableParser
 
     private static SetVariableFormatAction? Format(LoadingContext context, VariableName name, out string error)
     {
-        var format = Logging.LogFormat.Parse(context[2], http: false, Samples(context), out error);
+        var format = Logging.LogFormat.Parse(context[2], Samples(context), out error);
         return format is null ? null : new SetVariableFormatAction(name, format);
     }
 

@@ -387,8 +387,7 @@ internal sealed partial class RuleParser(RuleSection section)
 
     private bool Dynamic(string name, SamplePlaces places, string what, out IFormatString? format)
     {
-        bool http = section.Settings.Mode == Configuration.ProxyMode.Http;
-        format = Logging.LogFormat.Parse(name, http, section.Samples(places, what), out string error);
+        format = Logging.LogFormat.Parse(name, section.Samples(places, what), out string error);
         if (format is null)
         {
             _context.Alert($"Parsing [{_context.Place}]: {error}.");

@@ -80,9 +80,9 @@ internal sealed unsafe class LineAction(LinePart part, ByteRegex? regex, IFormat
             _ => uri[..start],
         };
         var after = part == LinePart.Path ? pathq[pathLength..] : default;
-        bool question = part == LinePart.Query && (text.IsEmpty || text[0] != '?');
+        bool question = part == LinePart.Query && (text.IsEmpty ? mark >= 0 : text[0] != '?');
         int length = before.Length + text.Length + after.Length + (question ? 1 : 0);
-        if (length > run.Scope.BufferSize)
+        if (length > run.Scope.BufferSize || (part == LinePart.Uri && text.StartsWith((byte)'?')))
         {
             return false;
         }

@@ -8,6 +8,8 @@ namespace Buoy.Balancer.Rules.Actions;
 /// </summary>
 internal sealed class LocalServerAction(string name, IExtension service) : RuleAction
 {
+    public const string Prometheus = "prometheus-exporter";
+
     /// <summary>By section: a rule of <c>defaults</c> is in several.</summary>
     private readonly Dictionary<int, int> _servers = [];
 
@@ -20,6 +22,7 @@ internal sealed class LocalServerAction(string name, IExtension service) : RuleA
     public override RuleResult Run(RuleRun run)
     {
         (run.Stream.Server, run.Stream.NoReplay) = (_servers[run.Scope.CurrentProxy], true);
+        run.Stream.UsesExporter = name == Prometheus;
         return RuleResult.LocalServer;
     }
 }

@@ -24,7 +24,8 @@ internal sealed class ReplyAction(bool tarpit, int status, Reply? reply, char ca
         }
 
         var timeouts = run.Scope.Config!.Proxies[run.Scope.Frontend].Timeouts;
-        return run.Wait(this, timeouts.Tarpit ?? timeouts.Connect ?? 0);
+        var own = run.Scope.Config!.Proxies[run.Scope.CurrentProxy].Timeouts;
+        return run.Wait(this, own.Tarpit ?? timeouts.Tarpit ?? own.Connect ?? timeouts.Connect ?? 0);
     }
 
     public RuleResult Resume(RuleRun run)
@@ -43,7 +44,8 @@ internal sealed class EndAction(RuleResult result) : RuleAction
 /// <summary>auth: 401 with the realm, or 407 for requests to a proxy.</summary>
 internal sealed unsafe class AuthAction(string realm) : RuleAction
 {
-    private readonly SampleArgument _value = new(ArgumentType.Text, $"Basic realm=\"{realm}\"");
+    /// <summary>By realm. A rule of <c>defaults</c> without one takes the name of each section.</summary>
+    private readonly System.Collections.Concurrent.ConcurrentDictionary<string, SampleArgument> _values = new();
     private static readonly SampleArgument Name = new(ArgumentType.Text, "www-authenticate");
     private static readonly SampleArgument ProxyName = new(ArgumentType.Text, "proxy-authenticate");
 
@@ -53,7 +55,9 @@ internal sealed unsafe class AuthAction(string realm) : RuleAction
         run.Reply = null;
         run.ReplyStatus = proxy ? 407 : 401;
         run.ReplyCause = 'L';
-        run.ReplyHeader = (proxy ? ProxyName : Name, _value);
+        run.ReplyHeader = (proxy ? ProxyName : Name, _values.GetOrAdd(
+            realm.Length > 0 ? realm : run.Scope.Config!.Proxies[run.Scope.CurrentProxy].Name,
+            static name => new(ArgumentType.Text, $"Basic realm=\"{name}\"")));
         return RuleResult.Reply;
     }
 }

@@ -52,10 +52,7 @@ internal static class StickConverters
         var operation = keyword.Operation(index, table);
         bool there = keyword.Query is StickQuery.Increment or StickQuery.Clear
             ? table.Change(key, scope.Now, ref operation) : table.Look(key, scope.Now, ref operation);
-
-        // The original holds the entry while it looks, and counts itself.
-        long self = keyword.Query == StickQuery.Trackers ? 1 : 0;
-        sample.SetInteger(there ? operation.Value + self : otherwise ?? 0);
+        sample.SetInteger(there ? operation.Value : otherwise ?? 0);
         return there ? operation.Found : otherwise is not null;
     }
 

@@ -109,7 +109,7 @@ internal static unsafe class AuthenticationFetches
 
         var value = scope.Request.Lines[line].ValueBytes[..scheme];
         bool basic = System.Text.Ascii.EqualsIgnoreCase(value, "basic"u8);
-        return (basic || System.Text.Ascii.EqualsIgnoreCase(value, "bearer"u8))
+        return (basic ? Basic(scope, ref sample, out _) : System.Text.Ascii.EqualsIgnoreCase(value, "bearer"u8))
             && sample.SetCopy(scope, basic ? "Basic"u8 : "Bearer"u8);
     }
 
@@ -145,8 +145,9 @@ internal static unsafe class AuthenticationFetches
     private static bool Authenticated(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         bool known = Verified(scope, arguments, ref sample, out _, out _);
+        bool hasCredentials = known || Basic(scope, ref sample, out _);
         sample.SetBool(known);
-        return true;
+        return hasCredentials;
     }
 
     /// <summary>The user's name; for an ACL, the groups the user belongs to, one after the other.</summary>

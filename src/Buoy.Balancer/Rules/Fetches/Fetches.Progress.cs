@@ -29,9 +29,9 @@ internal static class ProgressFetches
         Number("txn.status", Response, static c => Of(c)?.Status is > 0 and var status ? status : null),
         Number("server_status", Response, static c =>
             Of(c) is { Server: SessionLog.Stats or SessionLog.Cache or SessionLog.Exporter } own
-                ? own.Status : c.Stream?.ServerStatus),
+                ? own.Status : c.Request.Present && !c.IsResponse ? null : c.Stream?.ServerStatus),
         Truth("txn.redispatched", static c => Of(c)?.Redispatched),
-        Truth("bc_reused", static c => c.Stream is { IsConnected: true } stream ? stream.IsReused : null),
+        Truth("bc_reused", static c => c.Stream is { } stream ? stream.IsConnected && stream.IsReused : null),
         Number("cur_client_timeout", Frontend, static c => c.Frontend < 0 ? null
             : c.Stream?.ClientTimeout ?? c.Config?.Proxies[c.Frontend].Timeouts.Client ?? 0),
         Number("fs.id", ClientConnection, static c => Streams(c)?.Id),
@@ -44,8 +44,9 @@ internal static class ProgressFetches
         Number("bc_settings_streams_limit", ServerConnection, static c => Streams(c, server: true)?.Most),
         Number("fs.rst_code", ClientConnection, static c => Streams(c)?.ResetCode),
         Number("bs.rst_code", ServerConnection, static c => ServerReset(c)),
-        Truth("fs.aborted", static c => Streams(c) is { } own ? own.ResetCode is not null : null),
-        Truth("bs.aborted", static c => c.Stream is { IsConnected: true } ? ServerReset(c) is not null : null),
+        Truth("fs.aborted", static c => Streams(c) is { } own ? own.ResetCode is not null : null)
+            with { Source = ClientConnection },
+        Truth("bs.aborted", static c => c.Stream is not null ? ServerReset(c) is not null : null),
         Number("txn.id32", InternalState, static c => c.RequestNumber),
         Number("act_conn", Constant, static c => Of(c)?.ActiveConnections),
         Number("pid", Constant, static _ => Environment.ProcessId),

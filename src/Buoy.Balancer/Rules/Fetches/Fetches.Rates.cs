@@ -60,8 +60,8 @@ internal static class RateFetches
         }
 
         var servers =
-            state.Config.Proxies[index].Servers.Where(s => Volatile.Read(ref state.Servers[s.Index].Eligible) != 0)
-                .ToList();
+            state.Config.Proxies[index].Servers.Where(s => Volatile.Read(ref state.Servers[s.Index].Eligible) != 0
+                && state.Servers[s.Index].Weight > 0).ToList();
         bool normal = servers.Exists(s => state.Servers[s.Index].Backup == 0);
         long free = 0;
         foreach (var s in servers.Where(s => !normal || state.Servers[s.Index].Backup == 0))
@@ -81,7 +81,7 @@ internal static class RateFetches
 
     private static long Free(BalancerState state, int server)
     {
-        int most = Volatile.Read(ref state.Servers[server].MaxConn);
+        int most = state.ServerLimit?.Invoke(server) ?? state.Servers[server].MaxConn;
         return most == 0 ? -1
             : Math.Max(0, most - state.Counters.Sum(state.Counters.Server(server), Counter.SessionsCurrent));
     }

@@ -17,7 +17,7 @@ internal static unsafe class SideFetches
             (SampleScope c, SampleArguments _, ref Sample s) => Major(c.ClientMajor, ref s)),
         new("quic_enabled", "", SampleType.Bool, SampleSource.InternalState, QuicEnabled),
         new("bc_http_major", "", SampleType.Sint, SampleSource.ServerAddress,
-            (SampleScope c, SampleArguments _, ref Sample s) => Major(c.ServerMajor, ref s)),
+            (SampleScope c, SampleArguments _, ref Sample s) => c.Server >= 0 && Major(c.ServerMajor, ref s)),
         new("bc_src", "", SampleType.Sint, SampleSource.ServerAddress,
             (SampleScope c, SampleArguments _, ref Sample s) =>
                 SocketSamples.Address(c.NeedServer().ServerSource, ref s)),

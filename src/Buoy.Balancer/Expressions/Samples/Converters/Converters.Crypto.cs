@@ -75,7 +75,7 @@ internal static unsafe class CryptoConverters
             }
 
             string pem = NamedFiles.ReadAllText(path);
-            if (!pem.Contains("BEGIN PUBLIC KEY", StringComparison.Ordinal))
+            if (!pem.Contains(" PUBLIC KEY-----", StringComparison.Ordinal))
             {
                 return null; // the original takes no certificate either, whatever the manual says
             }
@@ -136,7 +136,7 @@ internal static unsafe class CryptoConverters
             return length == 0 ? Verdict.Good : Verdict.Wrong;
         }
 
-        if (length < 0)
+        if (length <= 0)
         {
             return Verdict.Invalid;
         }

@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using System.Security.Cryptography;
 using Buoy.Balancer.Engine.Balance;
 using Buoy.Balancer.Language;
+using Buoy.Tls;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
@@ -93,7 +94,9 @@ internal static class HashConverters
     {
         string name = arguments[0]?.Text ?? "";
         Digest? digest = name.ToLowerInvariant() is "sha224" or "sha2-224" or "sha-224" ? Sha224.HashData
-            : Algorithm(name) is { } a ? (data, into) => CryptographicOperations.HashData(a, data, into) : null;
+            : Algorithm(name) is { } a ? (data, into) => CryptographicOperations.HashData(a, data, into)
+            : TlsLibrary.Digest(name, [], new byte[SHA512.HashSizeInBytes]) > 0
+                ? (data, into) => TlsLibrary.Digest(name, data, into) : null;
         return digest is null ? UnknownDigest : Keep(arguments, digest);
     }
 
@@ -114,7 +117,7 @@ internal static class HashConverters
     {
         Span<byte> into = stackalloc byte[SHA512.HashSizeInBytes];
         int n = ((Digest)arguments.Data!)(sample.Bytes, into);
-        return sample.SetCopy(scope, into[..n], SampleType.Bin);
+        return n > 0 ? sample.SetCopy(scope, into[..n], SampleType.Bin) : scope.Fail("OpenSSL made no digest");
     }
 
     /// <summary>An algorithm, and a key or the variable that has it in base64.</summary>

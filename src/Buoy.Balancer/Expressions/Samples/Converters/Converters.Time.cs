@@ -55,10 +55,11 @@ internal static class TimeConverters
 
         if (unit > 1)
         {
-            // The fraction stands before " GMT", without leading zeros, as in the original.
+            // The fraction stands before " GMT".
             n -= 4;
             text[n++] = (byte)'.';
-            _ = System.Buffers.Text.Utf8Formatter.TryFormat(value % unit, text[n..], out int digits);
+            _ = (value % unit).TryFormat(
+                text[n..], out int digits, unit == PerSecondMs ? "D3" : "D6", CultureInfo.InvariantCulture);
             n += digits;
             " GMT"u8.CopyTo(text[n..]);
             n += 4;

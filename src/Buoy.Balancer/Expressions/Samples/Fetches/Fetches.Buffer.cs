@@ -258,7 +258,8 @@ internal static unsafe class BufferFetches
     private static bool RdpCookieCount(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         bool found = RdpCookie(scope, arguments, ref sample);
-        if (!found && ((sample.Flags & SampleFlags.MayChange) != 0 || scope.RequestLength <= RdpHead))
+        if (!found
+            && ((sample.Flags & SampleFlags.MayChange) != 0 || (!scope.Http && scope.RequestLength <= RdpHead)))
         {
             return false;
         }

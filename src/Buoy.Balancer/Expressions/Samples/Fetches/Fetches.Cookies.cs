@@ -30,7 +30,7 @@ internal static unsafe class CookieFetches
                 Number(c, response ? c.Response : c.Request, response, a, ref s)),
     ];
 
-    /// <summary>name=value pairs of Cookie lines; of a Set-Cookie line only the first is one.</summary>
+    /// <summary>name=value pairs of Cookie lines; in a Set-Cookie line a semicolon ends them.</summary>
     private ref struct Pairs(HttpMessage message, bool response, long position)
     {
         private int _line = (int)(position >> 32);
@@ -53,7 +53,7 @@ internal static unsafe class CookieFetches
             {
                 ref var field = ref message.Lines[_line];
                 var text = field.ValueBytes;
-                while (_at < text.Length && !(response && _at > 0))
+                while (_at < text.Length && !(response && _at > 0 && text[_at - 1] == ';'))
                 {
                     int end = End(text, _at);
                     int start = _at;
@@ -71,10 +71,10 @@ internal static unsafe class CookieFetches
             return false;
         }
 
-        private readonly int End(ReadOnlySpan<byte> text, int at)
+        private static int End(ReadOnlySpan<byte> text, int at)
         {
             bool quoted = false;
-            for (; at < text.Length && (quoted || !(text[at] == ';' || (text[at] == ',' && !response))); at++)
+            for (; at < text.Length && (quoted || text[at] is not ((byte)';' or (byte)',')); at++)
             {
                 quoted ^= text[at] == '"';
             }
@@ -100,7 +100,7 @@ internal static unsafe class CookieFetches
             var value = rest[lead..].TrimEnd(" \t"u8);
             Value = data + start + equals + 1 + lead;
             ValueLength = value.Length;
-            return NameLength > 0;
+            return NameLength > 0 && (response || name[0] != '$'); // RFC 2965 has attributes such as $Version
         }
     }
 

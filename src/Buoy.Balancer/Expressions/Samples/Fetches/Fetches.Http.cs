@@ -1,3 +1,4 @@
+using System.Buffers;
 using Buoy.Http;
 
 namespace Buoy.Balancer.Expressions.Samples;
@@ -5,6 +6,8 @@ namespace Buoy.Balancer.Expressions.Samples;
 /// <summary>Request line, status line, header fields and query parameters (manual 7.3.6).</summary>
 internal static unsafe class HttpFetches
 {
+    private static readonly SearchValues<byte> AddressAndPort = SearchValues.Create("0123456789.:"u8);
+
     public static IEnumerable<FetchEntry> Entries() =>
     [
         new("method", "", SampleType.Method, SampleSource.Request, Method),
@@ -321,7 +324,7 @@ internal static unsafe class HttpFetches
         {
             bool bracketed = sample.Bytes is [(byte)'[', .., (byte)']'] && sample.Bytes.Contains((byte)':');
             int n = SampleCasts.Address(bracketed ? sample.Bytes[1..^1] : sample.Bytes, address);
-            if (n > 0)
+            if (n > 4 || (n == 4 && !sample.Bytes.ContainsAnyExcept(AddressAndPort)))
             {
                 sample.SetAddress(address[..n]);
                 return true;
@@ -440,8 +443,12 @@ internal static unsafe class HttpFetches
             anyCase: arguments[2]?.Text == "i", ref sample);
     }
 
-    private static bool UrlValue(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        UrlParameter(scope, arguments, ref sample) && SampleCasts.Apply(scope, ref sample, SampleType.Sint);
+    private static bool UrlValue(SampleScope scope, SampleArguments arguments, ref Sample sample)
+    {
+        bool found = UrlParameter(scope, arguments, ref sample);
+        sample.SetInteger(found ? SampleCasts.Number(sample.Bytes) : 0);
+        return found;
+    }
 
     private static bool Part(ReadOnlySpan<byte> part, ref Sample sample, bool mayBeEmpty = false)
     {

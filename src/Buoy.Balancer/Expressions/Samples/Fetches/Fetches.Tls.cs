@@ -65,7 +65,11 @@ internal static class TlsFetches
             Entry("c_used", "", SampleType.Bool, Source,
                 static (TlsConnection t, SampleScope _, SampleArguments _, ref Sample s) =>
                 Bool(t.HasPeerCertificate, ref s)),
-            Number("c_verify", Source, static t => t.VerifyResult),
+            Entry("c_verify", "", SampleType.Sint, Source, static (t, c, _, ref s) =>
+            {
+                s.SetInteger(t.VerifyResult);
+                return c.ClientError == Engine.ConnectionError.None;
+            }),
             Number("c_err", Source, static t => t.CertificateError),
             Number("c_ca_err", Source, static t => t.AuthorityError),
             Number("c_ca_err_depth", Source, static t => t.AuthorityDepth),
@@ -119,12 +123,20 @@ internal static class TlsFetches
         else
         {
             text = arguments[2]?.Text == "rfc2253"
-                ? string.Join(',', name.Reverse().Select(p => $"{p.Type}={p.Value}"))
+                ? string.Join(',', name.Reverse().Select(p => $"{p.Type}={Escaped(p.Value)}"))
                 : CertificateFacts.OnOneLine(name);
         }
 
-        return text is { Length: > 0 } && sample.SetCopy(scope, Encoding.Latin1.GetBytes(text));
+        // A server could take "admin\0x" for "admin".
+        return text is { Length: > 0 } && !text.AsSpan().TrimEnd('\0').Contains('\0')
+            && sample.SetCopy(scope, Encoding.Latin1.GetBytes(text));
     }
+
+    /// <summary>RFC 2253, 2.4: without it, a value could pose as further parts of the name.</summary>
+    private static string Escaped(string value) => string.Concat(value.Select((c, i) =>
+        c is < ' ' or > '~' ? $"\\{(int)c:X2}"
+        : c is ',' or '+' or '"' or '\\' or '<' or '>' or ';' || (i == 0 && c is '#' or ' ')
+            || (i == value.Length - 1 && c == ' ') ? $"\\{c}" : $"{c}"));
 
     private static string? CheckName(SampleArguments arguments, SampleContext context) =>
         arguments[2]?.Text is null or "" or "rfc2253"
