@@ -6,6 +6,7 @@ using Buoy.Balancer.Rules;
 using Buoy.Balancer.Rules.Actions;
 using Buoy.Balancer.State;
 using Buoy.Http;
+using Buoy.Http.Http2;
 using Buoy.Tls;
 using static Buoy.Linux.DataSyscalls;
 
@@ -19,14 +20,14 @@ internal sealed class PrometheusService : ConfigurationExtension, IGateway
 
     public IGatewayChannel Open(GatewayLink link, ServerConfig server) => new Channel(link, server.Proxy);
 
-    private sealed unsafe class Channel(GatewayLink link, int proxy) : IGatewayChannel
+    internal sealed unsafe class Channel(GatewayLink link, int proxy) : IGatewayChannel
     {
-        private ReadOnlyMemory<byte>? _response;
+        private readonly ByteQueue _response = new();
         private bool _isOld, _hasAsked, _isClosed;
 
         public TlsConnection? Tls => null;
 
-        public bool HasMore => _response is not null;
+        public bool HasMore => false;
 
         public void Begin(StreamRules stream) => _isOld = stream.Line.Minor == 0;
 
@@ -48,15 +49,10 @@ internal sealed class PrometheusService : ConfigurationExtension, IGateway
 
         public nint Receive(byte* into, nint length)
         {
-            if (_response is not { } rest)
-            {
-                return -EAGAIN;
-            }
-
-            int given = (int)Math.Min(length, rest.Length);
-            rest.Span[..given].CopyTo(new(into, given));
-            _response = rest[given..];
-            return given;
+            int given = (int)Math.Min(length, _response.Length);
+            _response.Bytes[..given].CopyTo(new(into, given));
+            _response.Skip(given);
+            return given == 0 ? -EAGAIN : given;
         }
 
         public void End()
@@ -65,11 +61,12 @@ internal sealed class PrometheusService : ConfigurationExtension, IGateway
 
         public void Close() => _isClosed = true;
 
-        private void Take(byte[] response)
+        /// <summary>The response marks its own end, so the channel reports none.</summary>
+        public void Take(ReadOnlySpan<byte> response)
         {
             if (!_isClosed)
             {
-                _response = response;
+                _response.Append(response);
                 link.Wake();
             }
         }

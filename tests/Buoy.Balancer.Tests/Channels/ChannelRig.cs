@@ -3,6 +3,7 @@ using Buoy.Balancer.Acme;
 using Buoy.Balancer.Configuration;
 using Buoy.Balancer.Engine;
 using Buoy.Balancer.Engine.Tls;
+using Buoy.Balancer.Extensions;
 using Buoy.Balancer.Extensions.FastCgi;
 using Buoy.Balancer.Extensions.Lua;
 using Buoy.Balancer.Extensions.Quic;
@@ -47,6 +48,7 @@ internal sealed unsafe class ChannelRig : IDisposable
                 nameof(Http2Channel) => Http2(),
                 nameof(Http3Stream) => Http3(),
                 nameof(LuaService) => Lua(),
+                nameof(PrometheusService) => Prometheus(),
                 _ => throw new NotSupportedException($"the channel {layer} needs a peer here"),
             });
         }
@@ -161,6 +163,13 @@ internal sealed unsafe class ChannelRig : IDisposable
         Assert.Null(runtime.Load("a.lua", [.. "core.register_service('s', 'tcp', print)"u8], [], isPerThread: false));
         var channel = Open(new LuaService(runtime.Functions["tcp service s"], isHttp: false));
         Arrive = bytes => Write((LuaApplet)channel, bytes);
+        return channel;
+    }
+
+    private IGatewayChannel Prometheus()
+    {
+        var channel = Open(new PrometheusService());
+        Arrive = ((PrometheusService.Channel)channel).Take;
         return channel;
     }
 

@@ -5,7 +5,7 @@ namespace Buoy.Balancer.Tests.Vtc;
 
 /// <summary>
 /// The programs of tests/vtc under Debian's varnishtest, with ours and with the original: a program that the original
-/// does not pass says nothing about ours. Those named <c>new_…</c> run with 3.2. By hand: tests/vtc/run.sh.
+/// does not pass says nothing about ours. By hand: tests/vtc/run.sh.
 /// </summary>
 public sealed class VtcTests(SideBySide runs) : IClassFixture<SideBySide>
 {
@@ -21,12 +21,8 @@ public sealed class VtcTests(SideBySide runs) : IClassFixture<SideBySide>
 
     [Theory, MemberData(nameof(Names))]
     [Long(Tier.Reference)]
-    public void Original(string program)
-    {
-        static bool IsNew(string name) => name.Contains("/new_", StringComparison.Ordinal);
-        string haproxy = IsNew(program) ? NewestOriginal.Require() : SharedData.RequireProgram("haproxy");
-        Require(haproxy, Files.Names.Where(p => IsNew(p) == IsNew(program)), program, haproxy);
-    }
+    public void Original(string program) =>
+        Require("haproxy", Files.Names, program, SharedData.RequireProgram("haproxy"));
 
     private void Require(string group, IEnumerable<string> programs, string program, string balancer)
     {
