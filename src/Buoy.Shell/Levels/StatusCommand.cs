@@ -1,5 +1,6 @@
 using Buoy.Cib;
 using Buoy.Control;
+using Buoy.Shell.Overview;
 using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Levels;

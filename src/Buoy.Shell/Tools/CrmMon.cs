@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Shell.Language;
+using Buoy.Shell.Overview;
 using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Tools;

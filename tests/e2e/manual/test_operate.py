@@ -50,7 +50,7 @@ def test_operate(site, kind):
     shows(first, f"buoy explain {address}", f"{address} runs on hapx-node02")
     shows(first, "buoy check", f"with {address} early")
     on(first, "crm cluster health")
-    for setting in "protection on", "protection auto", "early_takeover false", "early_takeover true":
+    for setting in "protection on", "protection auto", "reset_delay 0", "early_takeover false", "early_takeover true":
         on(first, f"crm resource param {address} set {setting}")
 
 
@@ -129,7 +129,7 @@ def drain(site, node, names):
 
 def configure(site, node, names):
     on(node, f"crm resource restart {names.balancer}", f"crm resource cleanup {names.balancer}")
-    for setting in "protection on", "protection auto", "early_takeover false":
+    for setting in "protection on", "protection auto", "reset_delay 0", "early_takeover false":
         on(node, f"crm resource param {names.address} set {setting}")
     for each in site.nodes:
         each.write("/usr/sbin/fence_switch", FENCE_AGENT, 0o755)

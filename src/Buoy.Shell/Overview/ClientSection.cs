@@ -1,7 +1,7 @@
 using Buoy.Shell.Cluster;
-using Buoy.Shell.Overview;
+using Buoy.Shell.Status;
 
-namespace Buoy.Shell.Status;
+namespace Buoy.Shell.Overview;
 
 /// <summary>Real clients that fail, although every resource may be started. Printed only while that is so.</summary>
 public static class ClientSection
