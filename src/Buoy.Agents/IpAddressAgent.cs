@@ -460,7 +460,10 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
 
         _ = new AddressInquiry(loop, link, p.Address, (holder, asked) => tell(asked
-            && (holder is not { } mac || (_node?.Members.TryGetValue(mac, out var m) == true && m.InView))));
+            && (holder is not { } mac || (_node?.Members.TryGetValue(mac, out var m) == true && m.InView))))
+        {
+            CannotServe = _node?.Hosts.Any(h => p.Address.Equals(h.Kernel?.Address) && h.CannotServe) == true,
+        };
     });
 
     /// <summary>

@@ -16,6 +16,9 @@ public sealed class SplitRingYield(AddressNode node)
 
     private long? _since;
 
+    /// <summary>False once this node has recovered, or the ring has, which allows a planned move.</summary>
+    private Func<bool> _isCalledFor = static () => false;
+
     /// <summary>
     /// This node has lost quorum and serves on, so the node that probes may have a majority, and with it etcd. It gets
     /// one chance: two minorities must not take turns.
@@ -23,14 +26,18 @@ public sealed class SplitRingYield(AddressNode node)
     public bool MayBeOutvoted { get; set; }
 
     /// <summary>Why no lease is renewed; null: nothing is against it.</summary>
-    public string? Reason => node.Clock.Now - _since < SilentMs
+    public string? Reason => node.Clock.Now - _since < SilentMs && _isCalledFor()
         ? "this node has lost the ring, and its route, servers or quorum; another node may have them" : null;
 
     /// <summary>The other node probes all the time, so it takes over as soon as this one is silent.</summary>
     internal bool IsUrgent { get => field && Reason is not null; private set; }
 
+    /// <inheritdoc cref="Sighting.CannotServe"/>
+    internal bool CannotServe(string address) =>
+        node.Denied is not null || node.Fitness.ServesNobody(address, node.PlanOf(address).Balancer, null);
+
     /// <summary>Leases are denied for the whole node, so none of its addresses may have anything to serve.</summary>
-    internal void OnProbe(LinkAddress from)
+    internal void OnProbe(LinkAddress from, bool cannotServe)
     {
         long now = node.Clock.Now;
         if (!node.Members.TryGetValue(from, out var member) || !node.HoldsAny)
@@ -39,12 +46,14 @@ public sealed class SplitRingYield(AddressNode node)
         }
 
         bool isOutvoted = MayBeOutvoted && !member.InView;
-        if (!isOutvoted && (now - _since < PauseMs || !node.Hosts.All(h => !h.IsOwn || LetsGo(h))))
+        if (!isOutvoted && (cannotServe || now - _since < PauseMs || !node.Hosts.All(h => !h.IsOwn || LetsGo(h))))
         {
             return;
         }
 
         (_since, MayBeOutvoted, IsUrgent) = (now, false, member.InView);
+        _isCalledFor = () => isOutvoted || ((member.InView || !node.Members.GetValueOrDefault(from).InView)
+            && node.Hosts.Any(h => node.Fitness.ServesNobody(h.Resource, node.PlanOf(h.Resource).Balancer, null)));
         node.Clock.After(0, () => node.SetDenied(node.Denied ?? Reason));
 
         // Before the ring has decided, only a lack counts that the other node is not known to share.

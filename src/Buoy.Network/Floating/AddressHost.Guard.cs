@@ -11,7 +11,7 @@ public sealed partial class AddressHost
         {
             if (e is Heard { Sighting: { Kind: not SightingKind.Claim } seen })
             {
-                _node.Yield.OnProbe(seen.Mac);
+                _node.Yield.OnProbe(seen.Mac, seen.CannotServe);
             }
             else if (e is Heard claim && Conflict.Ignores(claim.Sighting, _node, _outage.WasServed, p.Guard.State))
             {

@@ -57,6 +57,8 @@ public sealed partial class AddressHost
 
     public AddressConflict Conflict { get; } = new();
 
+    public bool CannotServe => _node.Yield.CannotServe(Resource);
+
     internal WorkSlices Work => _node.Work;
 
     /// <summary>Null: no operation has named the address and its interface yet.</summary>

@@ -42,6 +42,9 @@ public readonly record struct Sighting(SightingKind Kind, LinkAddress Mac, ulong
 {
     /// <summary>Another station has sent it in that one's name, as a cache does.</summary>
     public bool IsRelayed { get; init; }
+
+    /// <summary>The node that probes would serve nobody, so it is of no use to let go for it.</summary>
+    public bool CannotServe { get; init; }
 }
 
 /// <summary>A cluster node on the segment.</summary>

@@ -38,6 +38,9 @@ public sealed class AddressInquiry : IDisposable
         _timer = _loop.Schedule(0, Ask);
     }
 
+    /// <inheritdoc cref="Sighting.CannotServe"/>
+    public bool CannotServe { get; init; }
+
     /// <inheritdoc/>
     public void Dispose()
     {
@@ -55,7 +58,7 @@ public sealed class AddressInquiry : IDisposable
         {
             End(null, asked: true);
         }
-        else if (_socket.Send(_wire.Say(SightingKind.Watch, 0), _wire.Everybody) != 0)
+        else if (_socket.Send(_wire.Say(SightingKind.Watch, 0, CannotServe), _wire.Everybody) != 0)
         {
             End(null, asked: false);
         }

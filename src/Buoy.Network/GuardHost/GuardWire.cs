@@ -34,7 +34,8 @@ internal abstract class GuardWire
     public virtual byte[] Group => [];
 
     /// <summary>The packet that says it.</summary>
-    public abstract byte[] Say(SightingKind kind, ulong term);
+    /// <param name="cannotServe">A byte after the mark, or before it in the option. Release 0.3.0 has 0 there.</param>
+    public abstract byte[] Say(SightingKind kind, ulong term, bool cannotServe = false);
 
     /// <summary>A request for a neighbour's MAC address, with the floating IP as its sender.</summary>
     public abstract byte[] Request(IPAddress neighbour, ulong term);
@@ -63,11 +64,11 @@ internal abstract class GuardWire
 
         public override byte[] Everybody => ArpPacket.BroadcastMac.ToArray();
 
-        public override byte[] Say(SightingKind kind, ulong term)
+        public override byte[] Say(SightingKind kind, ulong term, bool cannotServe = false)
         {
             var packet = kind == SightingKind.Claim ? ArpPacket.AnnounceRequest(mac, address)
                 : ArpPacket.Probe(mac, address);
-            return [.. packet.ToBytes(), .. Mark(kind, term)];
+            return [.. packet.ToBytes(), .. Mark(kind, term), Convert.ToByte(cannotServe)];
         }
 
         public override byte[] Request(IPAddress neighbour, ulong term) =>
@@ -93,6 +94,9 @@ internal abstract class GuardWire
             return !p.IsReply && p.SenderAddress.Equals(IPAddress.Any) && p.TargetAddress.Equals(address)
                 ? new Sighting(mark?.Kind == SightingKind.Watch ? SightingKind.Watch : SightingKind.Probe, from,
                     mark?.Term ?? 0)
+                {
+                    CannotServe = mark is not null && packet[(ArpPacket.Bytes + MarkBytes)..] is [1, ..],
+                }
                 : null;
         }
     }
@@ -110,9 +114,9 @@ internal abstract class GuardWire
 
         public override byte[] Group => [0xFF, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0xFF, .. _address.AsSpan(13)];
 
-        public override byte[] Say(SightingKind kind, ulong term)
+        public override byte[] Say(SightingKind kind, ulong term, bool cannotServe = false)
         {
-            byte[] option = [Experiment, 2, 0, .. Mark(kind, term)];
+            byte[] option = [Experiment, 2, Convert.ToByte(cannotServe), .. Mark(kind, term)];
             if (kind == SightingKind.Claim)
             {
                 return NeighbourAdvertisement.ToBytes(link.Mac, address, NeighbourAdvertisement.IsRouter(link), option);
@@ -144,6 +148,7 @@ internal abstract class GuardWire
 
             ReadOnlySpan<byte> station = default;
             (SightingKind Kind, ulong Term)? mark = null;
+            bool cannotServe = false;
             for (var rest = p[(HeaderBytes + FixedBytes)..]; rest.Length >= 8 && rest[1] > 0;)
             {
                 int length = Math.Min(rest[1] * 8, rest.Length);
@@ -153,13 +158,13 @@ internal abstract class GuardWire
                 }
                 else if (rest[0] == Experiment && length >= 16)
                 {
-                    mark = ReadMark(rest[3..length]);
+                    (mark, cannotServe) = (ReadMark(rest[3..length]), rest[2] == 1);
                 }
 
                 rest = rest[length..];
             }
 
-            return Tell(p, station, mark);
+            return Tell(p, station, mark) is { } seen ? seen with { CannotServe = cannotServe } : null;
         }
 
         /// <summary>

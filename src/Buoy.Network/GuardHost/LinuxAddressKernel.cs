@@ -261,7 +261,8 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
             _listener?.Socket.SendControl(control);
         }
 
-        return _listener?.Socket.Send(_wire.Say(kind, epoch), to?.ToBytes() ?? _wire.Everybody) is { } errno and not 0
+        byte[] packet = _wire.Say(kind, epoch, _host?.CannotServe == true);
+        return _listener?.Socket.Send(packet, to?.ToBytes() ?? _wire.Everybody) is { } errno and not 0
             ? new LinuxException("probe", errno).Message : null;
     }
 

@@ -29,6 +29,15 @@ public sealed class ClusterSweepTests(ITestOutputHelper output)
     public void Change_BetweenTwoUnfinishedViews_DoesNotCountOtherDisks() =>
         Assert.Null(ClusterStory.Run(52002533, ClusterCommand.Changing(52002533)).Failure);
 
+    [Theory]
+    [InlineData(71000252)]
+    [InlineData(71000359)]
+    [InlineData(71000386)]
+    [InlineData(71000956)] // The node recovers before its lease has ended.
+    [InlineData(52100020)] // The ring does.
+    public void SplitRing_WithoutABetterNode_NoNodeLetsGo(int seed) =>
+        Assert.Null(ClusterStory.Run(seed, ClusterCommand.Impaired(seed)).Failure);
+
     /// <summary>Stories beyond those above, each of which needs one rule.</summary>
     [Theory]
     [InlineData(467)] // A move is turned back while the address is handed over.

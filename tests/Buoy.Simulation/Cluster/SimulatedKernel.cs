@@ -173,7 +173,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
     {
         if (Announcer is null && (kind == SightingKind.Claim || !_daemon!.Has(ClusterMutation.NeverProbes)))
         {
-            World.Segment.Send(this, new Sighting(kind, Mac, epoch), to);
+            World.Segment.Send(this, new Sighting(kind, Mac, epoch) { CannotServe = _host?.CannotServe == true }, to);
         }
 
         return null;
