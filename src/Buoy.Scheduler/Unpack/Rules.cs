@@ -21,7 +21,15 @@ internal sealed record RuleContext(Cluster Cluster)
 /// <summary>Rules (Pacemaker Explained, "Rules"; scheduler.md, "Rules").</summary>
 internal static class Rules
 {
-    public static bool Evaluate(ConfigReader reader, XElement rule, RuleContext context)
+    public static bool Evaluate(ConfigReader reader, XElement rule, RuleContext context) =>
+        Evaluate(reader, rule, context, null);
+
+    /// <summary>Each is evaluated once. A reference to a rule from within itself is false.</summary>
+    private static bool Nested(ConfigReader reader, XElement rule, RuleContext context, Dictionary<XElement, bool> seen)
+        => seen.TryAdd(rule, false) ? seen[rule] = Evaluate(reader, rule, context, seen) : seen[rule];
+
+    private static bool Evaluate(
+        ConfigReader reader, XElement rule, RuleContext context, Dictionary<XElement, bool>? seen)
     {
         bool any = string.Equals((string?)rule.Attribute("boolean-op"), "or", StringComparison.OrdinalIgnoreCase);
         bool empty = true;
@@ -31,7 +39,7 @@ internal static class Rules
             XElement condition = reader.Resolve(raw);
             bool? result = condition.Name.LocalName switch
             {
-                "rule" => Evaluate(reader, condition, context),
+                "rule" => Nested(reader, condition, context, seen ??= new() { [rule] = false }),
                 "expression" => Expression(condition, context),
                 "date_expression" => DateRules.Evaluate(reader, condition, context),
                 "rsc_expression" => ResourceExpression(condition, context),
