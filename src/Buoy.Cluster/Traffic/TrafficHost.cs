@@ -25,6 +25,9 @@ internal sealed class TrafficHost(
     private const int LookMs = 1000, NumbersMs = 5000;
     private const int MostBans = 64;
 
+    /// <summary>Of all floating IPs in one message. That keeps it below half of what the ring takes.</summary>
+    private const int MostPorts = 1000;
+
     private readonly SortedDictionary<uint, List<TrafficReport>> _reports = [];
     private readonly Dictionary<string, AddressTraffic> _addresses = [];
     private readonly List<SynSample> _samples = [];
@@ -72,6 +75,13 @@ internal sealed class TrafficHost(
         _timer?.Cancel();
         _samples.ForEach(static s => s.Dispose());
     }
+
+    /// <summary>Of too many ports, each floating IP names its worst.</summary>
+    internal static byte[] Encode(List<TrafficReport> reports) => JsonSerializer.SerializeToUtf8Bytes(
+        reports.Sum(static r => r.Ports?.Count) <= MostPorts ? reports : reports.ConvertAll(r => r with
+        {
+            Ports = r.Ports?.OrderByDescending(static p => p.State).Take(MostPorts / reports.Count).ToList(),
+        }), ControlJson.Default.ListTrafficReport);
 
     private AddressTraffic Of(string resource) =>
         _addresses.GetValueOrDefault(resource) ?? (_addresses[resource] = new AddressTraffic(IsImpaired));
@@ -189,7 +199,7 @@ internal sealed class TrafficHost(
             && (states != _sent.States || (numbers != _sent.Numbers && EventLoop.Now - _sent.At >= NumbersMs)))
         {
             _sent = (states, numbers, EventLoop.Now);
-            send([Mark, .. JsonSerializer.SerializeToUtf8Bytes(reports, ControlJson.Default.ListTrafficReport)]);
+            send([Mark, .. Encode(reports)]);
         }
     }
 }

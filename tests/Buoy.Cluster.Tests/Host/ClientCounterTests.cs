@@ -59,6 +59,20 @@ public sealed class ClientCounterTests
         Assert.Equal(expected, port.State);
     }
 
+    [Fact]
+    public void Report_OfTheLargestSite_FitsTheRingAndKeepsFailures()
+    {
+        List<PortReport> ports = [.. Enumerable.Range(10_001, 256).Select(static p =>
+            new PortReport(p, p == 10_256 ? PortState.NotAccepted : PortState.Served, int.MaxValue, int.MaxValue, 0)
+            {
+                Regulars = [.. Enumerable.Repeat(uint.MaxValue, 32)],
+            })];
+        byte[] message = TrafficHost.Encode(
+            [.. Enumerable.Repeat(new TrafficReport("vip", "", "", ports, new Dictionary<string, bool>()), 500)]);
+        Assert.InRange(message.Length, 1, 1 << 19);
+        Assert.Equal(500, message.AsSpan().Count("10256"u8));
+    }
+
     /// <summary>The move saves port 80 with its 100 clients, and loses port 81.</summary>
     [Theory]
     [InlineData(true, 500, true)]
