@@ -10,6 +10,9 @@ public sealed record SavedServer
     public required string Name { get; init; }
     public IPAddress? Address { get; init; }
 
+    /// <summary>The SRV name that gave it its target.</summary>
+    public string? Service { get; init; }
+
     /// <summary>When its file was written.</summary>
     public DateTimeOffset SavedAt { get; init; }
 

@@ -112,9 +112,10 @@ internal sealed class ResolvedServers(
         if (config.SavedServers.TryGetValue((s.Backend.Config.Name, s.Config.Name), out var saved)
             && (saved.Fqdn is not null || saved.Address is not null))
         {
-            // No record matches an address without a target, so the first answer releases that server.
-            int number = r.Restore(saved.Fqdn ?? s.FullName, saved.Port, now);
-            if (!s.Backend.Servers.Exists(o => o.ServiceResolution == r && o.ServiceNumber == number))
+            // The target of another SRV name is another service.
+            if (saved.Fqdn is not null && s.Service!.Equals(saved.Service, StringComparison.OrdinalIgnoreCase)
+                && r.Restore(saved.Fqdn, saved.Port, now) is var number
+                && !s.Backend.Servers.Exists(o => o.ServiceResolution == r && o.ServiceNumber == number))
             {
                 (s.ServiceNumber, s.Fqdn) = (number, saved.Fqdn);
                 s.Health.SetAdmin(AdminFlags.NameSet, now);

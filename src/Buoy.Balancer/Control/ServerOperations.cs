@@ -201,6 +201,7 @@ public sealed partial class ServerOperations(
     {
         ref var slot = ref state.Servers[s.Config.Index];
         int weight = s.EffectiveWeight(now);
+        slot.InMaintenance = s.Health.InMaintenance;
         slot.Withheld = s.Health is { State: OperationalState.Starting, SlowStart: > 0 and var slow }
             ? (int)Math.Clamp(1000 - (1000 * (now - s.Health.LastChange) / slow), 0, 1000) : 0;
         slot.Weight = s.Backend.HasSlowStart ? weight : (weight + 15) / 16;

@@ -74,6 +74,7 @@ internal sealed unsafe class Shard<TPoller> : IShard
         streams.Run?.Wakeups = _wakeups;
         _sessions = new SessionList(_shard, deadlines, destinations);
         _wire = new Wire<TPoller>(_shard, _work, _wheel, _runQueue);
+        streams.Run?.CacheBuffer.Unsent = () => _wire.LargeBytes;
         _sides = new SideLinks<TPoller>(_shard, streams, _wheel, _runQueue, _work, _wire, _chooser, queue);
         var carried = new CarriedStreams(_shard, _work, destinations, streams, deadlines, _runQueue);
         _carriers = new Http2Streams<TPoller>(

@@ -97,7 +97,7 @@ internal static class ServerStateFile
             Backend = c[1], Name = c[3], Address = AddressAt(4), State = At(5), Admin = At(6), UserWeight = At(7),
             InitialWeight = At(8), Age = At(9), CheckStatus = At(10), CheckResult = At(11), CheckHealth = At(12),
             CheckState = At(13), AgentState = At(14), Fqdn = c[17] == "-" ? null : c[17], Port = At(18),
-            CheckPort = At(21),
+            Service = c.ElementAtOrDefault(19), CheckPort = At(21),
             CheckAddress = AddressAt(22), AgentAddress = AddressAt(23), AgentPort = At(24),
         };
     }

@@ -119,8 +119,8 @@ public sealed class Resolution(ResolversConfig section, string name, bool prefer
             return Ask(Preferred, now);
         }
 
-        // The last try is for nameservers that drop all queries of one type.
-        if ((--_triesLeft == 1 || _failed.Count > 0) && MayAskOther(now))
+        // The third try is for nameservers that drop all queries of one type.
+        if ((--_triesLeft == Math.Max(1, section.ResolveRetries - 2) || _failed.Count > 0) && MayAskOther(now))
         {
             return AskOther(now);
         }

@@ -59,6 +59,9 @@ public unsafe struct ServerSlot
     /// <summary>Thousandths of the limit of connections that <c>slowstart</c> still holds back.</summary>
     [FieldOffset(56)]
     public int Withheld;
+
+    [FieldOffset(60)]
+    public bool InMaintenance;
 }
 
 /// <summary>The slots of all servers, by <c>ServerConfig.Index</c>.</summary>

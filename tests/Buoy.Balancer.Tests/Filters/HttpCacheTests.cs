@@ -48,6 +48,22 @@ public sealed unsafe class HttpCacheTests
     }
 
     [Fact]
+    public void LargeHits_WhileManyWaitForTheirClients_AreMisses()
+    {
+        using var pool = new Buoy.Balancer.Engine.BufferPool();
+        var buffer = new CacheBuffer { Unsent = () => pool.LargeBytes };
+        List<nint> waiting = [];
+        while (waiting.Count < 100 && buffer.Reserve(5 << 20))
+        {
+            waiting.Add((nint)pool.Append(null, buffer.Start, 5 << 20));
+        }
+
+        Assert.Equal((13, true), (waiting.Count, buffer.Reserve(100_000)));
+        waiting.ForEach(block => pool.Return((byte*)block));
+        Assert.True(buffer.Reserve(5 << 20));
+    }
+
+    [Fact]
     public void Traffic_OfEverNewKeys_AllocatesNothingOnTheManagedHeap()
     {
         var client = new Client(_cache);

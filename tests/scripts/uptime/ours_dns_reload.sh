@@ -29,6 +29,9 @@ until_true eval "api show resolvers | grep -qE 'other: +[0-9]{2}'"
 addresses; text 8002
 zone 4 1 5; until_true is '9 5 1 4m' addresses
 text 8002
+# The targets of another SRV name are not kept.
+zone fail; sed -i s/_app/_other/ sections; again 'server-state-file saved' <sections
+until_true is 9 addresses
 #> 9 1 4m 3
 #> <>
 #> <127.0.1.8>

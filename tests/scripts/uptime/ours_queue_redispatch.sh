@@ -1,4 +1,4 @@
-# With redispatch, a sticky client leaves the queue of a server that goes into maintenance.
+# Even without redispatch, a sticky client leaves the queue of a server that goes into maintenance.
 # shellcheck shell=bash
 # shellcheck source=lib.bash
 . "$0/uptime/lib.bash"
@@ -7,7 +7,6 @@ serve <<'X'
 listen w
   bind 127.0.0.1:8002
   cookie S
-  option redispatch
   server a 127.0.1.1:9000 cookie a
   server b 127.0.1.2:9000 cookie b maxconn 1
 X

@@ -25,6 +25,9 @@ internal sealed unsafe class BufferPool : IDisposable
         public int Length;
     }
 
+    /// <summary>In the blocks that are larger than all pooled ones.</summary>
+    public long LargeBytes { get; private set; }
+
     /// <summary>Bytes in a block; null has none.</summary>
     public static int Length(byte* block) => block == null ? 0 : Of(block)->Length;
 
@@ -85,6 +88,7 @@ internal sealed unsafe class BufferPool : IDisposable
         }
         else
         {
+            LargeBytes -= i < 0 ? Of(block)->Capacity : 0;
             NativeMemory.Free(Of(block));
         }
     }
@@ -116,6 +120,7 @@ internal sealed unsafe class BufferPool : IDisposable
             int capacity = i == Sizes.Length ? size : Sizes[i];
             kept = (nint)((Header*)NativeMemory.Alloc((nuint)(capacity + sizeof(Header))) + 1);
             Of((byte*)kept)->Capacity = capacity;
+            LargeBytes += i == Sizes.Length ? capacity : 0;
         }
 
         var block = (byte*)kept;

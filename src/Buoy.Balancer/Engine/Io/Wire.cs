@@ -48,6 +48,9 @@ internal sealed unsafe partial class Wire<TPoller>(
     /// <summary>Highest index of a server's connection that may be kept, plus one.</summary>
     public int Capacity => _servers.Capacity;
 
+    /// <inheritdoc cref="BufferPool.LargeBytes"/>
+    public long LargeBytes => _buffers.LargeBytes;
+
     /// <inheritdoc cref="IPoller.Open"/>
     public void Open() => _poller.Open();
 

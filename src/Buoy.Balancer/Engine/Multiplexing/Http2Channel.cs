@@ -58,6 +58,10 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
     public bool IsUploading =>
         LocalEnded && !_ended && !IsConnect && _error == 0 && _otherReason is null && !Session.HasEnded;
 
+    /// <summary>It waits for a window from a client that has closed, and so sends none.</summary>
+    public bool IsStuck =>
+        Waits && Session.HasEnded && !Session.Connection.IsClient && Session.Connection.RoomFor(this) <= 0;
+
     public void Begin(Link* link, Http2Session session)
     {
         Link = link;
@@ -193,7 +197,7 @@ internal sealed unsafe class Http2Channel(SpareBuffers spare) : Http2Stream, IMe
 
         Waits = taken < length;
         Session.MayHaveWaiting |= Waits;
-        return taken < 0 ? -EPIPE : taken == 0 && length > 0 ? -EAGAIN : taken;
+        return taken < 0 || IsStuck ? -EPIPE : taken == 0 && length > 0 ? -EAGAIN : taken;
     }
 
     public void End()

@@ -523,7 +523,7 @@ internal sealed unsafe class Http2Streams<TPoller>(
                 continue;
             }
 
-            if (reset)
+            if (reset || channel.IsStuck)
             {
                 Wake(channel, channel.Reset(null));
             }

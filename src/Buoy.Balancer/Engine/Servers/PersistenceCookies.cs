@@ -266,7 +266,8 @@ internal sealed unsafe class PersistenceCookies
     private void InsertCookie(ref HeadWriter w, Stream* c)
     {
         if (_plans[c->Backend] is not { Config.Mode: CookieMode.Insert } plan || c->ResponseCookie == 'P'
-            || c->Server < 0 || (plan.Config.PostOnly && !c->Has(StreamFlags.PostRequest)))
+            || c->Server < 0 || (plan.Config.PostOnly && !c->Has(StreamFlags.PostRequest))
+            || _streams.Of(c) is { UsesExporter: true })
         {
             return;
         }

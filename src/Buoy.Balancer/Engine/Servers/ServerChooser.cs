@@ -130,7 +130,8 @@ internal sealed unsafe class ServerChooser
     {
         var picker = _pickers[c->Backend]!;
         if (c->State == StreamState.Queued && c->Persist >= 0 && Volatile.Read(ref _servers[c->Persist].Eligible) == 0
-            && picker.Any && _config.Proxies[c->Backend] is { Redispatch: not 0, Persist: false }
+            && picker.Any && _config.Proxies[c->Backend] is { Persist: false } backend
+            && (backend.Redispatch != 0 || _servers[c->Persist].InMaintenance)
             && _streams.Of(c) is not { ForcePersist: true })
         {
             // Its server has gone down while it waited.

@@ -81,7 +81,8 @@ internal sealed unsafe class ServerPath<TPoller>(
         if (!_chooser.HasAny(c->Backend)
             && (c->Persist < 0 || (c->Avoid >= 0 && _config.Proxies[c->Backend].OnlyDispatches)))
         {
-            if (_config.Proxies[c->Backend].DispatchServer is >= 0 and var dispatch)
+            if (_config.Proxies[c->Backend] is { DispatchServer: >= 0 and var dispatch } backend
+                && (backend.OnlyDispatches || backend.Servers.Count == 0))
             {
                 return Assign(c, dispatch, payload, length);
             }

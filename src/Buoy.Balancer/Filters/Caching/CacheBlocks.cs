@@ -102,15 +102,24 @@ internal sealed unsafe class CacheBlocks(int count)
 /// <summary>One thread's room for the response that it serves from a cache, in one piece.</summary>
 internal sealed unsafe class CacheBuffer
 {
+    private const int Large = 256 << 10, MostUnsent = 64 << 20;
     private long _size;
 
     ~CacheBuffer() => NativeMemory.Free(Start);
 
     public byte* Start { get; private set; }
 
-    /// <summary>The content is lost if it grows. False if the system has no memory.</summary>
+    /// <summary>The bytes of large responses that wait for this thread's clients. Each hit has its own copy.</summary>
+    public Func<long>? Unsent { get; set; }
+
+    /// <summary>The content is lost if it grows. False without memory, or if too many large hits wait.</summary>
     public bool Reserve(int length)
     {
+        if (length > Large && Unsent?.Invoke() > MostUnsent)
+        {
+            return false;
+        }
+
         byte* larger = length > _size ? CacheBlocks.TryAllocate(2L * length) : null;
         if (larger != null)
         {

@@ -70,6 +70,7 @@ internal sealed unsafe class CacheRequest : IBodyFilter
         _entry = Cache!.Find(this, now);
         if (_entry != null && !buffer.Reserve(_entry->Length))
         {
+            MayStore = false;
             Release();
         }
 

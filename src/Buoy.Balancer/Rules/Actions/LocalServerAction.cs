@@ -23,6 +23,12 @@ internal sealed class LocalServerAction(string name, IExtension service) : RuleA
     {
         (run.Stream.Server, run.Stream.NoReplay) = (_servers[run.Scope.CurrentProxy], true);
         run.Stream.UsesExporter = name == Prometheus;
+        if (run.Stream.Cached is { } hit)
+        {
+            // The service may be there to refuse the request.
+            hit.Reset();
+        }
+
         return RuleResult.LocalServer;
     }
 }

@@ -317,6 +317,10 @@ internal static unsafe class HttpFetches
         return true;
     }
 
+    private static bool IsAddressAndPort(ReadOnlySpan<byte> text) => !text.ContainsAnyExcept(AddressAndPort)
+        && text.IndexOf((byte)':') is var colon && (colon < 0
+            || (text[(colon + 1)..] is [_, ..] port && !port.ContainsAnyExceptInRange((byte)'0', (byte)'9')));
+
     private static bool HeaderIp(SampleScope scope, HttpMessage m, SampleArguments arguments, ref Sample sample)
     {
         Span<byte> address = stackalloc byte[16];
@@ -324,7 +328,7 @@ internal static unsafe class HttpFetches
         {
             bool bracketed = sample.Bytes is [(byte)'[', .., (byte)']'] && sample.Bytes.Contains((byte)':');
             int n = SampleCasts.Address(bracketed ? sample.Bytes[1..^1] : sample.Bytes, address);
-            if (n > 4 || (n == 4 && !sample.Bytes.ContainsAnyExcept(AddressAndPort)))
+            if (n > 4 || (n == 4 && IsAddressAndPort(sample.Bytes)))
             {
                 sample.SetAddress(address[..n]);
                 return true;
@@ -446,7 +450,7 @@ internal static unsafe class HttpFetches
     private static bool UrlValue(SampleScope scope, SampleArguments arguments, ref Sample sample)
     {
         bool found = UrlParameter(scope, arguments, ref sample);
-        sample.SetInteger(found ? SampleCasts.Number(sample.Bytes) : 0);
+        sample.SetInteger(found && sample.Bytes is not [(byte)'+', ..] ? SampleCasts.Number(sample.Bytes) : 0);
         return found;
     }
 
