@@ -92,7 +92,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
 
         // A node that is cut off cannot tell that from the death of the others, so it still raises the alarm.
         string absent = string.Join(" and ", o.View.Nodes.Where(static n => !n.Online).Select(static n => n.Name));
-        bool isUnknown = ips.Count > 0 && absent != "" && !o.Clients.AreServed
+        bool isUnknown = ips.Count > 0 && absent != "" && (!o.Clients.AreServed || Lacks(o, active).Any())
             && (!isServed || !o.Facts.Membership.Quorate);
         string summary = ips.Count == 0 ? "no floating IP is configured"
             : (active.Count == 0 ? "clients are not served"

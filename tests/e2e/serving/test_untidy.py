@@ -27,6 +27,7 @@ CASES = {
     "long-pause": Situation("pause_machine A 2", protocol="http"),
     "staged-file-and-lost-servers": Situation("staged_file B 28; wait 7; server_link_lost A 20", network="two"),
     "each-balancer-hangs-with-http": Situation("each_balancer_hangs A 22", protocol="http"),
+    "switch-restarts-under-five-nodes": Situation("switch_restarts A 20", nodes=5, protocol="http", peers="slow"),
     "own-address-is-lost": Situation("own_address_lost A 22"),
     "many-routes": Situation("many_routes A 15", protocol="http"),
     "many-interfaces": Situation("many_interfaces A 15"),
