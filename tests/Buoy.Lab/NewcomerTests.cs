@@ -3,7 +3,7 @@ using Buoy.Lab;
 namespace Buoy.LabTests;
 
 /// <summary>
-/// Records docs/first-session.txt: a newcomer at a real terminal (tmux is it) with help, a resource with completed
+/// Records first-session.txt: a newcomer at a real terminal (tmux is it) with help, a resource with completed
 /// names, a mistake, the state, and why it is so. It runs only where BUOY_RECORD names the file to write.
 /// </summary>
 [Long(Tier.RealTime)]
