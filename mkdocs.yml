@@ -14,6 +14,7 @@ nav:
       - docs/comparison.md
       - docs/install.md
       - docs/kubernetes.md
+      - docs/kubernetes-listener.md
       - docs/examples.md
       - docs/automation.md
       - docs/migrate.md
@@ -67,6 +68,7 @@ nav:
       - docs/design/cib.md
       - docs/design/cluster.md
       - docs/design/fitness.md
+      - docs/design/fallbacks.md
       - docs/design/pair.md
       - docs/design/program.md
       - docs/design/ring.md

@@ -97,7 +97,8 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
         string summary = ips.Count == 0 ? "no floating IP is configured"
             : (active.Count == 0 ? "clients are not served"
                 : !isServed ? $"some or all clients are not served; active: {string.Join(" and ", active)}"
-                : Lacks(o, active).Any() ? $"some clients may not be served; active: {string.Join(" and ", active)}"
+                : Lacks(o, active).Any() || (isUnknown && o.Clients.Problems.Any())
+                    ? $"some clients may not be served; active: {string.Join(" and ", active)}"
                 : $"clients are served by {string.Join(" and ", active)}, "
                     + (!isReady ? "but a failover would not work now"
                         : o.Files?.Health == Health.Warning || StandbysLack(o, active)
