@@ -44,7 +44,8 @@ internal static class ProgressFetches
         Number("bc_settings_streams_limit", ServerConnection, static c => Streams(c, server: true)?.Most),
         Number("fs.rst_code", ClientConnection, static c => Streams(c)?.ResetCode),
         Number("bs.rst_code", ServerConnection, static c => ServerReset(c)),
-        Truth("fs.aborted", static c => Streams(c) is { } own ? own.ResetCode is not null : null),
+        Truth("fs.aborted", static c => Streams(c) is { } own ? own.ResetCode is not null : null)
+            with { Source = InternalState },
         Truth("bs.aborted", static c => c.Stream is not null ? ServerReset(c) is not null : null),
         Number("txn.id32", InternalState, static c => c.RequestNumber),
         Number("act_conn", Constant, static c => Of(c)?.ActiveConnections),
