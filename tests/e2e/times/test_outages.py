@@ -46,7 +46,7 @@ def test_median(name, record_property):
         site.start()
         if event == "kill-balancer":
             # Each round is a restart in place. By default the third within a minute would move the floating IP.
-            site.active.shell("crm_attribute --type rsc_defaults --name migration-threshold --update INFINITY")
+            site.nodes[0].shell("crm_attribute --type rsc_defaults --name migration-threshold --update INFINITY")
         outages = [outage(site, EVENTS[event]) for _ in range(ROUNDS)]
         predicted = prediction(site.next_to(site.active).attempt("buoy check")[1], EVENTS[event])
         median, limit = statistics.median(outages), min(LIMITS[name], predicted or NO_SERVICE)
