@@ -84,8 +84,7 @@ public sealed partial class CheckRun
     private CheckEffect LookHttp(CheckExpect e)
     {
         _http ??= new HttpCheckReply(script.MaxHeaders, script.IsRelaxed);
-        var outcome = _http.Read(System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_data), _closed,
-            _data.Count >= script.BufferSize);
+        var outcome = _http.Read(_data.Memory, _closed, _data.Count >= script.BufferSize);
         if (outcome == HttpReadOutcome.More)
         {
             return new(CheckAct.Read);

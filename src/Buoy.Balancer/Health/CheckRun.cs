@@ -18,7 +18,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     /// <summary>Longest information of a report; what is longer is cut.</summary>
     public const int MaxInfo = 127;
 
-    private readonly List<byte> _data = [];
+    private readonly CheckBuffer _data = new(script.BufferSize);
     private int _at = -1;
     private bool _connected;
 
@@ -47,7 +47,11 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     public CheckEffect Begin() => script.ImplicitConnect ? new(CheckAct.Connect) : Next();
 
     /// <inheritdoc/>
-    public void Dispose() => Samples?.Dispose();
+    public void Dispose()
+    {
+        Samples?.Dispose();
+        _data.Dispose();
+    }
 
     /// <summary>The connection is open.</summary>
     public CheckEffect OnConnected()
@@ -87,8 +91,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     /// <summary>Bytes came.</summary>
     public CheckEffect OnData(ReadOnlySpan<byte> data)
     {
-        int room = script.BufferSize - _data.Count;
-        _data.AddRange(data[..Math.Min(room, data.Length)]);
+        _data.Add(data);
         return Current is CheckExpect e ? Look(e) : script.PassesInSilence ? Passed() : new(CheckAct.Read);
     }
 
@@ -169,7 +172,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
     }
 
     /// <summary>Lets expressions see what was received up to now.</summary>
-    private void Know() => Samples?.Received(System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_data), _http);
+    private void Know() => Samples?.Received(_data.Memory.Span, _http);
 
     /// <summary>The code of the report: what status-code says, else the reply's.</summary>
     private int Code(CheckExpect e)
@@ -224,7 +227,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
                 FormattableString.Invariant($"TCPCHK got an empty response at step {Number}{comment}"));
         }
 
-        var bytes = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_data);
+        var bytes = _data.Memory.Span;
         switch (e.Match)
         {
             case CheckMatch.MysqlGreeting or CheckMatch.MysqlReply:
@@ -328,7 +331,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
             return "";
         }
 
-        string text = ByteText.Of([.. _data.Skip(from).Take(MaxInfo)]);
+        string text = ByteText.Of(_data.Memory.Span[from..Math.Min(_data.Count, from + MaxInfo)]);
         int end = text.AsSpan().IndexOfAny('\r', '\n', '\0');
         return end < 0 ? text : text[..end];
     }

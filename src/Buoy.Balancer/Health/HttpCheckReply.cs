@@ -22,7 +22,7 @@ internal enum HttpReadOutcome
 internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
 {
     private readonly List<(string Name, string Value)> _headers = [];
-    private byte[] _body = [];
+    private ReadOnlyMemory<byte> _body;
     private int _headEnd = -1;
     private long _length = -1;
     private bool _chunked;
@@ -41,14 +41,14 @@ internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
     public bool Complete { get; private set; }
 
     /// <summary>The body so far, without framing.</summary>
-    public ReadOnlySpan<byte> Body => _body;
+    public ReadOnlySpan<byte> Body => _body.Span;
 
-    /// <summary>Reads all bytes so far anew.</summary>
-    public HttpReadOutcome Read(ReadOnlySpan<byte> data, bool closed, bool full)
+    /// <summary>Reads all bytes so far anew. The body may point into them.</summary>
+    public HttpReadOutcome Read(ReadOnlyMemory<byte> data, bool closed, bool full)
     {
         if (_headEnd < 0)
         {
-            var outcome = ReadHead(data, closed || full);
+            var outcome = ReadHead(data.Span, closed || full);
             if (outcome != HttpReadOutcome.Head)
             {
                 return outcome;
@@ -190,25 +190,25 @@ internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
         return true;
     }
 
-    private void ReadBody(ReadOnlySpan<byte> data)
+    private void ReadBody(ReadOnlyMemory<byte> data)
     {
         if (Status is 204 or 304 or < 200)
         {
             Complete = true;
-            _body = [];
+            _body = default;
         }
         else if (_chunked)
         {
-            ReadChunks(data);
+            ReadChunks(data.Span);
         }
         else if (_length >= 0)
         {
-            _body = data[..(int)Math.Min(_length, data.Length)].ToArray();
+            _body = data[..(int)Math.Min(_length, data.Length)];
             Complete |= _body.Length == _length;
         }
         else
         {
-            _body = data.ToArray();
+            _body = data;
         }
     }
 
@@ -241,6 +241,6 @@ internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
             data = data[(n + 2)..];
         }
 
-        _body = [.. body];
+        _body = body.ToArray();
     }
 }

@@ -81,6 +81,7 @@ internal sealed class BalancerProcess : IDisposable
 
         _control.Start(_plane);
         _control.WhenNamed(NamesLimit, () => _loop.Post(Serve));
+        HeapTrimmer.Start(_loop);
         _loop.Run();
         if (_endedBy != 0)
         {

@@ -238,7 +238,9 @@ public static class BalancerProgram
         using var control = parts.CreateControl(state);
         using var plane = parts.CreateDataPlane(state, control.Logs, control.Local);
 
-        // Requests cause no collection, so what loading left behind would stay resident.
+        // Requests cause no collection, so what loading left behind would stay resident. It takes two to make the
+        // configuration old, or it would be moved once more while clients wait.
+        GC.Collect(0);
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         Adopt(plane, config, line, role, messages);
         RuntimeFolders.MakeFor(RuntimeFolders.FilesOf(config), config.Global);

@@ -42,7 +42,7 @@ public sealed class CheckPropertyTests
     /// <summary>Plays the bytes, cut in pieces, then an orderly end.</summary>
     private static CheckReport Play(CheckScript script, byte[][] pieces)
     {
-        var run = new CheckRun(script, stopped: false, () => "UP");
+        using var run = new CheckRun(script, stopped: false, () => "UP");
         var effect = run.Begin();
         int next = 0;
         for (int step = 0; step < 1000; step++)
@@ -64,6 +64,18 @@ public sealed class CheckPropertyTests
         }
 
         throw new InvalidOperationException("the check does not end");
+    }
+
+    [Fact]
+    public void Run_OnALongResponse_LeavesNoCopyOfIt()
+    {
+        var script = CheckScript.Of(Proxy(CheckKind.Http), 16384);
+        byte[] response = [.. "HTTP/1.1 200 OK\r\nContent-Length: 12003\r\n\r\nabc"u8, .. new byte[12000]];
+        _ = Play(script, [response]);
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        var report = Play(script, [response]);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, response.Length / 2);
+        Assert.Equal(CheckStatus.L7Ok, report.Status);
     }
 
     [Fact]

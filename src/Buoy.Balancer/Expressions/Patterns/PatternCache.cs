@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 
 namespace Buoy.Balancer.Expressions.Patterns;
 
@@ -7,13 +8,17 @@ namespace Buoy.Balancer.Expressions.Patterns;
 /// A shard's last results of pattern lists (<c>tune.pattern.cache-size</c>). A text has one slot, by its hash, and is
 /// compared in full: a collision costs time, never a wrong result.
 /// </summary>
-internal sealed class PatternCache(int size)
+internal sealed unsafe class PatternCache(int size)
 {
     public const int LongestText = 240, MostEntries = 1 << 20;
 
     /// <summary>A text gets its slot the second time: those that never repeat touch only this small array.</summary>
     private uint[]? _seen;
-    private Slot[]? _slots;
+
+    /// <summary>Zeroed by the kernel, so only the pages in use are resident.</summary>
+    private Slot* _slots;
+
+    ~PatternCache() => NativeMemory.Free(_slots);
 
     /// <summary>The calling thread's; null = it has none.</summary>
     [field: ThreadStatic]
@@ -59,6 +64,11 @@ internal sealed class PatternCache(int size)
         ref uint seen = ref (_seen ??= new uint[size])[at];
         bool isNew = seen != (uint)hash;
         seen = (uint)hash;
-        return isNew ? default : (_slots ??= new Slot[size]).AsSpan(at, 1);
+        if (!isNew && _slots == null)
+        {
+            _slots = (Slot*)NativeMemory.AllocZeroed((nuint)size, (nuint)sizeof(Slot));
+        }
+
+        return isNew ? default : new(_slots + at, 1);
     }
 }
