@@ -203,7 +203,7 @@ internal sealed class StreamRules : IDisposable
         Counters.Release(now);
         RequestCounted = false;
         ClientTimeout = null;
-        CacheRequest?.Release();
+        CacheRequest?.ReleaseAll();
         OfServer?.Clear();
         EndRules();
     }
@@ -224,7 +224,7 @@ internal sealed class StreamRules : IDisposable
     public CacheRequest? CacheRequest { get; set; }
 
     /// <summary>The same, if a cache has the response.</summary>
-    public CacheRequest? Cached => CacheRequest is { IsHit: true } hit ? hit : null;
+    public CacheRequest? Cached => CacheRequest?.Hit;
 
     /// <summary>The client has the kept answer already.</summary>
     public bool NotModified { get; set; }

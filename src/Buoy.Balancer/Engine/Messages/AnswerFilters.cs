@@ -79,15 +79,18 @@ internal sealed unsafe class AnswerFilters(ShardContext shard, RuleStreams strea
         if (c->ResponseBody.Kind == BodyKind.None || c->Has(StreamFlags.HeadRequest)
             || run.Scope.Response.Status is 204 or 304)
         {
-            st.CacheRequest?.Release();
+            st.CacheRequest?.ReleaseAll();
             return;
         }
 
         bool compress = st.Compression != CompressionAlgorithm.None
             && CompressionChoice.Begin(run.Scope, st.Compression, st.CompressionOf!);
-        if (st.CacheRequest is { IsStoring: true } store)
+        for (var store = st.CacheRequest; store is not null; store = store.Next)
         {
-            st.FiltersOf(response: true).Add(store);
+            if (store.IsStoring)
+            {
+                st.FiltersOf(response: true).Add(store);
+            }
         }
 
         if (compress)

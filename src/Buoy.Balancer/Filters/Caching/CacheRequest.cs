@@ -21,6 +21,12 @@ internal sealed unsafe class CacheRequest : IBodyFilter
     /// <summary>Null while the request uses none.</summary>
     public HttpCache? Cache { get; private set; }
 
+    /// <summary>The same request's use of another cache.</summary>
+    public CacheRequest? Next { get; private set; }
+
+    /// <summary>This one or a later one, whose cache has the response.</summary>
+    public CacheRequest? Hit => IsHit ? this : Next?.Hit;
+
     public ReadOnlySpan<byte> Key => _key.Bytes;
 
     public uint Hash { get; private set; }
@@ -44,10 +50,13 @@ internal sealed unsafe class CacheRequest : IBodyFilter
     /// <summary>Of a hit.</summary>
     public CacheTimes Times => _entry->Times;
 
+    /// <summary>The request's use of that cache, or else a free one.</summary>
+    public CacheRequest For(HttpCache cache) => Cache is null || Cache == cache ? this : (Next ??= new()).For(cache);
+
     public void Begin(HttpCache cache, HttpMessage m)
     {
-        Reset();
-        Cache = cache;
+        Release();
+        (Cache, IsHit) = (cache, false);
         int host = m.UriBytes.StartsWith((byte)'/') ? m.Find("host"u8) : -1;
 
         // With the scheme, which the same request has in HTTP/2 over TLS.
@@ -175,10 +184,17 @@ internal sealed unsafe class CacheRequest : IBodyFilter
         }
     }
 
+    public void ReleaseAll()
+    {
+        Release();
+        Next?.ReleaseAll();
+    }
+
     public void Reset()
     {
         Release();
         (Cache, IsHit) = (null, false);
+        Next?.Reset();
     }
 
     private void AddField(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, KnownField known)

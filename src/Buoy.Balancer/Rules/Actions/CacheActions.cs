@@ -36,7 +36,7 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
         bool get = m.MethodBytes.SequenceEqual("GET"u8);
         bool safe = get || m.MethodBytes.SequenceEqual("HEAD"u8) || m.MethodBytes.SequenceEqual("OPTIONS"u8)
             || m.MethodBytes.SequenceEqual("TRACE"u8);
-        var request = st.CacheRequest ??= new();
+        var request = (st.CacheRequest ??= new()).For(cache);
         request.Begin(cache, m);
         (request.IsSafe, request.MayStore) = (safe, get && !IsPrivate(m));
         if (cache.Config.ProcessVary && (IsRepeated(m, "origin"u8) || IsRepeated(m, "referer"u8)))
@@ -155,7 +155,7 @@ internal sealed class CacheStoreAction(CacheReference reference) : RuleAction
         var st = run.Stream;
         var m = run.Scope.Response;
         var cache = reference.Cache!;
-        if (st.Cached is not null || st.CacheRequest is not { } request || request.Cache != cache)
+        if (st.Cached is not null || st.CacheRequest?.For(cache) is not { Cache: not null } request)
         {
             return RuleResult.Continue;
         }

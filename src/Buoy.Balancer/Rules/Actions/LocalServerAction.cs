@@ -23,10 +23,10 @@ internal sealed class LocalServerAction(string name, IExtension service) : RuleA
     {
         (run.Stream.Server, run.Stream.NoReplay) = (_servers[run.Scope.CurrentProxy], true);
         run.Stream.UsesExporter = name == Prometheus;
-        if (run.Stream.Cached is { } hit)
+        if (run.Stream.Cached is not null)
         {
             // The service may be there to refuse the request.
-            hit.Reset();
+            run.Stream.CacheRequest!.Reset();
         }
 
         return RuleResult.LocalServer;
