@@ -126,15 +126,15 @@ public sealed unsafe class Counters : IDisposable
 
     /// <summary>
     /// Entities (<paramref name="servers"/> counts those there is room for): first two per proxy (frontend side,
-    /// backend side), then servers, then listeners.
+    /// backend side), then servers, then listeners, then <see cref="Nowhere"/>.
     /// </summary>
     public Counters(int shards, int proxies, int servers, int binds)
     {
         Shards = shards;
         Proxies = proxies;
         Servers = servers;
-        _entities = (2 * proxies) + servers + binds;
-        nuint bytes = (nuint)shards * (nuint)Math.Max(1, _entities) * (nuint)Counter.Count * sizeof(long);
+        _entities = (2 * proxies) + servers + binds + 1;
+        nuint bytes = (nuint)shards * (nuint)_entities * (nuint)Counter.Count * sizeof(long);
 
         // Zeroed by the kernel: pages of servers that never come are never touched.
         _memory = NativeMemory.AllocZeroed(bytes + Alignment);
@@ -145,6 +145,9 @@ public sealed unsafe class Counters : IDisposable
 
     /// <summary>How many entities there are.</summary>
     public int Entities => _entities;
+
+    /// <summary>The entity for what no row of the statistics shows.</summary>
+    public int Nowhere => _entities - 1;
 
     private int Proxies { get; }
 

@@ -52,7 +52,10 @@ internal sealed unsafe class ServerPath<TPoller>(
             return Outcome.Fail(503, 'S', 'C');
         }
 
-        _accounts.EnterBackend(c, backend);
+        // A service of a listen section responds before the request has come to that section's backend side.
+        bool isIntercepted = backend == c->Frontend && _streams.Of(c) is { Server: >= 0 and int service }
+            && _config.Servers[service].IsLocal && _config.Proxies[backend].HasBackend;
+        _accounts.EnterBackend(c, backend, counts: !isIntercepted);
         _chooser.TakeCookieKey(c, new ReadOnlySpan<byte>(payload, length));
         if (_config.Proxies[backend].PersistRdpCookie is { } rdp && !c->Has(StreamFlags.Http))
         {

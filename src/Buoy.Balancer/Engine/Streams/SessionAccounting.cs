@@ -146,10 +146,11 @@ internal sealed unsafe class SessionAccounting
     /// <param name="c">The stream.</param>
     /// <param name="backend">Its backend from here on.</param>
     /// <param name="withBytes">What it sent so far counts there.</param>
-    public void EnterBackend(Stream* c, int backend, bool withBytes = true)
+    /// <param name="counts">False: the backend's statistics do not show it.</param>
+    public void EnterBackend(Stream* c, int backend, bool withBytes = true, bool counts = true)
     {
         c->Backend = backend;
-        c->BackendCounters = _counters.Block(_id, _counters.Backend(backend));
+        c->BackendCounters = _counters.Block(_id, counts ? _counters.Backend(backend) : _counters.Nowhere);
         c->Flags |= StreamFlags.InBackend;
         Enter(c->BackendCounters);
         c->BackendCounters[(int)Counter.BytesIn] += withBytes ? c->BytesIn : 0;
