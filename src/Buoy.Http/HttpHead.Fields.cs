@@ -138,7 +138,7 @@ public sealed unsafe partial class HttpHead
         var value = Value(data, f);
         switch (f.NameLength)
         {
-            case 2 when name.SequenceEqual("te"u8):
+            case 2 when name.SequenceEqual("te"u8) && (Trusted || !IsForRules):
                 KeepTrailers(data, ref f);
                 return true;
             case 4 when name.SequenceEqual("host"u8):

@@ -141,6 +141,9 @@ public sealed unsafe partial class HttpHead(int fields = HttpHead.MaxFields)
     /// <summary>The head is what rules made of one that was checked: they may say what a client may not.</summary>
     public bool Trusted { get; set; }
 
+    /// <summary>Rules see TE as it came. It is reduced when their result is read as <see cref="Trusted"/>.</summary>
+    public bool IsForRules { get; set; }
+
     /// <summary>What the original keeps for a start line beside its texts, bytes.</summary>
     public const int StartLineSize = 20;
 

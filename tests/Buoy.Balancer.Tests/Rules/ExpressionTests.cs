@@ -21,8 +21,7 @@ public sealed unsafe class ExpressionTests
     public void Expressions_InTheOriginal_GiveWhatTheFileSays(string name)
     {
         var file = ExpressionFile.Open(name);
-        var results = new OriginalEvaluator(newest: name.StartsWith("new_", StringComparison.Ordinal))
-            .Evaluate(file.Cases, file.Request);
+        var results = new OriginalEvaluator(newest: name != "released").Evaluate(file.Cases, file.Request);
         if (Environment.GetEnvironmentVariable("BUOY_REWRITE") == "1")
         {
             file.Rewrite(results);

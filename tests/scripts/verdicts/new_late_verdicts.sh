@@ -25,7 +25,7 @@ listen balanced
 X
 for path in '8002/?a=1' '8002/?a=+1' 8003; do code "$path"; echo; done | xargs
 for value in 10.0.0.1{:80,:80:1,:}; do code 8002 -b S=s -H "x: $value"; echo; done | xargs
-text 8002 -H 'metrics: 1' -D - | grep -oiE '^(set-cookie|haproxy_process_nbproc)'
+text 8002 -H 'metrics: 1' -i | grep -oiE '^(set-cookie|haproxy_process_nbproc)'
 # A client that closes while its response waits for a window leaves nothing behind.
 python3 - <<'X'
 import socket

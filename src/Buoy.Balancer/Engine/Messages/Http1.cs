@@ -88,6 +88,7 @@ internal sealed unsafe class Http1<TPoller>(
             c->Client.Flags &= ~LinkFlags.InFresh;
             _head.Relaxed = _config.Proxies[c->Frontend].AcceptsInvalidRequests;
             _head.HasAddedFields = c->State == StreamState.Held;
+            _head.IsForRules = _streams.Of(c) is not null;
             switch (_head.ReadRequest(_scratch, have, _channels.FramingOf(&c->Client)))
             {
                 case ParseResult.Complete when _work.IsTooLong():
@@ -357,6 +358,7 @@ internal sealed unsafe class Http1<TPoller>(
             }
 
             _head.Relaxed = _config.Proxies[c->Backend].AcceptsInvalidResponses;
+            _head.IsForRules = false;
             _head.HasAddedFields = _streams.Of(c) is { IsWaiting: true };
             switch (_head.ReadResponse(_scratch, have, _channels.FramingOf(s)))
             {

@@ -30,6 +30,7 @@ internal sealed unsafe class RuleStage
     private readonly LocalPages _pages;
     /// <summary>By backend: waits for the body, which the frontend did not know to be needed.</summary>
     private readonly RuleList?[] _bodyWaits;
+    private readonly HttpContentRules?[] _contentRules;
     private readonly Dictionary<string, int> _backendNames = [];
 
     public RuleStage(
@@ -47,6 +48,7 @@ internal sealed unsafe class RuleStage
         _chooser = chooser;
         _pages = pages;
         Events = new(_config);
+        _contentRules = new HttpContentRules?[_config.Proxies.Count];
         _bodyWaits = new RuleList?[_config.Proxies.Count];
         foreach (var p in _config.Proxies.Where(p => p.HasBackend))
         {
@@ -312,10 +314,15 @@ internal sealed unsafe class RuleStage
             return run.Checked(RuleResult.Continue);
         }
 
+        if (http && st.Phase == RulePhase.ResponseContent)
+        {
+            return (_contentRules[proxy.Index] ??= new(list, rules!.ResponseInspectDelay > 0)).Run(run);
+        }
+
         var result = run.Continue(list, st.Phase switch
         {
             RulePhase.FrontendContent or RulePhase.BackendContent => rules!.InspectDelay,
-            RulePhase.ResponseContent when !http => rules!.ResponseInspectDelay,
+            RulePhase.ResponseContent => rules!.ResponseInspectDelay,
             _ => 0,
         });
         run.Scope.Final = true;

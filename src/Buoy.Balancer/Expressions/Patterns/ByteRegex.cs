@@ -36,7 +36,10 @@ internal sealed class ByteRegex
             return null;
         }
 
-        if (Pcre2Pattern.Compile(ByteText.Bytes(pattern), ignoreCase, capture, out var wrong) is { } compiled)
+        // Braces that repeat nothing, as in "^{,2}", are text for an older PCRE2, and such a file must still start.
+        byte[] normal = ByteText.Bytes(RegexQuantifiers.Normalize(pattern));
+        if ((Pcre2Pattern.Compile(normal, ignoreCase, capture, out var wrong)
+            ?? Pcre2Pattern.Compile(ByteText.Bytes(pattern), ignoreCase, capture, out wrong)) is { } compiled)
         {
             return new(compiled.Match);
         }

@@ -24,7 +24,6 @@ internal static unsafe class SampleCasts
     {
         (SampleType.Any, _) or (_, SampleType.Any) => true,
         (_, SampleType.Str) => true,
-        (SampleType.Address, SampleType.Bin) => false,
         (_, SampleType.Bin) => true,
         (SampleType.Bin, _) => false,
         (SampleType.Method, _) => false,
@@ -231,7 +230,7 @@ internal static unsafe class SampleCasts
 
         var six = s.AddressSpan;
         bool mapped = six[..10].IndexOfAnyExcept((byte)0) < 0
-            && BinaryPrimitives.ReadUInt16BigEndian(six[10..]) == MapTag;
+            && BinaryPrimitives.ReadUInt16BigEndian(six[10..]) is 0 or (ushort)MapTag;
         bool is6to4 = six is [0x20, 0x02, ..];
         if (mapped || is6to4)
         {

@@ -32,6 +32,7 @@ internal sealed unsafe class WaitingRequest
 
         new ReadOnlySpan<byte>(scope.RequestBytes, length).CopyTo(_copy);
         byte* copy = (byte*)Unsafe.AsPointer(ref _copy[0]);
+        _head.IsForRules = true;
         var result = _head.ParseRequest(copy, length);
         if (result == ParseResult.Complete)
         {

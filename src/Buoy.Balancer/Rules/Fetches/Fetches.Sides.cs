@@ -36,10 +36,8 @@ internal static unsafe class SideFetches
         new("capture.req.method", "", SampleType.Str, SampleSource.Request, KeptMethod) { NeedsStream = true },
         new("capture.req.uri", "", SampleType.Str, SampleSource.Request, KeptUri) { NeedsStream = true },
         new("capture.req.ver", "", SampleType.Str, SampleSource.Request,
-            (SampleScope c, SampleArguments _, ref Sample s) => c.ClientMajor > 1
-                ? c.Request.Present && s.SetCopy(c, c.ClientMajor == 2 ? "HTTP/2.0"u8 : "HTTP/3.0"u8)
-                : c.Stream?.Line is { Present: true } line
-                    ? Version(c, line.Minor, ref s) : Version(c, c.Request, ref s)) { NeedsStream = true },
+            (SampleScope c, SampleArguments _, ref Sample s) => c.Stream?.Line is { Present: true } line
+                ? Version(c, line.Minor, ref s) : Version(c, c.Request, ref s)) { NeedsStream = true },
         new("capture.res.ver", "", SampleType.Str, SampleSource.Request,
             (SampleScope c, SampleArguments _, ref Sample s) => c.Stream?.AnswerMinor is >= 0 and var minor
                 ? Version(c, minor, ref s) : Version(c, c.Response, ref s)) { NeedsStream = true },
@@ -100,8 +98,8 @@ internal static unsafe class SideFetches
             : scope.Request.Present && sample.SetCopy(scope, scope.Request.MethodBytes);
 
     private static bool KeptUri(SampleScope scope, SampleArguments arguments, ref Sample sample) =>
-        scope.Stream?.Line is { Present: true } line ? sample.SetCopy(scope, HttpMessage.PathOf(line.Uri))
-            : scope.Request.Present && sample.SetCopy(scope, scope.Request.PathAndQuery);
+        (scope.Stream?.Line is { Present: true } line ? sample.SetCopy(scope, HttpMessage.PathOf(line.Uri))
+            : scope.Request.Present && sample.SetCopy(scope, scope.Request.PathAndQuery)) && sample.Length > 0;
 
     private static bool Version(SampleScope scope, HttpMessage m, ref Sample sample) =>
         m.Present && sample.SetCopy(scope, m.Minor == 0 ? "HTTP/1.0"u8 : "HTTP/1.1"u8);

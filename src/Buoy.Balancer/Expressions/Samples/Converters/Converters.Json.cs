@@ -33,9 +33,11 @@ internal static unsafe class JsonConverters
                 int n = p == null ? -1 : JsonPath.Unescape(value, new Span<byte>(p, value.Length * 3));
                 sample.SetText(p, Math.Max(0, n));
                 return n >= 0;
-            case JsonKind.Number:
-                return Utf8Parser.TryParse(value, out double number, out _) && (integer
-                    ? Whole(number, ref sample) : sample.SetCopy(scope, Encoding.ASCII.GetBytes(ShortNumber(number))));
+            case JsonKind.Number when value[0] is (byte)'-' or (>= (byte)'0' and <= (byte)'9'):
+                _ = sample.Bytes.Overlaps(value, out int at);
+                return integer ? Whole(sample.Bytes[at..], ref sample)
+                    : Utf8Parser.TryParse(value, out double number, out _)
+                        && sample.SetCopy(scope, Encoding.ASCII.GetBytes(ShortNumber(number)));
             case JsonKind.True or JsonKind.False:
                 sample.SetBool(kind == JsonKind.True);
                 return true;
@@ -44,8 +46,24 @@ internal static unsafe class JsonConverters
         }
     }
 
-    private static bool Whole(double number, ref Sample sample)
+    /// <summary>HAProxy reads it as strtol(3) does: no exponent counts, and 010 is octal.</summary>
+    private static bool Whole(ReadOnlySpan<byte> text, ref Sample sample)
     {
+        int sign = text[0] == '-' ? -1 : 1;
+        text = text[(sign < 0 ? 1 : 0)..];
+        int radix = text is [(byte)'0', (byte)'x' or (byte)'X', ..] ? 16 : text is [(byte)'0', ..] ? 8 : 10;
+        double number = 0;
+        foreach (byte b in text[(radix == 16 ? 2 : 0)..])
+        {
+            int digit = "0123456789abcdef"u8[..radix].IndexOf(Patterns.TextFold.Lower(b));
+            if (digit < 0)
+            {
+                break;
+            }
+
+            number = (number * radix) + (sign * digit);
+        }
+
         // From here on JSON does not keep whole numbers apart (RFC 8259, 6).
         const double Limit = 1L << 53;
         sample.SetInteger(Math.Abs(number) < Limit ? (long)number : 0);

@@ -75,7 +75,9 @@ internal static unsafe class MapConverters
         var value = entry is null ? map.Otherwise : entry.Value;
         if (value is null)
         {
-            return false;
+            // An entry of add-acl has no value, and gives 1.
+            sample.SetInteger(1);
+            return entry is not null;
         }
 
         switch (map.Set.Output)

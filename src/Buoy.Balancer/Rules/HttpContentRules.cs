@@ -1,0 +1,42 @@
+using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Rules.Actions;
+
+namespace Buoy.Balancer.Rules;
+
+/// <summary>
+/// A backend's <c>tcp-response content</c> rules in HTTP mode. HAProxy begins them when it has sent the request, and
+/// waits for the response only within <c>inspect-delay</c>. Here they run when it has come, and refuse no less.
+/// </summary>
+internal sealed class HttpContentRules(RuleList rules, bool hasDelay)
+{
+    /// <summary>Those that HAProxy decides before the response is there.</summary>
+    private readonly Rule[] _early = [.. rules.TakeWhile(r => !hasDelay || !WaitsForResponse(r))];
+
+    /// <summary>Up to 0.3.0 these saw the response without a delay too, and what they refused stays refused.</summary>
+    private readonly RuleList _verdicts = hasDelay || !rules.Any(WaitsForResponse) ? RuleList.Empty
+        : new([.. rules.Where(static r => r.Action is EndAction or ShortResetAction)]);
+
+    public RuleResult Run(RuleRun run)
+    {
+        run.Scope.Response.Present = hasDelay;
+        var result = run.Continue(rules, inspectDelay: 0);
+        run.Scope.Response.Present = run.Scope.Final = true;
+        if (result == RuleResult.Close && EndedEarly(run.Stream))
+        {
+            (run.Reply, run.ReplyStatus, run.ReplyCause) = (null, 502, 'S');
+            return RuleResult.Reply;
+        }
+
+        return result is RuleResult.Continue or RuleResult.Stop ? run.Run(_verdicts) : result;
+    }
+
+    private bool EndedEarly(StreamRules stream) => Array.Exists(_early, r => r.Place == stream.LastRule);
+
+    private static bool WaitsForResponse(Rule rule) => rule.Condition is { } condition
+        && condition.Terms.SelectMany(static t => t.Acl.Lines).Any(static line => line.Expression.Fetch is
+            { Name: "wait_end" } or
+            {
+                Source: SampleSource.Response or SampleSource.ResponseBuffer or SampleSource.ResponseHeaders
+                    or SampleSource.EitherBuffer or SampleSource.EitherHeaders,
+            });
+}
