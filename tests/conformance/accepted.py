@@ -12,7 +12,8 @@ INTRODUCTION = """# Differences from HAProxy 3.2
 
 [The conformance tables](testing.md#conformance-tables) send the same input through Buoy and HAProxy 3.2.26. These are
 all the differences that they show. [HAProxy 3.2](haproxy-3.2.md#differences) has those outside the tables.
-This page is printed from `tests/conformance/accepted.toml`.
+Where a sample differs, a rule on it can decide differently. This page is printed from
+`tests/conformance/accepted.toml`.
 """
 
 

@@ -203,10 +203,12 @@ def frame(kind, flags, stream, data=b""):
 
 
 def http2(c, *requests):
+    # The statistics page outgrows the default windows.
+    window = (1 << 30).to_bytes(4, "big")
     got, decoder, out = (
         [],
         hpack.Decoder(1 << 22),
-        b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0) + frame(4, 1, 0),
+        b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0, b"\0\4" + window) + frame(4, 1, 0) + frame(8, 0, 0, window),
     )
     with c, c.makefile("rb") as f:
         try:

@@ -6,11 +6,11 @@ import struct
 
 from engine import REPLIES, put, reply, request
 
-# Extensions, HAProxy's internals, twins of sc0 and sc1, and actions that need a peer or end in silence.
+# Extensions, HAProxy's internals, and actions that need a peer or end in silence.
 LEFT_OUT = (
-    r"internal\.|fcgi|spoe|quic|distcc|sc2_|term_events|\w+_entity|.s\.debug_str|wt6|debug|"
+    r"internal\.|fcgi|spoe|quic|term_events|\w+_entity|.s\.debug_str|wt6|debug|"
     r"capture-re|ot-group|send-spoe|attach-srv|do-resolve"
-    r"|silent-drop|set-bandwidth|switch-mode"
+    r"|silent-drop|set-bandwidth"
 )
 VARIES = (
     r"date|timer|unacked|rtt|cpu_|lat_|rand|uuid|pid|uptime|src_port|secret|session_(id|key)|"
@@ -83,6 +83,7 @@ ALIASES = (
 
 # Alternatives are separated by a blank. An empty one means "no argument".
 FETCH_ARGUMENTS = {
+    "distcc_.*": "ARGV",
     r"(re[qs]\.)f?hdr(_ip|_val)?": "a a,1 a,-2 host",
     r".*hdr_cnt": " a",
     r"s?hdr(_ip|_val)?": "a",
@@ -214,6 +215,8 @@ VALUES = [
     "2001:DB8::1",
     "[2001:db8::1]:443",
     "2002:a01:203::1",
+    "::10.1.2.3",
+    "::1",
     "fe80::1%eth0",
     "unknown",
     "caf\xc3\xa9 \xf0\x9f\x99\x82",
@@ -232,6 +235,7 @@ VALUES = [
     '{"a":"x\\n\\u00e9\\/","n":12,"f":1.50,"t":true,"z":null,"l":[1, "b"],"o":{"k":""},"d.e":1}',
     '{"n":"12","a":"1","a":"2"',
     '{"n":1e3,"f":-0.1,"t":false}',
+    *('{"n":%s}' % n for n in ("9e-3", "1e30", "-010", "0x1F", "+5")),
     _jwt + "." + _b(hmac.digest(b"key", _jwt.encode(), "sha256")),
     _jwt + ".",
     _jwt + ".AAAA",
@@ -276,6 +280,9 @@ PATTERNS = {
         "^$",
         ".*",
         "a{0,2}dmin",
+        "a{,2}dmin",
+        "a{ 1, 2 }dmin",
+        "^[{,2}]",
         "ad?min|shop",
         "(?i)admin",
         "[[:upper:]]+",
@@ -597,6 +604,7 @@ ACTION_ARGUMENTS = {
     "set-var": ["(sess.v) src"],
     "set-var-fmt": ["(sess.v) %ci:%f"],
     "unset-var": ["(sess.v)"],
+    "switch-mode": [" http"],
     "strict-mode": [" off"],
     "use-service": [" prometheus-exporter if FALSE"],
     "wait-for-body": [" time 1s", " time 1s at-least 2"],

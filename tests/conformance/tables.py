@@ -124,9 +124,14 @@ SERVERS = (
 )
 
 
+def keeps_idle(call):
+    """Otherwise `bc_reused` would depend on how long the other rows take."""
+    return " default-server pool-purge-delay 1h\n" * ("bc_reused" in call)
+
+
 def fetch_rows(mode):
     for call, places, text in all_fetches():
-        s, log = {"f": "", "b": ""}, ""
+        s, log = {"f": "", "b": keeps_idle(call)}, ""
         if re.match("sc|src_|table", call):
             s["f"] += (
                 TABLE
@@ -134,6 +139,8 @@ def fetch_rows(mode):
                 + (" http-request" if mode == "http" else " tcp-request content")
                 + " track-sc1 src,ipmask(31),concat(x)\n"
             )
+        if call.startswith("sc2"):
+            s["f"] = s["f"].replace("track-sc1", "track-sc2")
         if "capture" in call:
             s["f"] += " capture request header a len 9\n capture response header a len 9\n"
         if "unique-id" in call:
@@ -196,7 +203,7 @@ def logs():
         (
             i,
             f"frontend f@N\n{BINDS} log-format %B:row@N~log={i}\n default_backend b@N\nbackend b@N\n"
-            f" server s 127.0.0.1:9000",
+            f"{keeps_idle(i)} server s 127.0.0.1:9000",
         )
         for i in items
     ]

@@ -65,7 +65,9 @@ public sealed class ScriptTests(SideBySide runs) : IClassFixture<SideBySide>
     [Long(Tier.Reference)]
     public void Original(string script)
     {
-        static bool IsNew(string name) => Path.GetFileName(name).StartsWith("new_", StringComparison.Ordinal);
+        // The first three pin texts of earlier releases, which are those of 2.6. In 3.2 "program" is deprecated.
+        static bool IsNew(string name) =>
+            name is not ("http/small_rules" or "tls/tls_files" or "tls/tls_runtime" or "programs");
         RequireTools();
         RequireCiphers(script);
         RequirePackages(script);
