@@ -39,8 +39,8 @@ X
 echo "$(code 8003) $(code 8003 -d a) $(code 8004) $(code 8004 -d a)"
 echo "$(code 8004 -H 'te: deflate') $(text 8004 -H 'te: gzip') $(text 8004 -H 'te: gzip, trailers')"
 echo "$(code 8005/metrics) $(counter cached BACKEND stot)"
-for caches in c,d c d; do text 8005 -H "use: $caches" -i | grep -oP '^from: \K<.*>'; done | xargs
+for caches in c,d c d c,d; do text 8005 -H "use: $caches" -i | grep -oP '^from: \K<.*>'; done | xargs
 #> 000 502 200 502
 #> 403 <> <trailers>
 #> 200 0
-#> <> <c> <d>
+#> <> <c> <d> <d>

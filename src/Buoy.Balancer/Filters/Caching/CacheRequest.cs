@@ -24,8 +24,8 @@ internal sealed unsafe class CacheRequest : IBodyFilter
     /// <summary>The same request's use of another cache.</summary>
     public CacheRequest? Next { get; private set; }
 
-    /// <summary>This one or a later one, whose cache has the response.</summary>
-    public CacheRequest? Hit => IsHit ? this : Next?.Hit;
+    /// <summary>The last one from here on whose cache has the response.</summary>
+    public CacheRequest? Hit => Next?.Hit ?? (IsHit ? this : null);
 
     public ReadOnlySpan<byte> Key => _key.Bytes;
 

@@ -28,7 +28,7 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
         var m = run.Scope.Request;
         var st = run.Stream;
         var cache = reference.Cache!;
-        if (st.Cached is not null || m.Minor == 0 || m.Find("authorization"u8) >= 0)
+        if (st.CacheRequest?.For(cache).IsHit == true || m.Minor == 0 || m.Find("authorization"u8) >= 0)
         {
             return RuleResult.Continue;
         }
@@ -55,7 +55,7 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
         if (request.Find(run.CacheBuffer, run.Scope.Clock().ToUnixTimeSeconds()))
         {
             Count(run.Scope, Counter.CacheHits);
-            st.NotModified = IsKnown(m, request, run.CacheBuffer);
+            st.NotModified = IsKnown(m, st.Cached!, run.CacheBuffer);
         }
 
         return RuleResult.Continue;
