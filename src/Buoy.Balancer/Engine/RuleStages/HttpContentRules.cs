@@ -1,7 +1,8 @@
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Rules;
 using Buoy.Balancer.Rules.Actions;
 
-namespace Buoy.Balancer.Rules;
+namespace Buoy.Balancer.Engine;
 
 /// <summary>
 /// A backend's <c>tcp-response content</c> rules in HTTP mode. HAProxy begins them when it has sent the request, and
