@@ -5,24 +5,25 @@ namespace Buoy.Splice;
 
 /// <summary>
 /// The memory of the kernel's table. The kernel reserves a map whole, so the table grows by blocks as connections come.
-/// The first block and its flows are the maps of 0.2.0: either release takes them over from the other.
+/// The first block has few places. The numbers go on in the second, as far from its start, and both share a flow table.
+/// Maps that are taken over from 0.3.0 or older have a whole first block.
 /// </summary>
 internal sealed unsafe class KernelPlaces : IDisposable
 {
     /// <summary>Places of one block, as in Kernel/layout.h; and the blocks that there can be.</summary>
-    public const int Block = 32768, MostBlocks = 16;
+    public const int Block = 32768, MostBlocks = 16, Few = 2048;
 
     private readonly KernelConnection* _connections;
     private readonly SpliceTerms* _terms;
-    private readonly int _blockMaps, _flowMaps;
+    private readonly int _blockMaps, _flowMaps, _first, _gap;
     private readonly List<nint> _blocks = [];
 
     /// <summary>Maps the first block, and those that a former process has added.</summary>
-    public KernelPlaces(int connections, int terms, int blockMaps, int flowMaps)
+    public KernelPlaces(int connections, int terms, int blockMaps, int flowMaps, int first)
     {
-        (_blockMaps, _flowMaps) = (blockMaps, flowMaps);
-        _connections = (KernelConnection*)Bpf.Map(connections, Block * sizeof(KernelConnection));
-        _terms = (SpliceTerms*)Bpf.Map(terms, Block * sizeof(SpliceTerms));
+        (_blockMaps, _flowMaps, _first, _gap) = (blockMaps, flowMaps, first, first == Block ? 0 : Block);
+        _connections = (KernelConnection*)Bpf.Map(connections, _first * sizeof(KernelConnection));
+        _terms = (SpliceTerms*)Bpf.Map(terms, _first * sizeof(SpliceTerms));
         MoreFlows = Find(flowMaps, 0);
         while (Find(blockMaps, _blocks.Count + 1) is { } block)
         {
@@ -30,7 +31,7 @@ internal sealed unsafe class KernelPlaces : IDisposable
         }
     }
 
-    public int Count => (_blocks.Count + 1) * Block;
+    public int Count => Math.Max(_first, ((_blocks.Count + 1) * Block) - _gap);
 
     /// <summary>The flows of the places beyond the first block; null: there are none.</summary>
     public int? MoreFlows { get; private set; }
@@ -44,6 +45,11 @@ internal sealed unsafe class KernelPlaces : IDisposable
     public static int CreateFlows(int places) =>
         Bpf.CreateMap("buoy_flows_1", Bpf.Hash, sizeof(Flow), sizeof(uint), 2 * places, Bpf.WithoutReserve);
 
+    /// <summary>The number of the nth place.</summary>
+    public int PlaceAt(int n) => n < _first ? n : n + _gap;
+
+    public bool HasMoreFlows(int index) => index >= Block + _gap;
+
     public ref SpliceTerms TermsOf(int index) => ref index < Block ? ref _terms[index] : ref Further(index)->Terms;
 
     /// <summary>Adds a block. False: all are there, or the kernel has no memory.</summary>
@@ -56,7 +62,7 @@ internal sealed unsafe class KernelPlaces : IDisposable
 
         try
         {
-            MoreFlows ??= Put(_flowMaps, 0, CreateFlows(MostBlocks * Block));
+            MoreFlows ??= Count < Block ? null : Put(_flowMaps, 0, CreateFlows(MostBlocks * Block));
             Add(Put(_blockMaps, _blocks.Count + 1, CreateBlock(Block)));
             return true;
         }
@@ -69,8 +75,8 @@ internal sealed unsafe class KernelPlaces : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        Bpf.Unmap((byte*)_connections, Block * sizeof(KernelConnection));
-        Bpf.Unmap((byte*)_terms, Block * sizeof(SpliceTerms));
+        Bpf.Unmap((byte*)_connections, _first * sizeof(KernelConnection));
+        Bpf.Unmap((byte*)_terms, _first * sizeof(SpliceTerms));
         _blocks.ForEach(static block => Bpf.Unmap((byte*)block, Block * sizeof(Place)));
         if (MoreFlows is { } flows)
         {

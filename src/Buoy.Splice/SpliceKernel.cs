@@ -19,10 +19,10 @@ public sealed unsafe class SpliceKernel : IDisposable
     private readonly KernelPlaces _places;
     private bool _disposed;
 
-    private SpliceKernel(int[] maps, Attachments attachments)
+    private SpliceKernel(int[] maps, Attachments attachments, int first)
     {
         (_maps, _flows, EventsFd, _floating, Attachments) = (maps, maps[0], maps[2], maps[4], attachments);
-        _places = new KernelPlaces(maps[1], maps[5], maps[6], maps[7]);
+        _places = new KernelPlaces(maps[1], maps[5], maps[6], maps[7], first);
         _eventRead = Bpf.Map(EventsFd, Environment.SystemPageSize);
         // The kernel shows the ring's memory twice in a row, so that an entry never breaks at its end.
         _eventWritten = Bpf.Map(EventsFd, Environment.SystemPageSize + (2 * EventBytes), Environment.SystemPageSize,
@@ -57,17 +57,19 @@ public sealed unsafe class SpliceKernel : IDisposable
         try
         {
             // The number in a name is that of the map's layout.
+            var (n, first) = opened.Exists(static m => Bpf.NameOf(m) == "buoy_conns_1") ? (1, Block)
+                : (2, KernelPlaces.Few);
             int[] maps =
             [
-                Map("buoy_flows_1", Bpf.Hash, sizeof(Flow), sizeof(uint), 2 * Block, Bpf.WithoutReserve),
-                Map("buoy_conns_1", Bpf.Array, sizeof(uint), sizeof(KernelConnection), Block, Bpf.Mappable),
+                Map($"buoy_flows_{n}", Bpf.Hash, sizeof(Flow), sizeof(uint), 2 * Block, Bpf.WithoutReserve),
+                Map($"buoy_conns_{n}", Bpf.Array, sizeof(uint), sizeof(KernelConnection), first, Bpf.Mappable),
                 Map("buoy_events_1", Bpf.RingBuffer, 0, 0, EventBytes, 0),
                 Map("buoy_frags_1", Bpf.RecentHash, 3 * sizeof(uint), sizeof(uint), MostDatagrams, 0),
                 Map("buoy_addrs_1", Bpf.Hash, sizeof(WireAddress), sizeof(uint), MostAddresses, Bpf.WithoutReserve),
-                Map("buoy_terms_1", Bpf.Array, sizeof(uint), sizeof(SpliceTerms), Block, Bpf.Mappable),
-                Map("buoy_blocks_1", Bpf.ArrayOfMaps, sizeof(uint), sizeof(uint), KernelPlaces.MostBlocks, 0,
+                Map($"buoy_terms_{n}", Bpf.Array, sizeof(uint), sizeof(SpliceTerms), first, Bpf.Mappable),
+                Map($"buoy_blocks_{n}", Bpf.ArrayOfMaps, sizeof(uint), sizeof(uint), KernelPlaces.MostBlocks + 1, 0,
                     KernelPlaces.CreateBlock),
-                Map("buoy_tables_1", Bpf.ArrayOfMaps, sizeof(uint), sizeof(uint), 1, 0, KernelPlaces.CreateFlows),
+                Map($"buoy_tables_{n}", Bpf.ArrayOfMaps, sizeof(uint), sizeof(uint), 1, 0, KernelPlaces.CreateFlows),
             ];
             string[] symbols =
                 ["flows", "connections", "events", "datagrams", "floating", "", "more_connections", "more_flows"];
@@ -78,7 +80,7 @@ public sealed unsafe class SpliceKernel : IDisposable
             int arriving = Load(Attachments.ArrivingName, "tc/arriving");
             int leaving = Load(Attachments.LeavingName, "tc/leaving");
             Bpf.BindMap(arriving, maps[5]);
-            var kernel = new SpliceKernel(maps, new Attachments(arriving, leaving, classic));
+            var kernel = new SpliceKernel(maps, new Attachments(arriving, leaving, classic), first);
             _ = opened.RemoveAll(fd => maps.Contains(fd) || fd == arriving || fd == leaving);
             foreach (int link in former)
             {
@@ -109,6 +111,9 @@ public sealed unsafe class SpliceKernel : IDisposable
     /// <summary>What only the daemon needs of a place. The kernel keeps it for the next daemon.</summary>
     public ref SpliceTerms TermsOf(int index) => ref _places.TermsOf(index);
 
+    /// <inheritdoc cref="KernelPlaces.PlaceAt"/>
+    public int PlaceAt(int n) => _places.PlaceAt(n);
+
     /// <inheritdoc cref="KernelPlaces.Grow"/>
     public bool Grow() => _places.Grow();
 
@@ -130,7 +135,7 @@ public sealed unsafe class SpliceKernel : IDisposable
             // An older connection with the same look may be in the other table.
             if (_places.MoreFlows is { } more)
             {
-                _ = Bpf.Delete(index < Block ? more : _flows, f);
+                _ = Bpf.Delete(_places.HasMoreFlows(index) ? _flows : more, f);
             }
 
             return Bpf.Update(FlowsOf(index), f, &value) == 0;
@@ -159,7 +164,7 @@ public sealed unsafe class SpliceKernel : IDisposable
         }
     }
 
-    private int FlowsOf(int index) => index < Block ? _flows : _places.MoreFlows!.Value;
+    private int FlowsOf(int index) => _places.HasMoreFlows(index) ? _places.MoreFlows!.Value : _flows;
 
     private void Sweep(int flows)
     {

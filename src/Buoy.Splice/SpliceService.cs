@@ -32,7 +32,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
 {
     /// <summary>How long a stopped balancer's connections wait for the next one, or for a move.</summary>
     private const int OrphanMs = 2000;
-    private const int KeepMs = 1000;
+    private const int KeepMs = 900;
     private readonly SpliceKernel _kernel;
     private readonly Splicer _splicer;
     private readonly SpliceInterfaces _interfaces;
@@ -212,7 +212,9 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     /// <summary>
     /// The connections by floating IP; told on the splicer's thread. The balancers' reasons are one call old.
     /// </summary>
-    public void CountByAddress(Action<IReadOnlyDictionary<IPAddress, SpliceCensus>> counted) => _splicer.Post(() =>
+    /// <param name="hasSockets">False: no client is connected, so no balancer is woken for its reasons.</param>
+    public void CountByAddress(
+        Action<IReadOnlyDictionary<IPAddress, SpliceCensus>> counted, bool hasSockets = true) => _splicer.Post(() =>
     {
         var open = Connections.Open;
         var reasons = _balancers.SelectMany(static b => b.Census)
@@ -227,7 +229,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
 
         // Questions must not pile up for a balancer that hangs.
         foreach (var balancer in _balancers.Where(b =>
-            !b.Outbox.IsFull && (_fronts.Addresses.Count > 0 || b.Census.Length > 0)))
+            !b.Outbox.IsFull && ((hasSockets && _fronts.Addresses.Count > 0) || b.Census.Length > 0)))
         {
             balancer.Outbox.Send(new SpliceMessage(SpliceWord.Census));
         }

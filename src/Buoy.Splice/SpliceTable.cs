@@ -12,14 +12,15 @@ public sealed class SpliceTable(SpliceKernel kernel)
     public List<int> Adopt()
     {
         var found = new List<int>();
-        for (int place = kernel.Capacity - 1; place >= 0; place--)
+        for (int n = kernel.Capacity - 1; n >= 0; n--)
         {
+            int place = kernel.PlaceAt(n);
             var state = kernel[place].State;
             if (state is KernelState.Spliced or KernelState.Closing or KernelState.Overlap)
             {
                 // What its sockets had not delivered is lost, and the peers must hear that it is over.
                 kernel.Switch(place, state == KernelState.Overlap ? KernelState.Closing : state);
-                _next = Math.Max(_next, place + 1);
+                _next = Math.Max(_next, n + 1);
                 found.Add(place);
                 if (kernel.TermsOf(place).BegunAt == 0)
                 {
@@ -54,7 +55,7 @@ public sealed class SpliceTable(SpliceKernel kernel)
                 return -1;
             }
 
-            place = _next++;
+            place = kernel.PlaceAt(_next++);
         }
 
         kernel[place] = new KernelConnection { Tag = tag, State = KernelState.Learning };

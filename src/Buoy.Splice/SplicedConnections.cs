@@ -367,7 +367,8 @@ internal sealed class SplicedConnections(SpliceKernel kernel, SpliceTable table,
     {
         _looked = (_looked + KernelPlaces.Block) % kernel.Capacity;
         var some = _byPlace.Count <= KernelPlaces.Block ? _byPlace.Values
-            : Enumerable.Range(_looked, KernelPlaces.Block).Where(_byPlace.ContainsKey).Select(p => _byPlace[p]);
+            : Enumerable.Range(_looked, KernelPlaces.Block).Select(kernel.PlaceAt).Where(_byPlace.ContainsKey)
+                .Select(p => _byPlace[p]);
         foreach (var c in some)
         {
             if (Check(c, now) && c.IsOurs && !IsDue(c, now))

@@ -17,6 +17,9 @@ internal sealed unsafe class Splicer : IDisposable
     /// its RST only after <see cref="PeerClosing.InFlightMs"/>.
     /// </summary>
     private const int FarewellMs = PeerClosing.InFlightMs + 500;
+
+    /// <summary>Without connections it looks around when the daemon's count wakes it, once a second.</summary>
+    private const int RestMs = 1100;
     private const ulong Others = 1ul << 62;
     private const ulong Woken = ulong.MaxValue, KernelSpoke = ulong.MaxValue - 1;
     private readonly SpliceKernel _kernel;
@@ -163,7 +166,8 @@ internal sealed unsafe class Splicer : IDisposable
         while (_stopAt is not { } stop || (MonotonicMs() < stop && IsNeeded()))
         {
             long now = MonotonicMs();
-            long wait = Math.Min(_lookedAround + LookAroundMs, _journal.Flush(now, all: _stopAt is not null)) - now;
+            int pause = _connections.All.Count > 0 ? LookAroundMs : RestMs;
+            long wait = Math.Min(_lookedAround + pause, _journal.Flush(now, all: _stopAt is not null)) - now;
             if (_due.TryPeek(out _, out long next))
             {
                 wait = Math.Min(wait, next - now);

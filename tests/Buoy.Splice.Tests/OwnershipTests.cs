@@ -307,13 +307,14 @@ public sealed class OwnershipTests
         client.Ask(1001, 10_000);
     });
 
-    [Fact]
-    public void Connection_BeyondTheFirstBlock_PassesAndOutlivesItsDaemon() => Segment.Run(() =>
+    [Theory]
+    [InlineData(KernelPlaces.Few + 10)]
+    [InlineData(KernelPlaces.Block + 10)]
+    public void Connection_BeyondTheFirstBlock_PassesAndOutlivesItsDaemon(int many) => Segment.Run(() =>
     {
-        const int Many = KernelPlaces.Block + 10;
         using var node = new SplicedNode(11);
         using var world = new World();
-        node.Keep(Enumerable.Range(0, Many).Select(i =>
+        node.Keep(Enumerable.Range(0, many).Select(i =>
             Record(0) with { Client = At("10.9.0.77", i), Source = At("10.9.0.78", i) }));
         node.Take();
         node.Settle();
@@ -324,7 +325,7 @@ public sealed class OwnershipTests
         node.RestartDaemon();
         node.StartBalancer();
         Until(() => !node.Adopted.IsEmpty);
-        Assert.Equal((0, 1, Many), node.Count);
+        Assert.Equal((0, 1, many), node.Count);
         Assert.Equal(7ul, Assert.Single(node.Adopted).Terms.ServerKey);
         client.Ask(11_001, 10_000);
     });

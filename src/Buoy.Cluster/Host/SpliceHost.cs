@@ -20,7 +20,7 @@ internal sealed class SpliceHost : IDisposable
     /// <summary>Second byte; <see cref="RecordKind"/> has 1, 2 and 5, and <see cref="Disconnects"/> 6.</summary>
     private const byte Figures = 3, Note = 4;
 
-    private const int LookMs = 250, SettledMs = 10_000, FewAddresses = 16, GatherMs = 10;
+    private const int LookMs = 1000, SettledMs = 10_000, FewAddresses = 16, GatherMs = 10;
     private readonly EventLoop _loop;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;

@@ -186,7 +186,7 @@ internal sealed unsafe class ServerSockets(
 
             if (mayLeave)
             {
-                _plane.Splices!.Sources.Bind(c, fd, _shard.Id, _shard.Now);
+                _plane.Splices!.Sources.Bind(c, fd, _shard.Now);
             }
 
             resources = false;

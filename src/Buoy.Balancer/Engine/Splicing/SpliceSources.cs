@@ -16,14 +16,14 @@ namespace Buoy.Balancer.Engine;
 internal sealed unsafe class SpliceSources
 {
     /// <summary>On a busy frontend a connection that lives shorter is not worth the hand-over, ms.</summary>
-    private const int WorthMs = 200;
+    private const int WorthMs = 1000;
 
-    /// <summary>Connections a second from which on a frontend is busy.</summary>
-    private const int BusyRate = 500;
+    /// <summary>Connections a second above which a frontend is busy.</summary>
+    private const int BusyRate = 100;
 
     /// <summary>What a socket may hold unsent until the hand-over: a slow reader must take all of it first.</summary>
     private const int MostUnsent = 1 << 16;
-    private const int MostTries = 8, Pad = 8;
+    private const int MostTries = 8;
 
     /// <summary>A connect is late after so many round trips, but not before so many ms.</summary>
     private const int LateTrips = 3, LateMs = 100;
@@ -35,7 +35,7 @@ internal sealed unsafe class SpliceSources
     private readonly bool[] _sensitive;
 
     /// <summary>By shard, then by frontend.</summary>
-    private readonly (long Second, int Now, int Before)[][] _rates;
+    private readonly (long Second, int Now, int Before)[] _rates;
 
     private volatile KnownFronts _known = new(SpliceFronts.None, false, 0, null, 0);
 
@@ -45,7 +45,7 @@ internal sealed unsafe class SpliceSources
         _state = state;
         _trials = new SpliceTrials(state, loop, NextPort, IsWanted);
         _sensitive = [.. config.Proxies.Select(p => p.HasBackend && AddressSensitivity.Of(config, p.Index) != null)];
-        _rates = [.. Enumerable.Range(0, state.Shards).Select(_ => new (long, int, int)[config.Proxies.Count + Pad])];
+        _rates = new (long, int, int)[config.Proxies.Count];
     }
 
     public SourcePorts Ports { get; } = new(KernelRandom.UInt16());
@@ -103,11 +103,11 @@ internal sealed unsafe class SpliceSources
     }
 
     /// <summary>Prepares a stream's socket to its server, and notes in the stream what became of that.</summary>
-    public void Bind(Stream* c, int fd, int shard, long now)
+    public void Bind(Stream* c, int fd, long now)
     {
         c->Unprotected = !IsPlain(c) ? Unprotected.None : Bind(c, fd);
         c->Set(StreamFlags.MayLeave, c->Unprotected == Unprotected.Young);
-        c->Set(StreamFlags.LeavesAtOnce, c->Has(StreamFlags.MayLeave) && !IsBusy(shard, c->Frontend, now) && !IsPaused);
+        c->Set(StreamFlags.LeavesAtOnce, c->Has(StreamFlags.MayLeave) && !IsBusy(c->Frontend, now) && !IsPaused);
         if (c->Has(StreamFlags.LeavesAtOnce))
         {
             TcpNumbers.LimitUnsent(c->Client.Fd, MostUnsent);
@@ -246,16 +246,17 @@ internal sealed unsafe class SpliceSources
     private static bool IsOnNode(KnownFronts known, IPAddress server) =>
         IPAddress.IsLoopback(server) || known.Nodes.Contains(WireAddress.Of(server));
 
-    private bool IsBusy(int shard, int frontend, long now)
+    /// <summary>All threads share the count. It stops at the limit, and a race only loses one.</summary>
+    private bool IsBusy(int frontend, long now)
     {
-        ref var rate = ref _rates[shard][frontend];
+        ref var rate = ref _rates[frontend];
         long second = now / 1000;
         if (rate.Second != second)
         {
             rate = (second, 0, rate.Second == second - 1 ? rate.Now : 0);
         }
 
-        return Math.Max(++rate.Now, rate.Before) * _rates.Length >= BusyRate;
+        return rate.Now > BusyRate || Math.Max(++rate.Now, rate.Before) > BusyRate;
     }
 
     private int NextPort(IPAddress source, IPEndPoint server)
