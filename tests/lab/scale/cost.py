@@ -14,15 +14,15 @@ from ..sandbox import Sandbox
 from ..system import PROGRAM, Failure, each
 from . import load
 from .load import Traffic
-from .site import HTTP, TCP, Cluster, Site, cpu_seconds, megabytes, share_of_core
+from .site import HTTP, TCP, Cluster, Site, cpu_seconds, megabytes, own_megabytes, share_of_core, wake_ups
 
 ROWS = {
     "HTTP, keep-alive, 5000 requests/s": Traffic(HTTP, 5000, keeps_alive=True),
     "HTTP, 1000 connections/s": Traffic(HTTP, 1000),
     "TCP, 1500 short connections/s": Traffic(TCP, 1500),
     "TCP, 300 short connections/s": Traffic(TCP, 300),
-    "TCP, 300 protected connections/s": Traffic(TCP, 300, lasts=1),
-    "TCP, 30 protected connections/s": Traffic(TCP, 30, lasts=1),
+    "TCP, 300 connections/s, up to 1 s": Traffic(TCP, 300, lasts=1),
+    "TCP, 30 connections/s, up to 1 s": Traffic(TCP, 30, lasts=1),
 }
 
 
@@ -49,13 +49,21 @@ class Side:
                 f"{megabytes(self.cluster.nodes):5.0f} {len(self.result.failed):7}")
 
 
+def at_rest(cluster: Cluster, seconds: float = 10) -> str:
+    before = wake_ups(cluster.active)
+    share = share_of_core([cluster.active], seconds)
+    return (f"{share:.2%} of a core, {(wake_ups(cluster.active) - before) / seconds:.0f} wake-ups/s, "
+            f"{own_megabytes(cluster.active):.0f} MB")
+
+
 def measure(programs: dict[str, Path], rounds: int, seconds: float, only: str) -> None:
     site = Site()
     clusters = {"HAProxy": Cluster(site, stack.Keepalived())}
     clusters |= {name: Cluster(site, stack.Stack(program)) for name, program in programs.items()}
-    time.sleep(8)
-    for name, share in zip(clusters, each(lambda cluster: share_of_core(cluster.nodes, 10), clusters.values())):
-        print(f"a node at rest, {name}: {share:.2%} of a core")
+    # Threads that only the start has needed end after 20 s.
+    time.sleep(30)
+    for name, line in zip(clusters, each(at_rest, clusters.values())):
+        print(f"the active node at rest, {name}: {line}")
     print(f"{'':44}CPU, us  ratio (of the rounds)  p99.9, ms    MB  failed")
     for title in (title for title in ROWS if only in title):
         sides = [Side(cluster) for cluster in clusters.values()]

@@ -130,6 +130,22 @@ def megabytes(nodes: Sequence[Machine]) -> float:
     return sum(int((process / "statm").read_text().split()[1]) for process in processes(nodes)) * 4096 / 1e6
 
 
+def own_megabytes(node: Machine) -> float:
+    """What its control group cannot give back: anonymous memory and BPF maps."""
+    total = 0
+    for process in processes([node]):
+        total += 1024 * int(re.findall(r"RssAnon:\s*(\d+)", (process / "status").read_text())[0])
+        for descriptor in process.glob("fdinfo/*"):
+            with contextlib.suppress(OSError):
+                total += sum(map(int, re.findall(r"memlock:\s*(\d+)", descriptor.read_text())))
+    return total / 1e6
+
+
+def wake_ups(node: Machine) -> int:
+    return sum(int(re.findall(r"\nvoluntary_ctxt_switches:\s*(\d+)", thread.read_text())[0])
+               for process in processes([node]) for thread in process.glob("task/*/status"))
+
+
 def processes(nodes: Sequence[Machine]) -> list[Path]:
     return [Path(f"/proc/{node.init()}/root/proc/{pid}") for node in nodes for pid, command in node.processes().items()
             if re.match(r"\S*(buoy|haproxy|keepalived) ", command)]
