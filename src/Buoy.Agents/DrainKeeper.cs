@@ -6,7 +6,6 @@ using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.Announcing;
 using Buoy.Network.GuardHost;
-using Buoy.Network.Local;
 
 namespace Buoy.Agents;
 
@@ -88,19 +87,14 @@ public static class DrainKeeper
         });
         using var sockets = new SocketTable();
         using var stack = new NetworkStack();
-        // Rules that it lays are nobody's: a daemon that needs the address lays its own without waiting for the
-        // keeper's end.
-        using var rules = NftSession.Open(out _, own: false);
+        using var rules = Keep(loop, stack, sockets, args[1], address, link);
         long until = EventLoop.Now + left, idleFrom = EventLoop.Now + idleAfter;
         var idle = new IdleConnections(loop, sockets);
-        using var watch = Watch(loop, () =>
+        using var watch = new KernelWatch(loop, _ =>
         {
-            rules?.Keep(args[1], address, Math.Max(1, until - EventLoop.Now));
-            stack.KeepLocal(address, link);
-            if (rules is not null && stack.Links().FirstOrDefault(l => l.Index == link) is { } present)
+            if (stack.Link(link) is { IsUp: true })
             {
-                new KernelForwarding(rules, stack, sockets, args[1], address)
-                    .KeepReturning(present, Tunnel.Find(stack, args[1])?.Index);
+                stack.KeepLocal(address, link);
             }
         });
         using var quic = new QuicLinks(loop, args[0]);
@@ -127,7 +121,6 @@ public static class DrainKeeper
         Array.ForEach(balancers, b => b.Signal(alive > 0 ? ProcessControl.SigTerm : ProcessControl.SigUsr1));
         // Their last words to clients need the address.
         Wait(alive > 0 ? EndMs : 0);
-        watch?.Dispose();
         if (relieved)
         {
             // The rules are the daemon's by now.
@@ -137,11 +130,9 @@ public static class DrainKeeper
         // Clients of other programs would wait for ever.
         sockets.ResetAll(address);
         stack.EndLocal(address);
-        rules?.Lift(args[1]);
-        AcceptLocal.Restore(stack, rules);
-        new NextHops(stack, address).Remove();
+        rules?.End();
         RouteAnnouncer.Remove(stack, address);
-        Tunnel.Remove(stack, rules, args[1]);
+        Tunnel.Remove(stack, args[1]);
         File.Delete(PathOf(args[0], args[1]));
         DrainTerms.Delete(PathOf(args[0], args[1]));
         return 0;
@@ -155,12 +146,13 @@ public static class DrainKeeper
         }
     }
 
-    /// <summary>Notices that somebody removed rules or routes; null: the kernel has none.</summary>
-    private static KernelWatch? Watch(EventLoop loop, Action removed)
+    /// <summary>Null: the interface or nf_tables is gone.</summary>
+    private static KeptRules? Keep(
+        EventLoop loop, NetworkStack stack, SocketTable sockets, string resource, IPAddress address, int link)
     {
         try
         {
-            return new KernelWatch(loop, removed);
+            return stack.Link(link) is { } there ? new(loop, stack, sockets, resource, address, there) : null;
         }
         catch (LinuxException)
         {

@@ -41,7 +41,7 @@ internal sealed class FirstClients(EventLoop loop, AddressNode? node, Func<strin
 
     public void NoteAnnounced(string id, IPAddress address)
     {
-        if (node?.NoteStep($"{id} announced") == true && _awaited.Count < MostAwaited
+        if (node?.Cluster?.NoteStep($"{id} announced") == true && _awaited.Count < MostAwaited
             && _awaited.All(a => a.Id != id))
         {
             _awaited.Enqueue(new AwaitedClient(id, address, EventLoop.Now + ClientsMs, EventLoop.Now));
@@ -79,7 +79,7 @@ internal sealed class FirstClients(EventLoop loop, AddressNode? node, Func<strin
             }
             else if (EventLoop.Now - next.LookedAt <= ExactMs)
             {
-                _ = node!.NoteStep($"{next.Id} first answer");
+                _ = node!.Cluster?.NoteStep($"{next.Id} first answer");
             }
         }
         catch (LinuxException)

@@ -8,7 +8,7 @@ namespace Buoy.Agents;
 /// The built-in ocf:heartbeat:haproxy: our balancer as a child of this process, or with <c>binpath</c> a real HAProxy.
 /// Each resource's processes are a <see cref="BalancerSupervisor"/>'s.
 /// </summary>
-internal sealed class HaproxyAgent : IAgent, IDisposable
+internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddressBalancers
 {
     private readonly EventLoop _loop;
     private readonly AgentExecutorOptions _options;
@@ -33,9 +33,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable
         };
         if (_options.Addresses is { } node)
         {
-            node.BalancerFault = () => Fault;
-            node.BalancerObstacle = resource => SupervisorOf(resource).Obstacle;
-            node.BalancerSockets = resource => SupervisorOf(resource).Listeners;
+            node.Balancers = this;
             node.Changed += () => _supervisors.Values.ToList().ForEach(static s => s.Follow());
         }
     }
@@ -53,8 +51,12 @@ internal sealed class HaproxyAgent : IAgent, IDisposable
     /// The one balancer of this node hangs. Where there are several nobody knows which address is whose: then none is
     /// at fault.
     /// </summary>
-    private string? Fault => _supervisors.Values.Select(static s => s.Started).OfType<BalancerProcess>().ToList()
+    public string? Fault => _supervisors.Values.Select(static s => s.Started).OfType<BalancerProcess>().ToList()
         is [{ HangsForMs: { } ms }] ? $"its balancer hangs (no heartbeat for {ms} ms)" : null;
+
+    public string? Obstacle(string resource) => SupervisorOf(resource).Obstacle;
+
+    public IEnumerable<int> Sockets(string resource) => SupervisorOf(resource).Listeners;
 
     public IRunningOperation? Start(AgentRequest request, Action<Outcome> end)
     {

@@ -5,12 +5,11 @@ using Buoy.Network;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
-using Buoy.Network.Local;
 
 namespace Buoy.Agents;
 
 /// <summary>In a cluster, each guarded address has an <see cref="AddressHost"/>. This gives it its kernel.</summary>
-internal sealed partial class IpAddressAgent : IAddressAgent
+internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
 {
     /// <summary>Guarded resources, as their last operation named them.</summary>
     private readonly Dictionary<string, IpAddressParameters> _known = [];
@@ -18,13 +17,15 @@ internal sealed partial class IpAddressAgent : IAddressAgent
     /// <summary>MAC addresses of the interfaces, as they were last.</summary>
     private readonly Dictionary<int, LinkAddress> _stations = [];
     private readonly AddressNode? _node = options.Addresses;
-    private HashSet<string> _leftRules = [];
+    private readonly HashSet<string> _told = [];
     private SocketTable? _sockets;
-    private NftSession? _nft;
+    private Ruleset? _rules;
+    private string? _noRules;
+    private LocalAddresses? _local;
     private KernelWatch? _watch;
     private SharedSockets? _shared;
     private Announcers? _announcers;
-    private bool _opened, _disposed;
+    private bool _disposed;
 
     /// <summary>A resource could not have its address, because somebody else has it.</summary>
     public Action<string> Refused { get; set; } = static _ => { };
@@ -33,6 +34,10 @@ internal sealed partial class IpAddressAgent : IAddressAgent
     public Func<IReadOnlyList<int>> LeaveBalancers { get; set; } = static () => [];
 
     ISplicedDrain? IAddressAgent.Spliced => _disposed ? null : options.Splice?.Drain;
+
+    IQuicConnections? ILinuxAddressAgent.Quic => options.Balancers?.Quic;
+
+    (int First, int Last)? ILinuxAddressAgent.OwnPorts => options.Splice?.Ports;
 
     public void Begin()
     {
@@ -43,20 +48,32 @@ internal sealed partial class IpAddressAgent : IAddressAgent
 
         _node.Clock = new LoopClock(loop);
         _announcers = new Announcers(loop, options, _node, (id, problem) => ReadinessChanged(id, problem));
-        _node.Deleted += id => _known.Remove(id);
+        _node.Deleted += id => Know(id, null);
         _node.Deleted += _announcers.Forget;
         EndLeftRoutes();
-        foreach (var link in Stack.Links().Where(static l => l.Mac.Length == LinkAddress.Bytes))
+        foreach (var link in Stack.View.Links().Where(static l => l.Mac.Length == LinkAddress.Bytes))
         {
             _stations[link.Index] = LinkAddress.From(link.Mac);
         }
 
         _monitor!.LinkChanged += OnLinkChanged;
         _monitor.AddressChanged += RemoveSecondOwner;
-        var local = new LocalAddresses(Stack, _node, options.Log);
-        _monitor.AddressChanged += local.OnAddressChanged;
-        options.Splice?.CanRouteLocally = local.CanRouteLocally;
+        _local = new LocalAddresses(Stack, _node, options.Log);
+        options.Splice?.CanRouteLocally = _local.CanRouteLocally;
+        try
+        {
+            _rules = new Ruleset(loop);
+        }
+        catch (LinuxException e)
+        {
+            _noRules = e.Message;
+        }
     }
+
+    bool ILinuxAddressAgent.IsSource(IPAddress address) => options.Balancers?.Sources.Contains($"{address}") == true;
+
+    Announcer? ILinuxAddressAgent.Announce(string resource, LinkInfo link, Func<bool> may, byte[] packet) =>
+        _known.TryGetValue(resource, out var p) ? Announcement(resource, p, link, p.ArpCount, may, packet) : null;
 
     void IAddressAgent.OnFailure(string resource, string reason)
     {
@@ -95,33 +112,27 @@ internal sealed partial class IpAddressAgent : IAddressAgent
 
     private AddressHost? HostOf(string id) => _node?.Find(id) is { Machine: not null } host ? host : null;
 
-    private void Open()
+    /// <param name="p">Null: the resource is not guarded any more.</param>
+    private void Know(string id, IpAddressParameters? p)
     {
-        if (_opened)
-        {
-            return;
-        }
+        _ = _known.Remove(id, out var old) && !old.Address.Equals(p?.Address)
+            && !_known.Values.Any(k => k.Address.Equals(old.Address)) && Stack.Floating.Remove(old.Address);
+        _ = p is not null && _known.TryAdd(id, p) && Stack.Floating.Add(p.Address);
+    }
 
-        _opened = true;
-        _nft = NftSession.Open(out string? why);
-        if (why is not null)
+    private Ruleset? RulesFor(IPAddress address)
+    {
+        _watch ??= new KernelWatch(loop, routes => _node!.Hosts
+            .Where(h => h.IsOpen && routes?.Contains(h.Kernel!.Address) != false).ToList()
+            .ForEach(static h => h.RepairSoon()));
+        string? why = _noRules ?? _rules!.Problem(address);
+        if (why is not null && _told.Add(why))
         {
             options.Log(new AgentLogLine("guard", "start", true,
                 $"{why}: addresses are guarded by their lifetimes, in whole seconds, instead of nf_tables"));
         }
 
-        _leftRules = [.. _nft?.Resources() ?? []];
-        try
-        {
-            _watch = new KernelWatch(loop, _nft, routes => _node!.Hosts
-                .Where(h => h.IsOpen && routes?.Contains(h.Kernel!.Address) != false).ToList()
-                .ForEach(static h => h.RepairSoon()));
-        }
-        catch (LinuxException e)
-        {
-            options.Log(new AgentLogLine("guard", "start", true,
-                $"{e.Message}: a firewall that removes the rules of an address is noticed only while it is active"));
-        }
+        return why is null ? _rules : null;
     }
 
     private Waiting StartGuarded(
@@ -133,11 +144,19 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         var waiting = new Waiting(end) { GivenUp = () => host.Stop(new StopAsked(Moves: false)) };
         waiting.Timeout = loop.Schedule(request.TimeoutMs, () =>
             waiting.GiveUp(ProgramRunner.TimedOut(request.TimeoutMs)));
-        host.Start(refused =>
+        ((LinuxAddressKernel)host.Kernel!).WhenInstalled(() =>
+        {
+            if (waiting.Timeout.Pending && host.Machine is not null)
+            {
+                host.Start(OnStarted, answers);
+            }
+        });
+        return waiting;
+
+        void OnStarted(string? refused)
         {
             if (refused is null)
             {
-                _leftRules.Remove(id);
                 Hold(id, p);
                 waiting.End(new Outcome(Ocf.Ok));
                 return;
@@ -151,8 +170,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
 
             Refused(id);
             waiting.End(new Outcome(Ocf.Error, refused) { LeftNothing = true });
-        }, answers);
-        return waiting;
+        }
     }
 
     /// <summary>
@@ -163,7 +181,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         Same(p).Find(a => a.Interface == link.Index) is not { } there ? null
             : StartGuarded(request, p, link, there.PrefixLength, outcome =>
                 end(outcome.Status == OperationStatus.Done && outcome.Rc != Ocf.Ok
-                    ? outcome with { Rc = Ocf.NotRunning } : outcome), !_leftRules.Contains(request.ResourceId));
+                    ? outcome with { Rc = Ocf.NotRunning } : outcome),
+                _rules?.HasLeft(request.ResourceId, p.Address) != true);
 
     /// <summary>Gives hosts to addresses that can have one now, so that they can take over early.</summary>
     private void ConfigureKnown(Func<IpAddressParameters, bool> mayHaveChanged)
@@ -182,7 +201,6 @@ internal sealed partial class IpAddressAgent : IAddressAgent
 
     private AddressHost Configure(string id, IpAddressParameters p, LinkInfo link, byte prefix)
     {
-        Open();
         var address = p.On(link, prefix);
 
         // The guard has probed already.
@@ -210,51 +228,17 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         {
             drain = new DrainInherited(EventLoop.Now + kept.LeftMs, kept.IdleFrom);
             DrainKeeper.Relieve(options.StateDirectory, id);
-            _leftRules.Remove(id);
         }
 
-        host.Configure(new LinuxAddressKernel(loop, _announcers.WithAnnouncer(new AddressKernelOptions
+        _shared ??= new(loop, Stack, _sockets ??= new SocketTable(), _node.IsMember);
+        var kernel = new AddressKernelOptions(
+            id, link, address, RulesFor(p.Address), Stack, _sockets!, _shared, _node, this)
         {
-            Resource = id,
-            Link = link,
-            Address = address,
-            Session = _nft?.For(address.Address),
-            Stack = Stack,
-            Sockets = _sockets ??= new SocketTable(),
-            Set = a => Set(p, a),
-            Remove = () => Same(p).ForEach(a => Stack.Delete(a)),
-            Announce = (present, may, packet) => _known.GetValueOrDefault(id, p) is var now
-                ? Announcement(id, now, present, now.ArpCount, may, packet) : null,
-            IsMember = mac => _node.Members.ContainsKey(mac),
-            Shared = _shared ??= new(loop, Stack, _sockets, mac => _node.Members.ContainsKey(mac)),
-            IsAlone = () => _node.ServesAlone,
-            OwnPorts = () => options.Splice?.Ports,
-            IsSource = () => options.Balancers?.Sources.Contains($"{p.Address}") == true,
-            WantsLocalRules = () => !terms.IsShared && _known.Count <= LocalAddresses.MostWithRules,
-            PortMaps = p.PortMaps,
-            Quic = options.Balancers?.Quic,
-            IsInContainer = Environment.ProcessId == 1,
-        }, terms)), this, settings, drain);
-        _links!.Watch(link, p.Address.AddressFamily, _nft);
+            PortMaps = p.PortMaps, IsInContainer = Environment.ProcessId == 1,
+        };
+        host.Configure(new LinuxAddressKernel(loop, _announcers.WithAnnouncer(kernel, terms)), this, settings, drain);
+        _links!.Watch(link, p.Address.AddressFamily);
         return host;
-    }
-
-    private void Set(IpAddressParameters p, AddressInfo address)
-    {
-        if (address.ValidLifetime == AddressInfo.Forever)
-        {
-            Stack.Add(address);
-        }
-        else
-        {
-            Stack.Replace(address);
-        }
-
-        foreach (var other in Same(p)
-            .Where(a => a.Interface != address.Interface || a.PrefixLength != address.PrefixLength))
-        {
-            Stack.Delete(other);
-        }
     }
 
     /// <summary>A network manager removes addresses that it does not know. That is no reason to fail over.</summary>
@@ -275,7 +259,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent
     /// </summary>
     private void RemoveSecondOwner(AddressInfo added, bool gone)
     {
-        if (gone || _held.Values.Any(h => h.Parameters.Address.Equals(added.Address)))
+        if (gone || !Stack.Floating.Contains(added.Address)
+            || _held.Values.Any(h => h.Parameters.Address.Equals(added.Address)))
         {
             return;
         }
@@ -306,15 +291,19 @@ internal sealed partial class IpAddressAgent : IAddressAgent
     /// <summary>No interface has the address, so a previous daemon's rules have no purpose.</summary>
     private void LiftLeftRules(string id, IpAddressParameters p)
     {
-        Open();
-        if (!DrainKeeper.Serves(options.StateDirectory, id) && _leftRules.Remove(id)
-            && HostOf(id) is not { IsOpen: true })
+        if (_rules is null || HostOf(id) is { IsOpen: true } || DrainKeeper.Serves(options.StateDirectory, id))
         {
-            Stack.EndLocal(p.Address);
+            return;
+        }
+
+        bool hasLeft = _rules.HasLeft(id, p.Address);
+        _ = hasLeft && Stack.EndLocal(p.Address);
+        _rules.RemoveLeft(id, p.Address);
+        if (hasLeft)
+        {
             Stack.EndSource(p.Address);
-            _nft?.Lift(id);
-            AcceptLocal.Restore(Stack, _nft);
-            _announcers!.End(Stack, _nft, id, p);
+            _rules.RestoreAcceptLocal();
+            _announcers!.End(Stack, id, p);
         }
     }
 
@@ -350,6 +339,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent
     {
         if (gone || link.Mac.Length != LinkAddress.Bytes)
         {
+            _stations.Remove(link.Index);
             return;
         }
 
@@ -361,9 +351,11 @@ internal sealed partial class IpAddressAgent : IAddressAgent
             kernel.SetLink(link);
         }
 
-        if (other)
+        // A container's interface gets its MAC address while it is down, or has no address of its own.
+        if (other && (_known.Values.Any(p => p.Nic == link.Name)
+            || Stack.View.Addresses(link.Index).Exists(static a => a.Scope == 0)))
         {
-            _node.TellStationsChanged();
+            _node.Cluster?.SendStations();
             foreach (var (id, held) in _held.Where(h => HostOf(h.Key) is null).ToArray())
             {
                 if (Same(held.Parameters).Any(a => a.Interface == link.Index))
@@ -405,6 +397,6 @@ internal sealed partial class IpAddressAgent : IAddressAgent
         _shared?.Dispose();
         _sockets?.Dispose();
         _watch?.Dispose();
-        _nft?.Dispose();
+        _rules?.Dispose();
     }
 }

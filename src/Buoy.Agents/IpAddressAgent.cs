@@ -1,3 +1,4 @@
+using Buoy.Agents.Announcing;
 using Buoy.Agents.Fitness;
 using Buoy.Catalog;
 using Buoy.Linux;
@@ -30,6 +31,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     private NetworkStack? _stack;
     private NetworkMonitor? _monitor;
     private LinkHealth? _links;
+    private NetworkChanges? _notices;
 
     /// <summary>A resource whose address is up, or that is monitored.</summary>
     private sealed class Held(IpAddressParameters parameters)
@@ -95,20 +97,25 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         {
             if (_stack is null)
             {
-                _stack = new NetworkStack { IsFloating = a => _known.Values.Any(p => p.Address.Equals(a)) };
-                _stack.CacheAddresses();
-                _monitor = new NetworkMonitor(loop);
-                _monitor.AddressChanged += (a, _) => Changed(p => p.Address.Equals(a.Address));
+                (_stack, _monitor) = (new NetworkStack(), new NetworkMonitor(loop));
                 _links = new LinkHealth(loop, options, _stack, () => Changed(static _ => true));
                 _monitor.LinkChanged += _links.OnLinkChanged;
-                _monitor.LinkChanged += (_, _) => Changed(static _ => true);
-                _monitor.Overrun += () => Changed(static _ => true);
-                _monitor.AddressChanged += (_, _) => NetworkChanged();
-                _monitor.LinkChanged += (_, _) => NetworkChanged();
-                _monitor.Overrun += () => NetworkChanged();
+                _monitor.LinkChanged += (link, _) => Notices.Links.Add(link);
+                _monitor.AddressChanged += (address, _) => Notices.Addresses.Add(address);
+                _monitor.Overrun += () => Notices.AreLost = true;
             }
 
             return _stack;
+        }
+    }
+
+    /// <summary>The notices of this turn of the loop, which are looked at together.</summary>
+    private NetworkChanges Notices
+    {
+        get
+        {
+            _ = _notices is null ? loop.Schedule(0, OnNotices) : null;
+            return _notices ??= new();
         }
     }
 
@@ -203,7 +210,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
         if (IsGuarded(p, link))
         {
-            _known[request.ResourceId] = p;
+            Know(request.ResourceId, p);
             return StartGuarded(request, p, link, prefix, end);
         }
 
@@ -214,8 +221,9 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             return null;
         }
 
-        _known.Remove(request.ResourceId);
+        Know(request.ResourceId, null);
         HostOf(request.ResourceId)?.Remove();
+        _rules?.RemoveLeft(request.ResourceId, p.Address);
         bool there = Same(p).Any(a => a.Interface == link.Index && a.PrefixLength == prefix);
         if (p is { ProbeFirst: true, IsIPv4: true } && !there && Announcer.Applies(link))
         {
@@ -258,11 +266,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     {
         try
         {
-            Stack.Add(p.On(link, prefix));
-            foreach (var other in Same(p).Where(a => a.Interface != link.Index || a.PrefixLength != prefix))
-            {
-                Stack.Delete(other);
-            }
+            Stack.Set(p.On(link, prefix));
         }
         catch (LinuxException e)
         {
@@ -327,7 +331,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
         if (host?.IsOpen != true)
         {
-            _announcers?.End(Stack, _nft, request.ResourceId, p);
+            _announcers?.End(Stack, request.ResourceId, p);
         }
 
         if (removed && p is { FlushRoutes: true, IsIPv4: true })
@@ -343,7 +347,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         string id = request.ResourceId;
         if (_node is not null && p is { Guard: true })
         {
-            _known[id] = p;
+            Know(id, p);
             ConfigureKnown(known => ReferenceEquals(known, p));
         }
 
@@ -404,9 +408,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     private Outcome Look(string id, IpAddressParameters p, out LinkInfo? link)
     {
         PutBack(id, p);
-        var links = Stack.Links();
         var found = Same(p);
-        link = p.Nic is null ? null : links.FirstOrDefault(l => l.Name == p.Nic);
+        link = p.Nic is null ? null : Stack.Link(p.Nic);
         int? wanted = link?.Index;
         if (found.Count == 0)
         {
@@ -418,11 +421,11 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         var address = p.Nic is null ? found[0] : found.FirstOrDefault(a => a.Interface == wanted);
         if (address is null)
         {
-            string where = links.FirstOrDefault(l => l.Index == found[0].Interface)?.Name ?? "another interface";
+            string where = Stack.Link(found[0].Interface)?.Name ?? "another interface";
             return new Outcome(Ocf.Error, $"{p.Address} is on {where}, expected on {p.Nic}");
         }
 
-        link ??= links.FirstOrDefault(l => l.Index == address.Interface);
+        link ??= Stack.Link(address.Interface);
         if (p.PrefixLength is { } prefix && address.PrefixLength != prefix)
         {
             return new Outcome(
@@ -470,8 +473,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     /// All entries of the address, wherever they are; not on the loopback interface, where LVS real servers keep one.
     /// </summary>
     private List<AddressInfo> Same(IpAddressParameters p) =>
-        [.. Stack.KnownAddresses(p.Address.AddressFamily)
-            .Where(a => a.Address.Equals(p.Address) && (a.Interface != LoopbackIndex || p.Nic == "lo"))];
+        Stack.View.Find(p.Address).FindAll(a => a.Interface != LoopbackIndex || p.Nic == "lo");
 
     /// <summary>Whether the address is still being checked; null: it is gone or was found to be a duplicate.</summary>
     private bool? Tentative(IpAddressParameters p)
@@ -510,7 +512,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             return null;
         }
 
-        if (route is null)
+        if (route is null || (link ??= Stack.Link(route.Interface)!) is null)
         {
             string missing = p.Nic is null ? "nic" : "cidr_netmask";
             return new Outcome(
@@ -518,7 +520,6 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
                 Transient: Until(p));
         }
 
-        link ??= Stack.Links().First(l => l.Index == route.Interface);
         prefix = p.PrefixLength ?? route.PrefixLength;
         return null;
     }
@@ -573,6 +574,40 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         }
     }
 
+    private void OnNotices()
+    {
+        (var changes, _notices) = (_notices!, null);
+        try
+        {
+            if (_disposed)
+            {
+                return;
+            }
+
+            Stack.View.Follow();
+            if (changes.AreLost && _node is not null)
+            {
+                Stack.View.Links().ForEach(link => OnLinkChanged(link, gone: false));
+                changes.Addresses.AddRange(Stack.View.Addresses(static l => l.IsUp).Select(static e => e.Address));
+            }
+
+            var concerned = _held.Select(static h => (h.Key, h.Value.Parameters)).Concat(_known.Select(static k =>
+                (k.Key, Parameters: k.Value))).Where(r => changes.Concern(Stack, r.Parameters, HostOf(r.Key)))
+                .Select(static r => r.Parameters.Address).ToHashSet();
+            if (concerned.Count > 0)
+            {
+                Changed(p => concerned.Contains(p.Address));
+                NetworkChanged();
+            }
+
+            _local?.OnChanged(changes.Addresses);
+        }
+        catch (LinuxException e)
+        {
+            options.Log(new AgentLogLine("guard", "monitor", true, e.Message));
+        }
+    }
+
     /// <summary>The kernel said something: look again at the resources it may concern.</summary>
     private void Changed(Func<IpAddressParameters, bool> concerns)
     {
@@ -583,8 +618,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
         try
         {
-            // A floating IP that comes or goes does not change where the others belong.
-            ConfigureKnown(_known.Values.Any(concerns) ? concerns : static _ => true);
+            ConfigureKnown(concerns);
         }
         catch (LinuxException e)
         {

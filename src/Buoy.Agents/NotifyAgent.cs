@@ -79,7 +79,13 @@ internal sealed class NotifyAgent(EventLoop loop, AgentExecutorOptions options, 
     }
 
     private static bool HasAddress(ParameterReader reader) => UdpAddress.Parse(reader.Given("address") ?? "") is { } ip
-        && UdpInterfaces.List().Any(i => i.Address.IsSame(ip));
+        && IsLocal(ip);
+
+    private static bool IsLocal(UdpAddress ip)
+    {
+        using var stack = new Network.NetworkStack();
+        return stack.View.Interfaces().Any(i => i.Address.IsSame(ip));
+    }
 
     /// <summary>The scheduler says so where the clone has notify=true.</summary>
     private static bool IsOnItsWayToStop(AgentRequest request) => request.Task == "demote"

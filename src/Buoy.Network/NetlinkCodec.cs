@@ -20,11 +20,18 @@ public static class NetlinkCodec
     private const ushort Ack = 4, Dump = 0x300, Replace = 0x100, Exclusive = 0x200, Create = 0x400;
     private const byte FamilyIPv4 = 2, FamilyIPv6 = 10;
 
-    /// <summary>
-    /// How often a dump is asked for that was interrupted each time. Under constant change all of them together have to
-    /// do: what stays is missing in few.
-    /// </summary>
-    public const int DumpTries = 10;
+    /// <summary>Asks for one interface, by its index or else by its name.</summary>
+    public static byte[] LookupLink(uint sequence, int index, string? name)
+    {
+        var w = new NetlinkWriter(GetLinkType, 0, sequence, LinkBodyBytes);
+        BinaryPrimitives.WriteInt32LittleEndian(w.Body[4..], index);
+        return (name is null ? w : w.Text(3, name)).Finish();
+    }
+
+    /// <summary>Asks for one IPv6 address, on any interface.</summary>
+    public static byte[] LookupAddress(uint sequence, IPAddress address) =>
+        new NetlinkWriter(GetAddressType, 0, sequence, [FamilyIPv6, 0, 0, 0, 0, 0, 0, 0])
+            .Attribute(1, address.GetAddressBytes()).Finish();
 
     /// <summary>Dump of all interfaces.</summary>
     public static byte[] DumpLinks(uint sequence) =>
@@ -46,16 +53,18 @@ public static class NetlinkCodec
         return w.Finish();
     }
 
-    /// <summary>Dump of all neighbours.</summary>
-    public static byte[] DumpNeighbours(uint sequence) =>
-        new NetlinkWriter(GetNeighbourType, Dump, sequence, NeighbourBodyBytes).Finish();
+    /// <summary>Dump of an interface's neighbours; with 0, of all.</summary>
+    public static byte[] DumpNeighbours(uint sequence, int link) =>
+        new NetlinkWriter(GetNeighbourType, Dump, sequence, NeighbourBodyBytes).Number(8, (uint)link).Finish();
 
     /// <summary>Asks which route the kernel takes to <paramref name="destination"/>.</summary>
-    public static byte[] LookupRoute(uint sequence, IPAddress destination, IPAddress? source = null, uint mark = 0)
+    /// <param name="asEntry">The response is the route as its table has it (RTM_F_FIB_MATCH).</param>
+    public static byte[] LookupRoute(
+        uint sequence, IPAddress destination, IPAddress? source = null, uint mark = 0, bool asEntry = false)
     {
         const ushort sourceAttribute = 2, markAttribute = 16;
         var w = new NetlinkWriter(GetRouteType, 0, sequence, RouteBodyBytes);
-        w.Body[0] = Family(destination.AddressFamily);
+        (w.Body[0], w.Body[9]) = (Family(destination.AddressFamily), asEntry ? (byte)0x30 : default);
         byte[] bytes = destination.GetAddressBytes();
         w.Body[1] = (byte)(bytes.Length * 8);
         w.Attribute(1, bytes);
@@ -276,7 +285,8 @@ public static class NetlinkCodec
 
     private static LinkInfo? ReadLink(ReadOnlySpan<byte> body)
     {
-        if (body.Length < LinkBodyBytes)
+        // A bridge sends such notices about its ports, also RTM_DELLINK for one that only leaves it.
+        if (body.Length < LinkBodyBytes || body[0] != 0)
         {
             return null;
         }

@@ -85,6 +85,10 @@ public sealed record AddressInfo(int Interface, IPAddress Address, byte PrefixLe
     internal object Place => (Interface, Address, PrefixLength);
 
     internal bool IsIPv4 => Address.AddressFamily == AddressFamily.InterNetwork;
+
+    /// <summary>Whether another address is in its subnet.</summary>
+    public bool Covers(IPAddress other) => other.AddressFamily == Address.AddressFamily
+        && other.IsIPv6LinkLocal == Address.IsIPv6LinkLocal && new IPNetwork(Address, PrefixLength).Contains(other);
 }
 
 /// <summary>A route as RTM_NEWROUTE describes it (unicast, one next hop).</summary>
@@ -93,27 +97,7 @@ public sealed record RouteInfo(
     uint Metric)
 {
     /// <summary>Whether an address lies in the destination.</summary>
-    public bool Covers(IPAddress address)
-    {
-        Span<byte> a = stackalloc byte[16];
-        Span<byte> d = stackalloc byte[16];
-        if (address.AddressFamily != Destination.AddressFamily
-            || !address.TryWriteBytes(a, out _) || !Destination.TryWriteBytes(d, out _))
-        {
-            return false;
-        }
-
-        for (int bits = PrefixLength, i = 0; bits > 0; bits -= 8, i++)
-        {
-            byte mask = bits >= 8 ? (byte)0xFF : (byte)(0xFF << (8 - bits));
-            if (((a[i] ^ d[i]) & mask) != 0)
-            {
-                return false;
-            }
-        }
-
-        return true;
-    }
+    public bool Covers(IPAddress address) => new AddressInfo(Interface, Destination, PrefixLength).Covers(address);
 }
 
 /// <summary>A station that has answered for an address (ARP, neighbour discovery).</summary>

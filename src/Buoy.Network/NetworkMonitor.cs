@@ -16,8 +16,7 @@ public sealed class NetworkMonitor : IDisposable
     public NetworkMonitor(EventLoop loop)
     {
         _loop = loop;
-        _socket = NetlinkSocket.Open(
-            NetlinkSocket.GroupLink | NetlinkSocket.GroupIPv4Address | NetlinkSocket.GroupIPv6Address);
+        _socket = NetlinkSocket.OpenLinkNotices();
         _loop.Add(_socket.Fd, PollEvents.Readable, OnReadable);
     }
 
@@ -40,8 +39,8 @@ public sealed class NetworkMonitor : IDisposable
     private void OnReadable(PollEvents events)
     {
         var messages = new List<NetlinkMessage>();
-        int n;
-        while (_socket.Fd >= 0 && (n = _socket.Receive(_buffer)) != 0)
+        const int inOneTurn = 256;
+        for (int i = 0, n; i < inOneTurn && _socket.Fd >= 0 && (n = _socket.Receive(_buffer)) != 0; i++)
         {
             if (n < 0)
             {

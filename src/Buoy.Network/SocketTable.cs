@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using Buoy.Linux;
 using Buoy.Network.Guard;
 
@@ -48,6 +49,7 @@ public sealed class SocketTable : IDisposable
     private const int MostSynAcks = 3;
     private readonly NetlinkSocket _socket = NetlinkSocket.OpenSocketDiagnosis();
     private readonly byte[] _buffer = new byte[64 * 1024];
+    private Microsoft.Win32.SafeHandles.SafeFileHandle? _snmp;
     private uint _sequence;
 
     private delegate void Visitor(int state, ReadOnlySpan<byte> socket);
@@ -58,19 +60,30 @@ public sealed class SocketTable : IDisposable
     /// </summary>
     public SocketFlows Flows(IPAddress address) => Flows([address])[address];
 
-    /// <summary>The same for several addresses, in one walk through the kernel's table.</summary>
+    /// <summary>TCP's PassiveOpens and CurrEstab (RFC 1213); null: /proc does not have them.</summary>
+    public (long Accepted, long Open)? Counters()
+    {
+        try
+        {
+            _snmp ??= File.OpenHandle("/proc/thread-self/net/snmp");
+            var text = _buffer.AsSpan(0, RandomAccess.Read(_snmp, _buffer, 0));
+            return Encoding.ASCII.GetString(text[(text.LastIndexOf("\nTcp:"u8) + 1)..]).Split(' ', 11)
+                is ["Tcp:", _, _, _, _, _, var accepted, _, _, var open, _]
+                && long.TryParse(accepted, out long a) && long.TryParse(open, out long o) ? (a, o) : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The connections of several addresses, in one walk through the kernel's table.</summary>
     public Dictionary<IPAddress, SocketFlows> Flows(IReadOnlyCollection<IPAddress> addresses)
     {
         var found = addresses.ToDictionary(static a => Number(a.GetAddressBytes()), static a => new Collector(a));
-        bool hasIPv4 = addresses.Any(static a => a.AddressFamily == AddressFamily.InterNetwork);
-        foreach (byte family in hasIPv4 ? (byte[])[FamilyIPv4, FamilyIPv6] : [FamilyIPv6])
-        {
-            int length = family == FamilyIPv4 ? 4 : 16;
-            Dump(family, ~((1u << Listen) | (1u << Close) | (1u << TimeWait)),
-                addresses.Count == 1 ? addresses.First().GetAddressBytes() : null,
-                (state, s) => found.GetValueOrDefault(Number(s.Slice(8, length)))?.Add(state, s, s.Slice(24, length)));
-        }
-
+        Dump(~((1u << Listen) | (1u << Close) | (1u << TimeWait)),
+            addresses.Count == 1 ? addresses.First().GetAddressBytes() : null,
+            (state, s) => found.GetValueOrDefault(Number(Own(s)))?.Add(state, s, Peer(s)));
         return found.Values.ToDictionary(static c => c.Address, static c => c.Flows);
 
         // An IPv4 address as IPv6 sockets have it.
@@ -89,22 +102,18 @@ public sealed class SocketTable : IDisposable
         const int lastSent = 44, lastReceived = 52;
         var idle = new List<IdleSocket>();
         byte[] own = address.GetAddressBytes();
-        foreach (byte family in own.Length == 4 ? (byte[])[FamilyIPv4, FamilyIPv6] : [FamilyIPv6])
+        Dump((1u << Established) | (ms is null ? 1u << CloseWait : 0), own, (_, s) =>
         {
-            Dump(family, (1u << Established) | (ms is null ? 1u << CloseWait : 0), own, (_, s) =>
+            // struct tcp_info (linux/tcp.h)
+            if (NetlinkFrame.Attribute(s[MessageBytes..], information) is { Length: >= lastReceived + 4 } info
+                && (ms is null || (BinaryPrimitives.ReadUInt64LittleEndian(s[56..]) == 0
+                    && BinaryPrimitives.ReadUInt32LittleEndian(info[lastSent..]) >= ms
+                    && BinaryPrimitives.ReadUInt32LittleEndian(info[lastReceived..]) >= ms)))
             {
-                // struct tcp_info (linux/tcp.h)
-                if (NetlinkFrame.Attribute(s[MessageBytes..], information) is { Length: >= lastReceived + 4 } info
-                    && (ms is null || (BinaryPrimitives.ReadUInt64LittleEndian(s[56..]) == 0
-                        && BinaryPrimitives.ReadUInt32LittleEndian(info[lastSent..]) >= ms
-                        && BinaryPrimitives.ReadUInt32LittleEndian(info[lastReceived..]) >= ms)))
-                {
-                    idle.Add(new IdleSocket(
-                        BinaryPrimitives.ReadUInt32LittleEndian(s[68..]), [family, .. s.Slice(4, 48)]));
-                }
-            }, extension: information);
-        }
-
+                idle.Add(new IdleSocket(
+                    BinaryPrimitives.ReadUInt32LittleEndian(s[68..]), [s[0], .. s.Slice(4, 48)]));
+            }
+        }, extension: information);
         return idle;
     }
 
@@ -112,19 +121,14 @@ public sealed class SocketTable : IDisposable
     public List<(IPEndPoint Own, IdleSocket Socket)> With(IPNetwork peers)
     {
         List<(IPEndPoint, IdleSocket)> found = [];
-        foreach (byte family in (byte[])[FamilyIPv4, FamilyIPv6])
+        Dump(~((1u << Listen) | (1u << Close) | (1u << TimeWait)), null, (_, s) =>
         {
-            int length = family == FamilyIPv4 ? 4 : 16;
-            Dump(family, ~((1u << Listen) | (1u << Close) | (1u << TimeWait)), null, (_, s) =>
+            if (peers.Contains(Plain(new IPAddress(Peer(s)))))
             {
-                if (peers.Contains(Plain(new IPAddress(s.Slice(24, length)))))
-                {
-                    found.Add((new IPEndPoint(Plain(new IPAddress(s.Slice(8, length))), Port(s, 4)),
-                        new IdleSocket(BinaryPrimitives.ReadUInt32LittleEndian(s[68..]), [family, .. s.Slice(4, 48)])));
-                }
-            });
-        }
-
+                found.Add((new IPEndPoint(Plain(new IPAddress(Own(s))), Port(s, 4)),
+                    new IdleSocket(BinaryPrimitives.ReadUInt32LittleEndian(s[68..]), [s[0], .. s.Slice(4, 48)])));
+            }
+        });
         return found;
 
         static IPAddress Plain(IPAddress a) => a.IsIPv4MappedToIPv6 ? a.MapToIPv4() : a;
@@ -181,12 +185,8 @@ public sealed class SocketTable : IDisposable
     internal ILookup<IPAddress, ushort> Listeners()
     {
         HashSet<(IPAddress At, ushort Port)> all = [];
-        foreach (byte family in (byte[])[FamilyIPv4, FamilyIPv6])
-        {
-            Dump(family, 1u << Listen, null,
-                (_, s) => all.Add((new IPAddress(s.Slice(8, family == FamilyIPv4 ? 4 : 16)), Port(s, 4))));
-        }
-
+        Dump(1u << Listen, null,
+            (_, s) => all.Add((new IPAddress(Own(s)), Port(s, 4))));
         return all.ToLookup(static l => l.At.IsIPv4MappedToIPv6 ? l.At.MapToIPv4() : l.At, static l => l.Port);
     }
 
@@ -201,19 +201,15 @@ public sealed class SocketTable : IDisposable
     public Dictionary<uint, ListeningAt> ListenersByInode()
     {
         var all = new Dictionary<uint, ListeningAt>();
-        foreach (byte family in (byte[])[FamilyIPv4, FamilyIPv6])
+        Dump(1u << Listen, null, (_, s) =>
         {
-            Dump(family, 1u << Listen, null, (_, s) =>
+            if (BinaryPrimitives.ReadInt32LittleEndian(s[40..]) == 0)
             {
-                if (BinaryPrimitives.ReadInt32LittleEndian(s[40..]) == 0)
-                {
-                    var address = new IPAddress(family == FamilyIPv4 ? s.Slice(8, 4) : s.Slice(8, 16));
-                    all[BinaryPrimitives.ReadUInt32LittleEndian(s[68..])] =
-                        new ListeningAt(new IPEndPoint(address, Port(s, 4)), IsOnlyIPv6(s[MessageBytes..]));
-                }
-            });
-        }
-
+                var address = new IPAddress(Own(s));
+                all[BinaryPrimitives.ReadUInt32LittleEndian(s[68..])] =
+                    new ListeningAt(new IPEndPoint(address, Port(s, 4)), IsOnlyIPv6(s[MessageBytes..]));
+            }
+        });
         return all;
     }
 
@@ -253,21 +249,28 @@ public sealed class SocketTable : IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _socket.Dispose();
+    public void Dispose()
+    {
+        _socket.Dispose();
+        _snmp?.Dispose();
+    }
 
     private static ushort Port(ReadOnlySpan<byte> socket, int at) => BinaryPrimitives.ReadUInt16BigEndian(socket[at..]);
 
+    private static ReadOnlySpan<byte> Own(ReadOnlySpan<byte> s) => s.Slice(8, s[0] == FamilyIPv4 ? 4 : 16);
+
+    private static ReadOnlySpan<byte> Peer(ReadOnlySpan<byte> s) => s.Slice(24, Own(s).Length);
+
     /// <summary>
-    /// struct inet_diag_req_v2 and inet_diag_msg (linux/inet_diag.h). <paramref name="own"/>: only sockets with that
-    /// address, as the kernel's filter (INET_DIAG_REQ_BYTECODE) finds them, an IPv4 one also in IPv6 sockets.
+    /// struct inet_diag_req and inet_diag_msg (linux/inet_diag.h). The newer request would take one walk through the
+    /// table for each family. <paramref name="own"/>: only sockets with that address, an IPv4 one also in IPv6 sockets.
     /// </summary>
-    private void Dump(byte family, uint states, byte[]? own, Visitor visit, int extension = 0)
+    private void Dump(uint states, byte[]? own, Visitor visit, int extension = 0)
     {
-        const ushort dump = 0x300, bytecode = 1;
-        var request = new NetlinkWriter(ByFamily, dump, ++_sequence, RequestBytes);
-        (request.Body[0], request.Body[1]) = (family, Tcp);
-        request.Body[2] = (byte)(extension == 0 ? 0 : 1 << (extension - 1));
-        BinaryPrimitives.WriteUInt32LittleEndian(request.Body[4..], states);
+        const ushort dump = 0x300, bytecode = 1, allFamilies = 18, requestBytes = 60;
+        var request = new NetlinkWriter(allFamilies, dump, ++_sequence, requestBytes);
+        request.Body[3] = (byte)(extension == 0 ? 0 : 1 << (extension - 1));
+        BinaryPrimitives.WriteUInt32LittleEndian(request.Body[52..], states);
         if (own is not null)
         {
             request.Attribute(bytecode, Filter(own));
@@ -290,7 +293,7 @@ public sealed class SocketTable : IDisposable
                     throw new LinuxException("sock_diag", errno);
                 }
 
-                if (frame.Sequence == _sequence && frame is { Type: ByFamily, Body.Length: >= MessageBytes })
+                if (frame.Sequence == _sequence && frame is { Type: allFamilies, Body.Length: >= MessageBytes })
                 {
                     visit(frame.Body[1], frame.Body);
                 }

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.Floating;
-using Buoy.Network.GuardHost;
 using Buoy.Tests;
 
 namespace Buoy.Agents.Tests;
@@ -18,20 +17,20 @@ public sealed class AddressGuardTests
     [InlineData("fd09::20", "64")]
     [Long(Tier.RealTime)]
     public void StartAndStop_OfAFreeAddress_LeaveNothingBehind(string ip, string bits) =>
-        InNamespace((bench, session) =>
+        InNamespace(bench =>
     {
         Assert.Equal(0, Run(bench, "start", ("ip", ip), ("nic", "v0"), ("cidr_netmask", bits)).Rc);
         Assert.Contains(ip + "/", NetNamespace.Ip("-o addr show dev v0"));
-        Assert.Equal(["r"], session.Resources());
+        Assert.True(NetNamespace.IsGuarded());
         Assert.Equal(0, Run(bench, "monitor", ("ip", ip), ("nic", "v0"), ("cidr_netmask", bits)).Rc);
         Assert.Equal(0, Run(bench, "stop", ("ip", ip), ("nic", "v0"), ("cidr_netmask", bits)).Rc);
         Assert.DoesNotContain(ip + "/", NetNamespace.Ip("-o addr show dev v0"));
-        bench.Loop.Until(() => session.Resources().Count == 0);
+        bench.Loop.Until(() => !NetNamespace.IsGuarded());
     });
 
     [Fact]
     [Long(Tier.RealTime)]
-    public void Start_StrangerAnswers_IsRefusedWithItsStation() => InNamespace((bench, session) =>
+    public void Start_StrangerAnswers_IsRefusedWithItsStation() => InNamespace(bench =>
     {
         using var stranger = new Stranger(bench.Loop);
         var result = Run(bench, "start", ("ip", "10.9.0.20"), ("nic", "v0"));
@@ -40,13 +39,13 @@ public sealed class AddressGuardTests
             "10.9.0.20 is in use by 02:00:00:00:00:99, which is no node of this cluster"
             + " (if the network itself answers ARP, set guard=false)", result.ExitReason);
         Assert.DoesNotContain("10.9.0.20/", NetNamespace.Ip("-o addr show dev v0"));
-        bench.Loop.Until(() => session.Resources().Count == 0);
+        bench.Loop.Until(() => !NetNamespace.IsGuarded());
         Assert.Contains(bench.Options.Addresses!.Counters, static c => c is { Key: "guard.conflict", Value: 1 });
     });
 
     [Fact]
     [Long(Tier.RealTime)]
-    public void Start_StrangerAnswersForAMoment_MayBeTriedAgainWhenItHasGone() => InNamespace((bench, session) =>
+    public void Start_StrangerAnswersForAMoment_MayBeTriedAgainWhenItHasGone() => InNamespace(bench =>
     {
         var gone = new List<string>();
         bench.Executor.ReasonGone += (resource, _) => gone.Add(resource);
@@ -65,17 +64,17 @@ public sealed class AddressGuardTests
     });
 
     [Fact]
-    public void Start_GuardOff_AsksNobodyAndLaysNoRule() => InNamespace((bench, session) =>
+    public void Start_GuardOff_AsksNobodyAndLaysNoRule() => InNamespace(bench =>
     {
         using var stranger = new Stranger(bench.Loop);
         Assert.Equal(0, Run(bench, "start", ("ip", "10.9.0.20"), ("nic", "v0"), ("guard", "off")).Rc);
         Assert.Contains("10.9.0.20/", NetNamespace.Ip("-o addr show dev v0"));
-        Assert.Empty(session.Resources());
+        Assert.False(NetNamespace.IsGuarded());
     });
 
     [Fact]
     [Long(Tier.RealTime)]
-    public void Held_DaemonStandsStill_AddressFallsSilentAndComesBack() => InNamespace((bench, session) =>
+    public void Held_DaemonStandsStill_AddressFallsSilentAndComesBack() => InNamespace(bench =>
     {
         Assert.Equal(0, Run(bench, "start", ("ip", "10.9.0.20"), ("nic", "v0")).Rc);
         using var asker = new AddressAsker(Vip);
@@ -92,7 +91,7 @@ public sealed class AddressGuardTests
 
     [Fact]
     [Long(Tier.RealTime)]
-    public void Held_AnotherHasItAfterTheDaemonStoodStill_IsOneFailure() => InNamespace((bench, session) =>
+    public void Held_AnotherHasItAfterTheDaemonStoodStill_IsOneFailure() => InNamespace(bench =>
     {
         var news = new List<AgentResult>();
         Assert.Equal(0, Run(bench, "start", ("ip", "10.9.0.20"), ("nic", "v0")).Rc);
@@ -115,36 +114,36 @@ public sealed class AddressGuardTests
 
     [Fact]
     [Long(Tier.RealTime)]
-    public void Monitor_FindsAnAddressWithoutGuard_TakesItOver() => InNamespace((bench, session) =>
+    public void Monitor_FindsAnAddressWithoutGuard_TakesItOver() => InNamespace(bench =>
     {
         NetNamespace.Ip("addr add 10.9.0.20/24 dev v0");
         Assert.Equal(0, Run(bench, "monitor", ("ip", "10.9.0.20"), ("nic", "v0")).Rc);
-        Assert.Equal(["r"], session.Resources());
+        Assert.True(NetNamespace.IsGuarded());
         using var asker = new AddressAsker(Vip);
         bench.Loop.Until(() => asker.Answers(patienceMs: 1));
     });
 
     [Fact]
     [Long(Tier.RealTime)]
-    public void Monitor_FindsAnAddressThatAnotherHasByNow_RemovesIt() => InNamespace((bench, session) =>
+    public void Monitor_FindsAnAddressThatAnotherHasByNow_RemovesIt() => InNamespace(bench =>
     {
         NetNamespace.Ip("addr add 10.9.0.20/24 dev v0");
         using var stranger = new Stranger(bench.Loop);
         Assert.Equal(7, Run(bench, "monitor", ("ip", "10.9.0.20"), ("nic", "v0")).Rc);
         Assert.DoesNotContain("10.9.0.20/", NetNamespace.Ip("-o addr show dev v0"));
-        bench.Loop.Until(() => session.Resources().Count == 0);
+        bench.Loop.Until(() => !NetNamespace.IsGuarded());
     });
 
     [Fact]
     public void Monitor_FindsAKilledDaemonsAddressWhileAnotherNodeServes_RemovesItsRulesToo() =>
-        InNamespace((bench, session) =>
+        InNamespace(bench =>
     {
-        using (var killed = NftSession.Open(out _, own: false)!)
+        using (var killed = new Bench(guard: new AddressNode()))
         {
-            _ = new KernelLease(killed, "r", Vip);
+            Assert.Equal(0, Run(killed, "start", ("ip", "10.9.0.20"), ("nic", "v0")).Rc);
         }
 
-        NetNamespace.Ip("addr add 10.9.0.20/24 dev v0");
+        Assert.True(NetNamespace.IsGuarded());
         var node = bench.Options.Addresses!;
         var serves = new AddressStatus { Role = AddressRole.Active, IsStarted = true, Answers = true, Epoch = 1 };
         node.SetNodes([node.Node, 2], []);
@@ -152,7 +151,7 @@ public sealed class AddressGuardTests
         node.Hear(2, [AddressNode.StatusMark, 2, .. new StatusMessage("r", 1, serves, AddressDetails.None).Write()]);
         Assert.Equal(7, Run(bench, "monitor", ("ip", "10.9.0.20"), ("nic", "v0")).Rc);
         Assert.DoesNotContain("10.9.0.20/", NetNamespace.Ip("-o addr show dev v0"));
-        Assert.Empty(session.Resources());
+        Assert.False(NetNamespace.IsGuarded());
     });
 
     [Fact]
@@ -170,19 +169,17 @@ public sealed class AddressGuardTests
 
         using var bench = new Bench(guard: new AddressNode());
 
-        Assert.Empty(stack.KeptLocal());
+        Assert.False(stack.EndLocal(Vip));
         Assert.Empty(sockets.Flows(Vip).Open);
         Assert.Equal(2, sockets.Flows(IPAddress.Loopback).Open.Count);
     });
 
-    private static void InNamespace(Action<Bench, NftSession> body) => NetNamespace.Run(() =>
+    private static void InNamespace(Action<Bench> body) => NetNamespace.Run(() =>
     {
-        using var session = NftSession.Open(out string? why);
-        Assert.SkipWhen(session is null, $"no nf_tables: {why}");
         // The pair's other end is on this host too, and would answer for the address itself.
         File.WriteAllText("/proc/sys/net/ipv4/conf/v1/arp_ignore", "8");
         using var bench = new Bench(guard: new AddressNode());
-        body(bench, session!);
+        body(bench);
     });
 
     private static AgentResult Run(Bench bench, string task, params (string, string)[] attributes) =>

@@ -86,7 +86,7 @@ public sealed class HaproxyAgentTests
         using var bench = new Bench(Balancer, node);
         Assert.Equal(7, Run(bench, "monitor", Configuration(bench, "bad")).Rc);
         node.SetPlans(new Dictionary<string, AddressPlan> { ["vip"] = new("r", true, null, null) });
-        bench.Loop.Until(() => node.BalancerObstacle("r") == "its balancer r fails: cannot bind");
+        bench.Loop.Until(() => node.Balancers!.Obstacle("r") == "its balancer r fails: cannot bind");
     }
 
     private static Bench Standby(out AddressNode node, out (string, string Value) at, int keptMs = 600_000)
@@ -98,7 +98,7 @@ public sealed class HaproxyAgentTests
         at = Configuration(bench, "good");
         Assert.Equal(7, Run(bench, "monitor", at).Rc);
         node.SetPlans(new Dictionary<string, AddressPlan> { ["vip"] = new("r", true, null, null) });
-        bench.Loop.Until(() => addresses.BalancerObstacle("r") is null);
+        bench.Loop.Until(() => addresses.Balancers!.Obstacle("r") is null);
         return bench;
     }
 
@@ -170,12 +170,12 @@ public sealed class HaproxyAgentTests
         bench.Loop.Until(() => news.Count == 2);
         Assert.Equal(1, news[1].Rc);
         Assert.Matches(@"balancer hangs \(no heartbeat for \d+ ms\)", news[1].ExitReason);
-        Assert.Matches("its balancer hangs", bench.Options.Addresses!.BalancerFault());
+        Assert.Matches("its balancer hangs", bench.Options.Addresses!.Balancers!.Fault);
         Assert.Equal(1, Run(bench, "monitor", at).Rc);
         File.Delete(at.Value + ".hang");
         bench.Loop.Until(() => news.Count == 3);
         Assert.Equal(0, news[2].Rc);
-        Assert.Null(bench.Options.Addresses!.BalancerFault());
+        Assert.Null(bench.Options.Addresses!.Balancers!.Fault);
         Assert.Equal(0, Run(bench, "stop", at).Rc);
     }
 

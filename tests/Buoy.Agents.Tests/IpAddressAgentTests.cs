@@ -247,18 +247,11 @@ public sealed class IpAddressAgentTests
     [Long(Tier.RealTime)]
     public void Start_OfManyAddressesAtOnce_LooksForTheClientsOfAFewOnly() => NetNamespace.Run(() =>
     {
-        int announced = 0;
+        var cluster = new RecordingCluster();
         using var bench = new Bench();
         using var agent = new IpAddressAgent(bench.Loop, bench.Options with
         {
-            Addresses = new AddressNode
-            {
-                NoteStep = what =>
-                {
-                    announced += what.EndsWith(" announced", StringComparison.Ordinal) ? 1 : 0;
-                    return true;
-                },
-            },
+            Addresses = new AddressNode { Cluster = cluster },
         }, (_, _) => { });
         for (int i = 1; i <= 20; i++)
         {
@@ -266,7 +259,7 @@ public sealed class IpAddressAgentTests
                 attributes: [("ip", $"10.9.0.{100 + i}"), ("guard", "off")]), o => Assert.Equal(0, o.Rc));
         }
 
-        bench.Loop.Until(() => announced == 20);
+        bench.Loop.Until(() => cluster.Steps.Count(static s => s.EndsWith(" announced")) == 20);
         Assert.InRange(agent.FirstClients.AwaitedClients, 1, 3);
     });
 
@@ -298,4 +291,25 @@ public sealed class IpAddressAgentTests
 
     private static string Shown() => string.Join('\n', NetNamespace.Ip("-o addr show").Split('\n')
         .Where(static l => !l.Contains("fe80")).Select(static l => l[(l.IndexOf(' ') + 1)..]));
+
+    private sealed class RecordingCluster : IAddressCluster
+    {
+        public List<string> Steps { get; } = [];
+
+        public bool NoteStep(string what)
+        {
+            Steps.Add(what);
+            return true;
+        }
+
+        public bool WasReleased(string resource) => false;
+
+        public void SendOrdered(byte[] message) => Steps.Add("message");
+
+        public void NoteOutage(string resource, long began, long ended) => Steps.Add("outage");
+
+        public void OnGivenBack(string resource) => Steps.Add("given back");
+
+        public void SendStations() => Steps.Add("stations");
+    }
 }

@@ -47,6 +47,16 @@ public sealed class CallerTests
             .Where(k => !code.Contains(k + '"', StringComparison.Ordinal)));
     }
 
+    /// <summary>A dump grows with other programs' containers and routes, and would stall the daemon's loop.</summary>
+    [Fact]
+    public void Dumps_OfLinksAddressesAndRoutes_AreOnlyTheViews() => Assert.Equal(
+        ["KernelTables.cs", "NetworkView.cs"],
+        ((string[])["Agents", "Cluster", "Membership", "Network", "Splice"]).SelectMany(static project =>
+            Directory.GetFiles($"{SharedData.Repository}/src/Buoy.{project}", "*.cs", SearchOption.AllDirectories))
+            .Where(static f => Regex.IsMatch(File.ReadAllText(f),
+                @"\.Dump(Links|Addresses|Routes)\b|UdpInterfaces\.List\(|GetAllNetworkInterfaces"))
+            .Select(Path.GetFileName).Order());
+
     [Fact]
     public void TypesAndMethods_WithoutACaller_AreThoseListed()
     {

@@ -181,15 +181,15 @@ public sealed class GuardTests
         var files = SeedFiles.Load();
         using var c = LabCluster.Running();
         string active = c.Holder();
-        Assert.Equal("virtual-ip-resource", Rules(c, active));
+        Assert.True(IsGuarded(c, active));
         c.World.Buoy(active, null, "crm", "resource", "stop", "virtual-ip-resource").Require("stop");
         c.WaitIdle();
-        Assert.Equal("", Rules(c, active));
+        Assert.False(IsGuarded(c, active));
         c.World.Buoy(active, null, "crm", "resource", "param", "virtual-ip-resource", "set", "guard", "off")
             .Require("param");
         c.World.Buoy(active, null, "crm", "resource", "start", "virtual-ip-resource").Require("start");
         c.WaitIdle();
-        Assert.Equal("", Rules(c, c.Holder()));
+        Assert.False(IsGuarded(c, c.Holder()));
     }
 
     [Fact]
@@ -212,7 +212,7 @@ public sealed class GuardTests
         c.WaitFor(() => c.World.Nodes.All(
             n => c.Status(n).Contains($"Node {former}: standby", StringComparison.Ordinal)), "it is back");
         c.WaitIdle();
-        c.WaitFor(() => Rules(c, former).Length == 0, "no rule of the former daemon is left");
+        c.WaitFor(() => !IsGuarded(c, former), "no rule of the former daemon is left");
         Assert.DoesNotContain(vip, LocalRoutes(c, former), StringComparison.Ordinal);
         c.WaitFor(() => !Listens(c, former), "the former daemon's balancer has stopped listening");
         owners.AssertOneAtATime();
@@ -224,8 +224,8 @@ public sealed class GuardTests
     private static string LocalRoutes(LabCluster c, string node) =>
         c.World.InNode(node, ["ip", "route", "show", "table", "local"]).Require("ip route").Output;
 
-    private static string Rules(LabCluster c, string node) =>
-        c.World.InNode(node, [LabTools.Self, "rules"]).Require("rules").Output.Trim();
+    private static bool IsGuarded(LabCluster c, string node) => System.Text.RegularExpressions.Regex.IsMatch(
+        c.World.InNode(node, ["nft", "list", "ruleset"]).Require("nft").Output, "set guarded {[^}]*elements|/drain-");
 
     private static void Cut(LabCluster c, params string[] words)
     {

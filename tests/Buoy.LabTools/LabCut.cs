@@ -1,11 +1,9 @@
-using Buoy.Network.GuardHost;
 
 namespace Buoy.Lab;
 
 /// <summary>
 /// Packet loss inside a node. <c>cut PORT</c> drops incoming UDP to one port, so that the ring breaks while its segment
-/// stays whole. <c>lose</c> drops a third of the incoming ARP packets. <c>mend</c> ends both. <c>rules</c> names the
-/// resources whose floating IPs have rules.
+/// stays whole. <c>lose</c> drops a third of the incoming ARP packets. <c>mend</c> ends both.
 /// </summary>
 internal static class LabCut
 {
@@ -18,24 +16,11 @@ internal static class LabCut
             Nft($"table ip lab {{ {Chain} udp dport {port} drop; }}; }}"),
         ["lose"] => Nft($"table arp lab {{ {Chain} numgen random mod 3 0 drop; }}; }}"),
         ["mend"] => Nft("add table ip lab; delete table ip lab; add table arp lab; delete table arp lab"),
-        ["rules"] => PrintResources(),
-        _ => Fail("expected cut PORT, lose, rules or mend", 64),
+        _ => Fail("expected cut PORT, lose or mend", 64),
     };
 
     private static int Nft(string commands) =>
         LabProcess.Run(["nft", "-f", "-"], commands + "\n") is { Status: not 0 } failed ? Fail(failed.Errors, 1) : 0;
-
-    private static int PrintResources()
-    {
-        using var session = NftSession.Open(out string? why);
-        if (session is null)
-        {
-            return Fail(why, 1);
-        }
-
-        Console.WriteLine(string.Join(' ', session.Resources().Order()));
-        return 0;
-    }
 
     private static int Fail(string? why, int status)
     {

@@ -32,8 +32,8 @@ internal static class LabOwners
         if (address.AddressFamily == AddressFamily.InterNetworkV6)
         {
             socket.OnlyNeighbourDiscovery();
-            own = stack.Addresses(address.AddressFamily)
-                .First(a => a.Interface == link.Index && !a.Address.IsIPv6LinkLocal).Address;
+            own = stack.View.Addresses(link.Index)
+                .First(a => a.Address.AddressFamily == address.AddressFamily && !a.Address.IsIPv6LinkLocal).Address;
         }
 
         var stations = new SortedDictionary<string, (long First, long Last, int Answers)>(StringComparer.Ordinal);

@@ -27,7 +27,7 @@ internal static class LabTools
         ["ringload", _, _, _, _, _] or ["ringload", _, _, _, _, _, _] => LabRingLoad.Run(args[1..]),
         ["ringbench", ..] => LabRingBench.Run(args[1..]),
         ["owners", _, _, _, ..] => LabOwners.Run(args[1..]),
-        ["cut", _] or ["lose"] or ["mend"] or ["rules"] => LabCut.Run(args),
+        ["cut", _] or ["lose"] or ["mend"] => LabCut.Run(args),
         ["benchbackend", _] or ["benchbackend", _, "site"] => BenchBackend.Run(args[1..]),
         ["benchload", ..] => BenchLoad.Run(args[1..]),
         ["siteload", _, _, _] => SiteLoad.Run(args[1..]),

@@ -25,7 +25,7 @@ public sealed class AddressHostTests
             "they are in place again [event=rules-restored resource=vip address=10.9.0.20 epoch=1]",
             p, StringComparison.Ordinal));
         Assert.True(t.Host.Answers);
-        Assert.Equal(["vip"], t.Session.Resources());
+        Assert.True(NetNamespace.IsGuarded());
         using var asker = new AddressAsker(Vip);
         Assert.True(asker.Answers(patienceMs: 60_000));
     });
@@ -40,6 +40,7 @@ public sealed class AddressHostTests
         using var asker = new AddressAsker(Vip);
         Assert.False(asker.Answers());
         NetNamespace.FlushRules();
+        Assert.False(!t.Rules.Trials.Lacks(Rules.RuleFeatures.Owner) && asker.Answers());
         t.Loop.Until(() => t.Problems.Count > 0);
         Assert.False(asker.Answers());
     });
@@ -54,23 +55,28 @@ public sealed class AddressHostTests
         Assert.True(asker.Answers(patienceMs: 60_000));
         t.Host.Stop(new StopAsked(Moves: false));
         Assert.DoesNotContain("10.9.0.20", NetNamespace.Ip("route show table all"), StringComparison.Ordinal);
-        Assert.Empty(t.Session.Resources());
+        Assert.False(NetNamespace.IsGuarded());
     });
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void LastNode_WithoutItsLease_AnswersUntilAnotherProbesOrAnnounces(bool probes) => Run(Vip, t =>
+    [Fact]
+    public void Datagram_FromAnAddressOfTheNode_IsDropped_ButNotItsOwnBroadcast() => Run(Vip, t =>
     {
-        _ = new KernelLease(t.Session, "last", Vip);
-        NetNamespace.Ip("addr add 10.9.0.20/24 dev v0");
-        using var asker = new AddressAsker(Vip);
-        var client = IPAddress.Parse("10.9.0.77");
-        Assert.False(asker.Answers(from: client));
-        new LastNodeLease(t.Session, new LastNodeRules("last", Vip), () => true).OnRenewed(1000);
-        Assert.True(asker.Answers(60_000, client));
-        Assert.False(asker.Answers(from: probes ? null : Vip));
-        Assert.False(asker.Answers(from: client));
+        t.Take();
+        Assert.Equal("1\n", File.ReadAllText("/proc/sys/net/ipv4/conf/v0/accept_local"));
+        NetNamespace.Ip("addr add 172.17.0.1/32 dev lo");
+        using var listener = new UdpClient(9999) { EnableBroadcast = true, Client = { ReceiveTimeout = 60_000 } };
+        using var wire = PacketSocket.Open(t.Stack.Link("v1")!.Index, PacketSocket.ProtocolIPv4, receive: false);
+        foreach (string source in (string[])["10.9.0.2", "10.9.0.20", "172.17.0.1", "10.9.0.77"])
+        {
+            byte[] udp = [0, 1, 9999 >> 8, 9999 & 255, 0, 8, 0, 0], bytes = IPAddress.Parse(source).GetAddressBytes();
+            wire.Send(IpPacket.Of(bytes, [10, 9, 0, 2], 17, 64, udp), t.Kernel.Link.Mac);
+            wire.Send(IpPacket.Of(bytes, [10, 9, 0, 255], 17, 64, udp), ArpPacket.BroadcastMac);
+        }
+
+        listener.Send([], IPEndPoint.Parse("10.9.0.255:9999"));
+        IPEndPoint? from = null;
+        Assert.Equal(["10.9.0.2:9999", "10.9.0.77:1", "10.9.0.77:1"],
+            Enumerable.Range(0, 3).Select(_ => listener.Receive(ref from) is [] ? $"{from}" : "").Order());
     });
 
     [Fact]
@@ -220,9 +226,7 @@ public sealed class AddressHostTests
         Run(IPAddress.Parse(floating), t =>
         {
             NetNamespace.Ip($"addr replace {other}/{(other.Contains(':') ? "64 nodad" : "24")} dev v1");
-            var (told, from) = (new List<FlowKey>(), IPAddress.Parse(other));
-            t.Node.SendHeartbeat = datagram => told.AddRange(NewClients.Is(datagram)
-                ? NewClients.Read(datagram, _ => t.Node.Heartbeats.Key)!.Value.Flows : []);
+            var (told, from) = (t.Told, IPAddress.Parse(other));
             t.Node.SetReleases(ignoreUnknown: true, areCurrent: true);
             t.Take();
             using TcpListener listener = new(t.Kernel.Address, 8443), elsewhere = new(from, 8444);
@@ -278,14 +282,17 @@ public sealed class AddressHostTests
         NetNamespace.Ip("route add 10.9.9.1 dev v0 table 198 proto 248");
         var address = IPAddress.Parse(text);
         using var route = new RouteAnnouncer(t.Stack, address, t.Kernel.Link.Index, static () => true);
+        using var kernel = new KernelTables();
         route.Claim(4);
         route.Claim(5);
-        Assert.Equal([16_777_210u], t.Stack.Routes().Where(r => r.Destination.Equals(address)).Select(r => r.Metric));
+        Assert.Equal([16_777_210u],
+            kernel.DumpRoutes().Where(r => r.Destination.Equals(address)).Select(r => r.Metric));
         NetNamespace.Ip($"{family} route del {text} table 198");
         route.Repair();
         Assert.Equal([address], RouteAnnouncer.Written(t.Stack));
         route.Withdraw();
-        Assert.Equal(["10.9.9.1"], t.Stack.Routes().Where(r => r.Table == 198).Select(r => $"{r.Destination}"));
+        Assert.StartsWith("10.9.9.1 ",
+            Assert.Single(NetNamespace.Ip("route show table all").Split('\n'), r => r.Contains("table 198")));
     });
 
     /// <summary>A stranger that answers for the floating IP alone is an owner.</summary>
@@ -319,83 +326,65 @@ public sealed class AddressHostTests
         t.Take();
         t.Host.Stop(new StopAsked(Moves: true));
         t.Request();
-        Assert.Equal(["vip"], t.Session.Resources());
+        Assert.True(NetNamespace.IsGuarded());
         t.Node.SetPlans(new Dictionary<string, AddressPlan>());
-        Assert.Empty(t.Session.Resources());
+        t.Loop.Until(() => t.Rules.IsSettled);
+        Assert.Empty(NetNamespace.Nft("list ruleset"));
         Assert.DoesNotContain("10.9.0.20", NetNamespace.Ip("route show table all"), StringComparison.Ordinal);
     });
 
     [Fact]
-    public void KernelWatch_TellsOfRemovedRulesAndRoutes_NotOfRenewals() => Run(Vip, t =>
+    public void KernelWatch_TellsOfRemovedRoutes() => Run(Vip, t =>
     {
         int told = 0;
         using var loop = new EventLoop();
-        var lease = new KernelLease(t.Session, "other", Vip, leaseMs: 60_000);
-        using var watch = new KernelWatch(loop, () => told++);
-        Assert.True(lease.Renew(60_000));
-        loop.RunOnce(0);
-        Assert.Equal(0, told);
-        NetNamespace.FlushRules();
-        loop.Until(() => told == 1);
+        using var watch = new KernelWatch(loop, _ => told++);
         t.Stack.KeepLocal(Vip, t.Stack.Link("v0")!.Index);
         loop.RunOnce(0);
-        Assert.Equal(1, told);
+        Assert.Equal(0, told);
         NetNamespace.Ip("route del table local local 10.9.0.20 dev v0");
-        loop.Until(() => told == 2);
+        loop.Until(() => told == 1);
     });
 
     private static void Run(IPAddress address, Action<Bench> body) => NetNamespace.Run(() =>
     {
         // The pair's other end is on this host too, and would answer for the address itself.
         File.WriteAllText("/proc/sys/net/ipv4/conf/v1/arp_ignore", "8");
-        using var session = NftSession.Open(out string? why, own: false);
-        Assert.SkipWhen(session is null, $"no nf_tables: {why}");
-        using var bench = new Bench(session!, address);
+        using var bench = new Bench(address);
         body(bench);
     });
 
-    private sealed class Bench : IDisposable, IAddressAgent, IClientStore, ISplicedDrain
+    private sealed class Bench : IDisposable, IAddressAgent, IClientStore, ISplicedDrain, ILinuxAddressAgent,
+        IHeartbeatLink
     {
         private readonly KernelWatch _watch;
         private readonly SocketTable _sockets = new();
         private readonly AddressNode _node;
+        private readonly SharedSockets _shared;
 
-        public Bench(NftSession session, IPAddress address)
+        public Bench(IPAddress address)
         {
-            Session = session;
             var link = Stack.Link("v0")!;
             var info = new AddressInfo(link.Index, address, 24) { Flags = AddressFlags.NoDad };
-            Kernel = new LinuxAddressKernel(Loop, new AddressKernelOptions
-            {
-                Resource = "vip",
-                Link = link,
-                Address = info,
-                Session = session,
-                Stack = Stack,
-                Sockets = _sockets,
-                Set = a => Stack.Add(a),
-                Remove = () => Stack.Delete(info),
-                Announce = (_, _, packet) =>
-                {
-                    Announced.Add(packet);
-                    return null;
-                },
-                IsMember = static _ => false,
-            });
-            _node = new AddressNode { Node = 1, Clock = new LoopClock(Loop), Clients = this };
+            _node = new AddressNode { Node = 1, Clock = new LoopClock(Loop), Clients = this, Link = this };
+            (Rules, _shared) = (new(Loop), new(Loop, Stack, _sockets, _node.IsMember));
+            Kernel = new LinuxAddressKernel(Loop, new("vip", link, info, Rules, Stack, _sockets, _shared, _node, this));
             _node.SetNodes([1, 2], []);
             Host = _node.Host("vip");
 
             // No test shall fail because its machine is busy for a second.
             Host.Configure(Kernel, this, new(new GuardParameters { LeaseMs = 60_000 }, 600_000, 600_000, true));
-            _watch = new KernelWatch(Loop, Host.Repair);
+            _watch = new KernelWatch(Loop, _ => Host.Repair());
+            Loop.Until(() => Rules.IsSettled);
         }
 
         public EventLoop Loop { get; } = new();
 
         public NetworkStack Stack { get; } = new();
 
-        public NftSession Session { get; }
+        public Ruleset Rules { get; }
+
+        public List<FlowKey> Told { get; } = [];
 
         public LinuxAddressKernel Kernel { get; }
 
@@ -428,6 +417,17 @@ public sealed class AddressHostTests
 
         public void Save(string resource, IPAddress? address, IReadOnlyCollection<FlowKey> flows) => Stored = flows;
 
+        public Announcer? Announce(string resource, LinkInfo link, Func<bool> may, byte[] packet)
+        {
+            Announced.Add(packet);
+            return null;
+        }
+
+        public void Send(ReadOnlySpan<byte> datagram) => Told.AddRange(
+            NewClients.Is(datagram) ? NewClients.Read(datagram, _ => Node.Heartbeats.Key)!.Value.Flows : []);
+
+        public void Ask(LinkAddress mac, IPAddress address, Action<bool> answered) => answered(false);
+
         public void Take()
         {
             bool taken = false;
@@ -458,6 +458,8 @@ public sealed class AddressHostTests
         {
             _watch.Dispose();
             Host.Abandon();
+            _shared.Dispose();
+            Rules.Dispose();
             _sockets.Dispose();
             Stack.Dispose();
             Loop.Dispose();

@@ -5,6 +5,7 @@ using Buoy.Network;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
+using Buoy.Network.Rules;
 using Buoy.Tests;
 
 namespace Buoy.Network.Tests;
@@ -22,7 +23,7 @@ public sealed class KernelForwardingTests
 
     [Theory]
     [MemberData(nameof(Families))]
-    public void ManyConnections_AreEnteredInSlices_WhileTheNodeServes(
+    public void ManyConnections_AreEntered_WhileTheNodeServes(
         string text, int bits, bool rewrites) => Segment.Run(() =>
     {
         var address = IPAddress.Parse(text);
@@ -30,26 +31,25 @@ public sealed class KernelForwardingTests
         using var b = new Holder(12, address, bits, rewrites: rewrites);
         a.Speak();
         using var old = Connect(address);
-        var slices = new Queue<Action>();
 
-        // With the other node's table, only the prepared set can know the connections.
-        var forwarding = new KernelForwarding(a.Nft, a.Stack, b.Sockets, "vip", address)
-        {
-            ReadFlows = read => read([.. Enumerable.Range(1, 9000).Select(static n => new FlowKey(1, (ushort)n, 80)),
-                .. a.Sockets.Flows(address).All]),
-            Later = slices.Enqueue,
-        };
-        Assert.False(forwarding.Prepare(isWanted: true, a.Link));
+        // Only the prepared set can know the connection that begins meanwhile.
+        var drain = Plan(b, isActive: false, 2);
+        Action? fill = null;
+        a.Reading = (flows, read) => fill = () =>
+            read([.. Enumerable.Range(1, 9000).Select(static n => new FlowKey(1, (ushort)n, 80)), .. flows]);
+        a.Change(() => Assert.False(a.Forwarding.Prepare(drain)));
         using var meanwhile = Connect(address);
-        while (!forwarding.Prepare(isWanted: true, a.Link))
-        {
-            Assert.Equal("a", Ask(old));
-            slices.Dequeue()();
-        }
-
+        Assert.Equal("a", Ask(old));
         b.ForwardTo(a, isActive: true);
-        forwarding.Apply(Plan(b, isActive: false, 3), a.Link);
-        forwarding.Apply(Plan(b, isActive: false, 2), a.Link);
+        Assert.False(a.Forwarding.Prepare(drain));
+        a.Change(fill!);
+        Assert.True(a.Forwarding.Prepare(drain));
+
+        // The release itself needs no transaction.
+        uint generation = a.Rules.Reader.Generation;
+        a.ForwardTo(b, isActive: false);
+        a.Change(() => a.Forwarding.Prepare(null));
+        Assert.Equal(generation, a.Rules.Reader.Generation);
         a.Drain();
         b.Speak();
         Point(address, b);
@@ -57,10 +57,11 @@ public sealed class KernelForwardingTests
         Assert.Equal(["a", "a", "b"], new[] { old, meanwhile, young }.Select(Ask));
 
         // A move that is called off leaves nothing behind.
-        Assert.False(forwarding.Prepare(isWanted: true, a.Link));
-        Assert.True(forwarding.Prepare(isWanted: false, a.Link));
-        slices.Dequeue()();
-        _ = Assert.Single(a.Nft.ForwardingTables("vip"));
+        a.Change(() => a.Forwarding.Apply(null));
+        a.Change(() => Assert.False(a.Forwarding.Prepare(drain)));
+        Assert.True(a.Forwarding.Prepare(null));
+        a.Change(fill!);
+        Assert.DoesNotContain(a.Rules.Reader.Tables(), Ruleset.IsDrainTable);
     });
 
     [Theory]
@@ -95,9 +96,9 @@ public sealed class KernelForwardingTests
 
         // It is gone: its connections end at once, also where a client only listens.
         var lost = a.Host.Do(() => a.Sockets.Flows(address).Open);
+        b.Change(() => b.Forwarding.Apply(null));
         b.Host.Do(() =>
         {
-            b.Forwarding.Apply(null, b.Link);
             Assert.Empty(NetNamespace.Ip("neigh show nud permanent"));
             using var socket = new RawSocket(address);
             Assert.All(lost, f => Assert.Equal(0, socket.Provoke(f.Port, f.Address(bits == 24), f.ClientPort)));
@@ -143,13 +144,11 @@ public sealed class KernelForwardingTests
             Assert.Equal(["a", "b", "c"], clients.Select(Ask));
         }
 
-        // The active node's set is only a cache. The client's socket table leaves it without its connection.
+        // The active node's set is only a cache.
         var active = nodes[2];
-        using var empty = new SocketTable();
-        active.Host.Do(() => new KernelForwarding(active.Nft, active.Stack, empty, "vip", address)
-        {
-            Peers = () => [LinkAddress.From(nodes[1].Link.Mac)],
-        }.Apply(Plan(nodes[0], true, 3), active.Link));
+        active.Reading = static (_, read) => read([]);
+        active.Peers.Add(LinkAddress.From(nodes[1].Link.Mac));
+        active.Change(() => active.Forwarding.Apply(Plan(nodes[0], true, 3) with { Filling = 1 }));
         Assert.Equal(["a", "b", "c"], clients.Select(Ask));
         clients.ForEach(static c => c.Dispose());
         Array.ForEach(nodes, static n => n.Dispose());
@@ -168,10 +167,8 @@ public sealed class KernelForwardingTests
         using var client = Connect(address);
         a.Drain();
         a.ForwardTo(b, isActive: false);
-
-        // Another namespace's socket table has none of its connections.
-        b.Host.Do(() => new KernelForwarding(b.Nft, b.Stack, a.Sockets, "vip", address)
-            .Apply(Plan(a, true, 2), b.Link));
+        b.Reading = static (_, read) => read([]);
+        b.ForwardTo(a, isActive: true);
         Assert.Equal("b", Ask(client));
 
         // The client's entry changes to a node that has no such connection, and whose circle lacks the one that has.
@@ -207,7 +204,7 @@ public sealed class KernelForwardingTests
             Assert.Equal(["c", "c"], new[] { old, young }.Select(Ask));
 
             // The active node does not take the response to a SYN of the draining one, whatever its port is.
-            if (b.Nft.HasEgress)
+            if (!b.Rules.Trials.Lacks(RuleFeatures.Egress))
             {
                 a.ForwardTo(b, isActive: false);
                 late.Connect(IPAddress.Parse(server), 80);
@@ -239,8 +236,8 @@ public sealed class KernelForwardingTests
         using var a = new Holder(11, to.Address, bits, rewrites: rewrites);
         using var b = new Holder(12, to.Address, bits, rewrites: rewrites);
         a.Speak();
-        b.Host.Do(() => b.Forwarding.Apply(Plan(a, isActive: true, 2) with { Node = 2 }, b.Link));
-        a.Host.Do(() => a.Forwarding.Apply(Plan(b, isActive: false, 2) with { Node = 1 }, a.Link));
+        b.Change(() => b.Forwarding.Apply(Plan(a, isActive: true, 2) with { Node = 2 }));
+        a.Change(() => a.Forwarding.Apply(Plan(b, isActive: false, 2) with { Node = 1 }));
         a.Drain();
         b.Speak();
         using UdpClient atA = a.Host.Do(Listen), atB = b.Host.Do(Listen), client = new(to.AddressFamily);
@@ -319,7 +316,7 @@ public sealed class KernelForwardingTests
             sender.Send(b.Forwarding.Probe(null), a.Link.Mac, b.Link.Index) == 0 && b.Forwarding.HasReturned(mac));
         Assert.DoesNotContain(true, Enumerable.Range(0, 20).Select(_ => Probe()));
         a.Peers.Add(LinkAddress.From(b.Link.Mac));
-        a.Host.Do(() => a.Forwarding.KeepReturning(a.Link));
+        a.Change(() => a.Forwarding.Apply(new ForwardPlan(null, 1, IsActive: false, [])));
         Assert.True(SpinWait.SpinUntil(Probe, 60_000));
     });
 
@@ -366,7 +363,8 @@ public sealed class KernelForwardingTests
         b.Speak();
         Point(address, b);
         b.Host.Do(NetNamespace.FlushRules);
-        Assert.SkipWhen(own && !b.Nft.KeepsRules, "tables that outlive their owner need Linux 6.9");
+        Assert.SkipWhen(own && b.Rules.Trials.Lacks(RuleFeatures.Owner),
+            "tables that outlive their owner need Linux 6.9");
         if (!own)
         {
             b.ForwardTo(a, isActive: true);
@@ -469,28 +467,28 @@ public sealed class KernelForwardingTests
     }
 
     /// <summary>A host that may hold the address, with a service that answers with the host's letter.</summary>
-    private sealed class Holder : IDisposable
+    private sealed class Holder : IDisposable, ILeaseOwner, IForwardingOwner
     {
         private readonly IPAddress _address;
         private readonly AddressInfo _info;
         private readonly NetworkStack _stack;
-        private readonly NftSession _nft;
+        private readonly EventLoop _loop = new();
         private readonly KernelLease _lease;
         private readonly Socket _listener;
+        private Tunnel? _tunnel;
 
         public Holder(int number, IPAddress address, int bits, bool own = true, bool rewrites = true)
         {
             _address = address;
             Host = new SegmentHost(number);
             byte letter = (byte)('a' + number - 11);
-            _nft = Host.Do(() => NftSession.Open(out _, own))!;
-            Assert.SkipWhen(_nft is null, "no nf_tables");
+            Rules = Host.Do(() => new Ruleset(
+                _loop, false, (own ? default : RuleFeatures.Owner) | (rewrites ? default : RuleFeatures.Rewrites)));
             _stack = Host.Do(() => new NetworkStack());
             Sockets = Host.Do(() => new SocketTable());
             Link = Host.Do(() => _stack.Link("eth0"))!;
             if (!rewrites)
             {
-                _nft.Rewrites = false;
                 _stack.AnnouncePrimary(Link.Index);
             }
 
@@ -498,8 +496,9 @@ public sealed class KernelForwardingTests
             {
                 Flags = AddressFlags.NoDad, PreferredLifetime = 0,
             };
-            _lease = Host.Do(() => new KernelLease(_nft, "vip", address, IPAddress.Parse($"10.9.0.{number}")));
-            Forwarding = new KernelForwarding(_nft, _stack, Sockets, "vip", address) { Peers = () => Peers };
+            _lease = new KernelLease(Rules, "vip", new(address) { Own = IPAddress.Parse($"10.9.0.{number}") }, this);
+            Change(() => _lease.Open(drains: false, 0));
+            Forwarding = new KernelForwarding(Rules, "vip", address, this);
             _listener = Host.Do(() => new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp));
             _listener.Bind(new IPEndPoint(
                 address.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, 80));
@@ -515,28 +514,52 @@ public sealed class KernelForwardingTests
 
         public List<LinkAddress> Peers { get; } = [];
 
-        public NetworkStack Stack => _stack;
+        IEnumerable<LinkAddress> IForwardingOwner.Peers => Peers;
 
-        public NftSession Nft => _nft;
+        public int Exit => _tunnel?.Index ?? Link.Index;
+
+        public bool IsAlone => false;
+
+        public Ruleset Rules { get; }
 
         public KernelForwarding Forwarding { get; }
 
-        public void ForwardTo(Holder next, bool isActive, int hops = 2) =>
-            Host.Do(() => Forwarding.Apply(Plan(next, isActive, hops), Link));
+        public Action<IReadOnlyList<FlowKey>, Action<IReadOnlyList<FlowKey>>> Reading { get; set; } =
+            static (flows, read) => read(flows);
 
-        public Tunnel TunnelTo(Holder next, string at, bool isActive) => Host.Do(() =>
+        public void ReadFlows(Action<IReadOnlyList<FlowKey>> read) => Reading(Sockets.Flows(_address).All, read);
+
+        public void OnForwarding(string? error) => Assert.Null(error);
+
+        public void OnRulesFailed(string why) => Assert.Fail(why);
+
+        public void OnRulesRestored() => Assert.True(_lease.IsInstalled);
+
+        public void SetAddress(bool isThere) => _ = isThere ? _stack.Add(_info) : _stack.Delete(_info);
+
+        /// <summary>Returns when the kernel has the change.</summary>
+        public void Change(Action change) => Host.Do(() =>
         {
-            var tunnel = new Tunnel(_stack, _nft, "vip", _address, _ => [IPAddress.Parse(at)]);
-            tunnel.Connect(Link, [LinkAddress.From(next.Link.Mac)]);
-            Forwarding.Apply(Plan(next, isActive, 2), Link, tunnel.Index);
-            return tunnel;
+            change();
+            _loop.Until(() => Rules.IsSettled);
         });
+
+        public void ForwardTo(Holder next, bool isActive, int hops = 2) =>
+            Change(() => Forwarding.Apply(Plan(next, isActive, hops)));
+
+        public Tunnel TunnelTo(Holder next, string at, bool isActive)
+        {
+            _tunnel = new Tunnel(_stack, "vip", _address);
+            Change(() =>
+                _tunnel.Connect(Link, [(LinkAddress.From(next.Link.Mac), [IPAddress.Parse(at)])], Rules, _lease));
+            ForwardTo(next, isActive);
+            return _tunnel;
+        }
 
         public void Speak() => Host.Do(() =>
         {
-            _stack.Add(_info);
             _lease.PlaceTicket(LongMs);
-            Assert.True(_lease.Grant(LongMs));
+            Assert.True(_lease.Activate(LongMs));
             using var sender = PacketSocket.OpenSender(Announcer.ProtocolFor(_address));
             using var loop = new EventLoop();
             using var announcer = new Announcer(loop, sender, Link, _address, 1, 200, static _ => { });
@@ -545,14 +568,15 @@ public sealed class KernelForwardingTests
         public void Drain() => Host.Do(() =>
         {
             _stack.KeepLocal(_address, Link.Index);
-            _lease.Drop(LongMs);
+            _lease.Drop(drains: true);
             _stack.Delete(_info);
         });
 
         public void Dispose()
         {
             _listener.Dispose();
-            _nft.Dispose();
+            Rules.Dispose();
+            _loop.Dispose();
             _stack.Dispose();
             Sockets.Dispose();
             Host.Dispose();

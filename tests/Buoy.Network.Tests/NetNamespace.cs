@@ -80,11 +80,19 @@ internal static partial class NetNamespace
     /// <summary>
     /// What a firewall that is reloaded does first (Debian's /etc/nftables.conf): removes everybody's rules.
     /// </summary>
-    public static void FlushRules()
+    public static void FlushRules() => Nft("flush ruleset");
+
+    /// <summary>Runs nft(8) with these words; its output. A failure is the test's.</summary>
+    public static string Nft(string words)
     {
-        var (rc, output) = Program(SharedData.RequireProgram("nft"), ["flush", "ruleset"], []);
-        Assert.True(rc == 0, $"nft flush ruleset: {output}");
+        var (rc, output) = Program(SharedData.RequireProgram("nft"), words.Split(' '), []);
+        Assert.True(rc == 0, $"nft {words}: {output}");
+        return output;
     }
+
+    /// <summary>Whether the kernel keeps any floating IP silent unless it has the lease.</summary>
+    public static bool IsGuarded() =>
+        System.Text.RegularExpressions.Regex.IsMatch(Nft("list ruleset"), "set guarded {[^}]*elements");
 
     /// <summary>Runs a program to its end, in the thread's namespace.</summary>
     public static (int Rc, string Output) Program(string path, string[] arguments, string[] environment)

@@ -13,10 +13,10 @@ public sealed class NetworkStackTests
     [Theory]
     [InlineData(1)]
     [InlineData(5000)]
-    public void KnownAddresses_AfterAnothersChanges_AreThoseOfADump(int between) => NetNamespace.Run(() =>
+    public void View_AfterAnothersChanges_HasTheAddressesOfADump(int between) => NetNamespace.Run(() =>
     {
         using NetworkStack stack = new(), other = new();
-        stack.CacheAddresses();
+        using var kernel = new KernelTables();
         var (random, link) = (new Random(1), stack.Link("v0")!.Index);
         for (int step = 0; step < 300 + (2 * between); step++)
         {
@@ -24,8 +24,8 @@ public sealed class NetworkStackTests
             _ = other.Add(address) || other.Delete(address);
             if (step % between == 0)
             {
-                Assert.Equal(other.Addresses(AddressFamily.InterNetwork).ToHashSet(),
-                    [.. stack.KnownAddresses(AddressFamily.InterNetwork)]);
+                Assert.Equal(kernel.DumpAddresses().Where(a => a.Interface == link && a.IsIPv4),
+                    stack.View.Addresses(link).Where(static a => a.IsIPv4));
             }
         }
     });
@@ -49,7 +49,7 @@ public sealed class NetworkStackTests
         Assert.Contains("noprefixroute v0:vip", shown);
         Assert.Contains("deprecated", shown);
         stack.Replace(address with { PreferredLifetime = AddressInfo.Forever });
-        var read = stack.Addresses(AddressFamily.InterNetwork).Single(a => a.Address.Equals(Vip));
+        var read = stack.View.Find(Vip).Single();
         Assert.Equal(AddressInfo.Forever, read.PreferredLifetime);
         Assert.Equal("v0:vip", read.Label);
         Assert.Equal(IPAddress.Parse("10.9.0.31"), read.Broadcast);
@@ -102,6 +102,25 @@ public sealed class NetworkStackTests
     });
 
     [Fact]
+    public void View_OfAPortThatLeavesItsBridge_IsWhatTheLibraryLists() => NetNamespace.Run(() =>
+    {
+        using var stack = new NetworkStack();
+        stack.View.Follow();
+        NetNamespace.Batch(["link add sw type bridge", "link set v0 master sw", "link set v0 nomaster mtu 1400",
+            "addr add 10.7.0.1/20 dev v1 label v1:x", "addr add 10.6.0.1/24 dev sw", "link del sw"]);
+        Assert.Equal(UdpInterfaces.List().Where(static i => !$"{i.Address}".StartsWith("fe80")).ToHashSet(),
+            [.. stack.View.Interfaces().Where(static i => !$"{i.Address}".StartsWith("fe80"))]);
+    });
+
+    [Fact]
+    public void ConnectedRoute_WithoutAnOwnAddress_IsFoundAlsoWhileTheAddressIsLocal() => NetNamespace.Run(() =>
+    {
+        NetNamespace.Batch(["route add 10.5.0.0/22 dev v1", "addr add 10.5.0.9/32 dev v1"]);
+        using var stack = new NetworkStack();
+        Assert.Equal((stack.Link("v1")!.Index, 22), Place(stack, "10.5.0.9"));
+    });
+
+    [Fact]
     public void ConnectedRoute_BehindAGateway_IsNoPlaceForAnAddress() => NetNamespace.Run(() =>
     {
         NetNamespace.Ip("route add 10.200.0.0/16 via 10.9.0.30");
@@ -122,7 +141,7 @@ public sealed class NetworkStackTests
             [.. new[] { 51, 52, 53 }.Select(n => new AddressInfo(v0, IPAddress.Parse($"10.88.0.{n}"), 24))];
         Array.ForEach(floating, a => stack.Add(a));
         Assert.True(stack.Delete(floating[0]));
-        Assert.Equal(["10.88.0.52", "10.88.0.53"], stack.Addresses(AddressFamily.InterNetwork)
+        Assert.Equal(["10.88.0.52", "10.88.0.53"], stack.View.Addresses(v0)
             .Select(static a => $"{a.Address}").Where(static a => a.StartsWith("10.88.", StringComparison.Ordinal))
             .Order());
     });
@@ -142,7 +161,7 @@ public sealed class NetworkStackTests
         Assert.Equal(["10.9.0.20", "fd09::20"], kept.Select(static a => $"{a}"));
         Assert.All(kept, a => Assert.True(stack.EndLocal(a)));
         Assert.All(kept, a => Assert.False(stack.EndLocal(a)));
-        Assert.Empty(stack.KeptLocal());
+        Assert.True(SpinWait.SpinUntil(() => stack.KeptLocal().Count == 0, 60_000));
     });
 
     [Fact]
@@ -154,13 +173,13 @@ public sealed class NetworkStackTests
             Enumerable.Range(0, addresses).Select(i => $"addr add 10.77.{i / 250}.{(i % 250) + 1}/32 dev v0"));
         string[] churn = [.. Enumerable.Range(0, 4000)
             .Select(static i => $"addr {(i % 2 == 0 ? "add" : "del")} 169.254.9.1/32 dev v0 scope link")];
-        using var stack = new NetworkStack();
         bool ended = false;
         using var process = NetNamespace.BeginBatch(churn);
         while (!ended)
         {
             ended = process.TryReap() is not null;
-            int seen = stack.Addresses(AddressFamily.InterNetwork).Count(
+            using var stack = new NetworkStack();
+            int seen = stack.View.Addresses(stack.Link("v0")!.Index).Count(
                 static a => a.PrefixLength == 32 && $"{a.Address}".StartsWith("10.77.", StringComparison.Ordinal));
             Assert.Equal(addresses, seen);
         }

@@ -2,6 +2,7 @@
 import contextlib
 import itertools
 import os
+import re
 import socket
 import subprocess
 from collections.abc import Iterator
@@ -74,6 +75,11 @@ class Host:
         self.run("nft", "-f", "-", text="\n".join([
             f"add table {table}", f"add chain {chain} {{ type {kind} hook {hook} priority {priority}; }}",
             *(f"add rule {chain} {rule}" for rule in rules), ""]))
+
+    def guards(self) -> list[str]:
+        """Buoy's nftables sets and tables that act on a floating IP now. A standby has none."""
+        return re.findall(r"set (?:guarded|draining|held|forwards) {[^}]*elements.*|table netdev buoy/drain.*",
+                          self.run("nft", "list", "ruleset"))
 
     def sysctl(self, *settings: str) -> None:
         with self.entered():

@@ -71,8 +71,8 @@ internal sealed class Announcers(
         {
             Kind = terms.Kind!.Value,
             AnnouncerPort = terms.Port,
-            Tunnel = HasTunnel(terms) && kernel.Session is { } session
-                ? new Tunnel(kernel.Stack, session, id, address, mac => node.PathsTo(mac)) : null,
+            Tunnel = HasTunnel(terms) && kernel.Rules is not null ? new Tunnel(kernel.Stack, id, address) : null,
+            IsShared = terms.IsShared,
             Announcer = terms.Kind switch
             {
                 AnnounceKind.Route => new RouteAnnouncer(kernel.Stack, address, kernel.Link.Index,
@@ -130,29 +130,23 @@ internal sealed class Announcers(
     /// <summary>A killed daemon's route draws packets to a node that may not have the address any more.</summary>
     public static void EndLeft(NetworkStack stack)
     {
-        var held = stack.Addresses().Select(static a => a.Address).ToHashSet();
-        foreach (var address in RouteAnnouncer.Written(stack).Where(a => !held.Contains(a)))
+        foreach (var address in RouteAnnouncer.Written(stack).Where(a => stack.View.Find(a).Count == 0))
         {
             RouteAnnouncer.Remove(stack, address);
         }
     }
 
     /// <summary>The address is not here, and no host of this daemon has route or tunnel.</summary>
-    public void End(NetworkStack stack, NftSession? rules, string id, IpAddressParameters p)
+    public void End(NetworkStack stack, string id, IpAddressParameters p)
     {
         if (p.Announce.Kind == AnnounceKind.Route)
         {
             RouteAnnouncer.Remove(stack, p.Address);
         }
 
-        if (rules is { Rewrites: false })
-        {
-            new NextHops(stack, p.Address).Remove();
-        }
-
         if (HasTunnel(TermsOf(id, p)))
         {
-            Tunnel.Remove(stack, rules, id);
+            Tunnel.Remove(stack, id);
         }
     }
 }

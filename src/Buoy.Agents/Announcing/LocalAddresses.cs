@@ -10,9 +10,6 @@ namespace Buoy.Agents.Announcing;
 /// <summary>Keeps the floating IPs in step with the node's own addresses.</summary>
 internal sealed class LocalAddresses(NetworkStack stack, AddressNode node, Action<AgentLogLine> log)
 {
-    /// <summary>Every packet of the node passes each floating IP's local rules, so more addresses get none.</summary>
-    public const int MostWithRules = 16;
-
     private IEnumerable<LinuxAddressKernel> Kernels =>
         node.Hosts.Select(static h => h.Kernel).OfType<LinuxAddressKernel>();
 
@@ -21,12 +18,23 @@ internal sealed class LocalAddresses(NetworkStack stack, AddressNode node, Actio
     public bool CanRouteLocally(IPAddress address) =>
         Kernels.FirstOrDefault(k => k.Address.Equals(address))?.CanRouteLocally != false;
 
-    public void OnAddressChanged(AddressInfo own, bool gone)
+    /// <param name="changes">Addresses that have come, changed or gone.</param>
+    public void OnChanged(IEnumerable<AddressInfo> changes)
     {
-        var kernels = stack.IsFloating(own.Address) ? [] : Kernels.Where(k => k.Link.Index == own.Interface).ToList();
+        var links = changes.Where(a => !stack.Floating.Contains(a.Address)).Select(static a => a.Interface).ToHashSet();
+        foreach (var kernels in Kernels.Where(k => links.Contains(k.Link.Index)).GroupBy(static k => k.Link.Index))
+        {
+            var own = kernels.Select(k => stack.OwnAddress(k.Address, kernels.Key)).ToHashSet();
+            stack.View.Addresses(kernels.Key).FindAll(a => own.Contains(a.Address)).ForEach(MakePrimary);
+            kernels.ToList().ForEach(static k => k.OnOwnAddress());
+        }
+    }
+
+    private void MakePrimary(AddressInfo own)
+    {
         try
         {
-            if (kernels.Count > 0 && !gone && AddressOrder.Restore(stack, own) is { Count: > 0 } moved)
+            if (AddressOrder.Restore(stack, own) is { Count: > 0 } moved)
             {
                 log(new AgentLogLine("guard", "monitor", false,
                     $"{own.Address} is the primary address again, instead of {moved[0].Address}"));
@@ -36,7 +44,5 @@ internal sealed class LocalAddresses(NetworkStack stack, AddressNode node, Actio
         {
             log(new AgentLogLine("guard", "monitor", true, $"cannot make {own.Address} primary: {e.Message}"));
         }
-
-        kernels.ForEach(static k => k.OnOwnAddress());
     }
 }

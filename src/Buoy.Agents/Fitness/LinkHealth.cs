@@ -20,16 +20,13 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
     private readonly List<(int Link, IDisposable Watch)> _others = [];
     private EventLoop.LoopTimer? _look;
 
-    public void Watch(LinkInfo link, AddressFamily family, NftSession? rules)
+    public void Watch(LinkInfo link, AddressFamily family)
     {
         if (!_segments.ContainsKey((link.Index, family)))
         {
             _segments[(link.Index, family)] = new(loop, stack, options.Addresses!, link.Index, family);
             _others.Add((link.Index, new PortWatch(loop, stack, options.Addresses!, new(link.Index, family))));
-            if (rules is not null)
-            {
-                _others.Add((link.Index, new SynCopies(loop, rules, options.Addresses!, new(link.Index, family))));
-            }
+            _others.Add((link.Index, new SynCopies(loop, options.Addresses!, new(link.Index, family))));
         }
     }
 
@@ -78,7 +75,7 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
     /// <summary>A routed address needs no particular interface. Its BGP sessions show whether it is reached.</summary>
     public bool HasOtherUplink(IpAddressParameters p) => p is { Announce.Kind: AnnounceKind.Route, Nic: null }
         && stack.DefaultRoute(p.Address.AddressFamily) is { } route
-        && stack.Links().Any(l => l.Index == route.Interface && l.HasCarrier);
+        && stack.Link(route.Interface) is { HasCarrier: true };
 
     public void Dispose()
     {

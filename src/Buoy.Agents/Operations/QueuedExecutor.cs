@@ -10,7 +10,7 @@ namespace Buoy.Agents.Operations;
 /// 4. the agent ends it, at the latest when its timeout has run out;
 /// 5. its result is handed out; a recurring one is queued again an interval later.
 /// </summary>
-public abstract class QueuedExecutor : IDisposable
+public abstract class QueuedExecutor : IDisposable, IAddressOperations
 {
     private const int DefaultTimeoutMs = 20_000, DefinitionTimeoutMs = 5_000;
     private readonly ILoopClock _loop;
@@ -29,8 +29,7 @@ public abstract class QueuedExecutor : IDisposable
     {
         (_loop, _node) = (loop, addresses);
         Failures = new TransientFailures(() => loop.Now, (ms, look) => _ = loop.Schedule(ms, look), OnReasonGone);
-        addresses?.IsBusy = () => _operations.IsBusy;
-        addresses?.MembersChanged += Failures.LookAtOnce;
+        addresses?.Operations = this;
         addresses?.Changed += TellArrivals;
     }
 
@@ -38,6 +37,10 @@ public abstract class QueuedExecutor : IDisposable
     public event Action<string, bool>? ReasonGone;
 
     internal TransientFailures Failures { get; }
+
+    public bool IsBusy => _operations.IsBusy;
+
+    public void OnMembersChanged() => Failures.LookAtOnce();
 
     private protected Dictionary<AgentName, string> KnownMetaData { get; } = [];
 

@@ -41,15 +41,16 @@ internal sealed class GuardStanding
         Func<RingVotes> votes)
     {
         (_controller, _node, _stations, _scheduler, _votes) = (controller, node, stations, scheduler, votes);
-        var guard = new GuardParameters();
-        _awake = new AwakeGauge(node.Clock.Now, guard.LeaseMs);
-
-        // What waited in the sockets while this daemon stalled is old news. So is a stop from before this view: its
-        // node may have served on until its daemon was killed. A node outside the view may answer whatever was stopped.
-        node.WasReleased = resource => _awake.IsAwake(node.Clock.Now) && node.Members.Values.All(static m => m.InView)
-            && controller.WasReleased(
-                resource, node.Clock.Now, (int)Math.Min(guard.ReleasedWithinMs, node.Clock.Now - _viewAt - 1));
+        _awake = new AwakeGauge(node.Clock.Now, AddressTimes.LeaseMs);
     }
+
+    /// <summary>
+    /// What waited in the sockets while this daemon stalled is old news. So is a stop from before this view: its node
+    /// may have served on until its daemon was killed. A node outside the view may answer whatever was stopped.
+    /// </summary>
+    public bool WasReleased(string resource, long now) =>
+        _awake.IsAwake(now) && _node.Members.Values.All(static m => m.InView)
+        && _controller.WasReleased(resource, now, (int)Math.Min(AddressTimes.ReleasedMs, now - _viewAt - 1));
 
     /// <summary>A new view.</summary>
     public void OnView(ClusterView view)
@@ -57,7 +58,7 @@ internal sealed class GuardStanding
         (_view, _viewAt) = (view, _node.Clock.Now);
         if (view.Came.Any(id => id != _node.Node))
         {
-            _node.HasNewMemberUntil = _viewAt + new GuardParameters().LeaseMs;
+            _node.HasNewMemberUntil = _viewAt + AddressTimes.LeaseMs;
         }
 
         OnStations();
@@ -154,7 +155,7 @@ internal sealed class GuardStanding
             EarlyPolicy.MayMoveTo(_controller.Cib, address, _controller.NodeName, _scheduler, _controller.Wall));
 
     private void Judge() => _node.SetDenied(_quorate || _controller.KeepsWithoutQuorum
-        ? _node.BalancerFault() ?? _node.Yield.Reason : "this node has no quorum");
+        ? _node.Balancers?.Fault ?? _node.Yield.Reason : "this node has no quorum");
 
     private void Configure()
     {

@@ -10,7 +10,7 @@ namespace Buoy.Cluster.Controller;
 /// and the guard of addresses hears how long they may be spoken for. No I/O and no clock: the daemon's host and the
 /// simulator use the same.
 /// </summary>
-internal sealed class WitnessStanding
+internal sealed class WitnessStanding : IAddressQuorum
 {
     /// <summary>Options of the cluster: where the witness is, the key that it shares with the nodes, and whether it is
     /// also asked when it has been away for long.</summary>
@@ -39,18 +39,18 @@ internal sealed class WitnessStanding
     {
         (_controller, _guard, Client, _configured, _signs) = (controller, guard, client, configured, signs);
         _majority = new MajorityRight(backedAt);
-        if (guard is not null)
-        {
-            guard.LeaseUntil = () => client.Applies ? client.LeaseUntil(Peer, guard.ShortRightUntil)
-                : _majority.Until is < long.MaxValue and var until ? Math.Min(until, guard.IsolatedUntil)
-                : long.MaxValue;
-            guard.RunsElsewhere = resource => (client.Applies || _majority.Applies) && States.Any(n =>
-                (string?)n.Attribute("in_ccm") is not "false" && (string?)n.Attribute("id") != $"{controller.NodeId}"
-                && StatusWriter.RanLast(n, resource));
-            guard.TakeFrom = () => client.Applies ? client.TakeFrom
-                : _majority.Applies ? controller.RightsEndAt : long.MinValue;
-        }
+        guard?.Quorum = this;
     }
+
+    long IAddressQuorum.LeaseUntil => Client.Applies ? Client.LeaseUntil(Peer, _guard!.ShortRightUntil)
+        : _majority.Until is < long.MaxValue and var until ? Math.Min(until, _guard!.IsolatedUntil) : long.MaxValue;
+
+    long IAddressQuorum.TakeFrom =>
+        Client.Applies ? Client.TakeFrom : _majority.Applies ? _controller.RightsEndAt : long.MinValue;
+
+    bool IAddressQuorum.RunsElsewhere(string resource) => (Client.Applies || _majority.Applies) && States.Any(n =>
+        (string?)n.Attribute("in_ccm") is not "false" && (string?)n.Attribute("id") != $"{_controller.NodeId}"
+        && StatusWriter.RanLast(n, resource));
 
     /// <summary>Carries out what the core wants done.</summary>
     public required Action<WitnessEffect> Carry { get; init; }

@@ -11,11 +11,12 @@ namespace Buoy.Cluster.Daemon;
 
 /// <summary>Connects the floating IPs to the ring: views, votes, their messages, and the members' MAC addresses.
 /// </summary>
-internal sealed class AddressMembership : IDisposable
+internal sealed class AddressMembership : IDisposable, IAddressCluster
 {
     private const byte Mark = (byte)RingMessageKind.MacAddresses;
     private const int LookMs = 250;
     private readonly ILoopClock _loop;
+    private readonly DaemonCore _core;
     private readonly IDaemonHost _host;
     private readonly IClusterEngine _engine;
     private readonly ClusterController _controller;
@@ -26,16 +27,14 @@ internal sealed class AddressMembership : IDisposable
     private CibVersion? _told;
     private bool _disposed;
 
-    public AddressMembership(
-        DaemonParts parts, AddressNode context, ClusterController controller, StationTable table, Action<byte[]> send)
+    public AddressMembership(DaemonParts parts, AddressNode context, DaemonCore core)
     {
         (_loop, _host, _engine) = (parts.Loop, parts.Host, parts.Engine);
-        (_context, _controller, _table) = (context, controller, table);
+        (_context, _core, _controller, _table) = (context, core, core.Controller, core.Stations);
         _problem = text => Log.Guard(parts.Logger, text);
-        _standing = new GuardStanding(controller, context, table, parts.Scheduler, Votes);
+        _standing = new GuardStanding(_controller, context, _table, parts.Scheduler, Votes);
         context.Node = _engine.LocalNodeId;
-        context.SendOrdered = send;
-        context.StationsChanged += SendStations;
+        context.Cluster = this;
         Look();
     }
 
@@ -91,15 +90,29 @@ internal sealed class AddressMembership : IDisposable
     public void Dispose()
     {
         _disposed = true;
-        _context.StationsChanged -= SendStations;
-        _context.SendOrdered = static _ => { };
+        _context.Cluster = null;
     }
 
-    private void SendStations()
+    public void SendOrdered(byte[] message) => _core.Send(message);
+
+    public bool WasReleased(string resource) => _standing.WasReleased(resource, _loop.Now);
+
+    public bool NoteStep(string what)
+    {
+        _core.Feed(new StepSeen(what));
+        return _controller.IsRecording(_loop.Now);
+    }
+
+    public void NoteOutage(string resource, long began, long ended) =>
+        _core.Feed(new OutageSeen(resource, began, ended));
+
+    public void OnGivenBack(string resource) => _core.Feed(new AddressGivenBack(resource));
+
+    public void SendStations()
     {
         try
         {
-            _context.SendOrdered(
+            SendOrdered(
                 [Mark, .. Encoding.UTF8.GetBytes(StationTable.Write(_engine.LocalNodeName, _host.Interfaces()))]);
         }
         catch (LinuxException e)

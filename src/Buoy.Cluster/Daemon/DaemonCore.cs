@@ -43,7 +43,7 @@ internal sealed class DaemonCore : IDisposable
         _sleep = new SleepGauge(_loop.Now);
         _events = new EventQueue<ControllerEvent>(Handle);
         Controller = new ClusterController(options);
-        _guard = _addresses is null ? null : new AddressMembership(parts, _addresses, Controller, Stations, Send);
+        _guard = _addresses is null ? null : new AddressMembership(parts, _addresses, this);
         Witness = new WitnessHost(
             _loop, _engine, _addresses, Controller, Send, OnJudged, text => Log.Witness(log, text), _host);
         _executor.ReasonGone += (resource, known) => Feed(new FailureOver(resource, known));
@@ -65,13 +65,6 @@ internal sealed class DaemonCore : IDisposable
                 ForeignListeners = () => _executor.ForeignListeners,
             };
             _executor.ReadinessChanged += lacks.OnReadiness;
-            node.NoteOutage = (resource, began, ended) => Feed(new OutageSeen(resource, began, ended));
-            node.GivenBack += resource => Feed(new AddressGivenBack(resource));
-            node.NoteStep = what =>
-            {
-                Feed(new StepSeen(what));
-                return Controller.IsRecording(_loop.Now);
-            };
         }
     }
 

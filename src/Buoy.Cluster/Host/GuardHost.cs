@@ -13,7 +13,7 @@ namespace Buoy.Cluster.Host;
 /// <summary>
 /// The I/O that all floating IPs share: the heartbeats with their paths, and the files of clients and MAC addresses.
 /// </summary>
-internal sealed class GuardHost : IDisposable
+internal sealed class GuardHost : IDisposable, IHeartbeatLink
 {
     private const int PathsMs = 1000, CalmPathsMs = 10_000, MostPathsOfNode = 8;
     private readonly IClusterEngine _engine;
@@ -35,8 +35,7 @@ internal sealed class GuardHost : IDisposable
         _context = context;
         _table = table;
         _link = new GuardLink(loop, engine, context, table, Path.GetFullPath(stations), problem);
-        context.SendHeartbeat = SendHeartbeat;
-        context.PathsTo = PathsTo;
+        context.Link = this;
         context.Clients = _clients = new ClientFiles(
             Path.GetFullPath(Path.Combine(stations, "..", "clients")), text => loop.Post(() => problem(text)));
     }
@@ -73,7 +72,13 @@ internal sealed class GuardHost : IDisposable
         _clients.Dispose();
     }
 
-    private void SendHeartbeat(ReadOnlySpan<byte> datagram)
+    public void Read() => _link.Read();
+
+    public void Listen(bool isAwaited) => _link.Await(isAwaited);
+
+    public void Ask(LinkAddress mac, IPAddress address, Action<bool> answered) => _link.Ask(mac, address, answered);
+
+    public void Send(ReadOnlySpan<byte> datagram)
     {
         FindPaths();
 
@@ -90,7 +95,7 @@ internal sealed class GuardHost : IDisposable
     }
 
     /// <summary>The interface's own addresses come first: the ring may have a thin link of its own.</summary>
-    private IPAddress[] PathsTo(LinkAddress mac)
+    public IReadOnlyList<IPAddress> PathsTo(LinkAddress mac)
     {
         if (_table.Find(mac) is not var (node, own, others))
         {

@@ -33,6 +33,7 @@ internal sealed class GuardLink : IDisposable
     private readonly List<UdpSocket> _sockets = [];
     private readonly byte[] _buffer = new byte[Heartbeats.MostBytes];
     private readonly DiskQueue _disk = new("stations");
+    private bool _isAwaited = true;
     private ulong _nonce = (ulong)EventLoop.NowMicros << 16;
 
     /// <summary>Reads the last known stations from <paramref name="file"/> and opens the port.</summary>
@@ -47,13 +48,6 @@ internal sealed class GuardLink : IDisposable
         _context = context;
         _file = file;
         _problem = problem;
-        _context.Ask = Ask;
-
-        // Waking up for each heartbeat would be a third of what a node at rest costs.
-        Action<UdpSocket> read = OnReadable;
-        _context.ReadHeartbeats = () => _sockets.ForEach(read);
-        _context.CalmChanged += () =>
-            _sockets.ForEach(s => loop.Modify(s.Fd, context.IsCalm ? PollEvents.None : PollEvents.Readable));
         Load();
         foreach (string any in (string[])["0.0.0.0", "::"])
         {
@@ -65,14 +59,13 @@ internal sealed class GuardLink : IDisposable
     public IReadOnlyList<(uint Node, IPAddress Address)> Addresses(IEnumerable<IPAddress> floating)
     {
         using var stack = new NetworkStack();
-        HashSet<IPAddress> unfit = [.. floating, .. stack.Addresses().Select(static a => a.Address)];
+        HashSet<IPAddress> unfit = [.. floating];
         var ring = _engine.Status.Nodes.Where(n => n.NodeId != _engine.LocalNodeId).SelectMany(static n => n.Addresses
             .Select(static a => IPAddress.TryParse(a, out var ip) ? ip : null).OfType<IPAddress>()
             .Select(a => (Node: n.NodeId, Address: a)));
-        var networks = stack.Routes().Where(NetworkStack.IsConnected).ToList();
-        return [.. ring.Concat(_table.AddressesOfNodes()
-                .Where(a => !a.Address.IsIPv6LinkLocal && networks.Exists(r => r.Covers(a.Address))))
-            .Where(a => unfit.Add(a.Address))];
+        return [.. ring.Concat(_table.AddressesOfNodes().Where(a => !a.Address.IsIPv6LinkLocal
+                && !unfit.Contains(a.Address) && stack.ConnectedRoute(a.Address) is not null))
+            .Where(a => unfit.Add(a.Address) && stack.View.Find(a.Address).Count == 0)];
     }
 
     /// <summary>Sends to another node's port.</summary>
@@ -104,11 +97,27 @@ internal sealed class GuardLink : IDisposable
     public static Dictionary<LinkAddress, IPAddress[]> Interfaces()
     {
         using var stack = new NetworkStack();
-        var addresses = stack.Addresses();
-        return stack.Links().Where(l => Announcer.Applies(l) && l.IsUp).DistinctBy(static l =>
-            LinkAddress.From(l.Mac)).Take(StationTable.MaxStations).ToDictionary(
-            static l => LinkAddress.From(l.Mac),
-            l => addresses.Where(a => a.Interface == l.Index).Select(static a => a.Address).ToArray());
+
+        // A floating IP's interface may be younger than hundreds of containers.
+        var addresses = stack.View.Addresses(Announcer.Applies)
+            .ToLookup(static e => e.Link.Index, static e => e.Address.Address);
+        return stack.View.Links().Where(static l => Announcer.Applies(l) && l.IsUp)
+            .OrderBy(l => addresses[l.Index].All(static a => a.IsIPv6LinkLocal))
+            .DistinctBy(static l => LinkAddress.From(l.Mac)).Take(StationTable.MaxStations)
+            .ToDictionary(static l => LinkAddress.From(l.Mac), l => addresses[l.Index].ToArray());
+    }
+
+    public void Read() => _sockets.ForEach(OnReadable);
+
+    /// <summary>Waking up for each heartbeat would be a third of what a node at rest costs.</summary>
+    public void Await(bool isAwaited)
+    {
+        if (_isAwaited != isAwaited)
+        {
+            _sockets.ForEach(s => _loop.Modify(s.Fd, isAwaited ? PollEvents.Readable : PollEvents.None));
+        }
+
+        _isAwaited = isAwaited;
     }
 
     public void Save(string text) =>
@@ -153,7 +162,7 @@ internal sealed class GuardLink : IDisposable
         }
     }
 
-    private void Ask(LinkAddress mac, IPAddress address, Action<bool> answered)
+    public void Ask(LinkAddress mac, IPAddress address, Action<bool> answered)
     {
         if (_table.AddressOf(mac, address) is not { } to)
         {

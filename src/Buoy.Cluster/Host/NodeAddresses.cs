@@ -36,9 +36,8 @@ internal sealed class NodeAddresses(IClusterEngine engine, Func<IEnumerable<IPAd
         {
             using var stack = new NetworkStack();
             // As in the others' reports. It leaves out kube-proxy's dummy interface with its thousands of addresses.
-            var links = stack.Links().Where(static l => Announcer.Applies(l) && l.IsUp).Select(static l => l.Index)
-                .ToHashSet();
-            var own = stack.Addresses().Where(a => links.Contains(a.Interface)).ToList();
+            var own = stack.View.Addresses(static l => Announcer.Applies(l) && l.IsUp)
+                .ConvertAll(static e => e.Address);
             Subnets = [.. own.Select(static a => new IPNetwork(a.Address, a.PrefixLength)).Distinct()];
             _known =
             [

@@ -102,7 +102,8 @@ internal sealed class ProtectedConnections(
     }
 
     private void Schedule(SpliceService service, long ms) => _timer = loop.Schedule(ms - (EventLoop.Now % LookMs), () =>
-        service.CountByAddress(counts => loop.Post(() => Count(service, counts))));
+        service.CountByAddress(counts => loop.Post(() => Count(service, counts)),
+            hasSockets: Figures.Any(static f => f.WithSockets > 0)));
 
     private void Count(SpliceService service, IReadOnlyDictionary<IPAddress, SpliceCensus> counts)
     {
@@ -141,7 +142,7 @@ internal sealed class ProtectedConnections(
         int left = here.Length + 1;
         foreach (var address in here)
         {
-            Try(() => (_reader ??= new(loop, _sockets = new SocketTable())).Read(address, flows => () =>
+            Try(() => (_reader ??= new(loop, _sockets = new SocketTable())).ReadOpen(address, flows => () =>
             {
                 found[address] = flows.ByPort is { Count: > 0 } byPort
                     ? _reader.OpenPorts(address).Sum(byPort.GetValueOrDefault) : 0;

@@ -84,14 +84,14 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
     /// <inheritdoc/>
     public IReadOnlyList<SpliceLink> Links()
     {
-        var links = stack.Links().Where(static l => l.HardwareType == Ethernet).ToList();
+        var links = stack.View.Links().Where(static l => l.HardwareType == Ethernet).ToList();
         _ethernet = [.. links.Select(static l => l.Index)];
 
         // Ports of bonds and bridges, and most containers' interfaces, have at most a link-local address.
-        var all = stack.Addresses().Where(static a => !a.Address.IsIPv6LinkLocal).ToList();
+        var all = stack.View.Addresses(static l => l.HardwareType == Ethernet && (l.IsUp || Announcer.Applies(l)))
+            .Select(static e => e.Address).Where(static a => !a.Address.IsIPv6LinkLocal).ToList();
         var addresses = all.ToLookup(static a => a.Interface, static a => a.Address);
-        _subnets = [.. all.Where(a => _ethernet.Contains(a.Interface))
-            .Select(static a => (new IPNetwork(a.Address, a.PrefixLength), a.Address))];
+        _subnets = [.. all.Select(static a => (new IPNetwork(a.Address, a.PrefixLength), a.Address))];
         _own = [.. links.Where(Announcer.Applies).SelectMany(l => addresses[l.Index])];
         return [.. links.Where(l => addresses.Contains(l.Index))
             .Select(l => new SpliceLink(l.Index, l.Name, [.. addresses[l.Index]]))];
@@ -100,7 +100,7 @@ internal sealed class SpliceNetwork(NetworkStack stack) : ISpliceNetwork
     private static int[] AllLinks()
     {
         using var own = new NetworkStack();
-        return [.. own.Links().Where(static l => l.HardwareType == Ethernet).Select(static l => l.Index),
+        return [.. own.View.Links().Where(static l => l.HardwareType == Ethernet).Select(static l => l.Index),
             Splice.Links.Loopback];
     }
 }

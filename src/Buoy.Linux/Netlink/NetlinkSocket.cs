@@ -14,12 +14,9 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
     private const int Route = 0, SocketDiagnosis = 4, Netfilter = 12;
     private const int AfNetlink = 16, SockRaw = 3, SockCloexec = 0x80000, SockNonblock = 0x800;
     private const int SolSocket = 1, SoRcvBuf = 8, SoRcvTimeo = 20, SoSndBufForce = 32, Eagain = 11, Enobufs = 105,
-        Eintr = 4;
+        Eintr = 4, SoSndBuf = 7, SoRcvBufForce = 33, DontWait = 0x40;
 
-    /// <summary>
-    /// Multicast group bits of notices about routes, and of notices about nf_tables (NFNLGRP_NFTABLES).
-    /// </summary>
-    private const uint GroupRoutes = 0x40 | 0x400, GroupNfTables = 0x40;
+    private const uint GroupRoutes = 0x40 | 0x400, GroupInterfaces = GroupLink | GroupIPv4Address | GroupIPv6Address;
 
     private NetlinkSocket(int fd) => Fd = fd;
 
@@ -44,24 +41,11 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
     /// </summary>
     public static NetlinkSocket OpenSocketDiagnosis() => OpenAs(SocketDiagnosis, 0);
 
-    /// <summary>
-    /// Opens a non-blocking socket that hears when something of nf_tables was removed or made, except elements of sets:
-    /// a lease that is renewed wakes nobody. Throws <see cref="LinuxException"/>.
-    /// </summary>
-    /// <param name="own">The socket whose changes are left out too.</param>
-    public static NetlinkSocket OpenRuleNotices(NetlinkSocket? own = null)
-    {
-        var socket = OpenAs(Netfilter, GroupNfTables);
-        // Byte 4 of a notice is its kind: NFT_MSG_NEWSETELEM, DELSETELEM, NEWGEN (linux/netfilter/nf_tables.h).
-        // Bytes 12 to 15 name the socket that has asked for the change.
-        return socket.Only(
-            PacketSocket.Filter(0x20, 0, 0, 12),
-            PacketSocket.Filter(0x15, own is null ? (byte)0 : (byte)5, 0, own?.PortInFilter() ?? 0),
-            PacketSocket.Filter(0x30, 0, 0, 4), PacketSocket.Filter(0x15, 3, 0, 12),
-            PacketSocket.Filter(0x15, 2, 0, 14),
-            PacketSocket.Filter(0x15, 1, 0, 15), PacketSocket.Filter(0x06, 0, 0, uint.MaxValue),
-                PacketSocket.Filter(0x06, 0, 0, 0));
-    }
+    /// <summary>Gets the notices about interfaces and addresses. Those of thousands of containers can wait.</summary>
+    public static NetlinkSocket OpenLinkNotices() => OpenAs(Route, GroupInterfaces).Keeping(SoRcvBufForce, 32 << 20);
+
+    /// <summary>Its <see cref="Discard"/> tells whether a route may have changed. It keeps hardly a notice.</summary>
+    public static NetlinkSocket OpenChangeFlag() => OpenAs(Route, GroupInterfaces | GroupRoutes).Keeping(SoRcvBuf, 1);
 
     /// <summary>
     /// Opens a non-blocking socket that hears when a route of the table "local" or 198 was removed, and of no other
@@ -78,13 +62,10 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
                 PacketSocket.Filter(0x06, 0, 0, 0));
     }
 
-    /// <summary>A filter reads numbers in network order.</summary>
-    private uint PortInFilter()
+    private NetlinkSocket Keeping(int option, int bytes)
     {
-        SockaddrNl address = default;
-        int length = sizeof(SockaddrNl);
-        _ = getsockname(Fd, &address, &length);
-        return System.Buffers.Binary.BinaryPrimitives.ReverseEndianness(address.Pid);
+        _ = setsockopt(Fd, SolSocket, option, &bytes, sizeof(int));
+        return this;
     }
 
     private NetlinkSocket Only(params ReadOnlySpan<ulong> program)
@@ -122,7 +103,9 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
         int size = 1 << 20;
         _ = setsockopt(fd, SolSocket, SoRcvBuf, &size, sizeof(int));
         // A transaction may be longer than what the administrator allows ordinary sockets (net.core.wmem_max).
-        _ = setsockopt(fd, SolSocket, SoSndBufForce, &size, sizeof(int));
+        size = 32 << 20;
+        _ = setsockopt(fd, SolSocket, SoSndBufForce, &size, sizeof(int)) == 0 ? 0
+            : setsockopt(fd, SolSocket, SoSndBuf, &size, sizeof(int));
         Timeval wait = new() { Seconds = 1 };
         _ = setsockopt(fd, SolSocket, SoRcvTimeo, &wait, sizeof(Timeval));
         return result;
@@ -175,6 +158,18 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
         }
     }
 
+    /// <summary>Drops all that waits. False: nothing did.</summary>
+    public bool Discard()
+    {
+        int count = 0;
+        while (recv(Fd, null, 0, DontWait) >= 0 || Marshal.GetLastPInvokeError() == Enobufs)
+        {
+            count++;
+        }
+
+        return count > 0;
+    }
+
     /// <inheritdoc/>
     public void Dispose()
     {
@@ -205,9 +200,6 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int bind(int fd, SockaddrNl* address, int length);
-
-    [LibraryImport("libc")]
-    private static partial int getsockname(int fd, SockaddrNl* address, int* length);
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int setsockopt(int fd, int level, int name, void* value, int length);

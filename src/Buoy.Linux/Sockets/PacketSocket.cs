@@ -23,6 +23,16 @@ public sealed unsafe partial class PacketSocket : IDisposable
     /// <summary>The descriptor, for an event loop.</summary>
     public int Fd { get; private set; }
 
+    /// <summary>The firewall mark of what it sends (SO_MARK). Throws <see cref="LinuxException"/>.</summary>
+    public uint Mark
+    {
+        set
+        {
+            Check(field == value ? 0 : setsockopt(Fd, 1, 36, &value, sizeof(uint)), "setsockopt SO_MARK");
+            field = value;
+        }
+    }
+
     /// <summary>
     /// Opens it on interface <paramref name="index"/>. <paramref name="receive"/> false: it only sends.
     /// </summary>
@@ -93,9 +103,9 @@ public sealed unsafe partial class PacketSocket : IDisposable
 
     /// <summary>Sends a packet to a link address, on <paramref name="index"/> or else its own interface.
     /// Returns 0, or the errno(3) of a packet that could not go.</summary>
-    public int Send(ReadOnlySpan<byte> packet, ReadOnlySpan<byte> destination, int index = 0)
+    public int Send(ReadOnlySpan<byte> packet, ReadOnlySpan<byte> destination, int index = 0, ushort? protocol = null)
     {
-        SockaddrLl address = Address(_protocol, destination);
+        SockaddrLl address = Address(protocol ?? _protocol, destination);
         address.Index = index != 0 ? index : _interface;
         fixed (byte* p = packet)
         {

@@ -51,6 +51,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         _spare = new SpareLink(_stateDirectory, _node);
         _transport = new RingTransport(loop, Config, options.Log, a => AddressSegment.IsFloating(_spare.Floating, a))
         {
+            Interfaces = options.Interfaces,
             Readable = () => _parts?.Totem.Turn(timers: false),
             Resolved = () =>
             {
@@ -374,7 +375,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         var known = _spare.AddressOf(_node.Id);
         var address = !Config.HasSpareLink || _spare.Floating.Count == 0 ? null
             : _node.Options.SpareAddress
-            ?? AddressSegment.Find(_spare.Floating, UdpInterfaces.List(), ring, Uplinks.Names())
+            ?? AddressSegment.Find(_spare.Floating, _transport.Interfaces(), ring, Uplinks.Names())
             ?? known?.Address;
         if (address is not null || known is not null)
         {

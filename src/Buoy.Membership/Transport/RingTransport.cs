@@ -42,6 +42,8 @@ internal sealed class RingTransport : IDisposable
         Use(config, null);
     }
 
+    public Func<IReadOnlyList<UdpInterface>> Interfaces { get; init; } = UdpInterfaces.List;
+
     /// <summary>Called when a datagram may wait.</summary>
     public Action? Readable { get; set; }
 
@@ -129,7 +131,7 @@ internal sealed class RingTransport : IDisposable
     /// </summary>
     public (uint NodeId, NodeSettings? Node) Identify(string hostName)
     {
-        var here = UdpInterfaces.List();
+        var here = Interfaces();
         if (_config.Nodes.Count > 0)
         {
             var node = Find(_config, hostName);
@@ -143,7 +145,7 @@ internal sealed class RingTransport : IDisposable
     /// <summary>The node of a list that is this host: by an address that is here, else by its name.</summary>
     public NodeSettings? Find(CorosyncConfig config, string hostName)
     {
-        var here = UdpInterfaces.List();
+        var here = Interfaces();
         return config.Nodes.FirstOrDefault(
                 n => (UdpAddress.Parse(n.Addresses[0]) ?? _book.Find(n.Addresses[0])) is { } a
                     && UdpLink.IsHere(here, a) && (!a.IsLoopback || Same(n.Name, hostName)))
@@ -162,7 +164,7 @@ internal sealed class RingTransport : IDisposable
     {
         var self = _self;
         _book.Resolve();
-        var here = UdpInterfaces.List();
+        var here = Interfaces();
         foreach (var link in _links.Where(l => !l.IsAbsent))
         {
             UdpAddress? listed = self is not null && link.Number < self.Addresses.Count

@@ -44,7 +44,7 @@ public sealed class RouteAnnouncer(NetworkStack stack, IPAddress address, int li
     }
 
     /// <summary>The addresses for which some daemon of Buoy has written a route.</summary>
-    public static IEnumerable<IPAddress> Written(NetworkStack stack) => stack.Routes()
+    public static IEnumerable<IPAddress> Written(NetworkStack stack) => stack.View.Routes()
         .Where(static r => r is { Table: Table, Metric: > WorstMetric - Epochs and <= WorstMetric })
         .Select(static r => r.Destination);
 

@@ -77,7 +77,7 @@ public sealed class PortWatch : IDisposable
 
     /// <summary>By the ports at which clients of these addresses arrive: how many wait to be accepted.</summary>
     private ILookup<ushort, uint> Listeners(List<AddressHost> hosts) => hosts
-        .Select(h => _node.BalancerOf(h.Resource)!).Distinct().SelectMany(_node.BalancerSockets)
+        .Select(h => _node.BalancerOf(h.Resource)!).Distinct().SelectMany(b => _node.Balancers?.Sockets(b) ?? [])
         .Select(TcpNumbers.Listener)
         .Where(l => l.At?.Address is { } a && (a.Equals(IPAddress.IPv6Any) || a.Equals(Any)
             || hosts.Exists(h => h.Kernel!.Address.Equals(a))))
@@ -91,7 +91,7 @@ public sealed class PortWatch : IDisposable
     {
         try
         {
-            return _node.PathsTo(peer.Status.Mac).FirstOrDefault(a =>
+            return _node.Link?.PathsTo(peer.Status.Mac).FirstOrDefault(a =>
                 a.AddressFamily == _segment.Family && _stack.RouteTo(a)?.Interface == _segment.Link);
         }
         catch (LinuxException)

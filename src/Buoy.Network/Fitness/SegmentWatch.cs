@@ -37,7 +37,6 @@ public sealed class SegmentWatch : IDisposable
             new NeighbourProbe(loop, stack, mac => node.Members.ContainsKey(mac), watch.OnResponse)
             {
                 WatchesGateways = family,
-                IsFloating = address => watch._addresses.Exists(a => a.Kernel.Address.Equals(address)),
                 Hints = () => watch._addresses.Take(1).SelectMany(static a => a.Host.PeersNeighbours),
             })
     {

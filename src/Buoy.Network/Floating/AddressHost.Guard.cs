@@ -41,9 +41,6 @@ public sealed partial class AddressHost
 
         switch (effect)
         {
-            case RestoreRules r:
-                Try("rules", () => kernel.Open(r.OpenMs, r.LeaseMs));
-                break;
             case DropLease d when _isOpen:
                 Try("lease", () => kernel.Drop(d.OpenMs));
                 break;
@@ -57,7 +54,7 @@ public sealed partial class AddressHost
                 _ = kernel.Send(SightingKind.Claim, p.Machine.Epoch, null);
                 break;
             case AskHolder ask:
-                _node.Ask(ask.Mac, kernel.Address, holds => OnGuardEvent(new HolderAnswered(ask.Mac, holds)));
+                _node.Link?.Ask(ask.Mac, kernel.Address, holds => OnGuardEvent(new HolderAnswered(ask.Mac, holds)));
                 break;
             case TakeAnswered answered:
                 _events.Enqueue(new TakeEnded(answered.Refused));

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using Buoy.Network.Guard;
 
 namespace Buoy.Network.Floating;
@@ -159,7 +158,7 @@ public sealed partial class AddressHost
         IReadOnlyCollection<ushort> open = [], wanted = p.Machine.Giver?.Details.Ports ?? [];
         Try("open ports", () => open = p.Kernel.OpenPorts());
         List<ushort> missing = [.. wanted.Except(open)];
-        bool isLate = _serviceWait.IsOver(_node.IsBusy(), wanted.Count - missing.Count, Now);
+        bool isLate = _serviceWait.IsOver(_node.Operations?.IsBusy == true, wanted.Count - missing.Count, Now);
         if (isLate && missing.Count > 0)
         {
             Log(AddressNotice.PortMissing,
@@ -167,13 +166,20 @@ public sealed partial class AddressHost
         }
 
         return isLate || (missing.Count == 0
-            && (Plan.Balancer is { } balancer ? _node.BalancerObstacle(balancer) is null : !p.Machine.IsShared));
+            && (Plan.Balancer is { } balancer ? _node.Balancers?.Obstacle(balancer) is null : !p.Machine.IsShared));
     }
 
     private void Publish(Parts p)
     {
         var m = p.Machine;
         var status = m.Status(p.Kernel.Mac, Answers) with { IsUnannounced = p.Announcing.IsPending };
+        if ((Status.Role, status.Role) == (AddressRole.Passive, AddressRole.Requesting)
+            && !p.Kernel.IsForwardingSettled)
+        {
+            // The active node lets go at the request, so this node's rule must be there first.
+            status = status with { Role = AddressRole.Passive };
+        }
+
         if (IsLeaving != _wasLeaving)
         {
             (_wasLeaving, _hasNews, _countAt) = (IsLeaving, true, Now);
@@ -238,5 +244,5 @@ public sealed partial class AddressHost
     }
 
     internal void Say(HandoverWord word) => _node.Say(HandoverCodec.Encode(
-        Resource, word with { Station = Kernel!.Mac }, Kernel.Address.AddressFamily == AddressFamily.InterNetwork));
+        Resource, word with { Station = Kernel!.Mac }, Kernel.Address.IsIPv4()));
 }

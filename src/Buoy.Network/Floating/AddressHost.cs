@@ -11,9 +11,6 @@ namespace Buoy.Network.Floating;
 /// </summary>
 public sealed partial class AddressHost
 {
-    /// <summary>The last packets of closed connections need the local route for so long.</summary>
-    private const int ClosingMs = 1000;
-
     private static readonly LookAgain Again = new();
     private readonly AddressNode _node;
     private readonly List<AddressPeer> _peers = [];
@@ -90,7 +87,7 @@ public sealed partial class AddressHost
     /// </summary>
     public bool SharesInterface => _parts is { Settings.Announce: AnnounceKind.Agent, Kernel.CanBeSilent: true };
 
-    /// <summary>It has rules in the kernel.</summary>
+    /// <summary>The kernel guards it.</summary>
     public bool IsOpen => _isOpen;
 
     internal uint Name { get; }
@@ -219,7 +216,7 @@ public sealed partial class AddressHost
         }
     }
 
-    /// <summary>Somebody has changed the interface, or removed rules, routes or addresses.</summary>
+    /// <summary>Somebody has changed the interface, or removed routes or addresses.</summary>
     public void Repair()
     {
         if (_parts is not { } p || !_isOpen)
@@ -230,11 +227,6 @@ public sealed partial class AddressHost
         Try("repair", () =>
         {
             p.Kernel.Forward(_forwarder.Plan);
-            if (p.Guard.State != GuardState.Gone && !p.Kernel.HasRules)
-            {
-                OnGuardEvent(new RulesRemoved());
-            }
-
             if (_isLocal && p.Kernel.IsUsable)
             {
                 p.Kernel.SetLocal(true);
@@ -316,7 +308,7 @@ public sealed partial class AddressHost
         var role = p.Machine.Role;
         var effects = p.Machine.Handle(_events.TryDequeue(out var e) ? e : Again, Facts(p), Now);
         _closingUntil = effects.Count > 0 && effects.Contains(new EndService(true)) && _isOpen
-            && (_isLocal || role == AddressRole.Active) ? Now + ClosingMs : _closingUntil;
+            && (_isLocal || role == AddressRole.Active) ? Now + AddressTimes.ClosingMs : _closingUntil;
 
         // Route and forwarding come first: the guard's next step makes packets arrive that need them.
         bool watches = (_node.Suspicious || p.Machine.Watch.Suspects) && p.Kernel.IsUsable;
@@ -366,10 +358,10 @@ public sealed partial class AddressHost
             HasShortRight = _node.HasShortRight,
             IsRingSilent = _node.Suspicious,
             HasLegacyMembers = _node.HasLegacyMembers,
-            WasReleased = starts && _node.WasReleased(Resource),
+            WasReleased = starts && _node.Cluster?.WasReleased(Resource) == true,
             RunsElsewhere = decides && machine.Role == AddressRole.Active && RunsElsewhere,
             IsDisabled = plan.IsDisabled,
-            TakeFrom = decides ? _node.TakeFrom() : 0,
+            TakeFrom = decides ? _node.Quorum?.TakeFrom ?? long.MinValue : 0,
             HasNewMember = now < _node.HasNewMemberUntil,
             Ring = _node.Term,
             TokenMs = _node.TokenMs,
@@ -383,7 +375,7 @@ public sealed partial class AddressHost
     }
 
     private string? Obstacle(AddressPlan plan) => plan.NoEarly ?? plan.NotNext
-        ?? (plan.Balancer is { } balancer ? _node.BalancerObstacle(balancer) : null);
+        ?? (plan.Balancer is { } balancer ? _node.Balancers?.Obstacle(balancer) : null);
 
     private bool Open(Parts p)
     {

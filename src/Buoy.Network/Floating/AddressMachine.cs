@@ -21,7 +21,7 @@ namespace Buoy.Network.Floating;
 public sealed partial class AddressMachine(
     uint node, string address, IReadOnlyList<AddressPeer> peers, bool isShared = false)
 {
-    private const int RetryMs = 200, StopsMs = 500, LeaseMs = 1000;
+    private const int RetryMs = 200, StopsMs = 500;
     private readonly List<AddressEffect> _effects = [];
     private readonly TakeoverWatch _watch = new();
     private AddressFacts _facts;

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Buoy.Linux;
 using Buoy.Network.Fitness;
 using static Buoy.Network.Floating.AddressTimes;
 
@@ -12,20 +13,6 @@ public sealed partial class AddressNode
 
     private const byte KeyKind = 1, StatusKind = 2, FitnessKind = 3, PortsKind = 4;
 
-    /// <summary>A lease that was granted before the right became short is over after this.</summary>
-    private const int PromiseAfterMs = 1000;
-
-    /// <summary>Without the other node's consent for so long, the active node asks the witness.</summary>
-    private const int AskWitnessMs = 150;
-
-    private const int IsolatedMs = 1000;
-
-    /// <summary>After so long without news or a late heartbeat the node is calm.</summary>
-    private const int CalmAfterMs = 5000;
-
-    /// <summary>Two heartbeats are missing, and there is time for two more before a suspicion.</summary>
-    private const int LateMs = 50;
-
     private readonly byte[] _datagram = new byte[Heartbeats.MostBytes];
     private readonly (uint, AddressStatus)[] _statuses = new (uint, AddressStatus)[Heartbeats.MostAddresses];
 
@@ -34,50 +21,27 @@ public sealed partial class AddressNode
     private readonly HashSet<AddressHost> _suspecting = [], _unsent = [];
     private readonly Queue<AddressHost> _informed = new();
     private (AddressHost? Host, long At) _lastNews;
-    private long _calmAt, _beatAt;
+    private long _calmAt, _beatAt, _nextBeatAt = long.MaxValue;
     private int _nextStatus;
     private ulong _number;
     private bool _sendsStatuses, _allowsEarly, _wantsWitness, _suspects, _tellsChange, _isNodeMissing, _isAlarmed;
     private long _shortSince, _shortUntil = PeerContact.Never;
+    private bool _follows;
+    private ILoopTimer? _beat;
     private PeerContact? _other;
     private Heartbeats.Receiver? _receiver;
-
-    public delegate void DatagramSender(ReadOnlySpan<byte> datagram);
 
     /// <summary><see cref="WantsWitness"/> has changed.</summary>
     public event Action? WitnessWanted;
 
-    /// <summary><see cref="IsCalm"/> has changed.</summary>
-    public event Action? CalmChanged;
-
     /// <summary>Another node's <see cref="ReportPorts"/>.</summary>
     internal event Action<uint, byte[]>? PortsReported;
-
-    /// <summary>Sends to all members, in the ring's order.</summary>
-    public Action<byte[]> SendOrdered { get; set; } = static _ => { };
-
-    /// <summary>Hands over the heartbeats that have arrived.</summary>
-    public Action ReadHeartbeats { get; set; } = static () => { };
 
     /// <summary>
     /// All nodes are in contact, and nothing changes. So heartbeats may take one path each and wait to be read, and
     /// the floating IPs need no look with each.
     /// </summary>
-    public bool IsCalm
-    {
-        get;
-        private set
-        {
-            if (field != value)
-            {
-                field = value;
-                CalmChanged?.Invoke();
-            }
-        }
-    }
-
-    /// <summary>Sends to the other nodes.</summary>
-    public DatagramSender SendHeartbeat { get; set; } = static _ => { };
+    public bool IsCalm { get; private set; }
 
     /// <summary>Heartbeats are being sent.</summary>
     public bool Beats { get; private set; }
@@ -97,7 +61,7 @@ public sealed partial class AddressNode
     /// </summary>
     public long IsolatedUntil => Beats && Suspicious && Nodes.Count > 1
         ? Nodes.Where(n => n != Node).Select(Heartbeats.Of)
-            .Max(static c => c.HadContact ? c.Echo.Ours + IsolatedMs : long.MaxValue) : long.MaxValue;
+            .Max(static c => c.HadContact ? c.Echo.Ours + LeaseMs : long.MaxValue) : long.MaxValue;
 
     /// <summary>The heartbeats call for the witness's decision.</summary>
     public bool WantsWitness => _wantsWitness;
@@ -105,7 +69,9 @@ public sealed partial class AddressNode
     /// <summary>What this node lacks for serving.</summary>
     public NodeFitness Fitness => field ??= new(() => Clock, message => Tell(FitnessKind, message));
 
+#pragma warning disable RS0030 // No decision depends on the key.
     internal Heartbeats Heartbeats { get; } = new(RandomNumberGenerator.GetBytes(Heartbeats.KeyBytes));
+#pragma warning restore RS0030
 
     internal bool SendsClients => _sendsStatuses && Nodes.Count > 1;
 
@@ -139,7 +105,7 @@ public sealed partial class AddressNode
         _sendsStatuses = may;
         if (begins && Nodes.Count > 1)
         {
-            SendOrdered([StatusMark, KeyKind, .. Heartbeats.Key]);
+            Cluster?.SendOrdered([StatusMark, KeyKind, .. Heartbeats.Key]);
         }
     }
 
@@ -215,6 +181,11 @@ public sealed partial class AddressNode
             return;
         }
 
+        if (_follows && Clock.Now - _beatAt >= TickMs / 2)
+        {
+            PlanBeat(0);
+        }
+
         while (_informed.TryDequeue(out var host))
         {
             host.Turn();
@@ -244,7 +215,7 @@ public sealed partial class AddressNode
     {
         if (_sendsStatuses && Nodes.Count > 1)
         {
-            SendOrdered([StatusMark, StatusKind,
+            Cluster?.SendOrdered([StatusMark, StatusKind,
                 .. new StatusMessage(host.Resource, ++_number, host.Status, host.Details).Write()]);
         }
     }
@@ -255,11 +226,11 @@ public sealed partial class AddressNode
     {
         if (SendsClients)
         {
-            SendOrdered([StatusMark, kind, .. message]);
+            Cluster?.SendOrdered([StatusMark, kind, .. message]);
         }
     }
 
-    internal void Say(byte[] word) => SendOrdered([WordMark, .. word]);
+    internal void Say(byte[] word) => Cluster?.SendOrdered([WordMark, .. word]);
 
     /// <summary>A host has come to rest.</summary>
     internal void OnTurn(AddressHost host, bool hasNewStatus)
@@ -299,24 +270,52 @@ public sealed partial class AddressNode
         }
     }
 
-    private void Rouse() => (_calmAt, IsCalm) = (Clock.Now + CalmAfterMs, false);
+    private void Rouse()
+    {
+        (_calmAt, IsCalm) = (Clock.Now + CalmAfterMs, Heartbeats.Rests = false);
+        Link?.Listen(true);
+        PlanBeat(HeartbeatMs);
+    }
 
-    private void JudgeCalm(long now)
+    /// <summary>Returns the ms until the next heartbeat.</summary>
+    private int JudgeCalm(long now)
     {
         long silentMs = 0;
-        foreach (uint node in _current)
+        bool allRest = true;
+        foreach (var peer in _current.Select(Heartbeats.Of))
         {
-            silentMs = Math.Max(silentMs, now - Heartbeats.Of(node).ContactAt);
+            (silentMs, allRest) = (Math.Max(silentMs, now - peer.ContactAt), allRest && peer.Rests);
         }
 
         _isAlarmed = _suspects || (silentMs >= SuspectMs && silentMs <= TokenMs);
         if (Math.Max(silentMs, now - _beatAt) >= LateMs || Suspicious || _suspects || HasLegacyMembers
             || _current.Count == 0 || _isNodeMissing)
         {
-            Rouse();
+            _calmAt = now + CalmAfterMs;
         }
 
+        // A witness's short lease leaves no time for rare heartbeats.
         (_beatAt, IsCalm) = (now, now >= _calmAt);
+        Heartbeats.Rests = IsCalm && !HasWitness;
+
+        // At rest a standby reads each heartbeat at once, so that its wait counts from the right moment. In a pair it
+        // also sends its own then, and needs no tick.
+        bool rests = Heartbeats.Rests && allRest;
+        bool watches = rests && Array.Exists(_all, static h => h.Machine?.Watch.Owner is not null);
+        _follows = watches && _current.Count == 1 && !HoldsAny;
+        Link?.Listen(!IsCalm || watches);
+        return !rests ? HeartbeatMs - (int)(now % HeartbeatMs)
+            : (int)Math.Min(_follows ? LateMs : UntilTick(now), LateMs - silentMs);
+    }
+
+    /// <summary>Unless it is planned for sooner.</summary>
+    private void PlanBeat(int ms)
+    {
+        if (Beats && Clock.Now + ms < _nextBeatAt)
+        {
+            _beat?.Cancel();
+            (_nextBeatAt, _beat) = (Clock.Now + ms, Clock.Schedule(ms, Beat));
+        }
     }
 
     private void BeginBeats()
@@ -331,8 +330,9 @@ public sealed partial class AddressNode
 
     private void Beat()
     {
-        ReadHeartbeats();
-        long now = Clock.Now;
+        Link?.Read();
+        long now = Clock.Now, due = _nextBeatAt;
+        _nextBeatAt = long.MaxValue;
         if (!_allowsEarly && !HasShortRight)
         {
             (Beats, _wantsWitness) = (false, false);
@@ -341,9 +341,9 @@ public sealed partial class AddressNode
             return;
         }
 
-        Heartbeats.Beat(now);
+        Heartbeats.Beat(now, now - due);
         KeepPromise(now);
-        JudgeCalm(now);
+        PlanBeat(JudgeCalm(now));
         if (!IsCalm)
         {
             Poll();
@@ -357,8 +357,6 @@ public sealed partial class AddressNode
             _wantsWitness = wants;
             WitnessWanted?.Invoke();
         }
-
-        Clock.After(HeartbeatMs - (Clock.Now % HeartbeatMs), Beat);
     }
 
     /// <summary>
@@ -416,8 +414,10 @@ public sealed partial class AddressNode
         _unsent.Clear();
         long now = Clock.Now;
         _shortUntil = !Promises && _shortUntil == long.MaxValue ? now + (2L * TokenMs) : _shortUntil;
-        bool promises = _shortUntil == long.MaxValue && now - _shortSince >= PromiseAfterMs;
-        SendHeartbeat(_datagram.AsSpan(
+
+        // A lease from before the promise must be over.
+        bool promises = _shortUntil == long.MaxValue && now - _shortSince >= LeaseMs;
+        Link?.Send(_datagram.AsSpan(
             0, Heartbeats.Write(_datagram, Node, ++_number, promises, _statuses.AsSpan(0, count), now)));
 
         void Add(AddressHost host)

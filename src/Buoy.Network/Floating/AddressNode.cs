@@ -40,18 +40,21 @@ public sealed partial class AddressNode
     /// <summary>A status, a plan or a suspicion has changed.</summary>
     public event Action? Changed;
 
-    /// <summary>An interface of this node has another MAC address: the members have to know it.</summary>
-    public event Action? StationsChanged;
-
-    /// <summary><see cref="Members"/> has changed: a node that refused a start may be in the view now.</summary>
-    public event Action? MembersChanged;
-
     /// <summary>A floating IP's resource is deleted, and its host with it.</summary>
     public event Action<string>? Deleted;
 
-    /// <summary>This node has given a resource's address back, because the node from which it took over is alive.
-    /// </summary>
-    public event Action<string>? GivenBack;
+    // Each partner needs the node to be made, and so enters itself here. A test can leave any out.
+    public IAddressCluster? Cluster { get; set; }
+
+    public IAddressQuorum? Quorum { get; set; }
+
+    public IHeartbeatLink? Link { get; set; }
+
+    public IAddressBalancers? Balancers { get; set; }
+
+    public IAddressOperations? Operations { get; set; }
+
+    public IClientStore? Clients { get; set; }
 
     /// <summary>Id of this node.</summary>
     public uint Node { get; set; }
@@ -96,49 +99,8 @@ public sealed partial class AddressNode
     /// <summary>The daemon ends in order: addresses that it leaves behind are meant to serve on.</summary>
     public bool EndsInOrder { get; set; }
 
-    /// <summary>Until when a witness or a majority lets this node answer for addresses.</summary>
-    public Func<long> LeaseUntil { get; set; } = static () => long.MaxValue;
-
-    /// <summary>A lost node's right lasts until then.</summary>
-    public Func<long> TakeFrom { get; set; } = static () => long.MinValue;
-
     /// <summary>See <see cref="AddressFacts.HasNewMember"/>.</summary>
     public long HasNewMemberUntil { get; set; } = long.MinValue;
-
-    /// <summary>Whether another member runs the resource, where a witness or a majority decides.</summary>
-    public Func<string, bool> RunsElsewhere { get; set; } = static _ => false;
-
-    /// <summary>Whether the one node that had the resource has stopped it just now.</summary>
-    public Func<string, bool> WasReleased { get; set; } = static _ => false;
-
-    /// <summary>Asks the daemon at a MAC address whether it holds an address. No response: no call.</summary>
-    public Action<LinkAddress, IPAddress, Action<bool>> Ask { get; set; } = static (_, _, _) => { };
-
-    /// <summary>The addresses at which the node with this MAC address is reached, the best first.</summary>
-    public Func<LinkAddress, IReadOnlyList<IPAddress>> PathsTo { get; set; } = static _ => [];
-
-    /// <summary>Null: the known clients are forgotten with this daemon.</summary>
-    public IClientStore? Clients { get; set; }
-
-    /// <summary>A step of a failover that only this node can see. False: none is being recorded.</summary>
-    public Func<string, bool> NoteStep { get; set; } = static _ => false;
-
-    /// <summary>This node answers for a resource's address, for which nobody did from one time to the other.</summary>
-    public Action<string, long, long> NoteOutage { get; set; } = static (_, _, _) => { };
-
-    // ── What the agents tell ─────────────────────────────────────────────────────────────────────────────────────
-
-    /// <summary>What is wrong with the balancer behind the addresses; null: nothing.</summary>
-    public Func<string?> BalancerFault { get; set; } = static () => null;
-
-    /// <summary>Why a balancer resource does not listen on this node; null: it does.</summary>
-    public Func<string, string?> BalancerObstacle { get; set; } = static _ => null;
-
-    /// <summary>The descriptors of a balancer resource's listening sockets.</summary>
-    public Func<string, IEnumerable<int>> BalancerSockets { get; set; } = static _ => [];
-
-    /// <summary>Something is being started on this node.</summary>
-    public Func<bool> IsBusy { get; set; } = static () => false;
 
     /// <summary>
     /// How often each notice was given, how many old connections are served here, and how many of others are known.
@@ -184,6 +146,12 @@ public sealed partial class AddressNode
 
         return host;
     }
+
+    public long LeaseUntil() => Quorum?.LeaseUntil ?? long.MaxValue;
+
+    public bool RunsElsewhere(string resource) => Quorum?.RunsElsewhere(resource) == true;
+
+    public bool IsMember(LinkAddress mac) => Members.ContainsKey(mac);
 
     public AddressHost? Find(string resource) => _hosts.GetValueOrDefault(resource);
 
@@ -260,7 +228,7 @@ public sealed partial class AddressNode
     {
         (Members, Term, _isNodeMissing) = (members, term, members.Values.Any(static m => !m.InView));
         TellContext();
-        MembersChanged?.Invoke();
+        Operations?.OnMembersChanged();
     }
 
     /// <summary>These nodes are in the view.</summary>
@@ -324,18 +292,16 @@ public sealed partial class AddressNode
 
     private void Poll() => Array.ForEach(_all, static h => h.Poll());
 
-    public void TellStationsChanged() => StationsChanged?.Invoke();
-
     internal void OnNotice(string resource, AddressNotice notice)
     {
         if (notice is AddressNotice.GivenBack or AddressNotice.Displaced)
         {
-            Clock.After(0, () => GivenBack?.Invoke(resource));
+            Clock.After(0, () => Cluster?.OnGivenBack(resource));
         }
     }
 
     internal void ReportOutage(string resource, long began, long ended) =>
-        Clock.After(0, () => NoteOutage(resource, began, ended));
+        Clock.After(0, () => Cluster?.NoteOutage(resource, began, ended));
 
     internal AddressPlan PlanOf(string resource) => Plans.TryGetValue(resource, out var plan) ? plan : Unplanned;
 

@@ -32,8 +32,11 @@ internal sealed class Forwarder(AddressHost host, AddressNode node)
     {
         try
         {
-            return !kernel.PrepareForwarding(
-                m is { Role: AddressRole.Active, IsStarted: false } && new Survey(host.Peers, Now).Taker is not null);
+            // A node that requests has its own rule, so unknown packets can go round the circle already.
+            var taker = m is { Role: AddressRole.Active, IsStarted: false } ? new Survey(host.Peers, Now).Taker : null;
+            LinkAddress? next = taker is { IsLegacy: false, Status.Role: AddressRole.Requesting }
+                ? taker.Status.Mac : null;
+            return !kernel.PrepareForwarding(taker is null ? null : new(next, 2, false, []) { Node = node.Node });
         }
         catch (LinuxException e)
         {

@@ -15,10 +15,7 @@ internal static class GuardSteps
                     ? new ProbeFailed(error) : null,
             PlaceTicket ticket => Place(kernel, ticket) is var placed && ticket.Confirm ? placed : null,
             Activate a => Activate(kernel, Math.Clamp(a.Until - now, 1, leaseMs)),
-
-            // Rules that are gone end a lease as time does, but then this daemon was not late.
-            RenewLease r => kernel.Renew(leaseMs, r.Until) ? new LeaseRenewed(true)
-                : kernel.HasRules ? new LeaseRenewed(false) : new RulesRemoved(),
+            RenewLease r => new LeaseRenewed(kernel.Renew(leaseMs, r.Until)),
             _ => null,
         };
 

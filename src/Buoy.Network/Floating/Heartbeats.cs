@@ -24,6 +24,9 @@ public sealed class PeerContact
     /// <summary>It has promised to be silent <see cref="WitnessTakeMs"/> after this node's last consent.</summary>
     public bool Promises { get; internal set; }
 
+    /// <summary>One heartbeat for each tick is enough for it. Releases up to 0.3.0 never say so.</summary>
+    public bool Rests { get; internal set; }
+
     public bool HadContact => ContactAt > Never;
 
     /// <summary>Its connections with all floating IPs.</summary>
@@ -42,7 +45,7 @@ public sealed class PeerContact
 /// knows whether it is heard too. Pure.
 /// <code>
 /// "BUOYS" | node 4 | number 8 | sent at 8 | promise 1 | count 1 | count x (node 4, sent at 8, consent 1)
-///         | any number of (resource 4, status) | HMAC-SHA256, first 16
+///         | any number of (resource 4, status) | one byte if it rests | HMAC-SHA256, first 16
 /// </code>
 /// Each daemon makes a key when it starts and sends it in the ring. The number grows, so a recording is ignored.
 /// </summary>
@@ -53,7 +56,7 @@ public sealed class Heartbeats(byte[] key)
     public const int MostAddresses = 32;
 
     public const int KeyBytes = 32;
-    public const int MostBytes = HeadBytes + (MostPeers * EchoBytes) + (MostAddresses * EntryBytes) + SumBytes;
+    public const int MostBytes = HeadBytes + (MostPeers * EchoBytes) + (MostAddresses * EntryBytes) + 1 + SumBytes;
 
     private const int MostPeers = 32, HeadBytes = 27, EchoBytes = 13, SumBytes = 16;
     private const int EntryBytes = 4 + AddressStatus.Bytes;
@@ -62,12 +65,15 @@ public sealed class Heartbeats(byte[] key)
     /// <summary>Kept, because setting a key up costs more than the sum of a heartbeat.</summary>
     private readonly Dictionary<uint, IncrementalHash> _theirSums = [];
     private IncrementalHash? _ownSum;
-    private long? _lastBeat;
+    private bool _isBeating;
 
     /// <summary>Gets the statuses of a heartbeat.</summary>
     public delegate void Receiver(uint node, ulong number, uint resource, AddressStatus status);
 
     public byte[] Key => key;
+
+    /// <inheritdoc cref="PeerContact.Rests"/>
+    public bool Rests { get; set; }
 
     private static ReadOnlySpan<byte> Mark => "BUOYS"u8;
 
@@ -93,10 +99,9 @@ public sealed class Heartbeats(byte[] key)
     }
 
     /// <summary>The interval has passed. What this node was late is not the others' silence.</summary>
-    public void Beat(long now)
+    public void Beat(long now, long late)
     {
-        long late = now - (_lastBeat ?? now) - HeartbeatMs;
-        _lastBeat = now;
+        _isBeating = true;
         if (late > HeartbeatMs)
         {
             foreach (var peer in _peers.Values.Where(static p => p.HadContact))
@@ -109,7 +114,7 @@ public sealed class Heartbeats(byte[] key)
     /// <summary>No heartbeats are sent from now on, so silence means nothing.</summary>
     public void Pause()
     {
-        _lastBeat = null;
+        _isBeating = false;
         foreach (var peer in _peers.Values)
         {
             peer.ContactAt = PeerContact.Never;
@@ -148,6 +153,8 @@ public sealed class Heartbeats(byte[] key)
             at += EntryBytes;
         }
 
+        to[at] = 0;
+        at += Rests ? 1 : 0;
         Span<byte> sum = stackalloc byte[HMACSHA256.HashSizeInBytes];
         Sign(_ownSum ??= IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, key), to[..at], sum);
         sum[..SumBytes].CopyTo(to[at..]);
@@ -180,14 +187,17 @@ public sealed class Heartbeats(byte[] key)
         }
 
         (peer.Number, peer.HeardAt, peer.Promises) = (number, now, text[25] == 1);
+        peer.Rests = (text.Length - statuses) % EntryBytes > 0;
         peer.Echo = (BinaryPrimitives.ReadInt64BigEndian(text[17..]), peer.Echo.Ours);
         for (var echo = text[HeadBytes..statuses]; !echo.IsEmpty; echo = echo[EchoBytes..])
         {
+            // Two nodes that tick at the same moment can miss each other, and repeat an echo.
             long ours = BinaryPrimitives.ReadInt64BigEndian(echo[4..]);
-            if (BinaryPrimitives.ReadUInt32BigEndian(echo) == own && ours != peer.Echo.Ours && ours <= now)
+            if (BinaryPrimitives.ReadUInt32BigEndian(echo) == own && ours <= now
+                && (ours != peer.Echo.Ours || (Rests && peer.Rests && now - ours < TickMs + LateMs)))
             {
                 peer.Echo = (peer.Echo.Theirs, ours);
-                peer.ContactAt = _lastBeat is null ? peer.ContactAt : now;
+                peer.ContactAt = _isBeating ? now : peer.ContactAt;
                 peer.Evidence = echo[12] == 1 ? Math.Max(peer.Evidence, ours) : peer.Evidence;
             }
         }

@@ -20,8 +20,8 @@ public interface IAddressKernel : IDisposable
     /// <summary>The interface is up and has a carrier.</summary>
     bool IsUsable { get; }
 
-    /// <summary>Nobody has removed the lease's rules.</summary>
-    bool HasRules { get; }
+    /// <summary>False: the last <see cref="Forward"/> is under way, and the host gets a turn at its end.</summary>
+    bool IsForwardingSettled => true;
 
     /// <summary>Null: ARP or another resource draws the packets here.</summary>
     IAnnouncer? Announcer { get; }
@@ -29,12 +29,12 @@ public interface IAddressKernel : IDisposable
     /// <summary>Gets what is heard.</summary>
     void Attach(AddressHost host);
 
-    /// <summary>Lays the lease's rules and listens for the address. From now on it is silent without a lease.</summary>
+    /// <summary>Guards the address and listens for it. From now on it is silent without a lease.</summary>
     /// <param name="openMs">Packets to it come in for so long.</param>
     /// <param name="leaseMs">It answers already, and goes on for so long.</param>
     void Open(long openMs, long leaseMs);
 
-    /// <summary>Removes the local route and all rules. An address that is on the interface answers again.</summary>
+    /// <summary>Ends the local route and the guard. An address that is on the interface answers again.</summary>
     void Close();
 
     /// <summary>Hands over what has been heard.</summary>
@@ -64,10 +64,10 @@ public interface IAddressKernel : IDisposable
     void SetLocal(bool isLocal);
 
     /// <summary>
-    /// Begins or gives up the slow part of the next <see cref="Forward"/>. False: it is under way, and the host gets a
-    /// turn at its end.
+    /// Installs the rule of a drain that is to come, or with null gives that up. False: it is under way, and the host
+    /// gets a turn at its end.
     /// </summary>
-    bool PrepareForwarding(bool isWanted) => true;
+    bool PrepareForwarding(ForwardPlan? drain) => true;
 
     /// <summary>Null: nothing is forwarded, and no probe is returned.</summary>
     void Forward(ForwardPlan? plan);
@@ -101,7 +101,7 @@ public interface IAddressKernel : IDisposable
     void CloseConnections(bool onlyIdle);
 
     /// <summary>For so long, packets of connections that this node does not know get no reset. 0 ends that.</summary>
-    void HoldResets(uint node, long ms);
+    void HoldResets(long ms);
 
     /// <summary>Makes each client send a packet. The active node resets it if its connection is over.</summary>
     void ResetClients(IEnumerable<FlowKey> flows);
@@ -126,7 +126,9 @@ public interface IAddressClock
 {
     long Now { get; }
 
-    void After(long ms, Action action);
+    Linux.ILoopTimer Schedule(long ms, Action action);
+
+    void After(long ms, Action action) => Schedule(ms, action);
 }
 
 /// <summary>The resource agent of a floating IP.</summary>

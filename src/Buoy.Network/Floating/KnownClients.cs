@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Buoy.Network.Guard;
 
@@ -50,7 +49,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         if (left > 0 && _spared != (peer, until))
         {
             _spared = (peer, until);
-            host.Try("reset delay", () => host.Kernel?.HoldResets(node.Node, left));
+            host.Try("reset delay", () => host.Kernel?.HoldResets(left));
             node.Clock.After(left, host.Turn);
         }
     }
@@ -65,7 +64,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
         if (IsSpared(peer))
         {
             _spared = default;
-            host.Try("reset delay", () => host.Kernel?.HoldResets(node.Node, 0));
+            host.Try("reset delay", () => host.Kernel?.HoldResets(0));
         }
     }
 
@@ -236,8 +235,8 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
 
     private void TellNew(IAddressKernel kernel, IReadOnlyList<FlowKey> flows)
     {
-        node.SendHeartbeat(NewClients.Write(node.Heartbeats.Key, node.Node, host.Name, flows,
-            kernel.Address.AddressFamily == AddressFamily.InterNetwork));
+        node.Link?.Send(NewClients.Write(node.Heartbeats.Key, node.Node, host.Name, flows,
+            kernel.Address.IsIPv4()));
         node.NewClientsAt = Math.Max(node.NewClientsAt, Now - BurstMs) + NewClients.GapMs(flows.Count);
         node.Clock.After(Math.Max(0, node.NewClientsAt - Now), () => Listen(kernel));
     }

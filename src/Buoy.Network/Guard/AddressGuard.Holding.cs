@@ -32,8 +32,7 @@ public sealed partial class AddressGuard
 
     /// <summary>
     /// Never later than an interval from now, and on multiples of it: whatever else is done that often on the node is
-    /// done in the same turn of the loop, so that an idle one wakes once. And nft(8) begins again after each
-    /// change of the ruleset: with renewals that are spread out it would never finish.
+    /// done in the same turn of the loop, so that an idle one wakes once.
     /// </summary>
     private long RenewalAfter(long now)
     {

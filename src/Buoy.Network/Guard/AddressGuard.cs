@@ -151,8 +151,9 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
                 }
 
                 break;
-            case RulesRemoved when State != GuardState.Gone:
-                OnRulesRemoved(now);
+            case RulesRestored:
+                Report(GuardNotice.RulesRestored, $"the nf_tables rules of {address} were removed, perhaps by a "
+                    + "firewall that was reloaded: they are in place again");
                 break;
             case GuardTick when State == GuardState.Probing:
                 OnProbingTick(now);
@@ -215,20 +216,6 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
         _servesUntil = _now + ms;
         Silence();
         Do(new RemoveAddress());
-    }
-
-    /// <summary>
-    /// Whatever the state, the address speaks without rules: where it is on the interface, and where a local route
-    /// keeps it for old connections. A holder's lease lasts as long as it would have.
-    /// </summary>
-    private void OnRulesRemoved(long now)
-    {
-        long lease = State == GuardState.Held ? _leaseUntil - now : 0;
-        long open = _servesUntil is { } until ? Math.Max(1, until - now) : 0;
-        Do(new RestoreRules(open, lease));
-        Report(GuardNotice.RulesRestored,
-            $"the nf_tables rules of {address} were removed, perhaps by a firewall that was reloaded: they are in "
-                + $"place again");
     }
 
     /// <summary>Nothing is under way here, but perhaps old connections are.</summary>

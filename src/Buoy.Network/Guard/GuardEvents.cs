@@ -113,10 +113,8 @@ public sealed record LeaseRenewed(bool Renewed) : GuardEvent;
 /// </summary>
 public sealed record StationChanged(LinkAddress Own) : GuardEvent;
 
-/// <summary>
-/// Somebody removed the rules that keep the address silent or let it speak (a firewall was reloaded).
-/// </summary>
-public sealed record RulesRemoved : GuardEvent;
+/// <summary>Another program had removed the lease's rules, and they are back.</summary>
+public sealed record RulesRestored : GuardEvent;
 
 /// <summary>A probe could not be sent.</summary>
 public sealed record ProbeFailed(string Error) : GuardEvent;
@@ -158,11 +156,6 @@ public sealed record RenewLease(long Until = long.MaxValue) : GuardEffect;
 /// <summary>End the lease at once.</summary>
 /// <param name="OpenMs">What is spoken to the address comes in for so long.</param>
 public sealed record DropLease(long OpenMs = 0) : GuardEffect;
-
-/// <summary>Lay the rules again.</summary>
-/// <param name="OpenMs">What is spoken to the address comes in for so long.</param>
-/// <param name="LeaseMs">What the lease had left; 0: the address is silent.</param>
-public sealed record RestoreRules(long OpenMs, long LeaseMs) : GuardEffect;
 
 /// <summary>Take the address off the interface, if it is there.</summary>
 public sealed record RemoveAddress : GuardEffect;

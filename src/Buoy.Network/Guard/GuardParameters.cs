@@ -1,3 +1,5 @@
+using Buoy.Network.Floating;
+
 namespace Buoy.Network.Guard;
 
 /// <summary>The guard's times, all in ms. The defaults are measured ones; docs/design/address.md has the
@@ -9,16 +11,16 @@ public sealed record GuardParameters
     public int Probes { get; init; } = 3;
 
     /// <summary>Between probes.</summary>
-    public int ProbeIntervalMs { get; init; } = 40;
+    public int ProbeIntervalMs { get; init; } = AddressTimes.ProbeMs;
 
     /// <summary>Silence after the last probe that makes the address free (a live kernel answers within 1 ms).</summary>
-    public int ProbeWaitMs { get; init; } = 80;
+    public int ProbeWaitMs { get; init; } = AddressTimes.ProbeWaitMs;
 
     /// <summary>What the kernel keeps the address for without being told again.</summary>
-    public int LeaseMs { get; init; } = 1000;
+    public int LeaseMs { get; init; } = AddressTimes.LeaseMs;
 
     /// <summary>How often the kernel is told.</summary>
-    public int RenewMs { get; init; } = 250;
+    public int RenewMs { get; init; } = AddressTimes.RenewMs;
 
     /// <summary>How often a holder asks the segment in the first minute that a node is missing.</summary>
     public int LookAroundMs { get; init; } = 250;
@@ -30,13 +32,13 @@ public sealed record GuardParameters
     /// After the end of a window its verdict holds this long. A rival that begins meanwhile still has a probe to send.
     /// A busy machine is often 30 ms late, and a void verdict costs a whole window.
     /// </summary>
-    public int ActivateWithinMs { get; init; } = 40;
+    public int ActivateWithinMs { get; init; } = AddressTimes.ActivateMs;
 
     /// <summary>
     /// How long after a holder's own word that it gave the address up nothing needs to be asked: less than the window
     /// of somebody who began to ask at that moment.
     /// </summary>
-    public int ReleasedWithinMs { get; init; } = 120;
+    public int ReleasedWithinMs { get; init; } = AddressTimes.ReleasedMs;
 
     /// <summary>From window to window while a holder answers whose daemon does not.</summary>
     public int FrozenRetryMs { get; init; } = 80;

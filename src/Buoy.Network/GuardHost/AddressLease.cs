@@ -1,6 +1,4 @@
-using System.Net;
 using Buoy.Linux;
-using Buoy.Network.Guard;
 
 namespace Buoy.Network.GuardHost;
 
@@ -10,108 +8,24 @@ internal interface IAddressLease
     /// <summary>Puts the ticket that <see cref="Activate"/> needs.</summary>
     void PlaceTicket(int ms);
 
-    /// <summary>Sets the address and makes it speak; false: the ticket has run out.</summary>
+    /// <summary>Sets the address and makes it answer; false: the ticket has expired.</summary>
     bool Activate(int ms);
 
-    /// <summary>Makes the lease last anew, but not beyond a moment; false: it has run out.</summary>
+    /// <summary>Renews the lease, but not beyond a moment; false: it has expired.</summary>
     bool Renew(int ms, long until);
 
-    /// <summary>The address is silent from now on. What is spoken to it comes in for <paramref name="openMs"/>
-    /// more.</summary>
-    void Drop(long openMs);
+    /// <summary>The address is silent from now on. While it drains, its packets still come in.</summary>
+    void Drop(bool drains);
 
-    /// <summary>Nobody has removed the rules that it takes.</summary>
-    bool IsThere { get; }
-
-    /// <summary>Lays its rules again, with what is left of them.</summary>
-    void Restore(long openMs, long leaseMs);
-
-    /// <summary>Leaves nothing behind. An address that is still there speaks without a guard.</summary>
-    void Lift();
-}
-
-/// <summary>The lease as elements of nf_tables sets: to the millisecond, and conditional in the kernel
-/// itself.</summary>
-internal sealed class NftLease(
-    NftSession session, string resource, AddressInfo address, IPAddress? own, long openMs, long leaseMs, Action set)
-        : IAddressLease
-{
-    private KernelLease? _lease = new(session, resource, address.Address, own, openMs, leaseMs);
-
-    /// <summary>Its tables were gone, and it has made new ones.</summary>
-    public required Action Relaid { get; init; }
-
-    public void PlaceTicket(int ms) => Anew(l => l.PlaceTicket(ms));
-
-    public bool Activate(int ms)
-    {
-        set();
-        return _lease?.Grant(ms) == true;
-    }
-
-    public bool Renew(int ms, long until)
-    {
-        try
-        {
-            return _lease?.Renew(ms, until) == true;
-        }
-        catch (LinuxException)
-        {
-            _lease = null;
-            return false;
-        }
-    }
-
-    public void Drop(long openMs) => Anew(l => l.Drop(openMs));
-
-    public bool IsThere
-    {
-        get
-        {
-            try
-            {
-                return _lease?.IsThere == true;
-            }
-            catch (LinuxException)
-            {
-                // What cannot be looked at is no reason to lay anything.
-                return true;
-            }
-        }
-    }
-
-    public void Restore(long openMs, long leaseMs) =>
-        _lease = new KernelLease(session, resource, address.Address, own, openMs, leaseMs);
-
-    public void Lift() => session.Lift(resource);
-
-    /// <summary>Somebody may have removed our rules ("nft flush ruleset"): they are laid again.</summary>
-    private void Anew(Action<KernelLease> action)
-    {
-        try
-        {
-            if (_lease is not null)
-            {
-                action(_lease);
-                return;
-            }
-        }
-        catch (LinuxException)
-        {
-            // Laid again below; what fails then is the caller's.
-        }
-
-        _lease = new KernelLease(session, resource, address.Address, own);
-        Relaid();
-        action(_lease);
-    }
+    /// <summary>An address that is still there answers without a guard.</summary>
+    void Close();
 }
 
 /// <summary>
 /// The lease as the address's lifetime (IFA_CACHEINFO), where there is no nf_tables: in whole seconds, and a daemon
 /// that is stopped between its look at the clock and the call is not noticed by the kernel.
 /// </summary>
-internal sealed class LifetimeLease(NetworkStack stack, AddressInfo address, Action<AddressInfo> set) : IAddressLease
+internal sealed class LifetimeLease(NetworkStack stack, AddressInfo address) : IAddressLease
 {
     private long _ticketUntil;
     private bool _there;
@@ -125,14 +39,13 @@ internal sealed class LifetimeLease(NetworkStack stack, AddressInfo address, Act
             return false;
         }
 
-        set(For(ms));
+        stack.Set(For(ms));
         return _there = true;
     }
 
     public bool Renew(int ms, long until)
     {
-        if (!_there || !stack.Addresses(address.Address.AddressFamily)
-            .Any(a => a.Interface == address.Interface && a.Address.Equals(address.Address)))
+        if (!_there || !stack.View.Find(address.Address).Exists(a => a.Interface == address.Interface))
         {
             return _there = false;
         }
@@ -141,19 +54,13 @@ internal sealed class LifetimeLease(NetworkStack stack, AddressInfo address, Act
         return true;
     }
 
-    public bool IsThere => true;
-
-    public void Restore(long openMs, long leaseMs)
-    {
-    }
-
-    public void Drop(long openMs)
+    public void Drop(bool drains)
     {
         _there = false;
         stack.Delete(address);
     }
 
-    public void Lift()
+    public void Close()
     {
         if (_there)
         {

@@ -1,344 +1,281 @@
-using System.Net;
-using System.Net.Sockets;
 using Buoy.Linux;
-using Buoy.Network.Guard;
-using Buoy.Network.Local;
+using Buoy.Network.Floating;
+using Buoy.Network.Rules;
 
 namespace Buoy.Network.GuardHost;
 
 /// <summary>
-/// Carries out the transactions of <see cref="LeaseRules"/> for one address. The kernel answers while it is being
-/// asked, so nothing here waits. What cannot be done is a <see cref="LinuxException"/>.
+/// One floating IP in the sets of the <see cref="LeaseRules"/>. It remembers its state, and restores it when a firewall
+/// has removed the tables. Until then the address answers as with keepalived: while it is on its interface.
 /// </summary>
-public sealed class KernelLease
+internal sealed class KernelLease : IAddressLease
 {
-    private const int NoEntry = 2;
-    private readonly NftSession _session;
-    private readonly LeaseRules _rules;
+    /// <summary>A lease that must end at a given time is renewed with a ticket of this length.</summary>
+    private const int GlanceMs = AddressTimes.GlanceMs;
 
-    /// <summary>Several times a second the same: made once.</summary>
-    private (int Ms, byte[] Batch)? _renewal;
+    private readonly Ruleset _ruleset;
+    private readonly LeaseCommands _commands;
+    private readonly ILeaseOwner _owner;
+    private readonly string _resource;
+    private readonly byte[] _key;
+    private (byte[]? Key, long Until) _ticket;
+    private long _leaseUntil;
+    private LeaseState _state;
+    private bool _isDue;
 
-    /// <summary>Lays the rules: from now on the address is silent on this node until <see cref="Grant"/>.</summary>
-    /// <param name="own">The node's own address on that link, to ask neighbours as; null: as nobody.</param>
-    /// <param name="openMs">What is spoken to the address comes in for so long.</param>
-    /// <param name="leaseMs">An address that speaks already is not silent before so long.</param>
-    public KernelLease(NftSession session, string resource, IPAddress address, IPAddress? own = null, long openMs = 0,
-        long leaseMs = 0)
+    public KernelLease(Ruleset ruleset, string resource, AddressRules rules, ILeaseOwner owner)
     {
-        _session = session;
-        _rules = new LeaseRules(resource, address, own);
-        Must(_session.Run(s => _rules.Lay(s, openMs, leaseMs, session.TableFlags, session.Rewrites)),
-            "nf_tables: rules of the lease");
+        (_ruleset, _commands, _resource, _owner) = (ruleset, ruleset.Commands, resource, owner);
+        (_key, Rules) = (rules.Address.GetAddressBytes(), rules);
+        ruleset.Leases.Add(this);
     }
 
-    /// <summary>Nobody has removed the rules.</summary>
-    public bool IsThere => _session.HaveRules(_rules.Tables);
-
-    /// <summary>Puts the ticket that <see cref="Grant"/> needs; it runs out after <paramref name="ms"/>.</summary>
-    public void PlaceTicket(int ms) => Must(_session.Run(s => _rules.PlaceTicket(s, ms)), "nf_tables: ticket");
-
-    /// <summary>Turns the ticket into a lease; false: the ticket has run out.</summary>
-    public bool Grant(int ms) => Unless(_session.Run(s => _rules.Grant(s, ms)), "nf_tables: grant");
-
-    /// <summary>Makes the lease last anew; false: it has run out.</summary>
-    public bool Renew(int ms)
+    public AddressRules Rules
     {
-        if (_renewal?.Ms != ms)
+        get;
+        set
         {
-            _renewal = (ms, _rules.Renew(0, ms).ToBytes());
+            if (field != value)
+            {
+                _ruleset.Change();
+            }
+
+            field = value;
+        }
+    }
+
+    public bool IsOpen => _state.HasFlag(LeaseState.Guarded);
+
+    /// <summary>The tables were there at the last look.</summary>
+    public bool IsInstalled { get; set; }
+
+    /// <summary>The kernel does not guard the address, and will not in a moment.</summary>
+    public bool HasFailed { get; private set; }
+
+    private static long Now => EventLoop.Now;
+
+    public void Open(bool drains, long leaseMs)
+    {
+        _leaseUntil = Now + leaseMs;
+        _state = (_state & LeaseState.Copied) | LeaseState.Guarded | (drains ? LeaseState.Draining : default);
+        Restore();
+    }
+
+    public void Close()
+    {
+        (_leaseUntil, _ticket) = (0, default);
+        Set(~LeaseState.Copied, false);
+    }
+
+    /// <summary>An address that is open stays guarded, and its lease runs out.</summary>
+    public void Leave()
+    {
+        _ = IsOpen || _ruleset.Leases.Remove(this);
+        _ruleset.Change();
+    }
+
+    public void Set(LeaseState bits, bool isOn)
+    {
+        var before = _state;
+        _state = isOn ? _state | bits : _state & ~bits;
+        if (_state != before && before.HasFlag(LeaseState.Guarded))
+        {
+            SendState();
+        }
+    }
+
+    public void PlaceTicket(int ms)
+    {
+        _ticket = (IsInstalled ? _commands.PlaceTicket(_key, ms) : null, Now + ms);
+        Check(_ticket.Key is not null);
+    }
+
+    public bool Activate(int ms)
+    {
+        var (ticket, began) = (_ticket, Now);
+        _owner.SetAddress(true);
+        _ticket = default;
+        if (!(IsInstalled && ticket.Key is { } key && _commands.Grant(_key, key, ms))
+            && (Verify() || Now >= ticket.Until))
+        {
+            // One of the two tables may have been in time.
+            End();
+            return false;
         }
 
-        return Unless(_session.Run(_renewal.Value.Batch), "nf_tables: renewal");
+        _leaseUntil = began + ms;
+        _state |= LeaseState.KeepsLease;
+        Set(LeaseState.Draining, false);
+        return true;
     }
 
-    /// <summary>
-    /// The same, but it ends at a moment of the loop's clock, if it would not before. What a daemon that stands still
-    /// between its look at the clock and the call would add to it the kernel refuses: the look comes after a ticket
-    /// that lasts for a few ms.
-    /// </summary>
     public bool Renew(int ms, long until)
     {
-        const int tries = 3, ticketMs = 10;
-        if (until == long.MaxValue)
+        const int tries = 3, grainMs = 10;
+        bool isAlone = _owner.IsAlone;
+        long before = _leaseUntil, wanted = Math.Min(Now + ms, until);
+        Set(LeaseState.KeepsAlone, isAlone);
+
+        // Some of the tables may still be there, and drop the clients' packets unless they are renewed.
+        if (!IsInstalled && until - Now > 2 * ms)
         {
-            return Renew(ms);
+            _commands.Send(LeaseCommand.NeedsLease, LeaseCommands.StepOf(ms), _key, null);
         }
 
-        for (int i = 0; i < tries; i++)
+        // No step fits into the last moments of a right.
+        for (int i = 0; i < tries && IsInstalled && (until - Now >= 2 * GlanceMs || before > until); i++)
         {
-            PlaceTicket(ticketMs);
-            int left = (int)Math.Min(ms, until - EventLoop.Now);
-            if (left > 0 && Unless(_session.Run(s => _rules.Renew(s, left, ticket: true)), "nf_tables: renewal"))
+            // The look at the clock comes after the ticket, so a daemon that freezes here adds nothing to the lease.
+            byte[]? ticket = until == long.MaxValue ? null : _commands.PlaceTicket(_key, GlanceMs);
+            int step = LeaseCommands.StepOf(Math.Min(ms, until - Now - (GlanceMs / 2)));
+            Check(until == long.MaxValue || ticket is not null);
+            _commands.Send(LeaseCommand.NeedsLease | (until == long.MaxValue ? default : LeaseCommand.NeedsTicket)
+                | (isAlone ? LeaseCommand.Alone : default), step, _key, Now < until ? ticket : null);
+            long? left = _commands.Left(_key);
+            if (left is null && Verify())
             {
-                return true;
+                return false;
+            }
+
+            if (left - LeaseRules.StepsMs[step] is >= -grainMs and <= grainMs)
+            {
+                break;
             }
         }
 
-        return false;
+        _leaseUntil = IsInstalled || Now < before ? wanted : 0;
+        return _leaseUntil > 0;
     }
 
-    /// <summary>Ends the lease: the address is silent. What is spoken to it comes in for <paramref name="openMs"/>
-    /// more.</summary>
-    public void Drop(long openMs = 0) => Must(_session.Run(s => _rules.Drop(s, openMs)), "nf_tables: end of the lease");
-
-    /// <summary>Removes the rules. An address that is still on the interface speaks again.</summary>
-    public void Lift() => Must(_session.Run(_rules.Lift), "nf_tables: removal of the rules");
-
-    private static void Must(int errno, string call)
+    public void Drop(bool drains)
     {
-        if (errno != 0)
+        // After a stall the daemon of a lone node drops the lease and probes. The long lease serves meanwhile.
+        bool keepsAlone = _owner.IsAlone && _leaseUntil - Now <= AddressTimes.RenewMs;
+        _state &= ~LeaseState.Draining & ~(keepsAlone ? default : LeaseState.KeepsAlone);
+        _state |= drains ? LeaseState.Draining : default;
+        End();
+    }
+
+    /// <summary>The writer has looked at the tables.</summary>
+    public void OnWritten(RuleResult result)
+    {
+        if (result.Error is not null)
         {
-            throw new LinuxException(call, errno);
+            Report(result.Error);
         }
-    }
 
-    private static bool Unless(int errno, string call) =>
-        errno is 0 or NoEntry ? errno == 0 : throw new LinuxException(call, errno);
-}
-
-/// <summary>A socket to nf_tables in the network namespace it was made in.</summary>
-public sealed class NftSession : IDisposable
-{
-    private const int TimedOut = 110;
-    private readonly NetlinkSocket _socket;
-    private readonly byte[] _buffer = new byte[64 * 1024];
-    private readonly List<NetlinkMessage> _messages = [];
-    private readonly HashSet<AddressFamily> _families = [];
-    private readonly HashSet<AddressFamily> _localFamilies = [];
-    private uint _sequence = 1;
-
-    private NftSession(NetlinkSocket socket) => _socket = socket;
-
-    internal NetlinkSocket Socket => _socket;
-
-    /// <summary>What the tables are made with: where the kernel can (Linux 6.9), nobody else flushes them.</summary>
-    internal uint TableFlags { get; private set; }
-
-    /// <summary>"nft flush ruleset" passes over this session's rules.</summary>
-    public bool KeepsRules => TableFlags != 0;
-
-    /// <summary>Rules may change packets. Recent kernels refuse that in a user namespace.</summary>
-    public bool Rewrites { get; internal set; } = true;
-
-    /// <summary>False: the kernel has refused a chain at the egress hook.</summary>
-    internal bool HasEgress { get; set; } = true;
-
-    /// <summary>This session, if the kernel takes the rules for such an address; else null.</summary>
-    public NftSession? For(IPAddress address) => _families.Contains(address.AddressFamily) ? this : null;
-
-    /// <summary>Opens it; null where the kernel takes the rules of neither IPv4 nor IPv6.</summary>
-    /// <param name="why">What was refused; null: both families have their rules.</param>
-    /// <param name="own">Rules are this session's alone, where the kernel can: no firewall that is reloaded flushes
-    /// them.</param>
-    public static NftSession? Open(out string? why, bool own = true)
-    {
-        NetlinkSocket? socket = null;
-        try
+        if (result.Error is not null && !_commands.AreWhole(Rules.IsV4))
         {
-            socket = NetlinkSocket.OpenNetfilter();
-            var session = new NftSession(socket);
-            int v4 = session.Try(IPAddress.Parse("192.0.2.1"), own);
-            if (v4 != 0)
+            Fail();
+        }
+        else if (!IsInstalled || result.IsWritten)
+        {
+            (HasFailed, IsInstalled) = (false, true);
+            if (IsOpen || _isDue)
             {
-                session.Rewrites = false;
-                v4 = session.Try(IPAddress.Parse("192.0.2.1"), own);
+                Restore();
             }
 
-            int v6 = session.Try(IPAddress.Parse("2001:db8::1"), own);
-            why = (v4, v6) switch
+            if (IsOpen && IsInstalled && result.WasRemoved)
             {
-                (0, 0) => null,
-                (0, _) => new LinuxException("nf_tables for IPv6", v6).Message,
-                (_, 0) => new LinuxException("nf_tables for IPv4", v4).Message,
-                _ => throw new LinuxException("nf_tables", v4),
-            };
-            return session;
-        }
-        catch (LinuxException e)
-        {
-            socket?.Dispose();
-            why = e.Message;
-            return null;
-        }
-    }
-
-    /// <summary>
-    /// Where somebody has removed the rules of an address whose old connections are served here, they are laid again.
-    /// </summary>
-    public void Keep(string resource, IPAddress address, long openMs)
-    {
-        if (!HaveRules(new LeaseRules(resource, address).Tables))
-        {
-            _ = new KernelLease(this, resource, address, null, openMs);
-        }
-    }
-
-    /// <summary>Resources that have rules here, also of a daemon that is gone.</summary>
-    public IReadOnlyCollection<string> Resources()
-    {
-        var names = new HashSet<string>();
-        foreach (byte family in (byte[])
-            [NftBatch.FamilyArp, NftBatch.FamilyIPv4, NftBatch.FamilyIPv6, NftBatch.FamilyNetdev])
-        {
-            Names(family, names);
-        }
-
-        return [.. names.Where(static n => n.StartsWith(LeaseRules.Prefix, StringComparison.Ordinal)
-                && !n.Contains('/'))
-            .Select(static n => n[LeaseRules.Prefix.Length..].Split(ForwardRules.Mark)[0]).Distinct()];
-    }
-
-    /// <summary>Removes a resource's rules of all families.</summary>
-    public void Lift(string resource)
-    {
-        foreach (var any in (IPAddress[])[IPAddress.Any, IPAddress.IPv6Any])
-        {
-            _ = Run(new LeaseRules(resource, any).Lift);
-        }
-
-        if (NetdevTables().FindAll(n => n.Split(ForwardRules.Mark)[0] == LeaseRules.Prefix + resource) is
-            { Count: > 0 } tables)
-        {
-            _ = Run(s => ForwardRules.Lift(s, tables));
-        }
-    }
-
-    /// <summary>The names of a resource's forwarding tables, also of a daemon that is gone.</summary>
-    internal List<string> ForwardingTables(string resource) => NetdevTables()
-        .FindAll(n => n.StartsWith(LeaseRules.Prefix + resource + ForwardRules.Mark, StringComparison.Ordinal));
-
-    /// <summary>Whether the kernel has all that the <see cref="LocalRules"/> of such an address need.</summary>
-    internal bool TakesLocalRules(IPAddress address) => _localFamilies.Contains(address.AddressFamily);
-
-    /// <summary>Carries out a transaction, or throws <see cref="LinuxException"/>.</summary>
-    internal void Must(Func<uint, NftBatch> make, string what)
-    {
-        if (Run(make) is not 0 and var errno)
-        {
-            throw new LinuxException($"nf_tables: {what}", errno);
-        }
-    }
-
-    internal List<string> NetdevTables()
-    {
-        var names = new HashSet<string>();
-        Names(NftBatch.FamilyNetdev, names);
-        return [.. names];
-    }
-
-    /// <inheritdoc/>
-    public void Dispose() => _socket.Dispose();
-
-    /// <summary>The packets that each of a table's counters has counted, in the order of the rules.</summary>
-    internal List<long> Counters((byte Family, string Table) table)
-    {
-        uint sequence = _sequence++;
-        List<long> packets = [];
-        _socket.Send(NftBatch.DumpRules(sequence, table.Family, table.Table));
-        int n;
-        while ((n = _socket.Receive(_buffer)) > 0 && NftBatch.ReadCounters(_buffer.AsSpan(0, n), sequence, packets))
-        {
-            // Until the end of the dump.
-        }
-
-        return packets;
-    }
-
-    /// <summary>Whether each of the tables is there with rules in it.</summary>
-    internal bool HaveRules(IEnumerable<(byte Family, string Table)> tables) => tables.All(t =>
-    {
-        var names = new HashSet<string>();
-        Collect(s => NftBatch.DumpRules(s, t.Family, t.Table), names);
-        return names.Contains(t.Table);
-    });
-
-    /// <summary>Installs and removes an address's rules, to learn what the kernel takes; 0 or an errno(3).</summary>
-    private int Try(IPAddress address, bool own)
-    {
-        string name = $"trial-{Environment.ProcessId}";
-        var trial = new LeaseRules(name, address);
-        var local = new LocalRules(name, address, address, LocalRules.LoopbackIndex, Mtu: 1500);
-        int errno = Run(s => trial.Lay(s, rewrites: Rewrites));
-
-        // Older kernels cannot have lo and an interface in one forwarding rule.
-        if (errno == 0 && Environment.OSVersion.Version >= new Version(5, 5)
-            && Run(s => local.Lay(s, 0, Rewrites, isFirst: true)) == 0)
-        {
-            _localFamilies.Add(address.AddressFamily);
-            errno = Run(s => ForwardRules.Lift(s, [LeaseRules.Prefix + name]));
-        }
-
-        errno = errno == 0 ? Run(trial.Lift) : errno;
-        if (errno == 0 && own && Run(s => trial.Lay(s, flags: NftBatch.OwnedTable, rewrites: Rewrites)) == 0)
-        {
-            TableFlags = NftBatch.OwnedTable;
-            errno = Run(trial.Lift);
-        }
-
-        if (errno == 0)
-        {
-            _families.Add(address.AddressFamily);
-        }
-
-        return errno;
-    }
-
-    private void Names(byte family, HashSet<string> names) => Collect(s => NftBatch.DumpTables(s, family), names);
-
-    private void Collect(Func<uint, byte[]> question, HashSet<string> names)
-    {
-        var found = new HashSet<string>();
-        bool interrupted = true;
-        for (int tries = 0; interrupted && tries < NetlinkCodec.DumpTries; tries++)
-        {
-            interrupted = false;
-            found.Clear();
-            uint sequence = _sequence++;
-            _socket.Send(question(sequence));
-            int n;
-            while ((n = _socket.Receive(_buffer)) > 0
-                && NftBatch.ReadTables(_buffer.AsSpan(0, n), sequence, found, ref interrupted))
-            {
-                // Until the end of the dump.
+                _owner.OnRulesRestored();
             }
         }
-
-        names.UnionWith(found);
     }
 
-    /// <summary>Carries out a transaction; 0, or the errno(3) of what failed: then nothing was done.</summary>
-    internal int Run(Func<uint, NftBatch> make) => Run(make(_sequence).ToBytes());
+    /// <summary>For the table of the drains, which comes later than the lease's and can outlast them.</summary>
+    public void Repeat() => _commands.Send(LeaseCommand.SetState, IsOpen ? (int)_state : 0, _key, null);
 
-    /// <summary>
-    /// The same with a transaction as bytes, which may be carried out again and again: it is numbered anew.
-    /// </summary>
-    internal int Run(byte[] batch)
+    public void Report(string error) => _owner.OnRulesFailed(error);
+
+    public void Fail()
     {
-        uint first = _sequence;
-        NetlinkWriter.Renumber(batch, ref _sequence);
-
-        // The last message is the transaction's end; the command before it alone is acknowledged when all is done.
-        uint last = _sequence - 2;
-        _socket.Send(batch);
-        while (true)
+        (HasFailed, IsInstalled) = (true, false);
+        Report("the table buoy of nf_tables does not work; a filter on lo can cause that. The floating IP "
+            + "has no lease meanwhile, and a move ends its connections");
+        if (IsOpen && _leaseUntil <= Now)
         {
-            int n = _socket.Receive(_buffer);
-            if (n <= 0)
-            {
-                return TimedOut;
-            }
+            _owner.SetAddress(false);
+        }
+    }
 
-            _messages.Clear();
-            NetlinkCodec.Read(_buffer.AsSpan(0, n), _messages);
-            foreach (var m in _messages)
+    /// <summary>Whether the kernel still guards the open address. If not, all floating IPs are restored.</summary>
+    public bool Verify()
+    {
+        if (IsInstalled && !(_commands.AreWhole(Rules.IsV4) && _commands.IsGuarded(Rules.Address)))
+        {
+            _ruleset.Reinstall(isDeaf: false);
+        }
+
+        return IsInstalled;
+    }
+
+    private void End()
+    {
+        (_leaseUntil, _ticket) = (0, default);
+        _state &= ~LeaseState.KeepsLease;
+        SendState();
+        if (!IsInstalled && !_state.HasFlag(LeaseState.KeepsAlone))
+        {
+            _owner.SetAddress(false);
+        }
+    }
+
+    /// <summary>The lease comes before the guard, so that an address that serves loses no packet.</summary>
+    private void Restore()
+    {
+        _state &= ~LeaseState.KeepsLease;
+        if (IsInstalled && _leaseUntil > Now)
+        {
+            // The daemon's own clock says how long it lasts. A busy machine can miss so short a ticket.
+            for (int i = 0; i < 5 && _commands.PlaceTicket(_key, GlanceMs) is { } ticket; i++)
             {
-                // Answers to a transaction that failed before may still be there.
-                if (m.Kind == NetlinkKind.Ack && m.Sequence >= first && (m.Errno != 0 || m.Sequence == last))
+                long left = _leaseUntil - Now - (GlanceMs / 2);
+                if (left < GlanceMs || _commands.Grant(_key, ticket, left))
                 {
-                    return m.Errno;
+                    break;
                 }
             }
+
+            _state |= LeaseState.KeepsLease;
+        }
+
+        SendState();
+        if (IsInstalled)
+        {
+            _ruleset.Retire(_resource);
         }
     }
+
+    private void SendState()
+    {
+        if (!IsInstalled && _state.HasFlag(LeaseState.KeepsLease) && _ruleset.Drains.Count > 0)
+        {
+            Repeat();
+        }
+
+        Check(IsInstalled && _commands.SetState(Rules.Address, IsOpen ? _state : default));
+        _isDue = !IsInstalled;
+    }
+
+    private void Check(bool isConfirmed)
+    {
+        if (IsInstalled && !isConfirmed)
+        {
+            _ruleset.Reinstall(isDeaf: _commands.IsDeaf);
+        }
+    }
+}
+
+/// <summary>What a <see cref="KernelLease"/> and a <see cref="KernelForwarding"/> need of their floating IP.</summary>
+internal interface ILeaseOwner
+{
+    /// <summary>No other node is in the view, and none has a say in this node's right to serve.</summary>
+    bool IsAlone { get; }
+
+    void SetAddress(bool isThere);
+
+    void OnRulesRestored();
+
+    void OnRulesFailed(string why);
 }

@@ -4,88 +4,26 @@ using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Buoy.Network.Local;
+using Buoy.Network.Rules;
 
 namespace Buoy.Network.GuardHost;
 
-/// <summary>What a <see cref="LinuxAddressKernel"/> is given.</summary>
-public sealed record AddressKernelOptions
-{
-    /// <summary>Names the rules in the kernel.</summary>
-    public required string Resource { get; init; }
-
-    public required LinkInfo Link { get; init; }
-
-    /// <summary>As it is added.</summary>
-    public required AddressInfo Address { get; init; }
-
-    /// <summary>Null: the kernel has no nf_tables, and the address's lifetime is its lease.</summary>
-    public required NftSession? Session { get; init; }
-
-    public required NetworkStack Stack { get; init; }
-
-    public required SocketTable Sockets { get; init; }
-
-    /// <summary>Adds the address, or changes its lifetimes.</summary>
-    public required Action<AddressInfo> Set { get; init; }
-
-    /// <summary>Takes it away, if it is there.</summary>
-    public required Action Remove { get; init; }
-
-    /// <summary>Makes an announcer of a packet; it may only announce while the function says so.</summary>
-    public required Func<LinkInfo, Func<bool>, byte[], Announcer?> Announce { get; init; }
-
-    public required Func<LinkAddress, bool> IsMember { get; init; }
-
-    /// <summary>Null: this is the only floating IP.</summary>
-    public SharedSockets? Shared { get; init; }
-
-    /// <inheritdoc cref="AddressNode.ServesAlone"/>
-    public Func<bool> IsAlone { get; init; } = static () => false;
-
-    /// <inheritdoc cref="KernelForwarding.OwnPorts"/>
-    public Func<(int First, int Last)?>? OwnPorts { get; init; }
-
-    /// <summary>Whether a balancer has the address behind <c>source</c>.</summary>
-    public Func<bool> IsSource { get; init; } = static () => false;
-
-    /// <summary>Null: there is no built-in balancer.</summary>
-    public IQuicConnections? Quic { get; init; }
-
-    public AnnounceKind Kind { get; init; }
-
-    /// <summary>Whether the address is to get <see cref="LocalRules"/>.</summary>
-    public Func<bool> WantsLocalRules { get; init; } = static () => false;
-
-    public IReadOnlyList<PortMap> PortMaps { get; init; } = [];
-
-    /// <summary>Other containers are clients, and no daemon may follow that would remove the address.</summary>
-    public bool IsInContainer { get; init; }
-
-    /// <inheritdoc cref="IAddressKernel.Announcer"/>
-    public IAnnouncer? Announcer { get; init; }
-
-    /// <summary>The announcer's own port, which is open on the active node only.</summary>
-    public ushort? AnnouncerPort { get; init; }
-
-    /// <summary>Null: packets are forwarded on the segment.</summary>
-    public Tunnel? Tunnel { get; init; }
-}
-
 /// <summary>A floating IP in Linux: packet sockets, nf_tables, netlink and the socket table.</summary>
-public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
+public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILeaseOwner, IForwardingOwner
 {
     private const int LocalRoute = 2, LocalRouteMs = 50;
+    private readonly EventLoop _loop;
     private readonly AddressKernelOptions _options;
     private readonly KernelForwarding? _forwarding;
     private readonly SharedSockets _shared;
     private readonly IdleConnections _idle;
-    private readonly LastNodeLease? _lastNode;
     private readonly LocalTraffic? _local;
+    private readonly IAddressLease _lease;
     private GuardWire _wire;
     private AddressHost? _host;
-    private IAddressLease? _lease;
     private SegmentSocket.Listener? _listener;
-    private bool _areSynsCopied;
+    private bool _areSynsCopied, _hasForwarded;
+    private long _heldUntil, _forwardsUntil;
     private Announcer? _announcer;
 
     /// <summary>Probes for this node's own address. Who answers those too is the network, and no owner.</summary>
@@ -93,28 +31,15 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
 
     public LinuxAddressKernel(EventLoop loop, AddressKernelOptions options)
     {
-        (_options, Link) = (options, options.Link);
-        _wire = GuardWire.For(Address, Link);
-        _shared = options.Shared ?? new(loop, options.Stack, options.Sockets, options.IsMember);
-        _forwarding = options.Session is { } session
-            ? new KernelForwarding(session, options.Stack, options.Sockets, options.Resource, Address)
-            {
-                OwnPorts = options.OwnPorts,
-                IsSourceOfAll = () => options.Kind == AnnounceKind.Arp
-                    && (options.IsSource() || options.Stack.OwnAddress(Address, Link.Index) is null),
-                ReadFlows = read => _shared.Reader.Read(Address, flows => () => read(flows.All), Run, isUrgent: true),
-                Later = action => loop.Schedule(0, () => Run(action)),
-                Prepared = () => _host?.Turn(),
-                Peers = () => _host?.Peers.Select(static p => p.Status.Mac) ?? [],
-                Entrances = () => (_local!.HasRules ? [LocalRules.Loopback] : (string[])[]).Concat(
-                    (options.Kind == AnnounceKind.Route ? options.Stack.Uplinks(Address.AddressFamily) : [])
-                    .Select(static l => l.Name)),
-            }
-            : null;
-        _local = options.Session is null ? null : new LocalTraffic(options, options.Session, () => Link);
-        _idle = new IdleConnections(loop, options.Sockets);
-        _lastNode = options is { Kind: AnnounceKind.Arp, Session: { } rules }
-            ? new LastNodeLease(rules, new LastNodeRules(options.Resource, Address), options.IsAlone) : null;
+        (_loop, _options, _shared, Link) = (loop, options, options.Shared, options.Link);
+        (_wire, _idle) = (GuardWire.For(Address, Link), new(loop, options.Sockets));
+        if (options.Rules is { } rules)
+        {
+            Lease = new(rules, options.Resource, new(Address, options.Node.Node) { PortMaps = PortMaps }, this);
+            (_forwarding, _local) = (new(rules, options.Resource, Address, this), new(options, rules, Lease));
+        }
+
+        _lease = Lease ?? (IAddressLease)new LifetimeLease(options.Stack, Info);
     }
 
     public LinkInfo Link { get; private set; }
@@ -126,11 +51,11 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
 
     public LinkAddress Mac => LinkAddress.From(Link.Mac);
 
-    public bool CanBeSilent => _options.Session is not null;
+    public bool CanBeSilent => Lease is { HasFailed: false };
 
     public bool IsUsable => Link is { IsUp: true, HasCarrier: true };
 
-    public bool HasRules => _lease?.IsThere == true;
+    public bool IsForwardingSettled => _forwarding?.IsSettled != false;
 
     public IAnnouncer? Announcer => _options.Announcer;
 
@@ -149,6 +74,26 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
 
     internal bool HasTunnel => _options.Tunnel is not null;
 
+    internal KernelLease? Lease { get; }
+
+    internal bool CanCopySyns =>
+        !HasTunnel && _options.Rules?.Trials is { Rewrites: true } t && t.HasLocal(Info.IsIPv4);
+
+    /// <summary>Only a probe ends the long lease, and routed addresses have none.</summary>
+    bool ILeaseOwner.IsAlone => _options is { Kind: AnnounceKind.Arp, Node.ServesAlone: true };
+
+    int IForwardingOwner.Exit => _options.Tunnel?.Index ?? Link.Index;
+
+    IEnumerable<int> IForwardingOwner.Entrances => (_local!.HasRules ? [LocalRules.LoopbackIndex] : (int[])[]).Concat(
+        (_options.Kind == AnnounceKind.Route ? _options.Stack.Uplinks(Address.AddressFamily) : [])
+        .Take(64).Select(static l => l.Index));
+
+    (int First, int Last)? IForwardingOwner.OwnPorts =>
+        _options.Kind == AnnounceKind.Arp && (_options.Agent.IsSource(Address) || Lease!.Rules.Own is null) ? null
+        : _options.Agent.OwnPorts ?? (0, ushort.MaxValue);
+
+    public IEnumerable<LinkAddress> Peers => _host?.Peers.Select(static p => p.Status.Mac) ?? [];
+
     /// <summary>While <see cref="SynCopies"/> reach the other nodes, this daemon need not hear the SYNs.</summary>
     internal void SetSynsCopied(bool areCopied)
     {
@@ -163,6 +108,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
     {
         _host = host;
         _shared.Reader.Add(Address);
+        OnOwnAddress();
     }
 
     /// <summary>The interface has changed: its MAC address, or it is up again without its routes.</summary>
@@ -179,44 +125,57 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
     }
 
     /// <summary>An own address of the interface has come or gone.</summary>
-    public void OnOwnAddress() => Local(static l => l.Update());
+    public void OnOwnAddress()
+    {
+        Lease?.Rules = Lease.Rules with { Tunnel = HasTunnel ? new(Link.Mtu, Lease.Rules.Tunnel?.Senders) : null };
+        Local(l => l.Update(Link));
+    }
+
+    /// <summary>Calls back, now or later, when the address can be opened with its rules.</summary>
+    public void WhenInstalled(Action then)
+    {
+        if (Lease is { IsInstalled: false, HasFailed: false })
+        {
+            _options.Rules!.Change(then);
+            return;
+        }
+
+        then();
+    }
 
     public void Open(long openMs, long leaseMs)
     {
+        const int notSupported = 95;
         _listener ??= _options.Kind == AnnounceKind.Arp
             ? _shared.Segment(Link.Index, _wire.Protocol).Listen(Address, _wire, Hear) : null;
-        _options.Tunnel?.LimitSegments(Link);
-        _lastNode?.Forget();
-        if (Info.IsIPv4 && _options.Session is { Rewrites: false })
+        var trials = _options.Rules?.Trials;
+        if (HasTunnel && !Info.IsIPv4 && trials!.Lacks(RuleFeatures.Mss))
+        {
+            throw new LinuxException("nf_tables: the tunnel's MSS", notSupported);
+        }
+
+        if (PortMaps.Count > 0 && trials?.Lacks(RuleFeatures.Tproxy) == true)
+        {
+            _host?.Report("local traffic", $"nf_tables: {PortMap.Parameter} needs the kernel module nft_tproxy");
+        }
+
+        if (Info.IsIPv4 && trials is { Rewrites: false })
         {
             // A node that drains must find its clients without claiming the floating IP.
             _options.Stack.AnnouncePrimary(Link.Index);
-        }
-
-        if (_lease is not null)
-        {
-            _lease.Restore(openMs, leaseMs);
-            Local(l => l.Lay(leaseMs > 0 ? 0 : openMs));
-            return;
         }
 
         // A previous daemon's drain keeps its rule until the new one replaces it. Without a rule this node would reset
         // the other nodes' connections that pass it.
         if (openMs == 0)
         {
-            _forwarding?.Apply(null, Link);
+            _options.Rules?.Replace(_options.Resource, Address);
         }
 
-        var own = _options.Stack.KnownAddresses(System.Net.Sockets.AddressFamily.InterNetwork)
-            .FirstOrDefault(a => a.Interface == Link.Index && !a.Address.Equals(Address))?.Address;
-        _control = own is not null && Info.IsIPv4 ? GuardWire.For(own, Link) : null;
-        _lease = _options.Session is { } session
-            ? new NftLease(session, _options.Resource, Info, own, openMs, leaseMs, () => _options.Set(Info))
-            {
-                Relaid = () => Local(static l => l.Lay(0)),
-            }
-            : new LifetimeLease(_options.Stack, Info, _options.Set);
-        Local(l => l.Lay(openMs));
+        _control = Info.IsIPv4 && _options.Stack.OwnAddress(Address, Link.Index) is { } own
+            ? GuardWire.For(own, Link) : null;
+        Lease?.Open(drains: openMs > 0, leaseMs);
+        OnOwnAddress();
     }
 
     public void Close()
@@ -226,11 +185,12 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
 
         // The kernel answers for every address that a route calls local, and only the rules keep it silent.
         _options.Stack.EndLocal(Address);
-        _forwarding?.Apply(null, Link);
+        _ = _forwarding?.Prepare(null);
+        _forwarding?.Apply(null);
+        _options.Rules?.Replace(_options.Resource, Address);
         _options.Tunnel?.Close();
-        var lease = _lease;
-        _lease = null;
-        lease?.Lift();
+        (_heldUntil, _forwardsUntil, _hasForwarded) = (0, 0, false);
+        _lease.Close();
         _local?.Close();
     }
 
@@ -246,10 +206,10 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
         {
             // A member is never ignored: this node's "own" address may be another floating IP that has moved there.
             var (packet, sender) = _listener.Packets.Dequeue();
-            if (_wire.Hear(packet) is { } s && (s.Mac != _listener.Socket.Proxy || _options.IsMember(s.Mac)))
+            if (_wire.Hear(packet) is { } s && (s.Mac != _listener.Socket.Proxy || _options.Node.IsMember(s.Mac)))
             {
                 _host?.OnGuardEvent(new Heard(s.Mac == default ? s with { Mac = sender }
-                    : s with { IsRelayed = sender != s.Mac && !_options.IsMember(sender) }));
+                    : s with { IsRelayed = sender != s.Mac && !_options.Node.IsMember(sender) }));
             }
         }
     }
@@ -270,18 +230,18 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
     {
         _announcer?.Dispose();
         _announcer = _options.Kind == AnnounceKind.Route && !IsInOwnSubnet() ? null
-            : _options.Announce(Link, may, _wire.Say(SightingKind.Claim, epoch));
+            : _options.Agent.Announce(_options.Resource, Link, may, _wire.Say(SightingKind.Claim, epoch));
 
         // With epoch 0 the address may be another node's, and a cloud's network learns nothing from ARP.
         Reminders = _announcer is { Sent: > 0 } && epoch > 0 && _options.Kind is AnnounceKind.Arp or AnnounceKind.Route
             ? new Reminders(_wire, epoch, may, EventLoop.Now) : null;
     }
 
-    public void PlaceTicket(int ms) => _lease?.PlaceTicket(ms);
+    public void PlaceTicket(int ms) => _lease.PlaceTicket(ms);
 
     public bool Activate(int ms)
     {
-        if (_lease?.Activate(ms) != true)
+        if (!_lease.Activate(ms))
         {
             return false;
         }
@@ -302,12 +262,11 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
     {
         try
         {
-            if (_lease?.Renew(ms, until) != true)
+            if (!_lease.Renew(ms, until))
             {
                 return false;
             }
 
-            _lastNode?.OnRenewed(ms);
             Local(static l => l.OnRenewed());
             return true;
         }
@@ -322,22 +281,21 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
     {
         _announcer?.Dispose();
         Reminders = null;
-        _lease?.Drop(openMs);
-        _lastNode?.OnDropped();
-        Local(l => l.OnDropped(openMs));
+        _lease.Drop(drains: openMs > 0);
+        Local(static l => l.OnDropped());
     }
 
     public void SetAddress(bool isThere)
     {
         if (isThere)
         {
-            _options.Set(Info);
+            _options.Stack.Set(Info);
             Local(static l => l.KeepSource());
         }
         else
         {
-            _options.Remove();
-            _lastNode?.End();
+            _options.Stack.Remove(Address);
+            Lease?.Set(LeaseState.KeepsAlone, false);
         }
     }
 
@@ -353,20 +311,25 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
         }
     }
 
-    public bool PrepareForwarding(bool isWanted) => _forwarding?.Prepare(isWanted, Link) != false;
+    public bool PrepareForwarding(ForwardPlan? drain)
+    {
+        if (drain is not null && _forwarding?.Rules is null)
+        {
+            ConnectTunnel();
+        }
+
+        return _forwarding?.Prepare(drain) != false;
+    }
 
     public void Forward(ForwardPlan? plan)
     {
-        if (_options.Tunnel is { } tunnel && (plan is not null || tunnel.Index is not null))
+        if (plan is not null || _options.Tunnel?.Index is not null)
         {
-            tunnel.Connect(Link, _host?.Peers.Select(static p => p.Status.Mac) ?? []);
+            ConnectTunnel();
         }
 
-        // A repair must not make the preparation begin again.
-        if (plan is not null || _forwarding?.IsOnlyPreparing != true)
-        {
-            _forwarding?.Apply(plan, Link, _options.Tunnel?.Index);
-        }
+        _forwarding?.Apply(plan);
+        FollowForwarding();
     }
 
     public bool ProbeForwarding(LinkAddress to, FlowKey? sample)
@@ -388,12 +351,12 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
     public SocketFlows Connections() => _options.Sockets.Flows(Address);
 
     public void CountConnections(Action<SocketFlows> counted) =>
-        _shared.Reader.Read(Address, flows => () => counted(_options.Quic?.AddTo(flows, Address) ?? flows), Run);
+        _shared.Reader.Read(Address, flows => () => counted(_options.Agent.Quic?.AddTo(flows, Address) ?? flows), Run);
 
     public IReadOnlyCollection<FlowKey> Established() => Connections().Open;
 
     public void ReadEstablished(Func<IReadOnlyCollection<FlowKey>, Action> work) =>
-        _shared.Reader.Read(Address, flows => work(flows.Open), Run);
+        _shared.Reader.ReadOpen(Address, flows => work(flows.Open), Run);
 
     public void AwaitNewClients(Action<IReadOnlyList<FlowKey>> heard) =>
         (_areSynsCopied ? null : _shared.Syns(Info.IsIPv4))?.Await(Address, heard);
@@ -403,15 +366,19 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
 
     public void CloseConnections(bool onlyIdle)
     {
-        _options.Quic?.Close(Address, onlyIdle);
+        _options.Agent.Quic?.Close(Address, onlyIdle);
         _idle.Close(Address, onlyIdle);
     }
 
-    public void HoldResets(uint node, long ms) =>
-        (_options.Session is { } session ? _shared.Resets(session, Info.IsIPv4) : null)?.Hold(Address, node, ms);
+    public void HoldResets(long ms)
+    {
+        _heldUntil = FollowAfter(ms);
+        FollowForwarding();
+    }
 
     public void ResetClients(IEnumerable<FlowKey> flows)
     {
+        FollowForwarding();
         using var socket = new RawSocket(Address);
         bool v4 = _wire.Protocol == PacketSocket.ProtocolArp;
         foreach (var flow in flows)
@@ -437,16 +404,59 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress
     {
         _shared.Neighbours.Leave(Link, _host!);
         _shared.Reader.Remove(Address);
-        (_options.Shared is null ? _shared : null)?.Dispose();
+        Lease?.Leave();
         _host = null;
         CloseSockets();
         _options.Announcer?.Dispose();
     }
 
+    void ILeaseOwner.OnRulesRestored() => _host?.OnGuardEvent(new RulesRestored());
+
+    void ILeaseOwner.OnRulesFailed(string why) => _host?.Report("rules", why);
+
+    void IForwardingOwner.ReadFlows(Action<IReadOnlyList<FlowKey>> read) =>
+        _shared.Reader.Read(Address, flows => () => read(flows.All), Run, isUrgent: true);
+
+    void IForwardingOwner.OnForwarding(string? error)
+    {
+        if (error is not null)
+        {
+            _host?.Report("forwarding", error);
+        }
+
+        if (_host?.Machine is { Drains: true })
+        {
+            Lease!.Repeat();
+        }
+
+        FollowForwarding();
+        _host?.Turn();
+    }
+
+    /// <summary>Packets that a rule is about to forward get no reset: their clients repeat them.</summary>
+    private void FollowForwarding() => _host?.Try("forwarding", () =>
+    {
+        bool forwards = _forwarding?.Rules is not null;
+        _forwardsUntil = _hasForwarded && !forwards ? FollowAfter(AddressTimes.LastPacketsMs) : _forwardsUntil;
+        _hasForwarded = forwards;
+        Lease?.Set(LeaseState.Forwards, forwards || EventLoop.Now < _forwardsUntil);
+        Lease?.Set(LeaseState.Held, EventLoop.Now < _heldUntil
+            || _forwarding is { IsSettled: false, Rules.Forward.Plan.Next: not null });
+    });
+
+    private long FollowAfter(long ms)
+    {
+        long at = EventLoop.Now + ms;
+        _loop.Schedule(ms, FollowForwarding);
+        return at;
+    }
+
+    private void ConnectTunnel() => _options.Tunnel?.Connect(Link,
+        [.. Peers.Distinct().Select(mac => (mac, _options.Node.Link?.PathsTo(mac) ?? []))], _options.Rules!, Lease!);
+
     /// <summary>Clients on the segment find such an address by ARP, whatever the router is told.</summary>
     private bool IsInOwnSubnet() => _host?.Settings is { IsShared: false }
-        && _options.Stack.Addresses(Address.AddressFamily).Any(a => a.Interface == Link.Index
-            && !a.Address.Equals(Address) && new IPNetwork(a.Address, a.PrefixLength).Contains(Address));
+        && _options.Stack.View.Addresses(Link.Index).Exists(a => !a.Address.Equals(Address) && a.Covers(Address));
 
     private void Run(Action action) => _host?.Work.Run(() => _host?.Try("connections", action));
 
@@ -473,5 +483,5 @@ public sealed class LoopClock(EventLoop loop) : IAddressClock
 {
     public long Now => EventLoop.Now;
 
-    public void After(long ms, Action action) => _ = loop.Schedule(Math.Max(0, ms), action);
+    public ILoopTimer Schedule(long ms, Action action) => loop.Schedule(ms, action);
 }

@@ -22,18 +22,22 @@ public sealed class NeighbourProbe(
     /// <summary>A watch reads them so often in any case, but for no more than a thousandth of the time.</summary>
     private const int WatchMs = 2000, CostPart = 1000;
 
+    /// <summary>The interface's neighbour table is read so often while a host responds.</summary>
+    private const int TableMs = 60_000;
+
     private const byte Solicitation = 135, Advertisement = 136, Solicited = 0x40;
     private readonly Dictionary<ushort, PacketSocket> _sockets = [];
     private readonly Queue<(IPAddress Address, LinkAddress? Mac)> _heard = new();
     private readonly byte[] _buffer = new byte[128];
     private List<(IPAddress Address, LinkAddress? Mac)> _known = [];
     private List<AddressInfo> _own = [];
+    private RouteInfo[] _routes = [];
     private LinkInfo? _link;
     private IPAddress? _ownV6;
     private LinkAddress? _first;
     private IPAddress? _responder;
     private long _refreshAt, _watchAt;
-    private (bool IsThere, long LookAt) _policyRoute;
+    private (IReadOnlyList<NeighbourInfo> All, long LookAt) _table = ([], 0);
 
     /// <summary>Hosts that other nodes know.</summary>
     public Func<IEnumerable<IPAddress>> Hints { get; init; } = static () => [];
@@ -42,8 +46,6 @@ public sealed class NeighbourProbe(
     public AddressFamily? WatchesGateways { get; init; }
 
     public IReadOnlyList<IPAddress> Gateways { get; private set; } = [];
-
-    public Func<IPAddress, bool> IsFloating { get; init; } = static _ => false;
 
     /// <summary>The node itself has a global address of that family on the link.</summary>
     public bool HasAddress { get; private set; }
@@ -62,15 +64,8 @@ public sealed class NeighbourProbe(
         // With policy routing or a VRF, the floating IP's default route is in a table of its own. One with several
         // next hops names no interface.
         const byte main = 254, unicast = 1;
-        long began = EventLoop.Now;
-        if (began >= _policyRoute.LookAt && _link is not null)
-        {
-            _policyRoute = (stack.Routes().Any(r => r is { PrefixLength: 0, Kind: unicast }
-                && r.Destination.AddressFamily == family && r.Interface == (r.Table == main ? 0 : _link.Index)),
-                began + Math.Max(WatchMs, CostPart * (EventLoop.Now - began)));
-        }
-
-        return _policyRoute.IsThere;
+        return _link is not null && stack.View.Routes().Any(r => r is { PrefixLength: 0, Kind: unicast }
+            && r.Destination.AddressFamily == family && r.Interface == (r.Table == main ? 0 : _link.Index));
     }
 
     public void Send(ushort protocol, byte[] packet, byte[] to) =>
@@ -81,7 +76,8 @@ public sealed class NeighbourProbe(
     {
         _link = link;
         _ = SocketOf(PacketSocket.ProtocolArp);
-        if (_first is null ? EventLoop.Now >= _refreshAt : WatchesGateways is not null && EventLoop.Now >= _watchAt)
+        if (_first is null || _routes != stack.View.Routes() ? EventLoop.Now >= _refreshAt
+            : WatchesGateways is not null && EventLoop.Now >= _watchAt)
         {
             Refresh(link);
         }
@@ -115,6 +111,8 @@ public sealed class NeighbourProbe(
         _sockets.Clear();
     }
 
+    private bool IsFloating(IPAddress address) => stack.Floating.Contains(address);
+
     /// <summary>Some routers ignore requests from 0.0.0.0, and one that boots can take them for a conflict.</summary>
     private IPAddress SenderFor(IPAddress target) => (Gateways.Contains(target) ? _own : [])
         .Find(a => new IPNetwork(a.Address, a.PrefixLength).Contains(target) && !IsFloating(a.Address))?.Address
@@ -124,8 +122,8 @@ public sealed class NeighbourProbe(
     private void Refresh(LinkInfo link)
     {
         long began = EventLoop.Now;
-        _refreshAt = began + RefreshMs;
-        _own = [.. stack.Addresses().Where(a => a.Interface == link.Index)];
+        (_refreshAt, _routes) = (began + RefreshMs, stack.View.Routes());
+        _own = stack.View.Addresses(link.Index);
         var own = _own.Select(static a => a.Address).ToList();
         HasAddress = own.Exists(a => a.AddressFamily == WatchesGateways && !a.IsIPv6LinkLocal && !IsFloating(a));
         _ownV6 = own.Where(static a => a.AddressFamily == AddressFamily.InterNetworkV6)
@@ -135,7 +133,8 @@ public sealed class NeighbourProbe(
             _ = SocketOf(PacketSocket.ProtocolIPv6);
         }
 
-        var table = stack.Neighbours().Where(n => n.Interface == link.Index).OrderByDescending(static n => n.IsFresh)
+        _table = _first is null || began >= _table.LookAt ? (stack.Neighbours(link.Index), began + TableMs) : _table;
+        var table = _table.All.OrderByDescending(static n => n.IsFresh)
             .Select(static n => (n.Address, Mac: (LinkAddress?)n.Station)).ToList();
         var routers = stack.Gateways(link.Index).OrderBy(g => g.AddressFamily != WatchesGateways).Select(WithMac)
             .Where(IsOther).Take(2).ToList();

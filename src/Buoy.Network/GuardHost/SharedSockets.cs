@@ -9,7 +9,6 @@ public sealed class SharedSockets(
 {
     private readonly Dictionary<(int, ushort), SegmentSocket> _segments = [];
     private readonly Dictionary<ushort, PacketSocket> _senders = [];
-    private readonly Dictionary<bool, ResetHold> _holds = [];
     private readonly SynListener _syns4 = new(loop), _syns6 = new(loop);
 
     public SharedNeighbours Neighbours { get; } = new(loop, stack, isMember);
@@ -19,12 +18,8 @@ public sealed class SharedSockets(
     public void Dispose()
     {
         Reader.Dispose();
-        _holds.Values.ToList().ForEach(static h => h.Dispose());
         _senders.Values.ToList().ForEach(static s => s.Dispose());
     }
-
-    internal ResetHold Resets(NftSession session, bool v4) =>
-        _holds.GetValueOrDefault(v4) ?? (_holds[v4] = new(loop, session, v4));
 
     internal SynListener Syns(bool v4) => v4 ? _syns4 : _syns6;
 

@@ -15,7 +15,11 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
     /// <summary>Unless a move waits, the thread pauses for nine times as long as it has worked, within these.</summary>
     private const int PauseFactor = 9, LeastPauseMs = 300, MostPauseMs = 5000;
 
+    /// <summary>The counters miss a connection that this node opens just when another one ends.</summary>
+    private const int KeepMs = 30_000;
+
     private readonly Dictionary<IPAddress, int> _counts = [];
+    private readonly Dictionary<IPAddress, ((long, long)? Counters, long At, SocketFlows Flows)> _last = [];
     private readonly BlockingCollection<Request[]> _batches = [];
     private readonly List<Request> _waiting = [];
     private (ILookup<IPAddress, ushort>? Ports, long At) _listeners;
@@ -32,7 +36,7 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
 
     public void Add(IPAddress address) => _counts[address] = 0;
 
-    public void Remove(IPAddress address) => _counts.Remove(address);
+    public void Remove(IPAddress address) => _ = _counts.Remove(address) | _last.Remove(address);
 
     /// <param name="work">Runs on any thread, with a table that was read after this call.</param>
     /// <param name="run">Runs its result on the loop, if that is later. It may throw a LinuxException.</param>
@@ -52,6 +56,23 @@ public sealed class SocketReader(EventLoop loop, SocketTable sockets) : IDisposa
         var found = sockets.Flows([address]);
         Note(found, EventLoop.Now - began);
         work(found[address])();
+    }
+
+    /// <summary>
+    /// As <see cref="Read"/>, for open connections. A node at rest walks no table: the last result serves while the
+    /// kernel's counters say that no connection has come or gone.
+    /// </summary>
+    public void ReadOpen(IPAddress address, Func<SocketFlows, Action> work, Action<Action> run)
+    {
+        var (counters, now) = (sockets.Counters(), EventLoop.Now);
+        if (_last.TryGetValue(address, out var last) && last.Counters == counters && counters is not null
+            && now - last.At < KeepMs && last.Flows.All.Count <= FewSockets)
+        {
+            work(last.Flows)();
+            return;
+        }
+
+        Read(address, flows => (() => _last[address] = (counters, now, flows)) + work(flows), run);
     }
 
     /// <inheritdoc cref="SocketTable.PortsAt"/>

@@ -12,16 +12,15 @@ namespace Buoy.Network.GuardHost;
 /// so the forwarding rule, protection, the firewall and reverse path filtering all see it as a client's.
 /// What cannot be done is a <see cref="LinuxException"/>.
 /// </summary>
-/// <param name="pathsTo">The addresses of the node with this MAC address, the best first.</param>
-public sealed class Tunnel(
-    NetworkStack stack, NftSession session, string resource, IPAddress address,
-    Func<LinkAddress, IReadOnlyList<IPAddress>> pathsTo)
+public sealed class Tunnel(NetworkStack stack, string resource, IPAddress address)
 {
+    /// <summary>Of the devices' names.</summary>
+    internal const string Prefix = "buoy-";
+
     /// <summary>Not VXLAN's usual port, which a container network may have for itself.</summary>
     public const ushort Port = 5416;
 
     private readonly Dictionary<LinkAddress, IPAddress> _ends = [];
-    private HashSet<IPAddress> _senders = [];
     private (int Index, int Link, LinkAddress Mac, AddressFamily Family)? _made;
 
     /// <summary>The device; null: there is none.</summary>
@@ -33,37 +32,20 @@ public sealed class Tunnel(
     public static LinkInfo? Find(NetworkStack stack, string resource) => stack.Link(NameOf(resource));
 
     /// <summary>Leaves nothing of a resource's tunnel behind.</summary>
-    public static void Remove(NetworkStack stack, NftSession? session, string resource)
+    public static void Remove(NetworkStack stack, string resource)
     {
         if (Find(stack, resource) is { } device)
         {
             stack.Change(s => TunnelCodec.DeleteDevice(s, device.Index), "the tunnel's removal");
         }
-
-        _ = session?.Run(s => TunnelRules.Lift(s, resource));
-    }
-
-    /// <summary>
-    /// Linux does not fragment VXLAN over IPv6, and some networks drop IPv4 fragments. So peers are told to send
-    /// segments that fit, before any connection begins. IPv4 makes do with fragments where the kernel refuses that.
-    /// </summary>
-    public void LimitSegments(LinkInfo link)
-    {
-        const int tunnelBytes = 70;
-        bool v4 = address.AddressFamily == AddressFamily.InterNetwork;
-        int errno = session.Run(s => TunnelRules.LimitSegments(
-            s, resource, address, link.Mtu - tunnelBytes - (v4 ? 40 : 60), session.TableFlags));
-        if (errno != 0 && !v4)
-        {
-            throw new LinuxException("nf_tables: the tunnel's MSS", errno);
-        }
     }
 
     /// <summary>Makes or repairs it, so that it leads to these nodes. It needs one whose address is known.</summary>
-    public void Connect(LinkInfo link, IEnumerable<LinkAddress> nodes)
+    /// <param name="paths">Each node's addresses, the best first.</param>
+    internal void Connect(
+        LinkInfo link, List<(LinkAddress Mac, IReadOnlyList<IPAddress> Paths)> paths, Ruleset rules, KernelLease lease)
     {
-        var paths = nodes.Distinct().Select(mac => (Mac: mac, Paths: pathsTo(mac))).Where(static n => n.Paths.Count > 0)
-            .ToList();
+        paths.RemoveAll(static n => n.Paths.Count == 0);
         if (paths.Count == 0)
         {
             return;
@@ -76,25 +58,23 @@ public sealed class Tunnel(
         if (isNew)
         {
             Close();
-            LimitSegments(link);
             stack.Change(s => TunnelCodec.AddDevice(s, NameOf(resource), link.Mac, Id, Port, family), "VXLAN");
         }
 
         int index = isNew ? Find(stack, resource)!.Index : wanted.Item1;
-        if (!senders.SetEquals(_senders) || !session.HaveRules(TunnelRules.Tables(resource)))
+        if (lease.Rules.Tunnel?.Senders?.SetEquals(senders) != true)
         {
-            int errno = session.Run(s =>
-                TunnelRules.Lay(s, resource, NameOf(resource), Id, senders, session.TableFlags));
-            _senders = errno == 0 ? senders : throw new LinuxException("nf_tables: the tunnel's filter", errno);
+            lease.Rules = lease.Rules with { Tunnel = new(link.Mtu, senders) };
         }
 
-        // The port opens only now, behind its filter.
         if (isNew)
         {
             stack.Change(s => TunnelCodec.AddIngress(s, index), "the tunnel's qdisc ingress");
             stack.Change(s => TunnelCodec.AddRedirect(s, index, address, link.Index), "the tunnel's filter u32");
-            stack.SetUp(index);
             _made = wanted with { Item1 = index };
+
+            // The port opens only behind its filter.
+            rules.Change(Open);
         }
 
         foreach (var (mac, all) in paths)
@@ -109,13 +89,21 @@ public sealed class Tunnel(
 
     public void Close()
     {
-        (_made, _senders) = (null, []);
+        _made = null;
         _ends.Clear();
-        Remove(stack, session, resource);
+        Remove(stack, resource);
+    }
+
+    private void Open()
+    {
+        if (Index is { } index)
+        {
+            stack.SetUp(index);
+        }
     }
 
     /// <summary>All nodes derive the same 24 bits from the resource's name.</summary>
     private static uint IdOf(string resource) => AddressStatus.NameOf(resource) >> 8;
 
-    private static string NameOf(string resource) => $"buoy-{IdOf(resource):x6}";
+    private static string NameOf(string resource) => $"{Prefix}{IdOf(resource):x6}";
 }

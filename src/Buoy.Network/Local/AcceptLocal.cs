@@ -1,5 +1,5 @@
-using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
+using Buoy.Network.Rules;
 
 namespace Buoy.Network.Local;
 
@@ -7,57 +7,55 @@ namespace Buoy.Network.Local;
 /// IPv4's accept_local. Without it a node on which a floating IP is local drops what another node sends from that
 /// address. An empty table for each interface tells the next daemon that it may turn it off.
 /// </summary>
-public static class AcceptLocal
+/// <param name="tables">Those that a previous daemon has left.</param>
+internal sealed class AcceptLocal(NetworkStack stack, HashSet<string> tables)
 {
-    private const string Mark = LeaseRules.Prefix + "accept_local/";
+    public const string Mark = RuleWriter.OldPrefix + "accept_local/";
 
-    /// <summary>Turns it off where Buoy has turned it on, once no floating IP has <see cref="LocalRules"/>.</summary>
-    /// <param name="keepsLoopback">A floating IP serves on without a daemon, and so do its protected connections.
-    /// </param>
-    public static void Restore(NetworkStack stack, NftSession? session, bool keepsLoopback = false)
+    /// <summary>Where Buoy has turned it on.</summary>
+    private readonly HashSet<int> _on = [.. stack.View.Links()
+        .Where(l => tables.Contains(Mark + l.Index) && !IsOff(l.Name)).Select(static l => l.Index)];
+
+    /// <summary>Where it will. The tables are made ahead, because a takeover makes no transaction.</summary>
+    private readonly HashSet<int> _free = [];
+
+    public string[] Marks(bool isNeeded) => [.. _on.Union(isNeeded ? _free : []).Select(static link => Mark + link)];
+
+    /// <summary>False: the administrator has turned it on.</summary>
+    public bool Claim(int link, string name, bool turnsOn)
     {
-        var tables = session?.NetdevTables() ?? [];
-        var marks = tables.FindAll(t => t.StartsWith(Mark, StringComparison.Ordinal)
-            && !(keepsLoopback && t == Mark + LocalRules.LoopbackIndex));
-        if (marks.Count > 0 && !tables.Exists(LocalRules.IsTable))
+        bool isOff = IsOff(name) && IsOff("all");
+        if (isOff && turnsOn)
         {
-            stack.Links().Where(l => marks.Contains(Mark + l.Index)).ToList().ForEach(l => Write(stack, l.Index, 0));
-            session!.Must(s => ForwardRules.Lift(s, marks), "accept_local");
+            Write(link, 1);
+            _on.Add(link);
         }
+
+        _ = isOff || _on.Contains(link) ? _free.Add(link) : _free.Remove(link);
+        return _free.Contains(link);
     }
 
-    /// <summary>False: the administrator had turned it on.</summary>
-    internal static bool TurnOn(NetworkStack stack, NftSession session, int link, string name)
+    public void Restore(bool keepsLoopback)
     {
-        if (Read(name) != "0" || Read("all") != "0")
-        {
-            return session.NetdevTables().Contains(Mark + link);
-        }
-
-        session.Must(s =>
-        {
-            var b = ForwardRules.Lift(s, [Mark + link]);
-            b.AddTable(NftBatch.FamilyNetdev, Mark + link, session.TableFlags);
-            return b;
-        }, "accept_local");
-        Write(stack, link, 1);
-        return true;
+        var links = _on.Where(link => !(keepsLoopback && link == LocalRules.LoopbackIndex)).ToList();
+        _on.ExceptWith(links);
+        links.FindAll(link => stack.Link(link) is not null).ForEach(link => Write(link, 0));
     }
 
     /// <summary>By netlink, because a container's /proc/sys is read-only.</summary>
-    private static void Write(NetworkStack stack, int link, uint value) =>
+    private void Write(int link, uint value) =>
         stack.Change(s => NetlinkCodec.AcceptLocal(s, link, value), "accept_local");
 
-    /// <summary>Null: the interface has just gone, or has no IPv4.</summary>
-    private static string? Read(string link)
+    /// <summary>False also where the interface has just gone, or has no IPv4.</summary>
+    private static bool IsOff(string link)
     {
         try
         {
-            return File.ReadAllText($"/proc/sys/net/ipv4/conf/{link}/accept_local").Trim();
+            return File.ReadAllBytes($"/proc/sys/net/ipv4/conf/{link}/accept_local") is [(byte)'0', ..];
         }
         catch (IOException)
         {
-            return null;
+            return false;
         }
     }
 }

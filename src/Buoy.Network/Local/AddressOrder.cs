@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 
 namespace Buoy.Network.Local;
 
@@ -12,26 +11,25 @@ public static class AddressOrder
     /// <summary>Moves the floating IPs behind an own address that has come, and returns them.</summary>
     public static List<AddressInfo> Restore(NetworkStack stack, AddressInfo own)
     {
-        var all = (own.IsIPv4 ? stack.Addresses(AddressFamily.InterNetwork) : [])
-            .Where(a => a.Interface == own.Interface && a.Scope == 0).ToList();
+        var all = stack.View.Addresses(own.Interface).FindAll(static a => a is { IsIPv4: true, Scope: 0 });
         var before = all[..Math.Max(0, all.FindIndex(a => a.Address.Equals(own.Address)))];
         var subnet = before.FindAll(a => a.PrefixLength == own.PrefixLength
             && new IPNetwork(a.Address, a.PrefixLength).Contains(own.Address));
         var moved = before.TrueForAll(IsFloating) ? before : subnet.TrueForAll(IsFloating) ? subnet : [];
-        var kept = moved.Count > 0 ? stack.KeptLocal() : [];
 
         // Those of its subnet go first: until it is their primary, it stands behind all other subnets.
         foreach (var address in moved.OrderBy(a => !subnet.Contains(a)))
         {
             // The route keeps the connections while the address is away.
+            bool isKept = stack.EndLocal(address.Address);
             stack.KeepLocal(address.Address, address.Interface);
             stack.Delete(address with { Flags = default });
             stack.Add(address with { Flags = address.Flags & AddressFlags.NoPrefixRoute });
-            _ = kept.Contains(address.Address) || stack.EndLocal(address.Address);
+            _ = isKept || stack.EndLocal(address.Address);
         }
 
         return moved;
 
-        bool IsFloating(AddressInfo a) => stack.IsFloating(a.Address);
+        bool IsFloating(AddressInfo a) => stack.Floating.Contains(a.Address);
     }
 }

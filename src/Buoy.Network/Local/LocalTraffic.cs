@@ -1,81 +1,63 @@
 using Buoy.Linux;
 using Buoy.Network.Announcing;
 using Buoy.Network.GuardHost;
+using Buoy.Network.Rules;
 
 namespace Buoy.Network.Local;
 
 /// <summary>
 /// Makes a program on this node a client or a server of one floating IP like any other host's: it keeps the
-/// <see cref="LocalRules"/>, the <see cref="PortMap"/> and the source address. Throws <see cref="LinuxException"/>.
+/// <see cref="LocalRules"/> and the source address. Throws <see cref="LinuxException"/>.
 /// </summary>
-internal sealed class LocalTraffic(AddressKernelOptions options, NftSession session, Func<LinkInfo> link)
+internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset, KernelLease lease)
 {
     /// <summary>Each renewal wakes all programs that watch addresses, so it is much rarer than the lease's.</summary>
     private const uint LifetimeSeconds = 10, AloneSeconds = 70, RenewMs = 3000;
 
     private readonly NetworkStack _stack = options.Stack;
     private readonly AddressInfo _address = options.Address;
-    private LocalRules? _rules;
     private System.Net.IPAddress? _source;
-    private long _drainsUntil, _renewAt;
-    private bool _isOpen, _isSourceDue, _dropsSpoofed;
+    private long _renewAt;
+    private bool _isSourceDue;
 
-    public bool IsPossible => options.WantsLocalRules() && session.TakesLocalRules(_address.Address);
+    public bool IsPossible => !options.IsShared && ruleset.Trials.HasLocal(_address.IsIPv4);
 
-    public bool HasRules => _rules is not null;
+    public bool HasRules => lease.Rules.Local is not null;
 
-    private AddressInfo? Present => _stack.KnownAddresses(_address.Address.AddressFamily)
-        .FirstOrDefault(a => a.Interface == _address.Interface && a.Address.Equals(_address.Address));
-
-    /// <summary>The lease has new tables.</summary>
-    public void Lay(long drainMs)
-    {
-        (_rules, _isOpen, _drainsUntil) = (null, true, drainMs > 0 ? EventLoop.Now + drainMs : 0);
-        foreach (var map in options.PortMaps)
-        {
-            session.Must(s => map.Lay(s, options.Resource, _address.Address, session.Rewrites),
-                $"{PortMap.Parameter} needs the kernel module nft_tproxy");
-        }
-
-        Update();
-    }
+    private AddressInfo? Present => _stack.View.Find(_address.Address).Find(a => a.Interface == _address.Interface);
 
     /// <summary>Follows the node's own address, router and MTU.</summary>
-    public void Update()
+    public void Update(LinkInfo link)
     {
-        if (!_isOpen || !(HasRules || IsPossible) || _stack.OwnAddress(_address.Address, link().Index) is not { } own)
+        if (_stack.OwnAddress(_address.Address, link.Index) is not { } own)
         {
             return;
         }
 
-        var router = _stack.DefaultRoute(own.AddressFamily) is { } r && r.Interface == link().Index ? r.Gateway : null;
         bool isNeighbour = options.Kind == AnnounceKind.Arp;
-        _ = _address.IsIPv4 && AcceptLocal.TurnOn(_stack, session, LocalRules.LoopbackIndex, LocalRules.Loopback);
-        var rules = new LocalRules(options.Resource, _address.Address, own, link().Index, link().Mtu)
+        var router = !(isNeighbour && _address.IsIPv4) && _stack.DefaultRoute(own.AddressFamily) is { } r
+            && r.Interface == link.Index ? r.Gateway : null;
+        lease.Rules = lease.Rules with
         {
-            Router = isNeighbour ? null : router,
-            SilentRouter = isNeighbour && _address.IsIPv4 ? null : router,
-            DropsSpoofed = _dropsSpoofed |= _address.IsIPv4
-                && AcceptLocal.TurnOn(_stack, session, link().Index, link().Name),
-        };
-        if (rules != _rules)
-        {
-            session.Must(s => rules.Lay(s, session.TableFlags, session.Rewrites, !HasRules), "local rules");
-            _rules = rules;
-            Drain(Math.Max(0, _drainsUntil - EventLoop.Now));
-            if (options.IsInContainer && isNeighbour && session.Rewrites)
+            Own = own,
+            Local = !IsPossible ? null : new(own, link.Index, link.Name, link.Mtu)
             {
-                session.Must(rules.Masquerade, "masquerading of pods");
-            }
-        }
-
+                Router = isNeighbour ? null : router,
+                SilentRouter = router,
+                DropsSpoofed = _address.IsIPv4 && ruleset.AcceptLocal.Claim(link.Index, link.Name, lease.IsOpen),
+                Masquerades = options.IsInContainer && isNeighbour,
+            },
+        };
+        _ = HasRules && _address.IsIPv4
+            && ruleset.AcceptLocal.Claim(LocalRules.LoopbackIndex, LocalRules.Loopback, lease.IsOpen);
         KeepSource();
     }
 
     /// <summary>A local client would connect from the floating IP itself, unless that is secondary.</summary>
     public void KeepSource()
     {
-        if (_rules is not { Own: var own } || Present is not { } present)
+        if (!lease.IsOpen || lease.Rules.Local is not { Own: var own } || Present is not { } present
+            || _stack.View.Find(own).Count == 0)
         {
             return;
         }
@@ -97,7 +79,6 @@ internal sealed class LocalTraffic(AddressKernelOptions options, NftSession sess
 
     public void OnActivated()
     {
-        Drain(0);
         KeepSource();
         if (HasRules && !_address.IsIPv4)
         {
@@ -116,7 +97,7 @@ internal sealed class LocalTraffic(AddressKernelOptions options, NftSession sess
         if (options.IsInContainer && _address.IsIPv4 && _source is null && EventLoop.Now >= _renewAt
             && Present is not null)
         {
-            uint seconds = options.IsAlone() ? AloneSeconds : LifetimeSeconds;
+            uint seconds = options.Node.ServesAlone ? AloneSeconds : LifetimeSeconds;
             _renewAt = EventLoop.Now + RenewMs;
             _stack.Replace(_address with
             {
@@ -125,9 +106,8 @@ internal sealed class LocalTraffic(AddressKernelOptions options, NftSession sess
         }
     }
 
-    public void OnDropped(long drainMs)
+    public void OnDropped()
     {
-        Drain(drainMs);
         if (_renewAt > 0 && Present is not null)
         {
             _stack.Replace(_address);
@@ -136,7 +116,7 @@ internal sealed class LocalTraffic(AddressKernelOptions options, NftSession sess
         _renewAt = 0;
     }
 
-    /// <summary>After the lease's tables are gone. An address that stays gets the kernel's own route back.</summary>
+    /// <summary>After the lease is closed. An address that stays gets the kernel's own route back.</summary>
     public void Close()
     {
         bool stays = (HasRules || _renewAt > 0) && Present is not null;
@@ -148,19 +128,9 @@ internal sealed class LocalTraffic(AddressKernelOptions options, NftSession sess
         if (HasRules)
         {
             _stack.EndSource(_address.Address);
-            AcceptLocal.Restore(_stack, session, keepsLoopback: stays);
+            ruleset.RestoreAcceptLocal(keepsLoopback: stays);
         }
 
-        (_rules, _source, _isOpen, _renewAt) = (null, null, false, 0);
-    }
-
-    private void Drain(long ms)
-    {
-        if (_rules is { } rules && (ms > 0 || _drainsUntil > 0))
-        {
-            session.Must(s => rules.Drain(s, ms), "local rules");
-        }
-
-        _drainsUntil = ms > 0 ? EventLoop.Now + ms : 0;
+        (_source, _renewAt) = (null, 0);
     }
 }

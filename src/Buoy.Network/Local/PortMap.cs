@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
-using Buoy.Network.Guard;
+using Buoy.Network.Nft;
+using Buoy.Network.Rules;
 
 namespace Buoy.Network.Local;
 
@@ -25,40 +26,25 @@ public sealed record PortMap(ushort Port, ushort ListenerPort)
             ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ushort n) ? n : default;
     }
 
-    /// <summary>Into the table of the <see cref="LeaseRules"/>.</summary>
-    internal NftBatch Lay(uint sequence, string resource, IPAddress address, bool rewrites)
+    internal void Add(NftTable t, IEnumerable<IPAddress> addresses, RuleFeatures features)
     {
-        const uint prerouting = 0, input = 1;
-        const byte tcp = 6, afterDestinationNat = 0, afterLocalRules = 210;
-        var b = new NftBatch(sequence);
-        byte[] key = address.GetAddressBytes();
-        byte family = key.Length == 4 ? NftBatch.FamilyIPv4 : NftBatch.FamilyIPv6;
-        Rule("ports", prerouting, afterDestinationNat, () => b.GiveToListener(family, key, ListenerPort));
-        if (rewrites)
+        const int afterDestinationNat = 0, afterLocalRules = 210;
+        string set = t.SetOf(addresses);
+        t.Hook("ports", NftTable.Prerouting, afterDestinationNat);
+        t.Hook("bridged", NftTable.Input, afterLocalRules);
+        if (features.HasFlag(RuleFeatures.Tproxy))
+        {
+            Rule("ports").GiveToListener(t.IsV4, ListenerPort);
+        }
+
+        if (features.HasFlag(RuleFeatures.Tproxy | RuleFeatures.Rewrites | RuleFeatures.PacketCopies))
         {
             // br_netfilter runs that rule too early, and the kernel forgets the listener. So the SYN comes again by lo.
-            Rule("bridged", input, afterLocalRules, () =>
-            {
-                b.Match(NftMatch.InterfaceKind("bridge"));
-                LocalRules.IsSyn(b);
-                b.SetPriority(LocalRules.Stays);
-                b.Duplicate(key);
-                LocalRules.DiscardSyn(b);
-            });
+            LocalRules.DiscardSyn(Rule("bridged").Is(NftField.InKind, "bridge").IsSyn()
+                .Set(NftField.Priority, LocalRules.Stays).Duplicate(t.To));
         }
 
-        return b;
-
-        void Rule(string chain, uint hook, int priority, Action action)
-        {
-            b.AddChain(family, LeaseRules.Prefix + resource, chain, hook, priority);
-            b.AddRule(family, LeaseRules.Prefix + resource, chain, () =>
-            {
-                b.Match(new(NftBase.Network, key.Length == 4 ? 16u : 24u, key));
-                b.Match(NftMatch.Protocol(tcp));
-                b.Match(new(NftBase.Transport, 2, [(byte)(Port >> 8), (byte)Port]));
-                action();
-            });
-        }
+        NftRule Rule(string chain) => t.Rule(chain).Is(NftField.Protocol, NftField.Tcp).Is(NftField.ToPort, Port)
+            .In(set, t.To).In(LeaseRules.Guarded, t.To);
     }
 }

@@ -17,7 +17,7 @@ internal static class Budget
     private const int WitnessMs = AddressTimes.SuspectMs;
 
     /// <summary>The kernel's lease of an address, and the questions about it.</summary>
-    private const int LeaseMs = 1000, AskMs = 200;
+    private const int LeaseMs = AddressTimes.LeaseMs, AskMs = 200;
 
     /// <summary>Silence of a balancer after which it counts as hanging.</summary>
     private const int HangMs = 1000;

@@ -16,7 +16,8 @@ internal static class ServerSegments
     public static List<Trap> Of(CheckedFiles f, List<ProtectionSetting> settings, IEnumerable<ProxyConfig> backends)
     {
         using var stack = new NetworkStack();
-        var links = stack.Links().Where(Announcer.Applies).ToDictionary(static l => l.Index, static l => l.Name);
+        var links = stack.View.Links().Where(Announcer.Applies)
+            .ToDictionary(static l => l.Index, static l => l.Name);
         var protecting = settings.FindAll(static s => s.Mode != ProtectionMode.Off);
         var floating = protecting.Select(LinkOf).ToHashSet();
         return

@@ -109,6 +109,7 @@ internal static class ClusterCommand
             config.Logging.Debug ? LogLevel.Debug : LogLevel.Information, config.Logging.Timestamp != "off"));
         string? fatal = null;
         var addresses = new Network.Floating.AddressNode();
+        using var network = new Network.NetworkStack();
         var splice = new SpliceContext { Variable = SpliceVariable(logger) };
         var balancers = new BalancerContext { QuicKey = QuicKey(config, authkey) };
         Web.OverviewPublisher? overview = null;
@@ -144,6 +145,7 @@ internal static class ClusterCommand
                 },
                 loop => onCorosync ? CorosyncParts.Engine(loop, logger) : RingEngine.Create(loop, new RingOptions
                 {
+                    Interfaces = network.View.Interfaces,
                     ConfigPath = path,
                     Config = config,
                     AuthkeyPath = authkey,

@@ -61,7 +61,7 @@ public sealed class HeartbeatsTests
     {
         Assert.True(Read(_two, 2, Write(_one, 1, 0), 0));
         Assert.True(Read(_one, 1, Write(_two, 2, 0), 0));
-        _one.Beat(5000);
+        _one.Beat(5000, late: 5000 - AddressTimes.HeartbeatMs);
         Assert.Equal(5000 - AddressTimes.HeartbeatMs, _one.Of(2).ContactAt);
     }
 
@@ -90,7 +90,7 @@ public sealed class HeartbeatsTests
     private byte[] Write(Heartbeats from, uint node, long now)
     {
         byte[] buffer = new byte[Heartbeats.MostBytes];
-        from.Beat(now);
+        from.Beat(now, late: 0);
         return buffer[..from.Write(buffer, node, ++_number, promises: false, [(5, Status)], now)];
     }
 

@@ -8,6 +8,8 @@ public sealed class WorkSlicesTests : IAddressClock
 
     public long Now { get; private set; }
 
+    Linux.ILoopTimer IAddressClock.Schedule(long ms, Action action) => throw new NotSupportedException();
+
     void IAddressClock.After(long ms, Action action) => _turns.Enqueue(action);
 
     [Fact]

@@ -45,7 +45,11 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
             var step = Assert.Single(records.SelectMany(static r => r.Steps), static step => step.OutageMs > 0);
             Assert.Contains(step, records[^1].Steps);
             Assert.Equal($"vip answered on {s.Active.Name}", step.What);
-            Assert.InRange(step.OutageMs!.Value, outage, outage + (2 * AddressTimes.HeartbeatMs));
+
+            // It counts from the last heartbeat. With a witness those are frequent, and read only with the node's own.
+            var (least, most) = setup is "witness" or "lease" ? (-AddressTimes.HeartbeatMs, AddressTimes.HeartbeatMs)
+                : (0, AddressTimes.LateMs);
+            Assert.InRange(step.OutageMs!.Value, outage + least, outage + most);
         }
     });
 

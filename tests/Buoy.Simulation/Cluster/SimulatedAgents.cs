@@ -7,16 +7,18 @@ namespace Buoy.Simulation.Cluster;
 /// The product's executor with agents that are models. A program's agent is a process of its own
 /// (<see cref="AgentRun"/>): it outlives a daemon that is killed, and the next one waits for it.
 /// </summary>
-internal sealed class SimulatedAgents : QueuedExecutor, IAgentExecutor, IAgent
+internal sealed class SimulatedAgents : QueuedExecutor, IAgentExecutor, IAgent, Network.Floating.IAddressBalancers
 {
     private readonly SimulatedDaemon _daemon;
     private SimulatedAddress? _address;
+
+    public string? Obstacle(string resource) => _daemon.Machine.Listens ? null : "its balancer is not ready";
 
     public SimulatedAgents(SimulatedDaemon daemon)
         : base(daemon.Loop, daemon.Context)
     {
         _daemon = daemon;
-        daemon.Context.BalancerObstacle = _ => daemon.Machine.Listens ? null : "its balancer is not ready";
+        daemon.Context.Balancers = this;
         foreach (var run in daemon.Machine.Agents.Where(_ => !daemon.Has(ClusterMutation.ForgetsLeftovers)))
         {
             var release = Occupy(run.Request.ResourceId, run.Request.Task);

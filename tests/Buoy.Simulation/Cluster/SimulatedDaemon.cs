@@ -13,12 +13,15 @@ namespace Buoy.Simulation.Cluster;
 
 /// <summary>One run of a node's daemon: the product's <see cref="DaemonCore"/>, with simulated disk and sockets.
 /// </summary>
-internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger
+internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger, IHeartbeatLink, IAddressQuorum
 {
     private const int FollowMs = 250;
     private readonly DaemonCore _core;
     private readonly SimulatedEngine _engine;
     private readonly SimulatedCibWriter _writer;
+    private readonly IAddressQuorum _quorum;
+    private readonly Queue<byte[]> _unread = new();
+    private bool _listens = true;
 
     public SimulatedDaemon(ClusterWorld world, Machine machine, SimulatedNode ring)
     {
@@ -26,7 +29,7 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger
         (Loop, _engine, _writer) = (new(world, ring), new(world, ring), new(this));
         Context = new AddressNode
         {
-            Clock = Loop, SendHeartbeat = SendHeartbeat, Ask = Ask,
+            Clock = Loop, Link = this,
             Clients = Has(ClusterMutation.StoresNoClients) ? null : machine,
         };
         Context.Changed += () => machine.FollowNeed(this);
@@ -35,8 +38,7 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger
         var options = parts.OptionsFor(XElement.Parse(machine.Cib), $"u{machine.Id}-{ring.Incarnation}");
         _core = new DaemonCore(parts, options with { Broken = world.Setup.BrokenRules });
         Assert.Empty(_core.Stations.Load(machine.Stations));
-        Context.LeaseUntil = Has(ClusterMutation.OutlivesItsRight) ? static () => long.MaxValue : Context.LeaseUntil;
-        Context.TakeFrom = Has(ClusterMutation.TakesTooEarly) ? static () => long.MinValue : Context.TakeFrom;
+        (_quorum, Context.Quorum) = (Context.Quorum!, this);
         After(0, FollowNeed);
         machine.Checks.ReportTo(this);
     }
@@ -76,6 +78,38 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger
     string? IDaemonHost.DiskProblem => _writer.Problem;
 
     bool IDaemonHost.IsOutOfDescriptors => false;
+
+    long IAddressQuorum.LeaseUntil => Has(ClusterMutation.OutlivesItsRight) ? long.MaxValue : _quorum.LeaseUntil;
+
+    long IAddressQuorum.TakeFrom => Has(ClusterMutation.TakesTooEarly) ? long.MinValue : _quorum.TakeFrom;
+
+    bool IAddressQuorum.RunsElsewhere(string resource) => _quorum.RunsElsewhere(resource);
+
+    /// <summary>A calm daemon reads its heartbeats only at its own.</summary>
+    public void OnHeartbeat(byte[] datagram)
+    {
+        _unread.Enqueue(datagram);
+        if (_listens)
+        {
+            Read();
+        }
+    }
+
+    public void Read()
+    {
+        while (_unread.TryDequeue(out byte[]? datagram))
+        {
+            Context.HearHeartbeat(datagram);
+        }
+    }
+
+    public void Listen(bool isAwaited)
+    {
+        if ((_listens = isAwaited) && _unread.Count > 0)
+        {
+            After(0, Read);
+        }
+    }
 
     public bool Has(ClusterMutation mutation) => World.Setup.Mutation.HasFlag(mutation);
 
@@ -185,7 +219,7 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger
         }
     }
 
-    private void SendHeartbeat(ReadOnlySpan<byte> datagram)
+    public void Send(ReadOnlySpan<byte> datagram)
     {
         byte[] bytes = datagram.ToArray();
 
@@ -196,12 +230,12 @@ internal sealed class SimulatedDaemon : IRingUser, IDaemonHost, ILogger
             // One copy is enough: the second is dropped unread.
             if (to != Machine && !Has(ClusterMutation.BlocksHeartbeats) && !World.DropsHeartbeats)
             {
-                Send(to, World.Passes(Machine.Id, to.Id), other => other.Context.HearHeartbeat(bytes), ms);
+                Send(to, World.Passes(Machine.Id, to.Id), other => other.OnHeartbeat(bytes), ms);
             }
         }
     }
 
-    private void Ask(LinkAddress mac, IPAddress address, Action<bool> answered) =>
+    public void Ask(LinkAddress mac, IPAddress address, Action<bool> answered) =>
         Send(World.Machines.Single(m => m.Mac == mac), overSegment: true, other =>
         {
             bool holds = other.Context.Holds(address);

@@ -265,7 +265,7 @@ internal sealed class SimulatedKernel(Machine machine) : IAddressKernel, ISegmen
 
     public void CloseConnections(bool onlyIdle) => World.Segment.End(this, "its drain is over");
 
-    public void HoldResets(uint node, long ms) => _resetsFrom = Now + ms;
+    public void HoldResets(long ms) => _resetsFrom = Now + ms;
 
     public void ResetClients(IEnumerable<FlowKey> flows)
     {

@@ -54,11 +54,11 @@ def test_drain_ended_by_hand_leaves_nothing():
     c.shows(active, "buoy drain --json", f'"Connections":{c.held},')
     active.shell("! buoy drain --now")
     c.nothing_lost("standby")
-    assert "buoy-" in former.shell("nft list tables")
+    assert "buoy/drain" in former.shell("nft list tables")
     former.shell("buoy drain --now")
     c.await_reconnected(c.held)
     c.judge("drain --now", ended=c.held)
-    c.wait(lambda: "buoy-" not in former.shell("nft list tables"), "no rule is left")
+    c.wait(lambda: not former.guards(), "no rule is left")
     c.wait(lambda: "Draining" not in active.shell("crm status"), "the active node knows that the drain is over")
     assert c.floating not in former.shell(LOCAL_ROUTES)
 

@@ -52,9 +52,9 @@ def leftovers(site):
         # Debian's HAProxy runs as a master and a worker.
         if balancers > (1 if site.configuration.package == "buoy" else 2) or len(lines) - balancers != 1:
             found.append(f"{node.name} runs {lines}")
-        state = node.attempt("ip -br addr; ip route show table all; nft list tables | grep -v netdev; "
+        state = node.attempt("ip -br addr; ip route show table all; nft list ruleset | grep -A4 'set guarded'; "
                              "buoy metrics | grep -E '^buoy_(draining|spliced|kept)_conn.* [1-9]'")[1]
-        unwanted = r"192\.168\.4\.27|^buoy_" + ("" if node is site.active else rf"|({addresses})\b|^table")
+        unwanted = r"192\.168\.4\.27|^buoy_" + ("" if node is site.active else rf"|({addresses})\b")
         found += [f"{node.name}: {line.strip()}" for line in state.splitlines() if re.search(unwanted, line)]
     return found
 

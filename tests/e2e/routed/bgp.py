@@ -42,8 +42,8 @@ def move(lab: RoutedLab, seconds: float = 20) -> Speaker:
 
 def expect_nothing_left(lab: RoutedLab, node: Speaker) -> None:
     def left() -> list[str]:
-        state = node.run("sh", "-c", "ip -br link; ip route show table all; nft list tables")
-        return [line for line in state.splitlines() if "buoy" in line or re.search(rf"{lab.floating}\b", line)]
+        state = node.run("sh", "-c", "ip -br link; ip route show table all")
+        return node.guards() + [line for line in state.splitlines() if re.search(rf"buoy|{lab.floating}\b", line)]
 
     lab.check(until(30, lambda: not left()), f"{node.name} has {left()}")
 

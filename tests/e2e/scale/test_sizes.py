@@ -55,6 +55,7 @@ def test_floating_ips(event, count, note):
     web, api = cluster.hold(HTTP, 250), cluster.hold(TCP, 250)
     # The firewall is shared, and nft waits for a ruleset that does not change.
     cluster.active.shell("nft add table inet own; nft 'add chain inet own c; add rule inet own c counter'", 10)
+    assert cluster.active.shell("nft list ruleset", 10).count("chain ") < 20
     rest(cluster, note)
     event(cluster, note)
     assert load.count(api, "served") == 250

@@ -171,5 +171,5 @@ def test_pause_ends_no_connection(addressing, protocol):
         time.sleep(0.5)
     require(20, lambda: all("took over until it returned" in n.shell("buoy history") for n in site.nodes),
             "the takeover is in the history")
-    require(20, lambda: "takeover/hold" not in standby.run("nft", "list", "tables"), "the rules are removed")
+    require(20, lambda: not any("set held" in rule for rule in standby.guards()), "no reset is held back")
     assert {c.why for c in run.clients[0].end().connections} == {""}

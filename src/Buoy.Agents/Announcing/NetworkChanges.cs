@@ -1,0 +1,30 @@
+using Buoy.Network;
+using Buoy.Network.Floating;
+using Buoy.Network.GuardHost;
+
+namespace Buoy.Agents.Announcing;
+
+/// <summary>The kernel's notices of one turn of the loop. Most are about other programs' containers.</summary>
+internal sealed class NetworkChanges
+{
+    public List<LinkInfo> Links { get; } = [];
+
+    public List<AddressInfo> Addresses { get; } = [];
+
+    public bool AreLost { get; set; }
+
+    /// <summary>Whether they can change a floating IP's state, or where it belongs.</summary>
+    public bool Concern(NetworkStack stack, IpAddressParameters p, AddressHost? host)
+    {
+        int? link = (host?.Kernel as LinuxAddressKernel)?.Link.Index
+            ?? (Links.Count > 0 ? stack.View.Find(p.Address).FirstOrDefault()?.Interface : null);
+
+        // Another floating IP that comes or goes changes nothing. A routed one can use any interface with an address.
+        bool isLoose = p.Nic is null && (link is null || p.Announce.IsBeyondSegment);
+        return AreLost
+            || Addresses.Exists(a => a.Address.Equals(p.Address) || (!stack.Floating.Contains(a.Address)
+                && (a.Covers(p.Address) || (isLoose && a is { Scope: 0, PrefixLength: not (32 or 128) }))))
+            || Links.Exists(l => l.Index == link || l.Name == p.Nic
+                || (isLoose && stack.View.Addresses(l.Index).Exists(static a => a.Scope == 0)));
+    }
+}

@@ -1,0 +1,100 @@
+using System.Net;
+using Buoy.Linux;
+using Buoy.Network.Nft;
+using Buoy.Network.Rules;
+
+namespace Buoy.Network.GuardHost;
+
+/// <summary>
+/// Sends the frames that <see cref="LeaseRules"/> act on, and reads the result. As a rule the kernel has acted when the
+/// call returns. Under load it can queue a frame or drop it, so only what was read counts.
+/// </summary>
+internal sealed class LeaseCommands(NftSession reader) : IDisposable
+{
+    private const int PatienceMs = 300, RepeatMs = 20;
+    private readonly PacketSocket _socket = PacketSocket.OpenSender(0);
+    private int _tickets = Random.Shared.Next();
+
+    /// <summary>The last command had no effect for a long time, though the tables were whole.</summary>
+    public bool IsDeaf { get; private set; }
+
+    public static int StepOf(long ms) => Math.Max(0, Array.FindLastIndex(LeaseRules.StepsMs, step => step <= ms));
+
+    public bool IsGuarded(IPAddress address) => Left(address.GetAddressBytes(), LeaseRules.Guarded) is not null;
+
+    /// <summary>No other program has changed the rules.</summary>
+    public bool AreWhole(bool v4) => Array.TrueForAll(AddressRules.LeaseTables(v4), t => reader.Stamp(t) is not null);
+
+    /// <summary>The ms until a lease or a ticket expires; null: a table lacks it.</summary>
+    public long? Left(byte[] key, string set = LeaseRules.Lease) => AddressRules.LeaseTables(key.Length == 4)
+        .Aggregate((long?)long.MaxValue,
+            (least, table) => least is { } a && reader.Find(table, set, key) is { } b ? Math.Min(a, b) : null);
+
+    /// <summary>False: the tables have not confirmed it.</summary>
+    public bool SetState(IPAddress address, LeaseState state)
+    {
+        byte[] key = address.GetAddressBytes(), receipt = NewTicket(key);
+        return Await(key, () => Send(LeaseCommand.SetState, (int)state, key, receipt), () => Left(receipt) is not null);
+    }
+
+    /// <summary>A ticket that expires at most so long after this returns. Null: the tables have not taken it.</summary>
+    public byte[]? PlaceTicket(byte[] key, int ms)
+    {
+        // A repeated frame that comes late must not prolong the ticket, so each has its own.
+        List<byte[]> sent = [];
+        byte[]? placed = null;
+        return Await(key, () =>
+        {
+            sent.Add(NewTicket(key));
+            Send(LeaseCommand.Place, StepOf(ms), sent[^1], sent[^1]);
+        }, () => (placed = sent.Find(ticket => Left(ticket) is not null)) is not null) ? placed : null;
+    }
+
+    /// <summary>True: the address has a lease.</summary>
+    public bool Grant(byte[] key, byte[] ticket, long ms) => Left(ticket) is not null
+        && Await(key, () => Send(LeaseCommand.NeedsTicket, StepOf(ms), key, ticket),
+            () => Left(key) is not null || Left(ticket) is null) && Left(key) is not null;
+
+    public void Send(LeaseCommand command, int argument, byte[] to, byte[]? ticket)
+    {
+        byte[] from = ticket ?? NewTicket(to), mac = new byte[6];
+        _socket.Mark = LeaseRules.CommandMark | (uint)command | (uint)argument;
+        _ = _socket.Send(IpPacket.Of(from, to, LeaseRules.CommandProtocol, ttl: 1, []), mac, LocalRules.LoopbackIndex,
+            to.Length == 4 ? PacketSocket.ProtocolIPv4 : PacketSocket.ProtocolIPv6);
+
+        // A set belongs to one table, and only ARP reaches the table arp. Operation 0 means nothing to the kernel.
+        _ = to.Length == 4 ? _socket.Send([0, 1, 8, 0, 6, 4, 0, 0, .. mac, .. from, .. mac, .. to], mac,
+            LocalRules.LoopbackIndex, PacketSocket.ProtocolArp) : 0;
+    }
+
+    public void Dispose() => _socket.Dispose();
+
+    /// <summary>Where the tables are gone, nothing from such a source leaves the node.</summary>
+    private byte[] NewTicket(byte[] key) =>
+        [.. key.Length == 4 ? [127] : (byte[])[0xFE, 0x80, .. new byte[11]], .. NftField.Bytes(++_tickets, 3)];
+
+    private bool Await(byte[] key, Action send, Func<bool> isDone)
+    {
+        for (int waited = 0; !(IsDeaf = waited == PatienceMs); waited++)
+        {
+            if (waited % RepeatMs == 0)
+            {
+                send();
+            }
+
+            if (isDone())
+            {
+                return true;
+            }
+
+            if (waited % RepeatMs == 0 && !AreWhole(key.Length == 4))
+            {
+                break;
+            }
+
+            Thread.Sleep(1);
+        }
+
+        return false;
+    }
+}

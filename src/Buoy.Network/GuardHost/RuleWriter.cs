@@ -1,0 +1,181 @@
+using System.Net;
+using Buoy.Linux;
+using Buoy.Network.Guard;
+using Buoy.Network.Nft;
+using Buoy.Network.Rules;
+
+namespace Buoy.Network.GuardHost;
+
+/// <summary>What the kernel is to have.</summary>
+/// <param name="Flows">Connections to enter in sets that an earlier job has made.</param>
+/// <param name="Retired">Resources whose lease tables from 0.3.0 and earlier can go.</param>
+/// <param name="Replaced">Resources for which no previous daemon's rule shall forward any more.</param>
+/// <param name="Marks">The tables of <see cref="Local.AcceptLocal"/>.</param>
+/// <param name="Restarts">The tables take no commands, and are replaced.</param>
+internal sealed record RuleJob(AddressRules[] Addresses, DrainRules[] Drains,
+    (string Set, IPAddress Address, IReadOnlyList<FlowKey> Flows)[] Flows, HashSet<string> Retired,
+    Dictionary<string, IPAddress> Replaced, string[] Marks, bool Restarts);
+
+/// <param name="WasRemoved">Another program had changed the tables. Their sets are empty now.</param>
+internal readonly record struct RuleResult(bool IsWritten = false, bool WasRemoved = false, string? Error = null);
+
+/// <summary>
+/// Makes the transactions that turn the kernel's tables into those of a <see cref="RuleJob"/>, and none if they are the
+/// same. It waits for other programs, so it never runs in the daemon's loop.
+/// </summary>
+/// <param name="adopts">Tables that a daemon has written stay as they are.</param>
+internal sealed class RuleWriter(NftSession session, RuleTrials trials, NetworkStack stack, bool adopts)
+{
+    /// <summary>Up to 0.3.0 each resource had the tables buoy-ID, buoy-ID/tunnel and buoy-ID-from-N.</summary>
+    public const string OldPrefix = "buoy-", OldDrain = "-from-";
+
+    /// <summary>So many fit the socket's buffer in a user namespace.</summary>
+    private const int FlowsAtOnce = 2000;
+
+    private readonly HashSet<TableName> _written = [];
+
+    public TableName DrainTable { get; } = DrainRules.NameOf(Random.Shared.Next());
+
+    public (RuleResult Leases, RuleResult Drains) Write(RuleJob job) =>
+        (Persist(() => WriteLeases(job)), Persist(() => WriteDrains(job)));
+
+    /// <summary>What was read can be out of date when the transaction gets the lock.</summary>
+    private RuleResult Persist(Func<RuleResult> write)
+    {
+        const int mostTries = 5;
+        for (int tries = 1; ; tries++)
+        {
+            try
+            {
+                return write();
+            }
+            catch (Exception e) when (e is LinuxException or IOException)
+            {
+                if (tries == mostTries)
+                {
+                    return new(Error: e.Message);
+                }
+            }
+        }
+    }
+
+    private RuleResult WriteLeases(RuleJob job)
+    {
+        var (batch, present) = (new NftBatch(), session.Tables());
+        var tables = AddressRules.Tables(job.Addresses, trials.For(job.Addresses));
+        var stamps = tables.ToDictionary(static t => t.Name, t => job.Restarts ? null : session.Stamp(t.Name));
+        bool wasRemoved = stamps.Any(s => s.Value is null && _written.Contains(s.Key));
+        foreach (var table in tables)
+        {
+            // A keeper's or a killed daemon's floating IP stays guarded, though this daemon may not know it.
+            byte[]? stamp = stamps[table.Name];
+            bool isShared = table.Name.Family is NftFamily.Netdev or NftFamily.Inet;
+            if (table.HasRules)
+            {
+                Update(batch, table, adopts && stamp is not null ? table.Stamp : stamp);
+            }
+            else if (present.Contains(table.Name) && (stamp is null || (isShared && !adopts && job.Addresses.Length > 0)
+                || (isShared ? AddressRules.Names : [table.Name]).All(n => session.IsEmpty(n, LeaseRules.Guarded))))
+            {
+                batch.Remove(table.Name);
+            }
+        }
+
+        bool isWritten = !batch.IsEmpty;
+        job.Marks.Select(static mark => new TableName(NftFamily.Netdev, mark))
+            .Where(t => !adopts && !present.Contains(t)).ToList().ForEach(t => batch.Add(NftMessage.NewTable, t));
+        present.FindAll(t => t.Name.StartsWith(OldPrefix, StringComparison.Ordinal) && !job.Marks.Contains(t.Name)
+            && t.Name[OldPrefix.Length..].Split('/') is var parts
+            && (parts is [_, "syn4" or "syn6" or "hold"] or ["accept_local", _] || job.Retired.Contains(parts[0])))
+            .ForEach(t => batch.Remove(t));
+        Run(batch, "rules of the floating IPs");
+        _written.ExceptWith(AddressRules.Names);
+        _written.UnionWith(tables.Where(static t => t.HasRules).Select(static t => t.Name));
+        return new(isWritten, wasRemoved);
+    }
+
+    private RuleResult WriteDrains(RuleJob job)
+    {
+        byte[]? stamp = session.Stamp(DrainTable);
+        bool wasRemoved = stamp is null && _written.Contains(DrainTable);
+        var drains = stamp is null && (wasRemoved || job.Flows.Length > 0)
+            ? Array.ConvertAll(job.Drains, static d => d with { Forward = d.Forward with { Here = null } })
+            : job.Drains;
+        Fill(stamp is null ? job with { Flows = [] } : job);
+        var (batch, present) = (new NftBatch(), session.Tables());
+        if (drains.Length > 0)
+        {
+            NextHops.Add(stack, trials.Rewrites ? [] : drains);
+            var links = drains.SelectMany(static d => d.Entrances).Append(LocalRules.LoopbackIndex).Distinct()
+                .Select(stack.Link).OfType<LinkInfo>();
+            Update(batch, DrainRules.Table(DrainTable, drains, [.. links], trials.ForDrains()), stamp);
+        }
+        else if (present.Contains(DrainTable))
+        {
+            batch.Remove(DrainTable);
+        }
+
+        var others = present.FindAll(t => t != DrainTable && Ruleset.IsDrainTable(t));
+        others.ForEach(table => Replace(batch, table, job.Replaced));
+        Run(batch, "forwarding");
+        _ = drains.Length > 0 ? _written.Add(DrainTable) : _written.Remove(DrainTable);
+
+        // In a second step, because each keeper takes out only its own floating IP.
+        Run(others.Where(t => session.IsEmpty(t, DrainRules.Gate(true)) && session.IsEmpty(t, DrainRules.Gate(false))
+            && session.Stamp(t) is not null).Aggregate(new NftBatch(), static (b, t) => b.Remove(t)), "forwarding");
+        if (!trials.Rewrites && !batch.IsEmpty && !session.Tables().Exists(Ruleset.IsDrainTable))
+        {
+            NextHops.Remove(stack, job.Replaced.Values);
+        }
+
+        return new(!batch.IsEmpty, drains != job.Drains);
+    }
+
+    private void Update(NftBatch batch, NftTable table, byte[]? stamp) => _ = stamp is null ? table.Write(batch, [], [])
+        : stamp.SequenceEqual(table.Stamp) ? batch
+        : table.Write(batch, session.Chains(table.Name), session.Sets(table.Name));
+
+    private void Replace(NftBatch batch, TableName table, Dictionary<string, IPAddress> replaced)
+    {
+        int old = table.Name.LastIndexOf(OldDrain, StringComparison.Ordinal);
+        if (old > 0 ? replaced.ContainsKey(table.Name[OldPrefix.Length..old]) : session.Stamp(table) is null)
+        {
+            batch.Remove(table);
+            return;
+        }
+
+        foreach (var gate in replaced.Values.Distinct().Select(static a => a.GetAddressBytes())
+            .GroupBy(static key => DrainRules.Gate(key.Length == 4)).Where(_ => old < 0))
+        {
+            batch.Elements(NftMessage.DeleteElement, table, gate.Key,
+                gate.Where(key => session.Find(table, gate.Key, key) is not null));
+        }
+    }
+
+    /// <summary>The rule sees packets before a NAT rule leads them to another port.</summary>
+    private void Fill(RuleJob job)
+    {
+        using var conntrack = job.Flows.Length > 0 && ConntrackTable.HasEntries ? new ConntrackTable() : null;
+        foreach (var set in job.Flows.GroupBy(static f => f.Set))
+        {
+            var keys = from part in set
+                       let address = part.Address.GetAddressBytes()
+                       from f in part.Flows
+                       let port = conntrack?.OriginalPort(
+                           new(part.Address, f.Port), new(f.Address(address.Length == 4), f.ClientPort))
+                       select DrainRules.Key(address, f with { Port = port ?? f.Port });
+            foreach (byte[][] some in keys.Chunk(FlowsAtOnce))
+            {
+                Run(new NftBatch().Elements(NftMessage.NewElement, DrainTable, set.Key, some), "forwarding");
+            }
+        }
+    }
+
+    private void Run(NftBatch batch, string what)
+    {
+        if (session.Run(batch) is not 0 and var errno)
+        {
+            throw new LinuxException($"nf_tables: {what}", errno);
+        }
+    }
+}

@@ -1,0 +1,246 @@
+using System.Collections.Concurrent;
+using System.Net;
+using Buoy.Linux;
+using Buoy.Network.Floating;
+using Buoy.Network.Guard;
+using Buoy.Network.Local;
+using Buoy.Network.Nft;
+using Buoy.Network.Rules;
+
+namespace Buoy.Network.GuardHost;
+
+/// <summary>
+/// The nf_tables rules of all floating IPs. The loop says what they should be, and a thread writes them.
+/// Other programs' changes are noticed by the ruleset's generation. A subscription would make the kernel keep a
+/// notice for each element of anybody's transaction, and a long block list would use up the memory.
+/// </summary>
+public sealed class Ruleset : IDisposable
+{
+    /// <summary>Where a firewall can remove a drain's table, its connections get resets until it is back.</summary>
+    private const int DrainLookMs = 10;
+
+    private const int RetryMs = 10_000;
+    private readonly EventLoop _loop;
+    private readonly NftSession _writing;
+    private readonly NetworkStack _stack = new(), _writersStack = new();
+    private readonly RuleWriter _writer;
+    private readonly BlockingCollection<Action> _jobs = [];
+    private readonly Thread _thread;
+    private readonly HashSet<string> _retired = [], _old;
+    private readonly Dictionary<string, IPAddress> _replaced = [];
+    private readonly List<(string, IPAddress, IReadOnlyList<FlowKey>)> _flows = [];
+    private readonly List<Action> _waiting = [];
+    private EventLoop.LoopTimer? _look;
+    private uint _generation;
+    private long _retryAt = long.MaxValue;
+    private bool _isDirty, _isBusy, _restarts, _isDisposed;
+
+    /// <summary>Waits for other programs, so it belongs before the loop's start. Throws LinuxException.</summary>
+    /// <param name="adopts">It is a drain keeper's, and leaves a daemon's tables as they are.</param>
+    public Ruleset(EventLoop loop, bool adopts = false)
+        : this(loop, adopts, adopts ? RuleFeatures.Owner : default)
+    {
+    }
+
+    internal Ruleset(EventLoop loop, bool adopts, RuleFeatures without)
+    {
+        (_loop, Reader) = (loop, new());
+        _old = [.. Reader.Tables().Select(static t => t.Name)];
+        (_writing, Commands) = (new(), new(Reader));
+        Trials = new(_writing, without);
+        _writer = new(_writing, Trials, _writersStack, adopts);
+        AcceptLocal = new(_stack, _old);
+        if (_stack.Link(LocalRules.LoopbackIndex) is { IsUp: false })
+        {
+            _stack.SetUp(LocalRules.LoopbackIndex);
+        }
+
+        _thread = new(Work, 512 << 10) { Name = "nftables", IsBackground = true };
+        _thread.Start();
+    }
+
+    /// <summary>The kernel has all changes so far.</summary>
+    public bool IsSettled => !_isBusy && !_isDirty;
+
+    internal NftSession Reader { get; }
+
+    internal LeaseCommands Commands { get; }
+
+    internal RuleTrials Trials { get; }
+
+    internal AcceptLocal AcceptLocal { get; }
+
+    internal TableName DrainTable => _writer.DrainTable;
+
+    /// <summary>Who changes these two, or their rules, calls <see cref="Change"/>.</summary>
+    internal List<KernelLease> Leases { get; } = [];
+
+    internal List<KernelForwarding> Drains { get; } = [];
+
+    /// <summary>The sets of connections, with the floating IPs that have ever used each.</summary>
+    internal Dictionary<string, HashSet<IPAddress>> FlowSets { get; } = [];
+
+    /// <summary>Why such an address can have no rules; null: it can.</summary>
+    public string? Problem(IPAddress address) => Trials.Problem(address.IsIPv4());
+
+    /// <summary>A previous daemon's rules keep the address silent.</summary>
+    public bool HasLeft(string resource, IPAddress address) =>
+        !Leases.Exists(l => l.IsOpen && l.Rules.Address.Equals(address)) && (Commands.IsGuarded(address)
+            || (_old.Contains(RuleWriter.OldPrefix + resource) && !_retired.Contains(resource)));
+
+    /// <summary>Ends what a previous daemon or a saved ruleset does to an address.</summary>
+    public void RemoveLeft(string resource, IPAddress address)
+    {
+        _ = HasLeft(resource, address) && Commands.SetState(address, default);
+        Retire(resource);
+        Replace(resource, address);
+    }
+
+    /// <summary>Turns accept_local off where Buoy has turned it on, once no floating IP needs it.</summary>
+    /// <param name="keepsLoopback">A floating IP and its protected connections serve on without a daemon.</param>
+    public void RestoreAcceptLocal(bool keepsLoopback = false)
+    {
+        if (!Leases.Exists(static l => l is { IsOpen: true, Rules.IsV4: true })
+            && Reader.IsEmpty(AddressRules.LeaseTables(v4: true)[0], LeaseRules.Guarded))
+        {
+            AcceptLocal.Restore(keepsLoopback);
+        }
+    }
+
+    /// <summary>Writes the last changes. The rules of floating IPs that are still guarded stay.</summary>
+    public void Dispose()
+    {
+        if (_look is not null)
+        {
+            var job = TakeJob();
+            _jobs.Add(() => _writer.Write(job));
+            _look.Cancel();
+        }
+
+        _isDisposed = true;
+        _jobs.CompleteAdding();
+        _thread.Join();
+        Array.ForEach<IDisposable>([_jobs, Commands, Reader, _writing, _stack, _writersStack], static d => d.Dispose());
+    }
+
+    internal static bool IsDrainTable(TableName t) => t.Family == NftFamily.Netdev
+        && (t.Name.StartsWith(DrainRules.Prefix, StringComparison.Ordinal)
+            || (t.Name.StartsWith(RuleWriter.OldPrefix, StringComparison.Ordinal)
+                && t.Name.LastIndexOf(RuleWriter.OldDrain, StringComparison.Ordinal) > RuleWriter.OldPrefix.Length));
+
+    /// <inheritdoc cref="RuleJob"/>
+    internal void Retire(string resource) => ChangeIf(_retired.Add(resource));
+
+    /// <inheritdoc cref="RuleJob"/>
+    internal void Replace(string resource, IPAddress address) => ChangeIf(_replaced.TryAdd(resource, address));
+
+    internal void AddFlows(string set, IPAddress address, IReadOnlyList<FlowKey> flows) =>
+        _flows.AddRange(flows.Count > 0 ? [(set, address, flows)] : []);
+
+    /// <param name="then">Runs when the kernel has the change, or has refused it.</param>
+    internal void Change(Action? then = null)
+    {
+        _waiting.AddRange(then is null ? [] : [then]);
+        if (IsSettled)
+        {
+            _loop.Schedule(0, Begin);
+        }
+
+        _isDirty = true;
+        _look ??= _loop.Schedule(0, Look);
+    }
+
+    /// <param name="isDeaf">The tables are whole, but take no commands. Empty ones at least block nothing.</param>
+    internal void Reinstall(bool isDeaf)
+    {
+        Leases.ForEach(static l => l.IsInstalled = false);
+        if (isDeaf)
+        {
+            (_restarts, _retryAt) = (true, EventLoop.Now + RetryMs);
+            Leases.ForEach(static l => l.Fail());
+        }
+
+        Change();
+    }
+
+    private void ChangeIf(bool hasChanged)
+    {
+        if (hasChanged)
+        {
+            Change();
+        }
+    }
+
+    private void Look()
+    {
+        long now = EventLoop.Now;
+        _look = _loop.Schedule(Drains.Count > 0 && Trials.Lacks(RuleFeatures.Owner) ? DrainLookMs
+            : Leases.Exists(static l => l.IsOpen) ? AddressTimes.UntilTick(now)
+            : AddressTimes.RenewMs - (now % AddressTimes.RenewMs), Look);
+        uint seen = _generation;
+        Try(() => ChangeIf((_generation = Reader.Generation) != seen || now >= _retryAt));
+    }
+
+    private void Try(Action step)
+    {
+        try
+        {
+            step();
+        }
+        catch (LinuxException e)
+        {
+            Leases.FirstOrDefault()?.Report(e.Message);
+        }
+    }
+
+    private RuleJob TakeJob()
+    {
+        DrainRules[] drains = [.. Drains.Select(static d => d.Rules!)];
+        FlowSets.Keys.Except(drains.SelectMany(static d => d.Sets)).ToList().ForEach(set => FlowSets.Remove(set));
+        var job = new RuleJob([.. Leases.Select(static l => l.Rules)], drains, [.. _flows], [.. _retired],
+            new(_replaced), AcceptLocal.Marks(Leases.Exists(static l => l.Rules.IsV4)), _restarts);
+        _flows.Clear();
+        _waiting.Clear();
+        (_isDirty, _isBusy, _restarts) = (false, true, false);
+        _retryAt = EventLoop.Now >= _retryAt ? long.MaxValue : _retryAt;
+        return job;
+    }
+
+    private void Begin()
+    {
+        if (!_isDisposed)
+        {
+            var (waiting, leases, job) = (_waiting.ToList(), Leases.ToList(), TakeJob());
+            _jobs.Add(() =>
+            {
+                var (written, drains) = _writer.Write(job);
+                _loop.Post(() => End(leases, written, drains, waiting));
+            });
+        }
+    }
+
+    private void End(List<KernelLease> leases, RuleResult written, RuleResult drains, List<Action> waiting)
+    {
+        if (_isDisposed)
+        {
+            return;
+        }
+
+        // Each try of commands that fail holds the loop up, so they wait for the retry.
+        leases.FindAll(l => !l.HasFailed || _retryAt == long.MaxValue).ForEach(l => Try(() => l.OnWritten(written)));
+        _retryAt = (written.Error ?? drains.Error) is null ? _retryAt : Math.Min(_retryAt, EventLoop.Now + RetryMs);
+        Try(() => Leases.Find(static l => l.IsOpen)?.Verify());
+        Drains.ToList().ForEach(d => Try(() => d.OnWritten(drains)));
+        waiting.ForEach(Try);
+        _isBusy = false;
+        _ = _isDirty ? _loop.Schedule(0, Begin) : null;
+    }
+
+    private void Work()
+    {
+        foreach (var job in _jobs.GetConsumingEnumerable())
+        {
+            job();
+        }
+    }
+}

@@ -1,0 +1,96 @@
+using System.Net.Sockets;
+using Buoy.Linux;
+
+namespace Buoy.Network;
+
+/// <summary>
+/// A socket for rtnetlink requests. A dump takes as long as other programs' containers, addresses and routes make it,
+/// so only <see cref="NetworkView"/> may call one; a test holds that. Throws <see cref="LinuxException"/>.
+/// </summary>
+internal sealed class KernelTables : IDisposable
+{
+    /// <summary>Under constant change all tries together have to do: what stays is missing in few.</summary>
+    private const int DumpTries = 10;
+
+    private readonly NetlinkSocket _socket = NetlinkSocket.Open();
+    private readonly byte[] _buffer = new byte[32 * 1024];
+    private readonly List<NetlinkMessage> _messages = [];
+    private uint _sequence;
+
+    public IEnumerable<LinkInfo> DumpLinks() => Dump(NetlinkCodec.DumpLinks, static m => m.Link, static l => l.Index);
+
+    public IEnumerable<AddressInfo> DumpAddresses() => Dump(
+        static s => NetlinkCodec.DumpAddresses(s, AddressFamily.Unspecified),
+        static m => m.Address, static a => a.Place);
+
+    /// <summary>Default routes, host routes with a high metric as Buoy's own have, and one for each gateway.</summary>
+    public RouteInfo[] DumpRoutes()
+    {
+        Dictionary<object, RouteInfo> found = [];
+        foreach (var family in (AddressFamily[])[AddressFamily.InterNetwork, AddressFamily.InterNetworkV6])
+        {
+            _ = Run(s => NetlinkCodec.DumpRoutes(s, family), m => _ = m.Route switch
+            {
+                { PrefixLength: 0 } or { Gateway: null, PrefixLength: 32 or 128, Metric: >= NetworkStack.KeptMetric } =>
+                    found.TryAdd(m.Route, m.Route),
+                { Gateway: not null } r => found.TryAdd((r.Interface, r.Gateway), r),
+                _ => false,
+            });
+        }
+
+        return [.. found.Values];
+    }
+
+    /// <summary>The response to a request for one entry; without content if there is none.</summary>
+    public NetlinkMessage Get(Func<uint, byte[]> request)
+    {
+        NetlinkMessage response = default;
+        _ = Run(request, m => response = m, isSingle: true);
+        return response;
+    }
+
+    /// <summary>Sends, and reads until the acknowledgement or the end of the dump. Returns 0 or an errno(3).</summary>
+    public int Run(Func<uint, byte[]> request, Action<NetlinkMessage>? each = null, bool isSingle = false)
+    {
+        _socket.Send(request(++_sequence));
+        for (int n; (n = _socket.Receive(_buffer)) > 0;)
+        {
+            _messages.Clear();
+            NetlinkCodec.Read(_buffer.AsSpan(0, n), _messages);
+            foreach (var m in _messages.Where(m => m.Sequence == _sequence))
+            {
+                each?.Invoke(m);
+                if (isSingle || m.Kind is NetlinkKind.Ack or NetlinkKind.DumpDone)
+                {
+                    return m.Errno;
+                }
+            }
+        }
+
+        return DataSyscalls.ETIMEDOUT;
+    }
+
+    public void Dispose() => _socket.Dispose();
+
+    /// <summary>
+    /// A dump skips entries when others go meanwhile, and the kernel does not always say so. So it is repeated until it
+    /// finds nothing new. Entries that have gone are in the result, and their notices remove them.
+    /// </summary>
+    private Dictionary<object, T>.ValueCollection Dump<T>(
+        Func<uint, byte[]> request, Func<NetlinkMessage, T?> entry, Func<T, object> key)
+    {
+        Dictionary<object, T> all = [];
+        for (int tries = 0, before = -1; tries < DumpTries && all.Count > before; tries++)
+        {
+            before = all.Count;
+            int errno = Run(request, m =>
+            {
+                before = m.Interrupted ? -1 : before;
+                _ = entry(m) is { } found && all.TryAdd(key(found), found);
+            });
+            _ = errno == 0 ? 0 : throw new LinuxException("a dump of rtnetlink", errno);
+        }
+
+        return all.Values;
+    }
+}

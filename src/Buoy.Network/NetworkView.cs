@@ -1,0 +1,177 @@
+using System.Net;
+using Buoy.Linux;
+
+namespace Buoy.Network;
+
+/// <summary>
+/// The interfaces and addresses of a network namespace, kept up to date by the kernel's notices. Each call reads those
+/// first, so it is as current as a dump, and another program's change costs one look-up. Lifetimes are not current.
+/// All stacks that one thread has made share a view, and any thread may use it.
+/// </summary>
+public sealed class NetworkView
+{
+    /// <summary>Routes that have changed are read again, but for no more than this part of the time.</summary>
+    private const int CostPart = 200, LeastPauseMs = 100;
+
+    [ThreadStatic]
+    private static NetworkView? _ofThread;
+
+    private readonly Lock _lock = new();
+    private readonly KernelTables _tables = new();
+    private readonly NetlinkSocket _notices = NetlinkSocket.OpenLinkNotices();
+    private readonly NetlinkSocket _changes = NetlinkSocket.OpenChangeFlag();
+    private readonly byte[] _buffer = new byte[32 * 1024];
+    private readonly List<NetlinkMessage> _messages = [];
+    private readonly SortedDictionary<int, LinkInfo> _links = [];
+    private readonly Dictionary<int, LinkedList<AddressInfo>> _byLink = [];
+    private readonly Dictionary<IPAddress, List<LinkedListNode<AddressInfo>>> _byAddress = [];
+    private RouteInfo[]? _routes;
+    private long _routesAt;
+    private int _users;
+    private bool _isLoaded;
+
+    public List<LinkInfo> Links() => Read(() => _links.Values.ToList());
+
+    /// <summary>Those of one interface, in the kernel's order.</summary>
+    public List<AddressInfo> Addresses(int link) => Read(() => (_byLink.GetValueOrDefault(link) ?? [])
+        .OrderBy(static a => a.IsIPv4 && a.Flags.HasFlag(AddressFlags.Secondary)).ToList());
+
+    /// <summary>Those of some interfaces.</summary>
+    public List<(LinkInfo Link, AddressInfo Address)> Addresses(Func<LinkInfo, bool> links) => Read(() => _links.Values
+        .Where(links).SelectMany(l => _byLink.GetValueOrDefault(l.Index) ?? [], static (l, a) => (l, a)).ToList());
+
+    /// <summary>All entries of one address.</summary>
+    public List<AddressInfo> Find(IPAddress address) => Read(() =>
+    {
+        // IPv6 sends its notice only when the address is ready.
+        Apply(address.IsIPv4() ? default : _tables.Get(s => NetlinkCodec.LookupAddress(s, address)));
+        return _byAddress.GetValueOrDefault(address)?.ConvertAll(static n => n.Value) ?? [];
+    });
+
+    /// <summary>As <see cref="UdpInterfaces.List"/>.</summary>
+    public IReadOnlyList<UdpInterface> Interfaces() => Addresses(static l => l.IsUp).ConvertAll(static e =>
+    {
+        var (link, a) = e;
+        var mask = a.PrefixLength == 0 ? 0 : UInt128.MaxValue << (128 - a.PrefixLength);
+        return new UdpInterface(a.Label ?? link.Name, (uint)link.Index,
+            UdpAddress.Of(a.Address.IsIPv6LinkLocal ? new(a.Address.GetAddressBytes(), link.Index) : a.Address),
+            a.IsIPv4 ? UdpAddress.V4((uint)(mask >> 96)) : new UdpAddress(mask, true, 0), link.Mtu);
+    });
+
+    /// <summary>
+    /// Some routes, as <see cref="KernelTables.DumpRoutes"/> chooses them. The first call reads them. After a change a
+    /// thread reads them again, and a later call has the result.
+    /// </summary>
+    public RouteInfo[] Routes()
+    {
+        lock (_lock)
+        {
+            if (EventLoop.Now >= _routesAt && _changes.Discard() && _routes is not null)
+            {
+                _routesAt = long.MaxValue;
+                new Thread(ReadRoutes, 256 << 10) { Name = "routes", IsBackground = true }.Start();
+            }
+
+            return _routes ??= _tables.DumpRoutes();
+        }
+    }
+
+    /// <summary>Reads the notices, before so many wait that the kernel drops some.</summary>
+    public void Follow() => Read(static () => 0);
+
+    internal static NetworkView Share()
+    {
+        var view = _ofThread = _ofThread is { _users: > 0 } ? _ofThread : new();
+        Interlocked.Increment(ref view._users);
+        return view;
+    }
+
+    internal void Release() => Array.ForEach<IDisposable>(
+        Interlocked.Decrement(ref _users) == 0 ? [_tables, _notices, _changes] : [], static d => d.Dispose());
+
+    private void ReadRoutes()
+    {
+        long began = EventLoop.Now;
+        try
+        {
+            using var tables = new KernelTables();
+            _routes = tables.DumpRoutes();
+        }
+        catch (LinuxException)
+        {
+            // The daemon reports its want of descriptors. The known routes serve until the next change.
+        }
+
+        Volatile.Write(ref _routesAt, began + Math.Max(LeastPauseMs, CostPart * (EventLoop.Now - began)));
+    }
+
+    private T Read<T>(Func<T> result)
+    {
+        lock (_lock)
+        {
+            ReadNotices();
+            if (!_isLoaded)
+            {
+                _notices.Discard();
+                _links.Clear();
+                _byLink.Clear();
+                _byAddress.Clear();
+                _tables.DumpLinks().ToList().ForEach(l => _links[l.Index] = l);
+                _tables.DumpAddresses().ToList().ForEach(a => Apply(a, isGone: false));
+                _isLoaded = true;
+                ReadNotices();
+            }
+
+            return result();
+        }
+    }
+
+    private void ReadNotices()
+    {
+        for (int n; _isLoaded && (n = _notices.Receive(_buffer)) != 0; _isLoaded = n > 0)
+        {
+            _messages.Clear();
+            NetlinkCodec.Read(_buffer.AsSpan(0, Math.Max(n, 0)), _messages);
+            _messages.ForEach(Apply);
+        }
+    }
+
+    private void Apply(NetlinkMessage m)
+    {
+        if (m.Address is { } address)
+        {
+            Apply(address, m.Kind == NetlinkKind.RemovedAddress);
+        }
+        else if (m is { Link: { } link, Kind: NetlinkKind.NewLink })
+        {
+            _links[link.Index] = link;
+        }
+        else if (m.Link is { } gone)
+        {
+            _byLink.GetValueOrDefault(gone.Index)?.ToList().ForEach(a => Apply(a, isGone: true));
+            _ = _links.Remove(gone.Index) | _byLink.Remove(gone.Index);
+        }
+    }
+
+    private void Apply(AddressInfo a, bool isGone)
+    {
+        var same = _byAddress[a.Address] = _byAddress.GetValueOrDefault(a.Address) ?? [];
+        var known = same.Find(n => n.Value.Interface == a.Interface && n.Value.PrefixLength == a.PrefixLength);
+
+        // An address that becomes primary goes behind the other primary ones.
+        if (known is not null && (isGone || (known.Value.Flags ^ a.Flags).HasFlag(AddressFlags.Secondary)))
+        {
+            same.Remove(known);
+            known.List!.Remove(known);
+            known = null;
+        }
+
+        known?.Value = a;
+        if (known is null && !isGone)
+        {
+            same.Add((_byLink[a.Interface] = _byLink.GetValueOrDefault(a.Interface) ?? []).AddLast(a));
+        }
+
+        _ = same.Count == 0 && _byAddress.Remove(a.Address);
+    }
+}

@@ -1,0 +1,90 @@
+using System.Buffers.Binary;
+using System.Text;
+using Buoy.Linux;
+using static Buoy.Linux.NetlinkFrame;
+
+namespace Buoy.Network.Nft;
+
+/// <summary>
+/// A socket to nf_tables, for one thread. Reading takes no lock. <see cref="Run"/> and <see cref="Dispose"/> wait for
+/// other programs' transactions, which can take seconds. Throws <see cref="LinuxException"/>.
+/// </summary>
+internal sealed class NftSession : IDisposable
+{
+    private const ushort Dump = 0x300;
+    private readonly NetlinkSocket _socket = NetlinkSocket.OpenNetfilter();
+    private readonly byte[] _buffer = new byte[32 * 1024];
+    private uint _sequence;
+
+    /// <summary>It changes with each transaction of any program.</summary>
+    public uint Generation => Get(NftMessage.GetGeneration, 0, default) is [var body]
+        ? BinaryPrimitives.ReadUInt32BigEndian(Field(body, 1)) : 0;
+
+    public List<TableName> Tables() =>
+        Get(NftMessage.GetTable, Dump, default).ConvertAll(static b => new TableName((NftFamily)b[0], Text(b, 1)));
+
+    public string[] Sets(TableName table) => [.. Get(NftMessage.GetSet, Dump, table).Select(static b => Text(b, 2))];
+
+    /// <summary>From the rules, because the kernel cannot list the chains of a single table.</summary>
+    public string[] Chains(TableName table) =>
+        [.. Get(NftMessage.GetRule, Dump, table).Select(static b => Text(b, 2)).Distinct()];
+
+    /// <inheritdoc cref="NftTable.StampOf"/>
+    public byte[]? Stamp(TableName table) =>
+        NftTable.StampOf(Get(NftMessage.GetRule, Dump, table).ConvertAll(static b => Field(b, 7).ToArray()));
+
+    public bool IsEmpty(TableName table, string set) =>
+        Get(NftMessage.GetElement, Dump, table, w => w.Text(2, set)).TrueForAll(static b => Field(b, 3).IsEmpty);
+
+    /// <summary>The ms until an element expires, or 0 if it never does. Null: the set lacks it.</summary>
+    public long? Find(TableName table, string set, byte[] key) =>
+        Get(NftMessage.GetElement, 0, table, w => w.Elements(set, key)) is not [var body] ? null
+        : Attribute(Attribute(Field(body, 3), 1), 5) is { Length: 8 } ms ? BinaryPrimitives.ReadInt64BigEndian(ms) : 0;
+
+    /// <summary>0, or the errno(3) of the command that failed. Then nothing was done.</summary>
+    public int Run(NftBatch batch, bool commits = true) => batch.IsEmpty ? 0 : Exchange(batch.ToBytes(commits), []);
+
+    public void Dispose() => _socket.Dispose();
+
+    private static ReadOnlySpan<byte> Field(byte[] body, ushort type) => Attribute(body.AsSpan(4), type);
+
+    private static string Text(byte[] body, ushort type) => Encoding.UTF8.GetString(Field(body, type).TrimEnd((byte)0));
+
+    private List<byte[]> Get(NftMessage type, ushort flags, TableName table, Action<NetlinkWriter>? attributes = null)
+    {
+        const int noEntry = 2;
+        var request = new NetlinkWriter((ushort)type, flags, 0, [(byte)table.Family, 0, 0, 0]);
+        _ = table == default ? null : request.Text(1, table.Name);
+        attributes?.Invoke(request);
+        List<byte[]> bodies = [];
+        return Exchange(request.Finish(), bodies, isSingle: flags != Dump) is not (0 or noEntry) and var errno
+            ? throw new LinuxException($"nf_tables: {type}", errno) : bodies;
+    }
+
+    private int Exchange(byte[] request, List<byte[]> bodies, bool isSingle = false)
+    {
+        uint first = _sequence;
+        NetlinkWriter.Renumber(request, ref _sequence);
+        _socket.Send(request);
+        for (int n; (n = _socket.Receive(_buffer)) != 0;)
+        {
+            for (ReadOnlySpan<byte> rest = _buffer.AsSpan(0, Math.Max(n, 0)); Next(ref rest, out var frame);)
+            {
+                if (unchecked(frame.Sequence - first >= _sequence - first))
+                {
+                    continue;
+                }
+
+                bodies.AddRange(frame.Type is Error or Done ? [] : [frame.Body.ToArray()]);
+                if (frame.Type is Error or Done || isSingle)
+                {
+                    // A transaction that fails gets an error for each later command too.
+                    _ = frame.Errno > 0 && !isSingle && _socket.Discard();
+                    return frame.Errno ?? 0;
+                }
+            }
+        }
+
+        return DataSyscalls.ETIMEDOUT;
+    }
+}

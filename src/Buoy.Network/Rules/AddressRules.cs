@@ -1,0 +1,80 @@
+using System.Net;
+using Buoy.Network.Local;
+using Buoy.Network.Nft;
+
+namespace Buoy.Network.Rules;
+
+/// <summary>
+/// What the tables "buoy" know of one floating IP. It is the same in each role, so a takeover needs no transaction.
+/// Floating IPs with equal values share their rules. Pure.
+/// </summary>
+/// <param name="Node">This node's id, which its QUIC connection IDs hold.</param>
+internal sealed record AddressRules(IPAddress Address, uint Node = 0)
+{
+    /// <summary>No table hooks an interface but lo, or names one by its index: a saved ruleset must load.</summary>
+    public static readonly TableName[] Names = [.. ((NftFamily[])[NftFamily.IPv4, NftFamily.Arp, NftFamily.IPv6,
+        NftFamily.Netdev, NftFamily.Inet]).Select(static family => new TableName(family, "buoy"))];
+
+    public bool IsV4 { get; } = Address.GetAddressBytes().Length == 4;
+
+    /// <summary>The node's own address on the interface.</summary>
+    public IPAddress? Own { get; init; }
+
+    public LocalRules? Local { get; init; }
+
+    public SynCopyRules? Copies { get; init; }
+
+    public TunnelRules? Tunnel { get; init; }
+
+    public IReadOnlyList<PortMap> PortMaps { get; init; } = [];
+
+    /// <summary>The tables that have a family's lease. The one that lets packets in is the first.</summary>
+    public static TableName[] LeaseTables(bool v4) => v4 ? Names[..2] : Names[2..3];
+
+    /// <summary>One for each of <see cref="Names"/>. Those without rules are not needed.</summary>
+    public static NftTable[] Tables(AddressRules[] all, RuleFeatures features)
+    {
+        var tables = Array.ConvertAll(Names, static name => new NftTable(name));
+        var (arp, loopback) = (tables[1], tables[3]);
+        LocalRules.HookLoopback(loopback);
+        foreach (var family in all.GroupBy(static a => a.IsV4))
+        {
+            var ip = tables[family.Key ? 0 : 2];
+            LeaseRules.Begin(ip, family.First().Node);
+            SynCopyRules.Add(ip, loopback, Groups<SynCopyRules>(family, static a => [a.Copies]));
+            LocalRules.Add(ip, loopback, Groups<LocalRules>(family, static a => [a.Local]), features);
+            Groups<TunnelRules>(family, static a => [a.Tunnel is { } t ? t with { Senders = null } : null])
+                .ForEach(g => g.Key.LimitSegments(ip, g, features));
+            Groups(family, static a => a.PortMaps).ForEach(g => g.Key.Add(ip, g, features));
+            ip.Rule(LeaseRules.In).Drop();
+            if (family.Key)
+            {
+                LeaseRules.AddArp(arp, Groups<IPAddress>(family, static a => [a.Own]), features);
+            }
+        }
+
+        TunnelRules.Add(tables[4], [.. all.SelectMany(static a => a.Tunnel?.Senders ?? [])]);
+        return tables;
+    }
+
+    private static List<IGrouping<T, IPAddress>> Groups<T>(
+        IEnumerable<AddressRules> all, Func<AddressRules, IEnumerable<T?>> keys)
+        where T : class => [.. from a in all from key in keys(a).OfType<T>() group a.Address by key];
+}
+
+/// <summary>What the kernel takes in a rule, beyond the lease.</summary>
+[Flags]
+internal enum RuleFeatures
+{
+    None = 0,
+
+    /// <summary>Rules that change a packet. Recent kernels refuse them in a user namespace.</summary>
+    Rewrites = 1,
+    Nat = 2,
+    Tproxy = 4,
+    Owner = 8,
+    Egress = 16,
+    FrameCopies = 32,
+    PacketCopies = 64,
+    Mss = 128,
+}

@@ -1,0 +1,130 @@
+using System.Net;
+using Buoy.Network.Guard;
+using Buoy.Network.Nft;
+using static Buoy.Network.Nft.NftField;
+
+namespace Buoy.Network.Rules;
+
+/// <summary>
+/// What the table of all drains knows of one floating IP. Each node fills its own set of connections, so no list of
+/// them travels. Pure.
+/// <code>
+/// chain in-N    { hook ingress at interface N; to @floating4 or @floating6: goto learn }
+/// chain learn   { a SYN, or a SYN-ACK to a source port of this node: add it to @here; then the ForwardRules }
+/// chain out-N   { hook egress; in place of those SYN-ACKs: a SYN from the floating IP }
+/// </code>
+/// </summary>
+/// <param name="Entrances">The interfaces at which packets for the address come in.</param>
+/// <param name="OwnPorts">SYN-ACKs to these ports are this node's. Null: it connects from any port.</param>
+/// <param name="Sets">The sets that learn its connections. A new one is filled beside the one in use.</param>
+/// <param name="Nodes">All nodes that may send a probe.</param>
+internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First, int Last)? OwnPorts, string[] Sets,
+    LinkAddress[] Nodes, ForwardRules Forward)
+{
+    public const string Prefix = "buoy/drain-";
+
+    private const string Learn = "learn", Connect = "connect";
+    private const long OpenMs = 25 * 3_600_000L;
+
+    /// <summary>An address that is taken out of this set passes the table, which is how a successor ends it.</summary>
+    public static string Gate(bool v4) => v4 ? "floating4" : "floating6";
+
+    /// <summary>
+    /// nft refuses a saved ruleset that names a table with an owner. It reads the name back without the space, and so
+    /// makes another table, which the daemon removes.
+    /// </summary>
+    public static TableName NameOf(int number) => new(NftFamily.Netdev, $"{Prefix}{number} ");
+
+    public static NftField[] Key(bool v4) => [Destination(v4), Source(v4), FromPort, ToPort];
+
+    public static byte[] Key(byte[] address, FlowKey flow) => flow.ToBytes(address.Length == 4) is var k
+        ? [.. address, .. k[..^2], 0, 0, .. k[^2..], 0, 0] : [];
+
+    public static NftTable Table(TableName name, DrainRules[] all, List<LinkInfo> links, RuleFeatures features)
+    {
+        var t = new NftTable(name) { IsOwned = features.HasFlag(RuleFeatures.Owner) };
+        bool hasEgress = features.HasFlag(RuleFeatures.Egress) && all.Any(static d => d.OwnPorts is null);
+        bool mutes = features.HasFlag(RuleFeatures.Owner | RuleFeatures.Egress)
+            && all.Any(static d => d.Forward is { IsV4: true, Plan.IsShared: false });
+        foreach (var link in links)
+        {
+            t.Hook($"in-{link.Index}", NftTable.Ingress, 0, link.Name);
+            t.Hook($"out-{link.Index}", NftTable.Egress, 0, link.Name);
+            if (mutes)
+            {
+                Mute(t, link.Index);
+            }
+
+            if (hasEgress)
+            {
+                t.Rule($"out-{link.Index}").Goto(Connect);
+            }
+        }
+
+        foreach (var family in all.GroupBy(static d => d.Forward.IsV4, static d => d.Address))
+        {
+            // A switch that floods delivers other nodes' frames too.
+            string gate = t.SetOf(family, Gate(family.Key));
+            links.ForEach(l => t.Rule($"in-{l.Index}").IsIp(family.Key).In(gate, Destination(family.Key))
+                .Is(PacketType, 0).Goto(Learn));
+        }
+
+        foreach (var g in from d in all from set in d.Sets group d.Address by (set, d.Forward.IsV4, d.OwnPorts))
+        {
+            // Where the port does not tell whose a SYN-ACK is, the active node keeps all: it has the new clients.
+            AddLearning(t, g.Key.set, g.Key.IsV4, t.SetOf(g), g.Key.OwnPorts ?? (hasEgress ? null : (0, 65535)));
+        }
+
+        LinkAddress[] nodes = [.. all.SelectMany(static d => d.Nodes).Distinct().Order()];
+        foreach (var (i, g) in all.GroupBy(static d => d.Forward, static d => d.Address).Index())
+        {
+            t.Rule(Learn).IsIp(g.Key.IsV4).In(t.SetOf(g), Destination(g.Key.IsV4)).Goto($"circle-{i}");
+            g.Key.Add(t, $"circle-{i}", nodes, features);
+        }
+
+        return t;
+    }
+
+    /// <summary>
+    /// A draining node would answer ARP after a firewall has removed the lease's tables. This table stays then, so it
+    /// follows the same commands.
+    /// </summary>
+    private static void Mute(NftTable t, int link)
+    {
+        const uint command = LeaseRules.CommandMark | (uint)LeaseCommand.SetState, drains = (uint)LeaseState.Draining;
+        t.DynamicSet(LeaseRules.Draining, 0, NftTable.AddressKey(v4: true));
+        if (link != LocalRules.LoopbackIndex)
+        {
+            Arp($"out-{link}").In(LeaseRules.Draining, Ip(14, 4)).In(Gate(v4: true), Ip(14, 4)).Drop();
+            return;
+        }
+
+        Arp($"in-{link}").Bits(Mark, 0xFFFFFF00 | drains, command | drains).Update(LeaseRules.Draining, 0, Ip(24, 4));
+        Arp($"in-{link}").Bits(Mark, 0xFFFFFF00 | drains, command).Delete(LeaseRules.Draining, Ip(24, 4));
+
+        NftRule Arp(string chain) => t.Rule(chain).Is(EtherType, Linux.PacketSocket.ProtocolArp);
+    }
+
+    private static void AddLearning(NftTable t, string here, bool v4, string group, (int First, int Last)? ownPorts)
+    {
+        var address = NftTable.AddressKey(v4);
+        t.DynamicSet(here, OpenMs, address, address, NftTable.PortKey, NftTable.PortKey);
+        Enter(t.Rule(Learn).IsIp(v4).IsSyn());
+        if (ownPorts is var (first, last))
+        {
+            Enter(t.Rule(Learn).IsIp(v4).Flags(Syn | Ack, Syn | Ack).IsWithin(ToPort, first, last));
+            return;
+        }
+
+        // Older kernels miss the transport header at this hook.
+        bool isOld = Environment.OSVersion.Version < new Version(6, 11);
+        t.Rule(Connect).IsIp(v4).In(group, Source(v4)).Is(isOld ? Ip(v4 ? 9 : 6, 1) : Protocol, Tcp)
+            .Bits(At(TcpFlags), Syn | Ack, Syn)
+            .Update(here, OpenMs, Source(v4), Destination(v4), At(ToPort), At(FromPort));
+
+        NftField At(NftField f) => isOld ? Ip((v4 ? 20 : 40) + f.Offset, f.Length) : f;
+
+        void Enter(NftRule rule) => rule.In(group, Destination(v4)).IsNot(Priority, LocalRules.Silent)
+            .IsNot(Priority, LocalRules.Draining).Update(here, OpenMs, Key(v4));
+    }
+}

@@ -1,0 +1,24 @@
+using Buoy.Network.Nft;
+using static Buoy.Network.Nft.NftField;
+
+namespace Buoy.Network.Rules;
+
+/// <summary>
+/// Finds QUIC packets of another node's connections. A balancer's connection IDs begin with two fixed bytes and its
+/// node's id, so the rules need no ports and no list. Another datagram that happens to look alike goes round the
+/// circle, and ends where it came in. Pure.
+/// </summary>
+internal static class QuicRules
+{
+    private const byte UdpBytes = 8, LongHeader = 0x80, IdBytes = 18;
+
+    /// <summary>Begins a rule for each form of header.</summary>
+    public static List<NftRule> OfOthers(Func<NftRule> rule, uint node)
+    {
+        return [Of(0, UdpBytes + 1, [0xB0, 0x79]), Of(LongHeader, UdpBytes + 5, [IdBytes, 0xB0, 0x79])];
+
+        NftRule Of(byte form, int at, byte[] start) =>
+            rule().Is(Protocol, Udp).Bits(Transport(UdpBytes, 1), LongHeader, form)
+                .Is(Transport(at, start.Length), start).IsNot(Transport(at + start.Length, sizeof(uint)), node);
+    }
+}

@@ -1,0 +1,47 @@
+using System.Net;
+using Buoy.Network.Nft;
+using static Buoy.Network.Nft.NftField;
+
+namespace Buoy.Network.Rules;
+
+/// <summary>Makes a floating IP's segments fit its tunnel, and keeps other hosts out of that. Pure.</summary>
+/// <param name="Mtu">Of the floating IP's interface.</param>
+/// <param name="Senders">The other nodes' addresses; null: there is no tunnel yet.</param>
+internal sealed record TunnelRules(int Mtu, HashSet<IPAddress>? Senders = null)
+{
+    public static void Add(NftTable inet, IPAddress[] senders)
+    {
+        const int vxlanFlags = 0x08000000;
+        if (senders.Length == 0)
+        {
+            return;
+        }
+
+        // What is for the floating IP has left the device before, by tc.
+        inet.Hook(LeaseRules.Early, NftTable.Prerouting, -500);
+        inet.Rule(LeaseRules.Early).Is(InName, GuardHost.Tunnel.Prefix + "*").Is(InKind, "vxlan").Drop();
+        inet.Hook(LeaseRules.In, NftTable.Input, 0);
+        foreach (var nodes in senders.GroupBy(static a => a.GetAddressBytes().Length == 4))
+        {
+            Vxlan().Is(Family, (int)NftTable.FamilyOf(nodes.Key)).In(inet.SetOf(nodes), Source(nodes.Key)).Accept();
+        }
+
+        Vxlan().Drop();
+
+        NftRule Vxlan() => inet.Rule(LeaseRules.In).Is(Protocol, Udp).Is(ToPort, GuardHost.Tunnel.Port)
+            .Is(Transport(8, 4), vxlanFlags);
+    }
+
+    /// <summary>
+    /// Linux does not fragment VXLAN over IPv6, and some networks drop IPv4 fragments. So peers are told to send
+    /// segments that fit, before any connection begins. IPv4 makes do with fragments where the kernel refuses that.
+    /// </summary>
+    public void LimitSegments(NftTable ip, IEnumerable<IPAddress> addresses, RuleFeatures features)
+    {
+        const int tunnelBytes = 70;
+        if (features.HasFlag(RuleFeatures.Mss))
+        {
+            ip.Rule(LeaseRules.Out).In(ip.SetOf(addresses), ip.From).LowerMss(Mtu - tunnelBytes - (ip.IsV4 ? 40 : 60));
+        }
+    }
+}
