@@ -46,7 +46,7 @@ internal sealed class PeerDictionary
     public bool Read(ref ReadOnlySpan<byte> from, out string? name)
     {
         name = null;
-        if (!PeerNumbers.Read(ref from, out long length) || length > from.Length)
+        if (!PeerNumbers.Read(ref from, out long length) || (ulong)length > (ulong)from.Length)
         {
             return false;
         }
@@ -65,7 +65,7 @@ internal sealed class PeerDictionary
 
         if (PeerNumbers.Read(ref content, out long size))
         {
-            if (size > content.Length)
+            if ((ulong)size > (ulong)content.Length)
             {
                 return false;
             }

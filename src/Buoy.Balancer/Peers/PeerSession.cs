@@ -177,9 +177,9 @@ internal sealed class PeerSession
             ReadOnlySpan<byte> message = default;
             if (rest[1] >= WithLength)
             {
-                if (!PeerNumbers.Read(ref content, out long length) || length > content.Length)
+                if (!PeerNumbers.Read(ref content, out long length) || (ulong)length > (ulong)content.Length)
                 {
-                    good = length <= LongestMessage;
+                    good = (ulong)length <= LongestMessage;
                     break;
                 }
 
@@ -248,7 +248,7 @@ internal sealed class PeerSession
     private bool Define(ReadOnlySpan<byte> message)
     {
         if (!PeerNumbers.Read(ref message, out long id) || !PeerNumbers.Read(ref message, out long length)
-            || length > message.Length)
+            || (ulong)length > (ulong)message.Length)
         {
             return false;
         }

@@ -96,7 +96,8 @@ internal sealed class PeerTable(StickTable table, string name, int id)
             long period = 0;
             if ((data.IsArray() || data.IsRate()) && !from.IsEmpty
                 && (!PeerNumbers.Read(ref from, out _) || (data.IsArray() && !PeerNumbers.Read(ref from, out count))
-                    || (data.IsRate() && !PeerNumbers.Read(ref from, out period)) || count > StickDataTypes.MaxArray))
+                    || (data.IsRate() && !PeerNumbers.Read(ref from, out period))
+                    || (ulong)count > StickDataTypes.MaxArray))
             {
                 return false;
             }
@@ -161,7 +162,7 @@ internal sealed class PeerTable(StickTable table, string name, int id)
         int size = KeySize;
         if (table.Config.Type == StickKeyType.String)
         {
-            if (!PeerNumbers.Read(ref from, out long length) || length > from.Length)
+            if (!PeerNumbers.Read(ref from, out long length) || (ulong)length > (ulong)from.Length)
             {
                 return false;
             }
