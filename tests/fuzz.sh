@@ -1,15 +1,17 @@
 #!/usr/bin/env bash
-# Fuzzes the parsers of protocols and of the extensions' lines, guided by coverage, with spare CPU time.
-#   tests/fuzz.sh MINUTES [http1] [hpack] [frames] [http3] [qpack] [hello] [fastcgi] [spop] [lines]    CPU minutes each
+# Fuzzes the parsers of protocols and the rules, guided by coverage, with guard pages and spare CPU time.
+#   tests/fuzz.sh MINUTES [TARGET]...    CPU minutes each; a target is named like its file of seeds
 # Inputs that take a new branch, or fail, are added to tests/Buoy.Balancer.Tests/Fuzz/seeds, which the tests play.
 # It works on a copy of the build. BUOY_FUZZ_BUILD names a folder with built tests to copy instead of building them.
 set -euo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
-usage() { echo "usage: tests/fuzz.sh MINUTES [http1|hpack|frames|http3|qpack|hello|fastcgi|spop|lines]…" >&2; exit 2; }
+seeds="$root/tests/Buoy.Balancer.Tests/Fuzz/seeds"
+mapfile -t targets < <(basename -s .txt "$seeds"/*.txt)
+usage() { echo "usage: tests/fuzz.sh MINUTES [TARGET]...; the targets are ${targets[*]}" >&2; exit 2; }
 [[ "${1:-}" =~ ^[0-9]+(\.[0-9]+)?$ ]] || usage
 export BUOY_FUZZ_MINUTES="$1" BUOY_SEED_FROM="${BUOY_SEED_FROM:-$RANDOM$((RANDOM % 10000))}"; shift
-[ $# -gt 0 ] || set -- http1 hpack frames http3 qpack hello fastcgi spop lines
-for name; do [ -e "$root/tests/Buoy.Balancer.Tests/Fuzz/seeds/$name.txt" ] || usage; done
+[ $# -gt 0 ] || set -- "${targets[@]}"
+for name; do [ -e "$seeds/$name.txt" ] || usage; done
 
 copy="$(mktemp -d)"
 finish() {
@@ -24,8 +26,10 @@ tool="$root/out/sharpfuzz"
 [ -x "$tool/sharpfuzz" ] || dotnet tool install SharpFuzz.CommandLine --version 2.3.0 --tool-path "$tool"
 export DOTNET_ROLL_FORWARD=Major
 "$tool/sharpfuzz" "$copy/Buoy.Http.dll" Buoy.Http
-"$tool/sharpfuzz" "$copy/Buoy.Balancer.dll" Buoy.Balancer.Expressions.Samples.{Tls,Hello} Buoy.Balancer.Health.Spop \
-  Buoy.Balancer.Extensions.{Spoe,FastCgi,Bandwidth}
+"$tool/sharpfuzz" "$copy/Buoy.Balancer.dll" Buoy.Balancer.Expressions.Samples Buoy.Balancer.Health.Spop \
+  Buoy.Balancer.Extensions.{Spoe,FastCgi,Bandwidth} Buoy.Balancer.{Rules,Peers,Resolvers.Dns,Engine.ProxyProtocol}
+"$tool/sharpfuzz" "$copy/Buoy.Membership.dll" Buoy.Membership.{Totem.Message,Transport,Links,Witness,Qnetd}
+"$tool/sharpfuzz" "$copy/Buoy.Network.dll" Buoy.Network.Floating.{Heartbeats,NewClients,AddressStatus,Status,Handover}
 "$tool/sharpfuzz" "$copy/Buoy.Tls.dll" Buoy.Tls.{TlsEntrance,TlsNames,TlsConnection,ConnectionFacts,ProtocolList}
 
 echo "How far they are stands in $copy/*.progress"
@@ -34,5 +38,12 @@ for name; do
   nice -n 19 "$copy/Buoy.Balancer.Tests" --filter-method "*.FuzzTests.${name^}_*" &
   started+=($!)
 done
-for job in "${started[@]}"; do wait "$job" || status=1; done
+for job in "${started[@]}"; do
+  wait "$job" || {
+    # After a signal the test has not kept the input itself.
+    [ $? -lt 128 ] || head -n 1 "$copy/$1.input" >>"$seeds/$1.txt" || true
+    status=1
+  }
+  shift
+done
 exit $status

@@ -128,7 +128,7 @@ public sealed unsafe partial class IoUring : IDisposable
         _bufferRing = (ProvidedBuffer*)NativeMemory.AlignedAlloc((nuint)(bufferCount * sizeof(ProvidedBuffer)),
             (nuint)Environment.SystemPageSize);
         NativeMemory.Clear(_bufferRing, (nuint)(bufferCount * sizeof(ProvidedBuffer)));
-        _buffers = (byte*)NativeMemory.AlignedAlloc((nuint)(bufferCount * bufferSize), 4096);
+        _buffers = (byte*)NativeHeap.AlignedAlloc((nuint)(bufferCount * bufferSize), 4096);
         var registration = new BufferRegistration { Address = (ulong)_bufferRing, Entries = (uint)bufferCount };
         if (syscall4(RegisterCall, _fd, RegisterBufferRing, (nint)(&registration), 1) < 0)
         {
@@ -362,7 +362,7 @@ public sealed unsafe partial class IoUring : IDisposable
         _ = munmap(_sqes, _sqesSize);
         _ = munmap(_rings, _ringsSize);
         NativeMemory.AlignedFree(_bufferRing);
-        NativeMemory.AlignedFree(_buffers);
+        NativeHeap.AlignedFree(_buffers);
     }
 
     private byte* Map(nint size, long offset)

@@ -73,9 +73,9 @@ public sealed unsafe partial class DatagramIo : IDisposable
     public DatagramIo(int count, int size)
     {
         (_count, _size) = (count, size);
-        _messages = (Message*)NativeMemory.Alloc((nuint)count, (nuint)sizeof(Message));
-        _slots = (Slot*)NativeMemory.AllocZeroed((nuint)count, (nuint)sizeof(Slot));
-        _bytes = (byte*)NativeMemory.Alloc((nuint)count, (nuint)size);
+        _messages = (Message*)NativeHeap.Alloc((nuint)count, (nuint)sizeof(Message));
+        _slots = (Slot*)NativeHeap.AllocZeroed((nuint)count, (nuint)sizeof(Slot));
+        _bytes = (byte*)NativeHeap.Alloc((nuint)count, (nuint)size);
         for (int i = 0; i < count; i++)
         {
             var slot = _slots + i;
@@ -188,9 +188,9 @@ public sealed unsafe partial class DatagramIo : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        NativeMemory.Free(_messages);
-        NativeMemory.Free(_slots);
-        NativeMemory.Free(_bytes);
+        NativeHeap.Free(_messages);
+        NativeHeap.Free(_slots);
+        NativeHeap.Free(_bytes);
     }
 
     private struct Vector

@@ -215,7 +215,7 @@ public sealed unsafe class PureTests
         {
             var parser = new HttpHead();
             var exact = bytes.ToArray();
-            fixed (byte* p = exact)
+            fixed (byte* p = Fuzz.Guarded.Next(exact))
             {
                 if (parser.ParseRequest(p, exact.Length) == ParseResult.Complete)
                 {

@@ -1,3 +1,6 @@
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+
 namespace Buoy.Balancer.Tests.Fuzz;
 
 /// <summary>Changes inputs at random, and goes on from those that reach something new.</summary>
@@ -33,12 +36,13 @@ internal sealed class Campaign(IFuzzTarget target, string seeds, Random random)
         _ = _inputs.RemoveAll(input => !Reaches(input, coverage));
         Assert.True(coverage.Branches > 0, "the code is not instrumented: tests/fuzz.sh does that");
         using var watch = Watch();
+        using var last = File.OpenHandle(Path.ChangeExtension(progress, ".input"), FileMode.Create, FileAccess.Write);
         long tried = 0;
         for (var begun = Used; Used - begun < time;)
         {
             for (int i = 0; i < 2000; i++, tried++)
             {
-                Step(coverage);
+                Step(coverage, last);
             }
 
             File.WriteAllText(progress, $"{(Used - begun).TotalMinutes:f1} CPU minutes, {tried} inputs, "
@@ -46,10 +50,12 @@ internal sealed class Campaign(IFuzzTarget target, string seeds, Random random)
         }
     }
 
-    private void Step(Coverage coverage)
+    private void Step(Coverage coverage, SafeFileHandle last)
     {
         int before = coverage.Branches;
         byte[] input = _current = Changed();
+        // A protected page ends the process at once. tests/fuzz.sh then takes the input from this file's first line.
+        RandomAccess.Write(last, Encoding.ASCII.GetBytes(Convert.ToBase64String(input) + "\n"), 0);
         bool failed = true;
         try
         {
@@ -104,6 +110,10 @@ internal sealed class Campaign(IFuzzTarget target, string seeds, Random random)
         catch (Exception e)
         {
             throw new InvalidDataException($"input {Convert.ToBase64String(input)}", e);
+        }
+        finally
+        {
+            Guarded.FreeAll();
         }
     }
 

@@ -37,7 +37,7 @@ internal sealed class FastCgiTarget : IFuzzTarget
         Assert.True(whole is not (_, IsComplete: true)
             || whole.Value.Text.StartsWith("HTTP/1.1 ", StringComparison.Ordinal));
         byte[] path = new byte[input.Length];
-        if (CgiPath.Decode(input, path) is >= 0 and var length)
+        if (CgiPath.Decode(Guarded.Next(input), path) is >= 0 and var length)
         {
             Assert.DoesNotMatch(@"^[^/]|/\.\.?(/|\z)|[\0\r\n]", ByteText.Of(path.AsSpan(0, length)));
         }
@@ -49,7 +49,7 @@ internal sealed class FastCgiTarget : IFuzzTarget
         response.Begin(isHead: input.Length % 7 == 0, takesChunks: false);
         foreach (byte[] piece in input.Chunk(step))
         {
-            response.Read(piece);
+            response.Read(Guarded.Next(piece));
             text.Append(ByteText.Of(response.Output));
             response.Skip(response.Output.Length);
         }

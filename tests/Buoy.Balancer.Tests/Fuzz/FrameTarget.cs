@@ -99,7 +99,7 @@ internal sealed unsafe class FrameTarget : IFuzzTarget
         for (int read = 0, came = 0; came < all.Length && !connection.IsOver;)
         {
             came = Math.Min(all.Length, came + piece);
-            ReadOnlySpan<byte> rest = all.AsSpan(read..came);
+            ReadOnlySpan<byte> rest = Guarded.Next(all.AsSpan(read..came));
             while (!connection.IsOver && connection.Next(ref rest, 0) is { Kind: not Http2EventKind.None } met)
             {
                 story.Append($"{met.Kind} {met.Stream?.Id} {met.Ended} {Latin(met.Bytes)}\n");
@@ -179,7 +179,7 @@ internal sealed unsafe class FrameTarget : IFuzzTarget
     /// <summary>An HTTP/1.1 peer must read the fields that were checked here, and no others.</summary>
     private void RequireSameInLines(byte* packed, bool request)
     {
-        fixed (byte* lines = new byte[_head.Length])
+        fixed (byte* lines = new Span<byte>(Guarded.Room(_head.Length), _head.Length))
         {
             var w = new HeadWriter(lines);
             if (request)
@@ -208,7 +208,7 @@ internal sealed unsafe class FrameTarget : IFuzzTarget
 
     private long? BodyOf(byte[] head, Message message, bool request)
     {
-        fixed (byte* p = head)
+        fixed (byte* p = Guarded.Copy(head))
         {
             var result = request
                 ? _head.ReadRequest(p, head.Length, Framing.Open) : _head.ReadResponse(p, head.Length, Framing.Open);

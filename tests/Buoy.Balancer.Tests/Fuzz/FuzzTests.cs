@@ -41,6 +41,35 @@ public sealed class FuzzTests
     [Fact]
     public void Lines_OfExtensions_AreTakenOrRefusedWithTheirPlace() => Run("lines", new ExtensionLinesTarget());
 
+    [Fact]
+    public void Rules_OfAnyBytes_StayWithinThem()
+    {
+        using var target = new RulesTarget();
+        Run("rules", target);
+    }
+
+    [Fact]
+    public void Dns_OfAnyBytes_GivesOnlyWhatWasAskedFor() => Run("dns", new DnsTarget());
+
+    [Fact]
+    public void Peers_OfAnyBytes_LeaveSoundTables() => Run("peers", new PeersTarget());
+
+    [Fact]
+    public void Proxy_OfAnyBytes_HasOneLength() => Run("proxy", new ProxyTarget());
+
+    [Fact]
+    public void Ring_OfAnyBytes_IsDroppedOrForwardedAsItIs()
+    {
+        using var target = new RingTarget();
+        Run("ring", target);
+    }
+
+    [Fact]
+    public void Heartbeat_OfAnyBytes_CountsOnlySignedAndOnce() => Run("heartbeat", new HeartbeatTarget());
+
+    [Fact]
+    public void Witness_OfAnyBytes_CountsOnlySigned() => Run("witness", new WitnessTarget());
+
     private static void Run(string name, IFuzzTarget target, [CallerFilePath] string here = "")
     {
         string seeds = Path.Combine(Path.GetDirectoryName(here)!, "seeds", name + ".txt");

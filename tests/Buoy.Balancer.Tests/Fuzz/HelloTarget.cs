@@ -72,8 +72,7 @@ internal sealed unsafe class HelloTarget : IFuzzTarget, IDisposable
     public void Check(byte[] input)
     {
         int cut = input.Length == 0 ? 0 : input.Length * input[^1] / 256;
-        string[] whole = Passed(input, 0), part = Passed(input[..cut], 0);
-        Assert.True(whole.SequenceEqual(Passed(input, 0xff)), "memory behind the input counts");
+        string[] whole = Passed(input), part = Passed(input[..cut]);
         Assert.True(part.Zip(whole).All(p => p.First == "" || p.First == p.Second), "a known value changed");
 
         using var connection = _scope.ClientTls = _entrance.Open(_shard);
@@ -81,7 +80,7 @@ internal sealed unsafe class HelloTarget : IFuzzTarget, IDisposable
         {
             piece.CopyTo(new Span<byte>(_shard.In, TlsShard.InSize));
             _shard.Fill(piece.Length);
-            connection.KeepHello(piece);
+            connection.KeepHello(Guarded.Copy(piece));
             Assert.True(connection.Handshake() != HandshakeState.Done, "a handshake ended without keys");
             _shard.Clear();
         }
@@ -92,15 +91,11 @@ internal sealed unsafe class HelloTarget : IFuzzTarget, IDisposable
         Array.ForEach(_ended, fetch => Values(fetch, 1));
     }
 
-    private string[] Passed(byte[] input, byte behind)
+    private string[] Passed(byte[] input)
     {
-        byte[] memory = [.. input, .. Enumerable.Repeat(behind, 64)];
-        fixed (byte* p = memory)
-        {
-            _scope.RequestBytes = _scope.ResponseBytes = p;
-            _scope.RequestLength = _scope.ResponseLength = input.Length;
-            return [.. _passed.Select(fetch => Values(fetch, input.Length))];
-        }
+        _scope.RequestBytes = _scope.ResponseBytes = Guarded.Pointer(input);
+        _scope.RequestLength = _scope.ResponseLength = input.Length;
+        return [.. _passed.Select(fetch => Values(fetch, input.Length))];
     }
 
     private string Values(SampleExpression fetch, int most)

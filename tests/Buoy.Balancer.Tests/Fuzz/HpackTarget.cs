@@ -24,7 +24,7 @@ internal sealed class HpackTarget : IFuzzTarget
         var (ours, plain) = (new HpackDecoder(), new PlainDecoder());
         foreach (var range in input.AsSpan().Split(Between))
         {
-            ReadOnlySpan<byte> block = input.AsSpan(range);
+            ReadOnlySpan<byte> block = Guarded.Next(input.AsSpan(range));
             var scratch = _scratch.AsSpan(0, (block.Length * 13 / 8) + HpackTable.Most);
             var found = new List<(string Name, string Value)>();
             ours.Begin();

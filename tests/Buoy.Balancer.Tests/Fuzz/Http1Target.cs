@@ -61,8 +61,8 @@ internal sealed unsafe partial class Http1Target : IFuzzTarget
 
         bool request = (manner & 1) == 0;
         _head.Relaxed = (manner & 2) != 0;
-        var pieced = Read(bytes, 1 + (bytes.Length / 7), request, behind: (byte)'\n');
-        var whole = Read(bytes, bytes.Length, request, behind: 0);
+        var pieced = Read(bytes, 1 + (bytes.Length / 7), request);
+        var whole = Read(bytes, bytes.Length, request);
         Assert.True((whole?.Head, whole?.Data, whole?.Length) == (pieced?.Head, pieced?.Data, pieced?.Length),
             $"in one piece: {whole}\nin several: {pieced}");
         if (whole is null)
@@ -80,17 +80,18 @@ internal sealed unsafe partial class Http1Target : IFuzzTarget
     }
 
     /// <summary>As the engine does: it parses in place, again with each piece. Null = no header section.</summary>
-    private Message? Read(byte[] bytes, int piece, bool request, byte behind)
+    private Message? Read(byte[] bytes, int piece, bool request)
     {
-        byte[] memory = new byte[bytes.Length + 16], written = new byte[BodyTracker.RoomFor(bytes.Length)];
-        Array.Fill(memory, behind);
-        fixed (byte* p = memory, into = written)
+        int room = BodyTracker.RoomFor(bytes.Length);
+        var written = new Span<byte>(Guarded.Room(room), room);
+        fixed (byte* into = written)
         {
+            byte* p = null;
             var result = ParseResult.Incomplete;
             for (int came = 0; result == ParseResult.Incomplete && came < bytes.Length;)
             {
                 int more = Math.Min(piece, bytes.Length - came);
-                Array.Copy(bytes, came, memory, came, more);
+                p = Guarded.Pointer([.. new Span<byte>(p, came), .. bytes.AsSpan(came, more)]);
                 came += more;
                 result = request ? _head.ParseRequest(p, came) : _head.ParseResponse(p, came);
             }
@@ -113,14 +114,14 @@ internal sealed unsafe partial class Http1Target : IFuzzTarget
 
             w.Fields(_head, p);
             w.End();
-            return WithBody(Latin(written.AsSpan(0, w.Length)), bytes, piece, request, written);
+            return WithBody(Latin(written[..w.Length]), bytes, piece, request, written);
         }
     }
 
-    private Message WithBody(string head, byte[] bytes, int piece, bool request, byte[] room)
+    private Message WithBody(string head, byte[] bytes, int piece, bool request, Span<byte> room)
     {
         var (tracker, body, at) = (request ? _head.RequestBody : _head.ResponseBody, new StringBuilder(), _head.Length);
-        fixed (byte* p = bytes, into = room)
+        fixed (byte* p = Guarded.Copy(bytes), into = room)
         {
             while (at < bytes.Length && !tracker.Done)
             {

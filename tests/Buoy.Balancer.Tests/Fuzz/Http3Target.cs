@@ -43,7 +43,8 @@ internal sealed class Http3Target : IFuzzTarget
     public static Http3Error AsControl(byte[] input, int size)
     {
         var (streams, idle) = (new ControlStreams(), 0);
-        return input.Chunk(size).Select(p => streams.Read(2, p, false, ref idle)).FirstOrDefault(static e => e != 0);
+        return input.Chunk(size).Select(p => streams.Read(2, Guarded.Next(p), false, ref idle))
+            .FirstOrDefault(static e => e != 0);
     }
 
     /// <summary>The error, or else the message and the trailers in hex.</summary>
@@ -51,7 +52,7 @@ internal sealed class Http3Target : IFuzzTarget
     {
         int idle = 0;
         _reader.Clear();
-        var error = input.Chunk(size).Append([]).Select(p => _reader.Read(p, p.Length == 0, ref idle))
+        var error = input.Chunk(size).Append([]).Select(p => _reader.Read(Guarded.Next(p), p.Length == 0, ref idle))
             .FirstOrDefault(static e => e != 0);
         if (error != Http3Error.None || _reader.IsTooLong)
         {

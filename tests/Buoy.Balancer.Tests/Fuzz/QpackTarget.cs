@@ -46,7 +46,7 @@ internal sealed class QpackTarget : IFuzzTarget
 
     public void Check(byte[] input)
     {
-        var (found, expected) = (Decode(input), new PlainDecoder().ReadSection(input, Table));
+        var (found, expected) = (Decode(Guarded.Copy(input)), new PlainDecoder().ReadSection(input, Table));
         Assert.True(expected is null == found is null, "only one decoder takes the section");
         if (found is not null)
         {

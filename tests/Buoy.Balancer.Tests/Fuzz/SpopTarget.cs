@@ -30,7 +30,7 @@ internal sealed class SpopTarget : IFuzzTarget
     public void Check(byte[] input)
     {
         Assert.Equal(Read(input, 1 << 20), Read(input, 1 + (input.Length % 5)));
-        Assert.NotNull(SpopReply.Read(input, closed: true, 16384));
+        Assert.NotNull(SpopReply.Read(Guarded.Next(input), closed: true, 16384));
     }
 
     private static string Read(byte[] input, int step)
@@ -39,7 +39,7 @@ internal sealed class SpopTarget : IFuzzTarget
         foreach (byte[] piece in input.Chunk(step))
         {
             unread.Append(piece);
-            var rest = unread.Bytes;
+            var rest = Guarded.Next(unread.Bytes);
             while (session.NextAck(ref rest, out ulong stream, out var actions))
             {
                 Assert.True(session.IsOpen);

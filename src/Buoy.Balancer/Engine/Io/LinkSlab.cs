@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Engine;
 
@@ -87,6 +88,13 @@ internal sealed unsafe class LinkSlab(int size) : IDisposable
         if (_size == sizeof(Stream))
         {
             ((Stream*)c)->DropExtras();
+        }
+
+        if (GuardPages.IsOn)
+        {
+            var (index, generation) = (c->Index, c->Generation);
+            Unsafe.InitBlockUnaligned(c, GuardPages.Freed, (uint)_size);
+            (c->Index, c->Generation) = (index, generation);
         }
 
         c->Kind = LinkKind.Free;

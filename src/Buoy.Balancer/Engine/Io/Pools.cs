@@ -82,7 +82,7 @@ internal sealed unsafe class BufferPool : IDisposable
     public void Return(byte* block)
     {
         int i = Array.IndexOf(Sizes, Of(block)->Capacity);
-        if (i >= 0 && _free[i].Count < KeepPerSize)
+        if (i >= 0 && _free[i].Count < KeepPerSize && !GuardPages.IsOn)
         {
             _free[i].Push((nint)block);
         }

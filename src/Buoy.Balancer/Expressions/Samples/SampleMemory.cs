@@ -1,5 +1,6 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
+using Buoy.Linux;
 
 namespace Buoy.Balancer.Expressions.Samples;
 
@@ -12,6 +13,7 @@ internal sealed unsafe class SampleMemory(SampleScope scope) : IDisposable
     private const int BlockSize = 65536, LeastLimit = 64 << 20;
     private readonly List<(nint Start, long Size)> _blocks = [];
     private int _block;
+    private nint _replaced;
     private long _used, _total;
 
     ~SampleMemory() => Free();
@@ -23,6 +25,11 @@ internal sealed unsafe class SampleMemory(SampleScope scope) : IDisposable
         {
             _ = scope.Fail("the rules of one request need more than 64 MB and 64 times tune.bufsize");
             return null;
+        }
+
+        if (GuardPages.IsOn)
+        {
+            return TakeGuarded(length);
         }
 
         long size = (length + 7L) & ~7;
@@ -66,8 +73,25 @@ internal sealed unsafe class SampleMemory(SampleScope scope) : IDisposable
         GC.SuppressFinalize(this);
     }
 
+    /// <summary>A block for each. The one it replaces stays a moment, because a draft is copied from there.</summary>
+    private byte* TakeGuarded(int length)
+    {
+        if (_block == _blocks.Count)
+        {
+            _blocks.Add(default);
+        }
+
+        NativeMemory.Free((void*)_replaced);
+        _replaced = _blocks[_block].Start;
+        _blocks[_block] = ((nint)NativeMemory.Alloc((nuint)length), length);
+        _total += (length + 7L) & ~7;
+        return (byte*)_blocks[_block++].Start;
+    }
+
     private void Free()
     {
+        NativeMemory.Free((void*)_replaced);
+        _replaced = 0;
         foreach (var (start, _) in _blocks)
         {
             NativeMemory.Free((void*)start);

@@ -1,0 +1,108 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.InteropServices;
+
+namespace Buoy.Linux;
+
+/// <summary>
+/// Memory for tests. Each block ends at a protected page, so one byte too many ends the process. A freed block is
+/// overwritten or unmapped.
+/// </summary>
+public static unsafe partial class GuardPages
+{
+    /// <summary>Fills freed memory. Eight of them are no valid pointer, and four are a negative length.</summary>
+    public const byte Freed = 0xDD;
+
+    /// <summary>Each block takes two of the 65,530 mappings that Linux allows by default.</summary>
+    private const int MostBlocks = 20_000;
+
+    /// <summary>Freed blocks of one page are used again, oldest first: fuzzers would wait for the kernel.</summary>
+    private const int Quarantine = 256;
+
+    private const int ReadWrite = 3, PrivateAnonymous = 0x22, CacheLine = 64;
+
+    /// <summary>The native compiler makes this a constant, so the released program has none of this code.</summary>
+    [FeatureSwitchDefinition("Buoy.GuardPages")]
+    public static bool IsOn { get; } = AppContext.TryGetSwitch("Buoy.GuardPages", out bool on) && on;
+
+    private static nuint Page => (nuint)Environment.SystemPageSize;
+
+    internal static bool TryTake(nuint bytes, nuint alignment, out void* block, bool zeroed = false)
+    {
+        // A larger alignment is only for speed, unless the size is a multiple of it, and then it holds anyway.
+        alignment = Math.Min(alignment, CacheLine);
+        nuint size = (bytes + alignment - 1) & ~(alignment - 1), room = RoomFor(size);
+        block = null;
+        lock (Books.Sizes)
+        {
+            if (Books.Sizes.Count == MostBlocks)
+            {
+                return false;
+            }
+
+            bool isUsed = room == Page && Books.Free.Count > Quarantine;
+            byte* start = isUsed ? (byte*)Books.Free.Dequeue() : Map(room);
+            block = start + room - size;
+            NativeMemory.Clear(block, isUsed && zeroed ? size : 0);
+            Books.Sizes.Add((nint)block, size);
+            return true;
+        }
+    }
+
+    internal static nuint? SizeOf(void* block)
+    {
+        lock (Books.Sizes)
+        {
+            return Books.Sizes.TryGetValue((nint)block, out nuint size) ? size : null;
+        }
+    }
+
+    internal static bool TryReturn(void* block)
+    {
+        lock (Books.Sizes)
+        {
+            if (!Books.Sizes.Remove((nint)block, out nuint size))
+            {
+                return false;
+            }
+
+            nuint room = RoomFor(size);
+            byte* start = (byte*)block + size - room;
+            if (room == Page && Books.Free.Count < 8 * Quarantine)
+            {
+                NativeMemory.Fill(block, size, Freed);
+                Books.Free.Enqueue((nint)start);
+            }
+            else
+            {
+                _ = munmap(start, room + Page);
+            }
+
+            return true;
+        }
+    }
+
+    private static nuint RoomFor(nuint size) => Math.Max(Page, (size + Page - 1) & ~(Page - 1));
+
+    private static byte* Map(nuint room)
+    {
+        var start = (byte*)mmap(null, room + Page, ReadWrite, PrivateAnonymous, -1, 0);
+        return start != (byte*)-1 && mprotect(start + room, Page, 0) == 0
+            ? start : throw new InsufficientMemoryException();
+    }
+
+    /// <summary>At their full size from the start, because tests count what a request allocates.</summary>
+    private static class Books
+    {
+        public static readonly Dictionary<nint, nuint> Sizes = new(MostBlocks);
+        public static readonly Queue<nint> Free = new(8 * Quarantine);
+    }
+
+    [LibraryImport("libc")]
+    private static partial void* mmap(void* address, nuint length, int protection, int flags, int fd, long offset);
+
+    [LibraryImport("libc")]
+    private static partial int mprotect(void* address, nuint length, int protection);
+
+    [LibraryImport("libc")]
+    private static partial int munmap(void* address, nuint length);
+}
