@@ -20,13 +20,8 @@ internal sealed class OperationStep : IRunningOperation
 internal readonly record struct LaunchTerms(bool IsStandby, bool Inherits, IReadOnlyList<int> Listeners, int? Replica);
 
 /// <summary>Starts balancer processes, finds those of a previous daemon, and keeps the files that name them.</summary>
-/// <param name="reloadAsked">A balancer was sent SIGUSR2; gets the name of its request file.</param>
-internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions options, Action<string> reloadAsked)
-    : IDisposable
+internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions options)
 {
-    /// <summary>A balancer notes a SIGUSR2 in a file: a daemon that was not there finds it later.</summary>
-    public const string RequestEnd = ".reload";
-
     /// <summary>A balancer lists the files that it has read.</summary>
     public const string LoadedEnd = ".loaded";
 
@@ -38,8 +33,6 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
     /// second.
     /// </summary>
     private const int ListenLookMs = 10, AliveMs = 1000;
-
-    private FileChanges? _requests;
 
     private IEnumerable<string> FirstArguments => options.BalancerName is null ? options.BalancerCommand.Skip(1) : [];
 
@@ -118,12 +111,12 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
     }
 
     /// <summary>The processes that these files name, and that run with these parameters.</summary>
-    public List<BalancerProcess> Adopt(HaproxyParameters p, IEnumerable<string> files)
+    public List<BalancerProcess> Adopt(string resource, HaproxyParameters p, IEnumerable<string> files)
     {
         List<string> part = [.. p.BinPath is { } program ? [program] : FirstArguments, .. p.FileArguments()];
         return [.. files.SelectMany(static file => KeptDrain.TextOf(file).Split('\n'))
             .Select(static line => int.TryParse(line, CultureInfo.InvariantCulture, out int pid) ? pid : 0).Distinct()
-            .Select(pid => BalancerProcess.Adopt(loop, pid, part, options.HeartbeatLimitMs))
+            .Select(pid => BalancerProcess.Adopt(loop, options, pid, part, LogOf(resource)))
             .OfType<BalancerProcess>()];
     }
 
@@ -177,30 +170,17 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         }
     }
 
-    /// <summary>Watches for requests to reload, also one that came while no daemon was here.</summary>
-    public void WatchRequests(string resource)
-    {
-        if (Directory.Exists(options.StateDirectory))
-        {
-            // Once more each time: the folder may have been made anew.
-            _requests ??= new FileChanges(loop, OnRequest);
-            _requests.Add(options.StateDirectory);
-            loop.Post(() => OnRequest(PathOf(resource, RequestEnd)));
-        }
-    }
-
-    /// <inheritdoc/>
-    public void Dispose() => _requests?.Dispose();
+    private Action<string> LogOf(string resource) => line => options.Log(
+        new AgentLogLine(resource, "balancer", !line.StartsWith("[NOTICE]", StringComparison.Ordinal), line));
 
     private BalancerProcess Spawn(string resource, HaproxyParameters p, LaunchTerms terms)
     {
         var environment = AgentEnvironment.Inherited();
-        void Log(string line) => options.Log(
-            new AgentLogLine(resource, "balancer", !line.StartsWith("[NOTICE]", StringComparison.Ordinal), line));
+        var log = LogOf(resource);
         if (p.BinPath is { } program)
         {
-            return BalancerProcess.Start(loop, program, [.. p.FileArguments(), "-db", "-p", p.PidFile], environment,
-                null, null, null, null, [], options.HeartbeatLimitMs, Log);
+            return BalancerProcess.Start(
+                loop, options, program, [.. p.FileArguments(), "-db", "-p", p.PidFile], environment, null, log);
         }
 
         // The next process fetches the listening sockets from this socket of the runtime API.
@@ -210,15 +190,11 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
         environment["BUOY_FLOATING_IPS"] = string.Join(',',
             options.Addresses?.Hosts.Select(static h => h.Kernel?.Address).OfType<System.Net.IPAddress>() ?? []);
         Directory.CreateDirectory(options.StateDirectory);
-        AddQuicTerms(environment, Log);
-        using var requests = File.OpenHandle(PathOf(resource, RequestEnd), FileMode.OpenOrCreate, FileAccess.Write,
-            FileShare.ReadWrite | FileShare.Delete);
-        WatchRequests(resource);
+        AddQuicTerms(environment, log);
         return BalancerProcess.Start(
-            loop, options.BalancerCommand[0],
+            loop, options, options.BalancerCommand[0],
             [.. FirstArguments, .. p.FileArguments(), "-db", .. terms.Inherits ? (string[])["-x", socket] : []],
-            environment, options.BalancerName, requests.DangerousGetHandle().ToInt32(), options.Splice?.Connect(),
-            terms.Replica, terms.Listeners, options.HeartbeatLimitMs, Log);
+            environment, terms, log);
     }
 
     /// <summary>The key is in a file, because the runtime API and external checks can show the environment.</summary>
@@ -251,22 +227,5 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
             // The process could write no list, and that of the previous one is wrong now.
             WriteList(resource, PathOf(resource, LoadedEnd), []);
         }
-    }
-
-    private void OnRequest(string path)
-    {
-        if (!path.EndsWith(RequestEnd, StringComparison.Ordinal)
-            || new FileInfo(path) is not { Exists: true, Length: > 0 })
-        {
-            return;
-        }
-
-        using (var file = File.OpenHandle(
-            path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete))
-        {
-            RandomAccess.SetLength(file, 0);
-        }
-
-        reloadAsked(path);
     }
 }

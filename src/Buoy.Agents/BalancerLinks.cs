@@ -69,16 +69,23 @@ internal sealed class BalancerLinks : IDisposable
     }
 
     /// <summary>Reaches a process that a previous daemon started, or a master's worker.</summary>
-    /// <param name="reload">The entry of the reload that has started it.</param>
-    public void Adopt(Frame? reload = null)
+    /// <param name="give">Passes a socket to it.</param>
+    public void Adopt(Action<int> give)
+    {
+        var (near, far) = DescriptorPassing.SocketPair();
+        give(far);
+        ProcessControl.Close(far);
+        Use(near);
+    }
+
+    /// <summary>Up to 0.3.0, only the runtime API leads to a process that a previous daemon started.</summary>
+    public void AdoptEarlierRelease()
     {
         if (ControlSocket.ConnectUnix(_socket) is >= 0 and var fd)
         {
             // Frames follow only when the process has answered: until then it reads lines.
             _ = ControlSocket.Send(fd, "_replicate\n"u8);
-            _current?.Frames.Dispose();
-            _current = new Link(_loop, fd, OnFrame) { Reload = reload };
-            _shared.Processes[_resource] = _current.Process;
+            Use(fd);
         }
     }
 
@@ -94,11 +101,6 @@ internal sealed class BalancerLinks : IDisposable
             if (link.Reload is { } reload)
             {
                 _hub.Publish(reload with { Scope = _resource });
-            }
-
-            if (link.IsAwaited)
-            {
-                Adopt(link.Reload);
             }
         }
     }
@@ -122,6 +124,13 @@ internal sealed class BalancerLinks : IDisposable
         _comparison?.Cancel();
         _current?.Frames.Dispose();
         _next?.Frames.Dispose();
+    }
+
+    private void Use(int fd)
+    {
+        _current?.Frames.Dispose();
+        _current = new Link(_loop, fd, OnFrame);
+        _shared.Processes[_resource] = _current.Process;
     }
 
     private void SendJournal(Link link)

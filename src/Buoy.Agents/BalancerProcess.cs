@@ -1,45 +1,46 @@
 using System.Globalization;
+using Buoy.Agents.OneBalancer;
 using Buoy.Linux;
+using Buoy.Replication;
 
 namespace Buoy.Agents;
 
 /// <summary>
 /// A balancer that runs for a resource: our child, or one found again after the daemon was restarted. Its death is
-/// seen through its pidfd, its life through the heartbeat pipe (ours only).
+/// seen through its pidfd, its life through its heartbeats (ours only).
 /// </summary>
 /// <remarks>
-/// The child's descriptors: 3 = BUOY_READY_FD, one byte when it listens; 4 = BUOY_HEARTBEAT_FD, a byte per turn of its
-/// shards, at least one in a quarter of the limit; 5 = BUOY_RELOAD_FD, a byte when somebody asks it to reload;
-/// 6 = BUOY_SUPERVISOR_FD, a socket: it sends its listening sockets before it is ready and a byte when it stops
-/// listening, and reads whether it serves or stands by;
-/// then BUOY_SPLICE_FD, connections that the kernel can pass on, and BUOY_LISTENER_FDS, where new clients wait already.
-/// The watch on the heartbeat begins with the first one,
-/// so a balancer that beats sends it before the ready byte. <see cref="HangWatch"/> judges it.
+/// Started or adopted, it is reached by connecting to its socket (<see cref="SupervisorSockets"/>,
+/// <see cref="SupervisorPacket"/>). A child inherits that listener as BUOY_DAEMON_FD, the splicer's as BUOY_SPLICE_FD,
+/// and as BUOY_LISTENER_FDS those in which clients wait already. <see cref="HangWatch"/> judges the heartbeats.
 /// </remarks>
 internal sealed class BalancerProcess : IDisposable
 {
     private const int KeptLines = 12;
     private readonly EventLoop _loop;
     private readonly PidFd _process;
-    private readonly List<SpawnPipe> _pipes = [];
+    private readonly AgentExecutorOptions _options;
     private readonly byte[] _buffer = new byte[4096];
     private readonly Queue<string> _errors = new();
     private readonly HangWatch _heart;
-    private readonly LineBuffer? _lines;
-    private readonly Action<string>? _log;
+    private readonly LineBuffer _lines;
+    private readonly Action<string> _log;
     private readonly List<int> _listeners = [];
     private EventLoop.LoopTimer? _watch;
+    private SpawnPipe? _output;
+    private long _internalErrors;
     private int _channel = -1;
     private bool? _serves;
     private bool _hasTooManyListeners;
 
-    private BalancerProcess(EventLoop loop, PidFd process, int limitMs, Action<string>? log)
+    private BalancerProcess(EventLoop loop, PidFd process, AgentExecutorOptions options, Action<string> log)
     {
         _loop = loop;
         _process = process;
         _log = log;
-        _heart = new HangWatch(limitMs);
-        _lines = log is null ? null : new LineBuffer(line =>
+        _heart = new HangWatch(options.HeartbeatLimitMs);
+        _options = options;
+        _lines = new LineBuffer(line =>
         {
             _errors.Enqueue(line);
             if (_errors.Count > KeptLines)
@@ -58,7 +59,7 @@ internal sealed class BalancerProcess : IDisposable
     /// <summary>A signal has ended it, and none that stops a balancer on purpose.</summary>
     public bool HasCrashed { get; private set; }
 
-    /// <summary>It says that it listens.</summary>
+    /// <summary>It reports that it listens: once to each daemon, and once for each of a master's workers.</summary>
     public event Action? BecameReady;
 
     /// <summary>True: no heartbeat for the limit; false: it beats again.</summary>
@@ -66,6 +67,12 @@ internal sealed class BalancerProcess : IDisposable
 
     /// <summary>It has closed its listening sockets for a soft stop.</summary>
     public event Action? StoppedListening;
+
+    /// <summary>It was sent SIGUSR2, perhaps while no daemon ran.</summary>
+    public event Action? ReloadRequested;
+
+    /// <summary>False for HAProxy, for a process that no daemon started, and for one up to release 0.3.0.</summary>
+    public bool IsAttached { get; private set; }
 
     public int Pid => _process.Pid;
 
@@ -75,97 +82,74 @@ internal sealed class BalancerProcess : IDisposable
     /// <summary>The last lines it wrote.</summary>
     public string LastWords => BalancerWords.Reason(_errors);
 
-    /// <summary>Starts a balancer with pipes for readiness and heartbeat (ours), or without (a real HAProxy).</summary>
-    /// <param name="name">Its argv[0]; null: the path.</param>
-    /// <param name="splices">Its end of the splicer's channel, closed here when the child has it; null: none.</param>
-    /// <param name="replica">Its socket to <see cref="BalancerLinks"/>; null: none.</param>
-    /// <param name="listeners">Listening sockets that it is to take over.</param>
-    /// <param name="requests">Where ours passes on a SIGUSR2; null: it is a real HAProxy.</param>
+    /// <param name="terms">Null: it is a real HAProxy, which gets only a pipe for its output.</param>
     public static BalancerProcess Start(
-        EventLoop loop, string path, IReadOnlyList<string> arguments, Dictionary<string, string> environment,
-            string? name,
-        int? requests, int? splices, int? replica, IReadOnlyList<int> listeners, int limitMs, Action<string> log)
+        EventLoop loop, AgentExecutorOptions options, string path, IReadOnlyList<string> arguments,
+        Dictionary<string, string> environment, LaunchTerms? terms, Action<string> log)
     {
-        bool ours = requests is not null;
         var output = SpawnPipe.Create();
-        var ready = ours ? SpawnPipe.Create() : null;
-        var beat = ours ? SpawnPipe.Create() : null;
-        SpawnPipe[] pipes = ours ? [output, ready!, beat!] : [output];
-        if (ours)
-        {
-            environment["BUOY_READY_FD"] = "3";
-            environment["BUOY_HEARTBEAT_FD"] = "4";
-            environment["BUOY_RELOAD_FD"] = "5";
-            environment["BUOY_SUPERVISOR_FD"] = "6";
-        }
-
-        var (near, far) = ours ? DescriptorPassing.SocketPair(packets: true) : (-1, -1);
-        List<int> given = ours ? [ready!.WriteFd, beat!.WriteFd, requests!.Value, far] : [];
-        if (splices is { } channel)
-        {
-            environment["BUOY_SPLICE_FD"] = Next();
-            given.Add(channel);
-        }
-
-        if (replica is { } state)
-        {
-            environment["BUOY_REPLICA_FD"] = Next();
-            given.Add(state);
-        }
-
-        if (listeners.Count > 0)
-        {
-            environment["BUOY_LISTENER_FDS"] = string.Join(',', listeners.Select(fd =>
-            {
-                string number = Next();
-                given.Add(fd);
-                return number;
-            }));
-        }
-
-        string Next() => (3 + given.Count).ToString(CultureInfo.InvariantCulture);
-
+        List<int> given = [];
+        int channel = -1;
         PidFd process;
         try
         {
+            if (terms is { } ours)
+            {
+                // Connected before it runs, so it finds the runtime state's socket at its first look.
+                environment["BUOY_DAEMON_FD"] = Give(SupervisorSockets.Listen(options.StateDirectory));
+                channel = Connect(options, 0) is >= 0 and var fd ? fd
+                    : throw new IOException($"cannot connect to the balancer's socket in {options.StateDirectory}");
+                _ = ours.Replica is { } state && Send(channel, SupervisorPacket.State, state);
+                if (options.Splice?.Connect() is { } splices)
+                {
+                    environment["BUOY_SPLICE_FD"] = Give(splices);
+                }
+
+                if (ours.Listeners.Count > 0)
+                {
+                    environment["BUOY_LISTENER_FDS"] =
+                        string.Join(',', Enumerable.Range(3 + given.Count, ours.Listeners.Count));
+                }
+            }
+
             process = SpawnedProcess.Start(
-                path, arguments, AgentEnvironment.Lines(environment), output.WriteFd, output.WriteFd, given,
-                name: name, setsOwnLimit: true);
+                path, arguments, AgentEnvironment.Lines(environment), output.WriteFd, output.WriteFd,
+                [.. given, .. terms?.Listeners ?? []], name: terms is null ? null : options.BalancerName,
+                setsOwnLimit: true);
         }
-        catch (LinuxException)
+        catch
         {
-            Array.ForEach(pipes, static p => p.Dispose());
-            _ = ours ? DataSyscalls.close(near) : 0;
+            output.Dispose();
+            ProcessControl.Close(channel);
             throw;
         }
         finally
         {
-            _ = ours ? DataSyscalls.close(far) : 0;
-            if (splices is { } own)
-            {
-                _ = DataSyscalls.close(own);
-            }
+            given.ForEach(ProcessControl.Close);
         }
 
-        var result = new BalancerProcess(loop, process, limitMs, log);
-        result.Watch(output, n => result._lines!.Add(result._buffer.AsSpan(0, n)));
-        if (ours)
+        var result = new BalancerProcess(loop, process, options, log);
+        result.ReadOutput(output);
+        if (result.Use(channel) && SupervisorSockets.Name(options.StateDirectory, process.Pid) is { } problem)
         {
-            result._channel = near;
-            _ = ProcessControl.MakeNonBlocking(near);
-            loop.Add(near, PollEvents.Readable, _ => result.ReadChannel());
-            result.Watch(ready!, _ => result.BecameReady?.Invoke());
-            result.Watch(beat!, _ => result.OnBeat());
+            log($"the next daemon will not reach process {process.Pid}: {problem}");
         }
 
         return result;
+
+        string Give(int fd)
+        {
+            given.Add(fd);
+            return (2 + given.Count).ToString(CultureInfo.InvariantCulture);
+        }
     }
 
     /// <summary>
     /// Takes over a living process that was started with <paramref name="arguments"/> in its command line; null: there
     /// is none.
     /// </summary>
-    public static BalancerProcess? Adopt(EventLoop loop, int pid, IReadOnlyList<string> arguments, int limitMs)
+    public static BalancerProcess? Adopt(
+        EventLoop loop, AgentExecutorOptions options, int pid, IReadOnlyList<string> arguments, Action<string> log)
     {
         if (pid <= 1 || PidFd.Open(pid) is not { } process)
         {
@@ -175,12 +159,24 @@ internal sealed class BalancerProcess : IDisposable
         // The process is held first and looked at then: its number cannot pass to another in between.
         if (ProcessArguments.Of(pid) is [_, ..] line && HasArguments(line, arguments) && process.Signal(0))
         {
-            return new BalancerProcess(loop, process, limitMs, null);
+            return new BalancerProcess(loop, process, options, log);
         }
 
         process.Dispose();
         return null;
     }
+
+    /// <summary>Connects to an adopted process. The watch begins now, because it may hang already.</summary>
+    public void Attach()
+    {
+        if (Reconnect())
+        {
+            OnBeat();
+        }
+    }
+
+    /// <summary>Gives it a socket for the runtime state, which stays the caller's to close.</summary>
+    public void Replicate(int socket) => Send(_channel, SupervisorPacket.State, socket);
 
     /// <summary>Asks it to end, or makes it end; false: it has ended already.</summary>
     public bool Signal(int signal) => _process.Fd >= 0 && _process.Signal(signal);
@@ -188,7 +184,6 @@ internal sealed class BalancerProcess : IDisposable
     /// <summary>Copies of its listening sockets, which are the caller's to close.</summary>
     public IReadOnlyList<int> TakeListeners()
     {
-        ReadChannel();
         int[] listeners = [.. _listeners.Order()];
         _listeners.Clear();
         return listeners;
@@ -197,7 +192,7 @@ internal sealed class BalancerProcess : IDisposable
     /// <summary>Whether clients reach it. One that stands by orders no certificates.</summary>
     public void SetServing(bool serves)
     {
-        if (_channel >= 0 && serves != _serves && DescriptorPassing.Send(_channel, serves ? "S"u8 : "W"u8, []) > 0)
+        if (serves != _serves && Send(_channel, serves ? SupervisorPacket.Serve : SupervisorPacket.Wait))
         {
             _serves = serves;
         }
@@ -210,11 +205,7 @@ internal sealed class BalancerProcess : IDisposable
         _listeners.ForEach(ProcessControl.Close);
         _listeners.Clear();
         _watch?.Cancel();
-        foreach (var pipe in _pipes)
-        {
-            Close(pipe);
-        }
-
+        CloseOutput();
         if (_process.Fd >= 0)
         {
             _loop.Remove(_process.Fd);
@@ -229,7 +220,7 @@ internal sealed class BalancerProcess : IDisposable
             && (2L * _listeners.Count > DescriptorBudget.Optional || DescriptorBudget.IsReserved(last)))
         {
             _hasTooManyListeners = true;
-            _log?.Invoke($"the daemon's limit of {ControlSocket.DescriptorLimit()} open files is too low to hold the "
+            _log($"the daemon's limit of {ControlSocket.DescriptorLimit()} open files is too low to hold the "
                 + "listening sockets: if this balancer crashes, new clients are refused until the next one listens");
         }
 
@@ -240,21 +231,80 @@ internal sealed class BalancerProcess : IDisposable
         }
     }
 
+    private static int Connect(AgentExecutorOptions options, int pid) =>
+        ControlSocket.ConnectUnix(SupervisorSockets.PathOf(options.StateDirectory, pid), packets: true);
+
+    private static bool Send(int channel, SupervisorPacket kind, params ReadOnlySpan<int> passed) =>
+        channel >= 0 && DescriptorPassing.Send(channel, [(byte)kind], passed) > 0;
+
+    private bool Use(int channel)
+    {
+        if (channel >= 0)
+        {
+            (_channel, _serves, _internalErrors, IsAttached) = (channel, null, 0, true);
+            _loop.Add(channel, PollEvents.Readable, _ => ReadChannel());
+        }
+
+        return channel >= 0;
+    }
+
+    private bool Reconnect()
+    {
+        if (!Use(Connect(_options, Pid)))
+        {
+            return false;
+        }
+
+        // A master's next worker needs the pipe too, so its writing end stays open here.
+        if (_output is null)
+        {
+            ReadOutput(SpawnPipe.Create());
+        }
+
+        Send(_channel, SupervisorPacket.Output, _output!.WriteFd);
+        return true;
+    }
+
     private void ReadChannel()
     {
-        int n = -1;
+        int n = -DataSyscalls.EAGAIN;
         while (_channel >= 0 && (n = DescriptorPassing.Receive(_channel, _buffer, _listeners)) > 0)
         {
             LimitListeners();
-            if (_buffer[0] == 'X')
-            {
-                StoppedListening?.Invoke();
-            }
+            OnPacket((SupervisorPacket)_buffer[0], _buffer.AsSpan(1..n));
         }
 
-        if (n != -DataSyscalls.EAGAIN)
+        if (_channel >= 0 && n != -DataSyscalls.EAGAIN)
         {
+            // The process exits, or a master has another worker now.
             CloseChannel();
+            _ = Reconnect();
+        }
+    }
+
+    private void OnPacket(SupervisorPacket kind, ReadOnlySpan<byte> rest)
+    {
+        switch (kind)
+        {
+            case SupervisorPacket.Ready:
+                OnBeat();
+                BecameReady?.Invoke();
+                break;
+            case SupervisorPacket.Heartbeat:
+                if (long.TryParse(rest, CultureInfo.InvariantCulture, out long errors) && errors > _internalErrors)
+                {
+                    _loop.Faults?.Note("balancer", $"process {Pid} has logged the reason", errors - _internalErrors);
+                    _internalErrors = errors;
+                }
+
+                OnBeat();
+                break;
+            case SupervisorPacket.Reload:
+                ReloadRequested?.Invoke();
+                break;
+            case SupervisorPacket.Stopped:
+                StoppedListening?.Invoke();
+                break;
         }
     }
 
@@ -277,28 +327,24 @@ internal sealed class BalancerProcess : IDisposable
             [.. words.Where((word, i) => word is not ("-p" or "-S") && (i == 0 || words[i - 1] is not ("-p" or "-S")))];
     }
 
-    private void Watch(SpawnPipe pipe, Action<int> data)
+    private void ReadOutput(SpawnPipe pipe)
     {
-        pipe.CloseWrite();
-        _pipes.Add(pipe);
-        _loop.Add(pipe.ReadFd, PollEvents.Readable, _ =>
-        {
-            int n = pipe.Read(_buffer);
-            if (n == 0)
-            {
-                Close(pipe);
-            }
-            else if (n > 0)
-            {
-                data(n);
-            }
-        });
+        _output = pipe;
+        _loop.Add(pipe.ReadFd, PollEvents.Readable, _ => ReadLines());
     }
 
-    private void Close(SpawnPipe pipe)
+    private bool ReadLines()
     {
-        if (pipe.ReadFd >= 0)
+        int n = Math.Max(0, _output?.Read(_buffer) ?? 0);
+        _lines.Add(_buffer.AsSpan(0, n));
+        return n > 0;
+    }
+
+    private void CloseOutput()
+    {
+        if (_output is { } pipe)
         {
+            _output = null;
             _loop.Remove(pipe.ReadFd);
             pipe.Dispose();
         }
@@ -311,14 +357,12 @@ internal sealed class BalancerProcess : IDisposable
             return;
         }
 
-        // What it wrote last is still in its pipe.
-        int n;
-        while (_pipes.Count > 0 && _pipes[0].ReadFd >= 0 && (n = _pipes[0].Read(_buffer)) > 0)
+        while (ReadLines())
         {
-            _lines?.Add(_buffer.AsSpan(0, n));
+            // What it wrote last is still in its pipe.
         }
 
-        _lines?.End();
+        _lines.End();
         string how = end switch
         {
             { Signalled: true } => $"signal {end.Code}",
@@ -327,6 +371,11 @@ internal sealed class BalancerProcess : IDisposable
         };
         HasCrashed = end.Signalled
             && end.Code is not (ProcessControl.SigKill or ProcessControl.SigTerm or ProcessControl.SigUsr1);
+        if (HasCrashed)
+        {
+            _loop.Faults?.Note("balancer-exit", $"process {Pid} crashed ({how})");
+        }
+
         Dispose();
         string words = end.Signalled ? BalancerWords.Trace(_errors) : LastWords;
         Ended?.Invoke($"balancer process {Pid} exited ({how}){(words.Length > 0 ? ": " : "")}{words}");
@@ -334,12 +383,10 @@ internal sealed class BalancerProcess : IDisposable
 
     private void OnBeat()
     {
-        bool hung = _heart.Beat(EventLoop.Now);
-        if (_watch is null)
-        {
-            Look();
-        }
-        else if (hung)
+        // Each heartbeat puts the timer off, so it never fires while the balancer is well.
+        _watch?.Cancel();
+        _watch = _loop.Schedule(_heart.FirstLookMs, Look);
+        if (_heart.Beat(EventLoop.Now))
         {
             HangChanged?.Invoke(false);
         }
@@ -353,7 +400,7 @@ internal sealed class BalancerProcess : IDisposable
         if (hangs || (!known && _heart.Seen is not null))
         {
             string verdict = hangs ? "it hangs" : "the machine holds it up, so it gets more time";
-            _log?.Invoke($"process {Pid} has sent no heartbeat for {_heart.SilentMs(now)} ms: {verdict} "
+            _log($"process {Pid} has sent no heartbeat for {_heart.SilentMs(now)} ms: {verdict} "
                 + $"({_heart.Seen})");
         }
 
@@ -361,8 +408,9 @@ internal sealed class BalancerProcess : IDisposable
         {
             HangChanged?.Invoke(true);
         }
-
-        long next = _heart.Next(now);
-        _watch = next == _heart.Usual ? _loop.ScheduleAligned((int)next, Look) : _loop.Schedule(next, Look);
+        else
+        {
+            _watch = _loop.Schedule(_heart.Next(now), Look);
+        }
     }
 }

@@ -43,12 +43,15 @@ internal sealed class BalancerSupervisor(
     /// <summary>When the started process last died or hung, and how long the last one took to listen.</summary>
     private long? _failedAt, _launchMs;
     private int _retryMs = FirstRetryMs;
-    private bool _isLeft, _isDisposed;
+    private bool _isLeft, _isDisposed, _isNeeded, _replaces;
 
     /// <summary>Since the current process began, its files have changed or another node has reloaded.</summary>
     private bool _isOutdated;
     private BalancerLinks? _links;
     private ListenerWatch? _watch;
+
+    /// <summary>The started process was sent SIGUSR2.</summary>
+    public required Action ReloadRequested { get; init; }
 
     /// <summary>Another process that listens on this balancer's ports; null: there is none.</summary>
     public string? ForeignListener => _watch?.Finding;
@@ -92,24 +95,22 @@ internal sealed class BalancerSupervisor(
         if (Started is null && Find(request, p) is { } found && Keep(found))
         {
             options.Log(new AgentLogLine(resource, "monitor", false, $"took over balancer process {found.Pid}"));
-            Become(found, "");
-            _links?.Adopt();
+            Adopt(found);
             Started = found;
-            launcher.WatchRequests(resource);
         }
 
         // Release 6d3d760d left one file for each process.
         string[] lists = isFirst ? launcher.Lists(WorkersFile) : [];
-        foreach (var left in launcher.Adopt(p, lists).Where(Keep))
+        foreach (var left in launcher.Adopt(resource, p, lists).Where(Keep))
         {
             _neededAt = EventLoop.Now;
             if (_current is null && BalancerLauncher.Listens(left.Pid))
             {
-                Become(left, "");
-                _links?.Adopt();
+                Adopt(left);
             }
             else
             {
+                left.Attach();
                 Retire(left);
             }
         }
@@ -138,9 +139,9 @@ internal sealed class BalancerSupervisor(
     /// <summary>A probe also looks where a script agent keeps the PID. That orders extraconf its own way.</summary>
     private BalancerProcess? Find(AgentRequest request, HaproxyParameters p)
     {
-        var named = launcher.Adopt(p, [p.PidFile]);
+        var named = launcher.Adopt(resource, p, [p.PidFile]);
         var outside = named.Count > 0 || request is not { Task: "monitor", IntervalMs: 0 } ? []
-            : launcher.Adopt(p with { Extra = [] }, OutsideBalancer.PidFiles(resource, p.ConfFile));
+            : launcher.Adopt(resource, p with { Extra = [] }, OutsideBalancer.PidFiles(resource, p.ConfFile));
         var found = named is [var only] ? only : outside.Find(static o => OutsideBalancer.Is(o.Pid)
             && ListenerWatch.WithWorkers(o.Pid).Any(BalancerLauncher.Listens));
         named.Concat(outside).Where(o => o != found).ToList().ForEach(static o => o.Dispose());
@@ -181,6 +182,9 @@ internal sealed class BalancerSupervisor(
             end(outcome);
         }
     }
+
+    /// <summary>The next process gets the listeners and the runtime state. This one finishes its connections.</summary>
+    public void ReplaceIfUnwatched() => _replaces = Started is { IsAttached: false };
 
     /// <summary>The files have changed. A standby follows them; a started process keeps what it has.</summary>
     public void Renew()
@@ -243,9 +247,18 @@ internal sealed class BalancerSupervisor(
         _current?.SetServing(Started is not null || options.Addresses?.IsReached(resource) == true);
         _links?.SetLeading(IsActive);
         _timer?.Cancel();
+        // The nodes are one process, so a reload on one active node is a reload on all.
         if (Started is not null && _launching is null && _links?.TakeOutdated() == true)
         {
-            Launch(request, p, isStandby: false, isReload: false, new OperationStep(), o => OnReloadFollowed(p, o));
+            Launch(request, p, isStandby: false, isReload: false, new OperationStep(), o =>
+                OnReplaced(p, o, "another node has reloaded", "follow the reload of another node"));
+        }
+
+        if (_replaces && Started is { IsAttached: false } && _launching is null)
+        {
+            _replaces = false;
+            Launch(request, p, isStandby: false, isReload: false, new OperationStep(), o =>
+                OnReplaced(p, o, "the adopted balancer sends no heartbeat", "replace the adopted balancer"));
         }
 
         if (Started is not null || _launching is not null)
@@ -254,7 +267,8 @@ internal sealed class BalancerSupervisor(
         }
 
         var (need, now) = (Need, EventLoop.Now);
-        _neededAt = need == BalancerNeed.None ? _neededAt : now;
+        _neededAt = _isNeeded ? now : _neededAt;
+        _isNeeded = need != BalancerNeed.None;
 
         // A soft stop closes idle connections and may have a deadline, so a process that drains is not renewed.
         bool isUnfit = _current is not { HangsForMs: null }
@@ -270,8 +284,9 @@ internal sealed class BalancerSupervisor(
             Retire(unneeded);
             _older.ForEach(o => loop.Schedule(SoftMs, () => o.Signal(ProcessControl.SigTerm)));
         }
-        else if (_current is not null || need != BalancerNeed.None)
+        else if (need == BalancerNeed.Standby ? isUnfit : _current is not null || _isNeeded)
         {
+            // A standby at rest needs no timer: its need ends with an event.
             // Between two decisions of the cluster nobody needs it for a moment, so the end waits.
             _timer = loop.Schedule(isUnfit && _retryAt > now ? _retryAt - now : options.KeptLookMs / 10, Follow);
         }
@@ -300,12 +315,11 @@ internal sealed class BalancerSupervisor(
 
     private IEnumerable<BalancerProcess> Processes => _current is null ? _older : _older.Prepend(_current);
 
-    /// <summary>The nodes are one process, so a reload on one active node is a reload on all.</summary>
-    private void OnReloadFollowed(HaproxyParameters p, Outcome outcome)
+    private void OnReplaced(HaproxyParameters p, Outcome outcome, string reason, string attempt)
     {
         bool well = outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done };
-        options.Log(new AgentLogLine(resource, "reload", !well, well ? "reloaded, because another node has reloaded"
-            : $"cannot follow the reload of another node: {outcome.Reason}"));
+        options.Log(new AgentLogLine(resource, "reload", !well, well ? $"reloaded, because {reason}"
+            : $"cannot {attempt}: {outcome.Reason}"));
         if (Started is { } process)
         {
             launcher.WritePidFile(resource, p, process.Pid);
@@ -396,6 +410,28 @@ internal sealed class BalancerSupervisor(
         }
     }
 
+    private void Adopt(BalancerProcess process)
+    {
+        process.Attach();
+        Become(process, "");
+        if (!process.IsAttached)
+        {
+            _links?.AdoptEarlierRelease();
+        }
+    }
+
+    /// <summary>An adopted process, or a master's new worker, has answered.</summary>
+    private void OnAttached(BalancerProcess process)
+    {
+        if (process == _current)
+        {
+            CloseListeners(0);
+            _listeners = process.TakeListeners();
+            _links?.Adopt(process.Replicate);
+            Follow();
+        }
+    }
+
     /// <summary>A process listens, and takes the place of the current one.</summary>
     private void Become(BalancerProcess process, string files)
     {
@@ -403,6 +439,8 @@ internal sealed class BalancerSupervisor(
         (_current, _files, _problem) = (process, files, null);
         CloseListeners(0);
         _listeners = process.TakeListeners();
+        process.BecameReady += () => OnAttached(process);
+        process.ReloadRequested += () => (process == Started ? ReloadRequested : null)?.Invoke();
         process.HangChanged += hangs => OnHang(process, hangs);
         process.StoppedListening += () => CloseListeners(process == _current ? 0 : null);
         process.Ended += words => OnEnded(process, words);
@@ -417,6 +455,8 @@ internal sealed class BalancerSupervisor(
     private void Retire(BalancerProcess process)
     {
         _older.Add(process);
+        // Clients would wait in copies that nobody accepts from.
+        process.BecameReady += () => process.TakeListeners().ToList().ForEach(ProcessControl.Close);
         process.Ended += _ =>
         {
             _older.Remove(process);

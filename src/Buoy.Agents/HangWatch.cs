@@ -38,6 +38,8 @@ internal sealed class HangWatch(int limitMs)
     {
         bool hung = Hangs;
         _lastBeat = _from = now;
+        // As if it had been looked at in the usual rhythm before the first look.
+        _lastLook = now + (limitMs / 4);
         _half = null;
         Seen = null;
         _late = 0;
@@ -86,8 +88,8 @@ internal sealed class HangWatch(int limitMs)
         return Hangs = true;
     }
 
-    /// <summary>What <see cref="Next"/> says while all is well.</summary>
-    public long Usual => limitMs / 4;
+    /// <summary>Nothing is judged sooner after a heartbeat.</summary>
+    public long FirstLookMs => limitMs / 2;
 
     /// <summary>Milliseconds until the next <see cref="Look"/>.</summary>
     public long Next(long now)

@@ -22,7 +22,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
     public HaproxyAgent(EventLoop loop, AgentExecutorOptions options, Action<string, Outcome> report)
     {
         (_loop, _options, _report) = (loop, options, report);
-        _launcher = new BalancerLauncher(loop, options, OnReloadAsked);
+        _launcher = new BalancerLauncher(loop, options);
         Readiness = new HaproxyAgentReadiness(loop, (request, p, end) => Check(request, p, end, quiet: true));
         _options.Balancers?.Outdated = resource => SupervisorOf(resource).Renew();
         _options.Balancers?.RoleOf = resource => SupervisorOf(resource) switch
@@ -91,11 +91,15 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             BalancerUnit.Activate(_loop, _options, request);
         }
 
-        // An adopted process has no heartbeat, and its program may be deleted. Recurring monitors begin when
+        // A process that no daemon started, or one up to 0.3.0, sends no heartbeat. Recurring monitors begin when
         // maintenance mode ends, so that is when it makes way for a child of this daemon.
         if (p.BinPath is null && request.IntervalMs > 0 && supervisor.RunsOutside)
         {
             _loop.Post(() => ReloadAsked(request.ResourceId));
+        }
+        else if (p.BinPath is null && request.IntervalMs > 0)
+        {
+            supervisor.ReplaceIfUnwatched();
         }
 
         switch (request.Task)
@@ -144,21 +148,14 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         }
 
         Readiness.Dispose();
-        _launcher.Dispose();
     }
 
     private BalancerSupervisor SupervisorOf(string resource) =>
         _supervisors.TryGetValue(resource, out var there) ? there : _supervisors[resource] =
-            new BalancerSupervisor(_loop, _options, resource, _launcher, outcome => _report(resource, outcome));
-
-    private void OnReloadAsked(string file)
-    {
-        if (_supervisors.FirstOrDefault(s => s.Value.Started is not null
-            && _launcher.PathOf(s.Key, BalancerLauncher.RequestEnd) == file).Key is { } resource)
-        {
-            ReloadAsked(resource);
-        }
-    }
+            new BalancerSupervisor(_loop, _options, resource, _launcher, outcome => _report(resource, outcome))
+            {
+                ReloadRequested = () => ReloadAsked(resource),
+            };
 
     private IRunningOperation? Up(
         BalancerSupervisor supervisor, AgentRequest request, HaproxyParameters p, Action<Outcome> end)

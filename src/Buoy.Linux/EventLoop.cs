@@ -221,6 +221,9 @@ public sealed unsafe partial class EventLoop : ILoopClock, IDisposable
     /// </summary>
     public Action<Exception>? Fault { get; set; }
 
+    /// <summary>For <see cref="Containment"/>. Null: nothing is contained.</summary>
+    public IFaultSink? Faults { get; set; }
+
     /// <summary>Turns until <see cref="Stop"/>.</summary>
     public void Run()
     {

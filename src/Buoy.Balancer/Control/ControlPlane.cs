@@ -60,6 +60,7 @@ public sealed partial class ControlPlane : IDisposable
         _logs = new LogSink(state.Config, new LogIdentity(g.LogTag ?? "haproxy", host, options.Pid),
             name => new LogBackend(state, name));
         state.Events = _logs.Event;
+        state.Alerts = text => _logs.Message(-1, level: 1, text.Split('\n')[0]);
         foreach (var p in state.Config.Proxies)
         {
             var runtime = new ProxyRuntime(p);
@@ -124,7 +125,7 @@ public sealed partial class ControlPlane : IDisposable
         _cli = new Cli.CliServer(_loop, this);
         Local = new StatsService(this, _loop);
         // A fault in one check, answer or command must not end the connections of everybody.
-        _loop.Fault = e => State.Console?.Invoke(Severity.Alert, $"Internal error: {e}");
+        _loop.Fault = e => State.ReportInternalError($"Internal error: {e}");
         _thread = new Thread(_loop.Run) { Name = "buoy-control", IsBackground = true };
     }
 
@@ -419,6 +420,8 @@ public sealed partial class ControlPlane : IDisposable
 
     private void Tick()
     {
+        // First, so that an exception below does not end the ticks.
+        _loop.Schedule(1000, Tick);
         Statuses.Look();
         long now = EventLoop.Now;
         Statistics.Tick(now);
@@ -430,7 +433,6 @@ public sealed partial class ControlPlane : IDisposable
         }
 
         Flush();
-        _loop.Schedule(1000, Tick);
     }
 
     /// <summary>A round of a resolution ended: what does it mean for the servers of that name?</summary>

@@ -299,12 +299,12 @@ public sealed class DataPlane : IDataPlane
     public void Ping(Action allAnswered) => PostAll(new Command(CommandKind.Ping, Payload: AfterAll(allAnswered)));
 
     /// <inheritdoc/>
-    public void Pulse(Action allAnswered)
+    public void Pulse(Action allAnswered, bool wakes = true)
     {
         var answered = AfterAll(allAnswered);
         foreach (var shard in _shards)
         {
-            shard.Pulse(answered);
+            shard.Pulse(answered, wakes);
         }
     }
 

@@ -78,7 +78,7 @@ internal interface IShard : IMailbox, IDisposable
     void Start();
 
     /// <inheritdoc cref="IDataPlane.Pulse"/>
-    void Pulse(Action answered);
+    void Pulse(Action answered, bool wakes);
 
     /// <summary>After all shards ended: closes what was lent to this one too late.</summary>
     void DropLoans();

@@ -44,7 +44,13 @@ internal sealed unsafe class Shard<TPoller> : IShard
     private Thread? _thread;
     private UdpSection[] _udp = [];
     private volatile Action? _pulse;
+    private volatile bool _isWaiting;
     private bool _stop;
+
+
+    /// <summary>In a row. A shard that never completes a turn ends the process, which is then replaced.</summary>
+    private const int MostFailedTurns = 100;
+    private int _failedTurns;
 
     public Shard(Plane plane, int id, int cpu)
     {
@@ -123,8 +129,14 @@ internal sealed unsafe class Shard<TPoller> : IShard
     public void Post(in Command command) => _mail.Post(command);
 
     /// <inheritdoc/>
-    public void Pulse(Action answered)
+    public void Pulse(Action answered, bool wakes)
     {
+        if (_isWaiting && !wakes)
+        {
+            answered();
+            return;
+        }
+
         _pulse = answered;
         Post(new Command(CommandKind.Ping));
     }
@@ -181,11 +193,34 @@ internal sealed unsafe class Shard<TPoller> : IShard
         }
 
         (_carriers as MixedCarriers)?.Transport = _transport = _shard.Plane.Transport!.Start(_host);
+        while (!_stop)
+        {
+            try
+            {
+                Turn();
+            }
+            catch (Exception e) when (++_failedTurns < MostFailedTurns)
+            {
+                _shard.Plane.State.ReportInternalError($"Internal error at the end of a turn: {e}");
+            }
+        }
+
+        _acceptor.Close(watched: true);
+        _wire.CloseAll();
+        _transport?.Dispose();
+        _wire.End();
+    }
+
+    private void Turn()
+    {
         var events = stackalloc Readiness[MaxEvents];
         while (!_stop)
         {
-            uint longest = Math.Min((uint)_shard.Logs.Flush(_shard.Now), (uint)(_transport?.WaitMs ?? -1));
+            // After a failure, what was left undone must not wait for the next event.
+            uint longest = _failedTurns > 0 ? 0 : Math.Min((uint)FlushLogs(), (uint)(_transport?.WaitMs ?? -1));
+            _isWaiting = true;
             int n = _wire.Wait(events, MaxEvents, (int)longest);
+            _isWaiting = false;
             _shard.Now = MonotonicMs();
             Link* gone;
             while ((gone = _wire.Delivered()) != null)
@@ -228,12 +263,21 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
             _wire.HandOver();
             _wire.FreeDead();
+            _failedTurns = 0;
         }
+    }
 
-        _acceptor.Close(watched: true);
-        _wire.CloseAll();
-        _transport?.Dispose();
-        _wire.End();
+    private int FlushLogs()
+    {
+        try
+        {
+            return _shard.Logs.Flush(_shard.Now);
+        }
+        catch (Exception e)
+        {
+            _shard.Plane.State.ReportInternalError($"Internal error while sending log lines: {e}");
+            return -1;
+        }
     }
 
     /// <summary>Only from loops that end by themselves: one that spins must not look alive.</summary>

@@ -64,7 +64,7 @@ public sealed class BalancerParts : IBalancerParts
             // A master's workers would share one socket. The daemon connects to such a worker itself.
             if (!_isWorker && ClusterSocket.OpenReplica() is { } fd)
             {
-                _plane.Post(() => _plane.Cli.Replicate(fd));
+                Replicate(fd);
             }
 
             _plane.Start(dataPlane);
@@ -75,6 +75,8 @@ public sealed class BalancerParts : IBalancerParts
             _isWorker = true;
             _plane.AttachMaster(channel, gone);
         }
+
+        public void Replicate(int fd) => _plane.Post(() => _plane.Cli.Replicate(fd));
 
         public void BeginServing() => _plane.BeginServing();
 

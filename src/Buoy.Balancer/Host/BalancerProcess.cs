@@ -12,7 +12,11 @@ namespace Buoy.Balancer.Host;
 /// </summary>
 internal sealed class BalancerProcess : IDisposable
 {
-    private const int HeartbeatInterval = 200;
+    /// <summary>The daemon gets suspicious after 500 ms, and gives up after 1000.</summary>
+    private const int HeartbeatInterval = 300;
+
+    /// <summary>A shard that sleeps does not hang, unless it cannot wake. One in so many beats tries that.</summary>
+    private const int BeatsPerWake = 16;
     private const int DrainInterval = 50;
     private const int Warning = 4;
 
@@ -28,11 +32,12 @@ internal sealed class BalancerProcess : IDisposable
     private readonly Messages _messages;
     private readonly bool _notify;
     private readonly List<PosixSignalRegistration> _signals = [];
-    private int _heartbeat = -1;
+    private volatile int _heartbeat = -1;
 
-    private readonly SupervisorLink? _supervisor = SupervisorLink.Open();
+    private readonly SupervisorLink _supervisor;
 
-    private bool _pinging;
+    private volatile bool _pinging;
+    private uint _beats;
     private bool _serves;
     private bool _stopAsked;
     private bool _stopping;
@@ -47,6 +52,7 @@ internal sealed class BalancerProcess : IDisposable
     {
         (_state, _plane, _control, _messages) = (state, plane, control, messages);
         _notify = notify;
+        _supervisor = new SupervisorLink(_loop, plane, control, SetServing);
         state.Warnings = () => messages.Warnings;
         state.StandsBy = Environment.GetEnvironmentVariable("BUOY_STANDBY") == "1";
 
@@ -70,7 +76,7 @@ internal sealed class BalancerProcess : IDisposable
         On(ProcessControl.SigUsr1, SoftStop);
         On(ProcessControl.SigHup, DumpStates);
         On(ProcessControl.SigQuit, static () => { });
-        On(ProcessControl.SigUsr2, () => ClusterSocket.AskForReload(_messages));
+        On(ProcessControl.SigUsr2, RequestReload);
         On(ProcessControl.SigAlrm, static () => { });
         On(ProcessControl.SigTtou, () => SetPaused(true));
         On(ProcessControl.SigTtin, () => SetPaused(false));
@@ -79,6 +85,7 @@ internal sealed class BalancerProcess : IDisposable
             _control.AttachMaster(_worker.Channel, () => _loop.Post(() => HardStop(ProcessControl.SigTerm)));
         }
 
+        _supervisor.Open();
         _control.Start(_plane);
         _control.WhenNamed(NamesLimit, () => _loop.Post(Serve));
         HeapTrimmer.Start(_loop);
@@ -112,18 +119,25 @@ internal sealed class BalancerProcess : IDisposable
     private void Serve()
     {
         _plane.Start();
-        if (_state.Config.Binds.All(static b => b.Namespace is null))
-        {
-            _supervisor?.SendListeners(_plane.Listening);
-        }
-
-        _supervisor?.Listen(_loop, SetServing);
+        _supervisor.ReportReady(sharesListeners: _state.Config.Binds.All(static b => b.Namespace is null));
         StartHeartbeat();
         Ready();
         _serves = true;
         if (_stopAsked)
         {
             SoftStop();
+        }
+    }
+
+    private void RequestReload()
+    {
+        if (_supervisor.IsListening)
+        {
+            _supervisor.RequestReload();
+        }
+        else
+        {
+            ClusterSocket.AskForReload(_messages);
         }
     }
 
@@ -183,13 +197,13 @@ internal sealed class BalancerProcess : IDisposable
 
     private void StopListening()
     {
+        _supervisor.ReportStopped();
         if (_worker is not null)
         {
             // A younger worker beats from now on.
             _heartbeat = -1;
+            _supervisor.LeaveToNextWorker();
         }
-
-        _supervisor?.TellStopped();
 
         // Nobody is told that it has stopped before every shard has: they take their mail in order.
         _plane.StopListening();
@@ -302,36 +316,41 @@ internal sealed class BalancerProcess : IDisposable
             // The daemon's watch begins with the first byte, and must also see shards that never respond.
             _heartbeat = fd;
             Answered();
-            Beat();
         }
+
+        Beat();
     }
 
     /// <summary>Asks all shards; while an answer is missing nothing new is asked, and no byte is written.</summary>
     private void Beat()
     {
-        if (_heartbeat < 0)
+        if (_heartbeat < 0 && !_supervisor.IsListening)
         {
             return;
         }
 
+        _supervisor.Flush();
         if (!_pinging)
         {
             _pinging = true;
-            _plane.Pulse(() => _loop.Post(Answered));
+            _plane.Pulse(Answered, wakes: _beats++ % BeatsPerWake == 0);
         }
 
         _loop.Schedule(HeartbeatInterval, Beat);
     }
 
+    /// <summary>On the thread that answered last, which saves the main thread a wake-up.</summary>
     private void Answered()
     {
         const int Again = 11;
-        _pinging = false;
-        if (_heartbeat >= 0 && ProcessControl.WriteByte(_heartbeat, (byte)'.') is not (0 or Again))
+        _supervisor.SendHeartbeat(_state.InternalErrors.Count);
+        if (_heartbeat is >= 0 and var pipe && ProcessControl.WriteByte(pipe, (byte)'.') is not (0 or Again))
         {
-            ProcessControl.Close(_heartbeat);
             _heartbeat = -1;
+            ProcessControl.Close(pipe);
         }
+
+        _pinging = false;
     }
 
     private static int? Descriptor(string variable) =>

@@ -7,15 +7,17 @@ namespace Buoy.Balancer.Host;
 
 /// <summary>
 /// What a cluster gives the balancer that it starts, so that a changed configuration can be loaded without losing a
-/// connection: a socket of the runtime API from which the next balancer fetches the listening sockets (<c>-x</c>), and
-/// a descriptor on which a SIGUSR2 is passed on. A master (<c>-W</c>) reloads by itself.
+/// connection: a socket of the runtime API from which the next balancer fetches the listening sockets (<c>-x</c>).
+/// A daemon up to 0.3.0, which starts this program during an upgrade, also gives descriptors for SIGUSR2 and for the
+/// runtime state. Later ones use the <see cref="SupervisorLink"/>.
 /// </summary>
 internal static class ClusterSocket
 {
     private const string Socket = "BUOY_BALANCER_SOCKET", Reload = "BUOY_RELOAD_FD", Replica = "BUOY_REPLICA_FD";
     private const int OwnerOnly = 0x180;
 
-    public static bool IsReplicated => Environment.GetEnvironmentVariable(Replica) is not null;
+    public static bool IsReplicated => Environment.GetEnvironmentVariable(SupervisorLink.Variable) is not null
+        || Environment.GetEnvironmentVariable(Replica) is not null;
 
     /// <summary>The configuration with the cluster's socket, where there is one.</summary>
     public static BalancerConfig AddTo(BalancerConfig config) =>

@@ -45,6 +45,9 @@ public interface IControlPlane : IDisposable
     {
     }
 
+    /// <summary>Takes a socket on which a cluster daemon replicates the runtime state.</summary>
+    void Replicate(int fd) => Linux.ProcessControl.Close(fd);
+
     /// <summary>A soft stop began: checks may end, log and statistics go on until disposal.</summary>
     void Stopping();
 }

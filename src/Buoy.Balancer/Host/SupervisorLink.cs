@@ -1,43 +1,167 @@
 using System.Globalization;
+using System.Text;
 using Buoy.Balancer.State;
 using Buoy.Linux;
+using Buoy.Replication;
 
 namespace Buoy.Balancer.Host;
 
 /// <summary>
-/// The socket to the cluster daemon that started this balancer. The daemon holds copies of the listening sockets, so
-/// that clients wait and are not refused if this process dies. It says whether clients reach this node.
+/// The socket by which a cluster daemon supervises this balancer. Each daemon connects to it, also the one that started
+/// this process, and each gets the same. It runs on the main thread, so a busy control thread delays no heartbeat.
 /// </summary>
-internal sealed class SupervisorLink(int fd)
+/// <param name="serves">Gets whether clients reach this node.</param>
+internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlPlane control, Action<bool> serves)
 {
-    /// <summary>Null: no cluster started this process.</summary>
-    public static SupervisorLink? Open() =>
-        int.TryParse(Environment.GetEnvironmentVariable("BUOY_SUPERVISOR_FD"), CultureInfo.InvariantCulture, out int fd)
-        && DescriptorPassing.SetInheritable(fd, false) ? new SupervisorLink(fd) : null;
+    public const string Variable = "BUOY_DAEMON_FD";
 
-    /// <summary>Those that are bound to an interface are left out: the next process would not recognise them.</summary>
-    public void SendListeners(IEnumerable<ListeningSocket> sockets)
+    /// <summary>A daemon up to 0.3.0 starts this program during an upgrade, with a connected socket.</summary>
+    private const string FormerVariable = "BUOY_SUPERVISOR_FD";
+
+    /// <summary>A shard may send the heartbeat, and must not meet a descriptor that was closed meanwhile.</summary>
+    private readonly Lock _sending = new();
+    private int _listener = -1, _daemon = -1;
+    private bool _isReady, _sharesListeners;
+
+    /// <summary>These wait for a daemon that is absent or does not read.</summary>
+    private bool _owesReload, _owesStopped;
+
+    public bool IsListening => _listener >= 0;
+
+    /// <summary>Takes what the starting daemon has sent: the runtime state is needed before the first client.</summary>
+    public void Open()
     {
-        foreach (int[] part in sockets.Where(static s => s.Interface.Length == 0).Select(static s => s.Fd)
-            .Chunk(DescriptorPassing.MaxPerMessage))
+        if (Inherited(Variable) is { } listener)
         {
-            _ = DescriptorPassing.Send(fd, "L"u8, part);
+            loop.Add(_listener = listener, PollEvents.Readable, _ => Accept());
+            Accept();
+        }
+        else if (Inherited(FormerVariable) is { } connected)
+        {
+            Attach(connected);
         }
     }
 
-    public void TellStopped() => _ = DescriptorPassing.Send(fd, "X"u8, []);
-
-    /// <summary>Calls <paramref name="serves"/> with each change, until the daemon has gone.</summary>
-    public void Listen(EventLoop loop, Action<bool> serves) => loop.Add(fd, PollEvents.Readable, _ =>
+    /// <param name="sharesListeners">With the daemon's copies, clients wait if this process dies.</param>
+    public void ReportReady(bool sharesListeners)
     {
-        Span<byte> word = stackalloc byte[1];
-        if (DescriptorPassing.Receive(fd, word, []) > 0)
+        (_isReady, _sharesListeners) = (true, sharesListeners);
+        Introduce();
+    }
+
+    /// <summary>Any thread may call it.</summary>
+    public void SendHeartbeat(long errors) => Send(SupervisorPacket.Heartbeat, text: $"{errors}");
+
+    public void RequestReload()
+    {
+        _owesReload = true;
+        Flush();
+    }
+
+    public void ReportStopped()
+    {
+        _owesStopped = true;
+        Flush();
+    }
+
+    public void Flush()
+    {
+        _owesReload = _owesReload && !Send(SupervisorPacket.Reload);
+        _owesStopped = _owesStopped && !Send(SupervisorPacket.Stopped);
+    }
+
+    /// <summary>A master's workers share the listener, so the daemon's next connection reaches the new one.</summary>
+    public void LeaveToNextWorker()
+    {
+        Close(ref _listener);
+        Close(ref _daemon);
+    }
+
+    private static int? Inherited(string variable) =>
+        int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out int fd)
+        && ControlSocket.Adopt(fd) == 0 ? fd : null;
+
+    private void Accept()
+    {
+        while (loop.Accept(_listener) is >= 0 and var fd)
         {
-            serves(word[0] == 'S');
+            Attach(fd);
         }
-        else
+    }
+
+    private void Attach(int fd)
+    {
+        Close(ref _daemon);
+        loop.Add(_daemon = fd, PollEvents.Readable, _ => Read());
+        Read();
+        Introduce();
+    }
+
+    private void Introduce()
+    {
+        if (!_isReady)
         {
-            loop.Remove(fd);
+            return;
         }
-    });
+
+        // The next process would not recognise those that are bound to an interface.
+        foreach (int[] part in plane.Listening.Where(s => _sharesListeners && s.Interface.Length == 0)
+            .Select(static s => s.Fd).Chunk(DescriptorPassing.MaxPerMessage))
+        {
+            Send(SupervisorPacket.Listeners, part);
+        }
+
+        Send(SupervisorPacket.Ready);
+    }
+
+    private void Read()
+    {
+        Span<byte> packet = stackalloc byte[1];
+        List<int> passed = [];
+        int n;
+        for (; (n = DescriptorPassing.Receive(_daemon, packet, passed)) > 0; passed.Clear())
+        {
+            switch ((SupervisorPacket)packet[0])
+            {
+                case SupervisorPacket.State when passed is [var socket]:
+                    control.Replicate(socket);
+                    continue;
+                case SupervisorPacket.Output when passed is [var pipe]:
+                    ProcessControl.RedirectOutput(pipe);
+                    break;
+                case SupervisorPacket.Serve or SupervisorPacket.Wait:
+                    serves(packet[0] == (byte)SupervisorPacket.Serve);
+                    break;
+            }
+
+            passed.ForEach(ProcessControl.Close);
+        }
+
+        if (n != -ControlSocket.EAgain)
+        {
+            Close(ref _daemon);
+        }
+    }
+
+    private bool Send(SupervisorPacket kind, int[]? passed = null, string text = "")
+    {
+        lock (_sending)
+        {
+            return _daemon >= 0
+                && DescriptorPassing.Send(_daemon, [(byte)kind, .. Encoding.ASCII.GetBytes(text)], passed) > 0;
+        }
+    }
+
+    private void Close(ref int fd)
+    {
+        lock (_sending)
+        {
+            if (fd >= 0)
+            {
+                loop.Remove(fd);
+                ProcessControl.Close(fd);
+                fd = -1;
+            }
+        }
+    }
 }

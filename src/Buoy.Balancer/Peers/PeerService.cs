@@ -235,6 +235,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     /// <summary>Once a second: connects, beats, and gives up who is silent.</summary>
     private void Tick(Section section)
     {
+        loop.Schedule(Reconnect, () => Tick(section));
         long now = EventLoop.Now;
         section.Synchronized |= now - section.Began >= LearnLimit
             && !section.Peers.Exists(p => p.Link?.Session is { Asked: true });
@@ -263,8 +264,6 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
                 Flush(link);
             }
         }
-
-        loop.Schedule(Reconnect, () => Tick(section));
     }
 
     private void Connect(Section section, Peer peer, IPEndPoint address)

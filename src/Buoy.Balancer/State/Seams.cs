@@ -22,11 +22,15 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
 
     internal ClientTallies Tallies { get; } = new();
 
+    /// <summary>Sends a line to the global log targets, from any thread.</summary>
+    internal Action<string>? Alerts { get; set; }
+
     internal void ReportInternalError(string message)
     {
         if (InternalErrors.Add())
         {
             Console?.Invoke(Language.Severity.Alert, message);
+            Alerts?.Invoke(message);
         }
     }
 
@@ -170,7 +174,8 @@ public interface IDataPlane : IDisposable
     /// The heartbeat, one at a time: a shard answers between two connections, however long its turn is. One that has
     /// too much to do does not hang.
     /// </summary>
-    void Pulse(Action allAnswered) => Ping(allAnswered);
+    /// <param name="wakes">False: a shard that sleeps for lack of work counts as having answered.</param>
+    void Pulse(Action allAnswered, bool wakes = true) => Ping(allAnswered);
 }
 
 /// <summary>

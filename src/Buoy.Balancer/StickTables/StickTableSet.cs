@@ -55,8 +55,18 @@ internal sealed class StickTableSet
         foreach (var table in All.Where(static t => t.Config.Expire > 0))
         {
             Sweep();
-            void Sweep() =>
-                _ = table.Sweep(EventLoop.Now) ? loop.Schedule(1, Sweep) : loop.ScheduleAligned(everyMs, Sweep);
+            void Sweep()
+            {
+                bool hasMore = false;
+                try
+                {
+                    hasMore = table.Sweep(EventLoop.Now);
+                }
+                finally
+                {
+                    _ = hasMore ? loop.Schedule(1, Sweep) : loop.ScheduleAligned(everyMs, Sweep);
+                }
+            }
         }
     }
 }

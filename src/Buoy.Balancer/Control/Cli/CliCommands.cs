@@ -327,8 +327,7 @@ public static class CliCommands
         catch (Exception e)
         {
             // A fault of one command must not end the connections of everybody.
-            context.Plane.State.Console?.Invoke(
-                Language.Severity.Alert, $"Internal error in the command '{found.Words}': {e}");
+            context.Plane.State.ReportInternalError($"Internal error in the command '{found.Words}': {e}");
             return CliReply.Error($"Internal error: {e.Message}");
         }
     }

@@ -1,0 +1,40 @@
+namespace Buoy.Linux;
+
+/// <summary>Counts and reports the failures of a process's own parts. It is called on the loop's thread.</summary>
+public interface IFaultSink
+{
+    /// <summary>False once a part that serving needs has thrown. That exception must end the process.</summary>
+    bool CanContain { get; }
+
+    /// <summary>An exception has switched this part off.</summary>
+    bool IsOff(string part);
+
+    /// <summary>Records an unexpected exception.</summary>
+    void Note(string part, Exception error);
+
+    /// <summary>Records failures that the part has handled, such as a damaged file.</summary>
+    void Note(string part, string text, long count = 1);
+}
+
+public static class Containment
+{
+    /// <summary>Runs work that serving does not need. False: it has thrown, or its part is off.</summary>
+    public static bool Contain(this EventLoop loop, string part, Action work)
+    {
+        if (loop.Faults?.IsOff(part) == true)
+        {
+            return false;
+        }
+
+        try
+        {
+            work();
+            return true;
+        }
+        catch (Exception e) when (loop.Faults is { CanContain: true } faults)
+        {
+            faults.Note(part, e);
+            return false;
+        }
+    }
+}
