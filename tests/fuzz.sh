@@ -13,7 +13,8 @@ export BUOY_FUZZ_MINUTES="$1" BUOY_SEED_FROM="${BUOY_SEED_FROM:-$RANDOM$((RANDOM
 [ $# -gt 0 ] || set -- "${targets[@]}"
 for name; do [ -e "$seeds/$name.txt" ] || usage; done
 
-copy="$(mktemp -d)"
+# Inside the checkout, where the tests look for their files.
+mkdir -p "$root/out"; copy="$(mktemp -d -p "$root/out")"
 finish() {
   for job in $(jobs -pr); do kill -KILL "$job"; done
   (cd "$copy" && grep -sH . -- *.progress | sed 's/.progress:/: /') || true

@@ -269,7 +269,8 @@ internal sealed class BalancerLinks : IDisposable
 
     private sealed class Link
     {
-        public Link(EventLoop loop, int fd, Action<Link, Frame> came) => Frames = new(loop, fd, f => came(this, f));
+        public Link(EventLoop loop, int fd, Action<Link, Frame> came) =>
+            Frames = new(loop, fd, frame => loop.Contain("message", () => came(this, frame)));
 
         public FrameLink Frames { get; }
 

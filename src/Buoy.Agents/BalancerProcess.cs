@@ -11,7 +11,7 @@ namespace Buoy.Agents;
 /// </summary>
 /// <remarks>
 /// Started or adopted, it is reached by connecting to its socket (<see cref="SupervisorSockets"/>,
-/// <see cref="SupervisorPacket"/>). A child inherits that listener as BUOY_DAEMON_FD, the splicer's as BUOY_SPLICE_FD,
+/// <see cref="SupervisorPacket"/>). A child inherits that listener as BUOY_ATTACH_FD, the splicer's as BUOY_SPLICE_FD,
 /// and as BUOY_LISTENER_FDS those in which clients wait already. <see cref="HangWatch"/> judges the heartbeats.
 /// </remarks>
 internal sealed class BalancerProcess : IDisposable
@@ -96,7 +96,7 @@ internal sealed class BalancerProcess : IDisposable
             if (terms is { } ours)
             {
                 // Connected before it runs, so it finds the runtime state's socket at its first look.
-                environment["BUOY_DAEMON_FD"] = Give(SupervisorSockets.Listen(options.StateDirectory));
+                environment["BUOY_ATTACH_FD"] = Give(SupervisorSockets.Listen(options.StateDirectory));
                 channel = Connect(options, 0) is >= 0 and var fd ? fd
                     : throw new IOException($"cannot connect to the balancer's socket in {options.StateDirectory}");
                 _ = ours.Replica is { } state && Send(channel, SupervisorPacket.State, state);

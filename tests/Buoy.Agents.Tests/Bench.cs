@@ -22,7 +22,7 @@ internal sealed class Bench : IDisposable
             StateDirectory = Path.Combine(Folder, "run"),
             AgentStateDirectory = Path.Combine(Folder, "state"),
             BalancerCommand = balancer is null ? ["/nowhere/balancer"]
-                : ["/bin/sh", Script("balancer", balancer), "balancer"],
+                : ["/bin/sh", Script("balancer", Supervised + balancer), "balancer"],
             HeartbeatLimitMs = heartbeatLimitMs,
             FlapMs = flapMs,
             SystemdRunFolder = Directory.CreateDirectory(Path.Combine(Folder, "systemd")).FullName,
@@ -33,6 +33,10 @@ internal sealed class Bench : IDisposable
         };
         Executor = new AgentExecutor(Loop, Options);
     }
+
+    /// <summary>Defines "ready FILE", by which a balancer of shell lines lets daemons attach.</summary>
+    private static string Supervised =>
+        $"ready() {{ python3 -S '{SharedData.Repository}/tests/Buoy.Agents.Tests/supervised.py' $$ \"$1\" & }}\n";
 
     public EventLoop Loop { get; } = new();
 
@@ -87,6 +91,24 @@ internal sealed class Bench : IDisposable
         Executor.Execute(request, r => result = r);
         Loop.Until(() => result is not null);
         return result!;
+    }
+
+    /// <param name="isAdopted">The daemon is restarted then, and probes.</param>
+    public void StartBalancer((string, string) file, bool isAdopted)
+    {
+        Assert.Equal(0, Run(Request(AgentCatalog.Haproxy, "start", attributes: [file])).Rc);
+        if (isAdopted)
+        {
+            Restart();
+            Assert.Equal(0, Run(Request(AgentCatalog.Haproxy, "monitor", attributes: [file])).Rc);
+        }
+    }
+
+    /// <summary>As a daemon that is restarted.</summary>
+    public void Restart()
+    {
+        Executor.Dispose();
+        Executor = new AgentExecutor(Loop, Options);
     }
 
     public void Dispose()

@@ -16,9 +16,8 @@ public sealed class HaproxyAgentTests
         test "$2" = -c && { grep -q bad "$4" && { echo "line 1: bad" >&2; exit 1; }; exit 0; }
         grep -q bad "$3" && { echo "cannot bind" >&2; exit 1; }
         trap 'exit 0' TERM
-        printf . >&$BUOY_HEARTBEAT_FD
-        printf . >&$BUOY_READY_FD
-        while :; do test -e "$3.hang" || printf . >&$BUOY_HEARTBEAT_FD; sleep 0.05; done
+        ready "$3"
+        while :; do sleep 0.05; done
         """;
 
     [Fact]
@@ -138,12 +137,14 @@ public sealed class HaproxyAgentTests
         Assert.Contains("/nowhere/haproxy.cfg", result.ExitReason);
     }
 
-    [Fact]
-    public void Monitor_Recurring_SaysAtOnceWhenTheBalancerDies()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Monitor_Recurring_SaysAtOnceWhenTheBalancerDies(bool isAdopted)
     {
         using var bench = new Bench(Balancer);
         var at = Configuration(bench, "good");
-        Run(bench, "start", at);
+        bench.StartBalancer(at, isAdopted);
         var news = Watch(bench, at);
         using (var process = PidFd.Open(Pid(bench))!)
         {
@@ -158,13 +159,15 @@ public sealed class HaproxyAgentTests
         Assert.Equal(0, Run(bench, "stop", at).Rc);
     }
 
-    [Fact]
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
     [Long(Tier.RealTime)]
-    public void Monitor_Recurring_SaysWhenTheHeartbeatStopsAndWhenItIsBack()
+    public void Monitor_Recurring_SaysWhenTheHeartbeatStopsAndWhenItIsBack(bool isAdopted)
     {
         using var bench = new Bench(Balancer, new AddressNode(), heartbeatLimitMs: 1000);
         var at = Configuration(bench, "good");
-        Run(bench, "start", at);
+        bench.StartBalancer(at, isAdopted);
         var news = Watch(bench, at);
         File.WriteAllText(at.Value + ".hang", "");
         bench.Loop.Until(() => news.Count == 2);
@@ -179,12 +182,14 @@ public sealed class HaproxyAgentTests
         Assert.Equal(0, Run(bench, "stop", at).Rc);
     }
 
-    [Fact]
-    public void Stop_OfAStoppedProcess_KillsIt()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Stop_OfAStoppedProcess_KillsIt(bool isAdopted)
     {
         using var bench = new Bench(Balancer);
         var at = Configuration(bench, "good");
-        Run(bench, "start", at);
+        bench.StartBalancer(at, isAdopted);
         using var process = PidFd.Open(Pid(bench))!;
         process.Signal(19);
         Assert.Equal(0, bench.Run(Bench.Request(AgentCatalog.Haproxy, "stop", 1000, attributes: [at])).Rc);
@@ -196,7 +201,7 @@ public sealed class HaproxyAgentTests
     {
         using var bench = new Bench("""
             trap 'exit 0' TERM
-            printf . >&$BUOY_READY_FD
+            ready "$3"
             while :; do sleep 0.05; done
             """);
         var at = Configuration(bench, "good");
@@ -210,6 +215,36 @@ public sealed class HaproxyAgentTests
         process.Signal(ProcessControl.SigKill);
         bench.Loop.Until(() => news.Count == 2);
         Assert.Equal(7, news[1].Rc);
+    }
+
+    [Fact]
+    public void Adopted_ThatHangsAlready_IsReported()
+    {
+        using var bench = new Bench(Balancer);
+        var at = Configuration(bench, "good");
+        File.WriteAllText(at.Value + ".hang", "");
+        Run(bench, "start", at);
+        bench.Executor.Dispose();
+        bench.Executor = new AgentExecutor(bench.Loop, bench.Options with { HeartbeatLimitMs = 100 });
+        Run(bench, "monitor", at);
+        bench.Loop.Until(() => bench.Lines.Exists(static l => l.Text.Contains("it hangs")));
+        Assert.Equal(0, Run(bench, "stop", at).Rc);
+    }
+
+    [Fact]
+    public void Adopted_WithoutASocket_IsReplacedOnlyWhenItIsMonitored()
+    {
+        using var bench = new Bench(Balancer);
+        var at = Configuration(bench, "good");
+        Run(bench, "start", at);
+        int pid = Pid(bench);
+        File.Delete(Path.Combine(bench.Options.StateDirectory, $"{pid}.balancer"));
+        bench.Restart();
+        Assert.Equal(0, Run(bench, "monitor", at).Rc);
+        Assert.Empty(Directory.GetFiles(bench.Options.StateDirectory, "*.balancer"));
+        Watch(bench, at);
+        bench.Loop.Until(() => Pid(bench) != pid);
+        Assert.Equal(0, Run(bench, "stop", at).Rc);
     }
 
     [Fact]

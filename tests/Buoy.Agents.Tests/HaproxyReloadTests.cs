@@ -17,18 +17,19 @@ public sealed class HaproxyReloadTests
         echo "$$ $*" >> "$3.started"
         trap 'echo "$$ USR1" >> "$3.started"; exit 0' USR1
         trap 'exit 0' TERM
-        trap 'printf R >&$BUOY_RELOAD_FD' USR2
-        printf . >&$BUOY_HEARTBEAT_FD
-        printf . >&$BUOY_READY_FD
-        while :; do printf . >&$BUOY_HEARTBEAT_FD; sleep 0.05; done
+        trap 'touch "$3.usr2.$$"' USR2
+        ready "$3"
+        while :; do sleep 0.05; done
         """;
 
-    [Fact]
-    public void Reload_OfAChangedFile_HandsTheListenersToTheNext()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Reload_OfAChangedFile_HandsTheListenersToTheNext(bool isAdopted)
     {
         using var bench = new Bench(Balancer);
         var at = Configuration(bench, "good");
-        Assert.Equal(0, Run(bench, "start", at).Rc);
+        bench.StartBalancer(at, isAdopted);
         int first = Pid(bench);
         Assert.Equal([new ReloadResult("r", 0, "")], Reload(bench));
         Assert.NotEqual(first, Pid(bench));
@@ -59,12 +60,14 @@ public sealed class HaproxyReloadTests
         Run(bench, "stop", at);
     }
 
-    [Fact]
-    public void Usr2_ToTheProcessOfThePidfile_Reloads()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Usr2_ToTheProcessOfThePidfile_Reloads(bool isAdopted)
     {
         using var bench = new Bench(Balancer);
         var at = Configuration(bench, "good");
-        Run(bench, "start", at);
+        bench.StartBalancer(at, isAdopted);
         for (int i = 0; i < 2; i++)
         {
             int former = Pid(bench);
@@ -80,7 +83,7 @@ public sealed class HaproxyReloadTests
     [Fact]
     public void Usr2_WhileNoDaemonIsThere_IsDoneByTheNext()
     {
-        using var bench = new Bench(Balancer.Replace("printf . >&$BUOY_HEARTBEAT_FD; sleep", "sleep"));
+        using var bench = new Bench(Balancer);
         var at = Configuration(bench, "good");
         Run(bench, "start", at);
         int former = Pid(bench);
@@ -90,12 +93,7 @@ public sealed class HaproxyReloadTests
             process.Signal(12);
         }
 
-        var request = new FileInfo(Path.Combine(bench.Options.StateDirectory, "balancer-r.reload"));
-        bench.Loop.Until(() =>
-        {
-            request.Refresh();
-            return request.Length > 0;
-        }, outside: true);
+        bench.Loop.Until(() => File.Exists($"{at.Value}.usr2.{former}"), outside: true);
         bench.Executor = new AgentExecutor(bench.Loop, bench.Options);
         Assert.Equal(0, Run(bench, "monitor", at).Rc);
         bench.Loop.Until(() => Pid(bench) != former);

@@ -47,11 +47,6 @@ internal sealed unsafe class Shard<TPoller> : IShard
     private volatile bool _isWaiting;
     private bool _stop;
 
-
-    /// <summary>In a row. A shard that never completes a turn ends the process, which is then replaced.</summary>
-    private const int MostFailedTurns = 100;
-    private int _failedTurns;
-
     public Shard(Plane plane, int id, int cpu)
     {
         _cpu = cpu;
@@ -193,31 +188,10 @@ internal sealed unsafe class Shard<TPoller> : IShard
         }
 
         (_carriers as MixedCarriers)?.Transport = _transport = _shard.Plane.Transport!.Start(_host);
-        while (!_stop)
-        {
-            try
-            {
-                Turn();
-            }
-            catch (Exception e) when (++_failedTurns < MostFailedTurns)
-            {
-                _shard.Plane.State.ReportInternalError($"Internal error at the end of a turn: {e}");
-            }
-        }
-
-        _acceptor.Close(watched: true);
-        _wire.CloseAll();
-        _transport?.Dispose();
-        _wire.End();
-    }
-
-    private void Turn()
-    {
         var events = stackalloc Readiness[MaxEvents];
         while (!_stop)
         {
-            // After a failure, what was left undone must not wait for the next event.
-            uint longest = _failedTurns > 0 ? 0 : Math.Min((uint)FlushLogs(), (uint)(_transport?.WaitMs ?? -1));
+            uint longest = Math.Min((uint)FlushLogs(), (uint)(_transport?.WaitMs ?? -1));
             _isWaiting = true;
             int n = _wire.Wait(events, MaxEvents, (int)longest);
             _isWaiting = false;
@@ -263,8 +237,12 @@ internal sealed unsafe class Shard<TPoller> : IShard
 
             _wire.HandOver();
             _wire.FreeDead();
-            _failedTurns = 0;
         }
+
+        _acceptor.Close(watched: true);
+        _wire.CloseAll();
+        _transport?.Dispose();
+        _wire.End();
     }
 
     private int FlushLogs()

@@ -13,7 +13,7 @@ namespace Buoy.Balancer.Host;
 /// <param name="serves">Gets whether clients reach this node.</param>
 internal sealed class SupervisorLink(EventLoop loop, IDataPlane plane, IControlPlane control, Action<bool> serves)
 {
-    public const string Variable = "BUOY_DAEMON_FD";
+    public const string Variable = "BUOY_ATTACH_FD";
 
     /// <summary>A daemon up to 0.3.0 starts this program during an upgrade, with a connected socket.</summary>
     private const string FormerVariable = "BUOY_SUPERVISOR_FD";

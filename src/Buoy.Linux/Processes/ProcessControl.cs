@@ -158,7 +158,6 @@ public static unsafe partial class ProcessControl
     /// <summary>Closes a descriptor.</summary>
     public static void Close(int fd) => _ = close(fd);
 
-
     /// <summary>Makes standard output and standard error copies of a descriptor.</summary>
     public static void RedirectOutput(int fd) => _ = dup2(fd, 1) | dup2(fd, 2);
     /// <summary>A descriptor of /dev/null: to be opened before chroot(2) puts it out of reach.</summary>

@@ -242,6 +242,10 @@ internal sealed class LogRecorder : ILogSink
     /// <summary>A line about this request is a fault of the sink.</summary>
     public string? FailsOn { get; set; }
 
+    public bool FailsToFlush { get; set; }
+
+    public int Flush(long now) => FailsToFlush ? throw new InvalidOperationException("a fault on purpose") : -1;
+
     public void Session(in SessionLog log)
     {
         if (FailsOn is not null && log.Request?.ToString().Contains(FailsOn, StringComparison.Ordinal) == true)

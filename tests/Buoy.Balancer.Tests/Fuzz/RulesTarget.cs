@@ -1,4 +1,5 @@
 using Buoy.Balancer.Expressions.Samples;
+using Buoy.Balancer.Host;
 using Buoy.Balancer.Language;
 using Buoy.Balancer.Loading;
 using Buoy.Balancer.Rules;
@@ -62,9 +63,23 @@ internal sealed unsafe class RulesTarget : IFuzzTarget, IDisposable
     private readonly StreamRules _stream = new();
     private readonly HttpHead _head = new() { Relaxed = true };
     private readonly string[] _keywords;
+    private readonly object? _users;
 
     public RulesTarget()
     {
+        using var folder = new Scratch();
+        File.WriteAllLines(folder["cfg"],
+        [
+            "global", "expose-experimental-directives", "userlist a", "user a insecure-password b", "listen a",
+            "mode http", "bind 127.0.0.1:1", "server b 127.0.0.1:2", "stick-table type string size 9 store gpc0",
+            .. Actions.Select(static action => $"http-request {action}"), "http-request deny if { http_auth(a) }",
+        ]);
+        var config = ConfigurationLoader.Load([folder["cfg"]]).Config!;
+        Scope.Settings = config;
+        Scope.Running = BalancerStates.Create(config, InitialAddresses.Resolve(config));
+        Scope.Frontend = Scope.Backend = Scope.CurrentProxy = 0;
+        _users = config.Proxies[0].Rules!.Request.Last().Condition!.Terms.Single().Acl.Lines[0].Expression
+            .Arguments[0]!.Resolved;
         (Scope.TransactionVariables, Scope.ProcessVariables) = (_stream.Transaction, new());
         foreach (var file in ExpressionFile.Names().Select(ExpressionFile.Open))
         {
@@ -74,7 +89,6 @@ internal sealed unsafe class RulesTarget : IFuzzTarget, IDisposable
             }
         }
 
-        using var folder = new Scratch();
         File.WriteAllText(folder["map"], "1 1\n");
         File.WriteAllText(folder["empty"], "");
         foreach (string name in SampleRegistry.AllFetches.Select(static f => f.Name)
@@ -88,13 +102,7 @@ internal sealed unsafe class RulesTarget : IFuzzTarget, IDisposable
 
         Assert.Equal("", string.Join(' ', SampleRegistry.AllFetches.Select(static f => f.Name)
             .Concat(SampleRegistry.AllConverters.Select(static c => $",{c.Name}")).Except(_uses.Keys)));
-        File.WriteAllLines(folder["cfg"],
-        [
-            "global", "expose-experimental-directives", "frontend f", "mode http", "bind 127.0.0.1:1",
-            .. Actions.Select(static action => $"http-request {action}"),
-        ]);
-        foreach (var (text, rule) in Actions.Zip(
-            ConfigurationLoader.Load([folder["cfg"]]).Config!.Proxies[0].Rules!.Request))
+        foreach (var (text, rule) in Actions.Zip(config.Proxies[0].Rules!.Request))
         {
             Use(text, Request, bytes => Rewrite(rule, bytes));
         }
@@ -132,6 +140,8 @@ internal sealed unsafe class RulesTarget : IFuzzTarget, IDisposable
             return;
         }
 
+        // Each name stands for the only section, table, server or list of users.
+        context.Pending.ForEach(name => (name.Argument.Index, name.Argument.Resolved) = (0, _users));
         if (expression.Converters is [var (first, _), ..])
         {
             var value = default(Sample);

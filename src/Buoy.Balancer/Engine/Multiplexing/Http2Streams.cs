@@ -441,9 +441,17 @@ internal sealed unsafe class Http2Streams<TPoller>(
             }
 
             bool sent = !c->Has(LinkFlags.OutEnd);
-            fixed (byte* p = output.Bytes)
+            try
             {
-                sent = sent && _wire.Send(c, p, output.Length);
+                fixed (byte* p = output.Bytes)
+                {
+                    sent = sent && _wire.Send(c, p, output.Length);
+                }
+            }
+            catch (Exception e)
+            {
+                _shard.Plane.State.ReportInternalError($"Internal error, its connection is closed: {e}");
+                sent = false;
             }
 
             output.Clear();
