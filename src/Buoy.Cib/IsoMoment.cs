@@ -32,19 +32,15 @@ public static class IsoMoment
             date = date.Split('Z', '+')[0];
         }
 
-        if ((date.Length == 0 ? now.Date : Day(date)) is not { } day
-            || (time.Length == 0 ? (TimeSpan.Zero, TimeSpan.Zero) : Clock(time, now.Offset)) is not { } clock)
-        {
-            return null;
-        }
-
         try
         {
-            return new DateTimeOffset(day + clock.Time, clock.Offset);
+            return (date.Length == 0 ? now.Date : Day(date)) is { } day
+                && (time.Length == 0 ? (TimeSpan.Zero, TimeSpan.Zero) : Clock(time, now.Offset)) is { } clock
+                ? new DateTimeOffset(day + clock.Time, clock.Offset) : null;
         }
-        catch (ArgumentOutOfRangeException)
+        catch (ArgumentException)
         {
-            // Before year 1 or after 9999 in UTC.
+            // Before year 1 or after 9999 in UTC, or a zone with seconds.
             return null;
         }
     }

@@ -13,6 +13,7 @@ public sealed class ExtremeRuleTests
     [InlineData(Since + "><duration id='t' weeks='99999999999'/></date_expression>", true)]
     [InlineData(Since + "><duration id='t' years='-99999'/></date_expression>", false)]
     [InlineData("<date_expression id='e' operation='gt' start='9999-12-31T23:59:59Z'/>", false)]
+    [InlineData("<date_expression id='e' operation='gt' start='9999-W52-7'/>", false)]
     [InlineData("<rule id-ref='r'/>", false)]
     [InlineData("<rule id='inner' score='0'><rule id-ref='r'/></rule>", false)]
     [InlineData("<rule id='inner' score='0'>" + Since + "/></rule><rule id-ref='inner'/>", true)]

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 
 namespace Buoy.Scheduler;
 
@@ -232,6 +233,7 @@ internal sealed class GraphBuilder(Cluster cluster, Notifications notifications)
 
     private bool WaitsFor(PlannedAction action, PlannedAction other, HashSet<PlannedAction> seen)
     {
+        RuntimeHelpers.EnsureSufficientExecutionStack();
         foreach (Relation input in action.Inputs)
         {
             if (input.Has(OrderKinds.Anti | OrderKinds.Load) && !HoldsOnNode(input))

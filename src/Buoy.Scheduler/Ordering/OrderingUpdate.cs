@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using static Buoy.Scheduler.ActionStates;
 
 namespace Buoy.Scheduler;
@@ -74,6 +75,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
 
     private void Update(PlannedAction then)
     {
+        RuntimeHelpers.EnsureSufficientExecutionStack();
         if (_spreading.Contains(then))
         {
             return;
@@ -655,6 +657,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
     /// <summary>What must go with a resource that cannot start cannot start either (scheduler.md, "Reasons").</summary>
     private void BlockDependents(PlannedAction action)
     {
+        RuntimeHelpers.EnsureSufficientExecutionStack();
         if (action.Task is not ("start" or "promote") || action.Resource is not { } resource)
         {
             return;
@@ -684,6 +687,7 @@ internal sealed class OrderingUpdate(Cluster cluster, OrderBook orders)
 
     private void BlockDependents(Resource primary, PlannedAction action)
     {
+        RuntimeHelpers.EnsureSufficientExecutionStack();
         foreach (Colocation c in primary.WithThis.ToArray())
         {
             if (c.Score >= Score.Infinity && !c.IsWithinGroup

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Buoy.Scheduler;
 
 /// <summary>
@@ -95,6 +97,7 @@ internal sealed class ProbeOrders(Cluster cluster, OrderBook orders)
     /// <summary>Collects what stops because other leafs start as a required consequence of an action.</summary>
     private void Follow(Resource probed, PlannedAction after)
     {
+        RuntimeHelpers.EnsureSufficientExecutionStack();
         if (!_seen.Add(after))
         {
             return;

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Buoy.Scheduler;
 
 /// <summary>Decides node and role of every resource (scheduler.md, "Placement").</summary>
@@ -222,6 +224,7 @@ internal sealed class Assigner
 
     private Node? AssignLeaf(Resource leaf, Node? prefer)
     {
+        RuntimeHelpers.EnsureSufficientExecutionStack();
         if (leaf.Parent is { IsAssigned: false, IsAssigning: false } parent)
         {
             Assign(parent, prefer);

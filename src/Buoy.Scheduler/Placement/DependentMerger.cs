@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Buoy.Scheduler;
 
 /// <summary>
@@ -55,6 +57,7 @@ internal sealed class DependentMerger
 
     private void AddPrimaries(ref ScoreTable table, Resource resource, Resource start, float factor)
     {
+        RuntimeHelpers.EnsureSufficientExecutionStack();
         if (resource.IsMerging)
         {
             return;
@@ -81,6 +84,7 @@ internal sealed class DependentMerger
     private void MergeInto(
         ref ScoreTable table, Resource dependent, Colocation c, Resource primary, float factor, bool onlyNonNegative)
     {
+        RuntimeHelpers.EnsureSufficientExecutionStack();
         if (dependent.Kind == ResourceKind.Group)
         {
             if (dependent.Children.Count > 0)

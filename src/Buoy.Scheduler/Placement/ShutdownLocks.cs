@@ -1,3 +1,5 @@
+using Buoy.Cib;
+
 namespace Buoy.Scheduler;
 
 /// <summary>
@@ -51,7 +53,7 @@ internal sealed class ShutdownLocks(Cluster cluster, ActionFactory actions)
                 leaf, null, -1, $"it waits for {leaf.LockedTo.Name}, which was shut down with it (shutdown-lock)");
             if (Limit > 0)
             {
-                cluster.RecheckAt(DateTimeOffset.FromUnixTimeSeconds(leaf.LockTime + Limit + 1));
+                cluster.RecheckAt(CibTime.FromUnix(leaf.LockTime + (Limit + 1.0)));
             }
 
             foreach (Node node in cluster.Nodes)
@@ -67,7 +69,7 @@ internal sealed class ShutdownLocks(Cluster cluster, ActionFactory actions)
     private static bool IsLockable(Resource leaf) =>
         leaf is { IsLeaf: true, IsFenceDevice: false, Connects: null, IsInClone: false, InBundle: null };
 
-    private bool IsOver(long since) => Limit > 0 && cluster.Now.ToUnixTimeSeconds() > since + Limit;
+    private bool IsOver(long since) => Limit > 0 && cluster.Now.ToUnixTimeSeconds() - Limit > since;
 
     private void Forget(Resource leaf, Node node)
     {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
 namespace Buoy.Scheduler;
@@ -98,6 +99,7 @@ internal static class Utilization
 
     private static void Collect(Resource resource, List<Resource> found)
     {
+        RuntimeHelpers.EnsureSufficientExecutionStack();
         if (found.Contains(resource))
         {
             return;

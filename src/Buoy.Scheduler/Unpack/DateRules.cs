@@ -25,7 +25,7 @@ internal static class DateRules
                     return false;
                 }
 
-                cluster.RecheckAt(Add(after, 1));
+                cluster.RecheckAt(CibTime.Add(after, 1));
                 return now > after;
             case "lt":
                 if (end is not { } before)
@@ -51,7 +51,7 @@ internal static class DateRules
 
                 if (end is { } until)
                 {
-                    cluster.RecheckAt(Add(until, 1));
+                    cluster.RecheckAt(CibTime.Add(until, 1));
                     return now <= until;
                 }
 
@@ -63,23 +63,7 @@ internal static class DateRules
     {
         double Get(string name) => Values.Number((string?)duration.Attribute(name)) ?? 0;
         double hours = (24 * ((7 * Get("weeks")) + Get("days"))) + Get("hours");
-        return Add(from, (3600 * hours) + (60 * Get("minutes")) + Get("seconds"), Get("years"), Get("months"));
-    }
-
-    /// <summary>It stops at the calendar's ends: operators write the year 9999 for "never".</summary>
-    private static DateTimeOffset Add(DateTimeOffset from, double seconds, double years = 0, double months = 0)
-    {
-        const double MonthSeconds = 30 * 86_400;
-        try
-        {
-            return from.AddYears(int.CreateSaturating(years)).AddMonths(int.CreateSaturating(months))
-                .AddSeconds(seconds);
-        }
-        catch (ArgumentOutOfRangeException)
-        {
-            return (((12 * years) + months) * MonthSeconds) + seconds < 0 ? DateTimeOffset.MinValue
-                : DateTimeOffset.MaxValue;
-        }
+        return CibTime.Add(from, (3600 * hours) + (60 * Get("minutes")) + Get("seconds"), Get("years"), Get("months"));
     }
 
     private static bool InSpec(XElement spec, DateTimeOffset now)

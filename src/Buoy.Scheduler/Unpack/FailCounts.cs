@@ -1,3 +1,5 @@
+using Buoy.Cib;
+
 namespace Buoy.Scheduler;
 
 /// <summary>Fail counts in node attributes (scheduler.md, "Failures").</summary>
@@ -51,14 +53,14 @@ internal sealed class FailCounts(Cluster cluster)
 
         if (effective && last is { } when && leaf.FailureTimeout > 0 && count > 0 && !BlocksExpiry(leaf, node))
         {
-            DateTimeOffset end = when.AddSeconds(leaf.FailureTimeout);
+            DateTimeOffset end = CibTime.Add(when, leaf.FailureTimeout);
             if (cluster.Now > end)
             {
                 count = 0;
             }
             else
             {
-                cluster.RecheckAt(end.AddSeconds(1));
+                cluster.RecheckAt(CibTime.Add(end, 1));
             }
         }
 

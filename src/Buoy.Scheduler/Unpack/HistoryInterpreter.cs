@@ -1,3 +1,5 @@
+using Buoy.Cib;
+
 namespace Buoy.Scheduler;
 
 /// <summary>
@@ -266,7 +268,7 @@ internal sealed class HistoryInterpreter
         }
         else if (rc != entry.ExpectedRc && !neverExpires)
         {
-            cluster.RecheckAt(DateTimeOffset.FromUnixTimeSeconds(entry.LastRcChange + _leaf.FailureTimeout));
+            cluster.RecheckAt(CibTime.FromUnix((double)entry.LastRcChange + _leaf.FailureTimeout));
         }
 
         return over && !neverExpires;

@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -176,7 +177,7 @@ internal static class NodeReader
         long timeout = cluster.Options.NodePendingTimeoutMs;
         if (member && !peer && timeout > 0 && since is { } from)
         {
-            DateTimeOffset limit = from.AddMilliseconds(timeout);
+            DateTimeOffset limit = CibTime.Add(from, timeout / 1000.0);
             if (cluster.Now >= limit)
             {
                 fencing.FenceNode(node, "peer pending timed out on joining the process group");

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 
@@ -31,6 +32,7 @@ internal static class Rules
     private static bool Evaluate(
         ConfigReader reader, XElement rule, RuleContext context, Dictionary<XElement, bool>? seen)
     {
+        RuntimeHelpers.EnsureSufficientExecutionStack();
         bool any = string.Equals((string?)rule.Attribute("boolean-op"), "or", StringComparison.OrdinalIgnoreCase);
         bool empty = true;
         bool passed = !any;

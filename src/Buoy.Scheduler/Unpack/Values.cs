@@ -1,4 +1,5 @@
 using System.Globalization;
+using Buoy.Cib;
 
 namespace Buoy.Scheduler;
 
@@ -52,11 +53,11 @@ internal static class Values
 
         return s[unit..].Trim().ToLowerInvariant() switch
         {
-            "" or "s" or "sec" => n * 1000,
-            "ms" or "msec" => n,
+            "" or "s" or "sec" => CibTime.Scale(n, 1000),
+            "ms" or "msec" => CibTime.Scale(n, 1),
             "us" or "usec" => n / 1000,
-            "m" or "min" => n * 60000,
-            "h" or "hr" => n * 3600000,
+            "m" or "min" => CibTime.Scale(n, 60000),
+            "h" or "hr" => CibTime.Scale(n, 3600000),
             _ => null,
         };
     }
@@ -103,7 +104,7 @@ internal static class Values
                 return null;
             }
 
-            total += n * unit.Value;
+            total = CibTime.Scale(n, unit.Value, total);
             s = s[(end + 1)..];
         }
 

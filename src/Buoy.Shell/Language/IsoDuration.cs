@@ -1,4 +1,5 @@
 using System.Globalization;
+using Buoy.Cib;
 
 namespace Buoy.Shell.Language;
 
@@ -59,7 +60,7 @@ public sealed record IsoDuration(int Years, int Months, int Days, long Seconds)
 
     /// <summary>The moment after (sign 1) or before (-1) another by this duration.</summary>
     public DateTimeOffset From(DateTimeOffset at, int sign = 1) =>
-        at.AddYears(sign * Years).AddMonths(sign * Months).AddDays(sign * Days).AddSeconds(sign * Seconds);
+        CibTime.Add(at, sign * ((86_400.0 * Days) + Seconds), sign * Years, sign * Months);
 
     /// <summary>In words, as iso8601(8) prints it.</summary>
     public override string ToString()

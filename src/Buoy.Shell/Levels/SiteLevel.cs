@@ -1,3 +1,4 @@
+using Buoy.Cib;
 using Buoy.Shell.Configure;
 using Buoy.Shell.Tools;
 
@@ -45,7 +46,7 @@ internal sealed class SiteLevel(Crm crm) : Level(crm)
             }
 
             Crm.Output.Write(a[0] == "time" && long.TryParse(value, out long seconds)
-                ? Cib.CibDocument.CTime(DateTimeOffset.FromUnixTimeSeconds(seconds)) + "\n"
+                ? Cib.CibDocument.CTime(CibTime.FromUnix(seconds)) + "\n"
                 : $"ticket {a[1]} is {(Status.CrmBoolean.IsTrue(value) ? "granted" : "revoked")}\n");
             return true;
         }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Shell.Cluster;
 
@@ -27,5 +28,5 @@ public static class ConflictSection
 
     public static string Line(ConflictReport c) => string.Create(CultureInfo.InvariantCulture,
         $"{c.Id}: {c.Subject}: the {(c.IsDeletion ? "deletion" : "change")} by {c.User} on {c.Node} at "
-        + $"{DateTimeOffset.FromUnixTimeSeconds(c.At).ToLocalTime():yyyy-MM-dd HH:mm:ss} is not in effect");
+        + $"{CibTime.FromUnix(c.At).ToLocalTime():yyyy-MM-dd HH:mm:ss} is not in effect");
 }

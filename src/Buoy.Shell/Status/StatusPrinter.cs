@@ -178,7 +178,7 @@ public static class StatusPrinter
             }
             else if (Matches(name, "last-failure-" + resource) && long.TryParse(value, out long at))
             {
-                var t = DateTimeOffset.FromUnixTimeSeconds(at);
+                var t = CibTime.FromUnix(at);
                 last = last is null || t > last ? t : last;
             }
         }

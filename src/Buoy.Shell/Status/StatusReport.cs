@@ -436,7 +436,7 @@ public sealed class StatusReport
             ((string?)t.Attribute("id") ?? "", CrmBoolean.IsTrue((string?)t.Attribute("granted")),
                 CrmBoolean.IsTrue((string?)t.Attribute("standby")),
                 long.TryParse((string?)t.Attribute("last-granted"), out long n)
-                    ? DateTimeOffset.FromUnixTimeSeconds(n) : (DateTimeOffset?)null))
+                    ? CibTime.FromUnix(n) : (DateTimeOffset?)null))
             .UnionBy(
                 (cib.Section("constraints")?.Elements("rsc_ticket").Attributes("ticket") ?? [])
                     .Select(t => (t.Value, false, false, (DateTimeOffset?)null)), t => t.Item1);

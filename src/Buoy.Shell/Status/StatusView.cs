@@ -102,7 +102,7 @@ public sealed class StatusView : IStatusView
             node, rsc, (string?)o.Attribute("operation") ?? "", Number("interval"), (int)Number("call-id"),
             (int)Number("rc-code"), key.Length > 2 && int.TryParse(key[2], out int target) ? target : 0,
             (int)Number("op-status"), (string?)o.Attribute("exit-reason") ?? "",
-            DateTimeOffset.FromUnixTimeSeconds(Number("last-rc-change")), Number("exec-time"), Number("queue-time"),
+            CibTime.FromUnix(Number("last-rc-change")), Number("exec-time"), Number("queue-time"),
             (string?)o.Attribute("operation_key") ?? (string?)o.Attribute("id") ?? "")
         {
             HasTimes = o.Attribute("exec-time") is not null,
@@ -123,6 +123,6 @@ public sealed class StatusView : IStatusView
         return new OperationView(
             f.Node, name, f.Task, f.IntervalMs, f.CallId, f.Rc, recorded?.TargetRc ?? 0,
             recorded?.OpStatus ?? f.Status, f.ExitReason,
-            DateTimeOffset.FromUnixTimeSeconds(f.LastRcChange), f.ExecTimeMs, recorded?.QueueTime ?? 0, f.Key);
+            CibTime.FromUnix(f.LastRcChange), f.ExecTimeMs, recorded?.QueueTime ?? 0, f.Key);
     }
 }

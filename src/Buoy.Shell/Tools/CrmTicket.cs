@@ -123,7 +123,7 @@ internal sealed class CrmTicket(ShellServices services)
     }
 
     private static string Time(string epoch) => long.TryParse(epoch, CultureInfo.InvariantCulture, out long n)
-        ? CibDocument.CTime(DateTimeOffset.FromUnixTimeSeconds(n)) : epoch;
+        ? CibDocument.CTime(CibTime.FromUnix(n)) : epoch;
 
     private static int Missing(ToolCall c, string ticket)
     {

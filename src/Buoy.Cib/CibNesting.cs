@@ -1,0 +1,39 @@
+using System.Xml.Linq;
+
+namespace Buoy.Cib;
+
+/// <summary>Limits on depth. Readers of a CIB recurse, and no process survives an overflow of its stack.</summary>
+public static class CibNesting
+{
+    public const int MostLevels = 100;
+
+    public static string TooDeepText => $"elements are nested more than {MostLevels} levels deep";
+
+    /// <summary>Names the first element that lies too deep; null: none does.</summary>
+    public static string? TooDeep(XElement root) =>
+        root.Descendants().FirstOrDefault(static e => e.Ancestors().Skip(MostLevels).Any()) is { } deep
+            ? $"{PlaceOf(deep)}: {TooDeepText}" : null;
+
+    /// <summary>One sentence for each rule whose references lead in a circle, or too far.</summary>
+    public static IEnumerable<string> RuleProblems(XElement cib)
+    {
+        var rules = cib.Descendants("rule").Where(static r => r.Attribute("id") is not null).ToList();
+        var byId = rules.ToLookup(static r => (string?)r.Attribute("id"));
+        var inner = rules.ToDictionary(static r => r, r => r.Elements("rule")
+            .SelectMany(e => (string?)e.Attribute("id-ref") is { } id ? byId[id] : [e]).ToList());
+
+        // Each round removes the rules that contain no remaining one.
+        var left = rules.ToHashSet();
+        for (int level = 0; level < MostLevels; level++)
+        {
+            left.ExceptWith([.. left.Where(r => !inner[r].Exists(left.Contains))]);
+        }
+
+        return rules.Where(left.Contains).Select(static r =>
+            $"{PlaceOf(r)}: its id-refs lead in a circle, or through more than {MostLevels} rules");
+    }
+
+    /// <summary>The nearest element that has an id.</summary>
+    public static string PlaceOf(XElement e) =>
+        e.AncestorsAndSelf().Attributes("id").FirstOrDefault() is { } id ? $"{id.Parent!.Name} '{id.Value}'" : "cib";
+}
