@@ -45,6 +45,12 @@ internal enum RingMessageKind : byte
     /// <summary>A drill's probes from another node.</summary>
     Probe = 21,
 
+    /// <summary>What has failed in a node's daemon and balancers.</summary>
+    Faults = 30,
+
+    /// <summary>A part of a large message of the controller.</summary>
+    Part = 31,
+
     /// <summary>The controller's messages, which are JSON objects.</summary>
     Controller = (byte)'{',
 }

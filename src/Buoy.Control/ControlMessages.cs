@@ -134,6 +134,11 @@ public static class ControlPaths
 
     /// <summary>The daemon's control socket.</summary>
     public static string Socket => Path.Combine(RunFolder, "cluster.sock");
+
+    /// <summary>The same for the group <see cref="ReaderGroup"/>. It refuses every change.</summary>
+    public static string ReadSocket => Path.Combine(RunFolder, "read.sock");
+
+    public const string ReaderGroup = "buoy-read";
 }
 
 /// <summary>The ring and quorum as the corosync tools show them.</summary>
@@ -187,6 +192,9 @@ public sealed record MembershipReport
 
     /// <summary>Null: the daemon is older.</summary>
     public IReadOnlyList<ConflictReport>? Conflicts { get; init; }
+
+    /// <summary>Of all members. Null: the daemon is older.</summary>
+    public IReadOnlyList<FaultReport>? Faults { get; init; }
 }
 
 /// <summary>A change of the configuration that lost in a merge. It has no values, so anybody may read it.</summary>
@@ -286,6 +294,7 @@ public sealed record FailoverStep(string What, double Milliseconds, long? Outage
 [JsonSerializable(typeof(MembershipReport))]
 [JsonSerializable(typeof(List<FailoverRecord>))]
 [JsonSerializable(typeof(List<DrainReport>))]
+[JsonSerializable(typeof(List<FaultReport>))]
 [JsonSerializable(typeof(List<TrafficReport>))]
 [JsonSerializable(typeof(List<MapEntry>))]
 [JsonSerializable(typeof(List<GroupEntry>))]

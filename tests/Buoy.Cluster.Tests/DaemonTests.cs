@@ -17,7 +17,7 @@ namespace Buoy.Cluster.Tests;
 /// <summary>
 /// The daemon around the controller: socket, disk, loop. One node on an engine that delivers to itself.
 /// </summary>
-public sealed class DaemonTests : IDisposable
+public sealed partial class DaemonTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("buoy-daemon-").FullName;
     private readonly List<string> _log = [];
@@ -53,6 +53,7 @@ public sealed class DaemonTests : IDisposable
         // Delivers from within the call, which is the hardest case for the daemon.
         public bool TrySend(ReadOnlySpan<byte> message)
         {
+            Assert.InRange(message.Length, 1, Membership.Totem.MessagePacker.MaxMessage);
             byte[] copy = message.ToArray();
             if (copy.Length % 3 == 0)
             {
@@ -70,7 +71,19 @@ public sealed class DaemonTests : IDisposable
         {
         }
 
-        public string? Reload() => "line 3: no";
+        public bool Throws { get; set; }
+
+        public bool IsEncrypted => Throws ? throw new InvalidOperationException("on purpose") : false;
+
+        public void Join() => _sink!.OnView(new ClusterView(
+            new RingId(8, 1), [new ViewMember(1, null, 4), new ViewMember(2, null, 8)], [], [2], true, EventLoop.Now));
+
+        public void Deliver(byte[] message) => _sink!.OnMessage(2, message);
+
+        public void Part() => _sink!.OnView(
+            new ClusterView(new RingId(12, 1), [new ViewMember(1, null, 4)], [2], [], true, EventLoop.Now));
+
+        public string? Reload() => Throws ? throw new InvalidOperationException("on purpose") : "line 3: no";
 
         public string? SetExpectedVotes(int votes)
         {
@@ -133,8 +146,9 @@ public sealed class DaemonTests : IDisposable
                 Ready = ready.Set,
                 Logger = new LineLogger((_, line) => _log.Add(line)),
                 Addresses = early,
+                Starting = loop => _loop = loop,
             },
-            l => new LoopbackEngine(l), l => new MemoryExecutor(l), new ScriptedScheduler()));
+            l => _engine = new LoopbackEngine(l), l => new MemoryExecutor(l), _scheduler));
         thread.Start();
         Assert.True(ready.Wait(60_000));
         try

@@ -12,6 +12,9 @@ internal sealed class ChangeApplier(
     ControllerDesk desk, ViewState state, CibPersistence persistence, TransitionPlanner planner, FencingManager fencing,
     OwnConfiguration own, HeldChanges heldChanges, FailoverHistory failovers)
 {
+    public static bool IsWhole(ApplyMessage a) => a.Operations.Any(static o =>
+        o is { Section: null, XPath: null, Kind: CibOperationKind.Replace or CibOperationKind.Erase });
+
     public void OnApply(ApplyMessage a)
     {
         bool mine = a.Origin == desk.NodeId;
@@ -58,14 +61,12 @@ internal sealed class ChangeApplier(
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // Every member applies this message: a fault that one edit trips would end the whole cluster at once.
-            desk.Log(LogTopic.Problem, $"internal error while applying the change by {a.User} ({a.Client}): {e}");
+            desk.Fault("change", e, $"internal error while applying the change by {a.User} ({a.Client})");
             Refuse(ControlStatus.Error, $"not applied because of an internal error: {e.Message}");
             return;
         }
 
-        bool whole = a.Operations.Any(o => o.Section is null && o.XPath is null
-            && o.Kind is CibOperationKind.Replace or CibOperationKind.Erase);
-        next = Settle(next, whole);
+        next = Settle(next, IsWhole(a));
         if (a.Dismisses is { } conflicts)
         {
             desk.Cib.History = desk.Cib.History.Dismiss(conflicts);

@@ -72,6 +72,9 @@ public sealed class ClusterController
     /// <summary>no-quorum-policy says that quorum does not matter.</summary>
     public bool IgnoresQuorum => _state.IgnoresQuorum;
 
+    /// <summary>This node is the DC, and cannot decide anything.</summary>
+    public bool SchedulerFails => _state.IsDc && _parts.Planner.Failure is not null;
+
     public uint NodeId => _desk.NodeId;
 
     public string NodeName => _desk.NodeName;

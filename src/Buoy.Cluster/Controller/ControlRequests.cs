@@ -3,6 +3,7 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cib.Access;
 using Buoy.Cluster.Controller.Attributes;
+using Buoy.Cluster.Controller.Containment;
 using Buoy.Cluster.Controller.Fencing;
 using Buoy.Cluster.Controller.Transitions;
 using Buoy.Control;
@@ -12,9 +13,24 @@ namespace Buoy.Cluster.Controller;
 /// <summary>Checks what local tools ask, and responds or hands the request to the part that does.</summary>
 internal sealed class ControlRequests(
     ControllerDesk desk, ViewState state, HeldChanges heldChanges, FailureCleanup cleanup, IdleWaiters waiters,
-    FailoverHistory failovers, NodeShutdown shutdown, AttributeManager attributes, FencingManager fencing)
+    FailoverHistory failovers, NodeShutdown shutdown, AttributeManager attributes, FencingManager fencing,
+    ChangeTrial trial)
 {
     public void Ask(long id, ControlRequest r)
+    {
+        try
+        {
+            Route(id, r);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // A request changes the replica only by the messages that it sends.
+            desk.Fault("request", e);
+            desk.Refuse(id, ControlStatus.Error, $"a fault of this program: {e.Message}");
+        }
+    }
+
+    private void Route(long id, ControlRequest r)
     {
         switch (r.Command)
         {
@@ -89,6 +105,15 @@ internal sealed class ControlRequests(
             return;
         }
 
+        var change = new ApplyMessage(desk.NodeId, id, operations, r.Arguments.GetValueOrDefault("expect"),
+            StatusWriter.XmlText(r.Arguments.GetValueOrDefault("client", "buoy")),
+            StatusWriter.XmlText(r.Arguments.GetValueOrDefault("user", "root")), desk.WallSeconds);
+        if (ChangeTrial.Excess(change) is { } excess)
+        {
+            desk.Refuse(id, ControlStatus.Invalid, excess);
+            return;
+        }
+
         if (Access(r) is { } access && Denied(access, operations) is { } why)
         {
             desk.Refuse(id, ControlStatus.NoPermission, why);
@@ -102,13 +127,10 @@ internal sealed class ControlRequests(
             return;
         }
 
-        var change = new ApplyMessage(desk.NodeId, id, operations, r.Arguments.GetValueOrDefault("expect"),
-            StatusWriter.XmlText(r.Arguments.GetValueOrDefault("client", "buoy")),
-            StatusWriter.XmlText(r.Arguments.GetValueOrDefault("user", "root")), desk.WallSeconds);
         if (state.Established && operations.All(static o => o.Section == "status"))
         {
             // Agents run by now, and their node attributes are wanted within their operation's time.
-            desk.Send(change);
+            trial.Submit(change);
             return;
         }
 
@@ -179,20 +201,7 @@ internal sealed class ControlRequests(
 
     private void Explain(long id, string resource)
     {
-        string? text;
-        try
-        {
-            text = desk.Options.Scheduler.Explain(desk.Cib.Root, desk.Now.Wall, resource);
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            // A question must not end the node that serves.
-            desk.Log(LogTopic.Problem, $"the scheduler could not explain {resource}: {e}");
-            desk.Refuse(id, ControlStatus.Error, $"a fault of this program: {e.Message}");
-            return;
-        }
-
-        if (text is null)
+        if (desk.Options.Scheduler.Explain(desk.Cib.Root, desk.Now.Wall, resource) is not { } text)
         {
             desk.Refuse(id, ControlStatus.NoSuchObject, $"there is no resource '{resource}'");
         }

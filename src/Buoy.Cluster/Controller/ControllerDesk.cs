@@ -46,6 +46,10 @@ internal sealed class ControllerDesk(ControllerOptions options)
 
     public void Log(LogTopic topic, string text) => Effects.Add(new LogRecord(topic, text));
 
+    /// <summary>Logs and counts an unexpected exception.</summary>
+    public void Fault(string part, Exception e, string? what = null) => Effects.Add(
+        new LogRecord(LogTopic.Problem, $"{what ?? $"internal error in a {part}"}: {e}") { Fault = (part, e.Message) });
+
     /// <summary>Logs a message that cannot be used.</summary>
     public void Drop(string why) => Log(LogTopic.MessageDropped, why);
 

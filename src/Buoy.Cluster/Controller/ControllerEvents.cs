@@ -115,7 +115,11 @@ public sealed record EndFenced(int Status, bool Panic) : ControllerEffect;
 public sealed record RunAlert(AlertCall Call, DateTimeOffset At) : ControllerEffect;
 
 /// <summary>A line for the log: an id of the host's catalogue and its text.</summary>
-public sealed record LogRecord(LogTopic Topic, string Text) : ControllerEffect;
+public sealed record LogRecord(LogTopic Topic, string Text) : ControllerEffect
+{
+    /// <summary>The exception that the line reports, for counting.</summary>
+    public (string Part, string Message)? Fault { get; init; }
+}
 
 /// <summary>What a log line of the controller is about; the host's catalogue gives each its stable id and
 /// level.</summary>

@@ -1,5 +1,6 @@
 using Buoy.Cluster.Controller.Alerts;
 using Buoy.Cluster.Controller.Attributes;
+using Buoy.Cluster.Controller.Containment;
 using Buoy.Cluster.Controller.Fencing;
 using Buoy.Cluster.Controller.Transitions;
 
@@ -17,10 +18,11 @@ internal sealed class ControllerParts : IFencingCluster, IAttributeCluster
     {
         _state = state;
         var locks = new ShutdownLocks(desk.Cib);
+        var trial = new ChangeTrial(desk);
         Alerts = new AlertSender(desk);
         Fencing = new FencingManager(desk, state, Alerts, this);
         Attributes = new AttributeManager(desk, Alerts, this);
-        HeldChanges = new HeldChanges(desk);
+        HeldChanges = new HeldChanges(desk, trial);
         Own = new OwnConfiguration(desk);
         NodeStates = new NodeStates(desk, locks);
         Failovers = new FailoverHistory(desk);
@@ -40,7 +42,7 @@ internal sealed class ControllerParts : IFencingCluster, IAttributeCluster
         Quorum = new QuorumReport(desk, state, NodeStates, Planner);
         Replica = new ReplicaCheck(desk, state, Planner, Persistence);
         Requests = new ControlRequests(
-            desk, state, HeldChanges, Cleanup, Waiters, Failovers, Shutdown, Attributes, Fencing);
+            desk, state, HeldChanges, Cleanup, Waiters, Failovers, Shutdown, Attributes, Fencing, trial);
     }
 
     public AlertSender Alerts { get; }

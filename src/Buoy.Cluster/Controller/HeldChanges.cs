@@ -1,10 +1,12 @@
+using Buoy.Cluster.Controller.Containment;
+
 namespace Buoy.Cluster.Controller;
 
 /// <summary>
 /// Changes that a daemon is asked for in its first moments. It is alone until the others answer, and then it takes
 /// their CIB: what it had changed and acknowledged meanwhile would be lost.
 /// </summary>
-internal sealed class HeldChanges(ControllerDesk desk)
+internal sealed class HeldChanges(ControllerDesk desk, ChangeTrial trial)
 {
     public const string Deadline = "held-changes";
 
@@ -38,7 +40,7 @@ internal sealed class HeldChanges(ControllerDesk desk)
             return;
         }
 
-        _held.ForEach(desk.Send);
+        _held.ForEach(trial.Submit);
         _held.Clear();
         desk.Deadlines.Remove(Deadline);
     }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Buoy.Cib;
 
 namespace Buoy.Cluster.Controller;
 
@@ -14,11 +15,11 @@ internal static class Time
             ? null
             : text[digits..].Trim() switch
             {
-                "" or "s" or "sec" => n * 1000,
-                "ms" or "msec" => n,
+                "" or "s" or "sec" => CibTime.Scale(n, 1000),
+                "ms" or "msec" => CibTime.Scale(n, 1),
                 "us" or "usec" => n / 1000,
-                "m" or "min" => n * 60_000,
-                "h" or "hr" => n * 3_600_000,
+                "m" or "min" => CibTime.Scale(n, 60_000),
+                "h" or "hr" => CibTime.Scale(n, 3_600_000),
                 _ => null,
             };
     }

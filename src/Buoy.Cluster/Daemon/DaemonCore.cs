@@ -1,5 +1,6 @@
 using Buoy.Agents;
 using Buoy.Cluster.Controller;
+using Buoy.Cluster.Controller.Containment;
 using Buoy.Cluster.Controller.Fitness;
 using Buoy.Cluster.Host;
 using Buoy.Control;
@@ -30,6 +31,7 @@ internal sealed class DaemonCore : IDisposable
     private readonly EventQueue<ControllerEvent> _events;
     private readonly Queue<byte[]> _outbox = new();
     private readonly RestartCount _restarts = new();
+    private readonly MessageParts _parts = new();
     private readonly long _startedAt;
     private readonly bool _renewsWithoutQuorum;
     private ILoopTimer? _timer;
@@ -70,13 +72,27 @@ internal sealed class DaemonCore : IDisposable
 
     public ClusterController Controller { get; }
 
+    /// <summary>An exception has left an event half handled. Whoever fed that event must not contain it.</summary>
+    public bool IsBroken { get; private set; }
+
     public WitnessHost Witness { get; }
 
     /// <summary>The other nodes' MAC addresses. The host loads the stored ones before the first view.</summary>
     public StationTable Stations { get; } = new();
 
     /// <summary>Hands an event to the controller, after those that it handles now.</summary>
-    public void Feed(ControllerEvent e) => _events.Feed(e);
+    public void Feed(ControllerEvent e)
+    {
+        try
+        {
+            _events.Feed(e);
+        }
+        catch
+        {
+            IsBroken = true;
+            throw;
+        }
+    }
 
     /// <summary>Sends to all members. One queue for all parts keeps the order of their messages.</summary>
     public void Send(byte[] payload)
@@ -129,9 +145,9 @@ internal sealed class DaemonCore : IDisposable
         {
             _guard?.OnMessage(sender, payload);
         }
-        else
+        else if ((MessageParts.Owns(payload) ? _parts.Add(sender, payload) : payload.ToArray()) is { } whole)
         {
-            Feed(new MessageDelivered(sender, payload.ToArray()));
+            Feed(new MessageDelivered(sender, whole));
         }
     }
 
@@ -183,7 +199,7 @@ internal sealed class DaemonCore : IDisposable
         switch (effect)
         {
             case Multicast m:
-                Send(m.Payload);
+                MessageParts.Split(m.Payload).ToList().ForEach(Send);
                 break;
             case ExecuteOperation x:
                 _executor.Execute(x.Request, r =>

@@ -1,4 +1,5 @@
 using System.Text;
+using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Tls.Sharing;
@@ -33,16 +34,17 @@ internal sealed class AcmeHost : IDisposable
     {
         (_loop, _engine, _options, _send) = (loop, engine, options, send);
         _file = Path.GetFullPath(Path.Combine(options.StateFolder, "..", SharedSecrets.FileName));
-        _balancers = new SecretLinks(loop, secret =>
+        _balancers = new SecretLinks(loop, secret => loop.Contain(FaultReport.Acme, () =>
         {
             if (Take(secret))
             {
                 Send(secret);
             }
-        });
+        }));
         if (_secrets.Load(_file, DateTimeOffset.UtcNow) is { } problem)
         {
             Warn(problem);
+            loop.Faults?.Note(FaultReport.StoredFile, problem);
         }
 
         Listen();
@@ -123,7 +125,7 @@ internal sealed class AcmeHost : IDisposable
         _again ??= _loop.Schedule(AgainMs, () =>
         {
             _again = null;
-            SendAll();
+            _loop.Contain(FaultReport.Acme, SendAll);
         });
         if (!_warned)
         {

@@ -19,11 +19,15 @@ internal sealed record Caller(string User, string Groups)
     /// What others than root and hacluster may ask for: to look, and to change what access rules can judge. The daemon
     /// itself, its ring and fencing are not for them.
     /// </summary>
-    public bool May(ControlRequest request) => IsTrusted
-        || request.Command is ControlCommand.CibQuery or ControlCommand.CibApply
-        or ControlCommand.Membership or ControlCommand.Cleanup or ControlCommand.WaitIdle or ControlCommand.History
+    public bool May(ControlRequest request) => IsTrusted || Reads(request)
+        || request.Command is ControlCommand.CibApply or ControlCommand.Cleanup or ControlCommand.WaitIdle
         or ControlCommand.Explain or ControlCommand.MapList or ControlCommand.GroupList or AttributeCommand.Update
-        or AttributeCommand.Query or FencingCommand.History
+        or AttributeCommand.Query;
+
+    /// <summary>What metrics need. None of it changes anything, waits, or runs the scheduler.</summary>
+    public static bool Reads(ControlRequest request) =>
+        request.Command is ControlCommand.CibQuery or ControlCommand.Membership or ControlCommand.History
+            or FencingCommand.History
         || (request.Command == ControlCommand.Drain && request.Arguments?.ContainsKey("limit") != true
             && request.Arguments?.ContainsKey("idle") != true);
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Buoy.Cluster.Controller;
 using Buoy.Control;
+using Buoy.Linux;
 using Buoy.Network.Floating;
 
 namespace Buoy.Cluster.Host;
@@ -9,6 +10,14 @@ namespace Buoy.Cluster.Host;
 public sealed partial class ClusterDaemon
 {
     private void OnRequest(long id, ControlRequest r)
+    {
+        if (!_loop.Contain("request", () => Route(id, r)))
+        {
+            _control.Answer(id, new(ControlStatus.Error, "", "a fault of this program: see the daemon's log"));
+        }
+    }
+
+    private void Route(long id, ControlRequest r)
     {
         switch (r.Command)
         {
@@ -21,8 +30,8 @@ public sealed partial class ClusterDaemon
                 break;
             case var _ when _sharing?.Handle(r, response => _control.Answer(id, response)) == true:
                 break;
-            case ControlCommand.History when _sharing is not null:
-                _control.Answer(id, new ControlResponse(ControlStatus.Ok, _sharing.History.Json));
+            case ControlCommand.History when Try(FaultReport.History, () => _sharing?.History.Json) is { } history:
+                _control.Answer(id, new ControlResponse(ControlStatus.Ok, history));
                 break;
             case ControlCommand.Drain:
                 _control.Answer(id, Drain(r));
@@ -128,7 +137,8 @@ public sealed partial class ClusterDaemon
                 new TakeoverReport(o.Resource, NameOf(o.Node, null), o.Outlook.Ms, o.Outlook.Obstacle,
                     floating.Plans.GetValueOrDefault(o.Resource).NoEarly is not null))],
             Traffic = _traffic?.Reports.ToList(),
-            Sharing = _sharing?.Report(),
+            Sharing = Try(FaultReport.Files, () => _sharing?.Report()),
+            Faults = [.. _faults.Reports],
             Serving = _options.Addresses?.Hosts.Select(h => (h.Resource, Node: _options.Addresses.ServerOf(h.Resource)))
                 .Where(static a => a.Node is not null)
                 .ToDictionary(static a => a.Resource, a => NameOf(a.Node!.Value, null)),

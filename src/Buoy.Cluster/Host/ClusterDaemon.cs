@@ -8,6 +8,7 @@ using Buoy.Cib.Persistence;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Alerts;
 using Buoy.Cluster.Daemon;
+using Buoy.Cluster.Faults;
 using Buoy.Cluster.Quic;
 using Buoy.Cluster.Sharing;
 using Buoy.Cluster.Traffic;
@@ -48,7 +49,9 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     private readonly DaemonCore _core;
     private readonly RunFolderKeeper _folder;
     private readonly ReloadHost _reload;
-    private readonly AcmeHost _acme;
+    private readonly FaultHost _faults;
+    private readonly ExitRecord _exits;
+    private readonly AcmeHost? _acme;
     private readonly QuicHost? _quic;
     private readonly ReplicaHost? _replica;
     private readonly SharingHost? _sharing;
@@ -76,17 +79,29 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         options.Addresses?.Clock = new Network.GuardHost.LoopClock(loop);
         Directory.CreateDirectory(options.RunFolder);
         _pidFile = Path.Combine(options.RunFolder, "cluster.pid");
+        loop.Faults = _faults = new FaultHost(loop, engine, _log);
+        _exits = new ExitRecord(options.RunFolder, scheduler);
+        if (_exits.UncleanExits > 0)
+        {
+            _faults.Note(FaultReport.DaemonExit, "the previous daemon crashed or was killed", _exits.UncleanExits);
+        }
+
         var store = new CibStore(options.StateFolder, FolderSync.Sync);
         var load = store.Load();
         foreach (string m in load.Messages)
         {
             Log.StoredCib(_log, m);
+            _faults.Count(FaultReport.StoredFile, m);
         }
 
-        _parameters = new ParameterFiles(options.RunFolder, text => Log.Controller(_log, LogTopic.Problem, text));
+        _parameters = new ParameterFiles(options.RunFolder, text =>
+        {
+            Log.Controller(_log, LogTopic.Problem, text);
+            _faults.Count(FaultReport.StoredFile, text);
+        });
         _watchdog = options.Watchdog is null ? null
             : new WatchdogKeeper(loop, options.Watchdog, options.RunFolder, text => Log.Fatal(_log, text));
-        var parts = new DaemonParts(this, loop, _log, engine, executor, scheduler, options.Addresses);
+        var parts = new DaemonParts(this, loop, _log, engine, executor, _exits, options.Addresses);
         var cib = load.Document?.Root ?? CibReplica.OfNewCluster();
         _core = new DaemonCore(parts, parts.OptionsFor(cib, Guid.NewGuid().ToString()) with
         {
@@ -98,6 +113,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             WatchdogMs = options.Watchdog?.TimeoutMs ?? 0,
             WatchdogWasLeftArmed = _watchdog?.IsLeftArmed == true,
         });
+        _faults.Core = _core;
         _controller = _core.Controller;
         _writer = new CibWriter(store, loop, (sequence, error) => Feed(new CibPersisted(sequence, error)),
             () => Log.Controller(_log, LogTopic.Configuration, "the disk has room again: the CIB is written"));
@@ -114,13 +130,15 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             text => Log.Guard(_log, text), options.RunFolder);
         _reload = new ReloadHost(loop, engine, executor, _controller.Knows, _core.Send,
             (id, response) => _control.Answer(id, response));
-        _acme = new AcmeHost(loop, engine, options, _core.Send);
+        _acme = Try(FaultReport.Acme, () => new AcmeHost(loop, engine, options, _core.Send));
         _quic = options is not { Addresses: { } addresses, Balancers: not null } ? null
-            : new QuicHost(loop, addresses, options.RunFolder, _core.Send, text => Log.Guard(_log, text));
+            : Try(FaultReport.Quic,
+                () => new QuicHost(loop, addresses, options.RunFolder, _core.Send, text => Log.Guard(_log, text)));
         options.Balancers?.Quic = _quic?.Links;
         _replica = options.Balancers is null ? null : new ReplicaHost(loop, engine, options.Balancers.Hub, _core.Send);
         _sharing = options.Balancers is null ? null
-            : new SharingHost(loop, engine, executor, _controller, options, id => NameOf(id, null));
+            : Try(FaultReport.Files,
+                () => new SharingHost(loop, engine, executor, _controller, options, id => NameOf(id, null)));
         _traffic = options is not { Addresses: { } node, Balancers: { } balancers } ? null
             : new TrafficHost(loop, node, balancers, _controller, _core.Send, text => Log.Guard(_log, text));
         _splice?.Disconnects.Requested += clients => _traffic?.OnDisconnected(clients);
@@ -132,8 +150,9 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             File.WriteAllText(_pidFile, $"{Environment.ProcessId}\n");
             _control.Listen();
             _services.Listen();
-            _acme.Listen();
-            _quic?.Listen();
+            loop.Contain(FaultReport.Acme, () => _acme?.Listen());
+            loop.Contain(FaultReport.Quic, () => _quic?.Listen());
+            _exits.Begin();
             _watchdog?.WriteMark();
             options.RunFolderMade?.Invoke();
         }, text => Log.Control(_log, text));
@@ -191,6 +210,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
 
             _ = new HeapKeeper(_loop);
             _loop.Schedule(StartIsOver, ProcessMemory.ReleaseProgramPages);
+            _exits.Begin();
             _engine.Start(this);
             _options.Starting?.Invoke(_loop);
 
@@ -222,6 +242,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             _watchdog?.Disarm();
         }
 
+        _exits.End();
         Log.Stopped(_log);
         return _lacksWatchdog ? Controller.Fencing.WatchdogRules.FencedStatus : _status;
     }
@@ -241,7 +262,44 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     /// <inheritdoc/>
     public void OnMessage(uint sender, ReadOnlySpan<byte> payload)
     {
-        if (DaemonServices.Owns(payload))
+        string? part = payload.IsEmpty ? null : (RingMessageKind)payload[0] switch
+        {
+            RingMessageKind.Acme => FaultReport.Acme,
+            RingMessageKind.Quic => FaultReport.Quic,
+            RingMessageKind.Services or RingMessageKind.Reload or RingMessageKind.Replica or RingMessageKind.Traffic
+                or RingMessageKind.Probe or RingMessageKind.Faults => "message",
+            // With a half handled message of the controller or a floating IP, this node could become a second owner.
+            _ => null,
+        };
+        try
+        {
+            if (part is null || !_faults.IsOff(part))
+            {
+                Deliver(sender, payload);
+            }
+        }
+        catch (Exception e) when (part is not null && _faults.CanContain)
+        {
+            _faults.Note(part, e);
+        }
+    }
+
+    /// <summary>Null: the part has failed, now or before.</summary>
+    private T? Try<T>(string part, Func<T?> make)
+        where T : class
+    {
+        T? made = null;
+        _loop.Contain(part, () => made = make());
+        return made;
+    }
+
+    private void Deliver(uint sender, ReadOnlySpan<byte> payload)
+    {
+        if (FaultHost.Owns(payload))
+        {
+            _faults.OnMessage(sender, payload);
+        }
+        else if (DaemonServices.Owns(payload))
         {
             _services.OnMessage(sender, payload);
         }
@@ -259,7 +317,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         }
         else if (AcmeHost.Owns(payload))
         {
-            _acme.OnMessage(payload);
+            _acme?.OnMessage(payload);
         }
         else if (QuicHost.Owns(payload))
         {
@@ -289,7 +347,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
 
         _folder.Dispose();
         _control.Dispose();
-        _acme.Dispose();
+        _exits.Dispose();
+        _acme?.Dispose();
         _quic?.Dispose();
         _sharing?.Dispose();
         _traffic?.Dispose();
@@ -330,10 +389,11 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     {
         _guard?.OnView();
         _reload.OnView(view);
-        _acme.OnView(view);
-        _quic?.OnView(view);
+        _faults.OnView(view);
+        _loop.Contain(FaultReport.Acme, () => _acme?.OnView(view));
+        _loop.Contain(FaultReport.Quic, () => _quic?.OnView(view));
         _replica?.OnView(view);
-        _sharing?.OnView(view);
+        _loop.Contain(FaultReport.Files, () => _sharing?.OnView(view));
         _traffic?.OnView(view.Left);
         _splice?.OnView(view);
     }
@@ -357,7 +417,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     void IDaemonHost.AfterEffects()
     {
         _splice?.OnTurn();
-        _sharing?.OnTurn();
+        _loop.Contain(FaultReport.History, () => _sharing?.OnTurn());
+        _faults.SetOff(FaultReport.Scheduler, _controller.SchedulerFails);
     }
 
     void IDaemonHost.Carry(ControllerEffect effect)
@@ -376,9 +437,14 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
                 break;
             case LogRecord l:
                 Log.Controller(_log, l.Topic, l.Text);
+                if (l.Fault is var (part, message))
+                {
+                    _faults.Count(part, message);
+                }
+
                 break;
             case RunAlert a:
-                Alert(a);
+                _loop.Contain("alert", () => Alert(a));
                 break;
             case EndFenced { Panic: true }:
                 _options.Panic();

@@ -17,7 +17,7 @@ public sealed class ControlServer : IDisposable
 
     private const int ReadSize = 64 << 10;
     private readonly EventLoop _loop;
-    private Socket? _listener;
+    private readonly List<Socket> _listeners = [];
     private readonly string _path;
     private readonly Action<long, ControlRequest> _onRequest;
     private readonly Action<long> _onGone;
@@ -44,6 +44,8 @@ public sealed class ControlServer : IDisposable
         /// <summary>Rises with each client that is heard of.</summary>
         public long Heard { get; set; }
         public bool Ended { get; set; }
+
+        public bool OnlyReads { get; init; }
     }
 
     /// <summary>Listens at <paramref name="path"/> (mode 0660); a socket left there by a dead daemon is
@@ -64,22 +66,30 @@ public sealed class ControlServer : IDisposable
     }
 
     /// <summary>The socket's file is where clients look for it.</summary>
-    public bool IsReachable => File.Exists(_path);
+    public bool IsReachable => File.Exists(_path) && File.Exists(ReadPath);
+
+    private string ReadPath => Path.Combine(Path.GetDirectoryName(_path)!, Path.GetFileName(ControlPaths.ReadSocket));
 
     /// <summary>Listens at the path, again where its file was removed; clients that are connected stay.</summary>
     public void Listen()
     {
         StopListening();
+        Listen(ReadPath, ProcessAccounts.FindGroup(ControlPaths.ReaderGroup));
+        Listen(_path, Caller.ClientGroupId);
+    }
+
+    private void Listen(string path, int? group)
+    {
         var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = false };
         // Bound under another name first: nobody can connect before the mode is right.
-        string fresh = _path + ".new";
+        string fresh = path + ".new";
         File.Delete(fresh);
         listener.Bind(new UnixDomainSocketEndPoint(fresh));
         if (!OperatingSystem.IsWindows())
         {
             File.SetUnixFileMode(fresh,
                 UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite);
-            if (Caller.ClientGroupId is { } clients)
+            if (group is { } clients)
             {
                 // A daemon that is not root's may not give it away: then it is its own group's.
                 _ = ControlSocket.ChangeOwner(fresh, -1, clients);
@@ -87,9 +97,9 @@ public sealed class ControlServer : IDisposable
         }
 
         listener.Listen(64);
-        File.Move(fresh, _path, overwrite: true);
-        _listener = listener;
-        _loop.Add((int)listener.Handle, PollEvents.Readable, _ => OnAccept(listener));
+        File.Move(fresh, path, overwrite: true);
+        _listeners.Add(listener);
+        _loop.Add((int)listener.Handle, PollEvents.Readable, _ => OnAccept(listener, onlyReads: path != _path));
     }
 
     /// <summary>Answers a request; of one whose asker is gone nothing happens.</summary>
@@ -117,6 +127,7 @@ public sealed class ControlServer : IDisposable
     {
         StopListening();
         File.Delete(_path);
+        File.Delete(ReadPath);
         foreach (var c in _clients.ToList())
         {
             Close(c, null);
@@ -125,15 +136,16 @@ public sealed class ControlServer : IDisposable
 
     private void StopListening()
     {
-        if (_listener is not null)
+        foreach (var listener in _listeners)
         {
-            _loop.Remove((int)_listener.Handle);
-            _listener.Dispose();
-            _listener = null;
+            _loop.Remove((int)listener.Handle);
+            listener.Dispose();
         }
+
+        _listeners.Clear();
     }
 
-    private void OnAccept(Socket listener)
+    private void OnAccept(Socket listener, bool onlyReads)
     {
         while (true)
         {
@@ -162,7 +174,7 @@ public sealed class ControlServer : IDisposable
             }
 
             var s = new Socket(new SafeSocketHandle(fd, ownsHandle: true)) { Blocking = false };
-            var c = new Client(s) { Heard = ++_heard };
+            var c = new Client(s) { Heard = ++_heard, OnlyReads = onlyReads };
             _clients.Add(c);
             _loop.Add(c.Fd, PollEvents.Readable, e => OnReady(c, e));
         }
@@ -268,9 +280,10 @@ public sealed class ControlServer : IDisposable
         c.Have = left;
         c.Request = ++_lastRequest;
         _byRequest.Add(_lastRequest, c);
-        if (!c.Peer.May(request))
+        if (c.OnlyReads ? !Caller.Reads(request) : !c.Peer.May(request))
         {
-            string why = $"only root and hacluster may ask for '{request.Command}'";
+            string why = c.OnlyReads ? $"'{request.Command}' is not allowed on the read-only socket"
+                : $"only root and hacluster may ask for '{request.Command}'";
             Answer(_lastRequest, new ControlResponse(ControlStatus.NoPermission, "", why));
             return;
         }

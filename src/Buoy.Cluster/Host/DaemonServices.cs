@@ -225,6 +225,19 @@ internal sealed class DaemonServices : IServiceRequests, IProcessGroupSink, IDis
     /// <inheritdoc/>
     public string? OnRequest(long client, byte kind, ReadOnlySpan<byte> body)
     {
+        try
+        {
+            return Route(client, kind, body);
+        }
+        catch (Exception e) when (_loop.Faults is { CanContain: true } faults)
+        {
+            faults.Note("request", e);
+            return $"a fault of this program: {e.Message}";
+        }
+    }
+
+    private string? Route(long client, byte kind, ReadOnlySpan<byte> body)
+    {
         switch (kind)
         {
             case ServiceProtocol.Join:

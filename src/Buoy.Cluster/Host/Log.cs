@@ -106,6 +106,9 @@ internal static partial class Log
     [LoggerMessage(208, LogLevel.Warning, "address guard: {Text}")]
     public static partial void Guard(ILogger log, string text);
 
+    [LoggerMessage(212, LogLevel.Warning, "fault in {Part}: {Text}")]
+    public static partial void Fault(ILogger log, string part, string text);
+
     [LoggerMessage(220, LogLevel.Warning, "acme: {Text}")]
     public static partial void Acme(ILogger log, string text);
 

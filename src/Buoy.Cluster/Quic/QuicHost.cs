@@ -1,5 +1,6 @@
 using System.Net;
 using Buoy.Agents.Quic;
+using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Membership;
 using Buoy.Network.Floating;
@@ -34,7 +35,11 @@ internal sealed class QuicHost : IDisposable
     public QuicHost(EventLoop loop, AddressNode node, string folder, Action<byte[]> send, Action<string> problem)
     {
         (_loop, _node, _send, _problem, _ledger) = (loop, node, send, problem, new QuicLedger(WaitMs));
-        Links = new QuicLinks(loop, folder) { Changed = Tell, Lost = clients => _ledger.Hear(null, Opened(clients)) };
+        Links = new QuicLinks(loop, folder)
+        {
+            Changed = changes => loop.Contain(FaultReport.Quic, () => Tell(changes)),
+            Lost = clients => loop.Contain(FaultReport.Quic, () => _ledger.Hear(null, Opened(clients))),
+        };
         Listen();
     }
 
@@ -98,7 +103,7 @@ internal sealed class QuicHost : IDisposable
         Plan();
     }
 
-    private void Plan() => _look ??= _loop.ScheduleAligned(LookMs, Look);
+    private void Plan() => _look ??= _loop.ScheduleAligned(LookMs, () => _loop.Contain(FaultReport.Quic, Look));
 
     private void Look()
     {

@@ -28,12 +28,12 @@ internal sealed class FileComparison
         BalancerContext context, ClusterJournal journal, FileWorker worker, FileTools tools, Action<string> warn)
     {
         (_context, _journal, _worker, _tools, _warn) = (context, journal, worker, tools, warn);
-        context.Hub.Changed += Compare;
+        context.Hub.Changed += () => worker.Contain(Compare);
         journal.Changed += kind =>
         {
             if (kind == ClusterJournal.Digests)
             {
-                Compare();
+                worker.Contain(Compare);
             }
         };
     }

@@ -24,7 +24,7 @@ internal sealed class FileExchange
     public FileExchange(EventLoop loop, ReplicaHub hub, FileWorker worker, FileStore store, Func<uint, string> nameOf)
     {
         (_loop, _hub, _worker, _store, _nameOf) = (loop, hub, worker, store, nameOf);
-        hub.Received += OnReceived;
+        hub.Received += (node, frame) => worker.Contain(() => OnReceived(node, frame));
     }
 
     /// <summary>This node's part of a request.</summary>
@@ -35,7 +35,7 @@ internal sealed class FileExchange
     public void Ask(string command, FileRequest request, Action<List<FileResponse>> done)
     {
         long id = _hub[ReplicaHub.ClusterScope].NextStamp(DateTimeOffset.UtcNow);
-        var limit = _loop.Schedule(PatienceMs, () => End(id, "it does not respond"));
+        var limit = _loop.Schedule(PatienceMs, () => _worker.Contain(() => End(id, "it does not respond")));
         _open[id] = new Asked([.. _hub.Peers, _hub.Self], [], responses =>
         {
             limit.Cancel();

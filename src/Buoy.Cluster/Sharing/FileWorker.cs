@@ -56,6 +56,9 @@ internal sealed class FileWorker : IDisposable
         _ = _thread.Join(EndMs);
     }
 
+    /// <summary>On the loop: an exception switches the sharing of files off, and nothing else.</summary>
+    public void Contain(Action action) => _loop.Contain(Control.FaultReport.Files, action);
+
     /// <summary>From a job: runs something on the loop.</summary>
     public void Post(Action action)
     {
@@ -63,7 +66,7 @@ internal sealed class FileWorker : IDisposable
         {
             if (!_jobs.IsAddingCompleted)
             {
-                _loop.Post(action);
+                _loop.Post(() => Contain(action));
             }
         }
     }

@@ -45,12 +45,14 @@ internal sealed class SharingHost : IDisposable
         _worker = new FileWorker(loop);
         _store = new FileStore(Path.Combine(folder, "files"));
         _tools = new FileTools(options.RunFolder);
-        _journal = new ClusterJournal(_hub, _worker, Path.Combine(folder, "journal"), Warn);
+        _journal = new ClusterJournal(_hub, _worker, Path.Combine(folder, "journal"),
+            text => loop.Faults?.Note(FaultReport.StoredFile, text));
         _exchange = new FileExchange(loop, _hub, _worker, _store, nameOf) { Serve = Serve };
         _comparison = new FileComparison(_context, _journal, _worker, _tools, Warn);
         _rollout = new FileRollout(_hub, _journal, _exchange, _worker, executor, Open, nameOf, Warn);
         History = new SharedHistory(_journal, engine.LocalNodeId);
-        _journal.Changed += kind => (kind == ClusterJournal.Applied ? Setups : []).ForEach(_rollout.Follow);
+        _journal.Changed += kind =>
+            _worker.Contain(() => (kind == ClusterJournal.Applied ? Setups : []).ForEach(_rollout.Follow));
         Look();
         Prune();
     }
@@ -100,6 +102,7 @@ internal sealed class SharingHost : IDisposable
             FileJson.Default.FileRequest);
         var setups = Setups.FindAll(s => s.Name == (request?.Resource ?? s.Name));
         string? refusal = request is null ? "the request has no body"
+            : _loop.Faults?.IsOff(FaultReport.Files) == true ? "sharing is off after a fault: see buoy status"
             : request.File is null && setups.Count != 1 ? Unknown(request.Resource)
             : request.Nodes?.Except(Nodes.Select(_nameOf)).FirstOrDefault() is { } absent ? $"{absent} is not online"
             : _members.FirstOrDefault(m => !Nodes.Contains(m.NodeId)) is { } old
@@ -222,7 +225,7 @@ internal sealed class SharingHost : IDisposable
             bool isReplaced = _journal.Find(ClusterJournal.Applied, name)?.Stamp != stamp;
             if (!isReplaced && EventLoop.Now < limit && Nodes.Any(n => _rollout.ResultOf(name, n) is null))
             {
-                _loop.Schedule(ResultLookMs, Await);
+                _loop.Schedule(ResultLookMs, () => _worker.Contain(Await));
                 return;
             }
 
@@ -312,7 +315,7 @@ internal sealed class SharingHost : IDisposable
 
     private void Look()
     {
-        _loop.ScheduleAligned(LookMs, Look);
+        _loop.ScheduleAligned(LookMs, () => _worker.Contain(Look));
         foreach (var setup in Setups)
         {
             _comparison.Look(setup, LocalFilesOf(setup));
@@ -322,7 +325,7 @@ internal sealed class SharingHost : IDisposable
 
     private void Prune()
     {
-        _loop.ScheduleAligned(PruneMs, Prune);
+        _loop.ScheduleAligned(PruneMs, () => _worker.Contain(Prune));
         var kept = _journal.All(ClusterJournal.Applied)
             .Select(static e => SharingJson.Read(e, SharingJson.Default.AppliedFiles))
             .SelectMany(static a => (string?[])[a?.Version, a?.Previous]).ToHashSet();

@@ -173,9 +173,7 @@ internal static class ClusterCommand
                     Addresses = addresses,
                     Splice = splice,
                     Balancers = balancers,
-                    Log = line => RingLog.Agent(
-                        logger, line.IsError ? LogLevel.Warning : LogLevel.Information, line.ResourceId, line.Task,
-                        line.Text),
+                    Log = line => LogAgent(logger, loop, line),
                 }),
                 new ClusterScheduler());
             FirstProcess.AwaitDrains(text => RingLog.Stopping(logger, text));
@@ -202,6 +200,16 @@ internal static class ClusterCommand
         {
             // A ring that needs the key reports that itself.
             return null;
+        }
+    }
+
+    private static void LogAgent(ILogger logger, EventLoop loop, AgentLogLine line)
+    {
+        RingLog.Agent(
+            logger, line.IsError ? LogLevel.Warning : LogLevel.Information, line.ResourceId, line.Task, line.Text);
+        if (line.Task == "handover" && line.Text.Contains("[event=assertion-failed ", StringComparison.Ordinal))
+        {
+            loop.Faults?.Note("assertion", line.Text);
         }
     }
 

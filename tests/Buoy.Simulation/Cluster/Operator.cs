@@ -14,6 +14,7 @@ internal sealed class Operator(ClusterWorld world)
     private const string Preference = "cli-prefer-" + ClusterSetup.Address1;
 
     private readonly Dictionary<long, int> _asked = [];
+    private readonly Dictionary<long, Action<ControlResponse>> _awaited = [];
     private readonly SortedSet<int> _promised = [], _destroyed = [];
     private readonly Dictionary<int, int> _destroyedCopies = [];
     private long? _movedAt;
@@ -125,6 +126,7 @@ internal sealed class Operator(ClusterWorld world)
     public void OnAnswer(long request, ControlResponse response)
     {
         _lastOutput = response.Output;
+        _awaited.GetValueOrDefault(request)?.Invoke(response);
         if (!_asked.Remove(request, out int change) || response.Status != ControlStatus.Ok)
         {
             return;
@@ -155,10 +157,13 @@ internal sealed class Operator(ClusterWorld world)
 
     private static bool IsStored(Machine machine, int change) => Has(machine.Cib, change);
 
-    private long Apply(Machine at, CibOperation operation)
+    public void Apply(Machine at, CibOperation[] change, Action<ControlResponse> done) =>
+        _awaited[Apply(at, change)] = done;
+
+    private long Apply(Machine at, params CibOperation[] operations)
     {
         long id = ++_requests;
-        string body = JsonSerializer.Serialize([operation], CibJson.Default.ListCibOperation);
+        string body = JsonSerializer.Serialize([.. operations], CibJson.Default.ListCibOperation);
         at.Daemon!.After(0, () => at.Daemon?.Feed(new ControlAsked(id,
             new ControlRequest(ControlCommand.CibApply, new Dictionary<string, string>(), body))));
         return id;

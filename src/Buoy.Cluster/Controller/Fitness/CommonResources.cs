@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Scheduler;
 
 namespace Buoy.Cluster.Controller.Fitness;
@@ -32,7 +33,7 @@ internal sealed class CommonResources(XElement first, XElement second, IReadOnly
             .Any(a => !a.Value.StartsWith('#') && !known.Contains(a.Value))).Remove();
         try
         {
-            return [.. new ClusterScheduler().Compute(trial, DateTimeOffset.FromUnixTimeSeconds(at)).Synapses
+            return [.. new ClusterScheduler().Compute(trial, CibTime.FromUnix(at)).Synapses
                 .Select(static s => s.Action).Where(static a => a is { Kind: ActionKind.Resource, Task: "start" })
                 .Select(static a => a.Resource!.Id.Split(':')[0])];
         }

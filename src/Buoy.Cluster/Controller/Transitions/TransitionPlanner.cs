@@ -30,6 +30,9 @@ internal sealed class TransitionPlanner(
     private int _repeats;
     private long _holdUntilMs;
 
+    /// <summary>Why the scheduler's last run failed; null: it did not.</summary>
+    public string? Failure { get; private set; }
+
     /// <summary>Something changed that the DC must look at.</summary>
     public void Changed()
     {
@@ -121,12 +124,14 @@ internal sealed class TransitionPlanner(
         try
         {
             t = desk.Options.Scheduler.Compute(desk.Cib.Root, desk.Now.Wall);
+            Failure = null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // A fault of the scheduler must not take the node's running resources with it.
             // What was to be decided stays to be decided, so nobody is told that the cluster is idle.
-            desk.Log(LogTopic.Problem, $"the scheduler failed: {e}");
+            desk.Fault(Control.FaultReport.Scheduler, e, "the scheduler failed");
+            Failure = e.Message;
             _dirty = true;
             _holdUntilMs = desk.Now.Ms + LongestBackOffMs;
             desk.SetDeadline(Deadline, _holdUntilMs);

@@ -1,0 +1,102 @@
+using System.Text;
+using System.Xml.Linq;
+using Buoy.Cluster.Controller;
+using Buoy.Cluster.Controller.Containment;
+using Buoy.Scheduler;
+using Microsoft.Win32.SafeHandles;
+
+namespace Buoy.Cluster.Faults;
+
+/// <summary>
+/// Shows the next daemon how this one ended. A stack overflow or the OOM killer leaves no time to write, so the file
+/// says beforehand when the scheduler runs. After three deaths there, that configuration is no longer scheduled, and
+/// the daemon stays up to take the repair. The file is one line: <c>1 PHASE EXITS DEATHS VERSION</c>.
+/// </summary>
+internal sealed class ExitRecord : ISchedulerSeam, IDisposable
+{
+    private const int MostDeaths = 3, LineBytes = 100;
+    private const string Running = "running", Scheduling = "scheduling", Stopped = "stopped";
+
+    private readonly string _path;
+    private readonly ISchedulerSeam _scheduler;
+    private SafeFileHandle? _file;
+    private string _version = "-";
+    private int _deaths;
+
+    public ExitRecord(string runFolder, ISchedulerSeam scheduler)
+    {
+        (_path, _scheduler) = (Path.Combine(runFolder, "exits"), scheduler);
+        string line = "";
+        Try(() => line = File.Exists(_path) ? File.ReadAllText(_path) : "");
+        if (line.TrimEnd().Split(' ') is ["1", (Running or Scheduling) and var phase, var a, var b, var version]
+            && int.TryParse(a, out int exits) && int.TryParse(b, out int deaths))
+        {
+            (UncleanExits, _deaths, _version) = (exits + 1, deaths + (phase == Scheduling ? 1 : 0), version);
+        }
+    }
+
+    /// <summary>Since the machine booted, or a daemon last stopped in order.</summary>
+    public int UncleanExits { get; }
+
+    /// <summary>The daemon runs. Call it again when the run directory was replaced.</summary>
+    public void Begin()
+    {
+        _file?.Dispose();
+        _file = null;
+        Try(() => _file = File.OpenHandle(_path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.ReadWrite));
+        Write(Running);
+    }
+
+    public void End() => Write(Stopped);
+
+    public Transition Compute(XElement cib, DateTimeOffset now) => Run(cib, () => _scheduler.Compute(cib, now));
+
+    public string? Explain(XElement cib, DateTimeOffset now, string resource) =>
+        Run(cib, () => _scheduler.Explain(cib, now, resource));
+
+    public IReadOnlyList<string> UnsupportedFeatures(XElement cib) => _scheduler.UnsupportedFeatures(cib);
+
+    public void Dispose() => _file?.Dispose();
+
+    private T Run<T>(XElement cib, Func<T> work)
+    {
+        string version = $"{(string?)cib.Attribute("admin_epoch")}.{(string?)cib.Attribute("epoch")}";
+        (_deaths, _version) = (version == _version ? _deaths : 0, version);
+        if (_deaths >= MostDeaths)
+        {
+            throw new InvalidOperationException($"the daemon died {_deaths} times while it scheduled CIB {version}");
+        }
+
+        // A change that kills the daemon in its trial says nothing against the stored configuration.
+        Write(cib.Attribute(ChangeTrial.Mark) is null ? Scheduling : Running);
+        try
+        {
+            return work();
+        }
+        finally
+        {
+            Write(Running);
+        }
+    }
+
+    private void Write(string phase)
+    {
+        if (_file is { } file)
+        {
+            string line = $"1 {phase} {UncleanExits} {_deaths} {_version}".PadRight(LineBytes) + "\n";
+            Try(() => RandomAccess.Write(file, Encoding.ASCII.GetBytes(line), 0));
+        }
+    }
+
+    private static void Try(Action access)
+    {
+        try
+        {
+            access();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // Without the record the next daemon starts as after a boot. That is no reason to stop this one.
+        }
+    }
+}

@@ -1,0 +1,90 @@
+using System.Text.Json;
+using Buoy.Cluster.Daemon;
+using Buoy.Cluster.Host;
+using Buoy.Control;
+using Buoy.Linux;
+using Buoy.Membership;
+using Microsoft.Extensions.Logging;
+
+namespace Buoy.Cluster.Faults;
+
+/// <summary>Counts this node's faults, and exchanges the counts so that each node's status shows them all.</summary>
+internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger log) : IFaultSink
+{
+    private const byte Mark = (byte)RingMessageKind.Faults;
+
+    /// <summary>A fault that repeats must not fill the ring.</summary>
+    private const int GatherMs = 200, LongestText = 300;
+
+    private readonly SortedDictionary<string, FaultReport> _own = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<uint, List<FaultReport>> _others = [];
+    private EventLoop.LoopTimer? _timer;
+
+    /// <summary>Null while the daemon loads its files.</summary>
+    public DaemonCore? Core { get; set; }
+
+    public bool CanContain => Core?.IsBroken != true;
+
+    public IEnumerable<FaultReport> Reports => _own.Values.Concat(_others.Values.SelectMany(static r => r));
+
+    public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
+
+    public bool IsOff(string part) => _own.GetValueOrDefault(part)?.IsOff == true;
+
+    public void Note(string part, Exception error)
+    {
+        bool isOff = part is FaultReport.Acme or FaultReport.Quic or FaultReport.Files or FaultReport.History;
+        Log.Fault(log, part, $"internal error{(isOff ? ", so it is off until the daemon restarts" : "")}: {error}");
+        Count(part, error.Message);
+        SetOff(part, isOff);
+    }
+
+    public void Note(string part, string text, long count = 1)
+    {
+        Log.Fault(log, part, text);
+        Count(part, text, count);
+    }
+
+    /// <summary>For a fault that has been logged.</summary>
+    public void Count(string part, string text, long count = 1)
+    {
+        _own[part] = new(engine.LocalNodeName, part, count + (_own.GetValueOrDefault(part)?.Count ?? 0),
+            DateTimeOffset.UtcNow.ToUnixTimeSeconds(), text[..Math.Min(text.Length, LongestText)])
+        {
+            IsOff = IsOff(part),
+        };
+        Publish();
+    }
+
+    public void SetOff(string part, bool isOff)
+    {
+        if (_own.TryGetValue(part, out var report) && report.IsOff != isOff)
+        {
+            _own[part] = report with { IsOff = isOff };
+            Publish();
+        }
+    }
+
+    public void OnView(ClusterView view)
+    {
+        view.Left.Concat(view.Came).ToList().ForEach(node => _others.Remove(node));
+        Publish();
+    }
+
+    public void OnMessage(uint sender, ReadOnlySpan<byte> message)
+    {
+        if (sender != engine.LocalNodeId)
+        {
+            _others[sender] = JsonSerializer.Deserialize(message[1..], ControlJson.Default.ListFaultReport) ?? [];
+        }
+    }
+
+    private void Publish()
+    {
+        if (_own.Count > 0 && _timer is not { Pending: true })
+        {
+            _timer = loop.Schedule(GatherMs, () => Core?.Send(
+                [Mark, .. JsonSerializer.SerializeToUtf8Bytes([.. _own.Values], ControlJson.Default.ListFaultReport)]));
+        }
+    }
+}

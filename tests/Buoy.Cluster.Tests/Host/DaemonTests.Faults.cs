@@ -1,0 +1,157 @@
+using System.Text;
+using System.Text.Json;
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Cluster.Controller;
+using Buoy.Cluster.Controller.Containment;
+using Buoy.Control;
+using Buoy.Linux;
+using Buoy.Scheduler;
+using Buoy.Tls.Sharing;
+
+namespace Buoy.Cluster.Tests;
+
+// What the daemon does about its own bugs.
+public sealed partial class DaemonTests
+{
+    private readonly PoisonedScheduler _scheduler = new();
+    private LoopbackEngine _engine = null!;
+    private EventLoop _loop = null!;
+
+    private IReadOnlyList<FaultReport> Faults => JsonSerializer.Deserialize(
+        Call(ControlCommand.Membership).Output, ControlJson.Default.MembershipReport)!.Faults!;
+
+    [Fact]
+    public void Change_ThatBreaksTheScheduler_IsRefusedWithItsPlace() => WithDaemon(() =>
+    {
+        _scheduler.OnPoison = static () => throw new InvalidOperationException("on purpose");
+        Assert.Equal("primitive 'poison': refused, because the scheduler fails on it: on purpose", Add("poison").Error);
+        Assert.DoesNotContain("poison", Call(ControlCommand.CibQuery).Output);
+        Assert.True(Faults is [{ Part: "change", Count: 1, IsOff: false }]);
+    });
+
+    [Theory]
+    [InlineData(100_000, "line 1: elements are nested more than 100 levels deep")]
+    [InlineData(200_000, "expected at most 1048576")]
+    public void Change_BeyondALimit_IsRefused(int levels, string reason) => WithDaemon(() => Assert.Contains(reason,
+        Call(ControlCommand.CibApply,
+            Operation($"{new StringBuilder().Insert(0, "</a>", levels).Insert(0, "<a>", levels)}")).Error));
+
+    [Fact]
+    public void Message_LargerThanTheRingTakes_ArrivesWholeOrNotAtAll()
+    {
+        byte[] message = new byte[(2 * MessageParts.MostBytes) + 1];
+        new Random(1).NextBytes(message);
+        var (parts, receiver) = (MessageParts.Split(message).ToList(), new MessageParts());
+        Assert.All(parts.Skip(1).Append(parts[0]), part => Assert.Null(receiver.Add(1, part)));
+        Assert.True(parts.Select(part => receiver.Add(1, part)).OfType<byte[]>().Single().SequenceEqual(message));
+    }
+
+    [Fact]
+    public void StoredCib_ThatBreaksTheScheduler_OpensAndCanBeRepairedInSteps()
+    {
+        WithDaemon(() => Assert.Equal(0, Add("poison").Status));
+        _scheduler.OnPoison = static () => throw new InvalidOperationException("on purpose");
+        WithDaemon(() =>
+        {
+            Assert.Equal(0, Add("harmless").Status);
+            Repair("on purpose");
+        });
+    }
+
+    [Fact]
+    public void Daemon_ThatDiedThreeTimesInTheScheduler_StartsWithoutIt()
+    {
+        string path = Path.Combine(_folder, "run", "exits"), atDeath = "";
+        WithDaemon(() => Assert.Equal(0, Add("poison").Status));
+        _scheduler.OnPoison = () => atDeath = File.ReadAllText(path);
+        for (int deaths = 0; deaths < 3; deaths++)
+        {
+            WithDaemon(() =>
+            {
+                Assert.Equal(0, Call(ControlCommand.WaitIdle, null, ("timeout", "60")).Status);
+                Assert.Equal(deaths, Faults.Where(static f => f.Part == FaultReport.DaemonExit).Sum(f => f.Count));
+            });
+            File.WriteAllText(path, atDeath);
+        }
+
+        atDeath = "";
+        WithDaemon(() => Repair("the daemon died 3 times"));
+        Assert.Equal("", atDeath);
+    }
+
+    [Fact]
+    public void Request_ThatThrows_FailsAlone() => WithDaemon(() =>
+    {
+        _engine.Throws = true;
+        Assert.StartsWith("a fault of this program", Call(ControlCommand.Reload).Error);
+        Assert.StartsWith("a fault of this program", Call(ControlCommand.Explain, null, ("resource", "poison")).Error);
+        Assert.True(Faults is [{ Part: "request", Count: 2, IsOff: false }]);
+    });
+
+    [Fact]
+    public void SideParts_ThatThrowOrFindDamage_AreReportedAndTheDaemonGoesOn()
+    {
+        File.WriteAllText(Path.Combine(_folder, "acme"), new SharedSecret("a", 1, long.MaxValue, "b").Line + "damage");
+        WithDaemon(() =>
+        {
+            Assert.Equal(0, Call(ControlCommand.WaitIdle, null, ("timeout", "60")).Status);
+            _loop.Post(() =>
+            {
+                _engine.Throws = true;
+                _engine.Join();
+                _engine.Join();
+                _engine.Deliver([(byte)RingMessageKind.Faults, .. "no JSON"u8]);
+                _engine.Part();
+            });
+            Assert.Equal(0, Add("harmless").Status);
+            Assert.Equal([("acme", 1, true), ("message", 1, false), ("stored-file", 1L, false)],
+                Faults.Select(static f => (f.Part, f.Count, f.IsOff)));
+        });
+    }
+
+    [Fact]
+    public void ReadSocket_RefusesChangesEvenToRoot() => WithDaemon(() =>
+    {
+        using var reader = ControlClient.TryConnect(Path.Combine(_folder, "run", "read.sock"))!;
+        Assert.Equal(0, reader.Call(ControlCommand.CibQuery).Status);
+        Assert.All(
+            [ControlCommand.CibApply, ControlCommand.Cleanup, AttributeCommand.Update, ControlCommand.Drain],
+            command => Assert.Equal(ControlStatus.NoPermission, reader.Call(command, null, ("limit", "0")).Status));
+    });
+
+    private ControlResponse Add(string id) => Call(ControlCommand.CibApply, Operation(Primitive(id)));
+
+    private void Repair(string reason)
+    {
+        Assert.True(SpinWait.SpinUntil(() => Faults.Any(static f => f.IsOff), 60_000));
+        Assert.Contains(reason, Faults.Single(static f => f.Part == FaultReport.Scheduler).Text);
+        Assert.Equal(0, Call(ControlCommand.CibApply, JsonSerializer.Serialize(
+            [new(CibOperationKind.Delete, "resources", Xml: "<primitive id='poison'/>")],
+            CibJson.Default.ListCibOperation)).Status);
+        Assert.Equal(0, Call(ControlCommand.WaitIdle, null, ("timeout", "60")).Status);
+        Assert.DoesNotContain(Faults, static f => f.IsOff);
+    }
+
+    private sealed class PoisonedScheduler : ISchedulerSeam
+    {
+        private readonly ScriptedScheduler _sound = new();
+
+        public Action? OnPoison { get; set; }
+
+        public Transition Compute(XElement cib, DateTimeOffset now)
+        {
+            if (new CibResources(cib).Find("poison") is not null)
+            {
+                OnPoison?.Invoke();
+            }
+
+            return _sound.Compute(cib, now);
+        }
+
+        public IReadOnlyList<string> UnsupportedFeatures(XElement cib) => _sound.UnsupportedFeatures(cib);
+
+        public string? Explain(XElement cib, DateTimeOffset now, string resource) =>
+            resource == "poison" ? throw new InvalidOperationException() : _sound.Explain(cib, now, resource);
+    }
+}
