@@ -10,6 +10,24 @@ groups:
         annotations:
           summary: "No cluster daemon runs on {{ $labels.instance }}"
           description: "The service goes on where another node has it. systemctl status buoy says why."
+      - alert: BuoySchedulerFails
+        expr: max(buoy_scheduler_fails) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The scheduler fails on the configuration, so nothing fails over"
+          description: "buoy status has the reason. Undo the last change with cibadmin."
+      - alert: BuoyFault
+        expr: time() - max by (node, part) (buoy_last_fault_timestamp_seconds) < 600
+        labels: {severity: warning}
+        annotations:
+          summary: "Buoy had a fault on {{ $labels.node }}, in {{ $labels.part }}"
+          description: "buoy status has the reason. buoy report on that node collects what a bug report needs."
+      - alert: BuoyPartOff
+        expr: max by (node, part) (buoy_part_off{part!="scheduler"}) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "A fault has switched {{ $labels.part }} off on {{ $labels.node }}"
+          description: "On that node: buoy report, then systemctl restart buoy."
       - alert: BuoyAddressWithoutHolder
         expr: sum by (resource) (max by (resource, node) (buoy_address_held)) == 0
         for: 15s

@@ -22,6 +22,25 @@ public sealed class OverviewTests
     }
 
     [Theory]
+    [InlineData("scheduler", true, 9999, ServiceState.Critical)]
+    [InlineData("scheduler", false, 1, ServiceState.Ok)]
+    [InlineData("acme", true, 9999, ServiceState.Warning)]
+    [InlineData("balancer", false, 599, ServiceState.Warning)]
+    [InlineData("balancer", false, 600, ServiceState.Ok)]
+    [InlineData("daemon-exit", false, 1, ServiceState.Ok)]
+    public void Fault_OfAnotherNode_ShowsInStatusAndMetrics(string part, bool isOff, int age, ServiceState state)
+    {
+        var ring = Pair with { Faults = [new("b", part, 7, 0, "why") { IsOff = isOff }] };
+        var (facts, now) = (new ClusterFacts(ring, Cluster(), [], [], []), DateTimeOffset.FromUnixTimeSeconds(age));
+        var (summary, text) = (FaultFindings.Summarize(facts, now, []), new Buoy.Metrics.MetricText());
+        new ClusterMetrics(facts, now).Write(text);
+        Assert.Equal(state, summary.State);
+        Assert.StartsWith($"{part} on b: 7,", Assert.Single(summary.Faults));
+        Assert.Contains($"buoy_faults_total{{node=\"b\",part=\"{part}\"}} 7\n", $"{text}");
+        Assert.Contains($"buoy_scheduler_fails {(state == ServiceState.Critical ? 1 : 0)}\n", $"{text}");
+    }
+
+    [Theory]
     [InlineData("""<rsc_location id="l" rsc="ip" node="a" score="INFINITY"/>""", "b is ready", "if a fails")]
     [InlineData("""<rsc_location id="cli-ban" rsc="ip" node="b" score="-INFINITY"/>""", No, "cli-ban")]
     [InlineData("""<rsc_location id="l" rsc="lb" node="b" score="-INFINITY"/>""", "Partly ready", "lb would not")]

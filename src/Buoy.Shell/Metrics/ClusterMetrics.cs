@@ -35,6 +35,11 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
 
     private static readonly Metric
         Up = Gauge("buoy_up", "Whether the cluster daemon of this node answers."),
+        Faults = new("buoy_faults_total", MetricKind.Counter,
+            "Internal errors, unclean exits and damaged files that a node's daemon has seen.", "node", "part"),
+        LastFault = Gauge("buoy_last_fault_timestamp_seconds", "When the last of them happened.", "node", "part"),
+        PartOff = Gauge("buoy_part_off", "Whether a part does not work after a fault.", "node", "part"),
+        SchedulerFails = Gauge("buoy_scheduler_fails", "Whether the scheduler fails on the configuration."),
         Quorate = Gauge("buoy_quorate", "Whether this node's partition has quorum."),
         Votes = Gauge("buoy_votes", "Votes of the nodes in this partition."),
         VotesExpected = Gauge("buoy_votes_expected", "Votes of all nodes together."),
@@ -131,11 +136,21 @@ public sealed class ClusterMetrics(ClusterFacts facts, DateTimeOffset now) : IMe
     /// <inheritdoc/>
     public void Write(MetricText to)
     {
-        var view = new StatusView(facts.Cib, now);
         to.Add(Up, 1);
         Ring(to);
-        Nodes(to, view);
-        Resources(to, view);
+        to.Add(SchedulerFails, Number(Overview.FaultFindings.SchedulerFailure(facts.Membership, () =>
+        {
+            var view = new StatusView(facts.Cib, now);
+            Nodes(to, view);
+            Resources(to, view);
+        }) is not null));
+        foreach (var f in facts.Membership.Faults ?? [])
+        {
+            to.Add(Faults, f.Count, f.Node, f.Part);
+            to.Add(LastFault, f.At, f.Node, f.Part);
+            to.Add(PartOff, Number(f.IsOff), f.Node, f.Part);
+        }
+
         Moves(to);
         Clients(to);
     }

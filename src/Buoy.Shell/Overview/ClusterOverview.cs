@@ -26,6 +26,7 @@ public sealed class ClusterOverview
             .DefaultIfEmpty(new(Health.Neutral, "Nothing to take over", "No online node holds an address."))];
         Clients = new(facts.Membership.Traffic ?? []);
         Problems = [.. RingProblems().Concat(ResourceProblems()).Concat(Clients.Problems)
+            .Concat(FaultFindings.Problems(facts.Membership, now))
             .OrderByDescending(static p => p.Health)];
     }
 

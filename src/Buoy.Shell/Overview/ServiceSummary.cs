@@ -52,6 +52,9 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
 
     public string? LastEvent { get; init; }
 
+    /// <summary>What has failed in Buoy itself since each daemon started, the latest first.</summary>
+    public IReadOnlyList<string> Faults { get; init; } = [];
+
     /// <summary>The worst first.</summary>
     public IReadOnlyList<ServiceProblem> Problems { get; init; } = [];
 
@@ -122,6 +125,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
             ServersUp = servers.Count > 0 ? servers.Count(static s => s.State is ['U', 'P', ..] or "no check") : null,
             DrainingConnections = o.Facts.Drains.Sum(static d => d.Connections),
             LastEvent = o.Facts.Failovers is [.., var last] ? Plain($"{o.LastEvent.Title}: {last.Cause}") : null,
+            Faults = [.. FaultFindings.Lines(o.Facts.Membership)],
             Problems = [.. problems.Distinct().OrderByDescending(static p => p.State)],
         };
     }

@@ -55,6 +55,14 @@ internal static class CheckCommand
             return 1;
         }
 
+        var daemon = folder is null ? SpliceTraps.AskDaemon() : null;
+        if (cib is not null && Shell.Overview.FaultFindings.SchedulerFailure(
+            daemon, () => Scheduler.Scheduler.Compute(cib.Root, DateTimeOffset.Now, Linux.PosixRegex.Match)) is { } why)
+        {
+            error.WriteLine($"buoy check: the scheduler fails on this configuration, so nothing fails over: {why}");
+            return 1;
+        }
+
         var facts = new CheckedFiles(balancer, ring, cib);
         output.WriteLine("What a client notices, at worst");
         foreach (var (what, text) in Budget.Of(facts))
@@ -62,7 +70,6 @@ internal static class CheckCommand
             output.WriteLine($"  {what,-34} {text}");
         }
 
-        var daemon = folder is null ? SpliceTraps.AskDaemon() : null;
         foreach (var takeover in Buoy.Shell.Status.TakeoverSection.Delayed(daemon))
         {
             output.WriteLine($"  {$"at present, {takeover.Resource}",-34} "

@@ -53,6 +53,7 @@ internal static class StatusCommand
             ("Servers", s.Servers is null ? [] : [$"{s.ServersUp} of {s.Servers} up, seen from this node"]),
             ("Draining", s.DrainingConnections == 0 ? [] : [$"{s.DrainingConnections} open; buoy drain lists them"]),
             ("Last event", s.LastEvent is null ? [] : [s.LastEvent]),
+            ("Faults", s.Faults),
             ("Not checked", s.NotChecked),
         ];
         yield return "";
@@ -82,7 +83,7 @@ internal static class StatusCommand
         try
         {
             var facts = ClusterFacts.Ask(daemon);
-            return ServiceSummary.Of(new ClusterOverview(facts, DateTimeOffset.Now), BalancerState.AskAll(facts.Cib));
+            return FaultFindings.Summarize(facts, DateTimeOffset.Now, BalancerState.AskAll(facts.Cib));
         }
         catch (CibException e)
         {

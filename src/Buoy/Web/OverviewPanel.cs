@@ -19,8 +19,10 @@ internal sealed class OverviewPanel(bool quotes)
     {
         using var daemon = new ControlConnection(null, Patience);
         var facts = ClusterFacts.Ask(daemon);
-        return new(facts with { Drains = KeptDrains.AddTo(facts.Drains, facts.Membership.NodeName) },
-            DateTimeOffset.Now);
+        facts = facts with { Drains = KeptDrains.AddTo(facts.Drains, facts.Membership.NodeName) };
+        ClusterOverview? view = null;
+        return FaultFindings.SchedulerFailure(facts.Membership, () => view = new(facts, DateTimeOffset.Now)) is null
+            ? view! : throw new CibException(1, "The scheduler fails, so nothing fails over: see buoy status");
     }
 
     /// <summary>In place of the cards, where the daemon could not be asked.</summary>
