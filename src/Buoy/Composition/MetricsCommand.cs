@@ -75,7 +75,9 @@ internal static class MetricsCommand
     /// <summary>The present values. Throws <see cref="CibException"/> where a daemon runs and refuses.</summary>
     private static string Text()
     {
-        using var daemon = new ControlConnection(null, Patience);
+        // The service may only read. Members of haclient, and daemons up to 0.3.0, have the other socket.
+        using var daemon = new ControlConnection(
+            ControlClient.Absence(ControlPaths.ReadSocket) is null ? ControlPaths.ReadSocket : null, Patience);
         try
         {
             var text = new MetricText();
@@ -84,8 +86,12 @@ internal static class MetricsCommand
         }
         catch (CibException e) when (e.Status == ControlStatus.NotConnected)
         {
-            return ControlClient.Absence() is { } why && why.StartsWith("Permission", StringComparison.Ordinal)
+            // A daemon that was killed leaves its sockets, and one of them refuses each user.
+            return (!File.Exists(ControlPaths.ReadSocket) || IsDenied(ControlClient.Absence(ControlPaths.ReadSocket)))
+                && ControlClient.Absence() is { } why && IsDenied(why)
                 ? throw new CibException(ControlStatus.NoPermission, why) : ClusterMetrics.Down;
         }
+
+        static bool IsDenied(string? why) => why?.StartsWith("Permission", StringComparison.Ordinal) == true;
     }
 }

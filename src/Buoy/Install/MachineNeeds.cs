@@ -20,6 +20,7 @@ internal static class MachineNeeds
     public static IReadOnlyList<Account> Accounts { get; } =
     [
         new(false, "haclient", "", ""),
+        new(false, Control.ControlPaths.ReaderGroup, "", ""),
         new(true, "haproxy", "load balancer", Home),
     ];
 

@@ -8,6 +8,29 @@ internal static class ServiceUnits
     /// <summary>Arguments for one start of the balancer: the HAProxy whose place it takes.</summary>
     public const string TakeoverFile = "/run/buoy-takeover";
 
+    /// <summary>For the services that only need sockets. The daemon has none of it, because agents need root.</summary>
+    private const string Sandbox = """
+        CapabilityBoundingSet=
+        NoNewPrivileges=yes
+        ProtectSystem=strict
+        ProtectHome=yes
+        PrivateTmp=yes
+        PrivateDevices=yes
+        ProtectClock=yes
+        ProtectControlGroups=yes
+        ProtectKernelLogs=yes
+        ProtectKernelModules=yes
+        ProtectKernelTunables=yes
+        RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK
+        RestrictNamespaces=yes
+        RestrictRealtime=yes
+        RestrictSUIDSGID=yes
+        LockPersonality=yes
+        SystemCallArchitectures=native
+        SystemCallFilter=@system-service
+        SystemCallErrorNumber=EPERM
+        """;
+
     /// <summary>Names of the replaced programs' units, which scripts and pcs go on using.</summary>
     public static IReadOnlyList<(string Name, InstallPart Part, string Unit)> Aliases { get; } =
     [
@@ -85,7 +108,8 @@ internal static class ServiceUnits
             EnvironmentFile=-/etc/default/buoy-metrics
             ExecStart={prefix}/bin/buoy metrics --listen $LISTEN
             DynamicUser=yes
-            SupplementaryGroups=haclient
+            SupplementaryGroups={Control.ControlPaths.ReaderGroup}
+            {Sandbox}
             Restart=always
             RestartSec=5
 
@@ -107,6 +131,7 @@ internal static class ServiceUnits
             DynamicUser=yes
             # For the daemon's socket and the balancer's.
             SupplementaryGroups=haclient haproxy
+            {Sandbox}
             Restart=always
             RestartSec=5
             RestartPreventExitStatus=64
@@ -128,11 +153,7 @@ internal static class ServiceUnits
             Restart=always
             RestartSec=100ms
             StateDirectory=buoy/witness
-            CapabilityBoundingSet=
-            NoNewPrivileges=yes
-            ProtectSystem=strict
-            ProtectHome=yes
-            PrivateTmp=yes
+            {Sandbox}
 
             [Install]
             WantedBy=multi-user.target
