@@ -75,6 +75,12 @@ install -m 755 "$program" "$work/$name/buoy"; cp "$root/LICENSE" "$work/$name/";
 pages "$work/$name"
 tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -cf - "$name" | gzip -"$level"n >"$out/$name.tar.gz"
 echo "$out/$name.tar.gz"
+# With these symbols a debugger can read a core dump of this very build.
+if [ -e "$program.dbg" ]; then
+  gzip -"$level"n <"$program.dbg" >"$out/$name.dbg.gz"
+else
+  echo "no symbols were kept: $program.dbg is missing" >&2
+fi
 image="buoy_${version}_$arch.oci.tar.gz"; LEVEL=$level bash "$here/image.sh" "$program" "$version" "$arch" "$out/$image" "$libraries"
 
 if command -v rpmbuild >/dev/null; then

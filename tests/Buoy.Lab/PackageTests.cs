@@ -14,6 +14,7 @@ public sealed class PackageTests
             string[] made = Make(folder);
             Assert.Equal(7, made.Length);
             LabProcess.Run(["sh", "-c", $"cd {folder} && sha256sum -c SHA256SUMS"]).Require("checksums");
+            Assert.Contains(".dbg.gz", File.ReadAllText(Path.Combine(folder, "SHA256SUMS")));
 
             string all = Files(made[0]), balancer = Files(made[1]), cluster = Files(made[2]);
             foreach (string file in (string[])["usr/bin/buoy", "usr/sbin/haproxy", "usr/sbin/crm",

@@ -51,6 +51,17 @@ grep -rh HIDE r
 echo "lost: $(($(cat etc/{haproxy,corosync}/* a.log | grep -o SHOW | wc -l) - $(grep -ro SHOW r | wc -l)))"
 stat -c %a r.tar.gz d/*/* | uniq
 grep -c "^$(./buoy --version)" r/*/report.txt
+mkdir -p state/cib; cp etc/haproxy/haproxy.cfg other.cfg
+cat >state/cib/cib.xml <<X
+<cib><configuration><resources><primitive id="lb" class="ocf" provider="heartbeat" type="haproxy"><instance_attributes>
+<nvpair name="conffile" value="$PWD/other.cfg"/><nvpair name="passwd" value="HIDE"/></instance_attributes></primitive>
+</resources></configuration><status><change_history>HIDE</change_history></status></cib>
+X
+BUOY_STATE=state ./buoy report b >/dev/null; tar xf b.tar.gz
+grep -r HIDE b
+cmp b/*/haproxy{,-lb}.cfg; grep -c passwd b/*/stored-cib.xml; cut -d: -f1 b/*/status.txt
 #> lost: 0
 #> 600
 #> 1
+#> 1
+#> UNKNOWN

@@ -11,7 +11,8 @@ using Buoy.Shell.Language;
 namespace Buoy.Shell.Tools;
 
 /// <summary>crm_report(8): what a helper needs to see, of this node, in one archive. Secrets are masked.</summary>
-internal sealed partial class CrmReport(ShellServices services)
+/// <param name="more">Further texts, with the names of their files.</param>
+public sealed partial class CrmReport(ShellServices services, IEnumerable<(string File, string Text)>? more = null)
 {
     /// <summary>Most that is taken of one log file, in bytes, from its end.</summary>
     private const int MaxLog = 32 << 20;
@@ -49,6 +50,9 @@ internal sealed partial class CrmReport(ShellServices services)
     private static readonly string[] Files =
         ["/etc/corosync/corosync.conf", "/etc/haproxy/haproxy.cfg", "/etc/os-release", "/proc/loadavg", "/proc/meminfo",
             "/proc/net/dev", "/proc/mounts"];
+
+    /// <summary>Returns a tool's output. Null: the tools run in this process.</summary>
+    public Func<string[], string>? RunTool { get; init; }
 
     public int Run(string[] args, TextReader input, TextWriter output, TextWriter error) =>
         ToolCall.Run("crm_report", Options, services, args, (input, output, error), c =>
@@ -131,12 +135,14 @@ internal sealed partial class CrmReport(ShellServices services)
             var said = new StringWriter();
             try
             {
-                _ = tools[tool](arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries), TextReader.Null, said,
-                    said);
+                string[] words = arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+                said.Write(RunTool?.Invoke([tool, .. words]));
+                _ = RunTool is null ? tools[tool](words, TextReader.Null, said, said) : 0;
             }
-            catch (CibException e)
+            catch (Exception e) when (e is not OutOfMemoryException)
             {
-                said.Write(e.Message);
+                // The bug that is to be reported may be the tool's too.
+                said.Write(e is CibException ? e.Message : e.ToString());
             }
 
             Write(file, said.ToString());
@@ -144,14 +150,19 @@ internal sealed partial class CrmReport(ShellServices services)
 
         foreach (string file in Files.Where(File.Exists))
         {
-            Write(file, File.ReadAllText(file));
+            Write(file, OrReason(() => File.ReadAllText(file)));
+        }
+
+        foreach ((string file, string text) in more ?? [])
+        {
+            Write(file, text);
         }
 
         string[] logs = [.. c.Options.Has("no-search") ? [] : Logs(),
             .. c.Options.All.Where(o => o.Name == "logfile").Select(o => o.Value!)];
         foreach (string log in logs.Where(File.Exists))
         {
-            Write(log, string.Concat(Within(log, from, to).Select(static line => line + "\n")));
+            Write(log, OrReason(() => string.Concat(Within(log, from, to).Select(static line => line + "\n"))));
         }
 
         // It has the commit after a plus.
@@ -159,6 +170,19 @@ internal sealed partial class CrmReport(ShellServices services)
             ?.InformationalVersion;
         File.WriteAllText(Path.Combine(folder, "report.txt"), $"node {HostName.Full}\nfrom {from:u}\nto {to:u}\n"
             + $"buoy {version}\nsystem {Environment.OSVersion}\nprocesses\n{Processes()}");
+    }
+
+    /// <summary>A text, or why it cannot be had. A report with a gap is better than none.</summary>
+    public static string OrReason(Func<string> read)
+    {
+        try
+        {
+            return read();
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return $"not available: {e.Message}\n";
+        }
     }
 
     private static IEnumerable<string> Logs() => new[] { "/var/log/corosync", "/var/log/cluster", "/var/log/pacemaker",

@@ -29,6 +29,7 @@ internal static class CommandTree
         new("explain RESOURCE", "explain where a resource runs, and what would move or block it",
             ViewCommands.Explain, ControlStatus.Usage),
         new("metrics", "print the cluster's metrics for Prometheus", MetricsCommand.Create),
+        new("report [NAME]", "collect status, logs and masked files for a bug report", Status.ReportCommand.Create),
         new("check [--files DIR]", "predict the outage of each failure, and warn of risky settings",
             Check.CheckCommand.Create),
         new("drill [RESOURCE]", "move the floating IP there and back, and report what a client noticed",

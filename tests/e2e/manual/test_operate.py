@@ -76,6 +76,7 @@ def look(node, names):
             "buoy top": names.server, "corosync-cfgtool -s": "LINK ID", "corosync-quorumtool -s": "Quorate",
             "journalctl -u buoy | head": "started as node", "journalctl -t haproxy | tail -3": "kubernetes",
             f"buoy explain {names.address}": node.name, "buoy crm status": "Online:",
+            "buoy report && tar xzOf buoy-report-*.tar.gz --wildcards '*/journal.txt' | grep node": "started as node",
             "buoy metrics >buoy.new && mv buoy.new buoy.prom && grep ^buoy_up buoy.prom": "buoy_up 1"}.items():
         shows(node, command, text)
     on(node, "buoy cluster --test", "buoy cluster -t", f"buoy balancer -c -f {HAPROXY_CFG}",

@@ -1,0 +1,93 @@
+using System.CommandLine;
+using System.Xml.Linq;
+using Buoy.Cib;
+using Buoy.Composition;
+using Buoy.Lab;
+using Buoy.Linux;
+using Buoy.Shell;
+using Buoy.Shell.Tools;
+
+namespace Buoy.Status;
+
+/// <summary><c>buoy report</c>: the archive of crm_report, with what only Buoy has.</summary>
+internal static class ReportCommand
+{
+    private const int PatienceMs = 10_000;
+
+    private static string StoredCib => Path.Combine(ClusterCommand.StateDirectory, "cib", "cib.xml");
+
+    public static Command Create()
+    {
+        var name = new Argument<string?>("NAME")
+        {
+            Description = "the archive is NAME.tar.gz (default: buoy-report-NODE-TIME)",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
+        var hours = new Option<ushort>("--hours")
+        {
+            Description = "how far the logs reach back", HelpName = "N", DefaultValueFactory = static _ => 24,
+        };
+        var root = new Command("report", "Collects this node's version, status, logs and configuration for a bug "
+            + "report, also if no daemon runs. Known kinds of secret are masked. Read the archive before you share it.")
+        {
+            name, hours,
+        };
+        root.SetAction(p => Run(p.GetValue(name), p.GetValue(hours), p.InvocationConfiguration));
+        return root;
+    }
+
+    private static int Run(string? name, int hours, InvocationConfiguration io)
+    {
+        var now = DateTimeOffset.UtcNow;
+        var from = now.AddHours(-hours);
+        name ??= $"buoy-report-{HostName.Full}-{now:yyyyMMdd-HHmmss}";
+        try
+        {
+            var report = new CrmReport(new ShellServices(), [.. Outputs(from), .. Files()])
+            {
+                RunTool = static words => Output([OwnProgram.Path, .. words]),
+            };
+            return report.Run(["-f", $"{from:u}", $"--dest={name}"], TextReader.Null, io.Output, io.Error);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            io.Error.WriteLine($"buoy report: cannot write {name}.tar.gz: {e.Message}");
+            return 1;
+        }
+    }
+
+    private static IEnumerable<(string, string)> Outputs(DateTimeOffset from) =>
+    [
+        .. ((string[])["status", "check", "history", "metrics", "drain"])
+            .Select(static word => ($"{word}.txt", Output([OwnProgram.Path, word]))),
+        ("journal.txt", Output(
+            ["journalctl", "-u", "buoy*", "-o", "short-iso-precise", "-n50000", $"-S@{from.ToUnixTimeSeconds()}"])),
+        ("addresses.txt", Output(["ip", "address"])), ("nftables.txt", Output(["nft", "--terse", "list", "ruleset"])),
+    ];
+
+    /// <summary>Each command is a process with a time limit: the bug may crash it, or the daemon may hang.</summary>
+    private static string Output(string[] command) => CrmReport.OrReason(() =>
+    {
+        var result = LabProcess.Run(command, null, PatienceMs);
+        return result.Output + result.Errors;
+    });
+
+    /// <summary>The stored CIB, and the configuration of each balancer in it.</summary>
+    private static List<(string, string)> Files()
+    {
+        List<(string, string)> files = [];
+        string stored = CrmReport.OrReason(() =>
+        {
+            // The history in its status holds earlier values in a form that masking does not know.
+            var cib = XElement.Parse(File.ReadAllText(StoredCib));
+            cib.Elements("status").Remove();
+            files.AddRange(
+                from balancer in new CibResources(cib).Primitives
+                where balancer.IsBalancer && balancer.Value("conffile") is not null
+                select ($"haproxy-{balancer.Id}.cfg",
+                    CrmReport.OrReason(() => File.ReadAllText(balancer.Value("conffile")!))));
+            return cib.ToString();
+        });
+        return [("stored-cib.xml", stored), .. files];
+    }
+}
