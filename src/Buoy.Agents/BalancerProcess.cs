@@ -373,7 +373,7 @@ internal sealed class BalancerProcess : IDisposable
             && end.Code is not (ProcessControl.SigKill or ProcessControl.SigTerm or ProcessControl.SigUsr1);
         if (HasCrashed)
         {
-            _loop.Faults?.Note("balancer-exit", $"process {Pid} crashed ({how})");
+            _loop.Faults?.Note("balancer-exit", $"process {Pid} exited ({how})");
         }
 
         Dispose();
