@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Buoy.Cluster.Daemon;
 using Buoy.Cluster.Host;
@@ -48,8 +49,10 @@ internal sealed class FaultHost(EventLoop loop, IClusterEngine engine, ILogger l
     /// <summary>For a fault that has been logged.</summary>
     public void Count(string part, string text, long count = 1)
     {
+        // The text may quote a damaged file, and is shown on terminals.
         _own[part] = new(engine.LocalNodeName, part, count + (_own.GetValueOrDefault(part)?.Count ?? 0),
-            DateTimeOffset.UtcNow.ToUnixTimeSeconds(), text[..Math.Min(text.Length, LongestText)])
+            DateTimeOffset.UtcNow.ToUnixTimeSeconds(),
+            string.Concat(text.EnumerateRunes().Where(static r => !Rune.IsControl(r)).Take(LongestText)))
         {
             IsOff = IsOff(part),
         };

@@ -124,7 +124,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             loop, engine, options.RunFolder, options.ConfigurationKeys, EndAtOnce, text => Log.Control(_log, text));
         _guard = options.Addresses is null ? null : new GuardHost(
             loop, engine, options.Addresses, _controller, _core.Stations,
-            Path.Combine(options.StateFolder, "..", "stations"), text => Log.Guard(_log, text));
+            Path.Combine(options.StateFolder, "..", "stations"), OnGuardProblem);
         _splice = options.Splice is null ? null : new SpliceHost(
             loop, engine, options.Splice, _controller, () => _guard?.NodeAddresses ?? [], _core.Send,
             text => Log.Guard(_log, text), options.RunFolder);
@@ -370,6 +370,16 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             action();
         });
     }));
+
+    /// <summary>Those about the stored MAC addresses and clients name their file.</summary>
+    private void OnGuardProblem(string text)
+    {
+        Log.Guard(_log, text);
+        if (text.Contains(Path.GetFullPath(Path.Combine(_options.StateFolder, "../")), StringComparison.Ordinal))
+        {
+            _faults.Count(FaultReport.StoredFile, text);
+        }
+    }
 
     private void Feed(ControllerEvent e) => _core.Feed(e);
 

@@ -45,8 +45,11 @@ internal sealed class SharingHost : IDisposable
         _worker = new FileWorker(loop);
         _store = new FileStore(Path.Combine(folder, "files"));
         _tools = new FileTools(options.RunFolder);
-        _journal = new ClusterJournal(_hub, _worker, Path.Combine(folder, "journal"),
-            text => loop.Faults?.Note(FaultReport.StoredFile, text));
+        _journal = new ClusterJournal(_hub, _worker, Path.Combine(folder, "journal"), text =>
+        {
+            Warn(text);
+            loop.Faults?.Note(FaultReport.StoredFile, text);
+        });
         _exchange = new FileExchange(loop, _hub, _worker, _store, nameOf) { Serve = Serve };
         _comparison = new FileComparison(_context, _journal, _worker, _tools, Warn);
         _rollout = new FileRollout(_hub, _journal, _exchange, _worker, executor, Open, nameOf, Warn);

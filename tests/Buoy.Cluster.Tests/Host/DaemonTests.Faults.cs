@@ -93,6 +93,7 @@ public sealed partial class DaemonTests
     public void SideParts_ThatThrowOrFindDamage_AreReportedAndTheDaemonGoesOn()
     {
         File.WriteAllText(Path.Combine(_folder, "acme"), new SharedSecret("a", 1, long.MaxValue, "b").Line + "damage");
+        File.WriteAllText(Path.Combine(_folder, "stations"), "damage");
         WithDaemon(() =>
         {
             Assert.Equal(0, Call(ControlCommand.WaitIdle, null, ("timeout", "60")).Status);
@@ -105,9 +106,9 @@ public sealed partial class DaemonTests
                 _engine.Part();
             });
             Assert.Equal(0, Add("harmless").Status);
-            Assert.Equal([("acme", 1, true), ("message", 1, false), ("stored-file", 1L, false)],
+            Assert.Equal([("acme", 1, true), ("message", 1, false), ("stored-file", 2L, false)],
                 Faults.Select(static f => (f.Part, f.Count, f.IsOff)));
-        });
+        }, new Network.Floating.AddressNode());
     }
 
     [Fact]
