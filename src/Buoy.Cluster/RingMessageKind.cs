@@ -54,3 +54,19 @@ internal enum RingMessageKind : byte
     /// <summary>The controller's messages, which are JSON objects.</summary>
     Controller = (byte)'{',
 }
+
+/// <summary>
+/// Releases up to 0.3.0 log a warning for each message of a kind that they do not know. Behind this prefix they take it
+/// for a process group's, with an impossible length of the name, and skip it in silence.
+/// </summary>
+internal static class OptionalMessage
+{
+    private static ReadOnlySpan<byte> Prefix => [(byte)RingMessageKind.Services, 0xFF, 0, 0, 0, 0, 0xFF];
+
+    public static byte[] Wrap(byte[] message) => [.. Prefix, .. message];
+
+    /// <summary>A kind of a later release stays wrapped, and so is skipped in the same way.</summary>
+    public static ReadOnlySpan<byte> Unwrap(ReadOnlySpan<byte> message) =>
+        message.StartsWith(Prefix) && message[Prefix.Length..] is [var kind, ..] inner
+        && Enum.IsDefined((RingMessageKind)kind) ? inner : message;
+}

@@ -140,9 +140,9 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             : Try(FaultReport.Files,
                 () => new SharingHost(loop, engine, executor, _controller, options, id => NameOf(id, null)));
         _traffic = options is not { Addresses: { } node, Balancers: { } balancers } ? null
-            : new TrafficHost(loop, node, balancers, _controller, _core.Send, text => Log.Guard(_log, text));
+            : new TrafficHost(loop, node, balancers, _controller, SendOptional, text => Log.Guard(_log, text));
         _splice?.Disconnects.Requested += clients => _traffic?.OnDisconnected(clients);
-        _probes = new ProbeRelay(loop, engine.LocalNodeId, options.Probe, _core.Send,
+        _probes = new ProbeRelay(loop, engine.LocalNodeId, options.Probe, SendOptional,
             (id, response) => _control.Answer(id, response));
         _folder = new RunFolderKeeper(loop, options.RunFolder, () => _control.IsReachable && _services.IsReachable,
             () =>
@@ -262,6 +262,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
     /// <inheritdoc/>
     public void OnMessage(uint sender, ReadOnlySpan<byte> payload)
     {
+        payload = OptionalMessage.Unwrap(payload);
         string? part = payload.IsEmpty ? null : (RingMessageKind)payload[0] switch
         {
             RingMessageKind.Acme => FaultReport.Acme,
@@ -292,6 +293,8 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
         _loop.Contain(part, () => made = make());
         return made;
     }
+
+    private void SendOptional(byte[] message) => _core.Send(OptionalMessage.Wrap(message));
 
     private void Deliver(uint sender, ReadOnlySpan<byte> payload)
     {
