@@ -60,14 +60,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         _monitor.AddressChanged += RemoveSecondOwner;
         _local = new LocalAddresses(Stack, _node, options.Log);
         options.Splice?.CanRouteLocally = _local.CanRouteLocally;
-        try
-        {
-            _rules = new Ruleset(loop);
-        }
-        catch (LinuxException e)
-        {
-            _noRules = e.Message;
-        }
+        _rules = Ruleset.TryOpen(loop, out _noRules);
     }
 
     bool ILinuxAddressAgent.IsSource(IPAddress address) => options.Balancers?.Sources.Contains($"{address}") == true;

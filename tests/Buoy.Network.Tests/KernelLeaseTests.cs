@@ -173,6 +173,21 @@ public sealed class KernelLeaseTests
     });
 
     [Fact]
+    public void SavedRuleset_WithoutADaemon_DoesNotSilenceAnAddressThatServes() => Run(t =>
+    {
+        var lease = t.Take(Address);
+        lease.Drop(drains: false);
+        string saved = NetNamespace.Nft("list ruleset"), file = Path.GetTempFileName();
+        Assert.False(Answers());
+        lease.Close();
+        File.WriteAllText(file, "flush ruleset\n" + saved);
+        NetNamespace.Nft($"-f {file}");
+        File.Delete(file);
+        Assert.True(Answers(LongMs));
+        Assert.False(t.Rules.HasLeft("other", Address));
+    });
+
+    [Fact]
     public void Commands_ThatAFilterDrops_LeaveTheAddressToItsInterface() => Run(t =>
     {
         var lease = t.Open(Address);

@@ -25,7 +25,20 @@ public sealed class KeptRules : IDisposable, ILeaseOwner, IForwardingOwner
     {
         (_ruleset, _stack, _sockets) = (new(loop, adopts: true), stack, sockets);
         (_resource, _address, Link) = (resource, address, link);
-        (_lease, _forwarding) = (new(_ruleset, resource, new(address), this), new(_ruleset, resource, address, this));
+        var rules = new AddressRules(address) { Own = stack.OwnAddress(address, link.Index) };
+        if (rules is { IsV4: true, Own: { } own } && _ruleset.Trials.HasLocal(v4: true))
+        {
+            var router = Tunnel.Find(stack, resource) is null ? null : stack.DefaultRoute(own.AddressFamily)?.Gateway;
+            var local = new LocalRules(own, link.Index, link.Name, link.Mtu)
+            {
+                Router = router,
+                SilentRouter = router,
+                DropsSpoofed = _ruleset.AcceptLocal.Claim(link.Index, link.Name, turnsOn: false),
+            };
+            rules = rules with { Local = local };
+        }
+
+        (_lease, _forwarding) = (new(_ruleset, resource, rules, this), new(_ruleset, resource, address, this));
         _lease.Open(drains: true, 0);
         _lease.Set(LeaseState.Forwards, true);
     }

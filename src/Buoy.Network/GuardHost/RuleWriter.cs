@@ -83,7 +83,8 @@ internal sealed class RuleWriter(NftSession session, RuleTrials trials, NetworkS
 
         bool isWritten = !batch.IsEmpty;
         job.Marks.Select(static mark => new TableName(NftFamily.Netdev, mark))
-            .Where(t => !adopts && !present.Contains(t)).ToList().ForEach(t => batch.Add(NftMessage.NewTable, t));
+            .Where(t => (!adopts || wasRemoved) && !present.Contains(t)).ToList()
+            .ForEach(t => batch.Add(NftMessage.NewTable, t));
         present.FindAll(t => t.Name.StartsWith(OldPrefix, StringComparison.Ordinal) && !job.Marks.Contains(t.Name)
             && t.Name[OldPrefix.Length..].Split('/') is var parts
             && (parts is [_, "syn4" or "syn6" or "hold"] or ["accept_local", _] || job.Retired.Contains(parts[0])))

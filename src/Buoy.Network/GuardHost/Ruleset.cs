@@ -80,15 +80,31 @@ public sealed class Ruleset : IDisposable
     /// <summary>The sets of connections, with the floating IPs that have ever used each.</summary>
     internal Dictionary<string, HashSet<IPAddress>> FlowSets { get; } = [];
 
+    /// <summary>Null: the kernel has no nf_tables, or this process may not use it.</summary>
+    public static Ruleset? TryOpen(EventLoop loop, out string? why)
+    {
+        try
+        {
+            why = null;
+            return new(loop);
+        }
+        catch (LinuxException e)
+        {
+            why = e.Message;
+            return null;
+        }
+    }
+
     /// <summary>Why such an address can have no rules; null: it can.</summary>
     public string? Problem(IPAddress address) => Trials.Problem(address.IsIPv4());
 
     /// <summary>A previous daemon's rules keep the address silent.</summary>
     public bool HasLeft(string resource, IPAddress address) =>
-        !Leases.Exists(l => l.IsOpen && l.Rules.Address.Equals(address)) && (Commands.IsGuarded(address)
+        !Leases.Exists(l => l.IsOpen && l.Rules.Address.Equals(address)) && ((Commands.IsGuarded(address)
+                && Reader.Sets(AddressRules.LeaseTables(address.IsIPv4())[0]).Contains(NftTable.Bypass))
             || (_old.Contains(RuleWriter.OldPrefix + resource) && !_retired.Contains(resource)));
 
-    /// <summary>Ends what a previous daemon or a saved ruleset does to an address.</summary>
+    /// <summary>Ends what a previous daemon's rules do to an address.</summary>
     public void RemoveLeft(string resource, IPAddress address)
     {
         _ = HasLeft(resource, address) && Commands.SetState(address, default);

@@ -12,8 +12,14 @@ internal sealed class NftTable(TableName name)
 {
     public const int Prerouting = 0, Input = 1, Output = 3, Ingress = 0, Egress = 1;
 
+    /// <summary>
+    /// An empty set of packet types that pass each hook untouched. nft reads its name back without the space, and the
+    /// set of that name has all types. So a copy from a saved ruleset, whose leases nobody renews, does nothing.
+    /// </summary>
+    public const string Bypass = "saved-copy ";
+
     /// <summary>Types of keys, with nft's numbers.</summary>
-    public static readonly (int Type, int Bytes) MacKey = (9, 8), PortKey = (13, 4);
+    public static readonly (int Type, int Bytes) MacKey = (9, 8), PortKey = (13, 4), PacketTypeKey = (31, 1);
 
     /// <summary>The type of the stamp. A release whose sets mean something else must take another.</summary>
     private const byte Format = 0xB1;
@@ -56,6 +62,14 @@ internal sealed class NftTable(TableName name)
 
     public NftRule Rule(string chain)
     {
+        if (_chains.ContainsKey(chain) && !_rules.Exists(r => r.Chain == chain))
+        {
+            _sets[Bypass] = (static w => Key(w, PacketTypeKey), []);
+            _sets[Bypass.Trim()] = (static w => Key(w, PacketTypeKey), [[0], [1], [2], [3]]);
+            _rules.Add(new(chain));
+            _rules[^1].In(Bypass, NftField.PacketType).Accept();
+        }
+
         _rules.Add(new(chain));
         return _rules[^1];
     }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text;
 using Buoy.Network.Guard;
 using Buoy.Network.Nft;
 using static Buoy.Network.Nft.NftField;
@@ -48,16 +49,16 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
             && all.Any(static d => d.Forward is { IsV4: true, Plan.IsShared: false });
         foreach (var link in links)
         {
-            t.Hook($"in-{link.Index}", NftTable.Ingress, 0, link.Name);
-            t.Hook($"out-{link.Index}", NftTable.Egress, 0, link.Name);
+            t.Hook(In(link), NftTable.Ingress, 0, link.Name);
+            t.Hook(Out(link), NftTable.Egress, 0, link.Name);
             if (mutes)
             {
-                Mute(t, link.Index);
+                Mute(t, link);
             }
 
             if (hasEgress)
             {
-                t.Rule($"out-{link.Index}").Goto(Connect);
+                t.Rule(Out(link)).Goto(Connect);
             }
         }
 
@@ -65,7 +66,7 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
         {
             // A switch that floods delivers other nodes' frames too.
             string gate = t.SetOf(family, Gate(family.Key));
-            links.ForEach(l => t.Rule($"in-{l.Index}").IsIp(family.Key).In(gate, Destination(family.Key))
+            links.ForEach(l => t.Rule(In(l)).IsIp(family.Key).In(gate, Destination(family.Key))
                 .Is(PacketType, 0).Goto(Learn));
         }
 
@@ -85,22 +86,30 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
         return t;
     }
 
+    private static string In(LinkInfo link) => "in-" + Suffix(link);
+
+    private static string Out(LinkInfo link) => "out-" + Suffix(link);
+
+    /// <summary>From Linux 6.16 on a hook belongs to a name, so a renamed interface needs a new chain.</summary>
+    private static string Suffix(LinkInfo link) =>
+        $"{link.Index}-{Convert.ToHexStringLower(Encoding.UTF8.GetBytes(link.Name))}";
+
     /// <summary>
     /// A draining node would answer ARP after a firewall has removed the lease's tables. This table stays then, so it
     /// follows the same commands.
     /// </summary>
-    private static void Mute(NftTable t, int link)
+    private static void Mute(NftTable t, LinkInfo link)
     {
         const uint command = LeaseRules.CommandMark | (uint)LeaseCommand.SetState, drains = (uint)LeaseState.Draining;
         t.DynamicSet(LeaseRules.Draining, 0, NftTable.AddressKey(v4: true));
-        if (link != LocalRules.LoopbackIndex)
+        if (link.Index != LocalRules.LoopbackIndex)
         {
-            Arp($"out-{link}").In(LeaseRules.Draining, Ip(14, 4)).In(Gate(v4: true), Ip(14, 4)).Drop();
+            Arp(Out(link)).In(LeaseRules.Draining, Ip(14, 4)).In(Gate(v4: true), Ip(14, 4)).Drop();
             return;
         }
 
-        Arp($"in-{link}").Bits(Mark, 0xFFFFFF00 | drains, command | drains).Update(LeaseRules.Draining, 0, Ip(24, 4));
-        Arp($"in-{link}").Bits(Mark, 0xFFFFFF00 | drains, command).Delete(LeaseRules.Draining, Ip(24, 4));
+        Arp(In(link)).Bits(Mark, 0xFFFFFF00 | drains, command | drains).Update(LeaseRules.Draining, 0, Ip(24, 4));
+        Arp(In(link)).Bits(Mark, 0xFFFFFF00 | drains, command).Delete(LeaseRules.Draining, Ip(24, 4));
 
         NftRule Arp(string chain) => t.Rule(chain).Is(EtherType, Linux.PacketSocket.ProtocolArp);
     }
