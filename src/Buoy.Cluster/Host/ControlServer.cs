@@ -16,6 +16,14 @@ public sealed class ControlServer : IDisposable
     private const int MaxClients = 256;
 
     private const int ReadSize = 64 << 10;
+
+    /// <summary>
+    /// Further requests wait for the loop's next turn. Each change costs a run of the scheduler, and many at once must
+    /// not hold up the ring and the leases.
+    /// </summary>
+    private const int TurnMs = 50;
+
+    private readonly Queue<(long Id, ControlRequest Request)> _waiting = [];
     private readonly EventLoop _loop;
     private readonly List<Socket> _listeners = [];
     private readonly string _path;
@@ -27,6 +35,7 @@ public sealed class ControlServer : IDisposable
     private readonly byte[] _scratch = new byte[ReadSize];
     private long _lastRequest;
     private long _heard;
+    private long? _turnBegan;
 
     private sealed class Client(Socket socket)
     {
@@ -288,7 +297,30 @@ public sealed class ControlServer : IDisposable
             return;
         }
 
-        _onRequest(_lastRequest, request with { Arguments = c.Peer.Sign(request.Arguments) });
+        _waiting.Enqueue((_lastRequest, request with { Arguments = c.Peer.Sign(request.Arguments) }));
+        Serve();
+    }
+
+    private void Serve()
+    {
+        while (_waiting.Count > 0 && (_turnBegan is null || EventLoop.Now - _turnBegan < TurnMs))
+        {
+            if (_turnBegan is null)
+            {
+                _turnBegan = EventLoop.Now;
+                _loop.Schedule(0, () =>
+                {
+                    _turnBegan = null;
+                    Serve();
+                });
+            }
+
+            // A tool that has given up believes that its change is not made.
+            if (_waiting.Dequeue() is var (id, request) && _byRequest.ContainsKey(id))
+            {
+                _onRequest(id, request);
+            }
+        }
     }
 
     /// <summary>Sends what it can; false when the rest must wait or the client is gone.</summary>
