@@ -162,6 +162,20 @@ public sealed class PackerTests
     }
 
     [Fact]
+    public void RingSeqFile_ThatIsDamaged_IsReplacedAndTheNodeJoins()
+    {
+        using var lab = new EngineLab(2);
+        string folder = Path.GetDirectoryName(lab.KeyPath)!;
+        new RingSeqFile($"{folder}/state1", 1).Store(50_000);
+        var file = new RingSeqFile($"{folder}/state2", 2);
+        file.Store(50_000);
+        File.WriteAllBytes(file.Path, new byte[128]);
+        var (first, second) = (lab.Start(1), lab.Start(2));
+        lab.Until(() => first.Sees(1, 2) && second.Sees(1, 2), "one ring");
+        lab.Until(() => File.ReadAllBytes(file.Path)[0] != 0 && file.Load() > 50_000, "the members' number is stored");
+    }
+
+    [Fact]
     public void RingSeqFile_AfterALoad_DoesNotOverwriteTheNewestSlot()
     {
         string folder = Directory.CreateTempSubdirectory("buoy-seq-").FullName;

@@ -39,9 +39,7 @@ public sealed class RingSeqFile(string folder, uint nodeId)
             }
         }
 
-        return highest ?? throw new IOException(
-            $"{Path}: damaged: expected a ring sequence number and its checksum; remove it only while the other nodes "
-                + $"run");
+        return highest ?? throw new IOException($"{Path}: damaged: expected a ring sequence number and its checksum");
     }
 
     /// <summary>Stores; returns only when it is durable. Throws <see cref="IOException"/>.</summary>

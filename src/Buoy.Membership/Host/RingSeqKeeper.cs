@@ -20,7 +20,18 @@ internal sealed class RingSeqKeeper(RingNode node, RingSeqFile file)
     /// <summary>The number to go on from.</summary>
     public ulong Load()
     {
-        ulong last = file.Load();
+        ulong last;
+        try
+        {
+            last = file.Load();
+        }
+        catch (IOException e)
+        {
+            // The first join brings the members' number. Until then, avoid those that this node once began with.
+            node.Loop.Faults?.Note("stored-file", $"{e.Message}; ring numbers start again, as on a new node");
+            last = (ulong)RandomNumberGenerator.GetInt32(MostSkipped);
+        }
+
         Store(last + 1, StartMs);
 
         // The previous daemon may have begun with the same file, and its rings must not be taken for this one's.
