@@ -32,6 +32,7 @@ internal sealed class TrafficHost(
     private readonly Dictionary<string, AddressTraffic> _addresses = [];
     private readonly List<SynSample> _samples = [];
     private readonly Queue<IPNetwork> _banned = [];
+    private readonly List<(Need Need, string? Problem)> _verdicts = [];
     private HashSet<IPAddress> _sampled = [];
     private (string? States, long Numbers, long At) _sent = ("", 0, 0);
     private EventLoop.LoopTimer? _timer;
@@ -92,6 +93,25 @@ internal sealed class TrafficHost(
     private void Look()
     {
         _timer = loop.ScheduleAligned(LookMs, Look);
+        if (!loop.Contain("traffic", Count))
+        {
+            // Counters that stand still must not move a floating IP, or show clients as served.
+            _verdicts.AddRange(
+                from a in _addresses
+                where a.Value.Trial.Mark is not null
+                select (new Need(a.Key, Need.Clients, $"{a.Value.Trial.Mark!.Value.Node}"), (string?)null));
+            _addresses.Clear();
+            node.Fitness.Clients.Clear();
+            Publish([]);
+        }
+
+        // These reach the floating IPs, whose exceptions must not be contained.
+        _verdicts.ForEach(v => node.Fitness.Note(v.Need, v.Problem));
+        _verdicts.Clear();
+    }
+
+    private void Count()
+    {
         var own = node.Hosts.Where(static h => h.Machine?.Role == AddressRole.Active).ToList();
         var reports = Measure(own);
         var lacks = new Lazy<List<NodeLack>>(() => [.. NodeLack.All(controller.Cib)]);
@@ -182,8 +202,8 @@ internal sealed class TrafficHost(
             EventLoop.Now);
         if ((trial.Mark ?? before) is var (from, port))
         {
-            node.Fitness.Note(new Need(resource, Need.Clients, $"{from}"), trial.Mark is null ? null
-                : $"clients of port {port} were served by {NameOf(from)}, and failed after the move to this node");
+            _verdicts.Add((new Need(resource, Need.Clients, $"{from}"), trial.Mark is null ? null
+                : $"clients of port {port} were served by {NameOf(from)}, and failed after the move to this node"));
         }
     }
 
