@@ -41,7 +41,6 @@ public sealed class CibPrimitive
 {
     private readonly XElement _cib;
     private readonly XElement[] _withTemplate;
-    private ILookup<string, ResourceParameter>? _parameters;
 
     internal CibPrimitive(XElement cib, XElement element, XElement? template)
     {
@@ -99,11 +98,14 @@ public sealed class CibPrimitive
     public bool IsDisabled => Pairs("meta_attributes")["target-role"].ToList() is [_, ..] roles
         && roles.TrueForAll(static r => !r.HasRule && r.Value.Equals("Stopped", StringComparison.OrdinalIgnoreCase));
 
+    /// <summary>The <see cref="Values"/> of each name.</summary>
+    public ILookup<string, ResourceParameter> Parameters => field ??= Pairs("instance_attributes");
+
     /// <summary>The first of <see cref="Values"/>; null: not set.</summary>
     public string? Value(string name) => Values(name).Select(static p => p.Value).FirstOrDefault();
 
     /// <summary>Its own values come first, then its template's, its group's and its clone's. None is empty.</summary>
-    public IEnumerable<ResourceParameter> Values(string name) => (_parameters ??= Pairs("instance_attributes"))[name];
+    public IEnumerable<ResourceParameter> Values(string name) => Parameters[name];
 
     /// <summary>A meta attribute, inherited like a parameter; null: not set.</summary>
     public string? Meta(string name) => Pairs("meta_attributes")[name].Select(static p => p.Value).FirstOrDefault();

@@ -210,7 +210,7 @@ public static class EarlyPolicy
     private static bool Runs(XElement cib, string node, string resource) =>
         StatusWriter.FindNodeByName(cib.Element("status")!, node) is { } state && StatusWriter.RanLast(state, resource);
 
-    private static bool IsSpecial(XElement clone) => clone.Elements("meta_attributes").Elements("nvpair")
+    internal static bool IsSpecial(XElement clone) => clone.Elements("meta_attributes").Elements("nvpair")
         .Any(static p => (string?)p.Attribute("name") is "promotable" or "globally-unique"
             && ((string?)p.Attribute("value"))?.ToLowerInvariant() is not ("false" or "no" or "off" or "0" or "n"));
 }

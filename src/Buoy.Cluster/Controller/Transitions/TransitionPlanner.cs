@@ -1,3 +1,4 @@
+using Buoy.Cluster.Controller.Containment;
 using Buoy.Cluster.Controller.Fencing;
 using Buoy.Scheduler;
 
@@ -133,8 +134,7 @@ internal sealed class TransitionPlanner(
             desk.Fault(Control.FaultReport.Scheduler, e, "the scheduler failed");
             Failure = e.Message;
             _dirty = true;
-            _holdUntilMs = desk.Now.Ms + LongestBackOffMs;
-            desk.SetDeadline(Deadline, _holdUntilMs);
+            ProbeOrWait();
             return;
         }
 
@@ -170,6 +170,19 @@ internal sealed class TransitionPlanner(
         state.SaidIdle = false;
         _idleSent = false;
         dispatcher.Start(t);
+    }
+
+    private void ProbeOrWait()
+    {
+        if (AdoptionProbes.Plan(desk.Cib.Root) is not { Synapses.Count: > 0 } probes)
+        {
+            _holdUntilMs = desk.Now.Ms + LongestBackOffMs;
+            desk.SetDeadline(Deadline, _holdUntilMs);
+        }
+        else if (!Loops(probes))
+        {
+            dispatcher.Start(probes);
+        }
     }
 
     private bool IsOrderedAlready(GraphAction action) => action.Task == "do_shutdown"
