@@ -1,9 +1,13 @@
+using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
 using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Cluster.Controller;
 using Buoy.Cluster.Controller.Containment;
+using Buoy.Cluster.Faults;
+using Buoy.Cluster.Host;
+using Buoy.Cluster.Traffic;
 using Buoy.Control;
 using Buoy.Linux;
 using Buoy.Scheduler;
@@ -57,6 +61,88 @@ public sealed partial class DaemonTests
             Assert.Equal(0, Add("harmless").Status);
             Repair("on purpose");
         });
+    }
+
+    [Fact]
+    public void StoredCib_ThatBreaksTheScheduler_HasItsPlainFloatingIpsAndBalancersProbed()
+    {
+        const string Group = """
+            <group id="g">
+              <primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2"/>
+              <primitive id="lb" class="ocf" provider="heartbeat" type="haproxy"/>
+              <primitive id="ruled" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes id="i">
+                <rule id="r" score="1"><expression id="e" attribute="a" operation="defined"/></rule>
+                <nvpair id="n" name="ip" value="192.0.2.1"/>
+              </instance_attributes></primitive>
+            </group>
+            """;
+        WithDaemon(() =>
+            Assert.Equal(0, Call(ControlCommand.CibApply, Operation(Group)).Status | Add("poison").Status));
+        _scheduler.OnPoison = static () => throw new InvalidOperationException("on purpose");
+        WithDaemon(() =>
+        {
+            // The second failure follows the probes.
+            _ = SpinWait.SpinUntil(() => Faults is [{ Count: > 1 }], 60_000);
+            var cib = XElement.Parse(Call(ControlCommand.CibQuery).Output);
+            Repair("on purpose");
+            Assert.Equal(["lb_monitor_0", "vip_monitor_0"],
+                cib.Descendants("lrm_rsc_op").Attributes("operation_key").Select(static a => a.Value).Order());
+        });
+    }
+
+    [Fact]
+    public void Requests_ThatAreSlowAndComeAtOnce_AreSpreadOverTurns()
+    {
+        using var loop = new EventLoop();
+        var (path, turn, turns) = (Path.Combine(_folder, "s"), 0, new List<int>());
+        using var server = new ControlServer(loop, path, (_, _) =>
+        {
+            long began = EventLoop.Now;
+            SpinWait.SpinUntil(() => EventLoop.Now - began > 50);
+            turns.Add(turn);
+        }, static _ => { }, Assert.Fail);
+        byte[] request = JsonSerializer.SerializeToUtf8Bytes(
+            new(ControlCommand.CibApply, new Dictionary<string, string>()), ControlJson.Default.ControlRequest);
+        var tools = Enumerable.Range(0, 5).Select(static _ => new Socket(AddressFamily.Unix, SocketType.Stream, 0))
+            .ToList();
+        foreach (var tool in tools)
+        {
+            tool.Connect(new UnixDomainSocketEndPoint(path));
+            tool.Send((byte[])[0, 0, 0, checked((byte)request.Length), .. request]);
+        }
+
+        for (; turn < 10; turn++)
+        {
+            loop.RunOnce(0);
+        }
+
+        tools.ForEach(static t => t.Dispose());
+        Assert.Equal([1, 1, 2, 3, 4], turns);
+    }
+
+    [Fact]
+    public void ClientCounters_ThatThrow_AreReportedAndLeaveNoEvidence()
+    {
+        using var loop = new EventLoop();
+        using var engine = new LoopbackEngine(loop);
+        var faults = new FaultHost(loop, engine, new LineLogger((_, line) => _log.Add(line)));
+        loop.Faults = faults;
+        var node = new Network.Floating.AddressNode();
+        node.Fitness.Clients["vip"] = new(true, []);
+        var controller = new ClusterController(new()
+        {
+            NodeId = 1, NodeName = "a", ClusterName = "c", TransitionUuid = "u", Scheduler = _scheduler,
+            Editor = CibEditing.Apply, InitialCib = CibReplica.OfNewCluster(),
+        });
+        using var traffic = new TrafficHost(
+            loop, node, new() { Processes = { ["lb"] = null! } }, controller, static _ => { }, Assert.Fail);
+        traffic.OnView([]);
+        Assert.True(SpinWait.SpinUntil(() =>
+        {
+            loop.RunOnce(100);
+            return faults.Reports.Any(static f => f is { Part: "traffic", Count: 2 });
+        }, 60_000));
+        Assert.Empty(node.Fitness.Clients);
     }
 
     [Fact]
