@@ -48,20 +48,18 @@ def no_timestamps(cluster: Cluster, node: Guest) -> None:
 
 
 def conntrack(cluster: Cluster, node: Guest) -> None:
-    def tracked(port: int) -> list[str]:
-        return [entry for entry in table if f" sport={port} " in entry and " ESTABLISHED " in entry]
+    """Connection limits count the entries, so they last as long as the connection, and no longer."""
+    def tracked(ports: list[int]) -> list[str]:
+        return [entry for entry in node.shell("conntrack -L -p tcp").splitlines()
+                if " ESTABLISHED " in entry and any(f" sport={port} " in entry for port in ports)]
 
-    def problem() -> str | None:
-        table[:] = node.shell("conntrack -L -p tcp").splitlines()
-        if not tracked(control.client.socket.getsockname()[1]):
-            raise Failure("the firewall does not even track a connection that is not protected")
-        return "\n".join(entry for port in ports for entry in tracked(port))
-    table: list[str] = []
-    # A connection to the node's own address is never protected.
-    with cluster.protected(node, USUAL) as streams, cluster.connect(address=node.address) as control:
-        ports = [port for s in streams for port in (s.client.socket.getsockname()[1], s.server.socket.getpeername()[1])]
+    with cluster.protected(node, USUAL) as streams:
+        clients = [s.client.socket.getsockname()[1] for s in streams]
+        sources = [s.server.socket.getpeername()[1] for s in streams]
         require_alive(streams)
-        wait(node, problem)
+        if len(entries := tracked(clients)) < len(streams):
+            raise Failure(f"the firewall tracks {len(entries)} of {len(streams)} protected connections")
+    wait(node, lambda: "\n".join(tracked(clients + sources)))
 
 
 def idle_timeout(cluster: Cluster, node: Guest) -> None:
