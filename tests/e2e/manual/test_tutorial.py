@@ -49,7 +49,7 @@ def test_tutorial(site):
     watch_continues()
     shows(first, "crm status", "Protected Connections")
 
-    assert_shown(5, 2, on(first, "crm node standby hapx-node01", "crm status"))
+    assert_shown(5, 2, on(first, "crm node standby hapx-node01", IDLE, "crm status"))
     watch_continues()
     on(first, "crm node online hapx-node01", IDLE)
     assert site.owners() == [second]
