@@ -76,7 +76,8 @@ public sealed class DemoTests
             Assert.False(demo.HasExited, text);
             Assert.DoesNotContain("not recovered", text, StringComparison.Ordinal);
             Assert.All(text.Split('\n'), line => Assert.True(line.Length <= 100 || line.Contains(program), line));
-            Assert.Matches(@"(?m)^Clients noticed outages of at most \d+ ms: .*\.\n(With.* root.*\n)*stats page", text);
+            Assert.Matches("buoy status\n +OK: clients are served", text);
+            Assert.Matches(@"(?m)^Failovers cost at most \d+ ms: .*\.\n(With.* root.*\n)*stats page", text);
             Assert.True(OutageMs(text, "node crash") <= LabCluster.LongestTakeoverMs, text);
             Assert.Matches(@"(?m)^node crash: .*\n.*\n +\d+ delayed but served, the slowest after 1\d{3} ms", text);
             Assert.All((string[])["quiet", "node returns", "standby", "online"],
@@ -120,23 +121,18 @@ public sealed class DemoTests
     }
 
     [Theory]
-    [InlineData(true, 0, 0, "Clients noticed no outage: all 300 requests succeeded, and no stream ended.")]
-    [InlineData(true, 29, 1,
-        "Clients noticed outages of at most 305 ms: 29 of 300 requests failed, and 1 stream ended.")]
-    [InlineData(false, 29, 5, "The service did not recover from \"crash\": 29 of 300 requests failed.")]
-    public void Sentence_OfARun_SaysWhatClientsNoticed(bool recovered, int failed, int ended, string expected)
+    [InlineData(0, 0, 0, "Failovers cost no outage: 0 of 200 requests failed, and no stream ended.")]
+    [InlineData(305, 0, 0, "Failovers cost at most 305 ms: 0 of 200 requests failed, and no stream ended.")]
+    [InlineData(305, 29, 1, "Failovers cost at most 305 ms: 29 of 200 requests failed, and 1 stream ended.")]
+    public void Sentences_OfARun_TellFailoversFromDeadServers(int outage, int failed, int ended, string expected)
     {
-        var quiet = new LabInterval("quiet", 100, 0, 0, new Dictionary<string, int>(), 1, 2, [], [], 5, 0);
-        var crash = quiet with { Requests = 200, Failed = failed, OutageMs = failed > 0 ? 305 : 0, LongEnded = ended };
-        Assert.Equal(expected, DemoSummary.Sentence([new("quiet", true, quiet), new("crash", recovered, crash)]));
-    }
-
-    [Fact]
-    public void Sentence_WithOnlyDelayedRequests_NamesTheOutage()
-    {
-        var crash = new LabInterval("crash", 100, 0, 305, new Dictionary<string, int>(), 1, 2, [], [], 5, 0, 27, 1020);
-        Assert.Equal("Clients noticed outages of at most 305 ms: 0 of 100 requests failed, and no stream ended.",
-            DemoSummary.Sentence([new("crash", true, crash)]));
+        var server = new LabInterval("server", 100, 1, 900, new Dictionary<string, int>(), 1, 2, [], [], 5, 4);
+        var crash = server with { Requests = 200, Failed = failed, OutageMs = outage, LongEnded = ended };
+        Assert.Equal(
+            "When API servers died, 1 of 100 requests failed, and 4 streams ended with those servers.\n" + expected,
+            DemoSummary.Sentences([new("server", true, server, EndsServer: true), new("crash", true, crash)]));
+        Assert.Equal($"The service did not recover from \"crash\": {failed + 1} of 300 requests failed.",
+            DemoSummary.Sentences([new("server", true, server, EndsServer: true), new("crash", false, crash)]));
     }
 
     /// <summary>

@@ -163,7 +163,8 @@ internal sealed class DemoScript : IDisposable
         }
 
         Idle();
-        Show(World.Nodes[0], "crm", "status");
+        Settle();
+        ShowStatus(World.Nodes[0]);
         ShowStats();
         Client.Mark("start-up");
     }
@@ -191,13 +192,13 @@ internal sealed class DemoScript : IDisposable
         yield return new DemoStep("quiet", "no fault, for comparison", Settle, () => true);
         yield return new DemoStep(
             "API server stops", "kube-mast02 is killed; health checks take it out",
-            () => EndServer(2), () => WaitServer("kube-mast02", "DOWN"));
+            () => EndServer(2), () => WaitServer("kube-mast02", "DOWN")) { EndsServer = true };
         yield return new DemoStep(
             "API server returns", "kube-mast02 comes back; health checks take it in again",
             () => _servers[1] = World.StartServer(2), () => WaitServer("kube-mast02", "UP"));
         yield return new DemoStep(
             "API server vanishes", "kube-mast03's link is cut: it does not even refuse connections",
-            () => World.CutServer(3, down: true), () => WaitServer("kube-mast03", "DOWN"));
+            () => World.CutServer(3, down: true), () => WaitServer("kube-mast03", "DOWN")) { EndsServer = true };
         yield return new DemoStep(
             "API server is back", "kube-mast03's link is restored",
             RestoreServer, () => WaitServer("kube-mast03", "UP"));
@@ -227,7 +228,7 @@ internal sealed class DemoScript : IDisposable
         int busy = _processors.Take();
         _starved |= busy >= ProcessorUse.Starved;
         var seen = Client.Mark(step.Name);
-        _outcomes.Add(new DemoOutcome(step.Name, well, seen));
+        _outcomes.Add(new DemoOutcome(step.Name, well, seen, step.EndsServer));
         string outage = string.Create(CultureInfo.InvariantCulture,
             $"outage {seen.OutageMs:0} ms, {seen.Failed} of {seen.Requests} requests failed");
         Say($"  {(well ? "[green]recovered[/]" : "[red]not recovered[/]")}, {outage}, {seen.LongEnded} of "
@@ -245,7 +246,7 @@ internal sealed class DemoScript : IDisposable
 
         if (step.Name is "node crash" or "standby")
         {
-            Show(World.Nodes.First(World.IsUp), "crm", "status");
+            ShowStatus(World.Nodes.First(World.IsUp));
             if (_options.IsRouted)
             {
                 Say($"[grey]router# birdc show route[/]\n{Markup.Escape(LabRouter.Routes(World).Replace('\t', ' '))}");
@@ -387,13 +388,10 @@ internal sealed class DemoScript : IDisposable
         _console.Write(table);
     }
 
-    private void Show(string node, params string[] words)
+    private void ShowStatus(string node)
     {
-        Say($"[grey]{node}# {Markup.Escape(string.Join(' ', words))}[/]");
-        foreach (string line in World.Buoy(node, null, words).Output.TrimEnd().Split('\n'))
-        {
-            Say("    " + Markup.Escape(line.Replace('\t', ' ')));
-        }
+        Say($"[grey]{node}# buoy status[/]");
+        _console.Write(new Padder(new Text(World.Buoy(node, null, "status").Output.TrimEnd()), new(4, 0, 0, 0)));
     }
 
     private void ShowLogs()
@@ -431,7 +429,7 @@ internal sealed class DemoScript : IDisposable
         }
 
         _console.Write(DemoSummary.Table(_outcomes));
-        Say($"[bold]{Markup.Escape(DemoSummary.Sentence(_outcomes))}[/]");
+        Say($"[bold]{Markup.Escape(DemoSummary.Sentences(_outcomes))}[/]");
         if (!ProcessMayLoadBpf)
         {
             Say("Without root the nodes cannot load BPF programs, so streams end when their balancer or node crashes.");
@@ -456,7 +454,7 @@ internal sealed class DemoScript : IDisposable
         {
             // Not through the console, which would fold a command that is meant to be copied.
             _console.Profile.Out.Writer.WriteLine(
-                $"{node}:\n  {string.Join(' ', World.NodePrefix(node))} \\\n    {_program} crm status");
+                $"{node}:\n  {string.Join(' ', World.NodePrefix(node))} \\\n    {_program} status");
         }
 
         Say("Ctrl-C stops the demo");

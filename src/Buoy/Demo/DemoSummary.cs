@@ -11,7 +11,7 @@ internal static class DemoSummary
         var table = new Table().Border(TableBorder.Rounded);
         table.AddColumns("event", "outage ms", "requests", "failed", "p99 ms", "streams ended", "delayed");
         table.Columns[0].NoWrap();
-        foreach (var (name, recovered, seen) in outcomes)
+        foreach (var (name, recovered, seen, _) in outcomes)
         {
             string kinds = string.Join(", ", seen.Errors.Select(static e => $"{e.Key} {e.Value}"));
             table.AddRow(
@@ -23,22 +23,30 @@ internal static class DemoSummary
         return table;
     }
 
-    /// <summary>One sentence on what clients noticed in the whole run.</summary>
-    public static string Sentence(IReadOnlyList<DemoOutcome> outcomes)
+    /// <summary>What clients noticed: of the API servers' deaths, and apart from that of the balancers'.</summary>
+    public static string Sentences(IReadOnlyList<DemoOutcome> outcomes)
     {
-        int requests = outcomes.Sum(static o => o.Seen.Requests), failed = outcomes.Sum(static o => o.Seen.Failed);
-        int ended = outcomes.Sum(static o => o.Seen.LongEnded);
-        string streams = ended switch { 0 => "no stream ended", 1 => "1 stream ended", _ => $"{ended} streams ended" };
         if (outcomes.FirstOrDefault(static o => !o.Recovered) is { } broken)
         {
-            return $"The service did not recover from \"{broken.Name}\": {failed} of {requests} requests failed.";
+            return $"The service did not recover from \"{broken.Name}\": {Failed(outcomes)}.";
         }
 
-        return failed + outcomes.Sum(static o => o.Seen.Delayed) == 0
-            ? $"Clients noticed no outage: all {requests} requests succeeded, and {streams}."
-            : $"Clients noticed outages of at most {Number(outcomes.Max(static o => o.Seen.OutageMs))} ms: "
-                + $"{failed} of {requests} requests failed, and {streams}.";
+        var ofServers = outcomes.ToLookup(static o => o.EndsServer);
+        double outage = ofServers[false].Max(static o => o.Seen.OutageMs);
+        return $"When API servers died, {Failed(ofServers[true])}, and {Ended(ofServers[true])} with those servers.\n"
+            + $"Failovers cost {(outage > 0 ? $"at most {Number(outage)} ms" : "no outage")}: "
+            + $"{Failed(ofServers[false])}, and {Ended(ofServers[false])}.";
     }
+
+    private static string Failed(IEnumerable<DemoOutcome> outcomes) =>
+        $"{outcomes.Sum(static o => o.Seen.Failed)} of {outcomes.Sum(static o => o.Seen.Requests)} requests failed";
+
+    private static string Ended(IEnumerable<DemoOutcome> outcomes) => outcomes.Sum(static o => o.Seen.LongEnded) switch
+    {
+        0 => "no stream ended",
+        1 => "1 stream ended",
+        var count => $"{count} streams ended",
+    };
 
     private static string Number(double value, string format = "0") =>
         value.ToString(format, CultureInfo.InvariantCulture);
