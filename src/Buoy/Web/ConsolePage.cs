@@ -108,9 +108,12 @@ internal sealed class ConsolePage(ClusterOverview overview, TrafficSection traff
             """);
 
         Html Step(FailoverStep step, double from) => Html.Of($"""
-            <li><span>{step.What}</span><svg viewBox="0 0 101 1" preserveAspectRatio="none" aria-hidden="true">
+            <li><span>{Label(step)}</span><svg viewBox="0 0 101 1" preserveAspectRatio="none" aria-hidden="true">
             <rect x="{from * percent:0.#}" width="{1 + ((step.Milliseconds - from) * percent):0.#}" height="1"/></svg>
             <span>{ClusterOverview.Milliseconds(step.Milliseconds)}</span></li>
             """);
     }
+
+    /// <summary>The history keeps the ring's own term, because scripts read it.</summary>
+    private static string Label(FailoverStep step) => step.What == "view installed" ? "membership changed" : step.What;
 }

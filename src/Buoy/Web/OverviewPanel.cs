@@ -34,7 +34,7 @@ internal sealed class OverviewPanel(bool quotes)
     public Html Cards(ClusterOverview o, IEnumerable<Finding> problems) => Html.Of($"""
         <div class="overview">
         {Card("clients", "Clients", [o.Clients.Card])}
-        {Card("address", "Floating address", o.Addresses)}{Card("takeover", "Failover", o.Takeover)}
+        {Card("address", "Floating IP", o.Addresses)}{Card("takeover", "Failover", o.Takeover)}
         {(o.Files is { } files ? Card("files", "Configuration", [files]) : default)}
         {Card("last", "Last event", [o.LastEvent])}{Card("draining", "Draining", [.. o.Drains])}
         {problems.Select(Problem)}</div>
