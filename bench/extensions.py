@@ -12,6 +12,8 @@ import subprocess
 import tempfile
 import time
 
+from lab import figures
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 WORKERS = 8
 LUA = """core.register_action("usual", {"http-req"}, function(txn)
@@ -81,6 +83,7 @@ def main() -> None:
             rounds = [[measure(p, clients, options.requests) for p in programs] for _ in range(options.rounds)]
             ours, theirs = map(statistics.median, zip(*rounds, strict=True))
             ratios = [a / b for a, b in rounds]
+            figures.record("extensions", f"`{name}`", "to HAProxy", ratios)
             print(f"{name:8} {ours:8.1f} {theirs:11.1f}  {statistics.median(ratios):.2f} "
                   f"({min(ratios):.2f}, {max(ratios):.2f})", flush=True)
 

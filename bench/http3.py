@@ -11,6 +11,7 @@ import statistics
 import subprocess
 import tempfile
 
+from lab import figures
 from lab.system import PROGRAM, REPOSITORY, certificate, require
 
 # By name: the path, the connections, and the requests on each, 100 at once.
@@ -75,6 +76,7 @@ def main() -> None:
             rounds = [[measure(program, *workload) for program in programs] for _ in range(options.rounds)]
             ours, theirs = map(statistics.median, zip(*rounds, strict=True))
             ratios = [a / b for a, b in rounds]
+            figures.record("http3", f"`{name}`", "to HAProxy", ratios)
             print(f"{name:9} {ours:8.1f} {theirs:11.1f}  {statistics.median(ratios):.2f} "
                   f"({min(ratios):.2f}, {max(ratios):.2f})", flush=True)
 

@@ -14,7 +14,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests"))
 
-from lab import stack, traffic  # noqa: E402
+from lab import figures, stack, traffic  # noqa: E402
 from lab.booted import verdict  # noqa: E402
 from lab.browser import Chromium  # noqa: E402
 from lab.machine import Machine  # noqa: E402
@@ -24,7 +24,7 @@ from lab.system import REPOSITORY, now, require  # noqa: E402
 
 IMAGES, EXAMPLE = REPOSITORY / "docs/images", REPOSITORY / "examples/three-nodes"
 FLOATING, SERVERS = "192.168.4.20", [f"192.168.4.2{i}" for i in "123"]
-ROUNDS, SETTLING = 5, 6
+ROUNDS, SETTLING, CONNECTIONS = 5, 6, 50
 # Each with further lines for keepalived.conf.
 STACKS = {"Buoy": (stack.Stack, ""),
           "keepalived, tuned (advert_int 0.1)": (stack.Keepalived, "version 3\nadvert_int 0.1"),
@@ -41,7 +41,7 @@ class Pair:
         switch.plug(self.client, "eth0", "192.168.4.30/27")
         switch.plug(self.servers, "eth0", *(f"{address}/27" for address in SERVERS))
         traffic.serve(self.servers, *SERVERS)
-        self.nodes = [Machine(f"hapx-node0{i}", i, lambda n: switch.plug(
+        self.nodes = [Machine(f"lb{i}", i, lambda n: switch.plug(
             n, "eth0", f"192.168.4.1{n.number}/27", mac=f"02:00:00:00:00:0{n.number}"), self.stack.layers())
             for i in (1, 2)]
         members = {node.name: f"192.168.4.1{node.number}" for node in self.nodes}
@@ -67,16 +67,19 @@ class Pair:
         return node
 
     def power_cut(self):
-        """The longest time without a response, for a client that connects every 20 ms."""
+        """The longest time without a response for a client that connects every 20 ms, and the connections kept."""
         active, client = self.active(), traffic.Client(self.client, [f"tcp@{FLOATING}"])
         require(30, lambda: client.unserved() < 0.1, "the client is served")
+        client.open(["echo", "watch"] * (CONNECTIONS // 2))
+        time.sleep(2)
         began = now()
         active.cut_power()
         time.sleep(SETTLING)
         require(60, lambda: client.unserved() < 0.1, "the other node serves")
-        outage = verdict.measure(client.end(), began, lambda _: False, 0).outage
+        seen = client.end(3)
         active.power_on()
-        return round(outage, 2)
+        return {"outage": round(verdict.measure(seen, began, lambda _: False, 0).outage, 2),
+                "kept": sum(not connection.why for connection in seen.connections)}
 
 
 def outages(name):
@@ -85,25 +88,31 @@ def outages(name):
 
 
 def measure():
-    figures = {name: Sandbox(functools.partial(outages, name), 900).result() for name in STACKS}
-    (IMAGES / "failover.json").write_text(json.dumps(figures) + "\n")
+    results = {name: Sandbox(functools.partial(outages, name), 900).result() for name in STACKS}
+    (IMAGES / "failover.json").write_text(json.dumps(results) + "\n")
+    for name, runs in results.items():
+        figures.record("chart", name, "outage, s", [run["outage"] for run in runs])
+        figures.record("chart", name, f"connections kept, of {CONNECTIONS}", [run["kept"] for run in runs])
 
 
 def chart():
     from matplotlib.figure import Figure
 
-    figure = Figure(figsize=(8, 2.7), layout="constrained")
-    axes = figure.subplots()
-    for name, runs in json.loads((IMAGES / "failover.json").read_text()).items():
-        median = statistics.median(runs)
-        axes.barh(name, median, 0.6, color="#1f6fb2" if name == "Buoy" else "#aab4be")
-        axes.plot(runs, [name] * len(runs), "k|", markersize=7)
-        axes.annotate(f"{median:.2f} s", (max(runs), name), (6, 0), textcoords="offset points", va="center")
-    axes.invert_yaxis()
-    axes.margins(x=0.12)
-    axes.spines[["top", "right"]].set_visible(False)
-    axes.set_title("Outage after a power cut of the active node", loc="left")
-    axes.set_xlabel(f"seconds without a response (bar: median; marks: the {ROUNDS} runs)")
+    figure = Figure(figsize=(8.6, 2.8), layout="constrained")
+    panels = {"outage": ("Seconds without service", "{:.2f} s"),
+              "kept": ("Open TCP connections kept", f"{{:.0f}} of {CONNECTIONS}")}
+    for axes, (key, (title, label)) in zip(figure.subplots(1, 2, sharey=True), panels.items()):
+        for name, runs in reversed(json.loads((IMAGES / "failover.json").read_text()).items()):
+            median = statistics.median(values := [run[key] for run in runs])
+            axes.barh(name, median, 0.6, color="#1f6fb2" if name == "Buoy" else "#aab4be")
+            axes.plot(values, [name] * len(values), "k|", markersize=7)
+            axes.annotate(label.format(median), (max(values), name), (6, 0), textcoords="offset points", va="center")
+        axes.margins(x=0.3)
+        axes.set_xticks([])
+        axes.spines[["top", "right", "bottom"]].set_visible(False)
+        axes.set_title(title, loc="left")
+    figure.supxlabel(f"The active node loses its power. Bars are medians, and marks the {ROUNDS} runs. "
+                     "keepalived and Pacemaker run with HAProxy 3.2.", fontsize=9)
     figure.savefig(IMAGES / "failover.png", dpi=110)
 
 
@@ -120,6 +129,8 @@ def screenshot():
     browser.load("Page.navigate", url="http://127.0.0.1:9665/")
     # The curves begin when the page opens.
     time.sleep(20)
+    browser.call("Emulation.setDeviceMetricsOverride", width=1200, deviceScaleFactor=1, mobile=False,
+                 height=browser.evaluate("document.documentElement.scrollHeight"))
     return base64.b64decode(browser.call("Page.captureScreenshot")["data"])
 
 

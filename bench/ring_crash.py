@@ -10,7 +10,7 @@ import signal
 import sys
 import time
 
-from lab import ring
+from lab import figures, ring
 from lab.sandbox import Sandbox
 from lab.system import PROGRAM, Failure, now, require
 
@@ -55,6 +55,8 @@ def main():
             except Failure as failure:
                 print(f"ring-crash: {stack} with {nodes} nodes, token {token}: {failure}", file=sys.stderr)
         times.sort()
+        figures.record("ring-crash", f"{nodes} nodes, token {token} ms", f"{stack.title()}, ms",
+                       times if len(times) == options.repetitions else [])
         print(f"{stack:9} {nodes:5} {token:6}   {times[len(times) // 2] if times else 'none':>6}  ", *times)
 
 

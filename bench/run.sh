@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Benchmarks, each against the original in one interleaved run where that is installed (bench/README.md tells how to read them).
 #   run.sh [--workloads NAME,…] [--rounds N] [--seconds S] [--threads N] …   the balancer and HAProxy (which runs twice, for the noise)
+#   run.sh figures [NAME…]                                                    writes the tables of docs/figures.md
+#   run.sh outages | chart                                                    outages of booted pairs; beside the rivals
 #   run.sh site [--workloads NAME,…] [--rate N] …                             the same with logs, rules, TLS and gzip
 #   run.sh pair [--rounds N] [--only TEXT] …                                  a whole pair, and HAProxy with keepalived
 #   run.sh extensions [--rounds N] [--requests N]                             Lua, SPOE and FastCGI beside HAProxy 3.2
@@ -18,16 +20,24 @@
 set -euo pipefail
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
 export BUOY_PROGRAM="${BUOY_PROGRAM:-$root/out/buoy}" BUOY_LAB="${BUOY_LAB:-$root/out/lab/buoy-lab}"
+export PYTHONPATH="$root/tests"
+newest=()
+! "$root/tests/newest.sh" -v >/dev/null 2>&1 || newest=(--newest "$root/tests/newest.sh")
 case "${1:-}" in
+figures) BUOY="$BUOY_PROGRAM" exec python3 -B -m lab.figures "${@:2}" ;;
+outages) BUOY="$BUOY_PROGRAM" exec /usr/bin/python3 -B -m lab times "${@:2}" ;;
+chart) BUOY="$BUOY_PROGRAM" exec "$root/bench/pictures.py" measure chart ;;
 failover) BUOY="${BUOY:-$BUOY_PROGRAM}" exec "$root/buoy" test --long "$@" ;;
 move|guard|splice|early) exec bash "$0" failover -k "test_$1.py" "${@:2}" ;;
-splice-cost) shift; exec "$BUOY_LAB" splicebench "$@" ;;
+splice-cost)
+  [[ ${#newest[@]} = 0 || "$*" = *--other* ]] || set -- "$@" --other "${newest[1]} -db -f {cfg}"
+  exec "$BUOY_LAB" splicebench "${@:2}" ;;
 ring-crash|ring-loaded)
-  BUOY="$BUOY_PROGRAM" PYTHONPATH="$root/tests" exec python3 -B "$root/bench/${1/-/_}.py" "${@:2}" ;;
-pair) BUOY="$BUOY_PROGRAM" PYTHONPATH="$root/tests" exec python3 -B -m lab.scale.cost "${@:2}" ;;
+  BUOY="$BUOY_PROGRAM" exec python3 -B "$root/bench/${1/-/_}.py" "${@:2}" ;;
+pair) BUOY="$BUOY_PROGRAM" exec python3 -B -m lab.scale.cost "${@:2}" ;;
 extensions|udp) exec unshare --net --pid --fork --kill-child --mount-proc python3 -B "$root/bench/$1.py" "${@:2}" ;;
 http3)
-  BUOY="$BUOY_PROGRAM" PYTHONPATH="$root/tests" exec unshare --net --pid --fork --kill-child --mount-proc \
+  BUOY="$BUOY_PROGRAM" exec unshare --net --pid --fork --kill-child --mount-proc \
     python3 -B "$root/bench/http3.py" "${@:2}" ;;
 scheduler) shift; exec bash "$root/bench/scheduler.sh" "$@" ;;
 ring)
@@ -40,8 +50,6 @@ if [ "${1:-}" = table ]; then
   set -- -w conn,down,h100,h10k,h1m,handshake,tls100,tls1m,h2x10,h2x1,h2-10k,h2-1m,h2-h2,rate100,rate10k \
     -t 1 -t 2 -r 5 -s 0.6 "$@"
 fi
-newest=()
-! "$root/tests/newest.sh" -v >/dev/null 2>&1 || newest=(--newest "$root/tests/newest.sh")
 [ "${1:-}" != site ] || exec "$BUOY_LAB" bench "$@" "${newest[@]}"
 [ $# != 0 ] || [ -n "${BUOY_BENCH:-}" ] || "$BUOY_LAB" bench site "${newest[@]}"
 [ -n "${BUOY_BENCH:-}" ] || exec "$BUOY_LAB" bench "${newest[@]}" "$@"

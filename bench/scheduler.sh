@@ -68,6 +68,8 @@ trap 'rm -rf "$folder"' EXIT
 measure() { local who=$1; shift; /usr/bin/time -a -o "$folder/$who" -f '%e %U %S %M' "$@" >"$folder/$who.out" 2>&1; }
 plan() { sed -n '/^Transition Summary/,$p' "$folder/$1.out" | tr -d ' \t\n'; }
 tell() {
+  [ -z "${BUOY_FIGURES:-}" ] || awk -v cell="scheduler\t$cluster\t${1^}" \
+    '{ print cell ", s\t" $2 + $3; print cell ", MB\t" $4 / 1024 }' "$folder/$1" >>"$BUOY_FIGURES"
   awk '{ print $2 + $3, $1, $4 / 1024 }' "$folder/$1" | sort -n | awk -v who="$1" '{ c[NR] = $1; w[NR] = $2; m[NR] = $3 }
     END { i = int((NR + 1) / 2); printf "  %-9s %.2f s of a processor (%.2f to %.2f), %.2f s by the clock, %d MB\n", who, c[i], c[1], c[NR], w[i], m[i] }'
 }

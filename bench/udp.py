@@ -12,6 +12,8 @@ import subprocess
 import tempfile
 import time
 
+from lab import figures
+
 CLIENTS = 32
 MODULE = "/usr/lib/nginx/modules/ngx_stream_module.so"
 
@@ -83,6 +85,7 @@ def main() -> None:
             rounds = [[measure(c, bursts, responses != 0) for c in commands] for _ in range(options.rounds)]
             ours, theirs = map(statistics.median, zip(*rounds, strict=True))
             ratios = [a / b for a, b in rounds]
+            figures.record("udp", f"`{name}`", "to nginx", ratios)
             print(f"{name:8} {ours:8.1f} {theirs:9.1f}  {statistics.median(ratios):.2f} "
                   f"({min(ratios):.2f}, {max(ratios):.2f})", flush=True)
 

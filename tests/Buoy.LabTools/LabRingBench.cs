@@ -78,6 +78,13 @@ internal static class LabRingBench
                     }
                 }
 
+                void Record(string column, Func<Figures, double> of) => Bench.FigureLog.Record(
+                    "ring", $"{nodes} nodes, {size} bytes", column,
+                    Bench.FigureLog.Ratios(found[engines[1]], found[engines[0]], of));
+                Record("messages a second", static f => f.Rate);
+                Record("CPU time", static f => f.DaemonCpu + f.ClientCpu);
+                Record("p99", static f => f.P99);
+                Record("memory", static f => f.Rss);
                 Thread.Sleep(RestMs);
                 var medians = engines.Select(e => Median(found[e])).ToArray();
                 foreach (var (engine, m) in engines.Zip(medians))

@@ -32,7 +32,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption("--list", action="store_true", help="print the scenarios and run none")
     group.addoption("--known", action="store_true", help=f"run only those of {known.FILE.name}")
     group.addoption("--gate", metavar="PART", help=f"run that part of {gate.FILE.name}, and repeat nothing")
-    group.addoption("--full", action="store_true", help="with the counts of docs/figures.md; can take an hour")
+    group.addoption("--full", action="store_true", help="with the full counts and sizes; can take an hour")
     group.addoption("--rounds", type=int, default=1, help="how often each scenario runs")
     group.addoption("--logs", action="store_true", help="keep the logs of scenarios that pass too")
 

@@ -7,7 +7,7 @@ from pathlib import Path
 TESTS = Path(__file__).resolve().parent.parent
 sys.path.append(str(TESTS))
 
-from lab import gate, known, verdicts
+from lab import figures, gate, known, verdicts
 from lab.explore.search import shrink
 from lab.explore.situation import CHOICES, CONDITIONS, CROWDS, EVENTS, STANDING, Situation, draw
 from lab.explore.verdict import Outcome, measure, worse
@@ -20,6 +20,15 @@ class LabTests(unittest.TestCase):
         result = subprocess.run(["mypy", "--cache-dir=/dev/null", "-p", "lab"], cwd=TESTS, capture_output=True,
                                 text=True)
         self.assertEqual(0, result.returncode, result.stdout + result.stderr)
+
+    def test_figures_replace_only_their_own_table(self):
+        other = "text\n<!-- bench: b -->\nkept\n<!-- end -->\n"
+        records = "a\tr\tx\t0.5\t0.9\na\tr\tx\t0.6\na\ts\ty\t50\t50\n"
+        table = "| v, 3 rounds | x | y |\n| --- | --- | --- |\n| r | 0.60 (0.50–0.90) | – |\n| s | – | 50 |\n"
+        self.assertEqual([f"<!-- bench: a -->\n\n{table}\n<!-- end -->{other}"],
+                         figures.rewrite([f"<!-- bench: a -->\nold\n<!-- end -->{other}"], records, "v"))
+        for wrong in "", records, "b\tr\tx\n":
+            self.assertRaises(ValueError, figures.rewrite, [other], wrong, "v")
 
     def test_seeds_reach_every_choice_and_can_be_pasted(self):
         drawn = [draw(seed) for seed in range(1000)]

@@ -30,6 +30,19 @@ internal sealed class BenchTable
         string[] Ratios(Func<BenchSide.Figures, double> of) =>
             [Ratio(Ours, Haproxy, of), Ratio(Again, Haproxy, of), Ratio(Ours, Nginx, of)];
 
+        bool isPaced = workload.StartsWith("rate", StringComparison.Ordinal);
+        foreach (var (peer, name) in ((string, string)[])[(Haproxy, "HAProxy"), (Nginx, "nginx")])
+        {
+            if (rounds.TryGetValue(peer, out var theirs))
+            {
+                // A run with errors gets no figure: refusing a request is cheaper than serving it.
+                FigureLog.Record("table", $"`{workload}`" + (isPaced ? ", p99" : ""),
+                    threads == 1 ? $"to {name}" : $"{threads} threads, to {name}",
+                    rounds[Ours].Exists(static f => f.Errors > 0) ? []
+                        : FigureLog.Ratios(rounds[Ours], theirs, f => isPaced ? f.P99 : f.Cpu));
+            }
+        }
+
         _table.AddRow(
         [
             workload, $"{threads}", unit, Number(f => f.Rate), Number(f => f.Cpu), .. Ratios(f => f.Cpu),

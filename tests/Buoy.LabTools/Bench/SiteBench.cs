@@ -48,13 +48,13 @@ internal static class SiteBench
                     Site = (row, p.GetValue(rate), p.GetValue(connections)),
                 };
                 Console.WriteLine(
-                    $"| {row.Name} | {Compare(commands, setting, p.GetValue(rounds), p.GetValue(seconds))}");
+                    $"| {row.Name} | {Compare(row.Name, commands, setting, p.GetValue(rounds), p.GetValue(seconds))}");
             }
         });
         return BalancerBench.Invoke(root, args);
     }
 
-    private static string Compare(string[] commands, BenchSide.Setting setting, int rounds, double seconds)
+    private static string Compare(string row, string[] commands, BenchSide.Setting setting, int rounds, double seconds)
     {
         string[] names = [BenchTable.Ours, BenchTable.Haproxy, BenchTable.Again];
         var sides = new List<BenchSide>();
@@ -74,6 +74,15 @@ internal static class SiteBench
                 // Another one is first in each round.
                 int i = (turn + (turn / sides.Count)) % sides.Count;
                 found[i].Add(sides[i].MeasureSite(seconds));
+            }
+
+            if (sides.Count > 1)
+            {
+                void Record(string column, IEnumerable<double> of) => FigureLog.Record("site", $"`{row}`", column, of);
+                Record("CPU time", FigureLog.Ratios(found[0], found[1], static f => f.Cpu));
+                Record("noise", FigureLog.Ratios(found[2], found[1], static f => f.Cpu));
+                Record("p99.9", FigureLog.Ratios(found[0], found[1], static f => At(0.999, f.Times)));
+                Record("memory", [(double)sides[0].Memory("Rss:") / sides[1].Memory("Rss:")]);
             }
 
             string Ratio(int i) =>

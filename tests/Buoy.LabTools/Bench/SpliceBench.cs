@@ -98,6 +98,12 @@ internal static class SpliceBench
 
                 double[] medians = [.. found.Select(Median)];
                 double Part(int way) => medians[way] - medians[0];
+                foreach (var (way, column) in ((int, string)[])[(3, "added CPU time"), (2, "noise")])
+                {
+                    FigureLog.Record("splice-cost", $"`{name}`", column,
+                        errors > 0 ? [] : FigureLog.Ratios(found[way], found[1], cost => cost - medians[0]));
+                }
+
                 Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{name,-10}{unit,-16}{medians[0],10:F1}")
                     + string.Concat(Enumerable.Range(1, ways.Length - 1).Select(w =>
                         string.Create(CultureInfo.InvariantCulture, $"{Part(w),10:F1}")))

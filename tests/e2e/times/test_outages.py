@@ -10,12 +10,15 @@ from lab.booted.site import Site
 from lab.booted.verdict import (EVENTS, NO_SERVICE, OUTAGE, OUTAGE_WHEN_PLANNED, OUTAGE_WITH_WITNESS, measure,
                                 prediction)
 from lab.faults import FAULTS
+from lab.figures import record
 from lab.known import Broken
 from lab.system import now, require, until
 
 pytestmark = pytest.mark.prepare(call=container.debian)
 LIMITS = {"example/move": OUTAGE_WHEN_PLANNED, "example/powercut": OUTAGE, "witness/powercut": OUTAGE_WITH_WITNESS,
           "example/kill-balancer": OUTAGE}
+TITLES = {"example/move": "a planned move", "example/powercut": "a power cut",
+          "witness/powercut": "a power cut, with a witness", "example/kill-balancer": "the balancer is killed"}
 ROUNDS = 5
 # A node that has just joined takes over early only when it knows its neighbours and has the witness's vote.
 WARM_UP = 3.5
@@ -48,6 +51,7 @@ def test_median(name, record_property):
             # Each round is a restart in place. By default the third within a minute would move the floating IP.
             site.nodes[0].shell("crm_attribute --type rsc_defaults --name migration-threshold --update INFINITY")
         outages = [outage(site, EVENTS[event]) for _ in range(ROUNDS)]
+        record("outages", TITLES[name], "outage, s", outages)
         predicted = prediction(site.next_to(site.active).attempt("buoy check")[1], EVENTS[event])
         median, limit = statistics.median(outages), min(LIMITS[name], predicted or NO_SERVICE)
         figures = f"median {median:.2f} s ({min(outages):.2f} to {max(outages):.2f}), limit {limit} s"

@@ -10,6 +10,7 @@ import time
 from pathlib import Path
 
 from .. import stack
+from ..figures import record
 from ..sandbox import Sandbox
 from ..system import PROGRAM, Failure, each
 from . import load
@@ -24,12 +25,16 @@ ROWS = {
     "TCP, 300 connections/s, up to 1 s": Traffic(TCP, 300, lasts=1),
     "TCP, 30 connections/s, up to 1 s": Traffic(TCP, 30, lasts=1),
 }
+# The rows of README's table.
+HEADLINES = {title for title, traffic in ROWS.items() if traffic.per_second in (5000, 1500, 30)}
+COLUMNS = {"HAProxy": "HAProxy with keepalived"}
 
 
 class Side:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster, self.result = cluster, load.Result()
         self.micros: list[float] = []
+        self.megabytes: list[float] = []
 
     def run(self, traffic: Traffic, seconds: float) -> None:
         """Counts once as many connections end as begin."""
@@ -39,21 +44,50 @@ class Side:
         time.sleep(seconds)
         used = cpu_seconds(self.cluster.nodes) - before
         self.micros.append(1e6 * used / (time.monotonic() - began) / traffic.per_second)
+        self.megabytes.append(megabytes(self.cluster.nodes))
         result = load.finish(requests)
         self.result = load.Result(self.result.seconds + result.seconds, self.result.failed + result.failed)
 
+    def ratios(self, rival: "Side") -> list[float]:
+        return [a / b for a, b in zip(self.micros, rival.micros)]
+
+    def slowest_ms(self) -> float:
+        times = sorted(self.result.seconds) or [0]
+        return 1000 * times[len(times) * 999 // 1000]
+
     def line(self, rival: "Side") -> str:
-        ratios, times = [a / b for a, b in zip(self.micros, rival.micros)], sorted(self.result.seconds) or [0]
+        ratios = self.ratios(rival)
         return (f"{statistics.median(self.micros):8.1f} {statistics.median(ratios):6.2f} "
-                f"({min(ratios):5.2f} to {max(ratios):5.2f}) {1000 * times[len(times) * 999 // 1000]:9.1f} "
+                f"({min(ratios):5.2f} to {max(ratios):5.2f}) {self.slowest_ms():9.1f} "
                 f"{megabytes(self.cluster.nodes):5.0f} {len(self.result.failed):7}")
 
 
-def at_rest(cluster: Cluster, seconds: float = 10) -> str:
+def at_rest(cluster: Cluster, seconds: float = 5) -> dict[str, float]:
     before = wake_ups(cluster.active)
-    share = share_of_core([cluster.active], seconds)
-    return (f"{share:.2%} of a core, {(wake_ups(cluster.active) - before) / seconds:.0f} wake-ups/s, "
-            f"{own_megabytes(cluster.active):.0f} MB")
+    return {"% of a core": 100 * share_of_core([cluster.active], seconds),
+            "wake-ups a second": (wake_ups(cluster.active) - before) / seconds,
+            "own memory, MB": own_megabytes(cluster.active)}
+
+
+def measure_rest(clusters: dict[str, Cluster], rounds: int) -> None:
+    for name, found in zip(clusters, each(lambda c: [at_rest(c) for _ in range(rounds)], clusters.values())):
+        for what in found[0]:
+            row, values = f"the active node at rest, {what}", [one[what] for one in found]
+            print(f"{row}, {name}: {statistics.median(values):.2f}")
+            for table in ["rest"] + ["cost"] * what.startswith("%"):
+                record(table, row, COLUMNS.get(name, name), values)
+
+
+def record_row(title: str, rival: Side, ours: Side) -> None:
+    record("pair", title, "CPU time", ours.ratios(rival))
+    record("pair", title, "p99.9", [ours.slowest_ms() / rival.slowest_ms()])
+    record("pair", title, "failed requests", [len(ours.result.failed)])
+    for column, side in (COLUMNS["HAProxy"], rival), ("Buoy", ours):
+        if title in HEADLINES:
+            record("cost", f"{title}, % of a core", column, [us * ROWS[title].per_second / 1e4 for us in side.micros])
+        if title == [*ROWS][-1]:
+            for table in "rest", "cost":
+                record(table, "both nodes after that load, MB", column, side.megabytes)
 
 
 def measure(programs: dict[str, Path], rounds: int, seconds: float, only: str) -> None:
@@ -62,8 +96,7 @@ def measure(programs: dict[str, Path], rounds: int, seconds: float, only: str) -
     clusters |= {name: Cluster(site, stack.Stack(program)) for name, program in programs.items()}
     # Threads that only the start has needed end after 20 s.
     time.sleep(30)
-    for name, line in zip(clusters, each(at_rest, clusters.values())):
-        print(f"the active node at rest, {name}: {line}")
+    measure_rest(clusters, rounds)
     print(f"{'':44}CPU, us  ratio (of the rounds)  p99.9, ms    MB  failed")
     for title in (title for title in ROWS if only in title):
         sides = [Side(cluster) for cluster in clusters.values()]
@@ -72,6 +105,7 @@ def measure(programs: dict[str, Path], rounds: int, seconds: float, only: str) -
                 side.run(ROWS[title], seconds)
         for name, side in zip(clusters, sides):
             print(f"{title:34} {name:8}{side.line(sides[0])}", flush=True)
+        record_row(title, *sides[:2])
 
 
 def main() -> None:

@@ -1,0 +1,97 @@
+"""
+Runs benchmarks and writes their tables into docs/figures.md and README.md. All of them take about 35 minutes, and need
+root and a machine that does nothing else.
+"""
+import argparse
+import os
+import re
+import statistics
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterable
+from pathlib import Path
+
+from .system import PROGRAM, REPOSITORY
+
+PAGES = REPOSITORY / "docs/figures.md", REPOSITORY / "README.md"
+BLOCK = re.compile(r"(?s)(<!-- bench: (\S+) -->\n).*?(<!-- end -->)")
+# The arguments of bench/run.sh. The methods in figures.md describe these.
+BENCHMARKS = {
+    "outages": "", "chart": "", "pair": "", "site": "", "table": "", "splice-cost": "--seconds 1",
+    "extensions": "", "http3": "", "udp": "", "scheduler": "4,50,stopped 16,100,stopped",
+    "ring": "--nodes 2,5 --sizes 100,64000 --seconds 0.6", "ring-crash": "-n 2 -t 3000"}
+Table = dict[str, dict[str, list[float]]]
+
+
+def record(table: str, row: str, column: str, rounds: Iterable[float]) -> None:
+    """A benchmark reports one cell. FigureLog.cs and bench/scheduler.sh write the same lines."""
+    if path := os.environ.get("BUOY_FIGURES"):
+        with open(path, "a") as file:
+            print(table, row, column, *rounds, sep="\t", file=file)
+
+
+def parse(records: str) -> dict[str, Table]:
+    tables: dict[str, Table] = {}
+    for table, row, column, *rounds in (line.split("\t") for line in records.splitlines()):
+        if not rounds:
+            raise ValueError(f"the table '{table}' has no result for '{row}', '{column}'")
+        tables.setdefault(table, {}).setdefault(row, {}).setdefault(column, []).extend(map(float, rounds))
+    return tables
+
+
+def cell(rounds: list[float]) -> str:
+    median = statistics.median(rounds)
+    digits = 2 if median < 10 and not all(value.is_integer() for value in rounds) else 0
+    middle, lowest, highest = (f"{value:.{digits}f}" for value in (median, min(rounds), max(rounds)))
+    return middle if lowest == highest else f"{middle} ({lowest}–{highest})"
+
+
+def markdown(table: Table, version: str) -> str:
+    columns = list(dict.fromkeys(column for cells in table.values() for column in cells))
+    rounds = max(len(values) for cells in table.values() for values in cells.values())
+    rows = [[f"{version}, {rounds} rounds", *columns], ["---"] * (1 + len(columns)),
+            *([row, *(cell(cells[c]) if c in cells else "–" for c in columns)] for row, cells in table.items())]
+    return "".join(f"| {' | '.join(row)} |\n" for row in rows)
+
+
+def rewrite(pages: list[str], records: str, version: str) -> list[str]:
+    """Tables without records stay as they are."""
+    if not (tables := parse(records)):
+        raise ValueError("it has no results; is the program to compare with installed?")
+    if missing := set(tables) - {block[2] for page in pages for block in BLOCK.finditer(page)}:
+        raise ValueError(f"no page has '<!-- bench: {min(missing)} -->'")
+    return [BLOCK.sub(lambda b: f"{b[1]}\n{markdown(tables[b[2]], version)}\n{b[3]}" if b[2] in tables else b[0], page)
+            for page in pages]
+
+
+def update(name: str, version: str) -> None:
+    with tempfile.NamedTemporaryFile() as records:
+        subprocess.run(["bash", REPOSITORY / "bench/run.sh", name, *BENCHMARKS[name].split()], check=True,
+                       env=os.environ | {"BUOY_FIGURES": records.name})
+        texts = rewrite([page.read_text() for page in PAGES], Path(records.name).read_text(), version)
+    for page, text in zip(PAGES, texts):
+        page.write_text(text)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser("./buoy bench figures", description=__doc__)
+    parser.add_argument("names", nargs="*", metavar="NAME", help=f"only these of: {', '.join(BENCHMARKS)}")
+    if unknown := set(names := parser.parse_args().names) - set(BENCHMARKS):
+        parser.error(f"found '{min(unknown)}', expected one of: {', '.join(BENCHMARKS)}")
+    if subprocess.run([REPOSITORY / "tests/newest.sh", "-v"], capture_output=True).returncode:
+        parser.error("the tables compare with HAProxy 3.2, which tests/originals.sh installs")
+    version = re.findall(r"\d+\.\d+\.\d+", subprocess.check_output([PROGRAM, "--version"], text=True))[0]
+    failures = []
+    for name in names or BENCHMARKS:
+        print(f"== {name}", flush=True)
+        try:
+            update(name, f"version {version}")
+        except (subprocess.CalledProcessError, ValueError) as error:
+            failures.append(f"bench figures: the tables of '{name}' are unchanged: {error}\n")
+    sys.stderr.writelines(failures)
+    return int(bool(failures))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
