@@ -12,48 +12,43 @@ nav:
       - docs/tutorial.md
       - docs/concepts.md
       - docs/comparison.md
+      - docs/examples.md
+  - Install:
       - docs/install.md
       - docs/kubernetes.md
-      - docs/kubernetes-listener.md
-      - docs/examples.md
       - docs/automation.md
       - docs/migrate.md
       - docs/keepalived.md
-      - docs/upgrade.md
+      - docs/checklist.md
   - Operate:
-      - docs/operate.md
       - docs/status.md
-      - docs/drill.md
       - docs/console.md
-      - docs/maintenance.md
       - docs/changes.md
       - docs/pair.md
+      - docs/maintenance.md
+      - docs/upgrade.md
       - docs/monitoring.md
-      - docs/troubleshoot.md
       - docs/security.md
+  - Recover:
+      - docs/troubleshoot.md
+      - docs/recover.md
   - Failover:
       - docs/failover.md
-      - docs/impaired.md
       - docs/protection.md
-      - docs/witness.md
-      - docs/fencing.md
+      - docs/split-brain.md
       - docs/routed.md
       - docs/clouds.md
-      - docs/ring.md
   - Balancer:
+      - docs/differences.md
       - docs/tls.md
       - docs/http3.md
-      - docs/timeouts.md
-      - docs/lua.md
-      - docs/spoe.md
-      - docs/fastcgi.md
       - docs/udp.md
-      - docs/haproxy-3.2.md
-      - docs/differences.md
-      - docs/haproxy-keywords.md
+      - docs/extensions.md
   - Reference:
-      - docs/settings.md
       - docs/reference.md
+      - docs/settings.md
+      - docs/ring.md
+      - docs/haproxy-keywords.md
       - docs/limits.md
       - docs/figures.md
       - SECURITY.md

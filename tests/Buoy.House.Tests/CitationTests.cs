@@ -57,10 +57,15 @@ public sealed partial class CitationTests
             foreach (Match m in Link().Matches(text)
                 .Where(m => !m.Groups[1].Value.Contains("://", StringComparison.Ordinal)))
             {
-                string target = Path.Combine(RoomTests.Root(), Path.GetDirectoryName(file)!, m.Groups[1].Value);
+                string target = Path.Combine(RoomTests.Root(), Path.GetDirectoryName(file)!,
+                    m.Groups[1].Length > 0 ? m.Groups[1].Value : Path.GetFileName(file));
                 if (!Path.Exists(target))
                 {
                     missing.Add($"{file}: a link to {m.Groups[1].Value}, which is not there");
+                }
+                else if (m.Groups[2].Success && !Chapters(target).Select(Anchor).Contains(m.Groups[2].Value))
+                {
+                    missing.Add($"{file}: a link to {m.Groups[1]}{m.Groups[2]}, which is no heading");
                 }
             }
         }
@@ -131,6 +136,9 @@ public sealed partial class CitationTests
     private static IEnumerable<string> Chapters(string file) => File.ReadLines(Path.Combine(RoomTests.Root(), file))
         .Where(l => l.StartsWith('#')).Select(l => l.TrimStart('#').Trim());
 
+    private static string Anchor(string heading) =>
+        "#" + Regex.Replace(heading.ToLowerInvariant(), @"[^\w -]", "").Replace(' ', '-');
+
     /// <summary>Comments with the line they begin in, those of neighbouring lines as one text.</summary>
     private static IEnumerable<(int Line, string Text)> Comments(string file)
     {
@@ -171,7 +179,7 @@ public sealed partial class CitationTests
     [GeneratedRegex("`[^`\n]+`(, \"[^\"]+\")?")]
     private static partial Regex Quoted();
 
-    [GeneratedRegex(@"\]\(([^)#\s]+)(#[^)]*)?\)")]
+    [GeneratedRegex(@"\]\(([^)#\s]*)(#[^)]*)?\)")]
     private static partial Regex Link();
 
     [GeneratedRegex("^\\s*///? ?(.*)$")]

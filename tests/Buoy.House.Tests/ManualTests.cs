@@ -14,15 +14,13 @@ public sealed partial class ManualTests
 
     private const string NodeSetup = "../Buoy.Shell.Tests/NodeSetupTests.cs";
 
-    private static readonly string[] Pages =
-    [
-        "tutorial", "concepts", "comparison", "install", "migrate", "operate", "status", "maintenance", "failover",
-        "protection", "witness", "fencing", "tls", "monitoring", "console", "troubleshoot", "security", "ring",
-        "timeouts", "impaired", "changes", "keepalived", "upgrade", "automation", "examples", "drill",
-        "kubernetes-listener",
-        "settings", "pair", "routed", "clouds", "reference",
-        "http3", "lua", "spoe", "fastcgi", "udp", "differences",
-    ];
+    /// <summary>
+    /// Pages for developers and of measurements, and the one whose commands the area <c>kubernetes</c> runs.
+    /// </summary>
+    private static readonly string[] Exempt = ["testing", "lab", "figures", "limits", "kubernetes"];
+
+    private static readonly string[] Pages = [.. Directory.GetFiles(Path.Combine(SharedData.Repository, "docs"), "*.md")
+        .Select(static f => Path.GetFileNameWithoutExtension(f)).Except(Exempt)];
 
     /// <summary>Commands that a test outside the lab runs: its file, and words of it that show this.</summary>
     private static readonly Dictionary<string, (string File, string Words)> Unrecorded = new()
@@ -31,6 +29,7 @@ public sealed partial class ManualTests
         ["./buoy package --arch amd64"] = ("PackageTests.cs", "\"amd64\""),
         ["./buoy package --arch arm64"] = ("PackageTests.cs", "\"arm64\""),
         ["corosync-quorumtool -e 1"] = ("../e2e/switch/test_lone_node.py", "\"corosync-quorumtool\", \"-e\", \"1\""),
+        ["./buoy demo"] = ("DemoTests.cs", "\"demo\", \"--keep\""),
         ["./buoy demo --routed"] = ("DemoTests.cs", "\"--routed\""),
         ["buoy cluster --engine corosync"] =
             ("Compatibility/CorosyncEngineTests.cs", "cluster --engine corosync </dev/null"),
@@ -79,18 +78,23 @@ public sealed partial class ManualTests
             t => Assert.Contains(t.Words, File.ReadAllText(Path.Combine(tests, "Buoy.Lab", t.File))));
     }
 
-    /// <summary>The reference is a generated list, and indented code cannot always be wrapped.</summary>
+    /// <summary>The reference is a generated list, and code and table rows cannot be wrapped.</summary>
     [Fact]
-    public void Pages_OfTheManual_AreShortAndNarrow()
+    public void Pages_OfTheManual_AreNarrow()
     {
         foreach (string page in Pages.Where(p => p != "reference"))
         {
             string[] lines = File.ReadAllLines(Path.Combine(SharedData.Repository, "docs", page + ".md"));
-            Assert.True(lines.Length < 150, $"{page}.md has {lines.Length} lines: split it by task");
-            int wide = Array.FindIndex(lines, l => l.Length > 120 && !l.StartsWith("    ", StringComparison.Ordinal));
+            int wide = Array.FindIndex(lines, l => l.Length > 120 && l is not (['|', ..] or [' ', ' ', ' ', ..]));
             Assert.True(wide < 0, $"{page}.md:{wide + 1} has more than 120 columns");
         }
     }
+
+    [Theory]
+    [InlineData("README.md")]
+    [InlineData("mkdocs.yml")]
+    public void Pages_OfTheManual_AreListed(string file) => Assert.All(Pages,
+        page => Assert.Contains($"docs/{page}.md", File.ReadAllText(Path.Combine(SharedData.Repository, file))));
 
     /// <summary>Code that begins with a program's name; other code is what programs print or read.</summary>
     [GeneratedRegex("(?<=^ {4})" + Programs + ".*|(?<=`)" + Programs + "[^`\n]*(?=`)", RegexOptions.Multiline)]

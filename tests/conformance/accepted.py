@@ -8,13 +8,8 @@ from typing import NamedTuple
 import tomllib
 
 DIFFERENCES = tomllib.loads(Path(__file__).with_suffix(".toml").read_text())["difference"]
-INTRODUCTION = """# Differences from HAProxy 3.2
-
-[The conformance tables](testing.md#conformance-tables) send the same input through Buoy and HAProxy 3.2.26. These are
-all the differences that they show. [HAProxy 3.2](haproxy-3.2.md#differences) has those outside the tables.
-Where a sample differs, a rule on it can decide differently. This page is printed from
-`tests/conformance/accepted.toml`.
-"""
+PAGE = Path(__file__).resolve().parents[2] / "docs/differences.md"
+MARK = "<!-- The rest of this page is printed by tests/conformance/accepted.py. -->\n"
 
 
 class Cell(NamedTuple):
@@ -41,7 +36,7 @@ def reason_for(cell):
 
 
 if __name__ == "__main__":
-    print(INTRODUCTION)
+    print(PAGE.read_text().partition(MARK)[0] + MARK)
     for entry in DIFFERENCES:
         print(
             textwrap.fill("- " + " ".join(entry["reason"].split()), 120, subsequent_indent="  ", break_on_hyphens=False)

@@ -1,6 +1,9 @@
 using System.Diagnostics;
+using System.Reflection;
 using System.Text;
+using Buoy.Balancer.Expressions.Samples;
 using Buoy.Balancer.Language;
+using Buoy.Balancer.Loading.RuleParsers;
 using Buoy.Tests;
 
 namespace Buoy.Balancer.Tests.Configuration;
@@ -99,7 +102,8 @@ public sealed class KeywordTests
 
             Printed from `src/Buoy.Balancer/Language/Keywords.cs` by a test.
 
-            - **Supported** keywords are read, checked and acted upon.
+            - **Supported** keywords are read, checked and acted upon. A few [differ from HAProxy's](differences.md):
+              `close-spread-time`, for instance, takes only `infinite`.
             - **Accepted** ones have no effect. They tune HAProxy's speed or memory, or features that do not run.
             - **Warned** ones have an effect in HAProxy and none here. A warning says what happens instead. It does not
               count for `zero-warning` or `-dW`, so the file still starts.
@@ -119,6 +123,15 @@ public sealed class KeywordTests
             }
         }
 
+        void List(string title, string note, IEnumerable<string> names) => text.Append(
+            $"\n## {title}\n\n{note}\n\n{Wrap(names.Order(StringComparer.Ordinal).Select(static n => $"`{n}`"))}");
+        var actions = (System.Collections.IDictionary)typeof(ActionTable)
+            .GetField("Table", BindingFlags.NonPublic | BindingFlags.Static)!.GetValue(null)!;
+        List("Actions", "[Extensions](extensions.md) and bandwidth limits add their own.",
+            actions.Keys.Cast<string>().Select(static key => key.TrimEnd('(')).Distinct());
+        List("Fetches", "A few [have no value or another one](differences.md).",
+            SampleRegistry.AllFetches.Select(static f => f.Name));
+        List("Converters", "Lua scripts can add more.", SampleRegistry.AllConverters.Select(static c => c.Name));
         return text.ToString();
     }
 

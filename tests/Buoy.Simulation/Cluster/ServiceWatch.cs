@@ -9,7 +9,7 @@ namespace Buoy.Simulation.Cluster;
 /// <remarks>
 /// C2: a client is served while some node could serve it.
 /// C15: no outage lasts while a node's status is clean, whether or not any node could serve.
-/// Their exceptions are <see cref="IsKeptFrom"/> and <see cref="SeemsNormal"/>, which docs/impaired.md states.
+/// Their exceptions are <see cref="IsKeptFrom"/> and <see cref="SeemsNormal"/>, which docs/failover.md states.
 /// </remarks>
 internal sealed class ServiceWatch(ClusterWorld world, List<string> violations)
 {

@@ -58,7 +58,7 @@ class Comparison:
         self.process = self.single.background("sh", "-c", 'echo $$ >/run/pid; exec "$0" -db -f /mnt/etc/haproxy.cfg',
                                               str(REPOSITORY / "tests" / "newest.sh"))
         until("HAProxy serves", lambda: get(8443, host=self.single.address, tls=True) and self.single.ask("show info"))
-        # HAProxy forgets that a "disabled" server was enabled and then went down. Buoy must not (haproxy-3.2.md).
+        # HAProxy forgets that a "disabled" server was enabled and then went down. Buoy must not (differences.md).
         if with_state and re.search(r" s3 \S+ 0 (4|12) ", saved):
             self.single.ask("set server b/s3 health down")
         before = {node: node.balancer() for node in self.pair.balancers()}

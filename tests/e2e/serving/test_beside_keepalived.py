@@ -1,4 +1,4 @@
-"""The table in docs/figures.md: each fault on Buoy and on HAProxy with keepalived, and the outage that we allow."""
+"""The table in design/fitness.md: each fault on Buoy and on HAProxy with keepalived, and the outage that we allow."""
 import pytest
 
 from lab.explore.verdict import RESULTS, Situation, check, run

@@ -6,7 +6,7 @@ namespace Buoy.Balancer.Engine;
 /// <summary>
 /// When a stream's patience ends. A client's entry in the wheel stands for its whole stream; it is worked out from the
 /// state and the last activity when its slot fires, so that traffic costs no timer operations.
-/// timeouts.md, "Which timer runs when" has the table that <see cref="Of"/> follows.
+/// differences.md, "Which timer runs when" has the table that <see cref="Of"/> follows.
 /// </summary>
 internal sealed unsafe class Deadlines
 {
