@@ -4,6 +4,8 @@ site_dir: out/site
 theme:
   name: readthedocs
   highlightjs: false
+extra_css:
+  - docs/site.css
 hooks:
   - packaging/mkdocs_hooks.py
 nav:
