@@ -53,6 +53,11 @@ internal sealed class BalancerSupervisor(
     /// <summary>The started process was sent SIGUSR2.</summary>
     public required Action ReloadRequested { get; init; }
 
+    /// <summary>A start has failed here, and no check of the files can tell whether the next one would.</summary>
+    public required Func<bool> IsInDoubt { get; init; }
+
+    public required Action StandbyStarted { get; init; }
+
     /// <summary>Another process that listens on this balancer's ports; null: there is none.</summary>
     public string? ForeignListener => _watch?.Finding;
 
@@ -72,7 +77,8 @@ internal sealed class BalancerSupervisor(
         ? _links?.IsCatchingUp == true ? $"its balancer {resource} is catching up with the runtime state" : null
         : _problem is null ? $"its balancer {resource} is not ready" : $"its balancer {resource} fails: {_problem}";
 
-    private BalancerNeed Need => options.Addresses?.NeedOf(resource) ?? BalancerNeed.None;
+    private BalancerNeed Need => options.Addresses is not { } node ? BalancerNeed.None
+        : node.NeedOf(resource) | (IsOnTrial(node) ? BalancerNeed.Standby : BalancerNeed.None);
 
     /// <summary>New clients come to this node. Without a floating IP that is where the resource is started.</summary>
     private bool IsActive => options.Addresses is { } node
@@ -326,6 +332,13 @@ internal sealed class BalancerSupervisor(
         }
     }
 
+    /// <summary>
+    /// The failed start bans this node, and the cluster tries no other while clients are served. A standby that starts
+    /// shows that the cause is gone.
+    /// </summary>
+    private bool IsOnTrial(AddressNode node) => IsInDoubt() && !node.IsReached(resource)
+        && node.Plans.Any(p => p.Value.Balancer == resource && p.Value.HasStandby && node.ServerOf(p.Key) is not null);
+
     private void OnStandbyLaunched(Outcome outcome)
     {
         bool well = outcome is { Rc: Ocf.Ok, Status: OperationStatus.Done };
@@ -338,6 +351,10 @@ internal sealed class BalancerSupervisor(
         // Also after a success: one that dies again and again must not be started without a pause.
         (_problem, _retryAt) = (problem, EventLoop.Now + _retryMs);
         _retryMs = well ? FirstRetryMs : Math.Min(2 * _retryMs, LastRetryMs);
+        if (well)
+        {
+            StandbyStarted();
+        }
     }
 
     /// <summary>

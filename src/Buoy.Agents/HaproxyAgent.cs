@@ -155,6 +155,8 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
             new BalancerSupervisor(_loop, _options, resource, _launcher, outcome => _report(resource, outcome))
             {
                 ReloadRequested = () => ReloadAsked(resource),
+                IsInDoubt = () => Readiness.IsInDoubt(resource),
+                StandbyStarted = () => Readiness.StandbyStarted(resource),
             };
 
     private IRunningOperation? Up(

@@ -10,6 +10,7 @@ namespace Buoy.Agents;
 /// (unknown) --first operation--> good &lt;--check--> bad, told to the cluster
 /// a start failed --the check fails, and later passes; or a file changed--> told: this node may try again
 ///                --the check passes--> told as a guess
+///                --a standby starts--> told: this node may try again
 /// </code>
 /// </summary>
 /// <param name="loop">Everything happens on it.</param>
@@ -65,6 +66,19 @@ internal sealed class HaproxyAgentReadiness(
 
     /// <summary>A balancer that ends now could not be started again.</summary>
     public bool HasProblem(string resource) => _subjects.GetValueOrDefault(resource)?.Problem is not null;
+
+    /// <summary>A start has failed, and the check has not found why.</summary>
+    public bool IsInDoubt(string resource) =>
+        _subjects.GetValueOrDefault(resource) is { Failed: true, Explained: false };
+
+    public void StandbyStarted(string resource)
+    {
+        if (IsInDoubt(resource))
+        {
+            _subjects[resource].Explained = true;
+            Plan(_subjects[resource], SettleMs);
+        }
+    }
 
     /// <summary>An operation of a resource tells its parameters.</summary>
     public void Know(AgentRequest request, HaproxyParameters parameters)
