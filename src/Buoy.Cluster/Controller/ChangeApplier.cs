@@ -75,6 +75,9 @@ internal sealed class ChangeApplier(
         bool configuration = repeated.Count > 0 || (a.Dismisses is not null && desk.Cib.KeepsHistory)
             || !XNode.DeepEquals(desk.Cib.Configuration, next.Element("configuration"))
             || (string?)next.Attribute("validate-with") != (string?)desk.Cib.Root.Attribute("validate-with");
+        string standby = string.Concat(
+            InStandby(next).Except(InStandby(desk.Cib.Root)).Select(static node => $": standby of {node}"));
+        var readdressed = configuration ? Readdressed(next) : [];
         bool any = configuration || !XNode.DeepEquals(desk.Cib.Root, next);
         if (any)
         {
@@ -121,9 +124,16 @@ internal sealed class ChangeApplier(
             heldChanges.MadeWithoutQuorum();
         }
 
-        failovers.OpenTentative($"configuration changed by {a.Client} on {desk.NameOf(a.Origin)}");
+        failovers.OpenTentative($"configuration changed by {a.Client} on {desk.NameOf(a.Origin)}{standby}");
+        readdressed.ForEach(id => desk.Send(new CleanupMessage(0, 0, id, desk.NodeName)));
         planner.Abort("the configuration changed");
         planner.Changed();
+
+        static IEnumerable<string?> InStandby(XElement cib) =>
+            from node in cib.Elements("configuration").Elements("nodes").Elements("node")
+            where node.Descendants("nvpair").Any(static p =>
+                (string?)p.Attribute("name") == "standby" && (string?)p.Attribute("value") is "on" or "true")
+            select (string?)node.Attribute("uname");
 
         void Refuse(int status, string text) => Answer(new ControlResponse(status, "", text));
 
@@ -173,5 +183,23 @@ internal sealed class ChangeApplier(
         }
 
         return next;
+    }
+
+    /// <summary>
+    /// The floating IPs that this node must probe again. A passive node knows their parameters only from its probe, and
+    /// would otherwise stand by for the former address.
+    /// </summary>
+    private List<string> Readdressed(XElement next)
+    {
+        string[] place = ["ip", "cidr_netmask", "nic", "port_map", "announce"];
+        var before = new CibResources(desk.Cib.Root);
+        return StatusWriter.FindNodeByName(desk.Cib.Status, desk.NodeName) is not { } own ? [] :
+        [
+            .. from p in new CibResources(next).Primitives
+               where p.IsBuiltInFloatingIp && before.Find(p.Id) is { } old
+                   && place.Any(name => !old.Values(name).SequenceEqual(p.Values(name)))
+                   && !StatusWriter.RanLast(own, p.Id) && !StatusWriter.CannotStop(own, p.Id)
+               select p.Id,
+        ];
     }
 }

@@ -212,7 +212,8 @@ internal sealed class TrafficHost(
 
     private void Publish(List<TrafficReport> reports)
     {
-        string states = string.Concat(reports.Select(static r => $"{r.Resource} {r.Stranger} {string.Concat(r.Down)} "
+        string states = string.Concat(reports.Select(static r =>
+            $"{r.Resource} {r.Address} {r.Stranger} {string.Concat(r.Down)} "
             + string.Concat(r.Ports?.Select(static p => $"{p.Port} {p.State} {p.Accepted > 0},") ?? ["-"])));
         long numbers = reports.SelectMany(static r => r.Ports ?? []).Sum(static p => p.Arrived + p.Answered);
         if (controller.AllKnow
