@@ -47,6 +47,7 @@ public sealed class ControlClient : IDisposable
         {
             return e.SocketErrorCode == SocketError.AccessDenied
                 ? $"Permission denied for {path}: run this as root or as a member of the group haclient"
+                : ControlPaths.IsPod ? "The cluster daemon does not run on this node; the pod's log says why"
                 : "The cluster daemon does not run on this node; to start it: systemctl start buoy";
         }
     }

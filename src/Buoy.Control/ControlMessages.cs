@@ -139,6 +139,9 @@ public static class ControlPaths
     public static string ReadSocket => Path.Combine(RunFolder, "read.sock");
 
     public const string ReaderGroup = "buoy-read";
+
+    /// <summary>This is Buoy's image, which has no systemd and no shell.</summary>
+    public static bool IsPod => Environment.GetEnvironmentVariable("BUOY_POD") == "1";
 }
 
 /// <summary>The ring and quorum as the corosync tools show them.</summary>
@@ -195,7 +198,14 @@ public sealed record MembershipReport
 
     /// <summary>Of all members. Null: the daemon is older.</summary>
     public IReadOnlyList<FaultReport>? Faults { get; init; }
+
+    /// <summary>Of the last few seconds. Null: the daemon is older.</summary>
+    public IReadOnlyList<RefusedSender>? Refused { get; init; }
 }
+
+/// <summary>A host whose ring datagrams arrive and are dropped.</summary>
+/// <param name="IsKey">Its key differs. False: its cluster name or its crypto settings do.</param>
+public sealed record RefusedSender(string Address, bool IsKey);
 
 /// <summary>A change of the configuration that lost in a merge. It has no values, so anybody may read it.</summary>
 public sealed record ConflictReport(string Id, string Subject, bool IsDeletion, string Node, string User, long At);
@@ -247,7 +257,12 @@ public sealed record UnprotectedReport(string Address, string Node, string Reaso
 
 /// <summary>One configured or seen node.</summary>
 public sealed record MemberReport(uint NodeId, string Name, int Votes, bool Present, bool Local,
-    IReadOnlyList<string> Addresses);
+    IReadOnlyList<string> Addresses)
+{
+    /// <summary>corosync.conf need not name its nodes.</summary>
+    [JsonIgnore]
+    public string NameOrAddress => (Name == "" || Name == $"{NodeId}") && Addresses is [var first, ..] ? first : Name;
+}
 
 /// <summary>One link of the local node and what is known of each peer on it.</summary>
 public sealed record LinkReport(int LinkId, string Transport, string Address, IReadOnlyList<LinkPeerReport> Peers);

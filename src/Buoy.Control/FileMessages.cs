@@ -85,7 +85,11 @@ public sealed record SharingReport(
 
 /// <summary>A file that is not the same on all nodes.</summary>
 /// <param name="Digests">By node; empty where the node has no such file, or its configuration does not name it.</param>
-public sealed record FileDifference(string Resource, string File, IReadOnlyDictionary<string, string> Digests);
+public sealed record FileDifference(string Resource, string File, IReadOnlyDictionary<string, string> Digests)
+{
+    /// <summary>It is outside the directories in which <c>buoy apply</c> may write on this node.</summary>
+    public bool IsOutside { get; init; }
+}
 
 /// <param name="Kind">A label for metrics: apply, unloaded, overflow, secrets.</param>
 public sealed record SharingProblem(string Resource, string Node, string Kind, string Text);

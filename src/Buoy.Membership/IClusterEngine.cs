@@ -196,4 +196,7 @@ public sealed record EngineStatus
 
     /// <summary>Drop reasons and other counters by name; those that begin with stats. are Corosync's names.</summary>
     public required IReadOnlyDictionary<string, long> Counters { get; init; }
+
+    /// <summary>Hosts that have just sent datagrams with another key, or else another cluster name or cipher.</summary>
+    public IReadOnlyList<(string Address, bool IsKey)> Refused { get; init; } = [];
 }

@@ -124,6 +124,107 @@ public sealed class OverviewTests
         Assert.Equal(isSlow, Of(cib, ring).Problems.Any(static p => p.Title.EndsWith("would be slow")));
     }
 
+    [Theory]
+    [InlineData("offline", "On b: systemctl start buoy.", "and then: buoy crm node delete b")]
+    [InlineData("deleted", "for good: crm cluster remove -F b", "take it out of the manifest on all nodes.")]
+    [InlineData("alone", "buoy invite", "Add one to the manifest")]
+    [InlineData("unfenced", "off: crm node clearstate b", "off: buoy crm node clearstate b")]
+    [InlineData("quorum", "off: corosync-quorumtool -e 1", "off: buoy corosync-quorumtool -e 1")]
+    [InlineData("witness", "both reach the witness w", "both reach the witness w")]
+    [InlineData("key", "there: systemctl restart buoy", "restart their pods one at a time")]
+    [InlineData("link", "; corosync-cfgtool -s", "; buoy corosync-cfgtool -s")]
+    [InlineData("check", "crm configure show well", "buoy crm configure show well")]
+    [InlineData("conflict", "; crm cluster conflicts dismiss", "; buoy crm cluster conflicts dismiss")]
+    [InlineData("acme", "buoy report, then systemctl restart buoy", "then restart Buoy's container")]
+    [InlineData("scheduler", "with cibadmin", "with buoy cibadmin")]
+    [InlineData("file", "On the node with the right files: buoy apply", "the same manifest")]
+    [InlineData("outside", "Copy /f yourself", "the same manifest")]
+    [InlineData("unloaded", "buoy apply", "On b: buoy reload")]
+    [InlineData("runtime", ": crm resource reload lb", ": buoy crm resource reload lb")]
+    public void Advice_OnAMachineAndInAPod_NamesWhatIsThere(string trouble, string onMachine, string inPod)
+    {
+        Assert.Contains(onMachine, Printed(Troubled(trouble)));
+        string printed = Printed(Troubled(trouble) with { IsPod = true });
+        Assert.Contains(inPod, printed);
+        Assert.DoesNotMatch(
+            "systemctl|journalctl|buoy (invite|apply|report)|cluster remove|(?<!buoy )(crm |cibadmin|corosync-)",
+            printed);
+    }
+
+    [Theory]
+    [InlineData("192.0.2.2", "192.0.2.2", true, "192.0.2.2 has another authkey")]
+    [InlineData("192.0.2.2", "192.0.2.2", false, "192.0.2.2 has another cluster_name")]
+    [InlineData("192.0.2.2", "192.0.2.77", true, "a firewall may")]
+    [InlineData("b.example", "192.0.2.77", true, "192.0.2.77 has another authkey")]
+    [InlineData("b.example", "192.0.2.77", false, "a firewall may")]
+    public void Advice_ForAnOfflineNode_BlamesOnlyItsDatagrams(string address, string sender, bool isKey, string text)
+    {
+        var facts = Troubled("offline");
+        var ring = facts.Membership with
+        {
+            Members = [Pair.Members[0], new(2, "b", 1, false, false, [address])], Refused = [new(sender, isKey)],
+        };
+        Assert.Contains(text, Printed(facts with { Membership = ring }));
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData(Together, false)]
+    [InlineData("""<rsc_location id="l" rsc="ip" node="a" score="1"/>""", false)]
+    public void FloatingIp_ApartFromTheBalancer_IsAWarningUnlessConstrained(string constraints, bool warns)
+    {
+        var cib = Cluster(constraints);
+        Assert.Empty(Of(cib).Problems);
+        cib.Root.Descendants("lrm_resource").Last().Remove();
+        cib.Root.Descendants("node_state").Last().Add(System.Xml.Linq.XElement.Parse(
+            $"""<lrm id="2"><lrm_resources>{Started("lb", "haproxy")}</lrm_resources></lrm>"""));
+        Assert.Equal(warns ? ["192.0.2.9 is on a, where no balancer runs"] : [], Of(cib).Problems.Select(p => p.Title));
+    }
+
+    [Fact]
+    public void Servers_OfSeveralBackends_CountOnce()
+    {
+        var summary = ServiceSummary.Of(Of(Cluster()), Top.BalancerState.Rows(
+            "# pxname,svname,status,addr\np,a,UP,h:1\nq,a2,UP,h:1\np,b,UP,h:2\nq,b,DOWN,h:2\np,c,UP,\nq,c,UP,\n"));
+        Assert.Equal((3, 4), (summary.ServersUp, summary.Servers));
+    }
+
+    private static string Printed(ClusterFacts facts) => string.Join('\n',
+        FaultFindings.Summarize(facts, DateTimeOffset.UnixEpoch, []).Problems.Select(p => $"{p.Text} {p.Advice}"));
+
+    private static ClusterFacts Troubled(string trouble)
+    {
+        var cib = trouble == "check" ? WithFailedCheck(Cluster(), "a") : Cluster(fencing: trouble == "unfenced");
+        var lone = Pair with { TotalVotes = 1, Members = [Pair.Members[0], Pair.Members[1] with { Present = false }] };
+        FileDifference file = new("lb", "/f", new Dictionary<string, string> { ["a"] = "1", ["b"] = "2" });
+        var ring = trouble switch
+        {
+            "offline" or "deleted" or "unfenced" => lone,
+            "alone" => lone with { Members = [Pair.Members[0]] },
+            "quorum" => lone with { Quorate = false },
+            "witness" => lone with { Quorate = false, Witness = new("w", "unreached", []) },
+            "key" => lone with { Refused = [new("192.0.2.2", IsKey: true)] },
+            "link" => Pair with { Links = [new(1, "udp", "", [new(2, "disconnected")])] },
+            "conflict" => Pair with { Conflicts = [new("1", "ip", false, "b", "root", 0)] },
+            "acme" or "scheduler" => Pair with { Faults = [new("b", trouble, 1, 0, "why") { IsOff = true }] },
+            "file" or "outside" =>
+                Pair with { Sharing = new([], 1, [file with { IsOutside = trouble != "file" }], []) },
+            "unloaded" or "runtime" => Pair with { Sharing = new([], 1, [], [new("lb", "b", trouble, "")]) },
+            _ => Pair,
+        };
+        if (ring.TotalVotes == 1)
+        {
+            cib.Root.Descendants("node_state").Last().Remove();
+        }
+
+        if (trouble is "deleted" or "alone")
+        {
+            cib.Root.Descendants("node").Last().Remove();
+        }
+
+        return new(ring, cib, [], [], []) { IsPod = false };
+    }
+
     private static CibDocument WithFailedCheck(CibDocument cib, params string[] nodes)
     {
         cib.Root.Descendants("resources").Single().Add(System.Xml.Linq.XElement.Parse(

@@ -139,6 +139,7 @@ public sealed partial class ClusterDaemon
             Traffic = _traffic?.Reports.ToList(),
             Sharing = Try(FaultReport.Files, () => _sharing?.Report()),
             Faults = [.. _faults.Reports],
+            Refused = [.. s.Refused.Select(static r => new RefusedSender(r.Address, r.IsKey))],
             Serving = _options.Addresses?.Hosts.Select(h => (h.Resource, Node: _options.Addresses.ServerOf(h.Resource)))
                 .Where(static a => a.Node is not null)
                 .ToDictionary(static a => a.Resource, a => NameOf(a.Node!.Value, null)),

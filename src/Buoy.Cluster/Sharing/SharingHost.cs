@@ -84,10 +84,15 @@ internal sealed class SharingHost : IDisposable
     public SharingReport? Report()
     {
         var compared = Setups.Select(s => (s.Name, Files: _comparison.Results.GetValueOrDefault(s.Name))).ToList();
+        List<string> writable = compared.Exists(static c => c.Files?.Differences.Count > 0) ? Writable(Setups) : [];
         return compared.Count == 0 ? null : new SharingReport(
             [.. Nodes.Where(n => compared.All(c => c.Files?.Nodes.Contains(n) == true)).Select(_nameOf)],
             compared.Sum(static c => c.Files?.Files ?? 0),
-            [.. compared.SelectMany(c => c.Files?.Report(c.Name, _nameOf) ?? [])],
+            [.. compared.SelectMany(c => c.Files?.Report(c.Name, _nameOf) ?? []).Select(d => d with
+            {
+                IsOutside = !writable.Exists(w =>
+                    (Path.GetFullPath(d.File) + '/').StartsWith(w.TrimEnd('/') + '/', StringComparison.Ordinal)),
+            })],
             [.. compared.SelectMany(c => Problems(c.Name, c.Files?.Differences.Count > 0))]);
     }
 
@@ -302,11 +307,14 @@ internal sealed class SharingHost : IDisposable
         }
     }
 
+    private List<string> Writable(List<BalancerSetup> setups) =>
+        [.. setups.SelectMany(FileInstaller.DirectoriesOf).Union(_options.Writable)];
+
     private Func<FileInstaller> Open(string version, BalancerSetup? setup)
     {
         var (setups, local) = (Setups, LocalFilesOf(setup));
         return () => new FileInstaller(FileSet.Read(_store.Load(version)), setup,
-            [.. setups.SelectMany(FileInstaller.DirectoriesOf).Union(_options.Writable)], local, _store, _tools)
+            Writable(setups), local, _store, _tools)
         {
             Log = text => _worker.Post(() => Log.Installed(_options.Logger, text)),
         };

@@ -102,6 +102,7 @@ public sealed class RingEngine : IClusterEngine, ITotemSink
         RingWire.IpHeaders(_transport) + (_parts?.Seal.Overhead ?? 0)) with
     {
         Device = _parts?.Quorum.Device?.Description,
+        Refused = _node.Refused.Recent(EventLoop.Now),
     };
 
     private CorosyncConfig Config => _node.Config;

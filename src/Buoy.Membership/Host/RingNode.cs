@@ -33,6 +33,8 @@ internal sealed class RingNode(EventLoop loop, RingOptions options, CorosyncConf
     /// <summary>Dropped datagrams and messages, by reason.</summary>
     public IReadOnlyDictionary<string, long> Counters => _counters;
 
+    public RefusedSenders Refused { get; } = new();
+
     /// <summary>Returns the new count.</summary>
     public long Count(string name) => _counters[name] = _counters.GetValueOrDefault(name) + 1;
 

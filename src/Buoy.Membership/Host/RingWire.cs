@@ -53,6 +53,7 @@ internal sealed class RingWire(RingNode node, RingTransport transport, DatagramS
         {
             // With several links each datagram arrives several times, so a copy is no sign of a replay.
             Drop(drop == "drop.replay" && transport.Links.Count > 1 ? "drop.repeat" : drop, from);
+            node.Refused.Note(from.Address, drop, now);
             if (drop == DatagramSeal.Superseded && MessageCodec.Decode(_plain.AsSpan(0, length)) is ProbeMessage probe
                 && core.ProvesLife(now, probe))
             {
@@ -62,6 +63,7 @@ internal sealed class RingWire(RingNode node, RingTransport transport, DatagramS
             return false;
         }
 
+        node.Refused.Forget(from.Address);
         transport.Learn(link, sender.Id, from);
         plain = _plain.AsSpan(0, length);
         return true;

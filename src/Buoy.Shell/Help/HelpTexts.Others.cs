@@ -182,7 +182,7 @@ internal static partial class HelpTexts
           Tells the cluster that a lost node is surely down. Be sure.
           > clearstate node2
         delete [--force] NODE
-          Removes a node that is gone for good.
+          Removes a node from the CIB. cluster remove also takes its vote.
           > delete node3
         server
           Names the nodes.

@@ -263,6 +263,14 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
         }
 
         Forget(Crm, node);
+        if (ProtectionSection.Ask(Crm.Source, Crm.Connection)?.Members
+            .FirstOrDefault(m => !m.Present && $"{m.NodeId}" == node.Id) is { } voter)
+        {
+            Crm.Messages.Warning($"{node.Name} still has a vote in corosync.conf. If it is gone for good: "
+                + (Control.ControlPaths.IsPod ? "take it out of the manifest on all nodes"
+                    : $"crm cluster remove {voter.NameOrAddress}"));
+        }
+
         return true;
     }
 }

@@ -16,6 +16,13 @@ public sealed record ClusterFacts(
         IReadOnlyList<DrainReport> Drains,
     IReadOnlyList<FencingReport> Fencings)
 {
+    public bool IsPod { get; init; } = ControlPaths.IsPod;
+
+    /// <summary>Nodes of corosync.conf that were deleted from the CIB, or have never joined.</summary>
+    public IEnumerable<string> UnknownVoters => Membership.Members
+        .Where(m => m is { Present: false, Votes: > 0 } && Cib.Nodes().All(n => n.Id != $"{m.NodeId}"))
+        .Select(static m => m.NameOrAddress);
+
     /// <summary>Asks the daemon of this node. Throws <see cref="CibException"/>.</summary>
     public static ClusterFacts Ask(ControlConnection daemon) => new(
         daemon.Membership(), CibDocument.Parse(daemon.Call(ControlCommand.CibQuery)),

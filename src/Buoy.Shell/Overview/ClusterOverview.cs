@@ -1,3 +1,5 @@
+using System.Xml.Linq;
+using Buoy.Cib;
 using Buoy.Control;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Metrics;
@@ -26,7 +28,7 @@ public sealed class ClusterOverview
             .DefaultIfEmpty(new(Health.Neutral, "Nothing to take over", "No online node holds an address."))];
         Clients = new(facts.Membership.Traffic ?? []);
         Problems = [.. RingProblems().Concat(ResourceProblems()).Concat(Clients.Problems)
-            .Concat(FaultFindings.Problems(facts.Membership, now))
+            .Concat(FaultFindings.Problems(facts, now)).Concat(StrayAddresses())
             .OrderByDescending(static p => p.Health)];
     }
 
@@ -89,6 +91,9 @@ public sealed class ClusterOverview
 
     internal static bool IsAddress(ResourceView r) => r.Agent.EndsWith(":IPaddr2", StringComparison.Ordinal);
 
+    internal static string UnknownVoter(string node) =>
+        $"{node} has a vote in corosync.conf, but was deleted or has never joined";
+
     private static string Span(TimeSpan t) => t switch
     {
         { TotalDays: >= 2 } => $"{t.TotalDays:0}\u00a0days",
@@ -118,11 +123,16 @@ public sealed class ClusterOverview
             _ when Facts.Drains.FirstOrDefault(d => d.Resource == r.Id && d.Answers) is { } former =>
                 new(Health.Warning, former.Node, $"still answers for {address}: no successor is ready."),
             _ when r.Disabled => new(Health.Warning, "Stopped", $"{address} has target-role=Stopped.")
-            { Advice = $"crm resource start {r.Id}" },
+            { Advice = $"crm resource start {r.Id.Split(':')[0]}" },
             _ => new(Health.Critical, "No node", $"holds {address}. For the reason: buoy explain {r.Id}")
-            { Advice = FailingChecks() },
+            { Advice = Pause() ?? FailingChecks() },
         };
     }
+
+    /// <summary>How to end an operator's setting by which nothing starts on any node.</summary>
+    private string? Pause() => View.Status.MaintenanceMode ? TakeoverForecast.EndMaintenance
+        : View.Nodes.Where(static n => n.Online).ToList() is [var first, ..] online
+            && online.TrueForAll(static n => n.Standby || n.Maintenance) ? Facts.BringBack(first) : null;
 
     private string? FailingChecks() => TakeoverForecast.FailedChecks(Facts.Cib).GroupBy(static c => c.Check)
         .Select(static g => $"The check {g.Key} fails on {string.Join(" and ", g.Select(static c => c.Node))}. "
@@ -138,9 +148,12 @@ public sealed class ClusterOverview
         if (!ring.Quorate)
         {
             yield return new(Facts.Cib.Property("no-quorum-policy") == "ignore" ? Health.Warning : Health.Critical,
-                "No quorum", $"This partition has {ring.TotalVotes} of the {ring.Quorum} votes that it needs.")
+                "No quorum", ring.TotalVotes < ring.Quorum
+                    ? $"This partition has {ring.TotalVotes} of the {ring.Quorum} votes that it needs."
+                    : ring.Witness is { State: not "unused" } ? "The witness has not granted it."
+                    : "After a start, there is none until all nodes have met.")
             {
-                Advice = $"Start the missing nodes. If they are off: corosync-quorumtool -e {ring.TotalVotes}",
+                Advice = Facts.RegainQuorum(),
             };
         }
 
@@ -154,7 +167,12 @@ public sealed class ClusterOverview
             yield return node.Unclean
                 ? new(Health.Critical, $"{node.Name} is lost", "It has not been fenced yet.")
                 { Advice = $"If it is off: crm node clearstate {node.Name}" }
-                : new(Health.Warning, $"{node.Name} is offline", "") { Advice = TakeoverForecast.BringBack(node) };
+                : new(Health.Warning, $"{node.Name} is offline", "") { Advice = Facts.BringBack(node) };
+        }
+
+        foreach (string voter in Facts.UnknownVoters)
+        {
+            yield return new(Health.Warning, UnknownVoter(voter), "") { Advice = Facts.BringBack(voter) };
         }
 
         foreach (var member in ring.Members.Where(static m => m is { Present: true, Local: false }))
@@ -168,6 +186,27 @@ public sealed class ClusterOverview
                 };
             }
         }
+    }
+
+    /// <summary>A floating IP that is tied to another service, or placed by a constraint, is not meant for a balancer.
+    /// </summary>
+    private IEnumerable<Finding> StrayAddresses()
+    {
+        var (configured, ties) = (new CibResources(Facts.Cib.Root), new ResourceTies(Facts.Cib.Root));
+        var placed = Facts.Cib.Root.Descendants("rsc_location").Attributes("rsc").Select(static a => a.Value).ToList();
+        var balancers = Resources.Where(r => r.On.Count > 0
+            && configured.Find(r.Id.Split(':')[0]) is { IsBalancer: true } or { IsBalancerService: true }).ToList();
+        return from r in balancers.Count > 0 ? View.Resources : []
+               where r.Kind == "primitive" && IsAddress(r) && r.On is [{ Node.Online: true }]
+               let node = r.On[0].Node.Name
+               where !balancers.Exists(b => b.On.Any(o => o.Node.Name == node))
+                   && ties.Of(r.Id).Count == 1 && !placed.Contains(r.Id)
+               let balancer = View.Resources.First(top => top.Primitives().Contains(balancers[0])).Id
+               select new Finding(Health.Warning, $"{AddressOf(r.Id)} is on {node}, where no balancer runs", "")
+               {
+                   Advice = "If that is intended, give it a location constraint. "
+                       + $"If not: crm configure colocation {r.Id}-with-haproxy inf: {r.Id} {balancer}",
+               };
     }
 
     private IEnumerable<Finding> ResourceProblems() =>
@@ -184,18 +223,20 @@ public sealed class ClusterOverview
             static g => new Finding(Health.Warning, g.First is { Kind: Control.NodeLack.Start } n
                 ? $"{n.Node} could not start {n.Resource} now" : g.Title, "")
             { Quote = g.First.Reason, Advice = ReadinessSection.Advice(g.First) }),
-        .. (Facts.Membership.Conflicts ?? []).Select(static c => new Finding(Health.Warning,
-            "A configuration change lost in a conflict", ConflictSection.Advice) { Quote = ConflictSection.Line(c) }),
+        .. (Facts.Membership.Conflicts ?? []).Select(c => new Finding(Health.Warning,
+            "A configuration change lost in a conflict", Facts.Spelled(ConflictSection.Advice))
+            { Quote = ConflictSection.Line(c) }),
         .. ProtectionSection.Lacks(Facts.Membership).Select(static l => new Finding(Health.Warning,
             $"{l.Node} cannot continue connections", "New connections are not protected.") { Quote = l.Lack }),
-        .. SharingSection.Files(Facts.Membership, View).GroupBy(static f => f.Node).Select(static g =>
+        .. SharingSection.Files(Facts.Membership, View).GroupBy(static f => f.Node).Select(g =>
             new Finding(Health.Warning, $"Files differ on {g.Key}", "buoy diff shows how.")
             {
                 Quote = string.Join(", ", g.Select(static f => f.File)),
-                Advice = "On the node with the right files: buoy apply",
+                Advice = Facts.AlignFiles(g.Select(static f => f.File)),
             }),
-        .. (Facts.Membership.Sharing?.Problems ?? []).Select(static p =>
-            new Finding(Health.Warning, $"{p.Resource} is not in step", "") { Quote = $"{p.Node} {p.Text}" }),
+        .. (Facts.Membership.Sharing?.Problems ?? []).Select(p =>
+            new Finding(Health.Warning, $"{p.Resource} is not in step", "")
+            { Quote = $"{p.Node} {p.Text}", Advice = Facts.CatchUp(p) }),
         .. TakeoverSection.Delayed(Facts.Membership).Where(IsNews).Select(t => new Finding(Health.Warning,
             $"A failover of {AddressOf(t.Resource)} would be slow", $"{TakeoverSection.Wait(t)}.")
             { Quote = t.Obstacle }),

@@ -6,8 +6,6 @@ namespace Buoy.Shell.Overview;
 /// <summary>Buoy's own faults, in an operator's words.</summary>
 public static class FaultFindings
 {
-    private const string Repair = "Undo the last change with cibadmin, and keep the output of buoy report.";
-
     private const int RecentSeconds = 600;
 
     public static IEnumerable<string> Lines(MembershipReport membership) =>
@@ -17,14 +15,14 @@ public static class FaultFindings
             + f.Text.ReplaceLineEndings(" ");
 
     /// <summary>A restart, a polled directory and a replaced file are over when they are counted.</summary>
-    public static IEnumerable<Finding> Problems(MembershipReport membership, DateTimeOffset now) =>
-        from f in membership.Faults ?? []
+    public static IEnumerable<Finding> Problems(ClusterFacts facts, DateTimeOffset now) =>
+        from f in facts.Membership.Faults ?? []
         where f.IsOff || (now.ToUnixTimeSeconds() - f.At < RecentSeconds
             && f.Part is not (FaultReport.DaemonExit or FaultReport.StoredFile or FaultReport.Scheduler or "watch"))
         select new Finding(Health.Warning,
             f.IsOff ? $"A fault has switched {f.Part} off on {f.Node}" : $"A fault on {f.Node}, in {f.Part}", "")
         {
-            Quote = f.Text, Advice = $"On {f.Node}: buoy report{(f.IsOff ? ", then systemctl restart buoy" : "")}",
+            Quote = f.Text, Advice = $"On {f.Node}: {facts.Report()}{(f.IsOff ? $", then {facts.Restart()}" : "")}",
         };
 
     /// <summary>
@@ -59,8 +57,11 @@ public static class FaultFindings
                 FailoverReady = false, Faults = [.. Lines(facts.Membership)],
                 Nodes = facts.Membership.Members.DistinctBy(static m => m.Name)
                     .ToDictionary(static m => m.Name, static m => m.Present ? "online" : "offline"),
-                Problems = [new(ServiceState.Critical, why.ReplaceLineEndings(" "), Repair)],
+                Problems = [new(ServiceState.Critical, why.ReplaceLineEndings(" "), Repair(facts))],
             }
             : summary!;
     }
+
+    private static string Repair(ClusterFacts facts) =>
+        $"Undo the last change with {(facts.IsPod ? "buoy " : "")}cibadmin. Then: {facts.Report()}";
 }

@@ -67,7 +67,11 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
                 new FloatingIpSummary(g.Key, o.AddressOf(g.Key), [.. g.SelectMany(r => Owners(o, r)).Distinct()]))];
         List<string> active = [.. ips.SelectMany(static ip => ip.Nodes).Distinct()];
         bool isActive = active.Contains(o.Facts.Membership.NodeName);
-        var servers = rows.Where(static r => r.IsServer).ToList();
+
+        // A server that several backends have counts once, and is up if it is up in all of them.
+        var servers = rows.Where(static r => r.IsServer)
+            .GroupBy(static r => r.Address.Contains(':') ? r.Address : $"{r.Proxy}/{r.Name}")
+            .Select(static same => same.All(static s => s.State is ['U', 'P', ..] or "no check")).ToList();
 
         // A clone's stopped instance is no outage while another instance has the address.
         var addresses = o.Resources.Where(ClusterOverview.IsAddress).Zip(o.Addresses)
@@ -122,11 +126,12 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
             Nodes = o.View.Nodes.DistinctBy(static n => n.Name).ToDictionary(static n => n.Name, static n =>
                 !n.Online ? "offline" : n.Standby ? "standby" : n.Maintenance ? "maintenance" : "online"),
             Servers = servers.Count > 0 ? servers.Count : null,
-            ServersUp = servers.Count > 0 ? servers.Count(static s => s.State is ['U', 'P', ..] or "no check") : null,
+            ServersUp = servers.Count > 0 ? servers.Count(static isUp => isUp) : null,
             DrainingConnections = o.Facts.Drains.Sum(static d => d.Connections),
             LastEvent = o.Facts.Failovers is [.., var last] ? Plain($"{o.LastEvent.Title}: {last.Cause}") : null,
             Faults = [.. FaultFindings.Lines(o.Facts.Membership)],
-            Problems = [.. problems.Distinct().OrderByDescending(static p => p.State)],
+            Problems = [.. problems.Distinct().OrderByDescending(static p => p.State)
+                .Select(p => p.Advice is null ? p : p with { Advice = o.Facts.Spelled(p.Advice) })],
         };
     }
 

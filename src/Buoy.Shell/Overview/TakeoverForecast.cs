@@ -15,6 +15,7 @@ namespace Buoy.Shell.Overview;
 internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, DateTimeOffset now)
 {
     public const string Impossible = "No node can take over";
+    public const string EndMaintenance = "crm configure property maintenance-mode=false";
 
     /// <summary>Each reason costs a run of the scheduler, and a card has room for few.</summary>
     private const int MostReasons = 3;
@@ -48,10 +49,12 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
         var stuck = moving.FindAll(r => !starts.Exists(s => s.Id == r.Id));
         if (stuck.Exists(ClusterOverview.IsAddress))
         {
-            return No(Why(cib, stuck, holder), !quorate && !tie ? "Bring the missing nodes back, or add a witness."
+            return No(Why(cib, stuck, holder), !quorate && !tie && facts.Cib.Property("no-quorum-policy") != "ignore"
+                    ? ring.TotalVotes < ring.ExpectedVotes ? "Bring the missing nodes back."
+                        : "Add a witness or a node, so that the others keep quorum."
                 : FailedChecks(facts.Cib).FirstOrDefault(c => c.Node != holder) is ({ } node, var check)
                     ? $"The check {check} fails on {node}. {CheckAdvice(check)}"
-                : "crm resource clear RESOURCE lifts a ban; crm resource cleanup RESOURCE forgets failures.");
+                : Release(stuck, holder));
         }
 
         // A node that only cannot serve would pass the floating IP on to a third one.
@@ -77,10 +80,6 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
                 $"to take over if {holder} fails{failing}");
     }
 
-    public static string BringBack(NodeView node) => !node.Online
-        ? $"On {node.Name}: systemctl start buoy. If it runs there, a firewall may block the cluster's UDP ports."
-        : $"crm node {(node.Standby ? "online" : "ready")} {node.Name}";
-
     public static IEnumerable<(string? Node, string Check)> FailedChecks(CibDocument cib)
     {
         var all = new CibResources(cib.Root);
@@ -103,15 +102,22 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
     {
         if (view.Status.MaintenanceMode)
         {
-            return No("The cluster is in maintenance mode.", "crm configure property maintenance-mode=false");
+            return No("The cluster is in maintenance mode.", EndMaintenance);
         }
 
         if (!others.Exists(static n => n is { Online: true, Standby: false, Maintenance: false }))
         {
             var states = others.Select(static n =>
                 $"{n.Name} is {(!n.Online ? "offline" : n.Standby ? "in standby" : "in maintenance")}.");
-            return others.Count == 0 ? No("The cluster has no other node.", "Add one: buoy invite")
-                : No(string.Join(' ', states), BringBack(others[0]));
+            return others.Count > 0 ? No(string.Join(' ', states), facts.BringBack(others[0]))
+                : facts.UnknownVoters.FirstOrDefault() is { } voter
+                    ? No($"{ClusterOverview.UnknownVoter(voter)}.", facts.BringBack(voter))
+                : No("The cluster has no other node.", facts.AddNode());
+        }
+
+        if (view.Nodes.Any(n => n.Name == holder && n.Maintenance))
+        {
+            return No($"{holder} is in maintenance.", $"crm node ready {holder}");
         }
 
         if (view.Status.FencingEnabled && facts.Cib.Property("stonith-watchdog-timeout") is null or "0"
@@ -127,6 +133,28 @@ internal sealed class TakeoverForecast(ClusterFacts facts, StatusView view, Date
             && !witness.Members.Any(m => m.Node != holder && m.Reaches)
             ? No($"{others[0].Name} does not reach the witness {witness.Host}.",
                 "Check the witness, and the network between the two.") : null;
+    }
+
+    /// <summary>The command that removes one obstacle of resources that would not start on another node.</summary>
+    private string Release(List<ResourceView> stuck, string holder)
+    {
+        var all = view.Resources.Where(r => r.Primitives().Any(stuck.Contains)).Concat(stuck).ToList();
+        var unmanaged = from r in all
+                        where r.Maintenance || !r.Managed
+                        select r.Maintenance ? $"crm resource maintenance {r.Id} off" : $"crm resource manage {r.Id}";
+        var banned = from ban in facts.Cib.Section("constraints")?.Elements("rsc_location") ?? []
+                     let id = (string?)ban.Attribute("id") ?? ""
+                     let resource = (string?)ban.Attribute("rsc")
+                     where all.Exists(r => r.Id == resource) && (string?)ban.Attribute("node") != holder
+                         && (id.StartsWith("cli-ban", StringComparison.Ordinal)
+                             || (string?)ban.Attribute("score") == "-INFINITY")
+                     select $"If the ban is not intended: crm configure delete {id}";
+        var failed = from state in facts.Cib.Root.Descendants("node_state")
+                     where (string?)state.Attribute("uname") != holder
+                     from name in NodeLack.AttributesOf(state).Keys
+                     join r in stuck on name.Split('#')[0] equals $"fail-count-{r.Id}"
+                     select $"Once the cause is gone: crm resource cleanup {r.Id}";
+        return unmanaged.Concat(failed).Concat(banned).FirstOrDefault($"For the reason: buoy explain {stuck[0].Id}");
     }
 
     /// <summary>Each resource's reason: one is often stuck only because another is.</summary>

@@ -106,6 +106,7 @@ public static class BalancerState
                 int.TryParse(Field(f, "scur"), out int n) ? n : 0, Field(f, "check_status"))
             {
                 Rate = int.TryParse(Field(f, "rate"), out int rate) ? rate : 0,
+                Address = Field(f, "addr"),
                 IsServer = Field(f, "svname") is not ("FRONTEND" or "BACKEND") && Field(f, "type") != "3",
             })];
 
