@@ -24,6 +24,9 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
     public IReadOnlyList<string> OtherMembers =>
         [.. (facts?.Membership.Members ?? []).Where(static m => m.Present && !m.Local).Select(static m => m.Name)];
 
+    /// <summary>The other node of a pair, if only corosync.conf has it.</summary>
+    public string? UnknownPartner => ring?.Nodes.Count == 2 ? facts?.UnknownVoters.FirstOrDefault() : null;
+
     public static ExistingCluster Find() => new(ReadRing(), AskDaemon());
 
     /// <summary>How the given options contradict corosync.conf; null: they do not.</summary>

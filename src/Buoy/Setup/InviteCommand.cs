@@ -15,7 +15,7 @@ namespace Buoy.Setup;
 /// </summary>
 internal static class InviteCommand
 {
-    private const int TalkMs = 10_000;
+    private const int TalkMs = 10_000, PartnerLooks = 20, PartnerLookMs = 250;
 
     /// <summary>0: a node joined; 1: none did in time.</summary>
     public static Command Create()
@@ -114,7 +114,8 @@ internal static class InviteCommand
             string before = File.ReadAllText(NodeFiles.Corosync);
             string after = StarterFiles.WithNode(before, request.Node, address);
             string? problem = request.Node == HostName.Full
-                ? $"both nodes are called {request.Node}: rename one (hostnamectl set-hostname NAME)" : null;
+                ? $"both nodes are called {request.Node}: rename one (hostnamectl set-hostname NAME)"
+                : after == before ? null : ThirdVote();
             var answer = new JoinAnswer(problem, Encoding.UTF8.GetBytes(after), File.ReadAllBytes(NodeFiles.Key),
                 File.Exists(NodeFiles.Balancer) ? File.ReadAllBytes(NodeFiles.Balancer) : [])
             {
@@ -148,6 +149,25 @@ internal static class InviteCommand
             Console.Error.WriteLine($"buoy invite: {address}: {e.Message}");
             return null;
         }
+    }
+
+    /// <summary>Why a pair must not get a third node now; null: it may.</summary>
+    private static string? ThirdVote()
+    {
+        // The partner may have been invited a moment ago.
+        for (int looks = 1; ExistingCluster.Find().UnknownPartner is { } partner; looks++)
+        {
+            if (looks == PartnerLooks)
+            {
+                return $"{partner} has a vote in corosync.conf, but was deleted or has never joined. With three votes "
+                    + $"no node could serve alone. Start {partner}, or run this on {HostName.Full} and join again: "
+                    + $"crm cluster remove {partner}";
+            }
+
+            Thread.Sleep(PartnerLookMs);
+        }
+
+        return null;
     }
 
     private static void Adopt(string before, string after)

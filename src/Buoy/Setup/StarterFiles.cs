@@ -43,7 +43,7 @@ internal static class StarterFiles
     public const string HaproxyCfg = """
         # The load balancer's configuration, the same on every node.
         # To check it: haproxy -c -f /etc/haproxy/haproxy.cfg
-        # After a change: buoy crm resource reload haproxy
+        # After a change: buoy apply
         global
           log /dev/log local0
           stats socket /run/haproxy/admin.sock mode 660 level admin
