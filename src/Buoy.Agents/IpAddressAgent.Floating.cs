@@ -88,13 +88,8 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         }
     }
 
-    void IAddressAgent.OnActive(IPAddress address, bool isActive)
-    {
-        if (!_disposed)
-        {
-            options.Splice?.Active(address, isActive);
-        }
-    }
+    void IAddressAgent.OnActive(IPAddress address, bool isActive) =>
+        (_disposed ? null : options.Splice)?.Active(address, isActive);
 
     void IAddressAgent.Log(string resource, string topic, bool isProblem, string text) =>
         options.Log(new AgentLogLine(resource, topic, isProblem, text));

@@ -348,7 +348,12 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         if (_node is not null && p is { Guard: true })
         {
             Know(id, p);
-            ConfigureKnown(known => ReferenceEquals(known, p));
+            ConfigureKnown(IsCurrent);
+            FormerAddress.Replace(loop, p.Address,
+                host: () => !_disposed && IsCurrent(_known.GetValueOrDefault(id)) ? HostOf(id) : null,
+                configure: () => Changed(IsCurrent));
+
+            bool IsCurrent(IpAddressParameters? known) => ReferenceEquals(known, p);
         }
 
         if (HostOf(id)?.Machine is { IsStarted: false } and ({ Drains: true } or { Role: not AddressRole.Passive }))
