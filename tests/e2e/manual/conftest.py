@@ -10,8 +10,11 @@ def pytest_itemcollected(item):
 
 @pytest.fixture
 def site(request):
-    """A module's IMAGE names another one than plain Debian."""
-    return Site(getattr(request.module, "IMAGE", images.plain)(), getattr(request.module, "INTERFACES", 1))
+    """A module's IMAGE names another one than plain Debian. AS_IN_THE_MANUAL gives lb1, lb2 and a router."""
+    site = Site(getattr(request.module, "IMAGE", images.plain)(), getattr(request.module, "INTERFACES", 1))
+    if getattr(request.module, "AS_IN_THE_MANUAL", False):
+        site.node_prefix, site.has_router = "lb", True
+    return site
 
 
 @pytest.hookimpl(hookwrapper=True)

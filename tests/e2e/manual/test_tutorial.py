@@ -4,11 +4,12 @@ import re
 import sys
 import textwrap
 
-from lab.manual.site import HEALTH, IDLE, SERVERS, boot, on, shows, wait
+from lab.manual.pages import await_status
+from lab.manual.site import HEALTH, IDLE, SERVERS, boot, on, shows
 from lab.stack import HAPROXY_CFG
 from lab.system import LOGS, REPOSITORY, WORK, require, sh
 
-PODS = LOGS / "kubectl.log"
+AS_IN_THE_MANUAL, PODS = True, LOGS / "kubectl.log"
 
 
 def block(section, number):
@@ -40,25 +41,30 @@ def test_tutorial(site):
 
     assert_shown(2, 2, site.with_init(block(2, 1).strip()))
     first, second = site.nodes
-    assert_shown(2, 5, on(first, "crm status"))
+    assert_shown(2, 5, await_status(first).string)
+    await_status(first, "3 of 3 up")
     assert site.responds(HEALTH)
 
-    on(first, f"haproxy -c -f {HAPROXY_CFG}", "crm resource reload haproxy")
+    on(first, f"sed -i s,/health$,/alive, {HAPROXY_CFG}", block(3, 1).strip())
+    alive = HEALTH.replace("health", "alive")
+    assert site.responds(alive)
 
     site.client.spawn("sh", "-c", f'env -i PATH="$PATH" HOME={WORK} KUBECONFIG={WORK}/kubeconfig >{PODS} {block(4, 1)}')
     watch_continues()
     shows(first, "crm status", "Protected Connections")
 
-    assert_shown(5, 2, on(first, "crm node standby hapx-node01", IDLE, "crm status"))
+    standby, idle, status = block(5, 1).strip().splitlines()
+    on(first, standby, idle)
+    assert_shown(5, 2, first.attempt(status)[1])
     watch_continues()
-    on(first, "crm node online hapx-node01", IDLE)
+    on(first, block(5, 3).strip(), IDLE)
     assert site.owners() == [second]
 
     second.cut_power()
     watch_continues()
-    wait(first, f"crm status | grep 'haproxy.*Started {first.name}'", 30)
+    await_status(first, "(?s)clients are served by lb1.*Last event[^\n]*lb2 was lost")
     shows(first, "buoy history", f"{second.name} was lost")
     boot(second)
-    assert site.settle(HEALTH) is first
+    assert site.settle(alive) is first
     watch_continues()
     shows(first, "buoy check", "with address early")

@@ -14,7 +14,7 @@ PREFIX6, GATEWAY, ASKER = "fd00:4::", "192.168.4.1", 2
 
 class Network:
     def __init__(self, interfaces: int = 1, ipv6: bool = False) -> None:
-        self.is_bare = False
+        self.is_bare, self.node_prefix = False, "hapx-node0"
         self.segments, self.ipv6 = list(SEGMENTS.items())[:interfaces], ipv6
         self.switches = [Switch(f"switch{i}") for i in range(interfaces)]
         self.client, self.servers, self._asker = Host("client"), Host("servers"), Host("asker")
@@ -30,9 +30,10 @@ class Network:
 
     def machine(self, number: int, layers: Sequence[Path] = (), bpf: bool = True) -> Container:
         """It is off."""
-        node = Container(f"hapx-node0{number}", number, self._wire, layers, bpf)
+        node = Container(f"{self.node_prefix}{number}", number, self._wire, layers, bpf)
         node.write("/etc/hosts", "127.0.0.1 localhost\n" + "".join(
-            f"192.168.{4 + self.is_bare}.1{i} hapx-node0{i}\n192.168.4.2{i} kube-mast0{i}\n" for i in (1, 2, 3)))
+            f"192.168.{4 + self.is_bare}.1{i} {self.node_prefix}{i}\n192.168.4.2{i} kube-mast0{i}\n"
+            for i in (1, 2, 3)))
         ipv6 = f"iface {self.segments[0][0]} inet6 static\n address {PREFIX6}1{number}/64\n dad-attempts 0\n"
         node.write("/etc/network/interfaces", "".join(
             f"auto {nic}\niface {nic} inet static\n address {prefix}1{number}/27\n"

@@ -58,12 +58,23 @@ def invite(member: Machine, command: str, newcomer: Machine) -> str:
 class Site(Network):
     def __init__(self, image: Path, interfaces: int = 1) -> None:
         super().__init__(interfaces)
-        self.image, self.nodes = image, list[Container]()
+        self.image, self.nodes, self.has_router = image, list[Container](), False
 
     def add(self, count: int, booted: bool = True) -> list[Container]:
-        added = [self.machine(len(self.nodes) + 1 + i, [self.image]) for i in range(count)]
+        return self._add([len(self.nodes) + 1 + i for i in range(count)], booted)
+
+    def replace(self, dead: Container, number: int) -> Container:
+        """A machine with a fresh disk. Its number gives its name and address."""
+        dead.cut_power()
+        self.nodes.remove(dead)
+        return self._add([number], booted=True)[0]
+
+    def _add(self, numbers: Sequence[int], booted: bool) -> list[Container]:
+        added = [self.machine(number, [self.image]) for number in numbers]
         self.nodes += added
         for node in added:
+            with node.file("/etc/network/interfaces").open("a") as interfaces:
+                interfaces.write(f" gateway {GATEWAY}\n" * self.has_router)
             for file in *packages().glob("*.deb"), *packages().glob("*.tar.gz"):
                 shutil.copy(file, node.file("/root"))
         boot(*added * booted)

@@ -1,0 +1,80 @@
+"""docs/recover.md. The commands are read from the page."""
+import re
+import shutil
+
+import pytest
+
+from lab.manual.pages import await_status, blocks, follow
+from lab.manual.shop import PEM, fails_over, open_shop, page
+from lab.manual.site import IDLE, boot, invite, on, shows
+from lab.system import require
+
+AS_IN_THE_MANUAL, BACKUP, SHOW = True, "/root/buoy-backup.tar.gz", "crm configure show"
+
+
+def test_restore(site):
+    (back_up,), (restore, check) = blocks("Back up"), blocks("Restore both nodes")
+    old = open_shop(site)
+    configuration = on(old[1], "crm resource param address set drain_idle 7min", IDLE, SHOW)
+    follow(old[1], back_up)
+    assert old[1].file(BACKUP).stat().st_mode & 0o777 == 0o600
+    for node in old:
+        node.cut_power()
+    assert page(site) == ""
+
+    for node in [site.replace(node, node.number) for node in old]:
+        shutil.copy(old[1].file(BACKUP), node.file(BACKUP))
+        follow(node, restore)
+        require(30, lambda: page(site) == "open", "the page is served")
+    for node in site.nodes:
+        follow(node, check)
+        assert on(node, SHOW) == configuration
+        assert node.file(PEM).stat().st_mode & 0o777 == 0o600
+    on(site.nodes, "systemctl reload haproxy")
+    fails_over(site)
+
+
+@pytest.mark.parametrize("name", ["lb2", "lb3"])
+def test_replace(site, name):
+    install, (invitation,), (join,), apply, check = blocks("With the same name and address")
+    remove, = blocks("With another name or address")
+    first, dead = open_shop(site)
+    on(first, "crm resource move address lb2", IDLE, "crm resource clear address")
+    assert fails_over(site) is dead
+    new = site.replace(dead, int(name[-1]))
+    with site.load():
+        if name != dead.name:
+            follow(first, remove)
+        follow(new, install)
+        assert join.removesuffix("CODE") in invite(first, invitation, new)
+        await_status(first, f"lb1, {name} online")
+        follow(first, apply + check)
+    assert re.search(r"Expected votes: +2\n", on(first, "corosync-quorumtool -s"))
+    with site.load():
+        new.shut_down()
+        await_status(first, f"{name} offline")
+        boot(new)
+    assert fails_over(site) is first
+
+
+def test_earlier_cib(site):
+    (listing,), (copy, show, compare), unpack, load = blocks("Return to an earlier CIB")
+    first, second = open_shop(site)
+    good = on(first, SHOW)
+    follow(second, *blocks("Back up"))
+
+    on(first, "crm resource param address set ip 192.168.4.26", IDLE)
+    require(40, lambda: page(site) == "", "the mistake ends the service")
+    on(second, copy.replace("NUMBER", re.findall(r"cib-(\d+)", on(second, listing))[0]), show)
+    assert re.search(r"\n-.*ip=192.168.4.26.*\n\+.*ip=192.168.4.20", second.attempt(compare)[1])
+    follow(second, load)
+    assert on(first, SHOW) == good and page(site) == "open"
+    await_status(first, r"(?s)\A(?!.*192.168.4.26)")
+
+    with site.load():
+        on(first, "crm configure location never address -inf: lb2", "crm node standby lb2", IDLE)
+        follow(second, ["rm earlier.xml", *unpack, *load])
+    assert on(first, SHOW) == good
+    boot(fails_over(site))
+    site.settle()
+    shows(first, SHOW, good)
