@@ -16,7 +16,8 @@ spec:
       imagePullPolicy: Never
       args: ["cluster"]
       securityContext:
-        # The address, its guard in nf_tables, and programs in the kernel's packet path.
+        # The address, its guard in nf_tables, and programs in the kernel's packet path. Your files may need more
+        # than the capabilities that "buoy kubernetes manifest" lists, such as a watchdog device.
         privileged: true
       volumeMounts:
         - {name: corosync, mountPath: /etc/corosync, readOnly: true}

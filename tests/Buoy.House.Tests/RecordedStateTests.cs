@@ -171,7 +171,10 @@ public abstract class RecordedStateTests : IDisposable
         {
             File.WriteAllText(Copy("secret"), new string('0', 64));
             byte[] stored = File.ReadAllBytes(Copy("authkey"));
-            Assert.Equal(stored, RingKey.Load(Copy("secret"), Copy("authkey"), Assert.Fail));
+            var key = new RingKey(Copy(""));
+            key.Derive(Copy("secret"));
+            Assert.Equal(stored, key.Current);
+            Assert.Null(key.Next);
             Assert.Equal(File.ReadAllText(Copy("kubernetes.crm")),
                 new ControlPlane(["10.8.0.20"], ["cp1=10.8.0.1"], null, null, null).ClusterCrm);
         }

@@ -35,6 +35,22 @@ public sealed class KubernetesTests
     }
 
     [Theory]
+    [InlineData("", "capabilities", "--metrics=[::]:9664")]
+    [InlineData(" --privileged --metrics off", "privileged", "--node=b=192.0.2.22")]
+    public void Manifest_GivesTheDaemonOnlyWhatItNeeds(string options, string privileges, string lastArgument)
+    {
+        var yaml = new YamlStream();
+        yaml.Load(new StringReader(Run(Good + options).Out));
+        var container = (YamlMappingNode)yaml.Documents.Single().RootNode["spec"]["containers"][0];
+        Assert.Equal([privileges], Keys(container["securityContext"]).Except(["seccompProfile"]));
+        Assert.Equal(lastArgument, $"{((YamlSequenceNode)container["args"]).Last()}");
+        Assert.Equal("state", $"{Assert.Single((YamlSequenceNode)container["volumeMounts"])["name"]}");
+        Assert.Empty(Keys(container).Intersect(["livenessProbe", "startupProbe", "ports"]));
+
+        static IEnumerable<string> Keys(YamlNode node) => ((YamlMappingNode)node).Select(static p => $"{p.Key}");
+    }
+
+    [Theory]
     [InlineData("--node a=192.0.2.21", "--address is missing")]
     [InlineData("--address 192.0.2.20", "--node is missing")]
     [InlineData(Good + " --address api.example", "--address is 'api.example'")]
@@ -50,6 +66,9 @@ public sealed class KubernetesTests
     [InlineData(Good + " --port 65536", "--port is '65536'")]
     [InlineData(Good + " --interface $(A)", "--interface is '$(A)'")]
     [InlineData(Good + " --join-port 6444", "--join-port is '6444'")]
+    [InlineData(Good + " --metrics 9664", "--metrics is '9664'")]
+    [InlineData(Good + " --metrics [::]:6443", "--metrics is '[::]:6443'")]
+    [InlineData(Good + " --metrics [::]:6442", "--metrics is '[::]:6442'")]
     [InlineData(Good + " --key sa.key", "--key is 'sa.key'")]
     [InlineData(Good + " --image a\"b", "--image is")]
     [InlineData(Good + " --distribution talos", "--distribution is 'talos'")]
@@ -67,20 +86,29 @@ public sealed class KubernetesTests
             .Single(static n => n.Name == "cp1").NodeId));
 
     [Fact]
-    public void Key_IsDerivedOnce_AndOutlivesARotation()
+    public void Key_OfAChangedSecret_WaitsBesideTheOneInUse()
     {
+        const string first = "b0b7bb077dc841ec";
         var directory = Directory.CreateTempSubdirectory();
-        string secret = Path.Combine(directory.FullName, "sa.key"), stored = secret + ".stored";
-        List<string> warnings = [];
-        Assert.Contains("--key", Assert.Throws<FormatException>(Load).Message);
-        File.WriteAllText(secret, new string('a', 32) + "\r\n");
-        Assert.Equal(("b0b7bb077dc841ec", 0), (Load(), warnings.Count));
-        Assert.Equal(UnixFileMode.UserRead, File.GetUnixFileMode(stored));
-        File.WriteAllText(secret, new string('b', 32));
-        Assert.Equal(("b0b7bb077dc841ec", 1), (Load(), warnings.Count));
+        string secret = Path.Combine(directory.FullName, "sa.key");
+        var key = new RingKey(directory.FullName);
+        Assert.Contains("--key", Assert.Throws<FormatException>(() => key.Derive(secret)).Message);
+        Assert.Equal((first, false), Derive(new string('a', 32) + "\r\n"));
+        Assert.Equal((first, true), Derive(new string('b', 32)));
+        Assert.Equal((first, false), Derive(new string('a', 32)));
+        Assert.Equal((first, true), Derive(new string('b', 32)));
+        Assert.Equal((first, true), Derive(""));
+        Assert.All(directory.GetFiles("authkey*"), static f => Assert.Equal(UnixFileMode.UserRead, f.UnixFileMode));
+        key.Advance();
+        Assert.False(Derive(new string('b', 32)).Waits);
         directory.Delete(recursive: true);
 
-        string Load() => Convert.ToHexStringLower(RingKey.Load(secret, stored, warnings.Add)[..8]);
+        (string Current, bool Waits) Derive(string text)
+        {
+            File.WriteAllText(secret, text);
+            key.Derive(secret);
+            return (Convert.ToHexStringLower(key.Current[..8]), key.Next is not null);
+        }
     }
 
     [Fact]
@@ -93,7 +121,7 @@ public sealed class KubernetesTests
         Assert.Throws<FormatException>(() => servers.MissingIn(section.Replace("4.23", "4.24")));
         Assert.Contains(string.Join("\n    ", section.Split('\n').Where(static l =>
                 l != "" && !l.Contains('#') && !l.Contains("cp2") && !l.Contains("cp3"))),
-            File.ReadAllText(Path.Combine(Buoy.Tests.SharedData.Repository, "docs", "kubernetes-listener.md")));
+            File.ReadAllText(Path.Combine(Buoy.Tests.SharedData.Repository, "docs", "kubernetes.md")));
     }
 
     [Fact]

@@ -36,7 +36,7 @@ internal static class MetricsCommand
         return root;
     }
 
-    private static int Run(string? listen)
+    public static int Run(string? listen)
     {
         try
         {

@@ -76,6 +76,10 @@ internal sealed class ControlPlane
         (_addresses.Find(a => a.Address.Equals(address)).Length is { } length ? $" cidr_netmask={length}" : "")
         + (_interface is null ? "" : $" nic={_interface}"));
 
+    /// <summary>Whether the balancer or a server behind it needs this TCP port.</summary>
+    public bool Uses(int port) =>
+        port == _serverPort || _listener.ApiPorts.Contains(port) || _listener.JoinPort - port is 0 or 1;
+
     /// <summary>Null: not the usual form of a unicast address that other hosts can reach.</summary>
     public static IPAddress? ReadAddress(string text) => IPAddress.TryParse(text, out var a) && !IPAddress.IsLoopback(a)
         && (a.AddressFamily == AddressFamily.InterNetwork ? $"{a}" == text && a.GetAddressBytes()[0] is > 0 and < 224

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.Json;
 
 namespace Buoy.Kubernetes;
@@ -8,8 +9,35 @@ internal static class Manifest
     /// <summary>Where the pod finds the file from which it derives the cluster's key.</summary>
     public const string KeyPath = "/etc/buoy/key", StatePath = "/var/lib/buoy";
 
+    private const string Capabilities = """
+        capabilities:
+          drop: [ALL]
+          add:
+            # The floating IP, its ARP, nf_tables, and ports below 1024.
+            - NET_ADMIN
+            - NET_RAW
+            - NET_BIND_SERVICE
+            # BPF and PERFMON could load programs, but not replace those that a killed pod has left.
+            - SYS_ADMIN
+            # Heartbeats must be on time on a busy node.
+            - SYS_NICE
+            - IPC_LOCK
+            # The balancer and the metrics run as other users, with their own sockets and files.
+            - SETUID
+            - SETGID
+            - KILL
+            - SYS_PTRACE
+            - CHOWN
+            - DAC_OVERRIDE
+            - FOWNER
+        # A runtime's default profile may forbid io_uring.
+        seccompProfile: {type: Unconfined}
+        """;
+
+    /// <param name="metrics">Null: off.</param>
     /// <exception cref="FormatException">It names the option that is wrong.</exception>
-    public static string Text(ControlPlane plane, string distribution, string image, string? key)
+    public static string Text(
+        ControlPlane plane, string distribution, string image, string? key, IPEndPoint? metrics, bool isPrivileged)
     {
         // Each of them copies its service-account key to all control-plane nodes before a pod runs there.
         string usual = distribution switch
@@ -29,7 +57,8 @@ internal static class Manifest
             throw ControlPlane.Wrong("--image", image, "an image's name, as in registry.example/buoy:1.0");
         }
 
-        string pod = PodSpec(plane, image, key ?? usual);
+        string pod = PodSpec(metrics is null ? plane.Arguments : [.. plane.Arguments, $"--metrics={metrics}"],
+            image, key ?? usual, isPrivileged ? "privileged: true" : Capabilities);
         return distribution == "kubeadm" ? $"""
             # Save it as /etc/kubernetes/manifests/buoy.yaml on each control-plane node.
             apiVersion: v1
@@ -39,6 +68,8 @@ internal static class Manifest
               namespace: kube-system
               labels:
                 app.kubernetes.io/name: buoy
+              annotations:
+                kubectl.kubernetes.io/default-container: buoy
             spec:
             {Indent(pod, 2)}
 
@@ -60,6 +91,7 @@ internal static class Manifest
           template:
             metadata:
               labels: {app.kubernetes.io/name: buoy}
+              annotations: {kubectl.kubernetes.io/default-container: buoy}
             spec:
               affinity:
                 nodeAffinity:
@@ -73,35 +105,56 @@ internal static class Manifest
 
         """;
 
-    private static string PodSpec(ControlPlane plane, string image, string key) => $$$"""
+    /// <summary>It declares no port: kubelet would refuse the pod if another one had declared the same.</summary>
+    private static string PodSpec(IEnumerable<string> arguments, string image, string key, string privileges) => $$$"""
         hostNetwork: true
         automountServiceAccountToken: false
         # kubelet does not look up the class of a static pod, and would stop it first at a shutdown.
         priority: 2000001000
         priorityClassName: system-node-critical
         terminationGracePeriodSeconds: 60
+        securityContext:
+          # SELinux's usual type for containers may not use the node's files.
+          seLinuxOptions: {type: spc_t}
+        initContainers:
+          # Only this container sees the secret from which the cluster's key is derived.
+          - name: key
+            image: {{{Quote(image)}}}
+            imagePullPolicy: {{{PullPolicy(image)}}}
+            args: [kubernetes, key]
+            securityContext:
+              capabilities: {drop: [ALL], add: [DAC_OVERRIDE]}
+            volumeMounts:
+              - {name: key, mountPath: {{{KeyPath}}}, readOnly: true}
+              - {name: state, mountPath: {{{StatePath}}}}
         containers:
           - name: buoy
             image: {{{Quote(image)}}}
-            imagePullPolicy: {{{(image.StartsWith("localhost/", StringComparison.Ordinal) ? "Never" : "IfNotPresent")}}}
+            imagePullPolicy: {{{PullPolicy(image)}}}
             args:
               - kubernetes
               - run
-        {{{string.Join('\n', plane.Arguments.Select(static a => $"      - {Quote(a)}"))}}}
+        {{{string.Join('\n', arguments.Select(static a => $"      - {Quote(a)}"))}}}
             env:
               - {name: BUOY_STATE, value: {{{StatePath}}}}
             resources:
               requests: {cpu: 100m, memory: 128Mi}
+            # There is no liveness probe: a restart on a busy node would close connections.
+            readinessProbe:
+              exec: {command: [/usr/bin/buoy, kubernetes, ready]}
+              periodSeconds: 10
+              timeoutSeconds: 5
             securityContext:
-              # For the floating IP, nf_tables and BPF programs.
-              privileged: true
+        {{{Indent(privileges, 6)}}}
             volumeMounts:
-              - {name: key, mountPath: {{{KeyPath}}}, readOnly: true}
               - {name: state, mountPath: {{{StatePath}}}}
         volumes:
           - {name: key, hostPath: {path: {{{Quote(key)}}}, type: File}}
           - {name: state, hostPath: {path: {{{StatePath}}}, type: DirectoryOrCreate}}
         """;
+
+    private static string PullPolicy(string image) =>
+        image.StartsWith("localhost/", StringComparison.Ordinal) ? "Never" : "IfNotPresent";
 
     /// <summary>A JSON string is a YAML string too.</summary>
     private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text)}\"";

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Buoy.Composition;
@@ -12,13 +13,12 @@ namespace Buoy.Kubernetes;
 /// <summary>The manifest's container. Its files are at the usual places, so crm and buoy check work inside.</summary>
 internal static class Pod
 {
-    private const int RetryMs = 3000;
-    private const string Attribute = "#manifest";
+    private const int RetryMs = 3000, KeyPollMs = 1000, MetricsRetryMs = 30_000;
 
     private static string s_differing = "";
 
     /// <summary>Returns the daemon's exit status.</summary>
-    public static int Run(ControlPlane plane, string secretPath)
+    public static int Run(ControlPlane plane, string secretPath, IPEndPoint? metrics)
     {
         if (!UdpInterfaces.List().Any(i => plane.NodeAddresses.Any(a => UdpAddress.Parse($"{a}") == i.Address)))
         {
@@ -33,18 +33,92 @@ internal static class Pod
             throw new IOException($"{users} exists and would be replaced; with files of your own, run 'buoy cluster'");
         }
 
-        string stored = Path.Combine(ClusterCommand.StateDirectory, "authkey");
-        NodeFiles.Write(NodeFiles.Key, RingKey.Load(secretPath, stored, Report), NodeFiles.Secret);
+        var key = new RingKey(ClusterCommand.StateDirectory);
+        key.Derive(secretPath);
+        NodeFiles.Write(NodeFiles.Key, key.Current, NodeFiles.Secret);
         Array.ForEach(files, static f => NodeFiles.Write(f.Path, Encoding.UTF8.GetBytes(f.Text)));
+        if (key.Next is not null)
+        {
+            Report("the service-account key, or the file of --key, has changed. The cluster's key follows when the "
+                + "pods of all nodes have started with the new file");
+        }
+
         return ClusterCommand.Start(NodeFiles.Corosync, null, test: false, onCorosync: false, ready: () =>
-            new Thread(() =>
+        {
+            // Nobody may be there to do it by hand: kubeadm init waits for the floating IP.
+            Repeat("configure", RetryMs, () => Configure(plane.ClusterCrm));
+            long rejected = 0;
+            Repeat("key", KeyPollMs, () => FollowSecret(key, ref rejected));
+            if (metrics is not null)
             {
-                // Nobody may be there to do it by hand: kubeadm init waits for the floating IP.
-                while (!Configure(plane.ClusterCrm))
+                Repeat("metrics", MetricsRetryMs, () =>
                 {
-                    Thread.Sleep(RetryMs);
-                }
-            }) { IsBackground = true, Name = "configure" }.Start());
+                    PodMetrics.RunChild(metrics);
+                    return false;
+                });
+            }
+        });
+    }
+
+    /// <summary>On a thread of its own, until the step returns true.</summary>
+    private static void Repeat(string name, int pauseMs, Func<bool> step)
+    {
+        new Thread(() =>
+        {
+            while (!IsDone())
+            {
+                Thread.Sleep(pauseMs);
+            }
+        }) { IsBackground = true, Name = name }.Start();
+
+        bool IsDone()
+        {
+            try
+            {
+                return step();
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or Cib.CibException
+                or LinuxException)
+            {
+                Report(e.Message);
+                return false;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Changes the ring's key when all online nodes have derived the same new one. An absent node may lack it, and so
+    /// defers the change, unless datagrams with another key arrive: those of a new node, which never had the old key,
+    /// or those of a cluster that has changed while this node was away.
+    /// </summary>
+    /// <param name="rejected">The count of such datagrams at the previous call.</param>
+    private static bool FollowSecret(RingKey key, ref long rejected)
+    {
+        using var daemon = new ControlConnection(null);
+        if (key.Next is not { } next)
+        {
+            _ = Dissenters(daemon, "#key", key.Current);
+            return true;
+        }
+
+        // The ring reads the file only at a reload, and all members must find the new key at the same one.
+        if (!File.ReadAllBytes(NodeFiles.Key).AsSpan().SequenceEqual(next))
+        {
+            NodeFiles.Write(NodeFiles.Key, next, NodeFiles.Secret);
+        }
+
+        var ring = daemon.Membership();
+        long before = rejected;
+        rejected = ring.Counters.GetValueOrDefault("drop.authentication");
+        if (Dissenters(daemon, "#key", next).Count > 0
+            || (rejected == before && ring.Members.Any(static m => !m.Present)))
+        {
+            return false;
+        }
+
+        daemon.Call(ControlCommand.Reload);
+        key.Advance();
+        return true;
     }
 
     /// <summary>
@@ -55,42 +129,41 @@ internal static class Pod
     {
         const string second = "address-2";
         string path = Path.Combine(ClusterCommand.StateDirectory, "kubernetes.crm");
-        try
+        string? before = File.Exists(path) ? File.ReadAllText(path) : null;
+        if (!ClusterStart.Configure("kubernetes run", lines, isQuiet: true) || !AllAgree(lines)
+            || ((before ?? lines) != lines && !Shell(lines, "configure", "load", "update", "-")))
         {
-            string? before = File.Exists(path) ? File.ReadAllText(path) : null;
-            if (!ClusterStart.Configure("kubernetes run", lines, isQuiet: true) || !AllAgree(lines)
-                || ((before ?? lines) != lines && !Shell(lines, "configure", "load", "update", "-")))
-            {
-                return false;
-            }
-
-            if (before?.Contains(second) == true && !lines.Contains(second) && ExistingCluster.Find().Has(second)
-                && !(Shell("", "-w", "resource", "stop", second) && Shell("", "configure", "delete", second)))
-            {
-                return false;
-            }
-
-            NodeFiles.Write(path, Encoding.UTF8.GetBytes(lines));
-            return true;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or Cib.CibException)
-        {
-            Report(e.Message);
             return false;
         }
+
+        if (before?.Contains(second) == true && !lines.Contains(second) && ExistingCluster.Find().Has(second)
+            && !(Shell("", "-w", "resource", "stop", second) && Shell("", "configure", "delete", second)))
+        {
+            return false;
+        }
+
+        NodeFiles.Write(path, Encoding.UTF8.GetBytes(lines));
+        return true;
+    }
+
+    /// <summary>Publishes a digest as a node attribute. Returns the online nodes that have another, or none.</summary>
+    private static List<(string Node, bool HasOther)> Dissenters(
+        ControlConnection daemon, string attribute, byte[] content)
+    {
+        string own = Convert.ToHexStringLower(SHA256.HashData(content)[..8]);
+        daemon.Call(AttributeCommand.Update, null, ("name", attribute), ("value", own));
+        var theirs = new LiveCibSource(daemon).Query().Root.Descendants("node_state").ToLookup(
+            static n => (string?)n.Attribute("uname"),
+            n => NodeLack.AttributesOf(n).GetValueOrDefault(attribute));
+        return [.. daemon.Membership().Members.Where(m => m.Present && !m.Local && !theirs[m.Name].Contains(own))
+            .Select(m => (m.Name, theirs[m.Name].Any(static value => value is not null)))];
     }
 
     private static bool AllAgree(string lines)
     {
-        string own = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(lines))[..8]);
         using var daemon = new ControlConnection(null);
-        daemon.Call(AttributeCommand.Update, null, ("name", Attribute), ("value", own));
-        var theirs = new LiveCibSource(daemon).Query().Root.Descendants("node_state").ToLookup(
-            static n => (string?)n.Attribute("uname"),
-            static n => NodeLack.AttributesOf(n).GetValueOrDefault(Attribute));
-        var others = daemon.Membership().Members.Where(m => m.Present && !m.Local && !theirs[m.Name].Contains(own))
-            .Select(static m => m.Name).ToList();
-        string differing = string.Join(" and ", others.Where(n => theirs[n].Any(static value => value is not null)));
+        var others = Dissenters(daemon, "#manifest", Encoding.UTF8.GetBytes(lines));
+        string differing = string.Join(" and ", others.Where(static o => o.HasOther).Select(static o => o.Node));
         if (differing != s_differing && (s_differing = differing).Length > 0)
         {
             Report($"the manifest on {differing} has another --address, --interface or --port. The floating IP stays "

@@ -1,0 +1,41 @@
+using System.Collections;
+using System.Net;
+using Buoy.Composition;
+using Buoy.Control;
+using Buoy.Linux;
+
+namespace Buoy.Kubernetes;
+
+/// <summary>
+/// The pod's <c>buoy metrics</c>. It is a child of the daemon: a second container that cannot get its port would keep
+/// the whole pod from being ready.
+/// </summary>
+internal static class PodMetrics
+{
+    public const string Default = "[::]:9664", Off = "off";
+
+    private const int Nobody = 65534, StandardError = 2;
+
+    /// <summary>Null: off.</summary>
+    /// <exception cref="FormatException">It names the option.</exception>
+    public static IPEndPoint? Read(string text, ControlPlane plane) => text == Off ? null
+        : IPEndPoint.TryParse(text, out var at) && at.Port != 0 && !plane.Uses(at.Port) ? at
+        : throw ControlPlane.Wrong("--metrics", text, $"{Off}, or an address and an unused port, as in {Default}");
+
+    /// <summary>Returns when the child has exited.</summary>
+    public static void RunChild(IPEndPoint at)
+    {
+        using var child = SpawnedProcess.Start(OwnProgram.Path, ["kubernetes", "metrics", $"{at}"],
+            [.. Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(static v => $"{v.Key}={v.Value}")],
+            StandardError, StandardError);
+        _ = ProcessControl.WaitFor(child.Pid);
+    }
+
+    /// <summary>The child. It faces the network, so it gives up root, and all capabilities with it.</summary>
+    public static int Serve(string listen)
+    {
+        ProcessControl.SetGroup(ProcessAccounts.FindGroup(ControlPaths.ReaderGroup) ?? Nobody);
+        ProcessControl.SetUser(Nobody);
+        return MetricsCommand.Run(listen);
+    }
+}
