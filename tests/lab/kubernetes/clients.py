@@ -1,5 +1,6 @@
 """Watches and requests from several places, and what they have noticed of an event."""
 import contextlib
+import http.client
 import itertools
 import re
 import ssl
@@ -46,6 +47,16 @@ def client_context() -> ssl.SSLContext:
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
     return tls
+
+
+def metrics(host: Host, address: str) -> str:
+    """What Prometheus gets from a node; empty: nothing."""
+    with host.entered(), contextlib.closing(http.client.HTTPConnection(address, 9664, PATIENCE)) as connection:
+        try:
+            connection.request("GET", "/metrics")
+            return connection.getresponse().read().decode()
+        except OSError:
+            return ""
 
 
 def server_of(connection: ssl.SSLSocket) -> str:

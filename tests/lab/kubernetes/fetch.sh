@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Fills ./bin with Kubernetes from conda-forge, etcd from Debian 13, and one image under all names that kubeadm wants.
+# Fills ./bin with Kubernetes from conda-forge, etcd and containerd from Debian 13, and one image under all names that
+# kubeadm wants. Debian 12's containerd cannot pin an image.
 # The programs reach their pods by a volume, so no container registry is needed.   fetch.sh VERSION BUSYBOX DEBIAN-ROOT
 set -euo pipefail
 version=$1 busybox=$2 debian=$3
@@ -12,7 +13,9 @@ mirror=$(apt-get indextargets --format "\$(REPO_URI)" 'Origin: Debian' 'Label: D
 echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror trixie main" >apt/sources.list
 apt=(apt-get -o Dir::Etc::SourceList="$PWD/apt/sources.list" -o Dir::Etc::SourceParts="$PWD/apt/none"
   -o Dir::State::Lists="$PWD/apt/lists" -o Dir::Cache="$PWD/apt" -o Acquire::Languages=none -o APT::Sandbox::User=root)
-(cd apt; "${apt[@]}" update; "${apt[@]}" download etcd-server; dpkg-deb -x ./*.deb etcd; cp etcd/usr/bin/etcd ../bin/)
+(cd apt; "${apt[@]}" update; "${apt[@]}" download etcd-server containerd)
+for package in apt/*.deb; do dpkg-deb -x "$package" apt/root; done
+mv apt/root/usr/bin/{etcd,ctr,containerd,containerd-shim-runc-v2} bin/
 
 cd image; cp "$busybox" fs/bin/sleep
 cp -L "$debian"/lib/x86_64-linux-gnu/{libc.so.6,libresolv.so.2,libpthread.so.0} fs/lib/x86_64-linux-gnu/

@@ -1,6 +1,6 @@
 """
 Three booted machines for the real kubeadm, kubelet, containerd, etcd and kube-proxy. Their segment has no way out, and
-their /proc/sys is read-only but for net. A privileged pod could write there, so none runs but Buoy's.
+their /proc/sys is read-only but for net. A privileged pod could write there, so none runs but that of Buoy 0.3.0.
 """
 import base64
 import os
@@ -38,6 +38,8 @@ failSwapOn: false
 oomScoreAdj: 0
 localStorageCapacityIsolation: false
 imageGCHighThresholdPercent: 100
+imageMinimumGCAge: 10s
+imageMaximumGCAge: 20s
 evictionHard: {{nodefs.available: 0%, imagefs.available: 0%}}
 ---
 kubernetesVersion: v{VERSION}
@@ -66,20 +68,26 @@ def runtime() -> Path:
 
 def programs() -> Path:
     """The first call must be outside a sandbox."""
-    return once(CACHE / f"kubernetes-{VERSION}",
+    return once(CACHE / f"kubernetes-{VERSION}-containerd",
                 f"mount -t proc proc /proc; {HERE}/fetch.sh {VERSION} {runtime()}/usr/bin/busybox {debian()}") / "bin"
 
 
+def image(program: Path, version: str = "") -> Path:
+    """The archive, as `./buoy package` makes it."""
+    version = version or re.findall(r"\d+\.\d+\.\d+", sh(f"'{program}' --version"))[0]
+    archive = WORK / f"buoy_{version}.oci.tar.gz"
+    sh(f"LEVEL=1 bash '{REPOSITORY}/packaging/image.sh' '{program}' {version} amd64 {archive}")
+    return archive
+
+
 class Site:
-    """The machines are up and have the program and its image. `cluster` is the manual's part of kubeadm.yaml."""
+    """The machines are up and have the program. `cluster` is the manual's part of kubeadm.yaml."""
 
     def __init__(self, cluster: str) -> None:
         os.environ["SYSTEMD_NSPAWN_API_VFS_WRITABLE"] = "network"
         self.switch, self.outside, self.endpoint = Switch(), Host("outside"), Endpoint(ADDRESS, client_context())
         self.switch.plug(self.outside, "eth0", "192.168.4.1/24")
-        version = re.findall(r"\d+\.\d+\.\d+", sh(f"'{PROGRAM}' --version"))[0]
-        self._image, self._init = WORK / f"buoy_{version}.oci.tar.gz", INIT + cluster
-        sh(f"LEVEL=1 bash '{REPOSITORY}/packaging/image.sh' '{PROGRAM}' {version} amd64 {self._image}")
+        self._init = INIT + cluster
         self.nodes = [Container(f"cp{n}", n, self._wire, [runtime()]) for n in (1, 2, 3)]
         each(self._prepare, self.nodes)
 
@@ -91,7 +99,7 @@ class Site:
     def _prepare(self, node: Container) -> None:
         node.options += ["--capability=CAP_BPF,CAP_PERFMON,CAP_IPC_LOCK", "--system-call-filter=@keyring",
                          f"--bind-ro={programs()}:/opt/k8s", f"--bind-ro={HERE}:/opt/lab",
-                         f"--bind-ro={PROGRAM}:/usr/bin/buoy", f"--bind-ro={self._image}:/root/{self._image.name}"]
+                         f"--bind-ro={PROGRAM}:/usr/bin/buoy"]
         # No overlay can be another one's upper directory.
         for name in "containerd", "kubelet":
             (node.disk / name).mkdir()

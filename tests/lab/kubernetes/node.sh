@@ -9,6 +9,7 @@ case $1 in
 prepare)
   mkdir -p /etc/kubernetes/manifests /etc/cni/net.d /root/{patches,.kube} /etc/systemd/system/containerd.service.d
   ln -s /opt/k8s/kube* /usr/local/bin/; ln -s /etc/kubernetes/admin.conf /root/.kube/config
+  ln -sf /opt/k8s/{ctr,containerd*} /usr/bin/
   echo 127.0.0.1 localhost >/etc/hosts
   printf '[Service]\nExecStartPre=\nOOMScoreAdjust=0\n' >/etc/systemd/system/containerd.service.d/lab.conf
   cat >/etc/containerd/config.toml <<END

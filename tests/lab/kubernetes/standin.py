@@ -1,5 +1,6 @@
 """Three nodes with Buoy as a container's first process, a small API server and a masqueraded pod each."""
 import contextlib
+import re
 import socket
 import ssl
 import threading
@@ -10,6 +11,8 @@ from ..machine import Machine
 from ..network import Host, Switch
 from ..system import WORK, Failure, certificate, each, require
 from .clients import PORT, Clients, Endpoint, client_context
+
+SECRET = "/etc/buoy/key"
 
 
 class ApiServer:
@@ -59,6 +62,9 @@ class Site:
         self.pods = {node: self._pod(node, v6) for node in self.nodes}
         self.options = f"--address {self.address}{length} {options} " + " ".join(
             f"--node {node.name}={self.address_of(node)}" for node in self.nodes)
+        for node in self.nodes:
+            node.write(SECRET, "the same secret on every node" * 2)
+            node.shell("groupadd -fr buoy-read")
         each(self.start, self.nodes)
         self.await_ready()
 
@@ -87,12 +93,14 @@ class Site:
         return pod
 
     def start(self, node: Machine) -> None:
-        node.write("/etc/buoy/key", "the same secret on every node" * 2)
+        """With the manifest's capabilities, and a read-only /proc/sys."""
+        added = re.findall(r"(?m)- ([A-Z_]+)$", node.shell(f"buoy kubernetes manifest {self.options}"))
         node.enable("buoy", "rm -rf /run/buoy /run/haproxy.pid; export BUOY_STOP_SECONDS=3\n"
-                    f"exec unshare --pid --fork --mount-proc buoy kubernetes run {self.options}")
+                    "exec unshare --pid --fork --mount-proc sh -ec 'mount --bind -r /proc/sys /proc/sys; exec setpriv "
+                    f"--bounding-set -all,+{',+'.join(added).lower()} buoy kubernetes run {self.options}'")
 
     def stop(self, node: Machine, signal: str = "USR1") -> None:
-        pid, = (pid for pid, command in node.processes().items() if command.startswith("buoy kubernetes"))
+        pid, = (pid for pid, command in node.processes().items() if command.startswith("buoy kubernetes run"))
         node.shell(f"rm /run/units/buoy.wanted; kill -{signal} {pid}")
         require(30, lambda: node.attempt("systemctl is-active buoy")[0], "the container ends")
 
