@@ -12,6 +12,10 @@ namespace Buoy.Balancer.Control.Cli;
 /// </summary>
 internal static class CliCertificates
 {
+    /// <summary>Null: OpenSSL is there. A process that has entered its chroot without it cannot load it.</summary>
+    public static CliReply? WithoutOpenSsl => TlsLibrary.Problem is null ? null : CliReply.Error(
+        "This process has started without TLS, and cannot load OpenSSL. Reload it with a configuration that uses TLS.");
+
     private static readonly string[] Endings = [".key", ".issuer", ".ocsp", ".sctl"];
 
     public static CliReply Show(CliContext c, string[] w)

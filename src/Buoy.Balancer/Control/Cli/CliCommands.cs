@@ -319,6 +319,11 @@ public static class CliCommands
             return CliReply.Error("Permission denied");
         }
 
+        if (found.Path is ["set" or "add" or "commit", "ssl", ..] && CliCertificates.WithoutOpenSsl is { } refusal)
+        {
+            return refusal;
+        }
+
         try
         {
             return replica is not null && found.Describe is { } describe

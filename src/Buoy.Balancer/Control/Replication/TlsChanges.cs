@@ -39,7 +39,7 @@ internal sealed class TlsChanges(Configuration.BalancerConfig config)
     public CliReply Commit(CliContext c, string[] w)
     {
         var changes = config.Certificates.Changes;
-        return changes.Aside(() =>
+        return CliCertificates.WithoutOpenSsl ?? changes.Aside(() =>
         {
             if (w is ["_authorities", var kind, var file, var pem])
             {
