@@ -24,8 +24,9 @@ internal sealed class ExistingCluster(CorosyncConfig? ring, ClusterFacts? facts)
     public IReadOnlyList<string> OtherMembers =>
         [.. (facts?.Membership.Members ?? []).Where(static m => m.Present && !m.Local).Select(static m => m.Name)];
 
-    /// <summary>The other node of a pair, if only corosync.conf has it.</summary>
-    public string? UnknownPartner => ring?.Nodes.Count == 2 ? facts?.UnknownVoters.FirstOrDefault() : null;
+    /// <summary>The other node of a pair, if it is not online.</summary>
+    public string? AbsentPartner => ring?.Nodes.Count != 2 ? null
+        : facts?.Membership.Members.FirstOrDefault(static m => m is { Present: false, Votes: > 0 })?.NameOrAddress;
 
     public static ExistingCluster Find() => new(ReadRing(), AskDaemon());
 

@@ -155,13 +155,13 @@ internal static class InviteCommand
     private static string? ThirdVote()
     {
         // The partner may have been invited a moment ago.
-        for (int looks = 1; ExistingCluster.Find().UnknownPartner is { } partner; looks++)
+        for (int looks = 1; ExistingCluster.Find().AbsentPartner is { } partner; looks++)
         {
             if (looks == PartnerLooks)
             {
-                return $"{partner} has a vote in corosync.conf, but was deleted or has never joined. With three votes "
-                    + $"no node could serve alone. Start {partner}, or run this on {HostName.Full} and join again: "
-                    + $"crm cluster remove {partner}";
+                return $"{partner} has a vote in corosync.conf, but is not online. With three votes no node could "
+                    + $"serve alone. Start {partner}. If it is gone for good, run this on {HostName.Full} and join "
+                    + $"again: crm cluster remove -F {partner}";
             }
 
             Thread.Sleep(PartnerLookMs);

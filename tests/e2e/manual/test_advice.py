@@ -115,10 +115,11 @@ def test_advice_on_a_deleted_node(site):
     new = site.replace(dead, 3)
     on(new, INSTALL)
     assert advice(first, "lb2 is offline").endswith("crm cluster remove -F lb2")
-    shows(first, "crm node delete lb2", "crm cluster remove lb2")
 
     on(first, "buoy invite >refused 2>&1 & echo $! >inviting")
     wait(first, "grep 'buoy join' refused")
+    shows(new, on(first, "grep 'buoy join' refused"), "lb2 has a vote")
+    shows(first, "crm node delete lb2", "crm cluster remove lb2")
     shows(new, on(first, "grep 'buoy join' refused"), "lb2 has a vote")
     assert not new.file(AUTHKEY).exists()
     on(first, "kill $(cat inviting)")
