@@ -97,7 +97,7 @@ internal static class Pod
         using var daemon = new ControlConnection(null);
         if (key.Next is not { } next)
         {
-            _ = Dissenters(daemon, "#key", key.Current);
+            _ = Dissenters(daemon, "#key", key.Current, out _);
             return true;
         }
 
@@ -107,11 +107,10 @@ internal static class Pod
             NodeFiles.Write(NodeFiles.Key, next, NodeFiles.Secret);
         }
 
-        var ring = daemon.Membership();
+        var others = Dissenters(daemon, "#key", next, out var ring);
         long before = rejected;
         rejected = ring.Counters.GetValueOrDefault("drop.authentication");
-        if (Dissenters(daemon, "#key", next).Count > 0
-            || (rejected == before && ring.Members.Any(static m => !m.Present)))
+        if (others.Count > 0 || (rejected == before && ring.Members.Any(static m => !m.Present)))
         {
             return false;
         }
@@ -147,22 +146,24 @@ internal static class Pod
     }
 
     /// <summary>Publishes a digest as a node attribute. Returns the online nodes that have another, or none.</summary>
+    /// <param name="ring">The membership by which they are online. Another query could give another one.</param>
     private static List<(string Node, bool HasOther)> Dissenters(
-        ControlConnection daemon, string attribute, byte[] content)
+        ControlConnection daemon, string attribute, byte[] content, out MembershipReport ring)
     {
         string own = Convert.ToHexStringLower(SHA256.HashData(content)[..8]);
         daemon.Call(AttributeCommand.Update, null, ("name", attribute), ("value", own));
         var theirs = new LiveCibSource(daemon).Query().Root.Descendants("node_state").ToLookup(
             static n => (string?)n.Attribute("uname"),
             n => NodeLack.AttributesOf(n).GetValueOrDefault(attribute));
-        return [.. daemon.Membership().Members.Where(m => m.Present && !m.Local && !theirs[m.Name].Contains(own))
+        ring = daemon.Membership();
+        return [.. ring.Members.Where(m => m.Present && !m.Local && !theirs[m.Name].Contains(own))
             .Select(m => (m.Name, theirs[m.Name].Any(static value => value is not null)))];
     }
 
     private static bool AllAgree(string lines)
     {
         using var daemon = new ControlConnection(null);
-        var others = Dissenters(daemon, "#manifest", Encoding.UTF8.GetBytes(lines));
+        var others = Dissenters(daemon, "#manifest", Encoding.UTF8.GetBytes(lines), out _);
         string differing = string.Join(" and ", others.Where(static o => o.HasOther).Select(static o => o.Node));
         if (differing != s_differing && (s_differing = differing).Length > 0)
         {
