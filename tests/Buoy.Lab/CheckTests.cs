@@ -16,6 +16,7 @@ public sealed class CheckTests
         string[] expected =
         [
             "a node dies                        3.08 s (token 3000 ms)", "6.0 s (inter 2000 ms, fall 3)",
+            "12.0 s: each check waits 2000 ms",
             "a node receives nothing            6.68 s (token, consensus 3600 ms)",
             "idle for 20 s is closed",
             "'option tcp-check' without rules", "'check-ssl verify none'", "'option ssl-hello-chk'",

@@ -78,9 +78,12 @@ internal static class Budget
 
                 int first = kind.Key.Inter, next = kind.Key.FastInter ?? kind.Key.Inter, back = kind.Key.DownInter
                     ?? kind.Key.Inter;
-                yield return (names,
-                    $"{Seconds(first + ((kind.Key.Fall - 1) * next))} (inter {first} ms, fall {kind.Key.Fall}); "
+                int refused = first + ((kind.Key.Fall - 1) * next);
+                yield return (names, $"{Seconds(refused)} (inter {first} ms, fall {kind.Key.Fall}); "
                     + $"used again {Seconds(kind.Key.Rise * back)} after it is back");
+                int wait = proxy.Timeouts is { Check: > 0, Connect: > 0 and int ms } ? Math.Min(ms, first) : first;
+                yield return ("  if its machine is silent",
+                    $"{Seconds(refused + (kind.Key.Fall * wait))}: each check waits {wait} ms");
             }
         }
     }

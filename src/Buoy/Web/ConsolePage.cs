@@ -114,6 +114,7 @@ internal sealed class ConsolePage(ClusterOverview overview, TrafficSection traff
             """);
     }
 
-    /// <summary>The history keeps the ring's own term, because scripts read it.</summary>
-    private static string Label(FailoverStep step) => step.What == "view installed" ? "membership changed" : step.What;
+    /// <summary>The history keeps its own terms, because scripts read them.</summary>
+    private static string Label(FailoverStep step) => step.What == "view installed" ? "membership changed"
+        : step.What.Replace(" first answer", " got its next new client", StringComparison.Ordinal);
 }
