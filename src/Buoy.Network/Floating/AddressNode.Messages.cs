@@ -22,6 +22,7 @@ public sealed partial class AddressNode
     private readonly Queue<AddressHost> _informed = new();
     private (AddressHost? Host, long At) _lastNews;
     private long _calmAt, _beatAt, _nextBeatAt = long.MaxValue;
+    private (long Since, int Peers) _steady;
     private int _nextStatus;
     private ulong _number;
     private bool _sendsStatuses, _allowsEarly, _wantsWitness, _suspects, _tellsChange, _isNodeMissing, _isAlarmed;
@@ -277,6 +278,23 @@ public sealed partial class AddressNode
         PlanBeat(HeartbeatMs);
     }
 
+    /// <summary>
+    /// A member that passes the token on for long without contact is behind a firewall. From then on only the ring
+    /// judges it, as if the port had always been closed. Otherwise it would stay suspect, and get no floating IP.
+    /// </summary>
+    private void ForgetBlockedContacts(long now)
+    {
+        _steady = Suspicious || _current.Count != _steady.Peers ? (now, _current.Count) : _steady;
+        foreach (uint id in _current)
+        {
+            var peer = Heartbeats.Of(id);
+            if (now - Math.Max(peer.ContactAt, _steady.Since) > 2L * Math.Max(TokenMs, LeaseMs))
+            {
+                peer.ContactAt = PeerContact.Never;
+            }
+        }
+    }
+
     /// <summary>Returns the ms until the next heartbeat.</summary>
     private int JudgeCalm(long now)
     {
@@ -342,6 +360,7 @@ public sealed partial class AddressNode
         }
 
         Heartbeats.Beat(now, now - due);
+        ForgetBlockedContacts(now);
         KeepPromise(now);
         PlanBeat(JudgeCalm(now));
         if (!IsCalm)

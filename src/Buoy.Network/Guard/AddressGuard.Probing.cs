@@ -515,7 +515,7 @@ public sealed partial class AddressGuard
         Refuse(GuardNotice.Refused, _disowned
             ? $"{NameOf(_holder!.Value)} answers for {address}, though its daemon does not hold it"
             : $"{NameOf(_holder!.Value)} answers for {address} without a lease that ends, and its daemon does not "
-                + $"answer{WayOut}");
+                + "answer on UDP port 5415");
     }
 
     private void AskHolderAgain(long now)

@@ -198,6 +198,21 @@ public sealed class FailoverScenarioTests(ITestOutputHelper output)
                 new TakeoverOutlook(3000, "no heartbeats are exchanged with the active node (UDP port 5415)"),
                 Assert.Single(m.Daemon!.Context.Outlooks()).Outlook))));
 
+    [Theory]
+    [MemberData(nameof(All))]
+    public void Outlook_FollowsAFirewallThatComesAndGoes(string setup) => Play(setup, s =>
+    {
+        foreach (bool drops in (bool[])[true, false])
+        {
+            s.World.DropsHeartbeats = drops;
+            s.World.Run(15_000);
+            Assert.Equal(drops ? "no heartbeats are exchanged with the active node (UDP port 5415)" : null,
+                s.Active.Daemon!.Context.Outlooks().First().Outlook.Obstacle);
+        }
+
+        s.AssertUnnoticed();
+    });
+
     private static int Limit(string setup) => Setups[setup].HasWitness ? 1000 : 400;
 
     /// <summary>Their sockets would keep a reloaded balancer's previous process until they time out.</summary>
