@@ -77,7 +77,6 @@ internal sealed class ChangeApplier(
             || (string?)next.Attribute("validate-with") != (string?)desk.Cib.Root.Attribute("validate-with");
         string standby = string.Concat(
             InStandby(next).Except(InStandby(desk.Cib.Root)).Select(static node => $": standby of {node}"));
-        var readdressed = configuration ? Readdressed(next) : [];
         bool any = configuration || !XNode.DeepEquals(desk.Cib.Root, next);
         if (any)
         {
@@ -125,7 +124,6 @@ internal sealed class ChangeApplier(
         }
 
         failovers.OpenTentative($"configuration changed by {a.Client} on {desk.NameOf(a.Origin)}{standby}");
-        readdressed.ForEach(id => desk.Send(new CleanupMessage(0, 0, id, desk.NodeName)));
         planner.Abort("the configuration changed");
         planner.Changed();
 
@@ -183,23 +181,5 @@ internal sealed class ChangeApplier(
         }
 
         return next;
-    }
-
-    /// <summary>
-    /// The floating IPs that this node must probe again. A passive node knows their parameters only from its probe, and
-    /// would otherwise stand by for the former address.
-    /// </summary>
-    private List<string> Readdressed(XElement next)
-    {
-        string[] place = ["ip", "cidr_netmask", "nic", "port_map", "announce"];
-        var before = new CibResources(desk.Cib.Root);
-        return StatusWriter.FindNodeByName(desk.Cib.Status, desk.NodeName) is not { } own ? [] :
-        [
-            .. from p in new CibResources(next).Primitives
-               where p.IsBuiltInFloatingIp && before.Find(p.Id) is { } old
-                   && place.Any(name => !old.Values(name).SequenceEqual(p.Values(name)))
-                   && !StatusWriter.RanLast(own, p.Id) && !StatusWriter.CannotStop(own, p.Id)
-               select p.Id,
-        ];
     }
 }

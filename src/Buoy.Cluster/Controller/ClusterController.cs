@@ -300,6 +300,7 @@ public sealed class ClusterController
                 if (_parts.Replica.OnIdle(sender, i))
                 {
                     _parts.Failovers.Close();
+                    _parts.Addresses.OnIdle();
                     _parts.Waiters.OnIdle();
                 }
 

@@ -36,6 +36,7 @@ internal sealed class ControllerParts : IFencingCluster, IAttributeCluster
         Actions = new ActionReceiver(desk, state, InFlight, Runner, Dispatcher, Fencing, Shutdown, Failovers);
         Results = new ResultRecorder(desk, state, InFlight, Dispatcher, Planner, locks, Failovers);
         Cleanup = new FailureCleanup(desk, state, Actions, Planner);
+        Addresses = new AddressChanges(desk);
         Changes = new ChangeApplier(desk, state, Persistence, Planner, Fencing, Own, HeldChanges, Failovers);
         Startup = new StartupWindow(desk, state, Own, Persistence, Planner);
         Stalls = new StallRecovery(desk, state, InFlight, Runner, Dispatcher, Actions);
@@ -62,6 +63,8 @@ internal sealed class ControllerParts : IFencingCluster, IAttributeCluster
     public ActionReceiver Actions { get; }
     public ResultRecorder Results { get; }
     public FailureCleanup Cleanup { get; }
+    public AddressChanges Addresses { get; }
+
     public ChangeApplier Changes { get; }
     public StartupWindow Startup { get; }
     public StallRecovery Stalls { get; }

@@ -15,6 +15,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
     private readonly Dictionary<int, (IReadOnlyList<uint> Regulars, long? ServedAt)> _known = [];
     private (uint Node, TrafficReport Report)? _previous;
     private bool _isHere;
+    private string? _address;
 
     public MoveTrial Trial { get; } = new();
 
@@ -25,12 +26,25 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
     /// <summary>Another node's report.</summary>
     public void Learn(uint node, TrafficReport report, long now)
     {
+        SetAddress(report.Address);
         _previous = (node, report);
         foreach (var port in report.Ports ?? [])
         {
             _known[port.Port] = (port.Regulars ?? [], port.State == PortState.Served ? now
                 : port.IsFailing ? null : _known.GetValueOrDefault(port.Port).ServedAt);
         }
+    }
+
+    /// <summary>The clients of a resource's former address say nothing about its new one.</summary>
+    public void SetAddress(string address)
+    {
+        if (address != _address && _address is not null)
+        {
+            _ports.Clear();
+            _known.Clear();
+        }
+
+        _address = address;
     }
 
     /// <summary>This node does not have the address.</summary>

@@ -143,6 +143,7 @@ internal sealed class TrafficHost(
         foreach (var host in own)
         {
             var (address, traffic) = (host.Kernel!.Address, Of(host.Resource));
+            traffic.SetAddress($"{address}");
             var behind = counting.FindAll(p => (node.BalancerOf(host.Resource) ?? p.Key) == p.Key);
             bool Listens(int port) => behind.Exists(p => p.Value.Ports!.Contains(
                 (host.Kernel as LinuxAddressKernel)?.PortMaps.FirstOrDefault(m => m.Port == port)?.ListenerPort

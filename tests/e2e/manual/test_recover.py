@@ -60,11 +60,13 @@ def test_replace(site, name):
 def test_earlier_cib(site):
     (listing,), (copy, show, compare), unpack, load = blocks("Return to an earlier CIB")
     first, second = open_shop(site)
+    await_status(first, "\nClients")
     good = on(first, SHOW)
     follow(second, *blocks("Back up"))
 
     on(first, "crm resource param address set ip 192.168.4.26", IDLE)
     require(40, lambda: page(site) == "", "the mistake ends the service")
+    await_status(first, r"(?s)\A(?!.*\nClients)")
     on(second, copy.replace("NUMBER", re.findall(r"cib-(\d+)", on(second, listing))[0]), show)
     assert re.search(r"\n-.*ip=192.168.4.26.*\n\+.*ip=192.168.4.20", second.attempt(compare)[1])
     follow(second, load)

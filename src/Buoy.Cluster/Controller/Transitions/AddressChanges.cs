@@ -1,0 +1,31 @@
+using Buoy.Cib;
+
+namespace Buoy.Cluster.Controller.Transitions;
+
+/// <summary>
+/// Has a floating IP probed again whose address has changed. A passive node knows the parameters only from its last
+/// operation, and would otherwise stand by for the former address.
+/// </summary>
+internal sealed class AddressChanges(ControllerDesk desk)
+{
+    private static readonly string[] Place = ["ip", "cidr_netmask", "nic", "port_map", "announce"];
+    private Dictionary<string, string> _known = [];
+
+    /// <summary>Only now is it known whether the change has moved the floating IP away from here.</summary>
+    public void OnIdle()
+    {
+        var before = _known;
+        _known = new CibResources(desk.Cib.Root).Primitives.Where(static p => p.IsBuiltInFloatingIp)
+            .DistinctBy(static p => p.Id).ToDictionary(static p => p.Id,
+                static p => string.Join(' ', Place.SelectMany(p.Values, static (name, v) => $"{name}={v.Value}")));
+        foreach (var (id, place) in _known)
+        {
+            if (before.GetValueOrDefault(id, place) != place
+                && StatusWriter.FindNodeByName(desk.Cib.Status, desk.NodeName) is { } own
+                && !StatusWriter.RanLast(own, id) && !StatusWriter.CannotStop(own, id))
+            {
+                desk.Send(new CleanupMessage(0, 0, id, desk.NodeName));
+            }
+        }
+    }
+}
