@@ -63,6 +63,7 @@ internal static class InviteCommand
                 using var client = listener.AcceptTcpClientAsync(end.Token).AsTask().GetAwaiter().GetResult();
                 if (Serve(client, code, end.Token, out bool isSpent) is { } joined)
                 {
+                    Console.WriteLine("if haproxy.cfg names certificates or maps, send them from here: buoy apply");
                     Console.WriteLine($"{joined} joined");
                     return 0;
                 }
@@ -115,7 +116,7 @@ internal static class InviteCommand
             string after = StarterFiles.WithNode(before, request.Node, address);
             string? problem = request.Node == HostName.Full
                 ? $"both nodes are called {request.Node}: rename one (hostnamectl set-hostname NAME)"
-                : after == before ? null : ThirdVote();
+                : after == before ? OtherAddress(before, request) : ThirdVote();
             var answer = new JoinAnswer(problem, Encoding.UTF8.GetBytes(after), File.ReadAllBytes(NodeFiles.Key),
                 File.Exists(NodeFiles.Balancer) ? File.ReadAllBytes(NodeFiles.Balancer) : [])
             {
@@ -149,6 +150,17 @@ internal static class InviteCommand
             Console.Error.WriteLine($"buoy invite: {address}: {e.Message}");
             return null;
         }
+    }
+
+    /// <summary>Null: corosync.conf has an address of that machine, or a host name that may be one.</summary>
+    private static string? OtherAddress(string text, JoinRequest request)
+    {
+        var nodes = CorosyncConfig.Parse(text, NodeFiles.Corosync).Nodes;
+        bool MayBeOwn(string listed) => UdpAddress.Parse(listed) is not { } ip
+            || request.Addresses?.Any(own => UdpAddress.Parse(own)?.IsSame(ip) == true) != false;
+        return nodes.Count == 0 || nodes.SelectMany(static n => n.Addresses).OfType<string>().Any(MayBeOwn) ? null
+            : $"corosync.conf has {request.Node} at another address. If that machine is gone for good, run this on "
+                + $"{HostName.Full} and join again: crm cluster remove -F {request.Node}";
     }
 
     /// <summary>Why a pair must not get a third node now; null: it may.</summary>

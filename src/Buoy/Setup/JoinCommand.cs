@@ -23,7 +23,7 @@ internal static class JoinCommand
             Description = "the one-time code that it printed (asked for if left out)",
             DefaultValueFactory = static _ => null,
         };
-        var force = new Option<bool>("--force") { Description = "replace files of another cluster" };
+        var force = new Option<bool>("--force") { Description = "replace files and resources of another cluster" };
         var root = new Command("join",
             "Makes this machine a node of an existing cluster: gets corosync.conf, authkey and haproxy.cfg from one of "
                 + "its nodes and starts the service.") { host, code, force };
@@ -60,6 +60,7 @@ internal static class JoinCommand
             return Fail("this is no code: expected the 20 letters and digits that buoy init or buoy invite printed");
         }
 
+        byte[] formerKey = File.Exists(NodeFiles.Key) ? File.ReadAllBytes(NodeFiles.Key) : [];
         try
         {
             using var client = new TcpClient();
@@ -85,6 +86,11 @@ internal static class JoinCommand
                 $"{host} closed the connection ({e.Message}): is the code right? buoy invite prints a new one");
         }
 
+        if (!formerKey.AsSpan().SequenceEqual(File.ReadAllBytes(NodeFiles.Key)) && FormerCluster.SetAside() is { } left)
+        {
+            return Fail(left);
+        }
+
         if (Control.ControlClient.Absence() is null)
         {
             Console.WriteLine("the cluster daemon still runs with the previous files; to join: systemctl restart buoy");
@@ -98,9 +104,10 @@ internal static class JoinCommand
     {
         byte[] theirs = JoinWire.Receive(stream), own = RandomNumberGenerator.GetBytes(JoinWire.SaltLength);
         byte[] salt = [.. theirs, .. own];
+        var request = new JoinRequest(HostName.Full, [.. UdpInterfaces.List().Select(static i => $"{i.Address}")]);
         JoinWire.Send(stream, own);
         JoinWire.Send(stream, code.Seal("request", salt,
-            JsonSerializer.SerializeToUtf8Bytes(new JoinRequest(HostName.Full), JoinJson.Default.JoinRequest)));
+            JsonSerializer.SerializeToUtf8Bytes(request, JoinJson.Default.JoinRequest)));
         if (code.Open("answer", salt, JoinWire.Receive(stream)) is not { } text
             || JsonSerializer.Deserialize(text, JoinJson.Default.JoinAnswer) is not { } answer)
         {

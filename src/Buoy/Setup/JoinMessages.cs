@@ -4,7 +4,8 @@ using System.Text.Json.Serialization;
 namespace Buoy.Setup;
 
 /// <summary>What a new node says of itself.</summary>
-internal sealed record JoinRequest(string Node);
+/// <param name="Addresses">Those of all its interfaces. Null: it runs an earlier release.</param>
+internal sealed record JoinRequest(string Node, string[]? Addresses = null);
 
 /// <summary>What it gets: its files, or why it gets none.</summary>
 internal sealed record JoinAnswer(string? Problem, byte[] CorosyncConf, byte[] Authkey, byte[] HaproxyCfg)

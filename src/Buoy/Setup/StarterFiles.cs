@@ -62,6 +62,9 @@ internal static class StarterFiles
         #listen web
         #  bind :443
         #  balance roundrobin
+        #  option redispatch 1
+        #  timeout tunnel 1h
+        #  default-server on-marked-down shutdown-sessions
         #  server web1 192.0.2.11:443 check
         #  server web2 192.0.2.12:443 check
 

@@ -1,0 +1,46 @@
+using Buoy.Composition;
+using Buoy.Control;
+using Buoy.Install;
+
+namespace Buoy.Setup;
+
+/// <summary>What a joining machine has stored for another cluster. A CIB of a higher version would win.</summary>
+internal static class FormerCluster
+{
+    /// <summary>Null: nothing of it is in use any more. Otherwise what the operator must do.</summary>
+    public static string? SetAside()
+    {
+        string state = ClusterCommand.StateDirectory;
+        string aside = Path.Combine(state, $"before-join-{DateTime.Now:yyyyMMdd-HHmmss}");
+        string byHand = $"Stop the daemon and move {state} away before you start it, or the other cluster's "
+            + "resources can replace this one's";
+        if (ControlClient.Absence() is null && MachineSetup.HasSystemd)
+        {
+            _ = MachineSetup.Do("join", "stopped buoy.service", ["systemctl", "stop", "buoy.service"]);
+        }
+
+        if (ControlClient.Absence() is null)
+        {
+            return $"the daemon still runs for another cluster. {byHand}";
+        }
+
+        try
+        {
+            foreach (string name in (string[])["cib", "journal", "files", "stations"])
+            {
+                if (Path.Exists(Path.Combine(state, name)))
+                {
+                    Directory.CreateDirectory(aside);
+                    Directory.Move(Path.Combine(state, name), Path.Combine(aside, name));
+                }
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return $"{e.Message} {byHand}";
+        }
+
+        Console.Write(Path.Exists(aside) ? $"kept the other cluster's resources in {aside}\n" : "");
+        return null;
+    }
+}
