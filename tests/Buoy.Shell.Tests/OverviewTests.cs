@@ -130,7 +130,7 @@ public sealed class OverviewTests
     [InlineData("alone", "buoy invite", "Add one to the manifest")]
     [InlineData("unfenced", "off: crm node clearstate b", "off: buoy crm node clearstate b")]
     [InlineData("quorum", "off: corosync-quorumtool -e 1", "off: buoy corosync-quorumtool -e 1")]
-    [InlineData("witness", "both reach the witness w", "both reach the witness w")]
+    [InlineData("witness", "good: crm cluster witness remove", "good: buoy crm cluster witness remove")]
     [InlineData("key", "there: systemctl restart buoy", "restart their pods one at a time")]
     [InlineData("link", "; corosync-cfgtool -s", "; buoy corosync-cfgtool -s")]
     [InlineData("check", "crm configure show well", "buoy crm configure show well")]
@@ -186,7 +186,7 @@ public sealed class OverviewTests
     {
         var summary = ServiceSummary.Of(Of(Cluster()), Top.BalancerState.Rows(
             "# pxname,svname,status,addr\np,a,UP,h:1\nq,a2,UP,h:1\np,b,UP,h:2\nq,b,DOWN,h:2\np,c,UP,\nq,c,UP,\n"));
-        Assert.Equal((3, 4), (summary.ServersUp, summary.Servers));
+        Assert.Equal((4, 4), (summary.ServersUp, summary.Servers));
     }
 
     private static string Printed(ClusterFacts facts) => string.Join('\n',

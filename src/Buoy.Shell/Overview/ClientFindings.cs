@@ -32,7 +32,8 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
             ? new Finding(Health.Critical, $"Clients of {Name(p.At, p.Counts)} are not accepted",
                 $"They arrive at {p.At.Node}, and the balancer gets none of them.")
             {
-                Advice = $"On {p.At.Node}, check the firewall, the route to the clients, maxconn and the frontend.",
+                Advice = $"On {p.At.Node}, check the firewall, the route to the clients, maxconn and the frontend. "
+                    + $"If another node is ready, let it serve meanwhile: crm node standby {p.At.Node}",
             }
             : new Finding(Health.Critical, $"Clients of {Name(p.At, p.Counts)} get no response",
                 $"{p.At.Node} accepts them.") { Advice = "Check the servers, their firewall, and the path's MTU." }),

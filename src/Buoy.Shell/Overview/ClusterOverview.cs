@@ -239,6 +239,10 @@ public sealed class ClusterOverview
             { Quote = $"{p.Node} {p.Text}", Advice = Facts.CatchUp(p) }),
         .. TakeoverSection.Delayed(Facts.Membership).Where(IsNews).Select(t => new Finding(Health.Warning,
             $"A failover of {AddressOf(t.Resource)} would be slow", $"{TakeoverSection.Wait(t)}.")
-            { Quote = t.Obstacle }),
+            {
+                Quote = t.Obstacle,
+                Advice = t.Obstacle!.Contains("UDP port 5415", StringComparison.Ordinal)
+                    ? "Open UDP port 5415 in the firewall of each node." : null,
+            }),
     ];
 }

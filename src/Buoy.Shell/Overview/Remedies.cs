@@ -34,7 +34,8 @@ internal static partial class Remedies
 
     public static string RegainQuorum(this ClusterFacts facts) => facts.Mismatch(null)
         ?? (facts.Membership.Witness is { State: not "unused" } witness
-            ? $"Start the other node, and check that both reach the witness {witness.Host}."
+            ? $"Start the other node, and check that both reach the witness {witness.Host}. "
+                + "If that node is gone for good: crm cluster witness remove"
             : $"Start the missing nodes. If they are off: corosync-quorumtool -e {facts.Membership.TotalVotes}");
 
     public static string AlignFiles(this ClusterFacts facts, IEnumerable<string> files) =>

@@ -68,10 +68,10 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
         List<string> active = [.. ips.SelectMany(static ip => ip.Nodes).Distinct()];
         bool isActive = active.Contains(o.Facts.Membership.NodeName);
 
-        // A server that several backends have counts once, and is up if it is up in all of them.
+        // A server that several backends have counts once, and is up if it is up in any of them.
         var servers = rows.Where(static r => r.IsServer)
             .GroupBy(static r => r.Address.Contains(':') ? r.Address : $"{r.Proxy}/{r.Name}")
-            .Select(static same => same.All(static s => s.State is ['U', 'P', ..] or "no check")).ToList();
+            .Select(static same => same.Any(static s => s.State is ['U', 'P', ..] or "no check")).ToList();
 
         // A clone's stopped instance is no outage while another instance has the address.
         var addresses = o.Resources.Where(ClusterOverview.IsAddress).Zip(o.Addresses)

@@ -81,7 +81,7 @@ internal static class ClusterCommand
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
             return Fail($"{path}: no such file. It names the cluster and its network, see corosync.conf(5); "
-                + "buoy init writes one");
+                + "buoy init writes one for a new cluster, and buoy join gets that of an existing one");
         }
         catch (Exception e) when (e is CorosyncConfigException or IOException or UnauthorizedAccessException)
         {

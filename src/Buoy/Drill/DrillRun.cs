@@ -69,7 +69,7 @@ internal sealed class DrillRun(
 
             if (clock.Elapsed > limit + (counts is null ? TimeSpan.Zero : leavesAt))
             {
-                return $"the move to {node} was not complete after {limit.TotalSeconds:0} s";
+                return $"the move to {node} was not complete after {limit.TotalSeconds:0} s; see that node's log";
             }
         }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Buoy.Cib;
+using Buoy.Membership.Configuration;
 using Buoy.Shell.Cluster;
 using Buoy.Shell.Metrics;
 using Buoy.Shell.Overview;
@@ -38,6 +39,11 @@ internal static class StatusCommand
         yield return $"{s.State.ToString().ToUpperInvariant()}: {s.Summary}";
         if (s.State == ServiceState.Unknown)
         {
+            foreach (var cause in s.Problems)
+            {
+                yield return $"\n{"Cause",-13}{cause.Text}\n{"  To do",-13}{cause.Advice}";
+            }
+
             yield break;
         }
 
@@ -87,7 +93,34 @@ internal static class StatusCommand
         }
         catch (CibException e)
         {
-            return new ServiceSummary(ServiceState.Unknown, ControlConnection.Explain(e));
+            return new ServiceSummary(ServiceState.Unknown, ControlConnection.Explain(e))
+            {
+                Problems = e.Status == Control.ControlStatus.NotConnected && Obstacle() is { } cause ? [cause] : [],
+            };
+        }
+    }
+
+    /// <summary>Why the daemon would not start; null: corosync.conf is not the reason, or is not ours to read.
+    /// </summary>
+    private static ServiceProblem? Obstacle()
+    {
+        try
+        {
+            _ = Control.ControlPaths.IsPod ? null : CorosyncConfig.Load(Setup.NodeFiles.Corosync);
+            return null;
+        }
+        catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        {
+            return new(ServiceState.Unknown, $"This machine has no {Setup.NodeFiles.Corosync}.",
+                "To join a cluster, run buoy invite on one of its nodes. To create a new one: buoy init");
+        }
+        catch (CorosyncConfigException e)
+        {
+            return new(ServiceState.Unknown, e.Message, "Correct that file, and then: systemctl start buoy");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
         }
     }
 }
