@@ -8,9 +8,7 @@ import re
 import statistics
 import subprocess
 import sys
-import tempfile
 from collections.abc import Iterable
-from pathlib import Path
 
 from .system import PROGRAM, REPOSITORY
 
@@ -25,7 +23,7 @@ Table = dict[str, dict[str, list[float]]]
 
 
 def record(table: str, row: str, column: str, rounds: Iterable[float]) -> None:
-    """A benchmark reports one cell. FigureLog.cs and bench/scheduler.sh write the same lines."""
+    """One cell; no rounds if it had errors. FigureLog.cs and bench/scheduler.sh write the same lines."""
     if path := os.environ.get("BUOY_FIGURES"):
         with open(path, "a") as file:
             print(table, row, column, *rounds, sep="\t", file=file)
@@ -34,13 +32,13 @@ def record(table: str, row: str, column: str, rounds: Iterable[float]) -> None:
 def parse(records: str) -> dict[str, Table]:
     tables: dict[str, Table] = {}
     for table, row, column, *rounds in (line.split("\t") for line in records.splitlines()):
-        if not rounds:
-            raise ValueError(f"the table '{table}' has no result for '{row}', '{column}'")
         tables.setdefault(table, {}).setdefault(row, {}).setdefault(column, []).extend(map(float, rounds))
     return tables
 
 
 def cell(rounds: list[float]) -> str:
+    if not rounds:
+        return "errors"
     median = statistics.median(rounds)
     digits = 2 if median < 10 and not all(value.is_integer() for value in rounds) else 0
     middle, lowest, highest = (f"{value:.{digits}f}" for value in (median, min(rounds), max(rounds)))
@@ -66,10 +64,12 @@ def rewrite(pages: list[str], records: str, version: str) -> list[str]:
 
 
 def update(name: str, version: str) -> None:
-    with tempfile.NamedTemporaryFile() as records:
-        subprocess.run(["bash", REPOSITORY / "bench/run.sh", name, *BENCHMARKS[name].split()], check=True,
-                       env=os.environ | {"BUOY_FIGURES": records.name})
-        texts = rewrite([page.read_text() for page in PAGES], Path(records.name).read_text(), version)
+    records = REPOSITORY / f"out/figures/{name}.tsv"
+    records.parent.mkdir(parents=True, exist_ok=True)
+    records.write_text("")
+    subprocess.run(["bash", REPOSITORY / "bench/run.sh", name, *BENCHMARKS[name].split()], check=True,
+                   env=os.environ | {"BUOY_FIGURES": str(records)})
+    texts = rewrite([page.read_text() for page in PAGES], records.read_text(), version)
     for page, text in zip(PAGES, texts):
         page.write_text(text)
 

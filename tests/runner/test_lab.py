@@ -27,7 +27,8 @@ class LabTests(unittest.TestCase):
         table = "| v, 3 rounds | x | y |\n| --- | --- | --- |\n| r | 0.60 (0.50–0.90) | – |\n| s | – | 50 |\n"
         self.assertEqual([f"<!-- bench: a -->\n\n{table}\n<!-- end -->{other}"],
                          figures.rewrite([f"<!-- bench: a -->\nold\n<!-- end -->{other}"], records, "v"))
-        for wrong in "", records, "b\tr\tx\n":
+        self.assertIn("| r | errors |", figures.rewrite([other], "b\tr\tx\n", "v")[0])
+        for wrong in "", records:
             self.assertRaises(ValueError, figures.rewrite, [other], wrong, "v")
 
     def test_seeds_reach_every_choice_and_can_be_pasted(self):
