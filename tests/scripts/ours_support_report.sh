@@ -59,9 +59,10 @@ cat >state/cib/cib.xml <<X
 X
 BUOY_STATE=state ./buoy report b >/dev/null; tar xf b.tar.gz
 grep -r HIDE b
-cmp b/*/haproxy{,-lb}.cfg; grep -c passwd b/*/stored-cib.xml; cut -d: -f1 b/*/status.txt
+cmp b/*/haproxy{,-lb}.cfg; grep -c passwd b/*/stored-cib.xml; grep -o "^[A-Z][A-Za-z]*" b/*/status.txt
 #> lost: 0
 #> 600
 #> 1
 #> 1
 #> UNKNOWN
+#> Cause
