@@ -15,7 +15,8 @@ public sealed class HaproxyReloadTests
         test "$2" = -c && { grep -q bad "$4" && { echo "[ALERT]    ($$) : line 1: bad" >&2; exit 1; }; exit 0; }
         grep -q bad "$3" && { echo "[ALERT]    ($$) : line 1: bad" >&2; exit 1; }
         echo "$$ $*" >> "$3.started"
-        trap 'echo "$$ USR1" >> "$3.started"; exit 0' USR1
+        # A replaced process can outlive its test, and must create no file while the directory is removed.
+        trap 'echo "$$ USR1" | dd of="$3.started" oflag=append conv=notrunc,nocreat status=none; exit 0' USR1
         trap 'exit 0' TERM
         trap 'touch "$3.usr2.$$"' USR2
         ready "$3"
