@@ -9,8 +9,8 @@ public sealed record PendingCertificate(
     string Path, CertificateTexts Texts, TlsCertificate? Certificate, string? Problem);
 
 /// <summary>
-/// What the runtime API prepares of a store's files before it counts (management manual 9.3): one certificate, and one
-/// file of authorities or revocations, at a time.
+/// What the runtime API prepares of a store's files before it counts (management manual 9.3): one certificate, one CA
+/// file and one CRL file at a time.
 /// </summary>
 public sealed class CertificateChanges(CertificateStore store)
 {
@@ -26,8 +26,8 @@ public sealed class CertificateChanges(CertificateStore store)
     /// <summary>The prepared certificate; null = none is.</summary>
     public PendingCertificate? Pending { get; private set; }
 
-    /// <summary>The prepared authorities or revocations; null = none are.</summary>
-    public (string Path, byte[] Pem)? PendingAuthorities { get; set; }
+    /// <summary>The prepared authorities or revocations, by <c>ca-file</c> and <c>crl-file</c>.</summary>
+    public Dictionary<string, (string Path, byte[] Pem)?> PendingAuthorities { get; private set; } = [];
 
     /// <summary>
     /// Prepares new content for a file, or for one beside it. Null = done; else what is wrong.
@@ -46,7 +46,7 @@ public sealed class CertificateChanges(CertificateStore store)
             // A certificate that comes without its key is the old one's renewal.
             _ => before with
             {
-                MayHaveCutChain = false,
+                IsFromFile = false,
                 Pem = content, Key = !before.IsKeyNamed && HasKey(before.Pem) ? before.Pem : before.Key,
                 IsKeyNamed = false,
             },
@@ -78,7 +78,7 @@ public sealed class CertificateChanges(CertificateStore store)
     public T Aside<T>(Func<T> transaction)
     {
         var own = (Pending, PendingAuthorities);
-        (Pending, PendingAuthorities) = (null, null);
+        (Pending, PendingAuthorities) = (null, []);
         try
         {
             return transaction();

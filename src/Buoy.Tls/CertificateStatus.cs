@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Formats.Asn1;
 using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using Buoy.Linux;
 
 namespace Buoy.Tls;
@@ -76,6 +77,32 @@ public sealed unsafe class CertificateStatus
         catch (AsnContentException)
         {
             return null;
+        }
+    }
+
+    /// <summary>Does it name this certificate's serial number and issuer?</summary>
+    internal bool IsAbout(CertificateFacts certificate)
+    {
+        try
+        {
+            var id = new AsnReader(Certificate, AsnEncodingRules.BER).ReadSequence();
+            var hash = HashAlgorithmName.FromOid(id.ReadSequence().ReadObjectIdentifier());
+            byte[] issuer = id.ReadOctetString();
+            _ = id.ReadOctetString();
+            var signed = new AsnReader(certificate.Der, AsnEncodingRules.BER).ReadSequence().ReadSequence();
+            if (signed.PeekTag().TagClass == TagClass.ContextSpecific)
+            {
+                _ = signed.ReadEncodedValue();
+            }
+
+            bool hasSerial = signed.ReadEncodedValue().Span.SequenceEqual(id.ReadEncodedValue().Span);
+            _ = signed.ReadEncodedValue();
+            return hasSerial
+                && CryptographicOperations.HashData(hash, signed.ReadEncodedValue().Span).SequenceEqual(issuer);
+        }
+        catch (Exception e) when (e is AsnContentException or CryptographicException)
+        {
+            return false;
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Buoy.Linux;
 
 namespace Buoy.Tls;
@@ -12,6 +13,7 @@ public sealed class CertificateStore
     private static readonly string[] Kinds = [".rsa", ".dsa", ".ecdsa"];
     private readonly Dictionary<string, TlsCertificate> _certificates = new(StringComparer.Ordinal);
     private readonly Dictionary<string, IReadOnlyList<byte[]>> _authorities = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<(string?, string?, string?), TrustStore> _trust = new();
     private List<(string Subject, string File, byte[] Pem)>? _chains;
 
     /// <summary>
@@ -114,7 +116,7 @@ public sealed class CertificateStore
         var texts = new CertificateTexts(pem)
         {
             Key = Extra(".key"), IsKeyNamed = others.ContainsKey(".key"), Issuer = Extra(".issuer"),
-            Status = Extra(".ocsp"), Timestamps = Extra(".sctl"), MayHaveCutChain = true,
+            Status = Extra(".ocsp"), Timestamps = Extra(".sctl"), IsFromFile = true,
         };
         var certificate = Read(texts, path, key, out problem);
         return certificate is null ? null : _certificates[name] = certificate;
@@ -172,7 +174,7 @@ public sealed class CertificateStore
         }
 
         var about = _certificates.Values.Where(
-            c => c.Status is { } old && old.Certificate.AsSpan().SequenceEqual(status.Certificate)).ToList();
+            c => (c.Status is not null || c.Texts.Status is not null) && status.IsAbout(c.Facts)).ToList();
         about.ForEach(c => c.SetStatus(status));
         return about.Count > 0;
     }
@@ -189,7 +191,25 @@ public sealed class CertificateStore
         _authorities.TryGetValue(path, out var known) ? known : _authorities[path] = PemFiles.Read(path, out _);
 
     /// <summary>Other texts take a file's place.</summary>
-    public void SetAuthorities(string path, IReadOnlyList<byte[]> texts) => _authorities[path] = texts;
+    public void SetAuthorities(string path, IReadOnlyList<byte[]> texts)
+    {
+        _authorities[path] = texts;
+        foreach (var files in _trust.Keys.Where(k => k.Item1 == path || k.Item2 == path || k.Item3 == path))
+        {
+            _ = _trust.TryRemove(files, out _);
+        }
+    }
+
+    /// <summary>These files, parsed. It is the same object until one of them changes.</summary>
+    public TrustStore TrustOf(string? authorities, string? untold, string? revocations)
+    {
+        IReadOnlyList<byte[]>? Texts(string? path) => path is null ? null : Authorities(path);
+        return _trust.GetOrAdd((authorities, untold, revocations),
+            _ => new TrustStore(Texts(authorities), Texts(untold), Texts(revocations)));
+    }
+
+    internal TrustStore? TrustOf(TlsServerSettings s) =>
+        s.Verification == ClientVerification.None ? null : TrustOf(s.Authorities, s.UntoldAuthorities, s.Revocations);
 
     /// <summary>Nobody needs a file of authorities or revocations any more.</summary>
     public void ForgetAuthorities(string path) => _authorities.Remove(path);

@@ -22,7 +22,7 @@ public static class PemFiles
 
             // A folder of the system names its certificates several times, by links.
             var files = folder
-                ? (system ? Directory.GetFiles(place) : NamedFiles.GetFiles(place)).Order(StringComparer.Ordinal)
+                ? (system ? Directory.GetFiles(place) : InUse(place)).Order(StringComparer.Ordinal)
                     .DistinctBy(f => (Path.Exists(f) ? File.ResolveLinkTarget(f, true)?.FullName : null) ?? f)
                 : (IEnumerable<string>)[place];
             foreach (string file in files)
@@ -33,6 +33,18 @@ public static class PemFiles
         }
 
         return texts;
+    }
+
+    /// <summary>
+    /// As in HAProxy, a file is retired by giving it another ending. Releases also started with a directory in which
+    /// no name has the usual endings at all.
+    /// </summary>
+    private static IEnumerable<string> InUse(string directory)
+    {
+        string[] endings = [".pem", ".crt", ".cer", ".crl"];
+        var files = NamedFiles.GetFiles(directory).Where(static f => !Path.GetFileName(f).StartsWith('.')).ToList();
+        return files.Exists(f => endings.Any(Path.GetFileName(f).Contains))
+            ? files.Where(f => endings.Contains(Path.GetExtension(f))) : files;
     }
 
     /// <summary>Where OpenSSL looks if nothing else is said, as Linux distributions build it.</summary>

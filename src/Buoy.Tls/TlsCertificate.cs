@@ -17,8 +17,8 @@ public sealed record CertificateTexts(byte[] Pem)
     /// <summary>The file in issuers-chain-path that completed <see cref="Pem"/>; null = none did.</summary>
     public string? ChainFile { get; init; }
 
-    /// <summary>The configuration names it. A release started with such files, so they are not refused.</summary>
-    public bool MayHaveCutChain { get; init; }
+    /// <summary>The configuration names it. Releases started with cut chains and weak keys, so they pass.</summary>
+    public bool IsFromFile { get; init; }
 
     /// <summary>.issuer</summary>
     public byte[]? Issuer { get; init; }
@@ -76,6 +76,9 @@ public sealed unsafe class TlsCertificate : SafeHandle
 
     /// <summary>A certificate after the first is damaged. The chain ends before it.</summary>
     public bool IsChainCut { get; private set; }
+
+    /// <summary>A context's security level has refused its key, or a signature in its chain.</summary>
+    public bool IsTooWeak { get; private set; }
 
     internal int KeyBits => EVP_PKEY_get_bits(_key);
 
@@ -166,12 +169,14 @@ public sealed unsafe class TlsCertificate : SafeHandle
             return CertificateResult.WrongKey;
         }
 
-        if (IsChainCut && !Texts.MayHaveCutChain)
+        if (IsChainCut && !Texts.IsFromFile)
         {
             return CertificateResult.BrokenChain;
         }
 
-        Status = Texts.Status is { Length: > 0 } answer ? CertificateStatus.Read(answer) : null;
+        // After a renewal, the response beside it may still be about the certificate before.
+        Status = Texts.Status is { Length: > 0 } answer && CertificateStatus.Read(answer) is { } status
+            && status.IsAbout(Facts) ? status : null;
         if (Status is not null)
         {
             CertificateStatus.Set(handle, Status);
@@ -190,16 +195,11 @@ public sealed unsafe class TlsCertificate : SafeHandle
         CertificateStatus.Set(handle, status);
     }
 
-    /// <summary>Connections of a context show it, with its chain.</summary>
-    internal void ShowIn(nint context, bool skipRoots = false)
+    /// <summary>Connections of a context show it, with its chain. False where OpenSSL refuses either.</summary>
+    internal bool ShowIn(nint context, bool skipRoots = false)
     {
-        _ = OpenSslRecords.SSL_CTX_use_certificate(context, handle);
-        _ = OpenSslRecords.SSL_CTX_use_PrivateKey(context, _key);
-        if (_chain.Count == 0)
-        {
-            return;
-        }
-
+        bool isTaken = OpenSslRecords.SSL_CTX_use_certificate(context, handle) == 1
+            && OpenSslRecords.SSL_CTX_use_PrivateKey(context, _key) == 1;
         nint chain = OPENSSL_sk_new_null();
         foreach (nint one in _chain.Where(c => !skipRoots || X509_check_issued(c, c) != 0))
         {
@@ -207,8 +207,10 @@ public sealed unsafe class TlsCertificate : SafeHandle
         }
 
         // It takes references of its own.
-        _ = OpenSsl.SSL_CTX_ctrl(context, OpenSsl.SetChain, 1, chain);
+        isTaken = isTaken && (_chain.Count == 0 || OpenSsl.SSL_CTX_ctrl(context, OpenSsl.SetChain, 1, chain) == 1);
         OPENSSL_sk_free(chain);
+        IsTooWeak |= !isTaken;
+        return isTaken;
     }
 
     /// <summary>Whose the first certificate in a text is, on one line; empty = there is none.</summary>

@@ -34,9 +34,6 @@ public sealed unsafe class TlsClientContext : SafeHandle
     /// </summary>
     private const int Modes = 1 | 2 | 16;
 
-    /// <summary>X509_V_FLAG_CRL_CHECK and X509_V_FLAG_CRL_CHECK_ALL.</summary>
-    private const uint CheckRevocations = 4 | 8;
-
     /// <summary>Needs <see cref="TlsLibrary.Problem"/> to be null.</summary>
     public TlsClientContext()
         : base(0, ownsHandle: true)
@@ -62,7 +59,7 @@ public sealed unsafe class TlsClientContext : SafeHandle
     public void Verify()
     {
         Verifies = true;
-        OpenSsl.SSL_CTX_set_verify(handle, VerifyPeer, 0);
+        OpenSsl.SSL_CTX_set_verify(handle, VerifyPeer, (nint)(delegate* unmanaged<int, nint, int>)&OnVerify);
     }
 
     /// <summary>Connections fill <see cref="TlsConnection.Secrets"/>.</summary>
@@ -72,47 +69,13 @@ public sealed unsafe class TlsClientContext : SafeHandle
     /// <summary>Sets SSL_OP_NO_TICKET: up to TLS 1.2, sessions are resumed only by their id.</summary>
     public void RefuseTickets() => _ = OpenSslRecords.SSL_CTX_set_options(handle, 1UL << 14);
 
-    /// <summary>Trusts the certificates in a file's text. How many there were.</summary>
-    public int Trust(ReadOnlySpan<byte> pem) => Each(pem, static (store, bio) =>
-    {
-        nint certificate = OpenSsl.PEM_read_bio_X509_AUX(bio, 0, 0, 0);
-        if (certificate == 0)
-        {
-            return false;
-        }
-
-        _ = OpenSsl.X509_STORE_add_cert(store, certificate);
-        OpenSsl.X509_free(certificate);
-        return true;
-    });
-
-    /// <summary>Refuses certificates that the lists in a file's text revoke. How many lists there were.</summary>
-    public int Revoke(ReadOnlySpan<byte> pem)
-    {
-        int lists = Each(pem, static (store, bio) =>
-        {
-            nint list = OpenSsl.PEM_read_bio_X509_CRL(bio, 0, 0, 0);
-            if (list == 0)
-            {
-                return false;
-            }
-
-            _ = OpenSsl.X509_STORE_add_crl(store, list);
-            OpenSsl.X509_CRL_free(list);
-            return true;
-        });
-        if (lists > 0)
-        {
-            _ = OpenSsl.X509_STORE_set_flags(OpenSsl.SSL_CTX_get_cert_store(handle), CheckRevocations);
-        }
-
-        return lists;
-    }
+    /// <summary>Sets what servers are verified with.</summary>
+    public void Trust(TrustStore store) => store.UseIn(handle, sendsNames: false);
 
     /// <summary>Shows a certificate to servers that ask for one.</summary>
     public void Show(TlsCertificate certificate)
     {
-        certificate.ShowIn(handle);
+        _ = certificate.ShowIn(handle);
         OpenSsl.ERR_clear_error();
     }
 
@@ -174,22 +137,26 @@ public sealed unsafe class TlsClientContext : SafeHandle
         return true;
     }
 
-    private int Each(ReadOnlySpan<byte> pem, Func<nint, nint, bool> next)
+    /// <summary>OpenSSL refuses <c>*.internal</c>, and labels with an underscore. HAProxy takes any label.</summary>
+    [UnmanagedCallersOnly]
+    private static int OnVerify(int good, nint verification)
     {
-        int count = 0;
-        fixed (byte* text = pem)
+        if (good == 1 || OpenSslRecords.X509_STORE_CTX_get_error(verification) != OpenSsl.HostNameMismatch)
         {
-            nint bio = OpenSsl.BIO_new_mem_buf(text, pem.Length);
-            while (next(OpenSsl.SSL_CTX_get_cert_store(handle), bio))
-            {
-                count++;
-            }
-
-            _ = OpenSsl.BIO_free(bio);
+            return good;
         }
 
-        OpenSsl.ERR_clear_error();
-        return count;
+        string host = Marshal.PtrToStringUTF8(
+            OpenSsl.X509_VERIFY_PARAM_get0_host(OpenSsl.X509_STORE_CTX_get0_param(verification), 0)) ?? "";
+        var shown = TlsCertificate.FactsOf(OpenSslRecords.X509_STORE_CTX_get0_cert(verification));
+        int dot = host.IndexOf('.');
+        if (dot <= 0 || shown?.HostNames.Contains("*" + host[dot..], StringComparer.OrdinalIgnoreCase) != true)
+        {
+            return 0;
+        }
+
+        OpenSslRecords.X509_STORE_CTX_set_error(verification, 0);
+        return 1;
     }
 
     private static bool Done(int result)

@@ -74,7 +74,7 @@ public sealed unsafe class TlsEntrance(
     public bool Renew(out (ServerProblem Problem, TlsServerSettings Settings) wrong)
     {
         var names = TlsNames.Make(
-            _settings, [.. Entries.SelectMany(e => e.Uses(_store))], _first, _tickets, _store.Authorities, out wrong);
+            _settings, [.. Entries.SelectMany(e => e.Uses(_store))], _first, _tickets, _store, _names, out wrong);
         if (names is null)
         {
             return false;
@@ -86,7 +86,7 @@ public sealed unsafe class TlsEntrance(
         }
 
         SSL_CTX_set_client_hello_cb(
-            names.Default.Pointer, (nint)(delegate* unmanaged<nint, int*, nint, int>)&OnHello, _self);
+            names.First.Pointer, (nint)(delegate* unmanaged<nint, int*, nint, int>)&OnHello, _self);
         Volatile.Write(ref _names, names);
         Forge?.Forget();
         return true;
@@ -100,11 +100,11 @@ public sealed unsafe class TlsEntrance(
     private TlsServerContext? Make(ReadOnlySpan<char> name) =>
         Forge is { } forge && Entries.SelectMany(static e => e.Paths).FirstOrDefault() is { } first
         ? forge.Find(new string(name), _store.Certificates[first], certificate => TlsServerContext.Make(
-            _settings, [certificate], _tickets, _store.Authorities, out _))
+            _settings, [certificate], _tickets, _store, out _))
         : null;
 
     /// <summary>A client's connection begins.</summary>
-    public TlsConnection Open(TlsShard shard) => TlsConnection.Accept(Volatile.Read(ref _names)!.Default, shard);
+    public TlsConnection Open(TlsShard shard) => TlsConnection.Accept(Volatile.Read(ref _names)!.First, shard);
 
     /// <summary>
     /// The client said whom it wants. Before anything else is decided, the connection gets that context.
@@ -119,25 +119,22 @@ public sealed unsafe class TlsEntrance(
         var names = Volatile.Read(ref entrance._names)!;
         bool named = SSL_client_hello_get0_ext(ssl, ServerNameExtension, &extension, &length) == 1;
         name = named ? name[..NameIn(new ReadOnlySpan<byte>(extension, (int)length), name)] : [];
-        if (name.Length > 0 && (names.Find(name) ?? entrance.Make(name)) is { } found)
+        var found = name.Length > 0 ? names.Find(name) ?? entrance.Make(name) : null;
+        if (found is null && entrance._strict)
         {
-            found = names.ForEcdsa(found) is { } preferred && OffersEcdsa(ssl) ? preferred : found;
-            if (found.Pointer != SSL_get_SSL_CTX(ssl))
-            {
-                found.TakeOver(ssl, names.Default);
-                GC.KeepAlive(names);
-            }
-
-            return HelloGoesOn;
+            *alert = UnrecognizedName;
+            return HelloEnds;
         }
 
-        if (!entrance._strict)
+        found = found is null ? names.Default
+            : names.ForEcdsa(found) is { } preferred && OffersEcdsa(ssl) ? preferred : found;
+        if (found.Pointer != SSL_get_SSL_CTX(ssl))
         {
-            return HelloGoesOn;
+            found.TakeOver(ssl, names.First);
+            GC.KeepAlive(names);
         }
 
-        *alert = UnrecognizedName;
-        return HelloEnds;
+        return HelloGoesOn;
     }
 
     private static bool OffersEcdsa(nint ssl)

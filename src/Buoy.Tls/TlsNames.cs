@@ -22,6 +22,7 @@ public sealed class TlsNames
     private readonly Dictionary<string, List<Wildcard>> _wild = new(StringComparer.Ordinal);
     private readonly Dictionary<string, TlsServerContext>.AlternateLookup<ReadOnlySpan<char>> _exactBy;
     private readonly Dictionary<string, List<Wildcard>>.AlternateLookup<ReadOnlySpan<char>> _wildBy;
+    private readonly Dictionary<(TlsServerSettings, string), TlsServerContext> _contexts = [];
 
     private sealed record Wildcard(TlsServerContext Context, IReadOnlyList<string> Exceptions);
 
@@ -39,6 +40,9 @@ public sealed class TlsNames
     /// <summary>For clients that name nobody, or nobody here. It may be without a certificate.</summary>
     public TlsServerContext Default { get; private set; } = null!;
 
+    /// <summary>What a connection begins with. It lacks the default's own curves, which cannot be unset.</summary>
+    public TlsServerContext First { get; private set; } = null!;
+
     /// <summary>Makes the contexts; null with what is wrong in whose settings.</summary>
     /// <param name="settings">For clients that find no certificate.</param>
     /// <param name="uses">In the order in which they count; the first is the default.</param>
@@ -46,13 +50,14 @@ public sealed class TlsNames
     /// How many of them the default has: a certificate may come with several kinds of keys.
     /// </param>
     /// <param name="tickets">What session tickets are sealed with.</param>
-    /// <param name="read">As for <see cref="TlsServerContext.Make"/>.</param>
+    /// <param name="store">Has the CA and CRL files.</param>
+    /// <param name="before">Its contexts are used again where nothing of theirs has changed.</param>
     public static TlsNames? Make(
         TlsServerSettings settings, IReadOnlyList<CertificateUse> uses, int defaults, TicketKeys? tickets,
-        Func<string, IReadOnlyList<byte[]>> read, out (ServerProblem Problem, TlsServerSettings Settings) wrong)
+        CertificateStore store, TlsNames? before, out (ServerProblem Problem, TlsServerSettings Settings) wrong)
     {
         var made = new TlsNames();
-        var contexts = new Dictionary<(TlsServerSettings, string), TlsServerContext>();
+        var contexts = made._contexts;
         var exact = new Dictionary<string, List<CertificateUse>>(StringComparer.Ordinal);
         var wild = new Dictionary<string, List<CertificateUse>>(StringComparer.Ordinal);
         wrong = default;
@@ -72,6 +77,8 @@ public sealed class TlsNames
         made.Default = Context(
             uses.Count > 0 ? uses[0].Settings : settings,
             [.. uses.Take(defaults), .. exact.GetValueOrDefault("*") ?? []])!;
+        made.First = uses.Count > 0 && uses[0].Settings.Curves != settings.Curves
+            ? Make(settings, [], "")! : made.Default;
         foreach (var (name, all) in exact)
         {
             var wider = name.IndexOf('.') is >= 0 and var dot ? wild.GetValueOrDefault(name[(dot + 1)..]) : null;
@@ -123,7 +130,12 @@ public sealed class TlsNames
                 return known;
             }
 
-            if (TlsServerContext.Make(settings, certificates, tickets, read, out var found) is { } context)
+            if (before?._contexts.GetValueOrDefault((settings, key)) is { } old && old.Trust == store.TrustOf(settings))
+            {
+                return contexts[(settings, key)] = old;
+            }
+
+            if (TlsServerContext.Make(settings, certificates, tickets, store, out var found) is { } context)
             {
                 return contexts[(settings, key)] = context;
             }

@@ -10,7 +10,7 @@ namespace Buoy.Tls;
 /// <summary>What of a server's settings OpenSSL does not take.</summary>
 public enum ServerProblem
 {
-    None, Ciphers, CipherSuites, Curves, Signatures, ClientSignatures, Authorities, Revocations,
+    None, Ciphers, CipherSuites, Curves, Signatures, ClientSignatures, Authorities, Revocations, WeakCertificate,
 }
 
 /// <summary>
@@ -20,9 +20,6 @@ public enum ServerProblem
 public sealed unsafe class TlsServerContext : SafeHandle
 {
     private const int VerifyPeer = 1, FailWithout = 2, VerifyOnce = 4;
-
-    /// <summary>X509_V_FLAG_CRL_CHECK and X509_V_FLAG_CRL_CHECK_ALL.</summary>
-    private const uint CheckRevocations = 4 | 8;
 
     /// <summary>
     /// Parts of a message may be written, from another place than before; idle connections give their buffers back; the
@@ -52,6 +49,11 @@ public sealed unsafe class TlsServerContext : SafeHandle
 
     internal nint Pointer => handle;
 
+    /// <summary>What clients are verified with; null = they are not.</summary>
+    internal TrustStore? Trust { get; private init; }
+
+    private TlsCertificate[] Certificates { get; init; } = [];
+
     private int VerifyMode => Settings.Verification switch
     {
         ClientVerification.Optional => VerifyPeer | VerifyOnce,
@@ -65,19 +67,29 @@ public sealed unsafe class TlsServerContext : SafeHandle
     /// <summary>Makes one; null with what is wrong.</summary>
     /// <param name="certificates">At most one of each kind of key.</param>
     /// <param name="tickets">What session tickets are sealed with; null = keys that OpenSSL makes.</param>
-    /// <param name="read">Texts in PEM of a file of authorities or revocations.</param>
+    /// <param name="store">Has the CA and CRL files.</param>
     public static TlsServerContext? Make(
         TlsServerSettings settings, IEnumerable<TlsCertificate> certificates, TicketKeys? tickets,
-        Func<string, IReadOnlyList<byte[]>> read, out ServerProblem problem)
+        CertificateStore store, out ServerProblem problem)
     {
-        var made = new TlsServerContext(settings);
+        var made = new TlsServerContext(settings) { Trust = store.TrustOf(settings), Certificates = [.. certificates] };
         ContextNotes.Give(made.handle, tickets, settings.IgnoredErrors, settings.IgnoredAuthorityErrors);
         if (tickets is not null)
         {
             TicketKeys.Use(made.handle);
         }
 
-        problem = made.Apply(read);
+        problem = made.Apply();
+        foreach (var certificate in made.Certificates)
+        {
+            // Its status may come later.
+            CertificateStatus.Offer(made.handle);
+            if (!certificate.ShowIn(made.handle, settings.SkipsRoots) && !certificate.Texts.IsFromFile)
+            {
+                problem = ServerProblem.WeakCertificate;
+            }
+        }
+
         OpenSsl.ERR_clear_error();
         if (problem != ServerProblem.None)
         {
@@ -85,9 +97,7 @@ public sealed unsafe class TlsServerContext : SafeHandle
             return null;
         }
 
-        TlsCertificate[] all = [.. certificates];
-        Array.ForEach(all, made.Add);
-        made.ChooseDh(all);
+        made.ChooseDh(made.Certificates);
         OpenSsl.ERR_clear_error();
         return made;
     }
@@ -127,9 +137,8 @@ public sealed unsafe class TlsServerContext : SafeHandle
         return true;
     }
 
-    private ServerProblem Apply(Func<string, IReadOnlyList<byte[]>> read)
+    private ServerProblem Apply()
     {
-        const int Off = 0;
         _ = OpenSsl.SSL_CTX_ctrl(handle, OpenSsl.SetMode, Modes, 0);
         _ = SSL_CTX_set_options(handle, Options);
         _ = OpenSsl.SSL_CTX_ctrl(handle, OpenSsl.SetMinVersion, Settings.Lowest, 0);
@@ -184,38 +193,18 @@ public sealed unsafe class TlsServerContext : SafeHandle
                 ProtocolList.Of(protocols));
         }
 
-        if (Settings.Verification == ClientVerification.None)
+        if (Trust is null)
         {
             return SetSessionContext("");
         }
 
-        // Ticket keys outlive a reload, so a session counts only while the files hold what it was verified with.
-        var trusted = new StringBuilder();
-        IReadOnlyList<byte[]> Read(string file)
-        {
-            var texts = read(file);
-            trusted.AppendJoin(' ', texts.Select(static t => Convert.ToHexString(SHA256.HashData(t)))).Append('\n');
-            return texts;
-        }
-
         OpenSsl.SSL_CTX_set_verify(handle, VerifyMode, OnVerifyPointer);
-        nint names = OPENSSL_sk_new_null();
-        if (Settings.Authorities is { } authorities && !Trust(Read(authorities), Settings.TellsNoAuthorities
-            ? Off : names))
-        {
-            return ServerProblem.Authorities;
-        }
+        Trust.UseIn(handle, !Settings.TellsNoAuthorities);
 
-        SSL_CTX_set_client_CA_list(handle, names);
-        if (Settings.UntoldAuthorities is { } more && !Trust(Read(more), Off))
-        {
-            return ServerProblem.Authorities;
-        }
-
-        return Settings.Revocations is { } revocations && !Revoke(Read(revocations)) ? ServerProblem.Revocations
-            : SetSessionContext(
-                $"{Settings.Verification}\n{Settings.Authorities}\n{Settings.UntoldAuthorities}\n"
-                + $"{Settings.Revocations}\n{Settings.IgnoredErrors}\n{Settings.IgnoredAuthorityErrors}\n{trusted}");
+        // Ticket keys outlive a reload, so a session counts only while the files hold what it was verified with.
+        return Trust.Problem != ServerProblem.None ? Trust.Problem : SetSessionContext(
+            $"{Settings.Verification}\n{Settings.Authorities}\n{Settings.UntoldAuthorities}\n"
+            + $"{Settings.Revocations}\n{Settings.IgnoredErrors}\n{Settings.IgnoredAuthorityErrors}\n{Trust.Digests}");
     }
 
     private void LimitSessions()
@@ -248,59 +237,6 @@ public sealed unsafe class TlsServerContext : SafeHandle
         }
 
         return ServerProblem.None;
-    }
-
-    private bool Trust(IReadOnlyList<byte[]> texts, nint names)
-    {
-        nint store = OpenSsl.SSL_CTX_get_cert_store(handle);
-        int count = 0;
-        foreach (byte[] text in texts)
-        {
-            fixed (byte* p = text)
-            {
-                nint bio = OpenSsl.BIO_new_mem_buf(p, text.Length);
-                for (nint one; (one = OpenSsl.PEM_read_bio_X509_AUX(bio, 0, 0, 0)) != 0; count++)
-                {
-                    _ = OpenSsl.X509_STORE_add_cert(store, one);
-                    _ = names == 0 ? 0 : OPENSSL_sk_push(names, X509_NAME_dup(X509_get_subject_name(one)));
-                    OpenSsl.X509_free(one);
-                }
-
-                _ = OpenSsl.BIO_free(bio);
-            }
-        }
-
-        return count > 0;
-    }
-
-    private bool Revoke(IReadOnlyList<byte[]> texts)
-    {
-        nint store = OpenSsl.SSL_CTX_get_cert_store(handle);
-        int count = 0;
-        foreach (byte[] text in texts)
-        {
-            fixed (byte* p = text)
-            {
-                nint bio = OpenSsl.BIO_new_mem_buf(p, text.Length);
-                for (nint one; (one = OpenSsl.PEM_read_bio_X509_CRL(bio, 0, 0, 0)) != 0; count++)
-                {
-                    _ = OpenSsl.X509_STORE_add_crl(store, one);
-                    OpenSsl.X509_CRL_free(one);
-                }
-
-                _ = OpenSsl.BIO_free(bio);
-            }
-        }
-
-        _ = OpenSsl.X509_STORE_set_flags(store, CheckRevocations);
-        return count > 0;
-    }
-
-    private void Add(TlsCertificate certificate)
-    {
-        // Its status may come later.
-        CertificateStatus.Offer(handle);
-        certificate.ShowIn(handle, Settings.SkipsRoots);
     }
 
     /// <summary>A certificate's own parameters come first, then those of the settings, then a standard group.</summary>

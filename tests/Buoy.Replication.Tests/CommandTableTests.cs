@@ -51,7 +51,7 @@ public sealed class CommandTableTests
         Assert.All(CliCommands.All.IntersectBy(OfTls, static x => x.Words), command => Assert.NotNull(c[0].On(plane =>
         {
             var changes = plane.State.Config.Certificates.Changes;
-            changes.PendingAuthorities = ("x.pem", []);
+            changes.PendingAuthorities["ca-file"] = changes.PendingAuthorities["crl-file"] = ("x.pem", []);
             changes.Prepare("x.pem", new Tls.CertificateTexts([]));
             return command.Describe!(plane.Cli.Context(), [.. command.Path, "x.pem"])?.Invoke();
         })));

@@ -68,7 +68,7 @@ internal static unsafe partial class OpenSsl
     public static partial void SSL_CTX_set_verify(nint context, int mode, nint callback);
 
     [LibraryImport(Ssl)]
-    public static partial nint SSL_CTX_get_cert_store(nint context);
+    public static partial void SSL_CTX_set1_cert_store(nint context, nint store);
 
     [LibraryImport(Ssl, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int SSL_CTX_set_cipher_list(nint context, string list);
@@ -162,4 +162,10 @@ internal static unsafe partial class OpenSsl
 
     [LibraryImport(Crypto)]
     public static partial void X509_VERIFY_PARAM_set_hostflags(nint parameters, uint flags);
+
+    [LibraryImport(Crypto)]
+    public static partial nint X509_VERIFY_PARAM_get0_host(nint parameters, int index);
+
+    [LibraryImport(Crypto)]
+    public static partial nint X509_STORE_CTX_get0_param(nint verification);
 }

@@ -79,7 +79,7 @@ internal sealed record CliAuthorities(string Word, string Kind)
                 + $"Can't update {w[3]}!");
         }
 
-        if (!payload.Contains("-----BEGIN ", StringComparison.Ordinal))
+        if (!TrustStore.IsWhole(ByteText.Bytes(payload)))
         {
             return CliReply.Error($"Invalid payload\nCan't update {w[3]}!");
         }
@@ -87,7 +87,7 @@ internal sealed record CliAuthorities(string Word, string Kind)
         byte[] kept = w[0] != "add" ? []
             : Pending(store)?.Pem ?? [.. store.Authorities(w[3]).SelectMany(static pem => pem.Append((byte)'\n'))];
         string done = Pending(store) is null ? "created" : "updated";
-        store.Changes.PendingAuthorities = (w[3], [.. kept, .. ByteText.Bytes(payload)]);
+        store.Changes.PendingAuthorities[Word] = (w[3], [.. kept, .. ByteText.Bytes(payload)]);
         return CliReply.Note($"transaction {done} for {Kind} {w[3]}!");
     }
 
@@ -106,7 +106,7 @@ internal sealed record CliAuthorities(string Word, string Kind)
 
         var before = store.Authorities(w[3]);
         store.SetAuthorities(w[3], [pending.Pem]);
-        store.Changes.PendingAuthorities = null;
+        store.Changes.PendingAuthorities[Word] = null;
         int renewed = 0;
         foreach (var entrance in c.Plane.State.Config.Binds.Select(static b => b.Tls?.Entrance).OfType<TlsEntrance>()
             .Where(e => e.Entries.Any(x => Uses(x.Settings, w[3]))))
@@ -142,7 +142,7 @@ internal sealed record CliAuthorities(string Word, string Kind)
             return CliReply.Error("No ongoing transaction!");
         }
 
-        store.Changes.PendingAuthorities = null;
+        store.Changes.PendingAuthorities[Word] = null;
         return CliReply.Note($"Transaction aborted for certificate '{w[3]}'!");
     }
 
@@ -191,7 +191,8 @@ internal sealed record CliAuthorities(string Word, string Kind)
     private SortedSet<string> Added(CertificateStore store) =>
         Word == "ca-file" ? store.Changes.AddedAuthorities : store.Changes.AddedRevocations;
 
-    private static (string Path, byte[] Pem)? Pending(CertificateStore store) => store.Changes.PendingAuthorities;
+    private (string Path, byte[] Pem)? Pending(CertificateStore store) =>
+        store.Changes.PendingAuthorities.GetValueOrDefault(Word);
 
     private bool Uses(TlsServerSettings s, string path) =>
         Word == "ca-file" ? s.Authorities == path || s.UntoldAuthorities == path : s.Revocations == path;

@@ -123,7 +123,10 @@ internal static class CliCertificates
             if (!entrance.Renew(out var wrong))
             {
                 _ = before is null ? null : store.Replace(w[3], before);
-                return CliReply.Error($"Committing {w[3]}\n{wrong.Problem}\nCan't commit {w[3]}!");
+                entries.ForEach(e => e.Entrance.Renew(out _));
+                string why = wrong.Problem == ServerProblem.WeakCertificate
+                    ? "its key or a signature in its chain is too weak for 'ssl-security-level'" : $"{wrong.Problem}";
+                return CliReply.Error($"Committing {w[3]}\n{why}\nCan't commit {w[3]}!");
             }
         }
 

@@ -21,8 +21,8 @@ internal sealed class TlsChanges(Configuration.BalancerConfig config)
             ]) { IsSecret = true };
 
     public static Func<Change>? Authorities(CliContext c, string[] words) =>
-        c.Plane.State.Config.Certificates.Changes.PendingAuthorities is not { } pending ? null
-            : () => new(ContentKey(c, words), ["_authorities", words[2], words[3], Text(pending.Pem)]);
+        c.Plane.State.Config.Certificates.Changes.PendingAuthorities.GetValueOrDefault(words[2]) is not { } pending
+            ? null : () => new(ContentKey(c, words), ["_authorities", words[2], words[3], Text(pending.Pem)]);
 
     public static Func<Change> File(CliContext _, string[] words) =>
         () => new(Journal.KeyOf(words[2], words[3]), words);
@@ -43,7 +43,7 @@ internal sealed class TlsChanges(Configuration.BalancerConfig config)
         {
             if (w is ["_authorities", var kind, var file, var pem])
             {
-                changes.PendingAuthorities = (file, ByteText.Bytes(pem));
+                changes.PendingAuthorities[kind] = (file, ByteText.Bytes(pem));
                 return CliCommands.RunHere(c, ["commit", "ssl", kind, file]);
             }
 

@@ -45,7 +45,8 @@ internal sealed class LuaTls
     {
         var context = new TlsClientContext();
         context.Verify();
-        PemFiles.Read(file, out _).ForEach(pem => context.Trust(pem));
+        using var store = new TrustStore(PemFiles.Read(file, out _));
+        context.Trust(store);
         return context;
     }
 }

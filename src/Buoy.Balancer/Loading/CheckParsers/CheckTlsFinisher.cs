@@ -145,16 +145,7 @@ internal sealed class CheckTlsFinisher(LoadingContext context, GlobalConfig glob
         }
 
         made.SetVersions(versions.Lowest, versions.Highest);
-        foreach (byte[] text in tls.Authorities is { } authorities ? store.Authorities(authorities) : [])
-        {
-            made.Trust(text);
-        }
-
-        foreach (byte[] text in tls.Revocations is { } revocations ? store.Authorities(revocations) : [])
-        {
-            made.Revoke(text);
-        }
-
+        made.Trust(store.TrustOf(tls.Authorities, null, tls.Revocations));
         if (tls.Certificate is { } path && store.Certificates.TryGetValue(path, out var certificate))
         {
             made.Show(certificate);

@@ -98,8 +98,19 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         int first = certificates.Count > 0 ? certificates[0].First : 1;
         var entrance = new TlsEntrance(context.Certificates, general, entries, first, strict,
             tls.Tickets ?? context.Tickets) { Forge = tls.MakesCertificates ? Forge(tls, where) : null };
-        return entrance.Renew(out var wrong) ? tls with { Entrance = entrance }
-            : throw new ConfigurationException(Problem(wrong.Problem, wrong.Settings) + $" {where}.");
+        if (!entrance.Renew(out var wrong))
+        {
+            throw new ConfigurationException(Problem(wrong.Problem, wrong.Settings) + $" {where}.");
+        }
+
+        foreach (string path in entries.SelectMany(static e => e.Paths).Distinct()
+            .Where(path => context.Certificates.Certificates[path].IsTooWeak))
+        {
+            context.Advise($"config : the certificate '{path}' {where} has a key or a signature that is too weak, so "
+                + "its clients will fail. Replace it, or lower 'ssl-security-level'.");
+        }
+
+        return tls with { Entrance = entrance };
     }
 
     private static CertificateForge Forge(BindTls tls, string where)
@@ -163,6 +174,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
         ServerProblem.Signatures => $"unable to set SSL signature algorithms list to '{settings.Signatures}'",
         ServerProblem.ClientSignatures =>
             $"unable to set SSL client signature algorithms list to '{settings.ClientSignatures}'",
+        ServerProblem.WeakCertificate => "a certificate is too weak for 'ssl-security-level'",
         ServerProblem.Authorities => $"unable to load CA file '{settings.Authorities}'",
         _ => $"unable to configure CRL file '{settings.Revocations}'",
     };

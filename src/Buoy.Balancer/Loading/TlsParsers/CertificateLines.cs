@@ -136,17 +136,14 @@ internal static class CertificateLines
             throw new ConfigurationException($"{head}missing ']'");
         }
 
+        var load = new CertificateLoad();
+        bool namesFiles = false;
         for (int i = open + 1; open >= 0 && i < close; i++)
         {
             string o = words[i];
-            if (o == "ocsp-update")
+            if (o is "ocsp-update" or "key" or "issuer" or "ocsp" or "sctl" or "acme" or "domains")
             {
-                i++;
-                foreach (string name in Find(context, path).Paths)
-                {
-                    StatusUpdateParser.Note(context, name, words[i]);
-                }
-
+                namesFiles |= load.Take(o, ++i < close ? words[i] : "") && o != "ocsp-update";
                 continue;
             }
 
@@ -165,7 +162,12 @@ internal static class CertificateLines
             options.Add((o, value));
         }
 
-        return Find(context, path) with { Options = options, Filters = words[(Math.Max(0, close) + 1)..],
-            Place = place };
+        var found = Find(context, namesFiles && load.Take("crt", words[0]) ? load.Load(context, "", null, null) : path);
+        foreach (string name in load.StatusUpdate is null ? [] : found.Paths)
+        {
+            StatusUpdateParser.Note(context, name, load.StatusUpdate);
+        }
+
+        return found with { Options = options, Filters = words[(Math.Max(0, close) + 1)..], Place = place };
     }
 }
