@@ -285,6 +285,7 @@ public sealed partial class ControlPlane : IDisposable
 
         _stopping = true;
         _cli.StopListening();
+        _logs.StopListening();
         Acme.Stop();
         _peers.TeachSuccessor();
         foreach (var p in _proxies.Where(p => p.Config.HasFrontend).Concat(_proxies.Where(p => !p.Config.HasFrontend)))

@@ -31,7 +31,7 @@ internal sealed class BalancerProcess : IDisposable
     private readonly IControlPlane _control;
     private readonly Messages _messages;
     private readonly bool _notify;
-    private readonly List<PosixSignalRegistration> _signals = [];
+    private readonly Dictionary<int, PosixSignalRegistration> _signals = [];
     private volatile int _heartbeat = -1;
 
     private readonly SupervisorLink _supervisor;
@@ -103,13 +103,18 @@ internal sealed class BalancerProcess : IDisposable
 
     public void Dispose()
     {
-        _signals.ForEach(s => s.Dispose());
+        // Tables and logs are still handed on after this, and each further reload sends SIGUSR1 again.
+        ProcessControl.Ignore(ProcessControl.SigUsr1);
+        _signals.Where(static s => s.Key != ProcessControl.SigUsr1).ToList().ForEach(static s => s.Value.Dispose());
+
+        // A registration that is collected would bring the default action back.
+        _ = GCHandle.Alloc(_signals);
         _loop.Dispose();
     }
 
     private void On(int signal, Action action)
     {
-        _signals.Add(PosixSignalRegistration.Create((PosixSignal)signal, context =>
+        _signals.Add(signal, PosixSignalRegistration.Create((PosixSignal)signal, context =>
         {
             context.Cancel = true;
             _loop.Post(action);

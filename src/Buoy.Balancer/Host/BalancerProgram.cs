@@ -284,17 +284,20 @@ public static class BalancerProgram
             {
                 return 1;
             }
-
-            foreach (int pid in line.OldPids)
-            {
-                ProcessControl.Kill(pid, line.OldPidsTerminate ? ProcessControl.SigTerm : ProcessControl.SigUsr1);
-            }
         }
 
         int nowhere = role is { Detach: true } ? ProcessControl.OpenNull() : -1;
         Daemon.BeforeChroot();
         ProcSelf.Keep();
-        if (!DropPrivileges(config.Global, messages))
+        void StopOlder()
+        {
+            foreach (int pid in role is null ? line.OldPids : [])
+            {
+                ProcessControl.Kill(pid, line.OldPidsTerminate ? ProcessControl.SigTerm : ProcessControl.SigUsr1);
+            }
+        }
+
+        if (!DropPrivileges(config.Global, messages, StopOlder))
         {
             return 1;
         }
@@ -406,7 +409,7 @@ public static class BalancerProgram
     }
 
     /// <summary>chroot, then group, then user, in this order as each needs the rights that the next gives up.</summary>
-    private static bool DropPrivileges(GlobalConfig global, Messages messages)
+    private static bool DropPrivileges(GlobalConfig global, Messages messages, Action stopOlder)
     {
         _ = LocalTime.Now; // reads its files while they can be seen
         _ = Environment.ProcessPath;
@@ -427,6 +430,8 @@ public static class BalancerProgram
                 ProcessControl.SetGroup(gid);
             }
 
+            // As late as the right to signal them lasts: if a step above fails, they must go on serving.
+            stopOlder();
             step = $"Cannot set uid {global.Uid}.";
             if (global.Uid is { } uid && (uid == 0 || global.Capabilities == 0))
             {

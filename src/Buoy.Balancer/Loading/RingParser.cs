@@ -136,6 +136,13 @@ internal sealed class RingParser(LoadingContext context, string name)
                     continue;
                 }
 
+                if (context[i] is "check" or "backup" or "inter" or "rise" or "fall")
+                {
+                    context.Ignored(context[i], "a ring sends each message to all servers that it can reach");
+                    i += context[i] is "check" or "backup" ? 0 : 1;
+                    continue;
+                }
+
                 octets = context[i] != "log-proto"
                     ? throw new ConfigurationException($"'{context[i]}' is not supported yet")
                     : context[++i] switch

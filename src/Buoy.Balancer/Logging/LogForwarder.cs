@@ -15,9 +15,12 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
     : IDisposable
 {
     private const int LongestMessage = 65536;
+    private const int SocketLevel = 1, ReusePort = 15;
     private readonly List<(Socket Socket, int Section, bool Stream, LinkTls? Tls)> _listeners = [];
     private readonly HashSet<Socket> _connections = [];
     private readonly HashSet<Socket> _inherited = [];
+    private readonly SemaphoreSlim[] _places =
+        [.. sections.Select(static s => new SemaphoreSlim(s.MaxConn > 0 ? s.MaxConn : int.MaxValue))];
 
     /// <summary>Binds everything; the addresses that could not be bound, with their reasons.</summary>
     public IEnumerable<string> Open()
@@ -54,7 +57,8 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
         }
     }
 
-    public void Dispose()
+    /// <summary>Leaves new senders to the process that follows in a reload.</summary>
+    public void StopListening()
     {
         foreach (var (socket, _, _, _) in _listeners)
         {
@@ -65,7 +69,11 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
                 socket.Dispose();
             }
         }
+    }
 
+    public void Dispose()
+    {
+        StopListening();
         lock (_connections)
         {
             foreach (var c in _connections)
@@ -88,6 +96,8 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
             : new Socket(listen.Address!.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
         try
         {
+            // A reload binds while the process before it still listens.
+            socket.SetRawSocketOption(SocketLevel, ReusePort, BitConverter.GetBytes(1));
             socket.Bind(listen.Address);
             if (stream)
             {
@@ -161,14 +171,10 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
                 continue;
             }
 
+            // Beyond maxconn, a sender's messages wait in the kernel.
+            _places[section].Wait();
             lock (_connections)
             {
-                if (_connections.Count >= sections[section].MaxConn)
-                {
-                    socket.Dispose();
-                    continue;
-                }
-
                 _connections.Add(socket);
             }
 
@@ -187,6 +193,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
                     }
 
                     socket.Dispose();
+                    _places[section].Release();
                 }
             });
         }

@@ -32,7 +32,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     private const long Collect = 10;
 
     /// <summary>
-    /// Bytes that may wait for a peer; beyond it the connection ends, and everything is told anew on the next.
+    /// Bytes that may wait for a peer; beyond it the connection ends, and the next one sends what is missing.
     /// </summary>
     private const int MostWaiting = 64 << 20;
 
@@ -53,6 +53,15 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
 
         internal int Scheduled;
 
+        /// <summary>Counts the times that changes were sent.</summary>
+        internal long Round { get; set; }
+
+        /// <summary>Open connections that others made. After quick reloads, several come from predecessors.</summary>
+        internal List<Link> Accepted { get; } = [];
+
+        /// <summary>The process is stopping, and still learns what it must hand on.</summary>
+        internal bool AwaitsPredecessor { get; set; }
+
         /// <summary>Some peer has told what it knew, or none was there.</summary>
         internal bool Synchronized { get; set; }
 
@@ -67,6 +76,8 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         internal Link? Link { get; set; }
 
         internal long Handshakes { get; set; }
+
+        internal Dictionary<StickTable, long> Acknowledged { get; } = [];
     }
 
     /// <summary>A connection, from its first byte on.</summary>
@@ -154,31 +165,41 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     {
         foreach (var section in _sections)
         {
-            foreach (var (fd, _) in section.Listeners)
+            foreach (var (fd, tls) in section.Listeners)
             {
+                Accept(section, fd, tls);
                 loop.Remove(fd);
                 ControlSocket.Close(fd);
             }
 
             section.Listeners.Clear();
-            foreach (var link in section.Peers.Select(p => p.Link).OfType<Link>().ToList())
-            {
-                End(link);
-            }
+            TeachSuccessor(section);
+        }
+    }
 
-            section.Synchronized = true;
-            if (section.Config.Binds is [{ Address: { } address }, ..]
-                && section.Peers.Find(p => p.Config.Name == section.Config.Local) is { } self)
-            {
-                Connect(section, self, address);
-            }
+    private void TeachSuccessor(Section section)
+    {
+        var self = section.Peers.Find(p => p.Config.Name == section.Config.Local);
+        section.AwaitsPredecessor = section.Accepted.Exists(l => EventLoop.Now - l.LastIn < SilenceLimit
+            && (l.Session is null || (l.Peer == self && !l.Session.Taught)));
+        if (section.AwaitsPredecessor)
+        {
+            loop.Schedule(Collect, () => TeachSuccessor(section));
+            return;
+        }
+
+        section.Peers.Select(p => p.Link).OfType<Link>().Concat(section.Accepted).ToList().ForEach(End);
+        section.Synchronized = true;
+        if (section.Config.Binds is [{ Address: { } address }, ..] && self is not null)
+        {
+            Connect(section, self, address);
         }
     }
 
     /// <summary>An idle process would otherwise exit before its successor has the tables.</summary>
     public void WhenTaught(Action done)
     {
-        if (_sections.Exists(static s => s.Peers.Exists(p => p.Config.Name == s.Config.Local
+        if (_sections.Exists(static s => s.AwaitsPredecessor || s.Peers.Exists(p => p.Config.Name == s.Config.Local
             && p.Link is { Ours: true, Session: null or { Confirmed: false } } link
             && EventLoop.Now - link.LastOut < SilenceLimit)))
         {
@@ -195,7 +216,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         foreach (var section in _sections)
         {
             section.Listeners.ForEach(static l => ControlSocket.Close(l.Fd));
-            section.Peers.Select(p => p.Link).OfType<Link>().ToList().ForEach(End);
+            section.Peers.Select(p => p.Link).OfType<Link>().Concat(section.Accepted).ToList().ForEach(End);
         }
     }
 
@@ -214,9 +235,11 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         Volatile.Write(ref section.Scheduled, 0);
         var links = section.Peers.Select(p => p.Link).Where(l => l?.Session is not null).ToList();
         long now = EventLoop.Now;
+        section.Round++;
         (StickTable Table, StickEntry Entry) change = default;
         Action<StickEntry> push = e =>
         {
+            e.Round = section.Round;
             foreach (var link in links)
             {
                 link!.Session!.Push(change.Table!, e, now);
@@ -239,6 +262,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         long now = EventLoop.Now;
         section.Synchronized |= now - section.Began >= LearnLimit
             && !section.Peers.Exists(p => p.Link?.Session is { Asked: true });
+        section.Accepted.FindAll(l => l.Session is null && now - l.LastIn > SilenceLimit).ForEach(End);
         foreach (var peer in section.Peers.Where(p => p.Config.Name != section.Config.Local))
         {
             if (peer.Link is not { } link)
@@ -285,6 +309,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         for (int fd = loop.Accept(listener); fd >= 0; fd = loop.Accept(listener))
         {
             var link = new Link(section, fd, null, ours: false) { Tls = tls?.Open() };
+            section.Accepted.Add(link);
             loop.Add(fd, PollEvents.Readable, _ => OnReady(link));
         }
     }
@@ -415,7 +440,8 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
     private void Begin(Link link)
     {
         var peer = link.Peer!;
-        if (peer.Link is { } before && before != link)
+        bool self = peer.Config.Name == link.Section.Config.Local;
+        if (peer.Link is { } before && before != link && !self)
         {
             End(before);
         }
@@ -425,9 +451,8 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         long now = EventLoop.Now;
         var session = link.Session = new PeerSession(link.Section.Tables, () => link.Section.Synchronized)
         {
-            Shard = peer.Config.Shard,
+            Shard = peer.Config.Shard, Acknowledged = peer.Acknowledged,
         };
-        bool self = peer.Config.Name == link.Section.Config.Local;
         if (self && link.Ours)
         {
             // To our successor.
@@ -454,6 +479,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
                 session.TeachMore(EventLoop.Now);
             }
 
+            session.EndRound(link.Section.Round);
             link.Out.AddRange(session.Out);
             session.Out.Clear();
         }
@@ -496,6 +522,7 @@ internal sealed class PeerService(EventLoop loop, IReadOnlyList<PeersConfig> sec
         }
 
         link.Closed = true;
+        link.Section.Accepted.Remove(link);
         link.Tls?.Dispose();
         loop.Remove(link.Fd);
         ControlSocket.Close(link.Fd);

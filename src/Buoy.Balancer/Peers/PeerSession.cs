@@ -56,6 +56,12 @@ internal sealed class PeerSession
     /// <summary>The keys that the other side is sent; 0 = all.</summary>
     public int Shard { get; init; }
 
+    /// <summary>
+    /// The last round of changes that the other side has acknowledged. It outlives the connection: sent again, those
+    /// entries would overwrite what the other side has changed since.
+    /// </summary>
+    public Dictionary<StickTable, long> Acknowledged { get; init; } = [];
+
     /// <summary>Bytes to be sent.</summary>
     public List<byte> Out { get; } = [];
 
@@ -103,7 +109,7 @@ internal sealed class PeerSession
 
         walk.Continue(now, e =>
         {
-            if (!onlyOwn || e.Own)
+            if (!onlyOwn || (e.Own && e.Round > Acknowledged.GetValueOrDefault(walk.Table)))
             {
                 Push(walk.Table, e, now, timed: end is not null);
             }
@@ -112,6 +118,36 @@ internal sealed class PeerSession
         if (walk.IsOver && end is { } word)
         {
             Say(word);
+        }
+    }
+
+    /// <summary>All changes up to this round were pushed.</summary>
+    public void EndRound(long round)
+    {
+        foreach (var table in _tables)
+        {
+            var open = table.OpenRounds;
+            if (!IsTeaching && (open.Count == 0 || open[^1].Update != table.Sent))
+            {
+                open.RemoveRange(Math.Min(1, open.Count), Math.Max(0, open.Count - 1));
+                open.Add((round, table.Sent));
+            }
+        }
+    }
+
+    private void TakeAcknowledgement(ReadOnlySpan<byte> message)
+    {
+        if (PeerNumbers.Read(ref message, out long id) && id >= 1 && id <= _tables.Count
+            && BinaryPrimitives.TryReadUInt32BigEndian(message, out uint update))
+        {
+            var table = _tables[(int)id - 1];
+
+            // Numbers wrap around, and one that this connection has not sent says nothing.
+            while (table.OpenRounds is [var first, ..] && update - first.Update <= table.Sent - first.Update)
+            {
+                Acknowledged[table.Table] = first.Round;
+                table.OpenRounds.RemoveAt(0);
+            }
         }
     }
 
@@ -237,6 +273,7 @@ internal sealed class PeerSession
                 return (PeerNumbers.Read(ref message, out long id) && _theirs.TryGetValue(id, out _current))
                     || Refuse();
             case About.Acknowledge:
+                TakeAcknowledgement(message);
                 return true;
             case About.Update or About.TimedUpdate or About.Increment or About.TimedIncrement:
                 return Learn(about, message, now) || Refuse();

@@ -25,6 +25,9 @@ internal sealed class PeerTable(StickTable table, string name, int id)
     /// <summary>Number of our last update.</summary>
     public uint Sent { get; set; }
 
+    /// <summary>The oldest and the newest round that are not acknowledged, with the update that ended each.</summary>
+    public List<(long Round, uint Update)> OpenRounds { get; } = [];
+
     /// <summary>Number of their last update.</summary>
     public uint Received { get; set; }
 

@@ -11,7 +11,7 @@ internal unsafe struct StickSlot
 
     /// <summary>One for each number; null: all are empty.</summary>
     public StickHistory* History;
-    public long Expires, LastUse;
+    public long Expires, LastUse, Round;
     public uint Hash;
     public int KeyLength, Users, ServerId;
 
@@ -56,6 +56,9 @@ internal readonly unsafe struct StickEntry(StickStripe stripe, StickSlot* slot)
 
     /// <summary>It waits to be sent to peers. False for a free slot.</summary>
     public ref bool Waiting => ref slot->Waiting;
+
+    /// <summary>The round in which its last change was sent to peers.</summary>
+    public ref long Round => ref slot->Round;
 
     /// <summary>The last change was made here, not learned of a peer.</summary>
     public ref bool Own => ref slot->Own;
