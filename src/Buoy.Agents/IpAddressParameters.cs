@@ -239,11 +239,6 @@ internal sealed record IpAddressParameters
             (nic, label) = (nic[..colon], nic[(colon + 1)..]);
         }
 
-        if (label is not null && !label.All(char.IsAsciiLetterOrDigit))
-        {
-            r.Wrong("iflabel", label, "letters and digits");
-        }
-
         return (nic, label);
     }
 

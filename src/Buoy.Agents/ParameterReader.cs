@@ -65,7 +65,8 @@ internal sealed class ParameterReader(AgentDeclaration agent, IReadOnlyDictionar
     {
         foreach (var p in agent.Parameters)
         {
-            if (p.Unavailable is { } why && Given(p.Name) is { } value && Ocf.Boolean(value) != false)
+            if (p.Unavailable is { } why && Given(p.Name) is { } value && Ocf.Boolean(value) != false
+                && (!p.IsForClones || attributes.ContainsKey("CRM_meta_clone")))
             {
                 Fail(Ocf.NotConfigured, $"parameter {p.Name}=\"{value}\" is not supported: {why}");
             }

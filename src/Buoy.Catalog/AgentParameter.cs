@@ -37,6 +37,9 @@ public sealed record AgentParameter(string Name, ParameterType Type, string? Def
     /// </summary>
     public string? Unavailable { get; init; }
 
+    /// <summary>It has no effect outside a clone, so only a clone is refused for it.</summary>
+    public bool IsForClones { get; init; }
+
     /// <summary>What users read about it.</summary>
     public string Explanation => Unavailable is null ? Long
         : $"Not available: {Unavailable}. Only a value that turns it off is taken.";

@@ -123,7 +123,10 @@ public static class BuiltInAgents
             Number("lvs_ipv6_addrlabel_value", 99, "Value of that label",
                 "Accepted for compatibility: without lvs_ipv6_addrlabel it has no effect."),
             Text("mac", null, "MAC address of a load-shared address", "") with { Unavailable = LoadSharing },
-            Text("clusterip_hash", null, "Hash of a load-shared address", "") with { Unavailable = LoadSharing },
+            Text("clusterip_hash", null, "Hash of a load-shared address", "") with
+            {
+                Unavailable = LoadSharing, IsForClones = true,
+            },
             Flag("unique_clone_address", false, "Clone instances take consecutive addresses", "") with
             {
                 Unavailable = LoadSharing,

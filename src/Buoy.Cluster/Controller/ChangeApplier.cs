@@ -87,7 +87,9 @@ internal sealed class ChangeApplier(
         {
             if (any)
             {
+                // An agent may have withdrawn a promotion score that the running transition relies on.
                 desk.Cib.BumpUpdates();
+                planner.Abort("the status changed", external: false);
                 planner.Changed();
             }
 

@@ -44,6 +44,9 @@ public sealed record ControllerOptions
     /// </summary>
     public long StartupWindowMs { get; init; } = 2000;
 
+    /// <summary>The node joins in standby, until an operator brings it online.</summary>
+    public bool StartsInStandby { get; init; }
+
     /// <summary>Operations that this node does well at once; 0: no limit.</summary>
     public int ActionLimit { get; init; }
 

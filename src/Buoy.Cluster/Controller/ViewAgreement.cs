@@ -98,7 +98,7 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
             Configured = [.. desk.Options.ConfiguredNodes],
             Established = state.Established,
             NodeState = WithVotes(own, e).ToString(SaveOptions.DisableFormatting),
-            InFlight = [.. parts.InFlight.All.Where(f => f.Node == desk.NodeName)],
+            InFlight = [.. parts.InFlight.Own],
             SleptMs = parts.Stalls.SleptMs,
             RightLeftMs = e.RightLeftMs,
             Speaks = e.Speaks,
@@ -121,6 +121,11 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
     {
         XElement copy = own is null ? new("node_state", new XAttribute("id", desk.NodeId)) : new(own);
         StatusWriter.Attribute(copy, ClusterProperties.CanBeOutvoted, 2 * e.OwnVotes < e.ExpectedVotes ? "1" : null);
+        if (desk.Options.StartsInStandby && !state.Established)
+        {
+            StatusWriter.Attribute(copy, "standby", "on");
+        }
+
         return copy;
     }
 

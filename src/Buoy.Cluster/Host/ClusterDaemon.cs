@@ -108,6 +108,7 @@ public sealed partial class ClusterDaemon : IClusterEngineSink, IDaemonHost, IDi
             RunningParameters = _parameters.Load(),
             DcVersion = options.DcVersion,
             StartupWindowMs = options.StartupWindowMs,
+            StartsInStandby = Environment.GetEnvironmentVariable("PCMK_node_start_state") == "standby",
             // As Pacemaker's: twice the processors.
             ActionLimit = 2 * Environment.ProcessorCount,
             WatchdogMs = options.Watchdog?.TimeoutMs ?? 0,

@@ -10,7 +10,7 @@ public static unsafe partial class SpawnedProcess
 {
     private const int AttributeBytes = 512, ActionBytes = 256;
     private const short SetSigDef = 0x04, SetSigMask = 0x08, SetSid = 0x80;
-    private const int FDupFdCloexec = 1030, TextBusy = 26;
+    private const int FDupFdCloexec = 1030, NoKnownFormat = 8, TextBusy = 26;
 
     /// <summary>Ms before the last try to start a program that is being written; 31 in all.</summary>
     private const int LongestWait = 16;
@@ -100,6 +100,18 @@ public static unsafe partial class SpawnedProcess
                     }
                 }
                 while (error == TextBusy && wait <= LongestWait);
+
+                if (error == NoKnownFormat)
+                {
+                    // A script without "#!" is the shell's, as with execvp.
+                    fixed (nint* script = Vector([path, .. arguments], strings, "sh"))
+                    {
+                        lock (Copies)
+                        {
+                            error = posix_spawn(&pid, "/bin/sh", actions, attributes, script, e);
+                        }
+                    }
+                }
 
                 Must(error, $"posix_spawn {path}");
             }

@@ -214,6 +214,8 @@ public sealed class CibEdits(ICibSource source, string client)
                 client);
     }
 
+    public void Unban(string rsc, string node) => source.Apply([Drop($"cli-ban-{rsc}-on-{node}")], null, client);
+
     /// <summary>Removes the constraints of move and ban; gives their ids.</summary>
     /// <param name="rsc">Only those of this resource; null: of all.</param>
     /// <param name="node">Only those of this node; null: all.</param>

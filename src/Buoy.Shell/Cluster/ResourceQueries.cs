@@ -196,4 +196,12 @@ public static class ResourceQueries
             .Select(p => (string?)p.Attribute("name") ?? "")
             .Where(n => n == prefix || n.StartsWith(prefix + "#", StringComparison.Ordinal))];
     }
+
+    /// <summary>Where a ban without a node applies. Of a promotable clone the one promoted instance is meant.</summary>
+    public static List<string> NodesToLeave(IStatusView view, string rsc)
+    {
+        var places = Places(view, rsc);
+        return places.Where(static p => p.Promoted).ToList() is [var one] ? [one.Node]
+            : [.. places.Select(static p => p.Node)];
+    }
 }

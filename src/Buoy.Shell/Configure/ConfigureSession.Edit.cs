@@ -35,8 +35,7 @@ public sealed partial class ConfigureSession
                 continue;
             }
 
-            if (!force && e.DescendantsAndSelf("primitive").Any(p => running.Contains((string?)p.Attribute("id")
-                ?? "")))
+            if (!force && e.Name != "group" && e.DescendantsAndSelf("primitive").Any(p => running.Contains(IdOf(p))))
             {
                 _messages.Error($"resource {id} is running, can't delete it");
                 good = false;
@@ -501,6 +500,19 @@ public sealed partial class ConfigureSession
 
         op.SetAttributeValue(parts[^1], value);
         return true;
+    }
+
+    /// <summary>Without force, only while nothing runs.</summary>
+    public bool MayErase()
+    {
+        List<string> running = Force ? [] : [.. Running().Where(id => Find(id)?.Name == "primitive").Order()];
+        running.ForEach(id => _messages.Warning($"resource {id} is running, can't delete it"));
+        if (running.Count > 0)
+        {
+            _messages.Error("CIB erase aborted (nothing was deleted)");
+        }
+
+        return running.Count == 0;
     }
 
     /// <summary>erase: all but the nodes; erase nodes: those.</summary>

@@ -57,7 +57,7 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
 
                 return true;
             case "fence":
-                return a.Count == 1 ? Fence(a[0]) : Usage(command, "node", a.Count);
+                return a.Count == 1 ? Fence("--reboot", a[0]) : Usage(command, "node", a.Count);
             case "clearstate":
                 return a.Count == 1 ? ClearState(a[0]) : Usage(command, "node", a.Count);
             default:
@@ -65,14 +65,14 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
         }
     }
 
-    private bool Fence(string node)
+    private bool Fence(string action, string node)
     {
         if (!Tools.ToolTable.Create(Crm.Services).TryGetValue("stonith_admin", out ToolMain? admin))
         {
             return NotSupported("fence");
         }
 
-        return admin(["--reboot", node], Crm.Input, Crm.Output, Crm.Messages.ErrorOutput) == 0;
+        return admin([action, node], Crm.Input, Crm.Output, Crm.Messages.ErrorOutput) == 0;
     }
 
     /// <summary>The word of a person that a node is down.</summary>
@@ -84,6 +84,11 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
         {
             Crm.Messages.Error($"node.clearstate: {node} is online");
             return false;
+        }
+
+        if (Crm.Source.IsLive)
+        {
+            return Fence("--confirm", node);
         }
 
         Crm.Source.Apply([new CibOperation(CibOperationKind.Modify, "status", AllowCreate: true,

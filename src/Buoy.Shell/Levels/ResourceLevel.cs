@@ -79,11 +79,20 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
     }
 
     /// <summary>The agents' own switch: with trace_ra set they write down each step.</summary>
+    /// <remarks>It is set on operations, because a changed parameter of the resource would restart it.</remarks>
     private bool Trace(string command, IReadOnlyList<string> a) => Each([a[0]], rsc =>
     {
+        var resource = new XElement(CibEdits.Resource(Crm.Source.Query(), rsc)!);
+        foreach (XElement primitive in resource.DescendantsAndSelf("primitive").ToList())
+        {
+            OperationTraces.Set(primitive, a.ElementAtOrDefault(1), command == "trace");
+        }
+
+        Crm.Source.Apply(
+            [new CibOperation(CibOperationKind.Replace, "resources", Xml: CibText.Compact(resource))],
+            null, "cibadmin");
         if (command == "trace")
         {
-            Edits("cibadmin").SetAttribute(rsc, "param", "trace_ra", "1");
             Crm.Messages.Info($"Trace for {rsc}{(a.Count > 1 ? ":" + a[1] : "")} is written to "
                 + "/var/lib/heartbeat/trace_ra/");
         }
@@ -100,7 +109,7 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
     {
         bool good = true;
         CibDocument cib = Crm.Source.Query();
-        foreach (string id in ids)
+        foreach (string id in ids.SelectMany(id => Tagged(cib, id).DefaultIfEmpty(id)))
         {
             if (CibEdits.Resource(cib, id) is null)
             {
@@ -114,12 +123,24 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
         return good;
     }
 
+    private static IEnumerable<string> Tagged(CibDocument cib, string tag) =>
+        cib.Root.Descendants("tag").Where(t => (string?)t.Attribute("id") == tag).Elements("obj_ref").Attributes("id")
+            .Select(static id => id.Value);
+
     private bool Role(string rsc, string role) => Attribute(rsc, "target-role", role);
 
     private bool Attribute(string rsc, string name, string value)
     {
-        // A member's own attribute would win over the container's: crmsh sets what the user named.
+        XElement named = CibEdits.Resource(Crm.Source.Query(), rsc)!;
         Edits("cibadmin").SetAttribute(rsc, "meta", name, value);
+
+        // A member's own attribute would win. As in crmsh, only the members of a group keep their roles.
+        foreach (XElement member in named.Descendants().Where(e => e.Name.LocalName is "primitive" or "group"
+            && (name != "target-role" || e.Parent!.Name != "group")))
+        {
+            Edits("cibadmin").DeleteAttribute((string)member.Attribute("id")!, "meta", name);
+        }
+
         return true;
     }
 
@@ -248,7 +269,14 @@ internal sealed class ResourceLevel(Crm crm) : Level(crm)
         string? from = null;
         if (node is null)
         {
-            from = ResourceQueries.NodesOf(Crm.Services.Status(cib, Crm.Services.Now()), rsc).FirstOrDefault();
+            var on = ResourceQueries.NodesToLeave(Crm.Services.Status(cib, Crm.Services.Now()), rsc);
+            if (on.Count > 1)
+            {
+                Crm.Messages.Error($"Resource '{rsc}' not moved: active in {on.Count} locations. Name a node.");
+                return false;
+            }
+
+            from = on.FirstOrDefault();
             if (from is null)
             {
                 Crm.Messages.ErrorOutput.Write($"Error performing operation: No active node for {rsc}: name one\n");

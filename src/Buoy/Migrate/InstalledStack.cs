@@ -16,6 +16,7 @@ namespace Buoy.Migrate;
 internal static partial class InstalledStack
 {
     private const string StoredCib = "/var/lib/pacemaker/cib/cib.xml";
+    private const string StartState = "PCMK_node_start_state";
     private const string DropIn = "/run/systemd/system/haproxy.service.d/buoy-takeover.conf";
 
     /// <summary>Agents that go with the replaced packages, or need Corosync's libraries.</summary>
@@ -46,6 +47,12 @@ internal static partial class InstalledStack
                        let disk = Setting("SBD_DEVICE", [file])
                        where !string.IsNullOrEmpty(disk)
                        select Report(file, [$"SBD_DEVICE={disk}: {SbdDisks.Refusal}"]));
+        if (Setting(StartState, ["/etc/default/pacemaker", "/etc/sysconfig/pacemaker"]) == "standby"
+            && Setting(StartState, ["/etc/default/buoy"]) is null)
+        {
+            Console.Error.WriteLine($"note: Pacemaker has {StartState}=standby; copy that line to /etc/default/buoy");
+        }
+
         foreach (string change in Path.Exists(balancerFiles[0]) ? NewerDefaults.OfInstalledHaproxy() : [])
         {
             Console.Error.WriteLine($"{balancerFiles[0]}: note: {change}");
@@ -106,8 +113,8 @@ internal static partial class InstalledStack
                 yield return $"{name} is kept by cibsecret, which Buoy does not have";
             }
             else if (value?.ToLowerInvariant() is not (null or "" or "false" or "no" or "off" or "0")
-                && BuiltInAgents.Find($"{agent}")?.Parameters.FirstOrDefault(p => p.Name == name)?.Unavailable
-                    is { } why)
+                && BuiltInAgents.Find($"{agent}")?.Parameters.FirstOrDefault(p => p.Name == name)
+                    is { Unavailable: { } why } known && (!known.IsForClones || resource.Ancestors("clone").Any()))
             {
                 yield return $"{name}={value}: {why}";
             }

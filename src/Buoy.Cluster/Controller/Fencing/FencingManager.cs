@@ -371,7 +371,8 @@ internal sealed class FencingManager(ControllerDesk desk, ViewState state, Alert
         else
         {
             string? limit = desk.Cib.Option("fencing-max-attempts");
-            int most = int.TryParse(limit, out int n) && n > 0 ? n : DefaultMaxAttempts;
+            int most = limit is "INFINITY" or "+INFINITY" ? int.MaxValue
+                : int.TryParse(limit, out int n) && n > 0 ? n : DefaultMaxAttempts;
             string attempts = AttemptsOf(d.Target, d.Action);
             int count = _fenceFailures.GetValueOrDefault(attempts).Count + 1;
             _fenceFailures[attempts] = (count, count >= most);

@@ -46,8 +46,18 @@ internal sealed class InFlightOperations(ControllerDesk desk, ViewState state)
     }
 
     /// <summary>What the node itself does not report in its time is reported for it.</summary>
-    public void Watch(string key, GraphAction action) =>
-        desk.SetDeadline(key, desk.Now.Ms + action.TimeoutMs + desk.Duration("cluster-delay", ClusterDelayMs));
+    public void Watch(string key, GraphAction action) => desk.SetDeadline(
+        key, desk.Now.Ms + StartDelayMs(action) + action.TimeoutMs + desk.Duration("cluster-delay", ClusterDelayMs));
+
+    /// <summary>
+    /// What a new view must wait for on this node. A monitor with a start delay would hold up a failover for that
+    /// long, so it is left out, and planned again.
+    /// </summary>
+    public IEnumerable<InFlight> Own =>
+        All.Where(f => f.Node == desk.NodeName && (f.Action.IntervalMs == 0 || StartDelayMs(f.Action) == 0));
+
+    private static long StartDelayMs(GraphAction action) =>
+        long.TryParse(action.Attributes.GetValueOrDefault("CRM_meta_start_delay"), out long ms) ? Math.Max(0, ms) : 0;
 
     public void DropStaleDeadlines()
     {

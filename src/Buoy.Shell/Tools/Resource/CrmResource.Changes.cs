@@ -101,10 +101,7 @@ internal sealed partial class CrmResource
     {
         if (node is null)
         {
-            // Of a promotable clone the one promoted instance is meant.
-            IReadOnlyList<(string Node, bool Promoted)> places = ResourceQueries.Places(c.View, rsc);
-            List<string> promoted = [.. places.Where(p => p.Promoted).Select(p => p.Node)];
-            List<string> on = promoted.Count == 1 ? promoted : [.. places.Select(p => p.Node)];
+            List<string> on = ResourceQueries.NodesToLeave(c.View, rsc);
             if (on.Count != 1)
             {
                 c.Out.Error($"crm_resource: Resource '{rsc}' not moved: active in {on.Count} locations.\n"
@@ -218,26 +215,40 @@ internal sealed partial class CrmResource
         }
     }
 
-    private static int Restart(ToolCall c, string rsc)
+    private static int Restart(ToolCall c, string rsc, string? node)
     {
-        if (ResourceQueries.Places(c.View, rsc).Count == 0)
+        if (!ResourceQueries.Places(c.View, rsc).Any(p => node is null || p.Node == node))
         {
-            c.Out.Error($"{rsc} is not running anywhere and so cannot be restarted");
+            c.Out.Error(
+                $"{rsc} is not running {(node is null ? "anywhere" : $"on {node}")} and so cannot be restarted");
             c.Out.Error("crm_resource: Error performing operation: No such object");
             return ExitCode.NoSuch;
         }
 
-        string? before = (string?)CibEdits.Attribute(c.Cib, rsc, "meta", "target-role")?.Attribute("value");
         string limit = Seconds(c) ?? "3600";
-        c.Edits.SetAttribute(rsc, "meta", "target-role", "Stopped");
-        Wait();
-        if (before is null)
+        Action undo;
+        if (node is not null && CibEdits.Resource(c.Cib, rsc)?.AncestorsAndSelf()
+            .Any(static e => e.Name.LocalName is "clone" or "master") == true)
         {
-            c.Edits.DeleteAttribute(rsc, "meta", "target-role");
+            c.Edits.Ban(rsc, node, null);
+            undo = () => c.Edits.Unban(rsc, node);
         }
         else
         {
-            c.Edits.SetAttribute(rsc, "meta", "target-role", before);
+            string? before = (string?)CibEdits.Attribute(c.Cib, rsc, "meta", "target-role")?.Attribute("value");
+            c.Edits.SetAttribute(rsc, "meta", "target-role", "Stopped");
+            undo = before is null ? () => c.Edits.DeleteAttribute(rsc, "meta", "target-role")
+                : () => c.Edits.SetAttribute(rsc, "meta", "target-role", before);
+        }
+
+        try
+        {
+            Wait();
+        }
+        finally
+        {
+            // A stop that takes too long must not leave the resource disabled.
+            undo();
         }
 
         Wait();

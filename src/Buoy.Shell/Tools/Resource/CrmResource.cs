@@ -153,7 +153,7 @@ internal sealed partial class CrmResource(ShellServices services)
             "ban" => Ban(c, rsc!, node),
             "clear" => Clear(c, rsc, node),
             "delete" => DeleteResource(c, rsc!),
-            "restart" => Restart(c, rsc!),
+            "restart" => Restart(c, rsc!, node),
             "digests" => Digests(c, element!, node),
             "fail" => Fail(c),
             _ => Force(c, element!, command),

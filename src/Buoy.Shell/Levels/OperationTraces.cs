@@ -1,0 +1,39 @@
+using System.Xml.Linq;
+
+namespace Buoy.Shell.Levels;
+
+/// <summary>Sets and removes <c>trace_ra</c> on the operations of a primitive.</summary>
+internal static class OperationTraces
+{
+    /// <param name="name">Null: all operations.</param>
+    public static void Set(XElement primitive, string? name, bool isOn)
+    {
+        name = name == "probe" ? "monitor" : name;
+        IEnumerable<XElement> Named(string? wanted) => primitive.Elements("operations").Elements("op")
+            .Where(op => wanted is null || (string?)op.Attribute("name") == wanted);
+        Named(name).Elements("instance_attributes").Elements("nvpair")
+            .Where(static p => (string?)p.Attribute("name") == "trace_ra").Remove();
+        Named(name).Elements("instance_attributes").Where(static s => !s.HasElements && s.Attribute("id") is not null)
+            .Remove();
+        if (!isOn)
+        {
+            return;
+        }
+
+        primitive.Add(primitive.Element("operations") is null ? new XElement("operations") : null);
+        foreach (string missing in (name is null ? ["start", "stop"] : new[] { name }).Where(n => !Named(n).Any()))
+        {
+            primitive.Element("operations")!.Add(new XElement(
+                "op", Id(primitive, $"{missing}-0"), new XAttribute("name", missing), new XAttribute("interval", 0)));
+        }
+
+        foreach (XElement op in Named(name))
+        {
+            op.Add(new XElement("instance_attributes", Id(op, "trace"), new XElement(
+                "nvpair", Id(op, "trace_ra"), new XAttribute("name", "trace_ra"), new XAttribute("value", 1))));
+        }
+    }
+
+    private static XAttribute Id(XElement owner, string suffix) =>
+        new("id", $"{owner.Attribute("id")?.Value}-{suffix}");
+}
