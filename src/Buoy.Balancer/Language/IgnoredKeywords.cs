@@ -26,7 +26,7 @@ internal static class IgnoredKeywords
         ("harden.reject-privileged-ports.tcp",
             "such clients are served; use 'tcp-request connection reject if { src_port lt 1024 }'"),
         ("h1-do-not-close-on-insecure-transfer-encoding", "such connections are not kept alive"),
-        ("httpclient.resolvers.disabled httpclient.retries httpclient.timeout.connect",
+        ("httpclient.resolvers.disabled httpclient.timeout.connect",
             "the HTTP client keeps its own settings"),
         ("maxcompcpuusage maxcomprate", "compression is not throttled"),
         ("tune.buffers.limit", "the number of buffers is not limited"),

@@ -63,6 +63,7 @@ public static class Keywords
         + "ocsp-update.disable ocsp-update.httpproxy ocsp-update.maxdelay ocsp-update.mindelay ocsp-update.mode "
         + "tune.ssl.ocsp-update.maxdelay tune.ssl.ocsp-update.mindelay acme.scheduler http-err-codes http-fail-codes "
         + "ssl-default-server-options tune.idle-pool.shared tune.ssl.keylog tune.ssl.capture-cipherlist-size "
+        + "httpclient.retries "
         + "httpclient.resolvers.prefer httpclient.resolvers.id httpclient.ssl.verify httpclient.ssl.ca-file "
         + "pp2-never-send-local ssl-skip-self-issued-ca ssl-default-server-ciphers ssl-default-server-ciphersuites "
         + "ssl-server-verify tune.ssl.capture-buffer-size noepoll insecure-fork-wanted dns-accept-family setcap "

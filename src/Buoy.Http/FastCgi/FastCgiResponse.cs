@@ -143,7 +143,7 @@ public sealed class FastCgiResponse(
         {
             status = Ascii.EqualsIgnoreCase(name, "status"u8) ? value : status;
             redirects |= Ascii.EqualsIgnoreCase(name, "location"u8);
-            if (name.ContainsAnyExceptInRange((byte)'!', (byte)'~') || value.ContainsAny((byte)'\r', (byte)0)
+            if (name.ContainsAnyExceptInRange((byte)' ', (byte)'~') || value.ContainsAny((byte)'\r', (byte)0)
                 || (Ascii.EqualsIgnoreCase(name, "content-length"u8)
                     && !long.TryParse(value, NumberStyles.None, Numbers, out _left)))
             {
@@ -163,8 +163,9 @@ public sealed class FastCgiResponse(
         WriteLine(status.Length > 3 ? default : Encoding.ASCII.GetBytes(" " + reasonOf(code)));
         for (var fields = new FieldReader(lines, packed: false); fields.Next(out var name, out var value);)
         {
-            // The framing is ours to choose (RFC 3875, 6.3.4).
-            if (!Ascii.EqualsIgnoreCase(name, "status"u8) && !Ascii.EqualsIgnoreCase(name, "transfer-encoding"u8))
+            // The framing is ours to choose (RFC 3875, 6.3.4). A name with a blank cannot be sent.
+            if (!Ascii.EqualsIgnoreCase(name, "status"u8) && !Ascii.EqualsIgnoreCase(name, "transfer-encoding"u8)
+                && !name.Contains((byte)' '))
             {
                 _output.Append(name);
                 _output.Append(": "u8);

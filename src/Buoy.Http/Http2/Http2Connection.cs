@@ -388,7 +388,7 @@ public sealed class Http2Connection
 
         Opened++;
         var stream = _newStream();
-        stream.Id = id;
+        (stream.Id, stream.OpenedAt) = (id, _now);
         stream.SendWindow = _peer.Window;
         _windows.Open(stream);
         stream.Promised = head.IsConnect ? -1 : head.Length;
@@ -583,7 +583,8 @@ public sealed class Http2Connection
             _streams.NotePeersReset(frame.Stream);
         }
 
-        return met.Kind == Http2EventKind.Failed || _idle.Take(_limits, _now) ? met : Fail(ErrorCode.EnhanceYourCalm);
+        return met.Kind == Http2EventKind.Failed || _now - stream?.OpenedAt >= Http2Stream.PatienceMs
+            || _idle.Take(_limits, _now) ? met : Fail(ErrorCode.EnhanceYourCalm);
     }
 
     private Http2Event TakePing(FrameHeader frame, ReadOnlySpan<byte> payload)

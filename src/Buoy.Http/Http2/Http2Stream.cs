@@ -5,7 +5,15 @@ namespace Buoy.Http.Http2;
 /// </summary>
 public class Http2Stream
 {
+    /// <summary>
+    /// A reset after so many ms is a client that gave up, and no flood: the limit on streams bounds their rate.
+    /// </summary>
+    public const long PatienceMs = 10;
+
     public int Id { get; set; }
+
+    /// <summary>When the client opened it, in ms.</summary>
+    public long OpenedAt { get; set; }
 
     /// <summary>Bytes of a body that its peer takes now. Negative where the peer made its windows smaller.</summary>
     public long SendWindow { get; set; }

@@ -28,7 +28,8 @@ public sealed class ReceiveWindows
     public ReceiveWindows(Http2Limits limits, FrameBuffer output)
     {
         (_limits, _output) = (limits, output);
-        _left = _whole = Math.Max(First, (limits.Streams * limits.StreamWindow) + limits.SharedWindow);
+        _left = _whole = (int)Math.Clamp(
+            ((long)limits.Streams * limits.StreamWindow) + limits.SharedWindow, First, int.MaxValue / 2);
         _spare = limits.SharedWindow;
     }
 
@@ -79,7 +80,7 @@ public sealed class ReceiveWindows
         }
 
         int more = !stream.HasCaughtUp ? 0
-            : Math.Min(stream.Window, Math.Min(_spare, _limits.LargestWindow - stream.Window));
+            : Math.Clamp(_limits.LargestWindow - stream.Window, 0, Math.Min(stream.Window, _spare));
         stream.HasCaughtUp = false;
         _spare -= more;
         stream.Window += more;

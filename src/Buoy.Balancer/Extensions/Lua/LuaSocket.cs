@@ -8,7 +8,7 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
 {
     private const int LingerMs = 5000, SocketsPerCollection = 64;
     private static long _lastId;
-    private Action? _waiter;
+    private readonly List<Action> _waiters = [];
     private ResponseReader? _response;
     private bool _isClosing;
 
@@ -16,6 +16,8 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
     [
         ("socket_open", Open),
         ("socket_close", Release),
+        ("client_retries", static (call, s) => s.Push(Language.Units.Atoi(
+            call.Shard?.Context.Config.Global.Kept.GetValueOrDefault("httpclient.retries") ?? "3"))),
         ("socket_connected", static (call, s) => Of(call, s) is var socket && (socket.WasConnected || socket.HasEnded)
             ? s.Push(socket.WasConnected) : s.PushNil()),
         ("socket_read", static (call, s) => Of(call, s).Read(s)),
@@ -100,7 +102,8 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
 
     private void CloseWhenSent()
     {
-        (_isClosing, _waiter) = (true, null);
+        _isClosing = true;
+        WakeWaiters();
         Input.Clear();
         if (Unsent == 0 || !WasConnected)
         {
@@ -116,8 +119,12 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
     {
         var socket = call.State.Sockets.GetValueOrDefault(s.Integer(1))
             ?? throw new LuaFaultException("socket is closed");
-        socket._waiter = socket.Shard == call.Shard
-            ? call.Wake : throw new LuaException("cannot use socket on other thread");
+        var wake = socket.Shard == call.Shard ? call.Wake : throw new LuaException("cannot use socket on other thread");
+        if (wake is not null && !socket._waiters.Contains(wake))
+        {
+            socket._waiters.Add(wake);
+        }
+
         return socket;
     }
 
@@ -162,7 +169,14 @@ internal sealed unsafe class LuaSocket(LuaCall opener) : SideLink(opener.Shard!)
             Close();
         }
 
-        _waiter?.Invoke();
-        _waiter = null;
+        WakeWaiters();
+    }
+
+    /// <summary>One task may read while another sends or closes.</summary>
+    private void WakeWaiters()
+    {
+        Action[] waiters = [.. _waiters];
+        _waiters.Clear();
+        Array.ForEach(waiters, static wake => wake());
     }
 }

@@ -162,6 +162,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
     {
         var stream = Streams[id] = Shard.FreeStreams.TryPop(out var free) ? free : new Http3Stream(Shard.Tools);
         stream.Begin(this, id);
+        stream.OpenedAt = NowMs;
         if (_farewell == Farewell.Final && id >= _nextRequest)
         {
             stream.Cancel(Http3Error.RequestRejected);
@@ -290,7 +291,7 @@ internal sealed unsafe class Http3Connection(QuicShard shard, QuicListener liste
             ngtcp2_conn_extend_max_streams_bidi(Native, 1);
         }
 
-        return code is null || Spend(1);
+        return code is null || NowMs - stream?.OpenedAt >= Http2Stream.PatienceMs || Spend(1);
     }
 
     private void Retire(Http3Stream stream, long? code)

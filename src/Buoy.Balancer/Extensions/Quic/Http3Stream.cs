@@ -35,6 +35,8 @@ internal sealed unsafe class Http3Stream(Http2Tools tools) : QuicStream, IMessag
     /// <summary>Null before its headers, and after the engine has closed it.</summary>
     public Link* Link { get; set; }
 
+    public long OpenedAt { get; set; }
+
     /// <summary>ngtcp2 has forgotten it.</summary>
     public bool IsClosed { get; private set; }
 

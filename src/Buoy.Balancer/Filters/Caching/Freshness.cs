@@ -43,10 +43,8 @@ internal static class Freshness
         lifetime = null;
         long? shared = null;
         long? plain = null;
-        bool controlled = false;
         for (int i = m.Find("cache-control"u8); i >= 0; i = m.Find("cache-control"u8, i + 1))
         {
-            controlled = true;
             var value = m.Lines[i].ValueBytes;
             foreach (var range in value.Split((byte)','))
             {
@@ -61,7 +59,7 @@ internal static class Freshness
             }
         }
 
-        if (!controlled && Is(Line(m, "pragma"u8), "no-cache"u8))
+        if (Is(Line(m, "pragma"u8), "no-cache"u8))
         {
             return false;
         }

@@ -28,7 +28,7 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
         var m = run.Scope.Request;
         var st = run.Stream;
         var cache = reference.Cache!;
-        if (st.CacheRequest?.For(cache).IsHit == true || m.Minor == 0 || m.Find("authorization"u8) >= 0)
+        if (st.CacheRequest?.For(cache).IsHit == true || m.Minor == 0)
         {
             return RuleResult.Continue;
         }
@@ -39,9 +39,10 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
         var request = (st.CacheRequest ??= new()).For(cache);
         request.Begin(cache, m);
         (request.IsSafe, request.MayStore) = (safe, get && !IsPrivate(m));
-        if (cache.Config.ProcessVary && (IsRepeated(m, "origin"u8) || IsRepeated(m, "referer"u8)))
+        if (m.Find("authorization"u8) >= 0
+            || (cache.Config.ProcessVary && (IsRepeated(m, "origin"u8) || IsRepeated(m, "referer"u8))))
         {
-            // The server may read another of the values than the cache.
+            // The response is personal, or the server may read another of the values. A write still evicts.
             request.MayStore = false;
             return RuleResult.Continue;
         }
@@ -103,7 +104,8 @@ internal sealed class CacheUseAction(CacheReference reference) : RuleAction
             foreach (var range in value.Split((byte)','))
             {
                 var token = HttpHead.Trim(value[range]);
-                if (Ascii.EqualsIgnoreCase(token, "no-cache"u8) || Ascii.EqualsIgnoreCase(token, "max-age=0"u8))
+                if (Ascii.EqualsIgnoreCase(token, "no-cache"u8) || Freshness.Names(token, "max-age"u8)
+                    || Freshness.Names(token, "min-fresh"u8))
                 {
                     return true;
                 }

@@ -38,7 +38,7 @@ local function failure(status)
 end
 
 local framing = {["content-length"] = true, ["transfer-encoding"] = true, connection = true}
-local function send(method, request)
+local function send(method, request, retries)
   local url = native.expect(native.expect(request, "table").url, "string")
   local scheme, authority, target = url:match("^(%a+)://([^/?#]*)([^#]*)")
   if not scheme then fail(("invalid URL %q"):format(url)) end
@@ -66,6 +66,10 @@ local function send(method, request)
   local parts = {}
   repeat
     local part = native.await(socket.timeout or nil, native.socket_response, socket.id, method == "HEAD")
+    if part == false and #parts == 0 and retries > 0 and method ~= "POST" then
+      socket:close()
+      return send(method, request, retries - 1)
+    end
     if not part then return failure(part == nil and 504 or 502) end
     parts[#parts + 1] = part
   until part == true
@@ -76,6 +80,6 @@ end
 
 local Client = native.class {}
 for method in ("get head put post delete"):gmatch("%S+") do
-  Client[method] = function(_, request) return send(method:upper(), request) end
+  Client[method] = function(_, request) return send(method:upper(), request, native.client_retries()) end
 end
 function core.httpclient() return setmetatable({}, Client) end

@@ -31,6 +31,9 @@ local CONNECT_MS = 5000
 local Socket = class {}
 function core.tcp() return setmetatable({}, Socket) end
 
+-- Another task may close the socket during a wait.
+local function if_open(socket, attempt, id, ...) return socket.id == id and attempt(id, ...) end
+
 function Socket:close()
   if self.id then native.socket_close(self.id) end
   self.id = nil
@@ -59,8 +62,9 @@ function native.connect(socket, address, port, tls, host)
   if port < 0 or port > 65535 then return nil, "Can't connect" end
   local id = native.socket_open(target, port, tls, host)
   socket.id, socket.peer = id, (target:find(":") and "[%s]:%d" or "%s:%d"):format(target, port)
-  socket.reader = native.reader(function() return await(socket.timeout, native.socket_read, id) end)
-  if await(socket.timeout == nil and CONNECT_MS or socket.timeout, native.socket_connected, id) then return 1 end
+  socket.reader = native.reader(function() return await(socket.timeout, if_open, socket, native.socket_read, id) end)
+  local limit = socket.timeout == nil and CONNECT_MS or socket.timeout
+  if await(limit, if_open, socket, native.socket_connected, id) then return 1 end
   socket:close()
   return nil, "Can't connect"
 end
@@ -75,7 +79,7 @@ end
 
 function Socket:send(data, first, last)
   data = string.sub(expect(data, "string"), first or 1, last or -1)
-  return self.id and await(self.timeout, native.socket_write, self.id, data) and #data or -1
+  return self.id and await(self.timeout, if_open, self, native.socket_write, self.id, data) and #data or -1
 end
 
 function Socket:receive(pattern, prefix)
