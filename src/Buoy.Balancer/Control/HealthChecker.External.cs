@@ -27,7 +27,8 @@ public sealed partial class HealthChecker
             b => b.Proxy == s.Backend.Config.Index && (b.EndPoint ?? (object?)b.UnixPath) is not null);
         string proxyAddress = bind?.EndPoint?.Address.ToString() ?? bind?.UnixPath ?? "";
         string proxyPort = bind?.EndPoint is { } e ? e.Port.ToString(CultureInfo.InvariantCulture) : "";
-        string address = s.Address!.ToString(), port = s.Port.ToString(CultureInfo.InvariantCulture);
+        string address = s.Config.UnixPath ?? $"{s.Address}";
+        string port = s.Config.UnixPath is null ? s.Port.ToString(CultureInfo.InvariantCulture) : "";
         string[] arguments =
         [
             proxyAddress.Length > 0 ? proxyAddress : "NOT_USED", proxyPort.Length > 0 ? proxyPort : "NOT_USED",
@@ -41,7 +42,8 @@ public sealed partial class HealthChecker
             $"HAPROXY_PROXY_PORT={proxyPort}", $"HAPROXY_SERVER_NAME={s.Config.Name}",
             FormattableString.Invariant($"HAPROXY_SERVER_ID={s.Config.Id}"), $"HAPROXY_SERVER_ADDR={address}",
             $"HAPROXY_SERVER_PORT={port}", FormattableString.Invariant($"HAPROXY_SERVER_MAXCONN={s.MaxConn}"),
-            FormattableString.Invariant($"HAPROXY_SERVER_CURCONN={Connections(s)}"), "HAPROXY_SERVER_SSL=0",
+            FormattableString.Invariant($"HAPROXY_SERVER_CURCONN={Connections(s)}"),
+            $"HAPROXY_SERVER_SSL={(s.Config.Tls.IsOn ? "1" : "0")}",
             $"HAPROXY_SERVER_PROTO={(s.Backend.Config.Mode == ProxyMode.Http ? "h1" : "tcp")}",
         ];
         if (_config.Global.ChecksKeepEnvironment)

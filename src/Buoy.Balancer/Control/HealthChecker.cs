@@ -184,7 +184,9 @@ public sealed partial class HealthChecker : IDisposable
         return c;
     }
 
-    private static long Interval(Check c) => c.IsAgent ? c.Server.Agent!.Config.Inter ?? c.Server.Config.Inter
+    private const long DefaultAgentInterval = 2000;
+
+    private static long Interval(Check c) => c.IsAgent ? c.Server.Agent!.Config.Inter ?? DefaultAgentInterval
         : c.Server.Config.Inter;
 
     private static long Next(ServerRuntime s) =>
@@ -211,7 +213,10 @@ public sealed partial class HealthChecker : IDisposable
         if (!_scripts.TryGetValue(proxy.Index, out var script))
         {
             _scripts[proxy.Index] = script =
-                CheckScript.Of(proxy, _config.Global.BufferSize, _config.Global.Tuning.HeadLines);
+                CheckScript.Of(proxy, _config.Global.BufferSize, _config.Global.Tuning.HeadLines) with
+                {
+                    HeaderCase = proxy.AdjustsServerCase ? _config.Global.HeaderCase : null,
+                };
         }
 
         return script;
@@ -305,7 +310,7 @@ public sealed partial class HealthChecker : IDisposable
                     effect = failed;
                     break;
                 case CheckAct.Send:
-                    Say(c, c.Exchange?.Send(effect.Data) ?? effect.Data!);
+                    Say(c, c.Exchange?.Send(WithHost(c, effect.Data!)) ?? effect.Data!);
                     c.TellSent = true;
                     if (Flush(c) is not { } after)
                     {
@@ -335,8 +340,7 @@ public sealed partial class HealthChecker : IDisposable
         var address = rule?.Address ?? (c.IsAgent ? s.Agent!.Address : s.CheckAddress) ?? s.Address;
         int port = rule?.Port ?? rule?.AddressPort
             ?? (c.IsAgent ? s.Agent!.Port : s.CheckPort > 0 ? s.CheckPort : s.Config.CheckAddressPort ?? s.Port);
-        bool elsewhere = s.CheckAddress is not null || s.CheckPort > 0
-            || rule is { Port: not null } or { Address: not null };
+        bool elsewhere = s.CheckAddress is not null || s.CheckPort > 0;
         c.Linger = rule?.Linger ?? false;
         c.OnlyConnects = c.Run!.OnlyConnects;
         c.SendProxy = !c.IsAgent && (rule is { SendProxy: true }
@@ -345,7 +349,7 @@ public sealed partial class HealthChecker : IDisposable
         c.Sent = 0;
         c.TellSent = c.Connected = c.Ended = false;
         c.Rule = rule;
-        c.Tls = c.IsAgent ? null : s.Config.Tls.Open(rule, s.Backend.Config.Check == CheckKind.Http);
+        c.Tls = c.IsAgent ? null : s.Config.Tls.Open(rule);
         c.Exchange = null;
         var t = s.Backend.Config.Timeouts;
         if (t.Check is not null)
@@ -443,7 +447,7 @@ public sealed partial class HealthChecker : IDisposable
     {
         if (c.Server.Backend.Config.Timeouts.Check is { } read)
         {
-            Extend(c, read);
+            SetDeadline(c, read);
         }
 
         c.Exchange = ProtocolOf(c) switch
@@ -463,9 +467,19 @@ public sealed partial class HealthChecker : IDisposable
     {
         var server = c.Server.Config;
         string? line = c.Rule is null or { Default: true }
-            ? server.CheckProtocol ?? (server.CheckPort is null ? server.Protocol : null) : null;
+            ? server.CheckProtocol ?? (server.CheckPort is null || server.Protocol == "h2" ? server.Protocol : null)
+            : null;
         return !c.IsAgent && c.Server.Backend.Config.Check == CheckKind.Http
             ? c.Rule?.Protocol ?? (c.Tls is { Protocol: { Length: > 0 } agreed } ? agreed : line) : null;
+    }
+
+    /// <summary>A server that would take HTTP/1.0 without a host may choose HTTP/2, and refuse that.</summary>
+    private static byte[] WithHost(Check c, byte[] request)
+    {
+        string text = ByteText.Of(request);
+        return c.Tls?.Protocol != "h2" || text.Contains("\nhost:", StringComparison.OrdinalIgnoreCase) ? request
+            : ByteText.Bytes(text.Insert(text.IndexOf('\n') + 1,
+                $"host: {c.Rule?.ServerName ?? c.Server.Config.Tls.ServerName ?? "localhost"}\r\n"));
     }
 
     /// <summary>Clear bytes came from the server: the run hears what they say.</summary>

@@ -202,6 +202,7 @@ public sealed partial class ServerOperations(
         ref var slot = ref state.Servers[s.Config.Index];
         int weight = s.EffectiveWeight(now);
         slot.InMaintenance = s.Health.InMaintenance;
+        slot.IsDown = s.Health.InMaintenance || s.Health.State == OperationalState.Stopped;
         slot.Withheld = s.Health is { State: OperationalState.Starting, SlowStart: > 0 and var slow }
             ? (int)Math.Clamp(1000 - (1000 * (now - s.Health.LastChange) / slow), 0, 1000) : 0;
         slot.Weight = s.Backend.HasSlowStart ? weight : (weight + 15) / 16;
@@ -283,6 +284,14 @@ public sealed partial class ServerOperations(
         }
     }
 
+    private void ShutdownBackupSessions(ServerRuntime s)
+    {
+        if (s is { Config: { OnMarkedUp: "shutdown-backup-sessions", Backup: false }, Counts: true })
+        {
+            s.Backend.Servers.FindAll(static b => b.Config.Backup).ForEach(b => shutdownSessions(b.Config.Index));
+        }
+    }
+
     private bool LeaveMaintenance(ServerRuntime s, AdminFlags flags, string why, long now)
     {
         bool was = s.Health.InMaintenance;
@@ -295,6 +304,7 @@ public sealed partial class ServerOperations(
         s.Fresh = false;
         FollowAgain(s, now);
         Publish(s, now);
+        ShutdownBackupSessions(s);
         string name = s.Fqdn is { } f && why == "resolves again" ? $" ('{f}')" : "";
         Log(s, Notice, $"{Server(s)}{name} is {Up(s)}/{(s.Health.Draining ? "DRAIN" : "READY")} ({why}).");
         Backend(s, now);
@@ -316,14 +326,7 @@ public sealed partial class ServerOperations(
                 Log(s, stopping ? Notice : Alert, $"{Server(s)} is DOWN{reason}.{Left(s)}");
                 break;
             case HealthEffect.WentUp:
-                if (s.Config.OnMarkedUp == "shutdown-backup-sessions" && !s.Config.Backup)
-                {
-                    foreach (var b in s.Backend.Servers.Where(b => b.Config.Backup))
-                    {
-                        shutdownSessions(b.Config.Index);
-                    }
-                }
-
+                ShutdownBackupSessions(s);
                 Log(s, Notice, $"{Server(s)} is UP{reason}.{Online(s)}");
                 break;
             case HealthEffect.WentStopping:

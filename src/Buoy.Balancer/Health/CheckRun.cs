@@ -147,7 +147,7 @@ public sealed partial class CheckRun(CheckScript script, bool stopped, Func<stri
                     return new(CheckAct.Send, Data: s.Data);
                 case CheckHttpSend h:
                     return new(CheckAct.Send, Data: HttpCheckRequest.Build(
-                        h, script.SendState ? state() : null, Samples));
+                        h, script.SendState ? state() : null, Samples, script.HeaderCase));
                 case CheckExpect e:
                     return Look(e);
             }

@@ -38,6 +38,9 @@ public sealed record CheckScript(CheckFlavor Flavor, IReadOnlyList<CheckStep> St
     /// <summary>Header names may have blanks.</summary>
     public bool IsRelaxed { get; init; }
 
+    /// <summary>h1-case-adjust, where the backend applies it.</summary>
+    public IReadOnlyDictionary<string, string>? HeaderCase { get; init; }
+
     /// <summary>No rule says where to connect: the server line does.</summary>
     public bool ImplicitConnect => !Steps.Any(s => s is CheckConnect);
 

@@ -85,8 +85,7 @@ public sealed record CheckTls
     /// encrypted.
     /// </summary>
     /// <param name="rule">null = the server line alone says how to connect.</param>
-    /// <param name="http">The check speaks HTTP.</param>
-    public TlsClientSession? Open(CheckConnect? rule, bool http)
+    public TlsClientSession? Open(CheckConnect? rule)
     {
         bool line = rule is null or { Default: true };
         if (Context is null || !(rule is { Tls: true } || (line && Always)))
@@ -96,10 +95,7 @@ public sealed record CheckTls
 
         string? name = rule?.ServerName ?? (line ? ServerName : null);
         var protocols = rule?.Protocols ?? (line ? Protocols : null) ?? TrafficProtocols;
-
-        // A server that knows both is asked in the version that needs no name of a host.
-        bool old = http && protocols.Any(static p => p != "h2");
-        return new TlsClientSession(Context, name, name ?? VerifyName, Wire(protocols.Where(p => !old || p != "h2")));
+        return new TlsClientSession(Context, name, name ?? VerifyName, Wire(protocols));
     }
 
     /// <summary>The text of a check whose server has a certificate for another name.</summary>

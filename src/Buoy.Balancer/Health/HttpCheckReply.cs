@@ -90,7 +90,7 @@ internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
             int end = data[at..].IndexOf((byte)'\n');
             if (end < 0)
             {
-                bool hopeless = ended || (lines.Count == 0 && !CouldBeHttp(data[at..]));
+                bool hopeless = ended || (lines.Count == 0 && !isRelaxed && !CouldBeHttp(data[at..]));
                 return hopeless ? HttpReadOutcome.Bad : HttpReadOutcome.More;
             }
 
@@ -145,6 +145,12 @@ internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
 
     private bool StatusLine(string line)
     {
+        if (line.Split(' ', 2) is [var version, var rest])
+        {
+            line = $"{(isRelaxed ? version.Replace("RTSP/", "HTTP/", StringComparison.Ordinal) : version)} "
+                + rest.TrimStart(' ');
+        }
+
         if (line.Length < 12 || !line.StartsWith("HTTP/", StringComparison.Ordinal) || !char.IsAsciiDigit(line[5])
             || line[6] != '.' || !char.IsAsciiDigit(line[7]) || line[8] != ' '
             || !int.TryParse(line.AsSpan(9, 3), NumberStyles.None, CultureInfo.InvariantCulture, out int code)
@@ -173,7 +179,8 @@ internal sealed class HttpCheckReply(int maxHeaders, bool isRelaxed = false)
             _headers.Add((name, value));
             if (name == "content-length")
             {
-                if (!long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out long length)
+                if (value.Split(',', StringSplitOptions.TrimEntries).Distinct().ToList() is not [var one]
+                    || !long.TryParse(one, NumberStyles.None, CultureInfo.InvariantCulture, out long length)
                     || (_length >= 0 && _length != length))
                 {
                     return false;

@@ -11,8 +11,10 @@ internal static class HttpCheckRequest
     /// The bytes of a send rule, with the header of <c>send-state</c> when there is a state to tell. A header or body
     /// that evaluates to nothing is left out.
     /// </summary>
-    public static byte[] Build(CheckHttpSend send, string? state, CheckSamples? samples)
+    public static byte[] Build(
+        CheckHttpSend send, string? state, CheckSamples? samples, IReadOnlyDictionary<string, string>? cases = null)
     {
+        string Name(string lower) => cases?.GetValueOrDefault(lower) ?? lower;
         string version = send.Version ?? "HTTP/1.0";
         string uri = send.Uri?.Evaluate(samples) is { Length: > 0 } given ? given : "/";
         var headers = send.Headers.Select(h => (h.Name, Value: h.Value.Evaluate(samples)))
@@ -30,7 +32,7 @@ internal static class HttpCheckRequest
         foreach (var (name, value) in headers)
         {
             connection |= name.Equals("connection", StringComparison.OrdinalIgnoreCase);
-            s.Append(name.ToLowerInvariant()).Append(": ").Append(value).Append("\r\n");
+            s.Append(Name(name.ToLowerInvariant())).Append(": ").Append(value).Append("\r\n");
         }
 
         if (state is not null)
@@ -41,12 +43,12 @@ internal static class HttpCheckRequest
         string? body = send.Body?.Evaluate(samples);
         if (body is { Length: > 0 } || send.Method is "POST" or "PUT" or "PATCH")
         {
-            s.Append(CultureInfo.InvariantCulture, $"content-length: {body?.Length ?? 0}\r\n");
+            s.Append(CultureInfo.InvariantCulture, $"{Name("content-length")}: {body?.Length ?? 0}\r\n");
         }
 
         if (!connection && version == "HTTP/1.1")
         {
-            s.Append("connection: close\r\n");
+            s.Append(Name("connection")).Append(": close\r\n");
         }
 
         return ByteText.Bytes(s.Append("\r\n").Append(body).ToString());

@@ -317,6 +317,13 @@ public sealed class ResolverService(EventLoop loop, Action<Resolution> ended) : 
         if (n.Fd < 0 || ControlSocket.Send(n.Fd, query) < 0)
         {
             n.Counters.SendErrors++;
+            if (n.Fd >= 0)
+            {
+                // The socket keeps its source address, which the machine may have lost.
+                loop.Remove(n.Fd);
+                ControlSocket.Close(n.Fd);
+                n.Fd = -1;
+            }
         }
     }
 

@@ -62,6 +62,10 @@ public unsafe struct ServerSlot
 
     [FieldOffset(60)]
     public bool InMaintenance;
+
+    /// <summary>By a check or by maintenance. A server that drains is not.</summary>
+    [FieldOffset(61)]
+    public bool IsDown;
 }
 
 /// <summary>The slots of all servers, by <c>ServerConfig.Index</c>.</summary>

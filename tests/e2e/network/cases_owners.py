@@ -84,6 +84,18 @@ def owned(event: Callable[[Cluster], None], lab: Lab) -> None:
     lab.expect_sessions("at the end", "logged", "s", 0)
 
 
+def adopted_by_a_changed_file(setting: str, old: str, new: str, lab: Lab) -> None:
+    """Adoption must not keep a connection that the new configuration would have ended."""
+    lab.sites()
+    lab.cluster.start([lab.cluster.listen("db", FRONT, lab.target, options="weight 7"), f"global\n  {setting}\n"])
+    connections = lab.connect(2)
+    lab.expect_protected(2)
+    if lab.protects or setting:
+        lab.cluster.await_active().run("sed", "-i", f"s/{old}/{new}/", "/etc/haproxy/haproxy.cfg")
+        lab.cluster.reload()
+        lab.expect_told("after the reload", both_ends(connections), 10)
+
+
 def successor_without_protection(away: bool, lab: Lab) -> None:
     cluster = lab.cluster
     lab.start()
@@ -161,6 +173,9 @@ EVENTS = {"failover": (Cluster.failover, True), "move": (Cluster.move, True), "r
 
 CASES = [
     *(Case(f"owner/{name}", partial(owned, event), needs) for name, (event, needs) in EVENTS.items()),
+    Case("adopted/replaced", partial(adopted_by_a_changed_file, "hard-stop-after 2s", f":{PORT} weight", ":9 weight")),
+    Case("adopted/down",
+         partial(adopted_by_a_changed_file, "", "weight 7", "disabled on-marked-down shutdown-sessions")),
     Case("successor/off", partial(successor_without_protection, False)),
     Case("successor/off-and-away", partial(successor_without_protection, True)),
     Case("server-on-node/active", partial(server_on_node, True)),

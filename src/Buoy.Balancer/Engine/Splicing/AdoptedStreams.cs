@@ -18,6 +18,9 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
     private readonly Dictionary<ulong, long> _names = [];
     private readonly Dictionary<long, ulong> _tags = [];
     private readonly Dictionary<ulong, ServerConfig> _servers = [];
+
+    /// <summary>A balancer that begins to serve first corrects what it found out while it stood by.</summary>
+    private const int SettleMs = 1000;
     private int _listed = -1;
 
     /// <summary>The same for the same names in every process and release (FNV-1a).</summary>
@@ -71,7 +74,8 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
         c->RequestAt = c->QueueAt = c->ConnectAt = Math.Max(1, c->Begin);
         c->State = StreamState.Spliced;
         c->Flags |= StreamFlags.InTransaction;
-        if (ServerOf(m.Terms.ServerKey, to, shard.Config.Proxies[c->Frontend]) is { } server)
+        var server = ServerOf(m.Terms.ServerKey, to, shard.Config.Proxies[c->Frontend]);
+        if (server is not null)
         {
             accounts.EnterBackend(c, server.Proxy);
             c->Server = server.Index;
@@ -87,6 +91,40 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
         accounts.Adopt(c, source, to);
         _names[m.Tag] = sessions.NameOf(c);
         _tags[sessions.NameOf(c)] = m.Tag;
+        CloseIf(m.Tag, SettleMs, 'D', () => server is not null && WasShutDown(server));
+        if (shard.Config.Global.HardStopAfter is > 0 and var limit)
+        {
+            CloseIf(m.Tag, (long)limit, 'K', () => server is null || shard.Servers[server.Index].InMaintenance
+                || !to.Equals(SpliceTrials.AddressOf(shard.Servers[server.Index])));
+        }
+    }
+
+    /// <summary>A change of state would have ended the connection, had it been here by then.</summary>
+    private bool WasShutDown(ServerConfig server) =>
+        (server.OnMarkedDown == "shutdown-sessions" && shard.Servers[server.Index].IsDown)
+        || (server.Backup && shard.Config.Proxies[server.Proxy].Servers.Any(s =>
+            s is { OnMarkedUp: "shutdown-backup-sessions", Backup: false }
+            && shard.Servers[s.Index] is { Eligible: 1, Weight: > 0 }));
+
+    /// <summary>Closes a connection if the reason holds both now and after the delay.</summary>
+    private void CloseIf(ulong tag, long delayMs, char cause, Func<bool> reason)
+    {
+        void Close()
+        {
+            var c = _names.TryGetValue(tag, out long name) ? sessions.Find(name) : null;
+            if (c != null && reason())
+            {
+                c->NoteEnd(cause, '-');
+                shard.Plane.Splices!.Send(new SpliceMessage(SpliceWord.Close, tag));
+            }
+        }
+
+        if (reason())
+        {
+            _ = Task.Delay(TimeSpan.FromMilliseconds(delayMs)).ContinueWith(
+                _ => shard.Plane.Mailboxes[shard.Id].Post(new Command(CommandKind.Ping, Payload: (Action)Close)),
+                TaskScheduler.Default);
+        }
     }
 
     private ServerConfig? ServerOf(ulong key, IPEndPoint at, ProxyConfig frontend)
