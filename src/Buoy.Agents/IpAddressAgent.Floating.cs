@@ -96,7 +96,11 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
 
     /// <summary>A guard works where neighbours are found by ARP or neighbour discovery.</summary>
     private bool IsGuarded(IpAddressParameters p, LinkInfo link) =>
-        _node is not null && p.Guard && Announcer.Applies(link);
+        _node is not null && p.Guard && Announcer.Applies(link) && !IsOnSeveralLinks(p);
+
+    /// <summary>Routers have fe80::1 on each segment, and the rules know an address only once.</summary>
+    private bool IsOnSeveralLinks(IpAddressParameters p) => p.Address.IsIPv6LinkLocal && _known.Values
+        .Concat(_held.Values.Select(static h => h.Parameters)).Any(o => o.Address.Equals(p.Address) && o.Nic != p.Nic);
 
     private AddressHost? HostOf(string id) => _node?.Find(id) is { Machine: not null } host ? host : null;
 
@@ -189,7 +193,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
 
     private AddressHost Configure(string id, IpAddressParameters p, LinkInfo link, byte prefix)
     {
-        var address = p.On(link, prefix);
+        var address = p.On(link, prefix, Stack);
 
         // The guard has probed already.
         address = p.IsIPv4 ? address : address with { Flags = address.Flags | AddressFlags.NoDad };
@@ -230,15 +234,25 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     }
 
     /// <summary>A network manager removes addresses that it does not know. That is no reason to fail over.</summary>
-    private void PutBack(string id, IpAddressParameters p)
+    /// <returns>The address is missing, but only waits for its interface to be configured again.</returns>
+    private bool PutBack(string id, IpAddressParameters p)
     {
-        if (HostOf(id) is { Answers: true, Kernel.CanBeSilent: true, SharesInterface: false } host
-            && Same(p).Count == 0)
+        if (HostOf(id) is not { Answers: true, SharesInterface: false } host
+            || host.Kernel is not LinuxAddressKernel { CanBeSilent: true } kernel || Same(p).Count > 0)
         {
-            host.Repair();
-            options.Log(new AgentLogLine(id, "guard", true,
-                $"{p.Address} was removed from its interface, perhaps by a network manager: it is put back"));
+            _links?.EndWait(id);
+            return false;
         }
+
+        if (!kernel.IsConfigured)
+        {
+            return _links!.AwaitsConfiguration(id, p, kernel.Link);
+        }
+
+        host.Repair();
+        options.Log(new AgentLogLine(id, "guard", true,
+            $"{p.Address} was removed from its interface, perhaps by a network manager: it is put back"));
+        return false;
     }
 
     /// <summary>

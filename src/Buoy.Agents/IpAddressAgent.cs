@@ -266,7 +266,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     {
         try
         {
-            Stack.Set(p.On(link, prefix));
+            Stack.Set(p.On(link, prefix, Stack));
         }
         catch (LinuxException e)
         {
@@ -412,14 +412,14 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
     private Outcome Look(string id, IpAddressParameters p, out LinkInfo? link)
     {
-        PutBack(id, p);
+        bool waits = PutBack(id, p);
         var found = Same(p);
         link = p.Nic is null ? null : Stack.Link(p.Nic);
         int? wanted = link?.Index;
         if (found.Count == 0)
         {
             // One that another node serves for the moment is asked for, and its host reports if that fails.
-            return new Outcome(HostOf(id) is { Machine.IsStarted: true }
+            return new Outcome(waits || HostOf(id) is { Machine.IsStarted: true }
                 and ({ Machine.Role: not AddressRole.Active } or { SharesInterface: true }) ? Ocf.Ok : Ocf.NotRunning);
         }
 
@@ -478,7 +478,8 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     /// All entries of the address, wherever they are; not on the loopback interface, where LVS real servers keep one.
     /// </summary>
     private List<AddressInfo> Same(IpAddressParameters p) =>
-        Stack.View.Find(p.Address).FindAll(a => a.Interface != LoopbackIndex || p.Nic == "lo");
+        Stack.View.Find(p.Address).FindAll(a => (a.Interface != LoopbackIndex || p.Nic == "lo")
+            && (!p.Address.IsIPv6LinkLocal || Stack.Link(a.Interface)?.Name == p.Nic));
 
     /// <summary>Whether the address is still being checked; null: it is gone or was found to be a duplicate.</summary>
     private bool? Tentative(IpAddressParameters p)

@@ -37,7 +37,8 @@ public static class BuiltInAgents
                 "No route to the address's network is made with the address."),
             Text("preferred_lft", "forever", "Preferred lifetime",
                 "Seconds for which the address may be the source of new connections (RFC 4862 section 5.5.4); 0 = "
-                    + "never, or forever. For IPv6 the default is 0. With a tunnel, or when it is not announced by "
+                    + "never, or forever. For IPv6 the default is 0, unless it is the only public address there. "
+                    + "With a tunnel, or when it is not announced by "
                     + "ARP, an IPv6 address always has 0."),
             Flag("nodad", false, "No duplicate address detection",
                 "IPv6: the address is used without duplicate address detection, which takes about a second."),
@@ -109,20 +110,22 @@ public static class BuiltInAgents
                 "Accepted for compatibility (send_arp, ipoibarping, iputils_arping, libnet_arping): no program is "
                     + "run."),
             Text("send_arp_opts", null, "Form of announcements",
-                "-A: announce with ARP replies only. -U: with requests and replies, which is the default."),
+                "-A: announce with ARP replies only. -U: with requests and replies, which is the default. "
+                    + "Other options have no effect."),
             Flag("run_arping", false, "Probe for an address conflict",
                 "IPv4: before the address is taken, send three ARP probes in 160 ms to find another host that has it "
                     + "(RFC 5227)."),
             Flag("check_link_status", true, "Watch the link", "A link that is down or has no carrier is a failure."),
             Flag("flush_routes", false, "Flush routes on stop", "The kernel's route cache is emptied on stop."),
             Flag("lvs_support", false, "Support for LVS direct routing", "") with { Unavailable = DirectRouting },
-            Flag("lvs_ipv6_addrlabel", false, "Address label for LVS with IPv6", "") with
-            {
-                Unavailable = DirectRouting,
-            },
+            Flag("lvs_ipv6_addrlabel", false, "Address label for LVS with IPv6",
+                "Accepted for compatibility: the default of preferred_lft has the same effect."),
             Number("lvs_ipv6_addrlabel_value", 99, "Value of that label",
-                "Accepted for compatibility: without lvs_ipv6_addrlabel it has no effect."),
-            Text("mac", null, "MAC address of a load-shared address", "") with { Unavailable = LoadSharing },
+                "Accepted for compatibility: it has no effect."),
+            Text("mac", null, "MAC address of a load-shared address", "") with
+            {
+                Unavailable = LoadSharing, IsForClones = true,
+            },
             Text("clusterip_hash", null, "Hash of a load-shared address", "") with
             {
                 Unavailable = LoadSharing, IsForClones = true,

@@ -82,12 +82,13 @@ public sealed class NetworkStack : IDisposable
     public void Set(AddressInfo address)
     {
         Do(s => NetlinkCodec.AddAddress(s, address, address.ValidLifetime != AddressInfo.Forever), "RTM_NEWADDR", 17);
-        Remove(address.Address, address.Place);
+        Remove(address, address.Place);
     }
 
     /// <summary>Removes an address from all interfaces but lo, where LVS real servers keep one.</summary>
-    internal void Remove(IPAddress address, object? but = null) =>
-        View.Find(address).FindAll(a => a.Interface > 1 && !a.Place.Equals(but)).ForEach(a => Delete(a));
+    internal void Remove(AddressInfo address, object? but = null) => View.Find(address.Address)
+        .FindAll(a => a.Interface > 1 && !a.Place.Equals(but)
+            && (!a.Address.IsIPv6LinkLocal || a.Interface == address.Interface)).ForEach(a => Delete(a));
 
     /// <summary>Adds an address or changes flags and lifetimes of the one that is there.</summary>
     public void Replace(AddressInfo address) =>

@@ -114,6 +114,25 @@ public sealed class IpAddressAgentTests
     });
 
     [Fact]
+    public void LinkLocalAddress_OnAnotherInterface_IsAnotherAddress() => NetNamespace.Run(() =>
+    {
+        NetNamespace.Ip("addr add fe80::1/64 dev v1 nodad");
+        using var bench = new Bench();
+        Assert.Equal([7, 0, 0], ((string[])["monitor", "start", "stop"]).Select(task =>
+            Run(bench, task, ("ip", "fe80::1"), ("nic", "v0"), ("cidr_netmask", "64"), ("nodad", "true")).Rc).ToList());
+        Assert.Contains("fe80::1/", NetNamespace.Ip("addr show dev v1"));
+    });
+
+    [Fact]
+    public void OnlyPublicAddress_IsTheSource_WhateverParametersHaveNoEffect() => NetNamespace.Run(() =>
+    {
+        using var bench = new Bench();
+        Assert.Equal(0, Run(bench, "start", ("ip", "2001:db8::20"), ("nic", "v0"), ("cidr_netmask", "64"),
+            ("nodad", "true"), ("lvs_ipv6_addrlabel", "true"), ("mac", "auto"), ("send_arp_opts", "-b")).Rc);
+        Assert.Contains("src 2001:db8::20", NetNamespace.Ip("route get 2001:db8::1"));
+    });
+
+    [Fact]
     public void Monitor_OnTheWrongInterface_IsAnErrorAndStopCleansIt() => NetNamespace.Run(() =>
     {
         NetNamespace.Ip($"addr add {Vip}/24 dev v1");

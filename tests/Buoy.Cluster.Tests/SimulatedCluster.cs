@@ -410,6 +410,8 @@ internal sealed class SimulatedNode
                 bool hangs = _cluster.Hangs(this, x.Request);
                 long end = begin + (hangs ? x.Request.TimeoutMs : _cluster.AgentMs(x.Request));
                 _busy[x.Request.ResourceId] = end;
+                end += long.TryParse(x.Request.Attributes.GetValueOrDefault("CRM_meta_start_delay"), out long ms)
+                    ? ms : 0;
                 _cluster.At(end - _cluster.Now, () =>
                 {
                     if (hangs && !Dead)

@@ -62,6 +62,16 @@ public sealed class WitnessTests
     }
 
     [Fact]
+    public void LongRight_EndsWithItsOwnersFarewell_AndNoOthers()
+    {
+        var witness = new WitnessCluster(7, 0, new WitnessRecord(1, true));
+        witness.OnQuestion(new(2, 1, new(7, 0), 1, false), 5000);
+        Assert.Equal(1u, witness.OwnerAt(5000));
+        witness.OnQuestion(new(1, 1, new(7, 0), 1, false), 5000);
+        Assert.Equal((0u, WitnessRecord.Nobody), (witness.OwnerAt(5000), witness.TakeRecord()));
+    }
+
+    [Fact]
     public void LongRight_ComesAfterAMinuteAlone_AndEndsOnlyWhenItsOwnerKnows()
     {
         var witness = Started();

@@ -111,6 +111,21 @@ internal sealed partial class BgpSessions(
         });
     }
 
+    /// <summary>Filters often stand in included files.</summary>
+    internal static long LastChange(string directory)
+    {
+        try
+        {
+            var below = new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 3 };
+            return Directory.EnumerateFiles(directory, "*", below).Append(directory + ".conf")
+                .Max(static file => File.GetLastWriteTimeUtc(file).Ticks);
+        }
+        catch (IOException)
+        {
+            return File.GetLastWriteTimeUtc(directory + ".conf").Ticks;
+        }
+    }
+
     private void AskForRoute(Speaker speaker, string summary, Action done)
     {
         // Where both programs run, or an interior protocol, something else may carry the route.
@@ -120,7 +135,7 @@ internal sealed partial class BgpSessions(
             .Where(s => s.IsUp && Carries(s.Section, VersionOf(a))).Select(s => isBird ? s.Section.Split(' ')[0] : "")
             .Distinct().ToArray());
         long stamp = File.GetLastWriteTimeUtc(speaker.Socket).Ticks
-            + File.GetLastWriteTimeUtc(isBird ? "/etc/bird/bird.conf" : "/etc/frr/frr.conf").Ticks;
+            + LastChange(isBird ? "/etc/bird" : "/etc/frr");
         HashSet<IPAddress> before = [.. _exports.Missing];
         var next = _exports.Next(written, stamp, EventLoop.Now);
         if (next is not var (address, session))

@@ -15,6 +15,11 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
     /// <summary>The ports of a switch that restarts come back within this time of each other.</summary>
     private const int SpreadMs = 5000;
 
+    /// <summary>How long a network manager may take between removing an interface's addresses and adding them.
+    /// </summary>
+    private const int ConfigureMs = 2000;
+
+    private readonly Dictionary<string, long> _bareSince = [];
     private readonly Dictionary<int, (long Since, bool WasAlone)> _carrierLost = [];
     private readonly Dictionary<(int Link, AddressFamily Family), SegmentWatch> _segments = [];
     private readonly List<(int Link, IDisposable Watch)> _others = [];
@@ -71,6 +76,25 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
         return EventLoop.Now - lost.Since < options.FlapMs
             || (link.IsUp && ((lost.WasAlone && isAlone) || HasOtherUplink(p) || IsSwitchDown(resource)));
     }
+
+    /// <summary>Whether a resource goes on waiting for an interface that a network manager has cleared.</summary>
+    public bool AwaitsConfiguration(string resource, IpAddressParameters p, LinkInfo link)
+    {
+        if (link is not { IsUp: true, HasCarrier: true })
+        {
+            EndWait(resource);
+            return (link.IsUp && !p.CheckLink) || IsUsable(resource, p, link);
+        }
+
+        if (_bareSince.TryAdd(resource, EventLoop.Now))
+        {
+            _ = loop.Schedule(ConfigureMs, lookAgain);
+        }
+
+        return EventLoop.Now - _bareSince[resource] < ConfigureMs;
+    }
+
+    public void EndWait(string resource) => _bareSince.Remove(resource);
 
     /// <summary>A routed address needs no particular interface. Its BGP sessions show whether it is reached.</summary>
     public bool HasOtherUplink(IpAddressParameters p) => p is { Announce.Kind: AnnounceKind.Route, Nic: null }

@@ -134,6 +134,8 @@ public sealed class ClusterController
             : WatchdogDuty != WatchdogDuty.Starve
                 || ControllerDesk.IsTrue(_desk.Cib.Option("maintenance-mode"), false));
 
+    public bool MayRunResources => _parts.Runner.MayRunResources;
+
     /// <summary>What this daemon has seen since it started.</summary>
     public IEnumerable<KeyValuePair<string, long>> Counters => _parts.Failovers.Counters;
 

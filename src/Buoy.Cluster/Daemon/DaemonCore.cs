@@ -160,6 +160,11 @@ internal sealed class DaemonCore : IDisposable
 
     public void Dispose()
     {
+        if (_addresses is { EndsInOrder: true, HoldsAny: false } && !Controller.MayRunResources)
+        {
+            Witness.Leave();
+        }
+
         _guard?.Dispose();
         Witness.Dispose();
     }

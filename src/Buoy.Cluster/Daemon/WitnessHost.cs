@@ -110,6 +110,9 @@ internal sealed class WitnessHost : IDisposable
                 .Select(r => new WitnessMemberReport(nameOf(r.Key), r.Value)).OrderBy(static r => r.Node)]);
     }
 
+    /// <summary>The daemon ends and runs nothing, so the other node may serve without it.</summary>
+    public void Leave() => _link?.Leave(Client.Farewell);
+
     /// <inheritdoc/>
     public void Dispose()
     {

@@ -9,7 +9,7 @@ namespace Buoy.Cluster.Witness;
 /// <summary>The way to <c>buoy witness</c>: it finds the address, and carries datagrams.</summary>
 internal sealed class DatagramLink : IWitnessLink
 {
-    private const int ResolveMs = 30_000, SilentMs = 10_000;
+    private const int ResolveMs = 30_000, SilentMs = 10_000, NextAddressMs = 2500;
     private readonly EventLoop _loop;
     private readonly Action<WitnessAnswer> _answered;
     private readonly Action<string> _tell;
@@ -20,7 +20,9 @@ internal sealed class DatagramLink : IWitnessLink
     private UdpSocket? _socket;
     private UdpEndpoint? _address;
     private WitnessQuestion? _unsent;
-    private long _resolvedAt, _answeredAt;
+    private long _resolvedAt, _answeredAt, _openedAt;
+    private List<UdpEndpoint> _addresses = [];
+    private int _tried;
     private bool _disposed;
 
     /// <param name="tell">Gets why there is no answer.</param>
@@ -45,15 +47,25 @@ internal sealed class DatagramLink : IWitnessLink
     /// <inheritdoc/>
     public void Ask(in WitnessQuestion question)
     {
-        if (EventLoop.Now - _resolvedAt >= ResolveMs && EventLoop.Now - _answeredAt >= SilentMs)
+        if (EventLoop.Now - _resolvedAt >= (_addresses.Count > 0 ? ResolveMs : 2 * NextAddressMs)
+            && EventLoop.Now - _answeredAt >= SilentMs)
         {
             Resolve();
+        }
+
+        if (_addresses.Count > 0 && EventLoop.Now - Math.Max(_answeredAt, _openedAt) >= NextAddressMs)
+        {
+            _unsent = null;
+            OpenNext();
         }
 
         _unsent = _socket is null ? question : null;
         WitnessCodec.Write(_datagram, question, _key);
         _ = _socket?.Send(_datagram, _address!.Value);
     }
+
+    /// <inheritdoc/>
+    public void Leave(in WitnessQuestion farewell) => Ask(farewell);
 
     /// <inheritdoc/>
     public void Dispose()
@@ -73,16 +85,24 @@ internal sealed class DatagramLink : IWitnessLink
                 return;
             }
 
-            if (found.IsCompletedSuccessfully && found.Result.FirstOrDefault(static a =>
-                a.AddressFamily is AddressFamily.InterNetwork or AddressFamily.InterNetworkV6) is { } address)
+            if (found.IsCompletedSuccessfully && found.Result.Where(static a =>
+                a.AddressFamily is AddressFamily.InterNetwork or AddressFamily.InterNetworkV6).ToList() is [_, ..] all)
             {
-                Open(new UdpEndpoint(UdpAddress.Of(address), _port));
+                _addresses = all.ConvertAll(a => new UdpEndpoint(UdpAddress.Of(a), _port));
+                OpenNext();
             }
             else
             {
                 _tell(found.Exception?.InnerException?.Message ?? "it has no address");
             }
         }), TaskScheduler.Default);
+    }
+
+    /// <summary>One family of a name may be filtered, so its addresses take turns until one responds.</summary>
+    private void OpenNext()
+    {
+        _openedAt = EventLoop.Now;
+        Open(_addresses[_tried++ % _addresses.Count]);
     }
 
     private void Open(UdpEndpoint address)

@@ -7,4 +7,9 @@ internal interface IWitnessLink : IDisposable
 {
     /// <summary>Passes a question on.</summary>
     void Ask(in WitnessQuestion question);
+
+    /// <summary>Sends the last question, where that needs no waiting.</summary>
+    void Leave(in WitnessQuestion farewell)
+    {
+    }
 }

@@ -143,6 +143,9 @@ public sealed class WitnessClient(uint me, ulong firstNumber, long startedAt)
     /// <summary>N2.</summary>
     private long AsksFrom => _signs.Holds || IsAlone ? Never : _signs.Peer.Heard + (2L * TokenMs / 3);
 
+    /// <summary>W6. Nothing may be served or asked after it.</summary>
+    public WitnessQuestion Farewell => new(me, _number + 1, _seen, TokenMs: 1, Wants: false);
+
     /// <summary>Handles one event; the effects are to be carried out in order.</summary>
     public IReadOnlyList<WitnessEffect> Handle(WitnessEvent e, WitnessSigns signs, long now)
     {

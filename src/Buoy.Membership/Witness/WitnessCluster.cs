@@ -123,7 +123,7 @@ public sealed class WitnessCluster(ulong run, long startedAt, WitnessRecord stor
 
         // An owner that does not want it has the other in its ring.
         _takesBack |= q.Node != _owner || !q.Wants;
-        if (q.Node == _owner && q.Seen.Number >= _takenBackAt)
+        if (q.Node == _owner && (q.IsFarewell || q.Seen.Number >= _takenBackAt))
         {
             (_isLong, _takesBack, _takenBackAt) = (false, false, null);
             _wanted = new WitnessRecord(_owner, false);

@@ -13,7 +13,11 @@ public readonly record struct WitnessStamp(ulong Run, ulong Number);
 /// <param name="TokenMs">How long a right lasts in its cluster.</param>
 /// <param name="Wants">It asks for the right to go on without the other node; else it only says that it is
 /// there.</param>
-public readonly record struct WitnessQuestion(uint Node, ulong Number, WitnessStamp Seen, int TokenMs, bool Wants);
+public readonly record struct WitnessQuestion(uint Node, ulong Number, WitnessStamp Seen, int TokenMs, bool Wants)
+{
+    /// <summary>W6: its daemon has ended, and runs nothing. A witness up to 0.3.0 only notes it.</summary>
+    public bool IsFarewell => TokenMs == 1 && !Wants;
+}
 
 /// <summary>What the witness says to that.</summary>
 public enum WitnessWord : byte

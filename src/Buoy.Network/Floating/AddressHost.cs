@@ -232,7 +232,8 @@ public sealed partial class AddressHost
                 p.Kernel.SetLocal(true);
             }
 
-            if (p.Kernel.CanBeSilent && !SharesInterface && (p.Machine.IsPrepared || p.Guard.State == GuardState.Held))
+            if (p.Kernel is { CanBeSilent: true, IsConfigured: true } && !SharesInterface
+                && (p.Machine.IsPrepared || p.Guard.State == GuardState.Held))
             {
                 p.Kernel.SetAddress(true);
             }

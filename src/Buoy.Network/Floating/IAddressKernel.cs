@@ -20,6 +20,12 @@ public interface IAddressKernel : IDisposable
     /// <summary>The interface is up and has a carrier.</summary>
     bool IsUsable { get; }
 
+    /// <summary>
+    /// False: the interface has lost its carrier, or all own addresses. NetworkManager takes an address that appears
+    /// there for a manual setup, and does not configure the interface again.
+    /// </summary>
+    bool IsConfigured => true;
+
     /// <summary>False: the last <see cref="Forward"/> is under way, and the host gets a turn at its end.</summary>
     bool IsForwardingSettled => true;
 

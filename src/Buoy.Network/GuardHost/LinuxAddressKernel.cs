@@ -55,6 +55,10 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
 
     public bool IsUsable => Link is { IsUp: true, HasCarrier: true };
 
+    public bool IsConfigured => IsUsable && (Lease?.Rules.Own is null
+        || _options.Stack.View.Addresses(Link.Index).Exists(a =>
+            a.Scope == 0 && !a.Address.Equals(Address) && !_options.Stack.Floating.Contains(a.Address)));
+
     public bool IsForwardingSettled => _forwarding?.IsSettled != false;
 
     public IAnnouncer? Announcer => _options.Announcer;
@@ -294,7 +298,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         }
         else
         {
-            _options.Stack.Remove(Address);
+            _options.Stack.Remove(Info);
             Lease?.Set(LeaseState.KeepsAlone, false);
         }
     }

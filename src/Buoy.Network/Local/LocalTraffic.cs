@@ -40,6 +40,7 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
         lease.Rules = lease.Rules with
         {
             Own = own,
+            IsInOtherSubnet = isNeighbour && _address.PrefixLength < 32 && !_address.Covers(own),
             Local = !IsPossible ? null : new(own, link.Index, link.Name, link.Mtu)
             {
                 Router = isNeighbour ? null : router,

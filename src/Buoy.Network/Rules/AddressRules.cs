@@ -20,6 +20,9 @@ internal sealed record AddressRules(IPAddress Address, uint Node = 0)
     /// <summary>The node's own address on the interface.</summary>
     public IPAddress? Own { get; init; }
 
+    /// <summary>The own address is not in its subnet, so neighbours there may ignore ARP requests from it.</summary>
+    public bool IsInOtherSubnet { get; init; }
+
     public LocalRules? Local { get; init; }
 
     public SynCopyRules? Copies { get; init; }
@@ -49,7 +52,8 @@ internal sealed record AddressRules(IPAddress Address, uint Node = 0)
             ip.Rule(LeaseRules.In).Drop();
             if (family.Key)
             {
-                LeaseRules.AddArp(arp, Groups<IPAddress>(family, static a => [a.Own]), features);
+                LeaseRules.AddArp(
+                    arp, Groups<IPAddress>(family, static a => [a.IsInOtherSubnet ? null : a.Own]), features);
             }
         }
 

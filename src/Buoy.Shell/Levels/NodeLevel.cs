@@ -57,7 +57,7 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
 
                 return true;
             case "fence":
-                return a.Count == 1 ? Fence("--reboot", a[0]) : Usage(command, "node", a.Count);
+                return a.Count == 1 ? Fence(a[0]) : Usage(command, "node", a.Count);
             case "clearstate":
                 return a.Count == 1 ? ClearState(a[0]) : Usage(command, "node", a.Count);
             default:
@@ -65,14 +65,14 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
         }
     }
 
-    private bool Fence(string action, string node)
+    private bool Fence(string node)
     {
         if (!Tools.ToolTable.Create(Crm.Services).TryGetValue("stonith_admin", out ToolMain? admin))
         {
             return NotSupported("fence");
         }
 
-        return admin([action, node], Crm.Input, Crm.Output, Crm.Messages.ErrorOutput) == 0;
+        return admin(["--reboot", node], Crm.Input, Crm.Output, Crm.Messages.ErrorOutput) == 0;
     }
 
     /// <summary>The word of a person that a node is down.</summary>
@@ -88,7 +88,8 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
 
         if (Crm.Source.IsLive)
         {
-            return Fence("--confirm", node);
+            Crm.Connection.Call(Control.FencingCommand.Confirm, null, ("node", node), ("client", "crm"));
+            return true;
         }
 
         Crm.Source.Apply([new CibOperation(CibOperationKind.Modify, "status", AllowCreate: true,

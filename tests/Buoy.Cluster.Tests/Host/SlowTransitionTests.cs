@@ -72,7 +72,6 @@ public sealed class SlowTransitionTests
     private static FencedWorld WithDelayedMonitor()
     {
         var w = new FencedWorld(Thing, nodes: 2, fencing: false);
-        w.Cluster.AgentMs = static r => r.IntervalMs == 7000 ? 90_000 : 5;
         w.Cluster.Apply(1, new CibOperation(CibOperationKind.Create, "resources", Xml: Delayed));
         w.Cluster.Run(1000);
         return w;
