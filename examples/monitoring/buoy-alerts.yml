@@ -1,5 +1,5 @@
 # Alerts for Prometheus on the metrics of buoy-metrics.service (rule_files in prometheus.yml). Every node tells what it knows of
-# all nodes, hence "max by".
+# all nodes, hence "max by". Give each cluster a job of its own.
 groups:
   - name: buoy
     rules:
@@ -10,88 +10,95 @@ groups:
         annotations:
           summary: "No cluster daemon runs on {{ $labels.instance }}"
           description: "The service goes on where another node has it. systemctl status buoy says why."
+      - alert: BuoyClusterDown
+        expr: count by (job) (last_over_time(buoy_up[1d])) and on (job) up unless on (job) buoy_up == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} responds with a running cluster daemon"
+          description: "The floating IPs may be down. Check the machines, then systemctl status buoy buoy-metrics."
       - alert: BuoySchedulerFails
-        expr: max(buoy_scheduler_fails) == 1
+        expr: max by (job) (buoy_scheduler_fails) == 1
         labels: {severity: critical}
         annotations:
           summary: "The scheduler fails on the configuration, so nothing fails over"
           description: "buoy status has the reason. Undo the last change with cibadmin."
       - alert: BuoyFault
-        expr: time() - max by (node, part) (buoy_last_fault_timestamp_seconds) < 600
+        expr: time() - max by (job, node, part) (buoy_last_fault_timestamp_seconds) < 600
         labels: {severity: warning}
         annotations:
           summary: "Buoy had a fault on {{ $labels.node }}, in {{ $labels.part }}"
           description: "buoy status has the reason. buoy report on that node collects what a bug report needs."
       - alert: BuoyPartOff
-        expr: max by (node, part) (buoy_part_off{part!="scheduler"}) == 1
+        expr: max by (job, node, part) (buoy_part_off{part!="scheduler"}) == 1
         labels: {severity: warning}
         annotations:
           summary: "A fault has switched {{ $labels.part }} off on {{ $labels.node }}"
           description: "On that node: buoy report, then systemctl restart buoy."
       - alert: BuoyAddressWithoutHolder
-        expr: sum by (resource) (max by (resource, node) (buoy_address_held)) == 0
+        expr: sum by (job, resource) (max by (job, resource, node) (buoy_address_held)) == 0
         for: 15s
         labels: {severity: critical}
         annotations:
           summary: "Nobody answers for {{ $labels.resource }}"
           description: "crm status names the reason under Failed Resource Actions; buoy explain {{ $labels.resource }} tells more."
       - alert: BuoyClientsFail
-        expr: max by (address, port, step) (buoy_clients_failing) == 1
+        expr: max by (job, address, port, step) (buoy_clients_failing) == 1
         for: 15s
         labels: {severity: critical}
         annotations:
           summary: "Clients of {{ $labels.address }}, port {{ $labels.port }}, are {{ $labels.step }}"
           description: "This is counted on real clients. buoy status says where to look."
       - alert: BuoyBackendMissed
-        expr: max by (backend) (buoy_backend_missed) == 1
+        expr: max by (job, backend) (buoy_backend_missed) == 1
         for: 15s
         labels: {severity: critical}
         annotations:
           summary: "Clients ask for backend {{ $labels.backend }}, which has no server up"
           description: "buoy top has the result of each server's check."
       - alert: BuoyAddressConflict
-        expr: max by (address) (buoy_address_conflict) == 1
+        expr: max by (job, address) (buoy_address_conflict) == 1
         labels: {severity: warning}
         annotations:
           summary: "Another host uses {{ $labels.address }}"
           description: "It may get some of the clients. buoy status names its MAC address."
       - alert: BuoyAddressWithTwoHolders
-        expr: sum by (resource) (max by (resource, node) (buoy_address_held)) > 1 unless on (resource) buoy_address_cloned
+        expr: sum by (job, resource) (max by (job, resource, node) (buoy_address_held)) > 1 unless on (job, resource) buoy_address_cloned
         for: 15s
         labels: {severity: critical}
         annotations:
           summary: "Two nodes answer for {{ $labels.resource }}"
           description: "They cannot see each other. Stop the cluster on one of them (systemctl stop buoy), then mend the network."
       - alert: BuoyCannotTakeOver
-        expr: min by (node) (buoy_node_can_take_over) == 0
+        expr: min by (job, node) (buoy_node_can_take_over) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.node }} could not take over now"
           description: "Losing the other node would stop the service. crm status names the reason."
       - alert: BuoyNodeImpaired
-        expr: max by (node, kind) (buoy_node_lacks{kind!="start"}) == 1
+        expr: max by (job, node, kind) (buoy_node_lacks{kind!="start"}) == 1
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.node }} lacks something for serving: {{ $labels.kind }}"
           description: "Clients may not be served if this is the active node. crm status names the reason."
       - alert: BuoyConfigurationConflict
-        expr: max(buoy_configuration_conflicts) > 0
+        expr: max by (job) (buoy_configuration_conflicts) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "A configuration change is not in effect"
           description: "It lost against another when the nodes met again. crm cluster conflicts shows it."
       - alert: BuoyFilesDiffer
-        expr: max by (node, file) (buoy_file_differs) == 1
+        expr: max by (job, node, file) (buoy_file_differs) == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.file }} differs on {{ $labels.node }}"
           description: "A failover would change the service. buoy diff shows how, and buoy apply makes the nodes equal."
       - alert: BuoyNotReplicated
-        expr: max by (node, kind) (buoy_replication_problem) == 1
+        expr: max by (job, node, kind) (buoy_replication_problem) == 1
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -113,7 +120,7 @@ groups:
           description: "The other links carry on. corosync-cfgtool -s shows which one it is."
       - alert: BuoyUnprotectedConnections
         # Connections in HTTP mode are never protected, so they do not count.
-        expr: sum by (address) (max by (address, reason) (buoy_unprotected_connections{reason!="terminated"})) > 0.5 * max by (address) (buoy_open_connections) and max by (address) (buoy_open_connections) > 20
+        expr: sum by (job, address) (max by (job, address, reason) (buoy_unprotected_connections{reason!="terminated"})) > 0.5 * max by (job, address) (buoy_open_connections) and max by (job, address) (buoy_open_connections) > 20
         for: 10m
         labels: {severity: info}
         annotations:
@@ -126,7 +133,7 @@ groups:
           summary: "More than three failovers in an hour"
           description: "buoy history lists them step by step."
       - alert: BuoyForeignListener
-        expr: max by (node, resource) (buoy_foreign_listener) == 1
+        expr: max by (job, node, resource) (buoy_foreign_listener) == 1
         for: 1m
         labels: {severity: warning}
         annotations:

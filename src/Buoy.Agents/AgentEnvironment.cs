@@ -35,6 +35,10 @@ internal static class AgentEnvironment
         return result;
     }
 
+    /// <summary>With what haproxy.service would add. It is read each time, so a reload applies a change.</summary>
+    public static Dictionary<string, string> ForBalancer() =>
+        Inherited().UnionBy(Linux.UnitVariables.OfBalancer(), static v => v.Key).ToDictionary();
+
     /// <summary>The inherited environment, in which this cluster's tools and the system's are found.</summary>
     public static Dictionary<string, string> WithPath(AgentExecutorOptions options)
     {

@@ -68,7 +68,7 @@ public sealed record BalancerSetup(
     public string Name => BalancerContext.NameOf(Resource);
 
     /// <summary>The environment that each balancer starts with, as NAME=VALUE.</summary>
-    public static IReadOnlyList<string> Variables => AgentEnvironment.Lines(AgentEnvironment.Inherited());
+    public static IReadOnlyList<string> Variables => AgentEnvironment.Lines(AgentEnvironment.ForBalancer());
 
     /// <summary>The arguments that a resource's conffile and extraconf stand for.</summary>
     public static string[] ArgumentsOf(string file, string? extra) =>

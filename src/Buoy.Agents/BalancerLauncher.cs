@@ -175,7 +175,7 @@ internal sealed class BalancerLauncher(EventLoop loop, AgentExecutorOptions opti
 
     private BalancerProcess Spawn(string resource, HaproxyParameters p, LaunchTerms terms)
     {
-        var environment = AgentEnvironment.Inherited();
+        var environment = AgentEnvironment.ForBalancer();
         var log = LogOf(resource);
         if (p.BinPath is { } program)
         {

@@ -256,7 +256,7 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
         string path = p.BinPath ?? _options.BalancerCommand[0];
         List<string> arguments = p.BinPath is null ? [.. _options.BalancerCommand.Skip(1)] : [];
         arguments.AddRange(["-c", .. p.FileArguments()]);
-        var environment = AgentEnvironment.Inherited();
+        var environment = AgentEnvironment.ForBalancer();
         environment["BUOY_CHECK_START"] = "1";
         static Outcome Judge(ProcessResult r) => r is { End: { Code: 0, Signalled: false }, TimedOut: false }
             ? new Outcome(Ocf.Ok)

@@ -26,6 +26,10 @@ public sealed partial class MonitoringTests
     }
 
     [Fact]
+    public void Alerts_NeverMixClusters() => Assert.DoesNotMatch(
+        @"\b(by|on) \((?!job)|\b(max|min|sum|count)\(", File.ReadAllText(Path.Combine(Folder, "buoy-alerts.yml")));
+
+    [Fact]
     public void Dashboard_HasPanelsThatDoNotOverlap()
     {
         using var json = JsonDocument.Parse(File.ReadAllText(Path.Combine(Folder, "buoy-grafana.json")));

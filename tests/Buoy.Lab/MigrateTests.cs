@@ -493,6 +493,38 @@ public sealed class MigrateTests
               </resources><constraints/></configuration><status/></cib>
             """));
 
+    [Fact]
+    public void Address_ThatDoesNotTrackHaproxy_DoesNotNeedIt()
+    {
+        string crm = Of(Script("script \"killall -0 haproxy\"") + Instance("track_script { c }")
+            + Instance("", "192.0.2.1", "gateway")).ClusterCrm;
+        Assert.Contains("web-with-haproxy", crm);
+        Assert.DoesNotContain("gateway-with-haproxy", crm);
+    }
+
+    [Theory]
+    [InlineData("", "%[bc_dst]")]
+    [InlineData("virtualhost shop.test", "shop.test")]
+    public void VirtualServer_SendsAHost_AndNamesAServerOnItsOwnPort(string line, string host)
+    {
+        var plan = Of(Instance() + $$"""
+            virtual_server 192.0.2.20 80 {
+                {{line}}
+                sorry_server 127.0.0.1 80
+                real_server 10.0.0.1 80 { HTTP_GET { url { path / } } }
+            }
+            """);
+        Assert.Contains($"hdr Host {host}\n", plan.HaproxyCfg);
+        Assert.Contains(plan.Left, static l => l.Text.Contains("needs port 80 too", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("A=1\r\n#A=2\n", "1")]
+    [InlineData("A=1\n A = 'a \\b'", "a \\b")]
+    [InlineData("A=\"-f \\\n\\\"x\\d\"", "-f \"x\\d")]
+    public void Variables_AreReadAsBySystemd(string text, string value) =>
+        Assert.Equal(value, Linux.UnitVariables.Parse(text)["A"]);
+
     private static IMigrationPlan Of(params string[] files)
     {
         var plan = MigrateCommand.Plan([.. files.Select(static (text, i) => ($"{i}", text))], []);

@@ -122,6 +122,7 @@ internal static class CheckCommand
             return null;
         }
 
+        Linux.UnitVariables.AdoptBalancers();
         var loaded = ConfigurationLoader.Load([path]);
         foreach (var d in loaded.Diagnostics.Where(d => d.Advisory || loaded.Config is null))
         {

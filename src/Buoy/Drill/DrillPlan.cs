@@ -92,7 +92,7 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
             .DefaultIfEmpty(Migrate.InstalledStack.BalancerFiles());
         return from files in sets
                where Path.Exists(files[0])
-               let config = ConfigurationLoader.Load(files).Config
+               let config = Load(files).Config
                    ?? throw Refusal($"cannot read the frontends: haproxy -c -f {files[0]} says why")
                from proxy in config.Proxies
                where !proxy.Disabled
@@ -110,5 +110,11 @@ internal sealed record DrillPlan(ClusterFacts Facts, FloatingIpSummary Ip, strin
                    MayRefuse = bind.Tls is not null || proxy.HasRules || backend.Servers.Count == 0,
                    Backend = proxy.SwitchesBackends ? null : backend.Name,
                };
+    }
+
+    private static LoadResult Load(IReadOnlyList<string> files)
+    {
+        Linux.UnitVariables.AdoptBalancers();
+        return ConfigurationLoader.Load(files);
     }
 }

@@ -129,6 +129,12 @@ internal static class Pod
         const string second = "address-2";
         string path = Path.Combine(ClusterCommand.StateDirectory, "kubernetes.crm");
         string? before = File.Exists(path) ? File.ReadAllText(path) : null;
+        if (before is null)
+        {
+            // Also while the nodes disagree: this manifest may be the one that was loaded, and be corrected next.
+            NodeFiles.Write(path, Encoding.UTF8.GetBytes(lines));
+        }
+
         if (!ClusterStart.Configure("kubernetes run", lines, isQuiet: true) || !AllAgree(lines)
             || ((before ?? lines) != lines && !Shell(lines, "configure", "load", "update", "-")))
         {

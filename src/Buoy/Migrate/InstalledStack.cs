@@ -6,6 +6,7 @@ using Buoy.Balancer.Loading;
 using Buoy.Catalog;
 using Buoy.Cib;
 using Buoy.Install;
+using Buoy.Linux;
 using Buoy.Membership.Configuration;
 using Buoy.Scheduler;
 using Buoy.Setup;
@@ -29,6 +30,7 @@ internal static partial class InstalledStack
     /// <param name="keepsHaproxy">If all is well, HAProxy is made to outlive its package.</param>
     public static int Check(bool keepsHaproxy)
     {
+        UnitVariables.AdoptBalancers();
         var balancerFiles = BalancerFiles();
         (string File, Func<IEnumerable<string>> Problems)[] parts =
         [
@@ -145,11 +147,9 @@ internal static partial class InstalledStack
         return [Setting("CONFIG") ?? NodeFiles.Balancer, .. extra.Skip(1).Where((_, i) => extra[i] == "-f")];
     }
 
-    private static string? Setting(string name) => Setting(name, ["/etc/default/haproxy", "/etc/sysconfig/haproxy"]);
+    private static string? Setting(string name) => UnitVariables.OfBalancer().GetValueOrDefault(name);
 
-    private static string? Setting(string name, string[] files) => Lines(files)
-        .LastOrDefault(l => l.StartsWith($"{name}=", StringComparison.Ordinal))?[(name.Length + 1)..]
-        .Trim(' ', '"', '\'');
+    private static string? Setting(string name, string[] files) => UnitVariables.Read(files).GetValueOrDefault(name);
 
     private static IEnumerable<string> Lines(IEnumerable<string> paths) => paths
         .SelectMany(static p => Directory.Exists(p) ? Directory.GetFiles(p, "*.cfg") : [p]).Where(File.Exists)

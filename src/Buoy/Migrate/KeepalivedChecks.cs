@@ -14,7 +14,9 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
     private readonly Dictionary<string, string> _ids = [];
 
     /// <summary>A check only asked whether HAProxy runs. The cluster knows that, as it runs the balancer.</summary>
-    public bool TracksHaproxy { get; private set; }
+    public bool TracksHaproxy => HaproxyChecks > 0;
+
+    public int HaproxyChecks { get; private set; }
 
     /// <summary>The file names a check. The links that keepalived watches unasked do not count.</summary>
     public bool Any { get; private set; }
@@ -144,7 +146,7 @@ internal sealed partial class KeepalivedChecks(KeepalivedStatement file, CrmText
 
         if (kind == "track_script" ? HaproxyRuns().IsMatch(what.Value) : what.Value == "haproxy")
         {
-            TracksHaproxy = true;
+            HaproxyChecks++;
             definition.Remark = "the cluster watches the balancer and restarts it. The floating IP moves if that fails";
             definition.MarkAll();
             return null;

@@ -18,6 +18,9 @@ internal sealed class KeepalivedResources
     private readonly CrmText _crm = new();
     private readonly KeepalivedChecks _checks;
 
+    /// <summary>The units with a check of HAProxy.</summary>
+    private readonly List<string> _tracking = [];
+
     /// <param name="balances">The file has virtual servers that the balancer takes over.</param>
     /// <param name="haproxy">This machine's.</param>
     public KeepalivedResources(
@@ -40,7 +43,8 @@ internal sealed class KeepalivedResources
         HasBalancer = balances || _checks.TracksHaproxy || (haproxy.HasListener && !_checks.Any);
         if (HasBalancer)
         {
-            Balancer(balancer, balances ? "" : haproxy.CrmParameters(), units);
+            Balancer(balancer, balances ? "" : haproxy.CrmParameters(), units,
+                tied: balances || _tracking.Count == 0 ? units : _tracking);
         }
     }
 
@@ -52,7 +56,8 @@ internal sealed class KeepalivedResources
     public static string? FirstAddress(KeepalivedStatement instance) =>
         instance.Find(AddressLists)?.Inner.FirstOrDefault()?.Name;
 
-    private void Balancer(string id, string parameters, List<string> units)
+    /// <param name="tied">Those that need it. A gateway's address must stay when the balancer runs nowhere.</param>
+    private void Balancer(string id, string parameters, List<string> units, List<string> tied)
     {
         _crm.Add($"primitive {id} ocf:heartbeat:haproxy{parameters} op monitor interval=20s timeout=60s");
 
@@ -61,7 +66,7 @@ internal sealed class KeepalivedResources
         {
             string clone = _crm.Id($"{id}-clone");
             _crm.Add($"clone {clone} {id}");
-            units.ForEach(u => _crm.Add($"colocation {_crm.Id($"{u}-with-haproxy")} inf: {u} {clone}"));
+            tied.ForEach(u => _crm.Add($"colocation {_crm.Id($"{u}-with-haproxy")} inf: {u} {clone}"));
             return;
         }
 
@@ -105,6 +110,7 @@ internal sealed class KeepalivedResources
 
         // The address agent watches the interface of its address.
         var others = nics.Except(addresses.Select(static a => Interface(a.Instance, a.Entry) ?? ""));
+        int before = _checks.HaproxyChecks;
         var checks = trackers.SelectMany(_checks.Of).Concat(others.Select(_checks.Link)).Distinct().ToList();
         if (instances.Count > 1 && group!.Take("sync_group_tracking_weight") is null)
         {
@@ -116,6 +122,7 @@ internal sealed class KeepalivedResources
         List<string> ids = [.. addresses.Select((a, i) => Address(a.Instance, a.Entry,
             i > 0 ? "" : $" meta resource-stickiness={(preempts ? 1 : NoPreemption)}"))];
         string id = ids.Count == 1 ? ids[0] : _crm.Id($"{(group ?? lead).Value}-addresses");
+        _tracking.AddRange(_checks.HaproxyChecks > before ? [id] : []);
         if (ids.Count > 1)
         {
             _crm.Add($"group {id} {string.Join(' ', ids)}");

@@ -67,11 +67,17 @@ internal static class KeepalivedServices
 
         string[] kinds = isUdp && real.Exists(static r => r.Find(KeepalivedUdp.Checks) is not null)
             ? KeepalivedUdp.Checks : ["TCP_CHECK", "HTTP_GET", "SSL_GET"];
-        text += SharedCheck(real, kinds);
+        text += SharedCheck(s, real, kinds);
         var every = s.Take("delay_loop");
         int heaviest = real.Select(static r => Weight(r) ?? 1).Append(HighestWeight).Max();
         foreach (var (r, i) in real.Concat(s.TakeAll("sorry_server")).Select(static (r, i) => (r, i + 1)))
         {
+            if (PortOf(r) == port && r.Address(r.Value) is var at
+                && (IPAddress.IsLoopback(at) || nodes.Any(n => n.Address == $"{at}")))
+            {
+                r.Refuse($"the balancer needs port {port} too: bind this server to {at} alone, or it cannot start");
+            }
+
             // rr and lc know no weights, but 0 takes a server out.
             int? weight = algorithm?.Value is "rr" or "lc" && Weight(r) != 0 ? null : Weight(r);
             text += $"  server s{i} {Endpoint(r.Address(r.Value), PortOf(r))}"
@@ -104,7 +110,7 @@ internal static class KeepalivedServices
     }
 
     /// <summary>A backend has one request and one time-out. Where a server's own differs, it stays unmarked.</summary>
-    private static string SharedCheck(List<KeepalivedStatement> servers, string[] kinds)
+    private static string SharedCheck(KeepalivedStatement service, List<KeepalivedStatement> servers, string[] kinds)
     {
         var checks = servers.Select(r => r.Take(kinds)).OfType<KeepalivedStatement>().ToList();
         static KeepalivedStatement? Common(IEnumerable<KeepalivedStatement> blocks, string name) =>
@@ -127,6 +133,9 @@ internal static class KeepalivedServices
             .ForEach(static c => c.Refuse("this server gets the HTTP check of the others"));
         string path = Common(urls, "path")?.Value ?? "/";
         text += $"  option httpchk GET {CrmText.ShellWord(path)}\n";
+        var host = Common([.. urls, .. checks, .. servers, service], "virtualhost");
+        text += $"  http-check send hdr Host {(host is not null ? CrmText.ShellWord(host.Value.Replace("%", "%%"))
+            : servers[0].Value.Contains(':') ? "[%[bc_dst]]" : "%[bc_dst]")}\n";
         return Common(urls, "status_code") is not { } code ? text
             : text + $"  http-check expect status {CrmText.ShellWord(string.Join(',', code.Words.Skip(1)))}\n";
     }

@@ -84,6 +84,14 @@ internal static class MigrateCommand
             }
         }
 
+        if (into is not null && plan.HaproxyCfg.Length > 0
+            && Path.GetFullPath(Path.Combine(into, "haproxy.cfg")) is var written
+            && written != Setup.NodeFiles.Balancer)
+        {
+            Console.Error.WriteLine($"Copy {written} to {Setup.NodeFiles.Balancer} on each node. If that file has "
+                + "listeners already, add the new ones to it.");
+        }
+
         foreach (var (line, text) in plan.Left)
         {
             Console.Error.WriteLine($"{file}{(line > 0 ? $":{line}" : "")}: not carried over: {text}");

@@ -135,7 +135,8 @@ internal static class InitCommand
         }
 
         string? lines = crm is not null ? File.ReadAllText(crm)
-            : floating is not null ? StarterFiles.ClusterCrm(floating, servesAlone, isRouted, api.Parameters) : null;
+            : floating is null ? null : StarterFiles.ClusterCrm(
+                floating, servesAlone, isRouted, api.Parameters, Migrate.InstalledStack.Haproxy().CrmParameters());
         lines = gateway is null ? lines : lines + StarterFiles.ServerGateway(gateway);
         if (!api.Add() || !ClusterStart.Service("init")
             || (lines is not null && !ClusterStart.Configure("init", lines)))

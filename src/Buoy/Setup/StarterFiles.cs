@@ -89,14 +89,16 @@ internal static class StarterFiles
     /// <param name="servesAlone">A node needs no quorum. The guard still finds another owner of the address.</param>
     /// <param name="isRouted">It is announced by BGP.</param>
     /// <param name="more">Further parameters of the address, each with a blank before it.</param>
-    public static string ClusterCrm(string address, bool servesAlone, bool isRouted = false, string? more = null)
+    /// <param name="files">The balancer's parameters, where it has other files than the usual one.</param>
+    public static string ClusterCrm(
+        string address, bool servesAlone, bool isRouted = false, string? more = null, string files = "")
     {
         string[] parts = address.Split('/');
         more += (parts.Length > 1 ? $" cidr_netmask={parts[1]}" : "") + (isRouted ? " announce=route" : "");
         return $"""
             property stonith-enabled=no{(servesAlone ? " serve-alone=true" : "")}
             primitive address ocf:heartbeat:IPaddr2 params ip={parts[0]}{more} op monitor interval=20s timeout=20s
-            primitive haproxy ocf:heartbeat:haproxy op monitor interval=20s timeout=60s
+            primitive haproxy ocf:heartbeat:haproxy{files} op monitor interval=20s timeout=60s
             colocation address-with-haproxy inf: address haproxy
             order address-then-haproxy inf: address haproxy
 

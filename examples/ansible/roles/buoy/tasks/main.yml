@@ -25,7 +25,6 @@
     dest: /etc/corosync/authkey
     mode: "0400"
   diff: false
-  notify: Reload corosync.conf
 
 - name: Copy corosync.conf
   ansible.builtin.copy:
@@ -33,7 +32,6 @@
     dest: /etc/corosync/corosync.conf
     mode: "0644"
     validate: buoy cluster --test --config %s
-  notify: Reload corosync.conf
 
 - name: Copy haproxy.cfg
   ansible.builtin.copy:
@@ -56,6 +54,13 @@
     enabled: true
     state: started
   register: buoy_service
+
+# Each time: a run that failed above has copied files that it never loaded.
+- name: Reload corosync.conf and the key
+  ansible.builtin.command: corosync-cfgtool -R
+  changed_when: false
+  throttle: 1
+  when: buoy_service.status.ActiveState == 'active'
 
 - name: Load the changed files
   ansible.builtin.meta: flush_handlers
