@@ -30,6 +30,22 @@ public sealed class CertificateStore
     /// <summary>ocsp-update, of the certificates for which a line says it.</summary>
     public Dictionary<string, bool> UpdatesStatus { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>All listeners that use its files, also those of peers and log-forward.</summary>
+    public List<TlsEntrance> Entrances { get; } = [];
+
+    /// <summary>The servers of peers and rings, with their files.</summary>
+    public List<(string? Certificate, string? Authorities, string? Revocations, TlsExit Exit)> Links { get; } = [];
+
+    /// <summary>A file has new content.</summary>
+    public void RenewLinks(string path) => Links
+        .FindAll(l => l.Certificate == path || l.Authorities == path || l.Revocations == path)
+        .ForEach(static l => l.Exit.Renew());
+
+    /// <summary>The name of a certificate, or of a file beside it, that may be given by its alias.</summary>
+    public string WithoutAlias(string name) => Aliases.GetValueOrDefault(name)
+        ?? (Path.GetExtension(name) is var ending && Extras.Contains(ending)
+            && Aliases.TryGetValue(name[..^ending.Length], out string? real) ? real + ending : name);
+
     /// <summary>What the runtime API prepares.</summary>
     public CertificateChanges Changes => field ??= new CertificateChanges(this);
 
@@ -50,6 +66,7 @@ public sealed class CertificateStore
         if (NamedFiles.IsDirectory(path))
         {
             files = [.. NamedFiles.GetFiles(path).Where(f => !Path.GetFileName(f).StartsWith('.')
+                && !f.EndsWith(".key.state", StringComparison.Ordinal)
                 && !Extras.Any(e => f.EndsWith(e, StringComparison.Ordinal))).Order(StringComparer.Ordinal)];
         }
         else if (!NamedFiles.Exists(path) && !_certificates.ContainsKey(path) && Beside.Contains("bundle"))

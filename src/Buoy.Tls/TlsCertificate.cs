@@ -176,7 +176,7 @@ public sealed unsafe class TlsCertificate : SafeHandle
 
         // After a renewal, the response beside it may still be about the certificate before.
         Status = Texts.Status is { Length: > 0 } answer && CertificateStatus.Read(answer) is { } status
-            && status.IsAbout(Facts) ? status : null;
+            && !status.IsUnknown && status.IsAbout(Facts) ? status : null;
         if (Status is not null)
         {
             CertificateStatus.Set(handle, Status);

@@ -39,7 +39,7 @@ public sealed unsafe class TrustStore : SafeHandle
         {
             // A root's list often stands beside its certificate.
             _ = (authorities ?? []).Concat(untold ?? []).Sum(AddLists);
-            _ = OpenSsl.X509_STORE_set_flags(handle, lacksList ? 0 : CheckRevocations);
+            _ = OpenSsl.X509_STORE_set_flags(handle, CheckRevocations);
         }
 
         var digests = new StringBuilder();

@@ -84,6 +84,9 @@ internal sealed class AcmeParser(ParseContext context, string name)
             case "curves" when Curves.Contains(a):
                 _section = _section with { Curve = a };
                 break;
+            case "curves" when a is "prime256v1" or "secp256r1" or "secp384r1" or "secp521r1":
+                _section = _section with { Curve = $"P-{a[^5..^2]}" };
+                break;
             case "curves":
                 context.Alert($"'curves' expects {string.Join(", ", Curves)} but got '{a}'.");
                 break;

@@ -80,7 +80,10 @@ internal sealed class AcmeStore : IDisposable
             var own = _config.Certificates.Certificates[wanted.Name];
             if (IsIssued(own.Facts, wanted))
             {
-                _share.Tell(SecretOf(wanted, own, 0));
+                // A file that was written after the state file is the operator's choice, however old its certificate.
+                bool isChosen = !_share.IsKept && File.GetLastWriteTimeUtc(wanted.File)
+                    > File.GetLastWriteTimeUtc(SectionOf(wanted).AccountKey + ".state");
+                _share.Tell(SecretOf(wanted, own, isChosen ? Now + 1 : 0));
                 _filed[NameOf("certificate", wanted)] = TextOf(own);
             }
         }
@@ -234,6 +237,14 @@ internal sealed class AcmeStore : IDisposable
             }
             else if (!certificate.Facts.Der.AsSpan().SequenceEqual(served?.Facts.Der))
             {
+                if (served is { Texts.IsFromFile: true } && IsIssued(served.Facts, wanted))
+                {
+                    // It may be the only copy of a bought certificate's key. A directory's hidden files are not loaded.
+                    string file = Path.GetFullPath(wanted.File);
+                    _ = Attempt(() => PrivateFile.Write(
+                        $"{Path.GetDirectoryName(file)}/.{Path.GetFileName(file)}.replaced", TextOf(served)));
+                }
+
                 Serve(wanted, certificate, $"{whose} certificate is served", kept: true);
             }
         }
@@ -246,10 +257,19 @@ internal sealed class AcmeStore : IDisposable
     private void Serve(AcmeCertificate wanted, TlsCertificate certificate, string news, bool kept)
     {
         _config.Certificates.Replace(wanted.Name, certificate);
-        foreach (var entrance in _config.Binds.Select(static b => b.Tls?.Entrance).OfType<TlsEntrance>()
+        foreach (var entrance in _config.Certificates.Entrances
             .Where(e => e.Entries.Any(x => x.Paths.Contains(wanted.Name))).Distinct())
         {
-            _ = entrance.Renew(out _);
+            if (!entrance.Renew(out var wrong))
+            {
+                _log(Severity.Warning, $"acme: {wanted.Name}: a listener keeps the one before: {wrong.Problem}");
+            }
+        }
+
+        _config.Certificates.RenewLinks(wanted.Name);
+        foreach (var server in _config.Servers.Where(s => s.Tls.Certificate == wanted.Name))
+        {
+            server.Tls.Exit?.Renew();
         }
 
         string? problem = Attempt(() =>

@@ -151,6 +151,8 @@ public sealed partial class ControlPlane : IDisposable
     /// <summary>Where shards log.</summary>
     public ILogSink Logs => _logs;
 
+    public bool HasLogSenders => _logs.HasSenders;
+
     /// <summary>The rings of the configuration by name.</summary>
     internal IReadOnlyDictionary<string, LogRing> Rings => _logs.Rings;
 

@@ -43,6 +43,8 @@ public sealed class BalancerParts : IBalancerParts
 
         public ILogSink Logs => _plane.Logs;
 
+        public bool HasLogSenders => _plane.HasLogSenders;
+
         public ILocalService Local => _plane.Local;
 
         public void Prepare()

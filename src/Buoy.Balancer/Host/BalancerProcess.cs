@@ -241,7 +241,7 @@ internal sealed class BalancerProcess : IDisposable
             return;
         }
 
-        if (_plane.ActiveConnections == 0)
+        if (_plane.ActiveConnections == 0 && !_control.HasLogSenders)
         {
             _drained = true;
             _loop.Stop();

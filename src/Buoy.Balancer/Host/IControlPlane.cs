@@ -9,6 +9,9 @@ public interface IControlPlane : IDisposable
     /// <summary>Where log lines go.</summary>
     ILogSink Logs { get; }
 
+    /// <summary>A soft stop waits for the connections of log-forward too.</summary>
+    bool HasLogSenders => false;
+
     /// <summary>Answers requests that go to no server.</summary>
     ILocalService Local { get; }
 

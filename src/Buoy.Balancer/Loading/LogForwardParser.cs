@@ -118,7 +118,10 @@ internal sealed class LogForwardParser(
                 }
 
                 var end = a.Address is null ? null : new IPEndPoint(a.Address, a.Port);
-                (stream ? _streams : _datagrams).Add(new LogListenConfig(end, a.Fd, one, context.Place, tls));
+                (stream ? _streams : _datagrams).Add(new LogListenConfig(end, a.Fd, one, context.Place, tls)
+                {
+                    IsTransparent = context.Words.Contains("transparent"),
+                });
             }
         }
         catch (ConfigurationException e)
@@ -139,6 +142,10 @@ internal sealed class LogForwardParser(
             else if (tls is not null && TlsParsers.LinkTlsReader.BindWords(option) is > 0 and var length)
             {
                 i += length - 2;
+            }
+            else if (option is "v4v6" or "transparent")
+            {
+                i--;
             }
             else if (option != "name")
             {

@@ -143,6 +143,12 @@ internal sealed class RingParser(LoadingContext context, string name)
                     continue;
                 }
 
+                if (context[i] is "init-addr" or "resolvers" or "maxconn")
+                {
+                    context.Ignored(context[i++], "a ring has one connection, to the address that it starts with");
+                    continue;
+                }
+
                 octets = context[i] != "log-proto"
                     ? throw new ConfigurationException($"'{context[i]}' is not supported yet")
                     : context[++i] switch

@@ -15,12 +15,23 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
     : IDisposable
 {
     private const int LongestMessage = 65536;
-    private const int SocketLevel = 1, ReusePort = 15;
+    private const int SocketLevel = 1, ReusePort = 15, IpLevel = 0, FreeBind = 15;
     private readonly List<(Socket Socket, int Section, bool Stream, LinkTls? Tls)> _listeners = [];
     private readonly HashSet<Socket> _connections = [];
     private readonly HashSet<Socket> _inherited = [];
     private readonly SemaphoreSlim[] _places =
         [.. sections.Select(static s => new SemaphoreSlim(s.MaxConn > 0 ? s.MaxConn : int.MaxValue))];
+
+    public bool HasSenders
+    {
+        get
+        {
+            lock (_connections)
+            {
+                return _connections.Count > 0;
+            }
+        }
+    }
 
     /// <summary>Binds everything; the addresses that could not be bound, with their reasons.</summary>
     public IEnumerable<string> Open()
@@ -98,6 +109,12 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
         {
             // A reload binds while the process before it still listens.
             socket.SetRawSocketOption(SocketLevel, ReusePort, BitConverter.GetBytes(1));
+            socket.SetRawSocketOption(IpLevel, FreeBind, BitConverter.GetBytes(listen.IsTransparent ? 1 : 0));
+            if (socket.AddressFamily == AddressFamily.InterNetworkV6)
+            {
+                socket.DualMode = true;
+            }
+
             socket.Bind(listen.Address);
             if (stream)
             {
@@ -203,7 +220,7 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
     private static int Decrypt(Socket socket, TlsPipe tls, List<byte> clear, Span<byte> into)
     {
         Span<byte> records = stackalloc byte[4096];
-        for (bool good = true; good && clear.Count == 0;)
+        for (bool good = !tls.HasEnded; good && clear.Count == 0;)
         {
             int received = socket.Receive(records);
             good = received > 0 && tls.Receive(records[..received], clear);

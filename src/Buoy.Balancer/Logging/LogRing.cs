@@ -200,9 +200,11 @@ public sealed class LogRing(RingConfig config) : IDisposable
             {
                 lock (_gate)
                 {
-                    if (!_closing)
+                    // Each new message ends a wait.
+                    for (long left = Again, end = Environment.TickCount64 + left; !_closing && left > 0;
+                        left = end - Environment.TickCount64)
                     {
-                        Monitor.Wait(_gate, Again);
+                        Monitor.Wait(_gate, (int)left);
                     }
                 }
 

@@ -129,6 +129,8 @@ public sealed class LogSink : ILogSink, IDisposable
         _forwarder?.Start();
     }
 
+    public bool HasSenders => _forwarder?.HasSenders == true;
+
     public void StopListening() => _forwarder?.StopListening();
 
     /// <summary>The rings by name, for <c>show events</c>.</summary>

@@ -73,4 +73,8 @@ public sealed record LogForwardConfig
 }
 
 /// <summary>Where a log-forward section listens: an address, or an inherited descriptor.</summary>
-public sealed record LogListenConfig(IPEndPoint? Address, int? Fd, string Text, SourcePlace Place, LinkTls? Tls = null);
+public sealed record LogListenConfig(IPEndPoint? Address, int? Fd, string Text, SourcePlace Place, LinkTls? Tls = null)
+{
+    /// <summary>The address need not be on this machine yet.</summary>
+    public bool IsTransparent { get; init; }
+}

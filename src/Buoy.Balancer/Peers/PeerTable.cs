@@ -79,7 +79,8 @@ internal sealed class PeerTable(StickTable table, string name, int id)
     public bool ReadDefinition(ReadOnlySpan<byte> from)
     {
         _theirs.Clear();
-        if (!PeerNumbers.Read(ref from, out long type) || !PeerNumbers.Read(ref from, out _)
+        if (!PeerNumbers.Read(ref from, out long type) || !PeerNumbers.Read(ref from, out long keySize)
+            || (table.Config.Type != StickKeyType.String && keySize != KeySize)
             || !PeerNumbers.Read(ref from, out long types) || type != KeyType(table.Config.Type)
             || types >> StickDataTypes.Count != 0)
         {

@@ -108,13 +108,13 @@ internal sealed record CliAuthorities(string Word, string Kind)
         store.SetAuthorities(w[3], [pending.Pem]);
         store.Changes.PendingAuthorities[Word] = null;
         int renewed = 0;
-        foreach (var entrance in c.Plane.State.Config.Binds.Select(static b => b.Tls?.Entrance).OfType<TlsEntrance>()
-            .Where(e => e.Entries.Any(x => Uses(x.Settings, w[3]))))
+        foreach (var entrance in store.Entrances.Where(e => e.Entries.Any(x => Uses(x.Settings, w[3]))))
         {
             renewed += entrance.Entries.Where(x => Uses(x.Settings, w[3])).Sum(static x => x.Paths.Count);
             if (!entrance.Renew(out var wrong))
             {
                 store.SetAuthorities(w[3], before);
+                store.Entrances.ForEach(static e => e.Renew(out _));
                 return CliReply.Error($"Committing {w[3]}\n{wrong.Problem}\nCan't commit {w[3]}!");
             }
         }
@@ -126,6 +126,7 @@ internal sealed record CliAuthorities(string Word, string Kind)
             renewed++;
         }
 
+        store.RenewLinks(w[3]);
         return CliReply.Note($"Committing {w[3]}{new string('.', renewed)}\nSuccess!");
     }
 
@@ -204,12 +205,14 @@ internal sealed record CliAuthorities(string Word, string Kind)
     private HashSet<string> Named(CliContext c)
     {
         var config = c.Plane.State.Config;
-        var settings = config.Binds.Select(static b => b.Tls?.Entrance).OfType<TlsEntrance>()
+        var settings = config.Certificates.Entrances
             .SelectMany(static e => e.Entries).Select(static e => e.Settings).ToList();
         return Word == "ca-file"
             ? [.. settings.SelectMany(static s => (string?[])[s.Authorities, s.UntoldAuthorities])
+                .Concat(config.Certificates.Links.Select(static l => l.Authorities))
                 .Concat(config.Servers.Select(static s => s.Tls.Authorities)).OfType<string>()]
             : [.. settings.Select(static s => s.Revocations)
+                .Concat(config.Certificates.Links.Select(static l => l.Revocations))
                 .Concat(config.Servers.Select(static s => s.Tls.Revocations)).OfType<string>()];
     }
 

@@ -31,7 +31,9 @@ internal static class CliCertificates
             }
 
             s.Append("# filename\n");
-            foreach (string path in store.Certificates.Keys.Union(changes.Empty).Order(StringComparer.Ordinal))
+            foreach (string path in store.Certificates.Keys.Union(changes.Empty)
+                .Union(store.Aliases.Where(a => IsKnown(store, a.Value)).Select(static a => a.Key))
+                .Order(StringComparer.Ordinal))
             {
                 s.Append(path).Append('\n');
             }
@@ -131,6 +133,7 @@ internal static class CliCertificates
         }
 
         var servers = Servers(c, w[3]).ToList();
+        store.RenewLinks(w[3]);
         servers.ForEach(s => RenewContext(c, s));
         return CliReply.Note($"Committing {w[3]}{new string('.', entries.Count + servers.Count)}\nSuccess!");
     }
@@ -209,7 +212,7 @@ internal static class CliCertificates
 
     /// <summary>Where a certificate is served.</summary>
     private static IEnumerable<(TlsEntrance Entrance, CertificateEntry Entry)> Entries(CliContext c, string path) =>
-        from entrance in c.Plane.State.Config.Binds.Select(static b => b.Tls?.Entrance).OfType<TlsEntrance>()
+        from entrance in Store(c).Entrances
         from entry in entrance.Entries
         where entry.Paths.Contains(path)
         select (entrance, entry);

@@ -324,6 +324,11 @@ public static class CliCommands
             return refusal;
         }
 
+        if (found.Path is [_, "ssl", ..] or ["acme", ..])
+        {
+            words = Array.ConvertAll(words, context.Plane.State.Config.Certificates.WithoutAlias);
+        }
+
         try
         {
             return replica is not null && found.Describe is { } describe

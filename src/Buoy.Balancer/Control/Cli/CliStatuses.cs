@@ -50,6 +50,13 @@ internal static class CliStatuses
             return CliReply.Error("'set ssl ocsp-response' received invalid base64 encoded response.");
         }
 
+        if (CertificateStatus.Read(answer[..length]) is { } status
+            && (status.IsUnknown || status.Until <= DateTimeOffset.UtcNow))
+        {
+            return CliReply.Error(
+                $"OCSP single response: {(status.IsUnknown ? "certificate status is unknown" : "no longer valid")}.");
+        }
+
         return CliCertificates.Store(c).SetStatus(answer[..length]) ? CliReply.Note("OCSP Response updated!")
             : CliReply.Error("OCSP single response: Certificate ID does not match any certificate or issuer.");
     }

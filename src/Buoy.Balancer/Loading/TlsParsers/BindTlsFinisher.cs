@@ -110,6 +110,7 @@ internal sealed class BindTlsFinisher(LoadingContext context, GlobalConfig globa
                 + "its clients will fail. Replace it, or lower 'ssl-security-level'.");
         }
 
+        context.Certificates.Entrances.Add(entrance);
         return tls with { Entrance = entrance };
     }
 

@@ -162,7 +162,8 @@ internal static class CertificateLines
             options.Add((o, value));
         }
 
-        var found = Find(context, namesFiles && load.Take("crt", words[0]) ? load.Load(context, "", null, null) : path);
+        var found = Find(context, namesFiles && load.Take("crt", words[0])
+            ? load.Load(context, "", context.CertificateBase, null) : path);
         foreach (string name in load.StatusUpdate is null ? [] : found.Paths)
         {
             StatusUpdateParser.Note(context, name, load.StatusUpdate);

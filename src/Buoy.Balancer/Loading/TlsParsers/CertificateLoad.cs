@@ -88,6 +88,10 @@ internal sealed class CertificateLoad
         if (_acme is not null)
         {
             Order(context, name, path);
+
+            // An issued certificate is written with its new key.
+            _ = NamedFiles.Exists(path) && NamedFiles.ReadAllBytes(path).AsSpan().IndexOf("PRIVATE KEY-----"u8) >= 0
+                && beside.Remove(".key");
         }
 
         if (certificates.Load(name, path, beside, out string? problem) is null)
@@ -121,11 +125,6 @@ internal sealed class CertificateLoad
         if (_domains.Length == 0)
         {
             throw new ConfigurationException("'acme' needs 'domains': which hosts is the certificate for?");
-        }
-
-        if (_beside.ContainsKey(".key"))
-        {
-            throw new ConfigurationException("'acme' takes no 'key': the key is kept in the certificate's file");
         }
 
         context.Ordered.Add((new AcmeCertificate(name, _acme!, _domains) { File = path }, context.Place));

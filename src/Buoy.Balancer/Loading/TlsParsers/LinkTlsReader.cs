@@ -86,6 +86,9 @@ internal sealed class LinkTlsReader(LoadingContext context) : ILinkTlsReader
         {
             new BindTlsFinisher(context, global).Finish(line);
             new CheckTlsFinisher(context, global).Finish(line);
+            context.Certificates.Links.AddRange(line.Servers.Select(static s => s.Tls)
+                .Where(static t => t.Exit is not null)
+                .Select(static t => (t.Certificate, t.Authorities, t.Revocations, t.Exit!)));
             link.Opener = line.Servers is [{ Tls: var tls }]
                 ? trays => TlsConnection.Connect(
                     tls.Context!, trays, name, name ?? tls.VerifyName, tls.TrafficWire, earlier: null)
