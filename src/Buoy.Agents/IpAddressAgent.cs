@@ -41,46 +41,6 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         public Announcer? Announcer { get; set; }
     }
 
-    /// <summary>A start that waits: for the verdict of a probe, or for duplicate address detection.</summary>
-    private sealed class Waiting(Action<Outcome> end) : IRunningOperation
-    {
-        private bool _ended;
-
-        public AddressProbeHost? Probe { get; set; }
-
-        public EventLoop.LoopTimer? Timeout { get; set; }
-
-        public Action? Look { get; set; }
-
-        public Action? Left { get; set; }
-
-        /// <summary>What a start has begun and that nobody waits for any more is undone.</summary>
-        public Action? GivenUp { get; set; }
-
-        public void Abort() => GiveUp(new Outcome(Ocf.Error, "", OperationStatus.Cancelled));
-
-        public void GiveUp(Outcome outcome)
-        {
-            if (!_ended)
-            {
-                GivenUp?.Invoke();
-                End(outcome);
-            }
-        }
-
-        public void End(Outcome outcome)
-        {
-            if (!_ended)
-            {
-                _ended = true;
-                Probe?.Dispose();
-                Timeout?.Cancel();
-                Left?.Invoke();
-                end(outcome);
-            }
-        }
-    }
-
     private readonly List<Waiting> _waiting = [];
 
     /// <summary>Called when the kernel reported a change of an interface or an address.</summary>

@@ -99,6 +99,7 @@ internal sealed record IpAddressParameters
         bool nodad = r.Flag("nodad");
         bool noPrefixRoute = r.Flag("noprefixroute");
         _ = r.Flag("arp_bg");
+        _ = r.Flag("lvs_ipv6_addrlabel");
         _ = r.Number("lvs_ipv6_addrlabel_value", 0, int.MaxValue);
         string? sender = r.Text("arp_sender");
         if (sender is not (null or "send_arp" or "ipoibarping" or "iputils_arping" or "libnet_arping"))

@@ -34,7 +34,7 @@ internal sealed class AgentConnection : SideLink
     }
 
     public bool HasRoomFor(int server) => server == _server.Index && !_isRetired
-        && _exchanges.Count < ((_session.IsOpen ? _session.Pipelines : _pool.Pipelines) ? MostPipelined : 1)
+        && _exchanges.Count < (_session is { IsOpen: true, Pipelines: true } ? MostPipelined : 1)
         && _epoch == Volatile.Read(ref Shard.Context.Servers[server].Epoch);
 
     public void Add(SpoeExchange exchange)
@@ -84,7 +84,7 @@ internal sealed class AgentConnection : SideLink
 
         if (_session.IsOpen && !wasOpen)
         {
-            SendWaiting();
+            Array.ForEach([.. _exchanges], Notify);
         }
 
         if (_exchanges.Count == 0 && (_isRetired || Shard.Now >= _usedAt + _server.PoolPurgeDelay))
@@ -159,23 +159,6 @@ internal sealed class AgentConnection : SideLink
         }
 
         Input.Skip(Input.Length - input.Length);
-    }
-
-    private void SendWaiting()
-    {
-        _pool.Pipelines = _session.Pipelines;
-        foreach (var exchange in _exchanges.ToArray())
-        {
-            if (_session.Pipelines || exchange == _exchanges[0])
-            {
-                Notify(exchange);
-            }
-            else
-            {
-                _ = _exchanges.Remove(exchange);
-                _pool.ConnectionTo(_server.Index).Add(exchange);
-            }
-        }
     }
 
     private void End()

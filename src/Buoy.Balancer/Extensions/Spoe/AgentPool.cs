@@ -17,9 +17,6 @@ internal sealed unsafe class AgentPool(SpoeAgent agent, ShardServices shard)
 
     public RuntimeVariables Variables { get; } = new();
 
-    /// <summary>What the last HELLO said: new connections are expected to say the same.</summary>
-    public bool Pipelines { get; set; } = agent.Pipelines;
-
     /// <summary>Sends a request that has its place at that server.</summary>
     public void Send(SpoeExchange exchange, int server)
     {
@@ -28,7 +25,7 @@ internal sealed unsafe class AgentPool(SpoeAgent agent, ShardServices shard)
         ConnectionTo(server).Add(exchange);
     }
 
-    public AgentConnection ConnectionTo(int server)
+    private AgentConnection ConnectionTo(int server)
     {
         foreach (var connection in _connections)
         {

@@ -74,14 +74,15 @@ local function pass_waits(co, ok, ...)
   yield(...)
   return pass_waits(co, resume(co))
 end
-local function unwrap(ok, ...)
+local function unwrap(co, ok, ...)
+  if not ok and coroutine.status(co) == "dead" then coroutine.close(co) end
   if not ok then error((...), 0) end
   return ...
 end
 function coroutine.resume(co, ...) return pass_waits(co, resume(expect(co, "thread"), ...)) end
 function coroutine.wrap(f)
   local co = coroutine.create(expect(f, "function"))
-  return function(...) return unwrap(pass_waits(co, resume(co, ...))) end
+  return function(...) return unwrap(co, pass_waits(co, resume(co, ...))) end
 end
 
 -- Repeats an attempt until it gives something else than nil, or the time is over.

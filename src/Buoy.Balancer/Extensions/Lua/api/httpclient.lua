@@ -38,7 +38,8 @@ local function failure(status)
 end
 
 local framing = {["content-length"] = true, ["transfer-encoding"] = true, connection = true}
-local function send(method, request, retries)
+-- Gives the response, or a status and whether the request may be repeated.
+local function attempt(method, request)
   local url = native.expect(native.expect(request, "table").url, "string")
   local scheme, authority, target = url:match("^(%a+)://([^/?#]*)([^#]*)")
   if not scheme then fail(("invalid URL %q"):format(url)) end
@@ -47,7 +48,7 @@ local function send(method, request, retries)
 
   -- HAProxy sends such a request, and the server refuses it. An error would skip the script's own refusal.
   local lines, seen = native.header_lines(request.headers, framing)
-  if not lines or url:find("[%c ]") or not scheme:find("^https?$") then return failure(400) end
+  if not lines or url:find("[%c ]") or not scheme:find("^https?$") then return 400 end
   for name, value in pairs {host = authority, accept = "*/*", ["user-agent"] = "HAProxy"} do
     if not seen[name] then lines = name .. ": " .. value .. "\r\n" .. lines end
   end
@@ -56,21 +57,20 @@ local function send(method, request, retries)
 
   local socket <close> = core.tcp()
   local host, port = native.split_address(authority)
-  if not request.dst and (host == "" or (port or 0) > 65535) then return failure(503) end
+  if not request.dst and (host == "" or (port or 0) > 65535) then return 503 end
   local tls = scheme == "https"
   socket:settimeout((timeout or 5000) / 1000)
-  if not native.connect(socket, request.dst or host, port or tls and 443 or 80, tls, host) then return failure(503) end
+  if not native.connect(socket, request.dst or host, port or tls and 443 or 80, tls, host) then return 503, true end
   socket:settimeout((timeout or 0) / 1000)
   socket:send(("%s /%s HTTP/1.1\r\n%sconnection: close\r\n\r\n"):format(method, target:gsub("^/", ""), lines) .. body)
 
   local parts = {}
   repeat
     local part = native.await(socket.timeout or nil, native.socket_response, socket.id, method == "HEAD")
-    if part == false and #parts == 0 and retries > 0 and method ~= "POST" then
-      socket:close()
-      return send(method, request, retries - 1)
+    if not part then
+      local is_silent = #parts == 0 and not native.socket_read(socket.id)
+      return part == nil and 504 or 502, is_silent and method ~= "POST"
     end
-    if not part then return failure(part == nil and 504 or 502) end
     parts[#parts + 1] = part
   until part == true
   local status, reason, fields = parts[1]:match("^(%d+) ([^\n]*)\n(.*)")
@@ -78,8 +78,18 @@ local function send(method, request, retries)
     body = table.concat(parts, "", 2, #parts - 1)}
 end
 
+local RECONNECT_MS = 1000
+local function send(method, request)
+  for left = math.max(0, native.client_retries()), 0, -1 do
+    local result, may_repeat = attempt(method, request)
+    if type(result) == "table" then return result end
+    if left == 0 or not may_repeat then return failure(result) end
+    if result == 503 then core.msleep(RECONNECT_MS) end
+  end
+end
+
 local Client = native.class {}
 for method in ("get head put post delete"):gmatch("%S+") do
-  Client[method] = function(_, request) return send(method:upper(), request, native.client_retries()) end
+  Client[method] = function(_, request) return send(method:upper(), request) end
 end
 function core.httpclient() return setmetatable({}, Client) end
