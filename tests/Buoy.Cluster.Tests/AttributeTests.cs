@@ -54,6 +54,32 @@ public sealed class AttributeTests
     }
 
     [Fact]
+    public void Dampening_ThatIsRepeated_Holds()
+    {
+        var c = Start();
+        Set(c, 1, ("name", "cpu"), ("value", "red"), ("first-delay", "2000"));
+        Set(c, 1, ("name", "cpu"), ("value", "red"), ("delay", "2000"), ("node", "NODE1"));
+        Assert.Equal(("", "node1=red"), (InCib(c, "cpu"), Query(c, 2, "cpu")));
+        c.Run(2100);
+        Assert.Equal("red", InCib(c, "cpu"));
+    }
+
+    [Fact]
+    public void Node_ThatStartsInStandby_RunsNothing_AndHasThePermanentAttribute()
+    {
+        var c = new SimulatedCluster
+        {
+            Scheduler = static () => new ClusterScheduler(), Editor = CibEditing.Apply, StartsInStandby = true,
+        };
+        var node = c.Boot(1, DangerTests.Disk(FencedWorld.Thing, 1, 2));
+        c.View(1);
+        c.Run(30_000);
+        Assert.Equal(["vip monitor 0"], node.Done);
+        Assert.Equal("", InCib(c, "standby"));
+        Assert.Contains("nodes-1-standby", $"{node.Controller.Cib}");
+    }
+
+    [Fact]
     public void Update_ByAPattern_ChangesWhatMatchesAndKeepsItPrivate()
     {
         var c = Start();

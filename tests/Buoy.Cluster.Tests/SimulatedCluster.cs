@@ -37,6 +37,7 @@ internal sealed class SimulatedCluster
     public Func<SimulatedNode, AgentRequest, bool> Hangs { get; set; } = static (_, _) => false;
     public Func<ISchedulerSeam> Scheduler { get; set; } = static () => new ScriptedScheduler();
     public CibEditor Editor { get; set; } = TinyEditor.Apply;
+    public bool StartsInStandby { get; set; }
     public int ExpectedVotes { get; set; } = 2;
 
     /// <summary>One of two votes is enough.</summary>
@@ -310,6 +311,7 @@ internal sealed class SimulatedNode
             InitialCib = cib,
             RunningParameters = [.. _parameters.Values.SelectMany(p => p.Sets)],
             WatchdogMs = cluster.WatchdogMs,
+            StartsInStandby = cluster.StartsInStandby,
             WatchdogWasLeftArmed = previous is not null,
             FormerNames = cluster.FormerNames(id),
         });

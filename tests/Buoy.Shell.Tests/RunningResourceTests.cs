@@ -32,11 +32,49 @@ public sealed class RunningResourceTests : IDisposable
     }
 
     [Fact]
-    public void Erase_NeedsForce()
+    public void Attribute_OfAClonesMember_IsSetAndDeletedWhereItCounts()
     {
-        Assert.Equal(1, Run("crm configure erase"));
+        Assert.Equal(0, Run("crm resource start db") + Run("crm_resource -r all -m -p target-role -v Stopped"));
+        Assert.Empty(_daemon.Cib.Select("//nvpair[@value='Started']"));
+        Assert.Equal(0, Run("crm_resource -r db -m -d target-role"));
+        Assert.Empty(_daemon.Cib.Select("//nvpair[@name='target-role']"));
+    }
+
+    [Fact]
+    public void Constraints_KeepTheirMeaning()
+    {
+        Assert.Equal(0, _daemon.RunWith(string.Concat("abc".Select(static r => $"primitive {r} ocf:pacemaker:Dummy\n"))
+            + "colocation set inf: a b c\ncolocation apart -inf: all a\n", "crm", "-F", "configure").Status);
+        Assert.Equal(0, Run("crm -F configure delete c") + Run("crm_resource -r a -m -p x -v 1 --recursive"));
+        Assert.Equal(2, _daemon.Cib.Select("//resource_ref").Count);
+        Assert.Single(_daemon.Cib.Select("//nvpair[@name='x']"));
+    }
+
+    [Theory]
+    [InlineData("crm_attribute -N LB1 -l reboot -n x -v 1")]
+    [InlineData("attrd_updater -d -d 0 -n x -B 1")]
+    public void Call_OfADistributionsAgent_Works(string line)
+    {
+        _daemon.Answers = static r => r.Command == AttributeCommand.Update ? new(0) : null;
+        Assert.Equal(0, Run(line));
+    }
+
+    [Fact]
+    public void Dc_InATransition_IsNotIdle()
+    {
+        _daemon.Cib.Root.SetAttributeValue("dc-uuid", 1);
+        _daemon.Answers = static r => r.Command == ControlCommand.WaitIdle ? new(ControlStatus.Timeout) : null;
+        Assert.Contains("S_TRANSITION_ENGINE", _daemon.Run("crmadmin", "-S", "lb1").Output);
+    }
+
+    [Theory]
+    [InlineData("erase")]
+    [InlineData("load replace -")]
+    public void Removal_NeedsForce(string command)
+    {
+        Assert.Equal(1, Run($"crm configure {command}"));
         Assert.Single(_daemon.Cib.Select("//primitive"));
-        Assert.Equal(0, Run("crm -F configure erase"));
+        Assert.Equal(0, Run($"crm -F configure {command}"));
         Assert.Empty(_daemon.Cib.Select("//primitive"));
     }
 

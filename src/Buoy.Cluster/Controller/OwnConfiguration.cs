@@ -13,6 +13,7 @@ internal sealed class OwnConfiguration(ControllerDesk desk)
     private const string Bootstrap = "cib-bootstrap-options";
     private readonly SortedDictionary<uint, IReadOnlyList<string>> _formerNames = [];
     private StateMessage? _dc;
+    private bool _hasSentStandby;
 
     /// <summary>The members of a view have agreed. All use the DC's values, where their own could differ.</summary>
     public void OnView(IReadOnlyDictionary<uint, StateMessage> states, uint dc)
@@ -75,6 +76,34 @@ internal sealed class OwnConfiguration(ControllerDesk desk)
             desk.Send(new ApplyMessage(options.NodeId, ClusterController.Nobody, [.. operations], null,
                 CibReplica.OwnClient, "root", desk.WallSeconds));
         }
+    }
+
+    /// <summary>The standby with which this node has joined becomes the permanent attribute that tools end.</summary>
+    public void SendStandby()
+    {
+        string key = ControllerDesk.NodeKey(desk.NodeId);
+        var node = desk.Cib.Configuration.Elements("nodes").Elements().FirstOrDefault(n => Id(n) == key);
+        if (!desk.Options.StartsInStandby || _hasSentStandby || node is null
+            || Standby(StatusWriter.FindNode(desk.Cib.Status, key)) is not { } transient)
+        {
+            return;
+        }
+
+        _hasSentStandby = true;
+        string change = $"""
+            <node id="{key}"><instance_attributes id="{Id(Standby(node)?.Parent) ?? $"nodes-{key}"}">
+              <nvpair id="{Id(Standby(node)) ?? $"nodes-{key}-standby"}" name="standby" value="on"/>
+            </instance_attributes></node>
+            """;
+        desk.Send(new ApplyMessage(desk.NodeId, ClusterController.Nobody,
+            [
+                new(CibOperationKind.Modify, "nodes", Xml: change),
+                new(CibOperationKind.Delete, "status", Xml: $"{transient}"),
+            ], null, CibReplica.OwnClient, "root", desk.WallSeconds));
+
+        static string? Id(XElement? e) => (string?)e?.Attribute("id");
+        static XElement? Standby(XElement? e) =>
+            e?.Descendants("nvpair").FirstOrDefault(static p => (string?)p.Attribute("name") == "standby");
     }
 
     private bool Rename(XElement configuration, IReadOnlyList<string> formerNames, string name)

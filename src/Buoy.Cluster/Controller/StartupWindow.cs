@@ -56,15 +56,20 @@ internal sealed class StartupWindow(
             persistence.Persist();
         }
 
-        SendFormerNames();
+        SendOwnChanges();
         planner.Changed();
     }
 
-    public void SendFormerNames()
+    public void SendOwnChanges()
     {
         if (!state.AllKnow && state.Established)
         {
             own.SendRenaming();
+        }
+
+        if (state.Established)
+        {
+            own.SendStandby();
         }
     }
 

@@ -177,7 +177,7 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
         parts.Dispatcher.Resume();
         parts.Attributes.Resume();
         parts.Shutdown.Resume();
-        parts.Startup.SendFormerNames();
+        parts.Startup.SendOwnChanges();
         parts.Planner.Changed();
         drainQueue();
         if (state.IsDc && state.Quorate != dcState.Quorate)

@@ -282,6 +282,8 @@ public sealed class CibEdits(ICibSource source, string client)
     public static XElement Node(CibDocument cib, string name) =>
         cib.Section("nodes")?.Elements("node").FirstOrDefault(n => (string?)n.Attribute("uname") == name
             || (string?)n.Attribute("id") == name)
+            ?? cib.Section("nodes")?.Elements("node").FirstOrDefault(n =>
+                name.Equals((string?)n.Attribute("uname"), StringComparison.OrdinalIgnoreCase))
             ?? throw new CibException(105, $"Could not map name={name} to a UUID");
 
     /// <summary>An ISO 8601 duration (P1DT2H, PT5M) after a time; null where the text is none.</summary>

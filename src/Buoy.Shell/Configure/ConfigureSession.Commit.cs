@@ -67,7 +67,7 @@ public sealed partial class ConfigureSession
             _messages.Info("commit forced");
         }
 
-        if (HandOver())
+        if ((force || KeepsRunning()) && HandOver())
         {
             return true;
         }

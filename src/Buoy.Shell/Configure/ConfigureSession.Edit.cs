@@ -2,12 +2,15 @@ using System.Xml.Linq;
 using Buoy.Cib;
 using Buoy.Shell.Agents;
 using Buoy.Shell.Language;
+using Buoy.Shell.Status;
 
 namespace Buoy.Shell.Configure;
 
 /// <summary>Commands that change objects which exist.</summary>
 public sealed partial class ConfigureSession
 {
+    private readonly HashSet<string> _deletedByForce = [];
+
     /// <summary>delete [--force] ID …</summary>
     public bool Delete(IEnumerable<string> arguments)
     {
@@ -43,6 +46,7 @@ public sealed partial class ConfigureSession
             }
 
             DeleteObject(e);
+            _deletedByForce.UnionWith(force ? running.Where(r => known.Contains(r) && Find(r) is null) : []);
         }
 
         return good;
@@ -143,6 +147,13 @@ public sealed partial class ConfigureSession
             ? ("first", "first-action", "then", "then-action", "action")
             : ("rsc", "rsc-role", "with-rsc", "with-rsc-role", "role");
         if (refs.Count != 2 || constraint.Name.LocalName is not ("rsc_order" or "rsc_colocation"))
+        {
+            return;
+        }
+
+        // Within one set, a colocation has the opposite direction, and members that are not sequential have none.
+        if (refs[0].Parent == refs[1].Parent && (constraint.Name == "rsc_colocation"
+            || CrmBoolean.IsFalse((string?)refs[0].Parent!.Attribute("sequential") ?? "true")))
         {
             return;
         }
@@ -502,17 +513,15 @@ public sealed partial class ConfigureSession
         return true;
     }
 
-    /// <summary>Without force, only while nothing runs.</summary>
-    public bool MayErase()
+    /// <summary>Without force, no edit may drop a primitive that runs.</summary>
+    private bool KeepsRunning()
     {
-        List<string> running = Force ? [] : [.. Running().Where(id => Find(id)?.Name == "primitive").Order()];
-        running.ForEach(id => _messages.Warning($"resource {id} is running, can't delete it"));
-        if (running.Count > 0)
-        {
-            _messages.Error("CIB erase aborted (nothing was deleted)");
-        }
-
-        return running.Count == 0;
+        static IEnumerable<string> Primitives(CibDocument cib) =>
+            (cib.Section("resources")?.Descendants("primitive") ?? []).Select(IdOf);
+        List<string> gone = [.. Primitives(_base).Except(Primitives(_cib)).Except(_deletedByForce)];
+        gone = gone.Count == 0 ? gone : [.. gone.Intersect(Running())];
+        gone.ForEach(id => _messages.Error($"resource {id} is running, can't delete it"));
+        return gone.Count == 0;
     }
 
     /// <summary>erase: all but the nodes; erase nodes: those.</summary>

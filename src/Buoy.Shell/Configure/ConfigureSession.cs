@@ -44,6 +44,7 @@ public sealed partial class ConfigureSession
     {
         _base = _source.Query();
         _cib = _base.Clone();
+        _deletedByForce.Clear();
     }
 
     /// <summary>The working copy with the cluster's present status, for a simulation.</summary>

@@ -99,7 +99,7 @@ internal sealed class ConfigureLevel(Crm crm) : Level(crm)
                     return false;
                 }
 
-                return (a.Count > 0 || Session.MayErase()) && Session.Erase(a.Count > 0);
+                return Session.Erase(a.Count > 0);
             case "default-timeouts":
                 return Session.DefaultTimeouts(a);
             case "load":

@@ -72,7 +72,8 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
             return NotSupported("fence");
         }
 
-        return admin(["--reboot", node], Crm.Input, Crm.Output, Crm.Messages.ErrorOutput) == 0;
+        return Crm.Ask($"Fencing {node} will reset it at once. Do you want to fence it") != false
+            && admin(["--reboot", node], Crm.Input, Crm.Output, Crm.Messages.ErrorOutput) == 0;
     }
 
     /// <summary>The word of a person that a node is down.</summary>
@@ -83,6 +84,11 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
         if (Crm.Services.Status(cib, Crm.Services.Now()).Nodes.Any(n => n.Name == node && n.Online))
         {
             Crm.Messages.Error($"node.clearstate: {node} is online");
+            return false;
+        }
+
+        if (Crm.Ask($"If {node} is not off, its resources will run twice. Is it off") == false)
+        {
             return false;
         }
 

@@ -11,6 +11,10 @@ internal static class NewerStatusXml
 {
     public const string ApiVersion = "2.42";
 
+    /// <summary>Makes it valid for the schemas before 2.42.</summary>
+    public static void RemoveLatest(XElement root) => root.Descendants().Attributes()
+        .Where(static a => a.Name.LocalName is "fencing-enabled" or "fencing-timeout-ms" or "removed").Remove();
+
     /// <param name="root">The <c>pacemaker-result</c>, without its status.</param>
     public static void Convert(XElement root, CibDocument cib, StatusOptions options)
     {

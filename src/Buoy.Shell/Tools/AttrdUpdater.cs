@@ -65,7 +65,9 @@ internal sealed class AttrdUpdater(ShellServices services)
         long? delay = null;
         if (o.Value("delay") is { } text && (delay = Language.CrmTime.Milliseconds(text)) is null)
         {
-            return ToolFrame.Bad(Updater, $"--delay is '{text}', expected a time such as 5 or 5s", error);
+            // Some of Pacemaker's own agents pass "-d -d 0", and it sets their attributes all the same.
+            error.Write($"Warning: --delay is '{text}', expected a time such as 5 or 5s; 0 is used\n");
+            delay = 0;
         }
 
         return ToolFrame.Run(Updater, services, error, (source, connection) =>
@@ -104,8 +106,8 @@ internal sealed class AttrdUpdater(ShellServices services)
             Add("set", o.Value("set"));
             Add("private", o.Has("private") ? "1" : null);
             Add("keep", o.Has("update-delay") ? "1" : null);
-            // With --update alone Pacemaker takes no dampening, unless the value and the time are set together.
-            Add("delay", delayed ? delay?.ToString(CultureInfo.InvariantCulture) : null);
+            // With --update alone the dampening counts only for a new attribute.
+            Add(delayed ? "delay" : "first-delay", delay?.ToString(CultureInfo.InvariantCulture));
             connection.Call(AttributeCommand.Update, null, [.. arguments]);
             return 0;
         });

@@ -286,6 +286,11 @@ internal sealed class CrmAttribute(ShellServices services)
 
     private static int Delete(ToolCall c, Target t)
     {
+        if (t is { Standard: not null, Type: "nodes" } && !c.Options.Has("lifetime"))
+        {
+            c.Edits.SetTransient(t.Node!, t.Name!, null);
+        }
+
         foreach (XElement p in Pairs(c, t))
         {
             string name = (string?)p.Attribute("name") ?? "", id = (string?)p.Attribute("id") ?? "";

@@ -76,7 +76,12 @@ internal sealed class CrmMon(ShellServices services)
         ["summary"] = StatusParts.Summary, ["tickets"] = StatusParts.Tickets, ["times"] = StatusParts.Times,
     };
 
-    private string XmlVersion => services.Variable("BUOY_MON_XML") ?? ToolOutput.ApiVersion;
+    private string XmlVersion => services.Variable("BUOY_MON_XML")
+        ?? (ValidatesWith("2.29") ? NewerStatusXml.ApiVersion : ToolOutput.ApiVersion);
+
+    /// <summary>pcs validates against the installed schema. It passes on neither PATH nor our settings.</summary>
+    private bool ValidatesWith(string version) =>
+        services.Variable("PATH") is null && File.Exists($"/usr/share/pacemaker/api/api-result-{version}.rng");
 
     public int Run(string[] args, TextReader input, TextWriter output, TextWriter error)
     {
@@ -208,6 +213,10 @@ internal sealed class CrmMon(ShellServices services)
                     if (form == "xml" && XmlVersion == NewerStatusXml.ApiVersion)
                     {
                         NewerStatusXml.Convert(root, cib, shown);
+                        if (ValidatesWith("2.29") && !ValidatesWith(NewerStatusXml.ApiVersion))
+                        {
+                            NewerStatusXml.RemoveLatest(root);
+                        }
                     }
 
                     root.Add(form == "old-xml" ? null : new XElement(

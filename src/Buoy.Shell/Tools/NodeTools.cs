@@ -174,11 +174,24 @@ internal sealed class NodeTools(ShellServices services)
             return 113;
         }
 
-        string state = n.IsDc ? "S_IDLE" : "S_NOT_DC";
+        string state = !n.IsDc ? "S_NOT_DC" : !c.Source.IsLive || IsIdle(c) ? "S_IDLE" : "S_TRANSITION_ENGINE";
         c.Out.Line(c.Options.Has("quiet") ? state : $"Status of crmd@{node}: {state} (ok)");
         c.Out.Add(new XElement("crmd", new XAttribute("node_name", node), new XAttribute("state", state),
             new XAttribute("result", "ok")));
         return ExitCode.Ok;
+    }
+
+    private static bool IsIdle(ToolCall c)
+    {
+        try
+        {
+            c.Connection.Call(ControlCommand.WaitIdle, null, ("timeout", "0"));
+            return true;
+        }
+        catch (CibException e) when (e.Status == ControlStatus.Timeout)
+        {
+            return false;
+        }
     }
 
     private static int Daemon(ToolCall c)

@@ -57,7 +57,8 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
             return;
         }
 
-        string? delay = r.Arguments.GetValueOrDefault("delay");
+        string? delay = r.Arguments.GetValueOrDefault("delay")
+            ?? (_attributes.Rule(name) is null ? r.Arguments.GetValueOrDefault("first-delay") : null);
         long? ms = null;
         if (delay is not null)
         {
@@ -67,12 +68,15 @@ internal sealed class AttributeManager(ControllerDesk desk, AlertSender alerts, 
                 return;
             }
 
-            ms = n;
+            // Agents repeat their dampening at each monitor. As a change, it would write what waits.
+            ms = _attributes.Rule(name)?.DampenMs == n && !r.Arguments.ContainsKey("keep") ? null : n;
         }
 
         string? value = r.Arguments.GetValueOrDefault("value");
+        string node = r.Arguments.GetValueOrDefault("node", desk.Options.NodeName);
+        node = desk.Names.Values.FirstOrDefault(n => n.Equals(node, StringComparison.OrdinalIgnoreCase), node);
         var m = new AttributeMessage(
-            StatusWriter.XmlText(name), r.Arguments.GetValueOrDefault("node", desk.Options.NodeName),
+            StatusWriter.XmlText(name), node,
             value is null ? null : StatusWriter.XmlText(value), r.Arguments.ContainsKey("keep"), ms,
             r.Arguments.ContainsKey("private"), r.Arguments.GetValueOrDefault("set"), desk.Options.NodeId, id);
         if (pattern is not null)

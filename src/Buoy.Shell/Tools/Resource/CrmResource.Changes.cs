@@ -17,13 +17,11 @@ internal sealed partial class CrmResource
         }
 
         string rsc = Owner(c, element, name);
-        IEnumerable<string> all = c.Options.Has("recursive") ? [rsc, .. PlacedWith(c.Cib, rsc)] : [rsc];
-        if (c.Options.Has("meta") && !c.Options.Has("force") && element.Name == "group")
+        IEnumerable<string> all = c.Options.Has("recursive") ? PlacedWith(c.Cib, rsc) : [rsc];
+        if (c.Options.Has("meta") && !c.Options.Has("force"))
         {
-            // A member's own value would win over the group's.
-            all = [.. element.Elements("primitive").Where(p => CibEdits.Attribute(
-                c.Cib, (string)p.Attribute("id")!, "meta", name) is not null)
-                .Select(p => (string)p.Attribute("id")!), .. all];
+            all = [.. element.DescendantsAndSelf().Attributes("id").Select(static id => id.Value)
+                .Intersect(WithOverrides(c.Cib, rsc, name)).Where(id => id != rsc), .. all];
         }
 
         foreach (string id in all.Distinct())
@@ -51,17 +49,44 @@ internal sealed partial class CrmResource
         return parent;
     }
 
-    private static IEnumerable<string> PlacedWith(CibDocument cib, string rsc) =>
-        (cib.Section("constraints")?.Elements("rsc_colocation") ?? []).Where(x =>
-            (string?)x.Attribute("with-rsc") == rsc)
-            .Select(x => (string?)x.Attribute("rsc")).OfType<string>().SelectMany(r => PlacedWith(cib, r).Prepend(r));
+    /// <summary>A resource, after those in it whose own meta attribute would win over its one.</summary>
+    private static List<string> WithOverrides(CibDocument cib, string rsc, string name) =>
+    [
+        .. (CibEdits.Resource(cib, rsc)?.Descendants() ?? [])
+            .Where(static e => e.Name.LocalName is "primitive" or "group").Select(static e => e.Attribute("id")!.Value)
+            .Where(id => CibEdits.Attribute(cib, id, "meta", name) is not null),
+        rsc,
+    ];
+
+    private static List<string> PlacedWith(CibDocument cib, string rsc)
+    {
+        List<string> all = [rsc];
+        for (int i = 0; i < all.Count; i++)
+        {
+            all = [.. all.Union((cib.Section("constraints")?.Elements("rsc_colocation") ?? [])
+                .Where(x => (string?)x.Attribute("with-rsc") == all[i]
+                    && (string?)x.Attribute("score") is not (null or "0" or ['-', ..]))
+                .Attributes("rsc").Select(static a => a.Value))];
+        }
+
+        return all;
+    }
 
     private static int Delete(ToolCall c, XElement element, string name)
     {
-        string rsc = (string)element.Attribute("id")!;
-        if (c.Edits.DeleteAttribute(rsc, Kind(c), name) is { } id)
+        // It undoes what Set has done, wherever that was.
+        string named = (string)element.Attribute("id")!;
+        string? whole = (string?)element.Ancestors()
+            .FirstOrDefault(static e => e.Name.LocalName is "clone" or "master" or "bundle")?.Attribute("id");
+        string? Value(string id) => (string?)CibEdits.Attribute(c.Cib, id, "meta", name)?.Attribute("value");
+        string[] above = whole is not null && (Value(named) ?? Value(whole)) == Value(whole) ? [whole] : [];
+        foreach (string rsc in c.Options.Has("meta") && !c.Options.Has("force")
+            ? WithOverrides(c.Cib, named, name).Concat(above) : [named])
         {
-            c.Out.Line($"Deleted '{rsc}' option: id={id} name={name}");
+            if (c.Edits.DeleteAttribute(rsc, Kind(c), name) is { } id)
+            {
+                c.Out.Line($"Deleted '{rsc}' option: id={id} name={name}");
+            }
         }
 
         return ExitCode.Ok;
@@ -235,10 +260,14 @@ internal sealed partial class CrmResource
         }
         else
         {
-            string? before = (string?)CibEdits.Attribute(c.Cib, rsc, "meta", "target-role")?.Attribute("value");
-            c.Edits.SetAttribute(rsc, "meta", "target-role", "Stopped");
-            undo = before is null ? () => c.Edits.DeleteAttribute(rsc, "meta", "target-role")
-                : () => c.Edits.SetAttribute(rsc, "meta", "target-role", before);
+            undo = static () => { };
+            foreach (string id in WithOverrides(c.Cib, rsc, "target-role"))
+            {
+                string? before = (string?)CibEdits.Attribute(c.Cib, id, "meta", "target-role")?.Attribute("value");
+                c.Edits.SetAttribute(id, "meta", "target-role", "Stopped");
+                undo += before is null ? () => c.Edits.DeleteAttribute(id, "meta", "target-role")
+                    : () => c.Edits.SetAttribute(id, "meta", "target-role", before);
+            }
         }
 
         try
