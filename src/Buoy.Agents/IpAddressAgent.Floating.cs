@@ -193,7 +193,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
 
     private AddressHost Configure(string id, IpAddressParameters p, LinkInfo link, byte prefix)
     {
-        var address = p.On(link, prefix, Stack);
+        var address = p.On(link, prefix);
 
         // The guard has probed already.
         address = p.IsIPv4 ? address : address with { Flags = address.Flags | AddressFlags.NoDad };

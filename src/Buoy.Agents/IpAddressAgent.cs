@@ -226,7 +226,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     {
         try
         {
-            Stack.Set(p.On(link, prefix, Stack));
+            Stack.Set(p.On(link, prefix));
         }
         catch (LinuxException e)
         {
@@ -439,7 +439,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
     /// </summary>
     private List<AddressInfo> Same(IpAddressParameters p) =>
         Stack.View.Find(p.Address).FindAll(a => (a.Interface != LoopbackIndex || p.Nic == "lo")
-            && (!p.Address.IsIPv6LinkLocal || Stack.Link(a.Interface)?.Name == p.Nic));
+            && (!Stack.IsOnlyOfItsLink(a) || Stack.Link(a.Interface)?.Name == p.Nic));
 
     /// <summary>Whether the address is still being checked; null: it is gone or was found to be a duplicate.</summary>
     private bool? Tentative(IpAddressParameters p)

@@ -30,7 +30,7 @@ internal sealed record IpAddressParameters
 
     public AddressFlags Flags { get; init; }
 
-    public uint? PreferredLifetime { get; init; } = AddressInfo.Forever;
+    public uint PreferredLifetime { get; init; } = AddressInfo.Forever;
 
     public byte Protocol { get; init; }
 
@@ -123,7 +123,7 @@ internal sealed record IpAddressParameters
 
             // IPv6 takes the newest preferred address as the source of all that the node sends.
             PreferredLifetime = address?.AddressFamily == AddressFamily.InterNetworkV6
-                && r.Given("preferred_lft") is null ? null : ReadLifetime(r),
+                && r.Given("preferred_lft") is null ? 0 : ReadLifetime(r),
             Protocol = (byte)r.Number("proto", 0, 255),
             ArpCount = r.Number("arp_count", 0, 10_000),
             ArpIntervalMs = r.Number("arp_interval", 1, 600_000),
@@ -150,23 +150,15 @@ internal sealed record IpAddressParameters
     }
 
     /// <summary>The address to add on an interface.</summary>
-    public AddressInfo On(LinkInfo link, byte prefix, NetworkStack stack) => new(link.Index, Address, prefix)
+    public AddressInfo On(LinkInfo link, byte prefix) => new(link.Index, Address, prefix)
     {
         Broadcast = BroadcastFor(prefix),
         Label = IsIPv4 && Label is not null ? $"{link.Name}:{Label}" : null,
         Flags = Flags,
         Scope = Address.IsIPv6LinkLocal ? (byte)253 : (byte)0,
-        PreferredLifetime = PreferredLifetime ?? (IsOnlyPublic(link, stack) ? AddressInfo.Forever : 0),
+        PreferredLifetime = PreferredLifetime,
         Protocol = Protocol,
     };
-
-    /// <summary>The node's own IPv6 addresses are all private, so no reply to them would come back.</summary>
-    private bool IsOnlyPublic(LinkInfo link, NetworkStack stack) =>
-        Address is { IsIPv6UniqueLocal: false, IsIPv6LinkLocal: false }
-        && stack.View.Addresses(link.Index).FindAll(a =>
-            a is { Scope: 0, Address.AddressFamily: AddressFamily.InterNetworkV6 }
-            && !a.Address.Equals(Address) && !stack.Floating.Contains(a.Address)) is [_, ..] own
-        && own.TrueForAll(static a => a.Address.IsIPv6UniqueLocal);
 
     /// <summary>The label is too long for this interface's name; null: it fits.</summary>
     public Outcome? LabelFailure(LinkInfo link) => Label is null || link.Name.Length + 1 + Label.Length <= MaxLabel

@@ -37,8 +37,7 @@ public static class BuiltInAgents
                 "No route to the address's network is made with the address."),
             Text("preferred_lft", "forever", "Preferred lifetime",
                 "Seconds for which the address may be the source of new connections (RFC 4862 section 5.5.4); 0 = "
-                    + "never, or forever. For IPv6 the default is 0, unless it is the only public address there. "
-                    + "With a tunnel, or when it is not announced by "
+                    + "never, or forever. For IPv6 the default is 0. With a tunnel, or when it is not announced by "
                     + "ARP, an IPv6 address always has 0."),
             Flag("nodad", false, "No duplicate address detection",
                 "IPv6: the address is used without duplicate address detection, which takes about a second."),

@@ -88,7 +88,14 @@ public sealed class NetworkStack : IDisposable
     /// <summary>Removes an address from all interfaces but lo, where LVS real servers keep one.</summary>
     internal void Remove(AddressInfo address, object? but = null) => View.Find(address.Address)
         .FindAll(a => a.Interface > 1 && !a.Place.Equals(but)
-            && (!a.Address.IsIPv6LinkLocal || a.Interface == address.Interface)).ForEach(a => Delete(a));
+            && (!IsOnlyOfItsLink(a) || a.Interface == address.Interface)).ForEach(a => Delete(a));
+
+    /// <summary>
+    /// The same address on another interface is another one: it is link-local, or on a dummy that is down, where
+    /// kube-proxy keeps those of Services.
+    /// </summary>
+    public bool IsOnlyOfItsLink(AddressInfo a) => a.Address.IsIPv6LinkLocal || (a.PrefixLength is 32 or 128
+        && Link(a.Interface) is { IsUp: false } link && link.Flags.HasFlag(LinkFlags.NoArp));
 
     /// <summary>Adds an address or changes flags and lifetimes of the one that is there.</summary>
     public void Replace(AddressInfo address) =>

@@ -124,12 +124,23 @@ public sealed class IpAddressAgentTests
     });
 
     [Fact]
-    public void OnlyPublicAddress_IsTheSource_WhateverParametersHaveNoEffect() => NetNamespace.Run(() =>
+    public void Start_WithParametersThatHaveNoEffect_Works() => NetNamespace.Run(() =>
     {
         using var bench = new Bench();
         Assert.Equal(0, Run(bench, "start", ("ip", "2001:db8::20"), ("nic", "v0"), ("cidr_netmask", "64"),
             ("nodad", "true"), ("lvs_ipv6_addrlabel", "true"), ("mac", "auto"), ("send_arp_opts", "-b")).Rc);
-        Assert.Contains("src 2001:db8::20", NetNamespace.Ip("route get 2001:db8::1"));
+        Assert.Contains("2001:db8::20", NetNamespace.Ip("addr"));
+    });
+
+    [Fact]
+    public void Address_OnTheDummyOfKubeProxy_IsLeftAlone() => NetNamespace.Run(() =>
+    {
+        NetNamespace.Ip("link add kube-ipvs0 arp off type bridge");
+        NetNamespace.Ip($"addr add {Vip}/32 dev kube-ipvs0");
+        using var bench = new Bench();
+        Assert.Equal([7, 0, 0], ((string[])["monitor", "start", "stop"])
+            .Select(task => Run(bench, task, ("ip", Vip), ("nic", "v0")).Rc).ToList());
+        Assert.Contains($"{Vip}/32", NetNamespace.Ip("addr"));
     });
 
     [Fact]

@@ -46,18 +46,6 @@ public sealed class AddressHostTests
     });
 
     [Fact]
-    public void InterfaceCleared_GetsTheAddressOnlyAfterItsOwn() => Run(Vip, t =>
-    {
-        t.Take();
-        NetNamespace.Ip("addr flush dev v0");
-        t.Host.Repair();
-        Assert.DoesNotContain("10.9.0.20", NetNamespace.Ip("addr"), StringComparison.Ordinal);
-        NetNamespace.Ip("addr add 10.9.0.2/24 dev v0");
-        t.Host.Repair();
-        Assert.Contains("10.9.0.20", NetNamespace.Ip("addr"), StringComparison.Ordinal);
-    });
-
-    [Fact]
     public void AddressRemoved_IsPutBack_AndAStopLeavesNothing() => Run(Vip, t =>
     {
         t.Take();

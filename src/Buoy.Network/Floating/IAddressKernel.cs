@@ -21,8 +21,8 @@ public interface IAddressKernel : IDisposable
     bool IsUsable { get; }
 
     /// <summary>
-    /// False: the interface has lost its carrier, or all own addresses. NetworkManager takes an address that appears
-    /// there for a manual setup, and does not configure the interface again.
+    /// False: NetworkManager's interface has lost its carrier, or all own addresses. It would take an address that
+    /// appears there for a manual setup, and not configure the interface again.
     /// </summary>
     bool IsConfigured => true;
 

@@ -22,6 +22,9 @@ internal interface IForwardingOwner
     /// <summary>The ports from which this node connects to servers as the floating IP; null: any.</summary>
     (int First, int Last)? OwnPorts => null;
 
+    /// <inheritdoc cref="DrainRules.SeesOwnSyns"/>
+    bool SeesOwnSyns => false;
+
     /// <summary>All other nodes: any of them may send a probe.</summary>
     IEnumerable<LinkAddress> Peers { get; }
 
@@ -146,7 +149,10 @@ internal sealed class KernelForwarding(Ruleset ruleset, string resource, IPAddre
         ruleset.Drains.AddRange(Rules is null ? [this] : []);
         _isWritten &= forward == Rules?.Forward;
         Rules = new(address, entrances, owner.OwnPorts, [.. ((string?[])[_here, _next]).OfType<string>()],
-            [.. owner.Peers.Concat(plan.Probed).Append(plan.Next ?? default).Except([default])], forward);
+            [.. owner.Peers.Concat(plan.Probed).Append(plan.Next ?? default).Except([default])], forward)
+        {
+            SeesOwnSyns = owner.SeesOwnSyns,
+        };
 
         // A previous daemon's rule stays until this one can do its work.
         if (_here is not null)

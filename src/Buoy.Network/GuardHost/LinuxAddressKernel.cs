@@ -55,9 +55,10 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
 
     public bool IsUsable => Link is { IsUp: true, HasCarrier: true };
 
-    public bool IsConfigured => IsUsable && (Lease?.Rules.Own is null
+    public bool IsConfigured => (IsUsable && (Lease?.Rules.Own is null
         || _options.Stack.View.Addresses(Link.Index).Exists(a =>
-            a.Scope == 0 && !a.Address.Equals(Address) && !_options.Stack.Floating.Contains(a.Address)));
+            a.Scope == 0 && !a.Address.Equals(Address) && !_options.Stack.Floating.Contains(a.Address))))
+        || !IsOfNetworkManager();
 
     public bool IsForwardingSettled => _forwarding?.IsSettled != false;
 
@@ -91,6 +92,8 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     IEnumerable<int> IForwardingOwner.Entrances => (_local!.HasRules ? [LocalRules.LoopbackIndex] : (int[])[]).Concat(
         (_options.Kind == AnnounceKind.Route ? _options.Stack.Uplinks(Address.AddressFamily) : [])
         .Take(64).Select(static l => l.Index));
+
+    bool IForwardingOwner.SeesOwnSyns => _options.Kind == AnnounceKind.Arp;
 
     (int First, int Last)? IForwardingOwner.OwnPorts =>
         _options.Kind == AnnounceKind.Arp && (_options.Agent.IsSource(Address) || Lease!.Rules.Own is null) ? null
@@ -461,6 +464,18 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     /// <summary>Clients on the segment find such an address by ARP, whatever the router is told.</summary>
     private bool IsInOwnSubnet() => _host?.Settings is { IsShared: false }
         && _options.Stack.View.Addresses(Link.Index).Exists(a => !a.Address.Equals(Address) && a.Covers(Address));
+
+    private bool IsOfNetworkManager()
+    {
+        try
+        {
+            return File.ReadLines($"/run/NetworkManager/devices/{Link.Index}").Contains("managed=true");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
 
     private void Run(Action action) => _host?.Work.Run(() => _host?.Try("connections", action));
 

@@ -27,6 +27,9 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
     private const string Learn = "learn", Connect = "connect";
     private const long OpenMs = 25 * 3_600_000L;
 
+    /// <summary>They leave by an entrance. That beats the division of ports, which NAT ignores.</summary>
+    public bool SeesOwnSyns { get; init; }
+
     /// <summary>An address that is taken out of this set passes the table, which is how a successor ends it.</summary>
     public static string Gate(bool v4) => v4 ? "floating4" : "floating6";
 
@@ -44,6 +47,8 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
     public static NftTable Table(TableName name, DrainRules[] all, List<LinkInfo> links, RuleFeatures features)
     {
         var t = new NftTable(name) { IsOwned = features.HasFlag(RuleFeatures.Owner) };
+        all = Array.ConvertAll(
+            all, d => d.SeesOwnSyns && features.HasFlag(RuleFeatures.Egress) ? d with { OwnPorts = null } : d);
         bool hasEgress = features.HasFlag(RuleFeatures.Egress) && all.Any(static d => d.OwnPorts is null);
         bool mutes = features.HasFlag(RuleFeatures.Owner | RuleFeatures.Egress)
             && all.Any(static d => d.Forward is { IsV4: true, Plan.IsShared: false });
