@@ -82,6 +82,12 @@ public sealed class RunningResourceTests : IDisposable
     public void ClearState_ConfirmsTheFencing()
     {
         _daemon.Answers = static r => r.Command == FencingCommand.Confirm ? new(0) : null;
+        var keys = new Queue<ConsoleKeyInfo>(
+            [new('n', ConsoleKey.N, false, false, false), new('\r', ConsoleKey.Enter, false, false, false)]);
+        var terminal = _daemon.Services with { IsTerminal = static () => true, ReadKey = () => keys.Dequeue() };
+        Crm.Run(["node", "clearstate", "lb3"], TextReader.Null, TextWriter.Null, TextWriter.Null, terminal);
+        Assert.Empty(keys);
+        Assert.DoesNotContain(FencingCommand.Confirm, _daemon.Commands);
         Assert.Equal(0, Run("crm node clearstate lb3"));
         Assert.Contains(FencingCommand.Confirm, _daemon.Commands);
     }

@@ -340,7 +340,7 @@ public sealed partial class HealthChecker : IDisposable
         var address = rule?.Address ?? (c.IsAgent ? s.Agent!.Address : s.CheckAddress) ?? s.Address;
         int port = rule?.Port ?? rule?.AddressPort
             ?? (c.IsAgent ? s.Agent!.Port : s.CheckPort > 0 ? s.CheckPort : s.Config.CheckAddressPort ?? s.Port);
-        bool elsewhere = s.CheckAddress is not null || s.CheckPort > 0;
+        bool elsewhere = s.Config.CheckAddress is not null || s.Config.CheckPort > 0;
         c.Linger = rule?.Linger ?? false;
         c.OnlyConnects = c.Run!.OnlyConnects;
         c.SendProxy = !c.IsAgent && (rule is { SendProxy: true }

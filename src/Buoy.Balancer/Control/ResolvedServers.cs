@@ -221,7 +221,8 @@ internal sealed class ResolvedServers(
     {
         var addresses = r.Addresses.OrderBy(a => s.Config.ResolveNets.Any(n => n.Contains(a)) ? 0 : 1).ToList();
         var taken = s.Config.ResolveDuplicates ? [] : _users[r]
-            .Where(o => o != s && o.Backend == s.Backend && o.Port == s.Port && o.Address is not null)
+            .Where(o => o != s && o.Backend == s.Backend && o.Port == s.Port && o.Address is not null
+                && (o.Config.Index < s.Config.Index || !o.Address.Equals(s.Address)))
             .Select(o => o.Address!).ToHashSet();
         var address = s.Address is { } current && addresses.Contains(current) && !taken.Contains(current)
             ? current : addresses.Find(a => !taken.Contains(a));

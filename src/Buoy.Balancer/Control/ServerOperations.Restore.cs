@@ -50,18 +50,20 @@ public sealed partial class ServerOperations
             s.Port = saved.Port;
         }
 
+        // Configured (2) and not enabled (4). A check that is new in the file has neither.
+        static bool WasDisabled(int flags) => (flags & 6) == 2;
         if (s.Config.Check)
         {
             s.CheckStatus = (CheckStatus)saved.CheckStatus;
             s.CheckResult = (CheckResult)saved.CheckResult;
-            s.CheckEnabled = (saved.CheckState & 4) != 0;
+            s.CheckEnabled = !WasDisabled(saved.CheckState);
             s.CheckPort = saved.CheckPort > 0 ? saved.CheckPort : s.CheckPort;
             s.CheckAddress = saved.CheckAddress ?? s.CheckAddress;
         }
 
         if (s.Agent is { } agent)
         {
-            agent.Enabled = s.Health.HasAgent = (saved.AgentState & 4) != 0;
+            agent.Enabled = s.Health.HasAgent = !WasDisabled(saved.AgentState);
             agent.Address = saved.AgentAddress ?? agent.Address;
             agent.Port = saved.AgentPort > 0 ? saved.AgentPort : agent.Port;
         }

@@ -10,7 +10,7 @@ public sealed partial class ServerOperations
 {
     private static string Up(ServerRuntime s) => s.Health.State == OperationalState.Stopped ? "DOWN" : "UP";
 
-    /// <summary>At the start: the maintenance and drain of the one that is tracked.</summary>
+    /// <summary>At the start: the state of the one that is tracked.</summary>
     private static void BeginTracking(ServerRuntime s, long now)
     {
         for (var t = s.Tracked; t is not null; t = t.Tracked)
@@ -18,6 +18,16 @@ public sealed partial class ServerOperations
             if (t.Health.InMaintenance)
             {
                 s.Health.SetAdmin(AdminFlags.InheritedMaintenance, now);
+            }
+
+            if (t.Health.Draining)
+            {
+                s.Health.SetAdmin(AdminFlags.InheritedDrain, now);
+            }
+
+            if (t.Tracked is null && !s.Health.InMaintenance && t.Health.State != s.Health.State)
+            {
+                s.Health.Follow(t.Health.State, now);
             }
         }
     }

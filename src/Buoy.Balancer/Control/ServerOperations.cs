@@ -202,7 +202,8 @@ public sealed partial class ServerOperations(
         ref var slot = ref state.Servers[s.Config.Index];
         int weight = s.EffectiveWeight(now);
         slot.InMaintenance = s.Health.InMaintenance;
-        slot.IsDown = s.Health.InMaintenance || s.Health.State == OperationalState.Stopped;
+        slot.HasEndedBackups &= s.Counts;
+        slot.HasEndedSessions &= s.Health.InMaintenance || s.Health.State == OperationalState.Stopped;
         slot.Withheld = s.Health is { State: OperationalState.Starting, SlowStart: > 0 and var slow }
             ? (int)Math.Clamp(1000 - (1000 * (now - s.Health.LastChange) / slow), 0, 1000) : 0;
         slot.Weight = s.Backend.HasSlowStart ? weight : (weight + 15) / 16;
@@ -280,6 +281,7 @@ public sealed partial class ServerOperations(
     {
         if (s.Config.OnMarkedDown == "shutdown-sessions")
         {
+            state.Servers[s.Config.Index].HasEndedSessions = true;
             shutdownSessions(s.Config.Index);
         }
     }
@@ -288,6 +290,7 @@ public sealed partial class ServerOperations(
     {
         if (s is { Config: { OnMarkedUp: "shutdown-backup-sessions", Backup: false }, Counts: true })
         {
+            state.Servers[s.Config.Index].HasEndedBackups = true;
             s.Backend.Servers.FindAll(static b => b.Config.Backup).ForEach(b => shutdownSessions(b.Config.Index));
         }
     }

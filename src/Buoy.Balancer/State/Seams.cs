@@ -51,6 +51,9 @@ public sealed record BalancerState(BalancerConfig Config, Counters Counters, Ser
     /// <summary>The process waits for a takeover, and does not listen.</summary>
     public bool StandsBy { get; set; }
 
+    /// <summary>When a reload in a cluster started this process, in Unix ms; null: something else did.</summary>
+    public long? ReloadedAt { get; set; }
+
     /// <summary>The process is on its way out and accepts nothing new.</summary>
     public bool Stopping { get; set; }
 

@@ -63,9 +63,13 @@ public unsafe struct ServerSlot
     [FieldOffset(60)]
     public bool InMaintenance;
 
-    /// <summary>By a check or by maintenance. A server that drains is not.</summary>
+    /// <summary>It went down with <c>shutdown-sessions</c>, and still is. An initial state does not count.</summary>
     [FieldOffset(61)]
-    public bool IsDown;
+    public bool HasEndedSessions;
+
+    /// <summary>Likewise it came up with <c>shutdown-backup-sessions</c>.</summary>
+    [FieldOffset(62)]
+    public bool HasEndedBackups;
 }
 
 /// <summary>The slots of all servers, by <c>ServerConfig.Index</c>.</summary>

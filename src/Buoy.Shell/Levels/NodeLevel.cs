@@ -87,7 +87,8 @@ internal sealed class NodeLevel(Crm crm) : Level(crm)
             return false;
         }
 
-        if (Crm.Ask($"If {node} is not off, its resources will run twice. Is it off") == false)
+        if (!Crm.Force && Crm.Source.IsLive && Crm.Services.IsTerminal()
+            && !Crm.AskAtTerminal($"If {node} is not off, its resources will run twice. Is it off"))
         {
             return false;
         }

@@ -84,16 +84,20 @@ def owned(event: Callable[[Cluster], None], lab: Lab) -> None:
     lab.expect_sessions("at the end", "logged", "s", 0)
 
 
-def adopted_by_a_changed_file(setting: str, old: str, new: str, lab: Lab) -> None:
-    """Adoption must not keep a connection that the new configuration would have ended."""
+def adopted_after_a_reload(setting: str, lab: Lab) -> None:
+    """hard-stop-after ends it, and a server's initial state does not."""
     lab.sites()
-    lab.cluster.start([lab.cluster.listen("db", FRONT, lab.target, options="weight 7"), f"global\n  {setting}\n"])
+    lab.cluster.start([lab.cluster.listen("db", FRONT, lab.target, options="on-marked-down shutdown-sessions"),
+                       f"global\n  {setting}\n"])
     connections = lab.connect(2)
     lab.expect_protected(2)
-    if lab.protects or setting:
-        lab.cluster.await_active().run("sed", "-i", f"s/{old}/{new}/", "/etc/haproxy/haproxy.cfg")
-        lab.cluster.reload()
+    lab.cluster.await_active().run("sed", "-i", "s/on-marked-down/disabled &/", "/etc/haproxy/haproxy.cfg")
+    lab.cluster.reload()
+    if setting:
         lab.expect_told("after the reload", both_ends(connections), 10)
+    else:
+        time.sleep(3)
+        lab.expect_alive("after the reload", connections)
 
 
 def successor_without_protection(away: bool, lab: Lab) -> None:
@@ -173,9 +177,8 @@ EVENTS = {"failover": (Cluster.failover, True), "move": (Cluster.move, True), "r
 
 CASES = [
     *(Case(f"owner/{name}", partial(owned, event), needs) for name, (event, needs) in EVENTS.items()),
-    Case("adopted/replaced", partial(adopted_by_a_changed_file, "hard-stop-after 2s", f":{PORT} weight", ":9 weight")),
-    Case("adopted/down",
-         partial(adopted_by_a_changed_file, "", "weight 7", "disabled on-marked-down shutdown-sessions")),
+    Case("adopted/hard-stop", partial(adopted_after_a_reload, "hard-stop-after 2s")),
+    Case("adopted/disabled", partial(adopted_after_a_reload, "")),
     Case("successor/off", partial(successor_without_protection, False)),
     Case("successor/off-and-away", partial(successor_without_protection, True)),
     Case("server-on-node/active", partial(server_on_node, True)),

@@ -404,6 +404,7 @@ internal sealed class RuntimeReplica : IDisposable
     private void OnCaughtUp(bool isReload)
     {
         _isReload |= isReload;
+        _plane.State.ReloadedAt ??= isReload ? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() : null;
         SettleStateFile();
         Tables.Share();
         if (_isCaughtUp)

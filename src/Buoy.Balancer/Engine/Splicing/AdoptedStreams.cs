@@ -92,19 +92,17 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
         _names[m.Tag] = sessions.NameOf(c);
         _tags[sessions.NameOf(c)] = m.Tag;
         CloseIf(m.Tag, SettleMs, 'D', () => server is not null && WasShutDown(server));
-        if (shard.Config.Global.HardStopAfter is > 0 and var limit)
+
+        // The process before a reload may have accepted for a moment longer.
+        if (shard.Config.Global.HardStopAfter is > 0 and var limit && shard.Plane.State.ReloadedAt is { } reload)
         {
-            CloseIf(m.Tag, (long)limit, 'K', () => server is null || shard.Servers[server.Index].InMaintenance
-                || !to.Equals(SpliceTrials.AddressOf(shard.Servers[server.Index])));
+            CloseIf(m.Tag, (long)limit, 'K', () => m.Terms.BegunAt < reload + SettleMs);
         }
     }
 
     /// <summary>A change of state would have ended the connection, had it been here by then.</summary>
-    private bool WasShutDown(ServerConfig server) =>
-        (server.OnMarkedDown == "shutdown-sessions" && shard.Servers[server.Index].IsDown)
-        || (server.Backup && shard.Config.Proxies[server.Proxy].Servers.Any(s =>
-            s is { OnMarkedUp: "shutdown-backup-sessions", Backup: false }
-            && shard.Servers[s.Index] is { Eligible: 1, Weight: > 0 }));
+    private bool WasShutDown(ServerConfig server) => shard.Servers[server.Index].HasEndedSessions || (server.Backup
+        && shard.Config.Proxies[server.Proxy].Servers.Any(s => shard.Servers[s.Index].HasEndedBackups));
 
     /// <summary>Closes a connection if the reason holds both now and after the delay.</summary>
     private void CloseIf(ulong tag, long delayMs, char cause, Func<bool> reason)
@@ -143,9 +141,10 @@ internal sealed unsafe class AdoptedStreams<TPoller>(
             }
         }
 
-        // Renamed, or handed over by a release that names no server.
-        return _servers.GetValueOrDefault(key)
-            ?? all.Where(s => at.Equals(SpliceTrials.AddressOf(shard.Servers[s.Index])))
-                .OrderBy(s => s.Proxy != (frontend.DefaultBackend ?? frontend.Index)).FirstOrDefault();
+        // Generated lists give a name to another machine, and earlier releases name no server.
+        bool IsThere(ServerConfig s) => at.Equals(SpliceTrials.AddressOf(shard.Servers[s.Index]));
+        return _servers.GetValueOrDefault(key) is { } named
+            ? config.Proxies[named.Proxy].Servers.Prepend(named).FirstOrDefault(IsThere, named)
+            : all.Where(IsThere).OrderBy(s => s.Proxy != (frontend.DefaultBackend ?? frontend.Index)).FirstOrDefault();
     }
 }
