@@ -4,6 +4,17 @@ namespace Buoy.Agents.Tests;
 
 public sealed class AnnounceTests
 {
+    [Fact]
+    public void IncludedFilter_CountsAsAChangeOfTheRoutingDaemon()
+    {
+        var directory = Directory.CreateTempSubdirectory();
+        long before = BgpSessions.LastChange(directory.FullName);
+        File.WriteAllText($"{directory.CreateSubdirectory("conf.d")}/filter.conf", "");
+        long after = BgpSessions.LastChange(directory.FullName);
+        directory.Delete(recursive: true);
+        Assert.True(after > before);
+    }
+
     [Theory]
     [InlineData("announce=bgp", "parameter announce=\"bgp\": expected arp, route, command, probe or agent")]
     [InlineData("announce=command", "parameter announce_command is mandatory")]

@@ -53,6 +53,32 @@ public sealed class JoinTests : IDisposable
     }
 
     [Fact]
+    public void LargeFile_Arrives_AndSoDoItsVariables()
+    {
+        const string Both = "/etc/haproxy/haproxy.cfg /etc/default/haproxy";
+        Sh(_c.Second, $"rm -f {Both}").Require("rm");
+        Sh(_c.First, $"set -- {Both}; seq -f '# %f' 99999 >>$1; echo APP=/shop >$2").Require("write");
+        var (host, code) = Invite();
+        Join(host, code).Require("join");
+        Assert.Equal(Sh(_c.First, $"md5sum {Both}").Output, Sh(_c.Second, $"md5sum {Both}").Output);
+    }
+
+    [Fact]
+    public void Join_OfAClusterWithTwoLinks_IsRefused_AndChangesNothing()
+    {
+        Sh(_c.First, "sed -i '/ring0_addr/a ring1_addr: 192.0.2.77' /etc/corosync/corosync.conf").Require("sed");
+        string before = Sh(_c.First, $"md5sum {Files}").Output;
+        var (host, code) = Invite();
+        Assert.Contains("with all its addresses", Join(host, code).Errors);
+        Assert.Equal(before, Sh(_c.First, $"md5sum {Files}").Output);
+    }
+
+    [Fact]
+    public void Init_ForKubernetes_WritesTheFileThatTheUnitNames() => Sh(_c.First,
+        $"echo CONFIG=/etc/haproxy/own.cfg >/etc/default/haproxy; {_c.Program} init --no-invite --address 192.0.2.20 "
+        + "--kubernetes 192.0.2.31; grep 192.0.2.31 /etc/haproxy/own.cfg").Require("grep");
+
+    [Fact]
     public void Code_OfAJoinThatFailedHalfWay_IsUsedUp()
     {
         var (host, code) = Invite();

@@ -512,8 +512,10 @@ public sealed class MigrateTests
                 {{line}}
                 sorry_server 127.0.0.1 80
                 real_server 10.0.0.1 80 { HTTP_GET { url { path / } } }
+                real_server 10.0.0.2 80 { HTTP_GET { virtualhost other.test } }
             }
             """);
+        Assert.Contains(plan.Left, static l => l.Text.Contains("first server's Host", StringComparison.Ordinal));
         Assert.Contains($"hdr Host {host}\n", plan.HaproxyCfg);
         Assert.Contains(plan.Left, static l => l.Text.Contains("needs port 80 too", StringComparison.Ordinal));
     }
@@ -524,6 +526,10 @@ public sealed class MigrateTests
     [InlineData("A=\"-f \\\n\\\"x\\d\"", "-f \"x\\d")]
     public void Variables_AreReadAsBySystemd(string text, string value) =>
         Assert.Equal(value, Linux.UnitVariables.Parse(text)["A"]);
+
+    [Fact]
+    public void Variables_OfADropIn_Count() => Assert.Equal("[A, a b] [B, 5%] [C, c d]", string.Join(
+        ' ', Linux.UnitVariables.OfUnit(["[Service]\nEnvironment=\"A=a b\" \\\n B=5%% C='c d'\n"], [])));
 
     private static IMigrationPlan Of(params string[] files)
     {

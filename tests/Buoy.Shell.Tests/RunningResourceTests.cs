@@ -84,7 +84,10 @@ public sealed class RunningResourceTests : IDisposable
         _daemon.Answers = static r => r.Command == FencingCommand.Confirm ? new(0) : null;
         var keys = new Queue<ConsoleKeyInfo>(
             [new('n', ConsoleKey.N, false, false, false), new('\r', ConsoleKey.Enter, false, false, false)]);
-        var terminal = _daemon.Services with { IsTerminal = static () => true, ReadKey = () => keys.Dequeue() };
+        var terminal = new ShellServices
+        {
+            CibFile = null, ControlSocket = _daemon.Socket, IsTerminal = static () => true, ReadKey = keys.Dequeue,
+        };
         Crm.Run(["node", "clearstate", "lb3"], TextReader.Null, TextWriter.Null, TextWriter.Null, terminal);
         Assert.Empty(keys);
         Assert.DoesNotContain(FencingCommand.Confirm, _daemon.Commands);

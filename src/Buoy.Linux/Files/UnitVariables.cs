@@ -6,7 +6,41 @@ namespace Buoy.Linux;
 public static partial class UnitVariables
 {
     /// <summary>Those of haproxy.service. haproxy.cfg may use them, also in rules that deny.</summary>
-    public static Dictionary<string, string> OfBalancer() => Read(["/etc/default/haproxy", "/etc/sysconfig/haproxy"]);
+    public static Dictionary<string, string> OfBalancer() => OfUnit(
+        from unit in (string[])["haproxy", "buoy-balancer"]
+        let directory = $"/etc/systemd/system/{unit}.service.d"
+        where Directory.Exists(directory)
+        from file in Directory.GetFiles(directory, "*.conf", new EnumerationOptions()).Order(StringComparer.Ordinal)
+        select Text(file),
+        ["/etc/default/haproxy", "/etc/sysconfig/haproxy"]);
+
+    /// <param name="dropIns">Their texts. What a file sets wins over their <c>Environment</c>.</param>
+    /// <param name="files">Those that the unit itself names.</param>
+    public static Dictionary<string, string> OfUnit(IEnumerable<string> dropIns, List<string> files)
+    {
+        Dictionary<string, string> direct = [];
+        foreach (string line in dropIns.SelectMany(static t => t.Replace("\\\n", " ").Replace("%%", "%").Split('\n')))
+        {
+            switch (line.Split('=', 2, StringSplitOptions.TrimEntries))
+            {
+                case ["EnvironmentFile", var file]:
+                    files = file == "" ? [] : [.. files, file.TrimStart('-')];
+                    break;
+                case ["Environment", var words]:
+                    direct = words == "" ? [] : direct;
+                    foreach (string[] pair in Word().Matches(words)
+                        .Select(static m => string.Concat(m.Groups["c"].Captures).Split('=', 2))
+                        .Where(static pair => pair is [not "", _]))
+                    {
+                        direct[pair[0]] = pair[1];
+                    }
+
+                    break;
+            }
+        }
+
+        return Read([.. files]).UnionBy(direct, static v => v.Key).ToDictionary();
+    }
 
     /// <summary>Lets this process read haproxy.cfg as the balancer does.</summary>
     public static void AdoptBalancers()
@@ -18,17 +52,19 @@ public static partial class UnitVariables
     }
 
     /// <summary>The last assignment counts. A file that is missing, or only for root, has none.</summary>
-    public static Dictionary<string, string> Read(string[] files) => Parse(string.Join('\n', files.Select(static f =>
+    public static Dictionary<string, string> Read(string[] files) => Parse(string.Join('\n', files.Select(Text)));
+
+    private static string Text(string file)
     {
         try
         {
-            return File.Exists(f) ? File.ReadAllText(f) : "";
+            return File.Exists(file) ? File.ReadAllText(file) : "";
         }
         catch (UnauthorizedAccessException)
         {
             return "";
         }
-    })));
+    }
 
     public static Dictionary<string, string> Parse(string text)
     {
@@ -47,6 +83,9 @@ public static partial class UnitVariables
         (?:'(?<single>[^']*)'|"(?<double>(?:\\.|[^"\\])*)")?(?<plain>(?:\\.|[^\n\\])*)
         """, RegexOptions.Multiline | RegexOptions.Singleline | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex Assignment();
+
+    [GeneratedRegex("""(?:"(?:\\(?<c>.)|(?<c>[^"\\]))*"|'(?<c>[^']*)'|\\?(?<c>\S))+""")]
+    private static partial Regex Word();
 
     [GeneratedRegex("""\\(?:\n|(["\\`$]))""")]
     private static partial Regex QuotedEscape();

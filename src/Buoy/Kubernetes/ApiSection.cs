@@ -10,6 +10,8 @@ namespace Buoy.Kubernetes;
 /// <param name="IsRunning">The cluster has a balancer already, which must load the section.</param>
 internal sealed record ApiSection(string Text, string Parameters, bool IsRunning)
 {
+    private static string Target => Migrate.InstalledStack.BalancerFiles()[0];
+
     /// <summary>Changes nothing yet. Null: <paramref name="refuse"/> has got the reason.</summary>
     public static ApiSection? Plan(
         string[] words, UdpAddress? floating, ExistingCluster existing, Action<string> refuse)
@@ -24,7 +26,7 @@ internal sealed record ApiSection(string Text, string Parameters, bool IsRunning
             var servers = new ApiServers(words, floating is null ? null : IPAddress.Parse($"{floating}"),
                 static a => UdpInterfaces.List().Any(i => i.Address == UdpAddress.Parse($"{a}")));
             string text = servers.MissingIn(
-                File.Exists(NodeFiles.Balancer) ? File.ReadAllText(NodeFiles.Balancer) : "");
+                File.Exists(Target) ? File.ReadAllText(Target) : "");
             return servers.Listener.SharesPort && text.Length > 0 && existing.Lacks($"{floating}", PortMap.Parameter)
                 ? throw new FormatException("--kubernetes names this machine, so the resource of the floating IP "
                     + $"needs{servers.Listener.Parameters} first; crm configure edit changes resources")
@@ -45,8 +47,8 @@ internal sealed record ApiSection(string Text, string Parameters, bool IsRunning
             return true;
         }
 
-        File.AppendAllText(NodeFiles.Balancer, Text);
-        Console.WriteLine($"added the section 'listen {ApiListener.Name}' to {NodeFiles.Balancer}");
+        File.AppendAllText(Target, Text);
+        Console.WriteLine($"added the section 'listen {ApiListener.Name}' to {Target}");
         return !IsRunning || CommandTree.Run(["apply"], Console.Out, Console.Error) == 0;
     }
 }

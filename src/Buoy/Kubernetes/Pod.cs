@@ -16,6 +16,7 @@ internal static class Pod
     private const int RetryMs = 3000, KeyPollMs = 1000, MetricsRetryMs = 30_000;
 
     private static string s_differing = "";
+    private static bool s_isNew;
 
     /// <summary>Returns the daemon's exit status.</summary>
     public static int Run(ControlPlane plane, string secretPath, IPEndPoint? metrics)
@@ -133,6 +134,12 @@ internal static class Pod
         {
             // Also while the nodes disagree: this manifest may be the one that was loaded, and be corrected next.
             NodeFiles.Write(path, Encoding.UTF8.GetBytes(lines));
+            s_isNew = true;
+        }
+        else if (s_isNew && before == lines && s_differing is [_, ..])
+        {
+            // The cluster may have another node's manifest, so this one must be loaded once all agree.
+            NodeFiles.Write(path, Encoding.UTF8.GetBytes(before = lines + "# not loaded\n"));
         }
 
         if (!ClusterStart.Configure("kubernetes run", lines, isQuiet: true) || !AllAgree(lines)

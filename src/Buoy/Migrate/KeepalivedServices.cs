@@ -133,7 +133,14 @@ internal static class KeepalivedServices
             .ForEach(static c => c.Refuse("this server gets the HTTP check of the others"));
         string path = Common(urls, "path")?.Value ?? "/";
         text += $"  option httpchk GET {CrmText.ShellWord(path)}\n";
-        var host = Common([.. urls, .. checks, .. servers, service], "virtualhost");
+        var hosts = servers.ConvertAll(r => new[] { r.Find(kinds)?.Find("url"), r.Find(kinds), r, service }
+            .Select(static s => s?.Take("virtualhost")).ToList().Find(static h => h is not null));
+        var host = hosts[0];
+        foreach (var (other, _) in servers.Zip(hosts).Where(p => p.Second?.Value != host?.Value))
+        {
+            other.Refuse("its check gets the first server's Host header: a backend has one request for all");
+        }
+
         text += $"  http-check send hdr Host {(host is not null ? CrmText.ShellWord(host.Value.Replace("%", "%%"))
             : servers[0].Value.Contains(':') ? "[%[bc_dst]]" : "%[bc_dst]")}\n";
         return Common(urls, "status_code") is not { } code ? text

@@ -116,13 +116,16 @@ internal static class InviteCommand
             string after = StarterFiles.WithNode(before, request.Node, address);
             string? problem = request.Node == HostName.Full
                 ? $"both nodes are called {request.Node}: rename one (hostnamectl set-hostname NAME)"
-                : after == before ? OtherAddress(before, request) : ThirdVote();
+                : after == before ? OtherAddress(before, request) : Invalid(after, request.Node) ?? ThirdVote();
             var answer = new JoinAnswer(problem, Encoding.UTF8.GetBytes(after), File.ReadAllBytes(NodeFiles.Key),
                 File.Exists(NodeFiles.Balancer) ? File.ReadAllBytes(NodeFiles.Balancer) : [])
             {
                 Environment = File.Exists(NodeFiles.Environment) ? File.ReadAllBytes(NodeFiles.Environment) : null,
+                BalancerVariables = UnitVariables.Read([NodeFiles.BalancerVariables]).Count > 0
+                    ? File.ReadAllBytes(NodeFiles.BalancerVariables) : null,
                 BirdConf = BirdFile.For(IPAddress.Parse(address)),
                 Modes = ((string[])[NodeFiles.Corosync, NodeFiles.Balancer, NodeFiles.Environment])
+                    .Append(NodeFiles.BalancerVariables)
                     .Where(File.Exists).ToDictionary(static path => path, NodeFiles.ModeOf),
             };
             isSpent = problem is null;
@@ -161,6 +164,21 @@ internal static class InviteCommand
         return nodes.Count == 0 || nodes.SelectMany(static n => n.Addresses).OfType<string>().Any(MayBeOwn) ? null
             : $"corosync.conf has {request.Node} at another address. If that machine is gone for good, run this on "
                 + $"{HostName.Full} and join again: crm cluster remove -F {request.Node}";
+    }
+
+    /// <summary>Only one address of the node is known here, and a cluster with several links needs all.</summary>
+    private static string? Invalid(string text, string node)
+    {
+        try
+        {
+            _ = CorosyncConfig.Parse(text, NodeFiles.Corosync);
+            return null;
+        }
+        catch (CorosyncConfigException e)
+        {
+            return $"{e.Message}. Add {node} with all its addresses to that file on {HostName.Full}, run "
+                + "corosync-cfgtool -R there, and join again";
+        }
     }
 
     /// <summary>Why a pair must not get a third node now; null: it may.</summary>

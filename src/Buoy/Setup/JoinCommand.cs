@@ -108,7 +108,7 @@ internal static class JoinCommand
         JoinWire.Send(stream, own);
         JoinWire.Send(stream, code.Seal("request", salt,
             JsonSerializer.SerializeToUtf8Bytes(request, JoinJson.Default.JoinRequest)));
-        if (code.Open("answer", salt, JoinWire.Receive(stream)) is not { } text
+        if (code.Open("answer", salt, JoinWire.Receive(stream, JoinWire.LongestAnswer)) is not { } text
             || JsonSerializer.Deserialize(text, JoinJson.Default.JoinAnswer) is not { } answer)
         {
             return "the response was not authenticated with this code";
@@ -155,6 +155,13 @@ internal static class JoinCommand
         {
             Write(NodeFiles.Environment, environment);
             Console.WriteLine($"wrote {NodeFiles.Environment}");
+        }
+
+        // A machine's own values, such as its address, stay.
+        if (answer.BalancerVariables is { } variables && UnitVariables.Read([NodeFiles.BalancerVariables]).Count == 0)
+        {
+            Write(NodeFiles.BalancerVariables, variables);
+            Console.WriteLine($"wrote {NodeFiles.BalancerVariables}");
         }
 
         if (answer.BirdConf is { } bird)

@@ -13,6 +13,9 @@ internal sealed record JoinAnswer(string? Problem, byte[] CorosyncConf, byte[] A
     /// <summary>The daemon's environment file; null: there is none.</summary>
     public byte[]? Environment { get; init; }
 
+    /// <summary>Likewise the balancer's, where it sets anything.</summary>
+    public byte[]? BalancerVariables { get; init; }
+
     /// <summary>BIRD's configuration, where <c>buoy init --bgp</c> has written one.</summary>
     public string? BirdConf { get; init; }
 
@@ -35,7 +38,8 @@ internal static class JoinWire
     /// (5415).</summary>
     public const int Port = 5416;
 
-    private const int Longest = 1 << 20;
+    /// <summary>Only the message with the files is large.</summary>
+    public const int LongestAnswer = 256 << 20;
 
     public static void Send(Stream stream, byte[] message)
     {
@@ -46,12 +50,12 @@ internal static class JoinWire
     }
 
     /// <summary>Throws <see cref="IOException"/> where the other side does not keep to the protocol.</summary>
-    public static byte[] Receive(Stream stream)
+    public static byte[] Receive(Stream stream, int longest = 1 << 20)
     {
         byte[] length = new byte[4];
         stream.ReadExactly(length);
         int n = BinaryPrimitives.ReadInt32BigEndian(length);
-        if (n is < 0 or > Longest)
+        if (n < 0 || n > longest)
         {
             throw new IOException("the peer does not use Buoy's join protocol");
         }

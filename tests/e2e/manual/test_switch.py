@@ -156,6 +156,7 @@ def test_switch_from_haproxy(pair):
     pair.start_keepalived()
     with pair.measured("to Buoy"):
         on(pair.both, "./buoy migrate", "./buoy migrate --keep-haproxy", "apt install ./buoy-balancer_*.deb",
+           "test -L /etc/systemd/system/multi-user.target.wants/buoy-balancer.service",
            "systemctl reload haproxy")
     pair.keepalived_fails_over()
     with pair.measured("back"):

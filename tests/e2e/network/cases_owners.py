@@ -84,14 +84,14 @@ def owned(event: Callable[[Cluster], None], lab: Lab) -> None:
     lab.expect_sessions("at the end", "logged", "s", 0)
 
 
-def adopted_after_a_reload(setting: str, lab: Lab) -> None:
-    """hard-stop-after ends it, and a server's initial state does not."""
+def adopted_after_a_reload(setting: str, edit: str, lab: Lab) -> None:
+    """hard-stop-after ends it, and neither a server's initial state nor another one's failure does."""
     lab.sites()
     lab.cluster.start([lab.cluster.listen("db", FRONT, lab.target, options="on-marked-down shutdown-sessions"),
                        f"global\n  {setting}\n"])
     connections = lab.connect(2)
     lab.expect_protected(2)
-    lab.cluster.await_active().run("sed", "-i", "s/on-marked-down/disabled &/", "/etc/haproxy/haproxy.cfg")
+    lab.cluster.await_active().run("sed", "-Ei", edit, "/etc/haproxy/haproxy.cfg")
     lab.cluster.reload()
     if setting:
         lab.expect_told("after the reload", both_ends(connections), 10)
@@ -177,8 +177,10 @@ EVENTS = {"failover": (Cluster.failover, True), "move": (Cluster.move, True), "r
 
 CASES = [
     *(Case(f"owner/{name}", partial(owned, event), needs) for name, (event, needs) in EVENTS.items()),
-    Case("adopted/hard-stop", partial(adopted_after_a_reload, "hard-stop-after 2s")),
-    Case("adopted/disabled", partial(adopted_after_a_reload, "")),
+    Case("adopted/hard-stop", partial(adopted_after_a_reload, "hard-stop-after 2s", "")),
+    Case("adopted/disabled", partial(adopted_after_a_reload, "", "s/on-marked-down/disabled &/")),
+    Case("adopted/renumbered",
+         partial(adopted_after_a_reload, "", r"s/server s (\S+)/server t \1\n  server s 127.0.0.1:9 check/")),
     Case("successor/off", partial(successor_without_protection, False)),
     Case("successor/off-and-away", partial(successor_without_protection, True)),
     Case("server-on-node/active", partial(server_on_node, True)),

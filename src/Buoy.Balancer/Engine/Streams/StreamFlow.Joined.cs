@@ -99,6 +99,8 @@ internal sealed unsafe partial class StreamFlow<TPoller>
             else
             {
                 CountServerAbort(c);
+                c->BackendCounters[(int)Counter.ResponseErrors]++;
+                c->ServerCounters[(int)Counter.ResponseErrors]++;
                 Follow(c, Outcome.Fail(0, 'S', 'D'));
             }
 
