@@ -22,6 +22,7 @@ public sealed class RunningResourceTests : IDisposable
     [InlineData("resource move all force", "//rsc_location[@node='lb2']", "//rsc_location[@node='lb1']")]
     [InlineData("resource stop db;resource start t", "//nvpair[@value='Started']", "//nvpair[@value='Stopped']")]
     [InlineData("resource manage db;resource unmanage all", "//nvpair[@value='false']", "//primitive//nvpair")]
+    [InlineData("resource unmanage db;configure erase", "//resources", "//primitive")]
     [InlineData("resource trace db monitor", "//op//nvpair[@name='trace_ra']", "//primitive/instance_attributes")]
     [InlineData("resource trace db;resource untrace db", "//op[@id='o']", "//nvpair[@name='trace_ra']")]
     public void Command_ChangesWhatIsMeant(string lines, string present, string absent)

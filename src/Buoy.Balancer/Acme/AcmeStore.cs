@@ -80,8 +80,11 @@ internal sealed class AcmeStore : IDisposable
             var own = _config.Certificates.Certificates[wanted.Name];
             if (IsIssued(own.Facts, wanted))
             {
-                // A file that was written after the state file is the operator's choice, however old its certificate.
-                bool isChosen = !_share.IsKept && File.GetLastWriteTimeUtc(wanted.File)
+                // A file that was written after the state file is the operator's choice. One that is near its
+                // renewal is rather the stored one's predecessor, copied there again.
+                bool isFresh = own.Facts.NotAfter - DateTimeOffset.UtcNow
+                    > (own.Facts.NotAfter - own.Facts.NotBefore) * 0.4;
+                bool isChosen = isFresh && !_share.IsKept && File.GetLastWriteTimeUtc(wanted.File)
                     > File.GetLastWriteTimeUtc(SectionOf(wanted).AccountKey + ".state");
                 _share.Tell(SecretOf(wanted, own, isChosen ? Now + 1 : 0));
                 _filed[NameOf("certificate", wanted)] = TextOf(own);

@@ -22,14 +22,12 @@ internal sealed class LogForwarder(IReadOnlyList<LogForwardConfig> sections, Act
     private readonly SemaphoreSlim[] _places =
         [.. sections.Select(static s => new SemaphoreSlim(s.MaxConn > 0 ? s.MaxConn : int.MaxValue))];
 
-    public bool HasSenders
+    /// <summary>The addresses of those that are connected.</summary>
+    public IPEndPoint?[] Senders()
     {
-        get
+        lock (_connections)
         {
-            lock (_connections)
-            {
-                return _connections.Count > 0;
-            }
+            return [.. _connections.Select(static c => c.RemoteEndPoint as IPEndPoint)];
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
@@ -186,6 +187,11 @@ public sealed class LogRing(RingConfig config) : IDisposable
         }
     }
 
+    private readonly ConcurrentDictionary<RingServer, IPEndPoint?> _sources = new();
+
+    public bool SendsFrom(IPEndPoint? source) => source is not null && _sources.Values.Any(own =>
+        own?.Port == source.Port && own.Address.MapToIPv6().Equals(source.Address.MapToIPv6()));
+
     private void Forward(RingServer server)
     {
         const int Again = 1000;
@@ -213,6 +219,7 @@ public sealed class LogRing(RingConfig config) : IDisposable
 
             try
             {
+                _sources[server] = socket.LocalEndPoint as IPEndPoint;
                 Interlocked.Increment(ref _connected);
                 while (Next(ref number, server, batch) is > 0 and var count
                     && (server.Locate?.Invoke() is not { } present || present.Equals(address)))

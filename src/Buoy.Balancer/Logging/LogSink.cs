@@ -129,7 +129,9 @@ public sealed class LogSink : ILogSink, IDisposable
         _forwarder?.Start();
     }
 
-    public bool HasSenders => _forwarder?.HasSenders == true;
+    /// <summary>This process's own rings do not count: it would wait for itself.</summary>
+    public bool HasSenders =>
+        _forwarder?.Senders().Any(s => !_rings.Values.Concat(_hidden.Values).Any(r => r.SendsFrom(s))) == true;
 
     public void StopListening() => _forwarder?.StopListening();
 

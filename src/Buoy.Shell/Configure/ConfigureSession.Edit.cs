@@ -15,7 +15,7 @@ public sealed partial class ConfigureSession
     public bool Delete(IEnumerable<string> arguments)
     {
         bool force = Force, good = true;
-        HashSet<string> running = Running();
+        HashSet<string> running = Running(onlyManaged: true);
         var known = Objects(_cib).Select(IdOf).ToHashSet();
         foreach (string id in arguments)
         {
@@ -166,8 +166,8 @@ public sealed partial class ConfigureSession
     }
 
     /// <summary>Primitives that are active somewhere.</summary>
-    internal HashSet<string> Running() => [.. StatusNow().Resources.SelectMany(r => r.Primitives())
-        .Where(p => p.On.Count > 0).Select(p => p.Id)];
+    internal HashSet<string> Running(bool onlyManaged = false) => [.. StatusNow().Resources
+        .SelectMany(r => r.Primitives()).Where(p => p.On.Count > 0 && (p.Managed || !onlyManaged)).Select(p => p.Id)];
 
     /// <summary>rename OLD NEW</summary>
     public bool Rename(string old, string name)
@@ -519,7 +519,7 @@ public sealed partial class ConfigureSession
         static IEnumerable<string> Primitives(CibDocument cib) =>
             (cib.Section("resources")?.Descendants("primitive") ?? []).Select(IdOf);
         List<string> gone = [.. Primitives(_base).Except(Primitives(_cib)).Except(_deletedByForce)];
-        gone = gone.Count == 0 ? gone : [.. gone.Intersect(Running())];
+        gone = gone.Count == 0 ? gone : [.. gone.Intersect(Running(onlyManaged: true))];
         gone.ForEach(id => _messages.Error($"resource {id} is running, can't delete it"));
         return gone.Count == 0;
     }

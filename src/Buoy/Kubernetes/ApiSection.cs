@@ -10,7 +10,8 @@ namespace Buoy.Kubernetes;
 /// <param name="IsRunning">The cluster has a balancer already, which must load the section.</param>
 internal sealed record ApiSection(string Text, string Parameters, bool IsRunning)
 {
-    private static string Target => Migrate.InstalledStack.BalancerFiles()[0];
+    private static string Target => Migrate.InstalledStack.BalancerFiles()[0] is var first && Directory.Exists(first)
+        ? Path.Combine(first, "kubernetes.cfg") : first;
 
     /// <summary>Changes nothing yet. Null: <paramref name="refuse"/> has got the reason.</summary>
     public static ApiSection? Plan(

@@ -133,6 +133,7 @@ internal static class KeepalivedServices
             .ForEach(static c => c.Refuse("this server gets the HTTP check of the others"));
         string path = Common(urls, "path")?.Value ?? "/";
         text += $"  option httpchk GET {CrmText.ShellWord(path)}\n";
+        servers = servers.FindAll(r => r.Find(kinds) is not null);
         var hosts = servers.ConvertAll(r => new[] { r.Find(kinds)?.Find("url"), r.Find(kinds), r, service }
             .Select(static s => s?.Take("virtualhost")).ToList().Find(static h => h is not null));
         var host = hosts[0];

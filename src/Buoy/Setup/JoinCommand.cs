@@ -158,7 +158,7 @@ internal static class JoinCommand
         }
 
         // A machine's own values, such as its address, stay.
-        if (answer.BalancerVariables is { } variables && UnitVariables.Read([NodeFiles.BalancerVariables]).Count == 0)
+        if (answer.BalancerVariables is { } variables && UnitVariables.OfBalancer().Count == 0)
         {
             Write(NodeFiles.BalancerVariables, variables);
             Console.WriteLine($"wrote {NodeFiles.BalancerVariables}");

@@ -30,7 +30,7 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
     private readonly UdpConfig _limits = section.Proxy.Udp!;
     private UdpListener? _listener;
     private FlowRecord _record;
-    private long _activeAt, _responsesBefore;
+    private long _activeAt, _responsesBefore, _owedSince;
     private bool _takesRequests;
 
     public bool IsActive => _listener is not null;
@@ -75,10 +75,11 @@ internal sealed unsafe class UdpFlow(UdpSection section) : SideLink(section.Shar
         // A client that keeps asking must not keep its flow to a silent server alive.
         bool isUnanswered = _limits is { Requests: 0, Responses: > 0 } && _record.Requests > 0
             && _record.Responses == _responsesBefore;
-        (_activeAt, _responsesBefore) = (isUnanswered ? _activeAt : Shard.Now, _record.Responses);
+        (_activeAt, _responsesBefore) = (Shard.Now, _record.Responses);
+        _owedSince = isUnanswered ? _owedSince : Shard.Now;
         _record.BytesIn += request.Length;
         Count(Counter.BytesIn, request.Length, isSent ? null : Counter.DeniedRequests);
-        if (++_record.Requests == _limits.Requests)
+        if (++_record.Requests == _limits.Requests || Shard.Now - _owedSince >= section.Proxy.Timeouts.Client)
         {
             Unlist();
         }

@@ -38,7 +38,8 @@ internal sealed partial class CrmResource
     private static string Owner(ToolCall c, XElement element, string name)
     {
         string id = (string)element.Attribute("id")!;
-        XElement? whole = element.Ancestors().FirstOrDefault(e => e.Name.LocalName is "clone" or "master" or "bundle");
+        XElement? whole = element.Ancestors().Take(1)
+            .FirstOrDefault(e => e.Name.LocalName is "clone" or "master" or "bundle");
         if (whole is null || !c.Options.Has("meta") || c.Options.Has("force"))
         {
             return id;
@@ -50,9 +51,9 @@ internal sealed partial class CrmResource
     }
 
     /// <summary>A resource, after those in it whose own meta attribute would win over its one.</summary>
-    private static List<string> WithOverrides(CibDocument cib, string rsc, string name) =>
+    private static List<string> WithOverrides(CibDocument cib, string rsc, string name, bool isDeep = false) =>
     [
-        .. (CibEdits.Resource(cib, rsc)?.Descendants() ?? [])
+        .. (CibEdits.Resource(cib, rsc) is not { } outer ? [] : isDeep ? outer.Descendants() : outer.Elements())
             .Where(static e => e.Name.LocalName is "primitive" or "group").Select(static e => e.Attribute("id")!.Value)
             .Where(id => CibEdits.Attribute(cib, id, "meta", name) is not null),
         rsc,
@@ -76,7 +77,7 @@ internal sealed partial class CrmResource
     {
         // It undoes what Set has done, wherever that was.
         string named = (string)element.Attribute("id")!;
-        string? whole = (string?)element.Ancestors()
+        string? whole = (string?)element.Ancestors().Take(1)
             .FirstOrDefault(static e => e.Name.LocalName is "clone" or "master" or "bundle")?.Attribute("id");
         string? Value(string id) => (string?)CibEdits.Attribute(c.Cib, id, "meta", name)?.Attribute("value");
         string[] above = whole is not null && (Value(named) ?? Value(whole)) == Value(whole) ? [whole] : [];
@@ -261,7 +262,7 @@ internal sealed partial class CrmResource
         else
         {
             undo = static () => { };
-            foreach (string id in WithOverrides(c.Cib, rsc, "target-role"))
+            foreach (string id in WithOverrides(c.Cib, rsc, "target-role", isDeep: true))
             {
                 string? before = (string?)CibEdits.Attribute(c.Cib, id, "meta", "target-role")?.Attribute("value");
                 c.Edits.SetAttribute(id, "meta", "target-role", "Stopped");
