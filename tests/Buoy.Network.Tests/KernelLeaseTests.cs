@@ -277,7 +277,6 @@ public sealed class KernelLeaseTests
                 {
                     DropsSpoofed = own.IsIPv4(), Masquerades = true, Router = own,
                 },
-                Copies = new(Link.Index, "v0", new(1), new(2), new(3)),
                 Tunnel = new(1500, new HashSet<IPAddress> { own }),
                 PortMaps = [new(6443, 6442)],
             }, this);

@@ -3,7 +3,6 @@ using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.Announcing;
 using Buoy.Network.Fitness;
-using Buoy.Network.GuardHost;
 
 namespace Buoy.Agents.Fitness;
 
@@ -31,7 +30,6 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
         {
             _segments[(link.Index, family)] = new(loop, stack, options.Addresses!, link.Index, family);
             _others.Add((link.Index, new PortWatch(loop, stack, options.Addresses!, new(link.Index, family))));
-            _others.Add((link.Index, new SynCopies(loop, options.Addresses!, new(link.Index, family))));
         }
     }
 

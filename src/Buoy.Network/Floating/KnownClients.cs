@@ -237,7 +237,7 @@ internal sealed class KnownClients(AddressHost host, AddressNode node)
     {
         node.Link?.Send(NewClients.Write(node.Heartbeats.Key, node.Node, host.Name, flows,
             kernel.Address.IsIPv4()));
-        node.NewClientsAt = Math.Max(node.NewClientsAt, Now - BurstMs) + NewClients.GapMs(flows.Count);
+        node.NewClientsAt = Math.Max(node.NewClientsAt, Now - BurstMs) + NewClients.GapMs;
         node.Clock.After(Math.Max(0, node.NewClientsAt - Now), () => Listen(kernel));
     }
 

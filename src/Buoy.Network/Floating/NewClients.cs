@@ -6,8 +6,8 @@ namespace Buoy.Network.Floating;
 
 /// <summary>
 /// The connections that another node has just got, until its <see cref="ClientLedger"/> has them. A client whose
-/// request was acknowledged just before a crash would wait for ever. Where the kernel cannot copy their SYNs, a
-/// datagram names them. It passes the ring by, because a message there costs two rotations of the token. Pure.
+/// request was acknowledged just before a crash would wait for ever. So a datagram names them.
+/// It passes the ring by, because a message there costs two rotations of the token. Pure.
 /// <code>
 /// "BUOYC" | node 4 | resource 4 | bytes of a flow 1 | flows | HMAC-SHA256 with the heartbeats' key, first 16
 /// </code>
@@ -18,7 +18,9 @@ public sealed class NewClients
     /// <summary>Connections in one datagram, which must not be longer than the longest heartbeat.</summary>
     public const int AtOnce = 64;
 
-    private const int LeastGapMs = 5, MostPerSecond = 3200;
+    /// <summary>The pause after a datagram, on average. It bounds what a SYN flood costs both nodes.</summary>
+    public const int GapMs = 5;
+
     private const int KeepMs = 4 * ClientLedger.LookMs, Most = 200_000, HeadBytes = 14, SumBytes = 16;
     /// <summary>A node with many connections looks at them less often.</summary>
     private const int ListedPerMs = 15;
@@ -30,9 +32,6 @@ public sealed class NewClients
     public int Listed { get; set; }
 
     private static ReadOnlySpan<byte> Mark => "BUOYC"u8;
-
-    /// <summary>The pause that a datagram with so many connections is to be followed by.</summary>
-    public static int GapMs(int count) => Math.Max(LeastGapMs, count * 1000 / MostPerSecond);
 
     public static bool Is(ReadOnlySpan<byte> datagram) => datagram.StartsWith(Mark);
 

@@ -57,14 +57,14 @@ internal sealed class KernelLease : IAddressLease
     public void Open(bool drains, long leaseMs)
     {
         _leaseUntil = Now + leaseMs;
-        _state = (_state & LeaseState.Copied) | LeaseState.Guarded | (drains ? LeaseState.Draining : default);
+        _state = LeaseState.Guarded | (drains ? LeaseState.Draining : default);
         Restore();
     }
 
     public void Close()
     {
         (_leaseUntil, _ticket) = (0, default);
-        Set(~LeaseState.Copied, false);
+        Set(_state, false);
     }
 
     /// <summary>An address that is open stays guarded, and its lease runs out.</summary>

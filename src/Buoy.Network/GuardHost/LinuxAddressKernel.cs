@@ -22,7 +22,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     private GuardWire _wire;
     private AddressHost? _host;
     private SegmentSocket.Listener? _listener;
-    private bool _areSynsCopied, _hasForwarded;
+    private bool _hasForwarded;
     private long _heldUntil, _forwardsUntil;
     private Announcer? _announcer;
 
@@ -81,9 +81,6 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
 
     internal KernelLease? Lease { get; }
 
-    internal bool CanCopySyns =>
-        !HasTunnel && _options.Rules?.Trials is { Rewrites: true } t && t.HasLocal(Info.IsIPv4);
-
     /// <summary>Only a probe ends the long lease, and routed addresses have none.</summary>
     bool ILeaseOwner.IsAlone => _options is { Kind: AnnounceKind.Arp, Node.ServesAlone: true };
 
@@ -100,16 +97,6 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         : _options.Agent.OwnPorts ?? (0, ushort.MaxValue);
 
     public IEnumerable<LinkAddress> Peers => _host?.Peers.Select(static p => p.Status.Mac) ?? [];
-
-    /// <summary>While <see cref="SynCopies"/> reach the other nodes, this daemon need not hear the SYNs.</summary>
-    internal void SetSynsCopied(bool areCopied)
-    {
-        _areSynsCopied = areCopied;
-        if (areCopied)
-        {
-            _shared.Syns(Info.IsIPv4).Remove(Address);
-        }
-    }
 
     public void Attach(AddressHost host)
     {
@@ -366,7 +353,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
         _shared.Reader.ReadOpen(Address, flows => work(flows.Open), Run);
 
     public void AwaitNewClients(Action<IReadOnlyList<FlowKey>> heard) =>
-        (_areSynsCopied ? null : _shared.Syns(Info.IsIPv4))?.Await(Address, heard);
+        _shared.Syns(Info.IsIPv4).Await(Address, heard);
 
     public IReadOnlyCollection<ushort> OpenPorts() =>
         [.. _shared.Reader.OpenPorts(Address).Where(port => port != _options.AnnouncerPort)];

@@ -79,7 +79,6 @@ internal sealed class RuleTrials
             .Select(a => !hasLocal ? new AddressRules(a) : new AddressRules(a)
             {
                 Local = new(a, LocalRules.LoopbackIndex, LocalRules.Loopback, 1500) { DropsSpoofed = a.IsIPv4() },
-                Copies = features == default ? null : new(1, LocalRules.Loopback, default, default, default),
             })];
         return _session.Run(AddressRules.Tables(all, features).Where(static t => t.HasRules)
             .Aggregate(new NftBatch(), static (batch, t) => t.Write(batch, [], [])), commits: false);

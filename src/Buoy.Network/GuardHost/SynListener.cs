@@ -13,7 +13,10 @@ namespace Buoy.Network.GuardHost;
 internal sealed class SynListener(EventLoop loop)
 {
     /// <summary>The longest IPv4 header, and the ports.</summary>
-    public const int PacketBytes = 64;
+    private const int PacketBytes = 64;
+
+    /// <summary>Room for some thousand clients that come at once.</summary>
+    private const int BufferBytes = 2 << 20;
 
     private const int IPv6HeaderBytes = 40;
     private readonly Dictionary<IPAddress, Action<IReadOnlyList<FlowKey>>> _heard = [];
@@ -62,6 +65,7 @@ internal sealed class SynListener(EventLoop loop)
         if (_socket is null || !mask.AsSpan().SequenceEqual(_mask))
         {
             Replace(PacketSocket.OpenForSyns(_first, mask));
+            _socket!.SetReceiveBuffer(BufferBytes);
             _mask = mask;
         }
     }

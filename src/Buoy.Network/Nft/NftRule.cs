@@ -59,9 +59,6 @@ internal sealed class NftRule(string chain)
             .Add("fib", w => w.U32(1, First).U32(2, link).U32(3, bySource | byLink)).Compare(Equal, Mark.Encode(0));
     }
 
-    /// <summary>So many packets a second, and as many in a burst.</summary>
-    public NftRule Limit(int packets) => Add("limit", w => w.U64(1, packets).U64(2, 1).U32(3, packets));
-
     /// <summary>Adds the key to a set, or sets its expiry. With 0 it does not expire.</summary>
     public NftRule Update(string set, long ms, params NftField[] key) => Load(key)
         .Add("dynset", w => (ms > 0 ? w.U32(3, 1).U64(6, ms) : w.U32(3, 0)).Text(1, set).U32(4, First));

@@ -25,8 +25,6 @@ internal sealed record AddressRules(IPAddress Address, uint Node = 0)
 
     public LocalRules? Local { get; init; }
 
-    public SynCopyRules? Copies { get; init; }
-
     public TunnelRules? Tunnel { get; init; }
 
     public IReadOnlyList<PortMap> PortMaps { get; init; } = [];
@@ -44,7 +42,6 @@ internal sealed record AddressRules(IPAddress Address, uint Node = 0)
         {
             var ip = tables[family.Key ? 0 : 2];
             LeaseRules.Begin(ip, family.First().Node);
-            SynCopyRules.Add(ip, loopback, Groups<SynCopyRules>(family, static a => [a.Copies]));
             LocalRules.Add(ip, loopback, Groups<LocalRules>(family, static a => [a.Local]), features);
             Groups<TunnelRules>(family, static a => [a.Tunnel is { } t ? t with { Senders = null } : null])
                 .ForEach(g => g.Key.LimitSegments(ip, g, features));

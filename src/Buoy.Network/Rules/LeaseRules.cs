@@ -18,7 +18,7 @@ namespace Buoy.Network.Rules;
 internal static class LeaseRules
 {
     public const string Early = "early", In = "in", Out = "out";
-    public const string Guarded = "guarded", Draining = "draining", Forwards = "forwards", Copied = "copied";
+    public const string Guarded = "guarded", Draining = "draining", Forwards = "forwards";
     public const string Lease = "lease", Alone = "alone";
 
     /// <summary>Only a privileged program can set a mark, and no mark crosses the wire.</summary>
@@ -37,7 +37,7 @@ internal static class LeaseRules
     private const int First = -500, Raw = -310;
 
     private static readonly (LeaseState Bit, string Set)[] Sets = [(LeaseState.Draining, Draining),
-        (LeaseState.Held, Held), (LeaseState.Forwards, Forwards), (LeaseState.Copied, Copied)];
+        (LeaseState.Held, Held), (LeaseState.Forwards, Forwards)];
 
     /// <summary>The caller ends <see cref="In"/> with a drop.</summary>
     public static void Begin(NftTable t, uint node)
@@ -163,9 +163,6 @@ internal enum LeaseState
 
     /// <summary>Another node has connections with it too.</summary>
     Forwards = 8,
-
-    /// <summary>Other nodes get copies of its SYNs.</summary>
-    Copied = 16,
     KeepsLease = 32,
     KeepsAlone = 64,
 }
