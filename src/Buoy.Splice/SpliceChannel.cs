@@ -87,6 +87,9 @@ public sealed record SpliceMessage(SpliceWord Word, ulong Tag = 0)
 
         /// <summary>Release 0.2.0 neither sends nor reads it.</summary>
         Elsewhere,
+
+        /// <summary>The number is a prefix length. Releases up to 0.4.0 neither send nor read it.</summary>
+        Encrypted,
     }
 
     /// <summary>What a <see cref="SpliceWord.Fronts"/> says.</summary>
@@ -96,6 +99,8 @@ public sealed record SpliceMessage(SpliceWord Word, ulong Tag = 0)
         {
             Auto = [.. With(Use.Auto)], Nodes = [.. With(Use.Node)], Shared = [.. With(Use.Shared)], Paused = Flag,
             Elsewhere = [.. With(Use.Elsewhere)],
+            Encrypted = [.. Entries.Where(static e => e.Kind == (int)Use.Encrypted)
+                .Select(static e => new System.Net.IPNetwork(e.Address.Address, e.Number))],
         };
 
         IEnumerable<System.Net.IPAddress> With(Use use) =>
@@ -113,6 +118,8 @@ public sealed record SpliceMessage(SpliceWord Word, ulong Tag = 0)
             .. f.Nodes.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)Use.Node)),
             .. f.Shared.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)Use.Shared)),
             .. f.Elsewhere.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)Use.Elsewhere)),
+            .. f.Encrypted.Select(static n =>
+                new SpliceEntry(WireAddress.Of(n.BaseAddress), n.PrefixLength, (int)Use.Encrypted)),
         ],
     };
 }

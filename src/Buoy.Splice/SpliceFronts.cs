@@ -29,6 +29,9 @@ public sealed record SpliceFronts(IReadOnlyList<IPAddress> Addresses, int FirstP
     /// <summary>Their other addresses. A client or a server there may die together with the active node.</summary>
     public IReadOnlyList<IPAddress> Colocated { get; init; } = [];
 
+    /// <summary>Servers that an IPsec policy may cover only for the node's own address.</summary>
+    public IReadOnlyList<IPNetwork> Encrypted { get; init; } = [];
+
     /// <summary>Where clients connect to one port, and the balancer listens on another.</summary>
     public IReadOnlyList<(Endpoint Front, Endpoint Listener)> Mapped { get; init; } = [];
 

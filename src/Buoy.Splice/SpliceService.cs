@@ -38,6 +38,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     private readonly SpliceInterfaces _interfaces;
     private readonly ISpliceJournal _journal;
     private readonly NetlinkSocket _notices = NetlinkSocket.Open(NetlinkSocket.GroupTrafficControl);
+    private readonly IpsecPolicies _ipsec = new();
     private readonly string _folder;
     private readonly Action<string> _log;
 
@@ -49,7 +50,6 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     private readonly HashSet<Unprotected> _logged = [];
     private readonly byte[] _buffer = new byte[SpliceChannel.BufferBytes];
     private SpliceFronts _fronts = SpliceFronts.None;
-    private HashSet<WireAddress> _auto = [];
     private int[] _floating = [];
     private ulong _lastTag;
     private long _keptAt;
@@ -70,6 +70,12 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         _splicer.Post(() =>
         {
             _splicer.Watch(_notices.Fd, OnNotice);
+            if (_ipsec.Fd is { } fd)
+            {
+                _splicer.Watch(fd, FollowIpsec);
+                FollowIpsec();
+            }
+
             Reach();
         });
         _splicer.Start();
@@ -96,8 +102,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
     /// <summary>Which connections may be protected from now on.</summary>
     public void Use(SpliceFronts fronts) => _splicer.Post(() =>
     {
-        _fronts = fronts;
-        _auto = [.. fronts.Auto.Select(WireAddress.Of)];
+        _fronts = fronts with { Encrypted = _fronts.Encrypted };
         Connections.Colocated = [.. fronts.Colocated.Select(WireAddress.Of)];
         if (fronts.LastPort > 0 && (fronts.FirstPort < _ownPorts.First || fronts.LastPort > _ownPorts.Last))
         {
@@ -111,7 +116,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         }
 
         KeepAttached();
-        TellAll(SpliceMessage.Of(fronts));
+        TellAll(SpliceMessage.Of(_fronts));
     });
 
     /// <summary>Another node's connections: they go on here when their address is here.</summary>
@@ -301,6 +306,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
         }
 
         _notices.Dispose();
+        _ipsec.Dispose();
         _kernel.Dispose();
     }
 
@@ -315,6 +321,14 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
             Lack = _interfaces.Lack ?? (_unkept.Count == 0 ? null
                 : Connections.Count.All >= _kernel.Capacity ? "its table of connections is full"
                 : $"no Ethernet route to {first.Client.Address} or {first.Server.Address}");
+        }
+    }
+
+    private void FollowIpsec()
+    {
+        if (_ipsec.Destinations() is var now && !now.SequenceEqual(_fronts.Encrypted))
+        {
+            TellAll(SpliceMessage.Of(_fronts = _fronts with { Encrypted = now }));
         }
     }
 
@@ -471,7 +485,7 @@ public sealed class SpliceService : ISpliceOwner, IDisposable
             m.ClientFd, m.ServerFd, record with { Bytes = (m.End.FromClient, m.End.FromServer) }, default, claim)
         {
             ForServer = m.ForServer, ForClient = m.ForClient, Floating = _floating,
-            IgnoresMark = _auto.Contains(record.Front.Address) ? null : _interfaces.IgnoresMark,
+            IgnoresMark = _interfaces.IgnoresMark,
         };
         bool v6 = !record.Front.Address.IsIPv4;
         if (record.Client == default)

@@ -56,4 +56,7 @@ public enum Unprotected : byte
 
     /// <summary>The node's firewall marks its packets, which the kernel's program would send without a mark.</summary>
     Marked,
+
+    /// <summary>An IPsec policy covers its server, and may not cover the floating IP.</summary>
+    Encrypted,
 }

@@ -71,6 +71,6 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
         && a == b with
         {
             Addresses = a.Addresses, Auto = a.Auto, Nodes = a.Nodes, Shared = a.Shared, Colocated = a.Colocated,
-            Mapped = a.Mapped, Elsewhere = a.Elsewhere,
+            Mapped = a.Mapped, Elsewhere = a.Elsewhere, Encrypted = a.Encrypted,
         };
 }

@@ -38,7 +38,8 @@ internal static class UnprotectedReasons
         Unprotected.NoReturnAddress => new("no_return_address",
             "all nodes are active; give each a floating IP of its own, to which the servers respond"),
         Unprotected.Marked => new("marked",
-            "the node's firewall marks their packets; protection=on ignores marks that choose no route"),
+            "the node's firewall marks their packets, and the mark chooses their route"),
+        Unprotected.Encrypted => new("ipsec", "an IPsec policy covers their server, so they use the node's address"),
         _ => Unreported,
     };
 }

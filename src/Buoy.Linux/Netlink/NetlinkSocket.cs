@@ -11,7 +11,7 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
     /// <summary>Multicast group bits for <see cref="Open"/>, as in linux/rtnetlink.h.</summary>
     public const uint GroupLink = 1, GroupTrafficControl = 8, GroupIPv4Address = 0x10, GroupIPv6Address = 0x100;
 
-    private const int Route = 0, SocketDiagnosis = 4, Netfilter = 12;
+    private const int Route = 0, SocketDiagnosis = 4, Xfrm = 6, Netfilter = 12;
     private const int AfNetlink = 16, SockRaw = 3, SockCloexec = 0x80000, SockNonblock = 0x800;
     private const int SolSocket = 1, SoRcvBuf = 8, SoRcvTimeo = 20, SoSndBufForce = 32, Eagain = 11, Enobufs = 105,
         Eintr = 4, SoSndBuf = 7, SoRcvBufForce = 33, DontWait = 0x40;
@@ -40,6 +40,9 @@ public sealed unsafe partial class NetlinkSocket : IDisposable
     /// one second. Throws <see cref="LinuxException"/>.
     /// </summary>
     public static NetlinkSocket OpenSocketDiagnosis() => OpenAs(SocketDiagnosis, 0);
+
+    /// <summary>Opens one for IPsec (NETLINK_XFRM), as <see cref="Open"/> does for routes.</summary>
+    public static NetlinkSocket OpenIpsec(uint groups = 0) => OpenAs(Xfrm, groups);
 
     /// <summary>Gets the notices about interfaces and addresses. Those of thousands of containers can wait.</summary>
     public static NetlinkSocket OpenLinkNotices() => OpenAs(Route, GroupInterfaces).Keeping(SoRcvBufForce, 32 << 20);

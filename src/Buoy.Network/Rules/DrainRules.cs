@@ -47,9 +47,7 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
     public static NftTable Table(TableName name, DrainRules[] all, List<LinkInfo> links, RuleFeatures features)
     {
         var t = new NftTable(name) { IsOwned = features.HasFlag(RuleFeatures.Owner) };
-        all = Array.ConvertAll(
-            all, d => d.SeesOwnSyns && features.HasFlag(RuleFeatures.Egress) ? d with { OwnPorts = null } : d);
-        bool hasEgress = features.HasFlag(RuleFeatures.Egress) && all.Any(static d => d.OwnPorts is null);
+        bool hasEgress = all.Any(LearnsAtEgress);
         bool mutes = features.HasFlag(RuleFeatures.Owner | RuleFeatures.Egress)
             && all.Any(static d => d.Forward is { IsV4: true, Plan.IsShared: false });
         foreach (var link in links)
@@ -75,10 +73,11 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
                 .Is(PacketType, 0).Goto(Learn));
         }
 
-        foreach (var g in from d in all from set in d.Sets group d.Address by (set, d.Forward.IsV4, d.OwnPorts))
+        foreach (var g in from d in all
+                          from set in d.Sets
+                          group d.Address by (set, d.Forward.IsV4, d.OwnPorts, AtEgress: LearnsAtEgress(d)))
         {
-            // Where the port does not tell whose a SYN-ACK is, the active node keeps all: it has the new clients.
-            AddLearning(t, g.Key.set, g.Key.IsV4, t.SetOf(g), g.Key.OwnPorts ?? (hasEgress ? null : (0, 65535)));
+            AddLearning(t, g.Key.set, g.Key.IsV4, t.SetOf(g), g.Key.OwnPorts, g.Key.AtEgress);
         }
 
         LinkAddress[] nodes = [.. all.SelectMany(static d => d.Nodes).Distinct().Order()];
@@ -89,6 +88,9 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
         }
 
         return t;
+
+        bool LearnsAtEgress(DrainRules d) =>
+            features.HasFlag(RuleFeatures.Egress) && (d.SeesOwnSyns || d.OwnPorts is null);
     }
 
     private static string In(LinkInfo link) => "in-" + Suffix(link);
@@ -119,15 +121,23 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
         NftRule Arp(string chain) => t.Rule(chain).Is(EtherType, Linux.PacketSocket.ProtocolArp);
     }
 
-    private static void AddLearning(NftTable t, string here, bool v4, string group, (int First, int Last)? ownPorts)
+    private static void AddLearning(
+        NftTable t, string here, bool v4, string group, (int First, int Last)? ownPorts, bool atEgress)
     {
         var address = NftTable.AddressKey(v4);
         t.DynamicSet(here, OpenMs, address, address, NftTable.PortKey, NftTable.PortKey);
         Enter(t.Rule(Learn).IsIp(v4).IsSyn());
-        if (ownPorts is var (first, last))
+        if (!atEgress)
         {
-            Enter(t.Rule(Learn).IsIp(v4).Flags(Syn | Ack, Syn | Ack).IsWithin(ToPort, first, last));
+            // Where the port does not tell whose a SYN-ACK is, the active node keeps all: it has the new clients.
+            Enter(SynAcks(ownPorts ?? (0, ushort.MaxValue)));
             return;
+        }
+
+        if (ownPorts is { } own)
+        {
+            // A SYN that NAT leads into a container passes no egress hook of ours. Its response comes through lo.
+            Enter(SynAcks(own).Is(InLink, LocalRules.LoopbackIndex));
         }
 
         // Older kernels miss the transport header at this hook.
@@ -135,6 +145,9 @@ internal sealed record DrainRules(IPAddress Address, int[] Entrances, (int First
         t.Rule(Connect).IsIp(v4).In(group, Source(v4)).Is(isOld ? Ip(v4 ? 9 : 6, 1) : Protocol, Tcp)
             .Bits(At(TcpFlags), Syn | Ack, Syn)
             .Update(here, OpenMs, Source(v4), Destination(v4), At(ToPort), At(FromPort));
+
+        NftRule SynAcks((int First, int Last) to) =>
+            t.Rule(Learn).IsIp(v4).Flags(Syn | Ack, Syn | Ack).IsWithin(ToPort, to.First, to.Last);
 
         NftField At(NftField f) => isOld ? Ip((v4 ? 20 : 40) + f.Offset, f.Length) : f;
 

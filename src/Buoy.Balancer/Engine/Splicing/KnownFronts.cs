@@ -47,6 +47,19 @@ internal sealed class KnownFronts
 
     public Local? Find(WireAddress address) => _here.GetValueOrDefault(address);
 
+    public bool IsEncrypted(IPAddress server)
+    {
+        for (int i = 0; i < Fronts.Encrypted.Count; i++)
+        {
+            if (Fronts.Encrypted[i].Contains(server))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>Whether a client of this address should wait for the daemon to say that it is here.</summary>
     public bool IsArriving(WireAddress address, long now) =>
         _elsewhere.TryGetValue(address, out var arrival) && arrival.IsAwaited(now);

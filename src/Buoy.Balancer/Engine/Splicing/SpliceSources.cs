@@ -172,13 +172,15 @@ internal sealed unsafe class SpliceSources
             return Unprotected.Terminated;
         }
 
-        if (TrialOf(known, local, target, c->Backend) is not { Responds: true, Front.Address: var source }
-            || known.Nodes.Contains(AddressOf(&c->Address)))
+        var trial = TrialOf(known, local, target, c->Backend);
+        if (trial is not { Responds: true, Front.Address: var source } || known.Nodes.Contains(AddressOf(&c->Address)))
         {
             return target.At is null || target.At.AddressFamily != front.AddressFamily ? Unprotected.Source
                 : _sensitive[c->Backend] && local.IsAuto ? Unprotected.AddressMatters
                 : IsOnNode(known, target.At.Address) || known.Nodes.Contains(AddressOf(&c->Address))
                     ? Unprotected.OnNode
+                : known.IsEncrypted(target.At.Address) ? Unprotected.Encrypted
+                : trial is { IsTranslated: true } ? Unprotected.Unseen
                 : local.IsShared ? Unprotected.NoReturnAddress : Unprotected.NoAnswer;
         }
 
@@ -241,7 +243,7 @@ internal sealed unsafe class SpliceSources
     private bool IsWanted(SpliceTrials.Front front, int server, IPAddress at) =>
         _known is var known && known.Find(WireAddress.Of(front.Address)) is { IsShared: false } local
         && local.Front == front && !(local.IsAuto && _sensitive[_state.Config.Servers[server].Proxy])
-        && !IsOnNode(known, at);
+        && !IsOnNode(known, at) && !known.IsEncrypted(at);
 
     private static bool IsOnNode(KnownFronts known, IPAddress server) =>
         IPAddress.IsLoopback(server) || known.Nodes.Contains(WireAddress.Of(server));

@@ -24,6 +24,9 @@ internal sealed unsafe class SpliceTrials(
     /// <summary>How long they wait in all, if the loop is late.</summary>
     private const int LongestWaitMs = 250;
 
+    /// <summary>Only the route to an address of this node has so large an MTU.</summary>
+    private const int LoopbackMtu = 65_535;
+
     private const int TrialMs = 1000, FirstPauseMs = 250, LongestPauseMs = 30_000, BatchSize = 16, BatchMs = 16;
     private readonly Target?[] _targets = new Target?[state.Servers.Count];
     private readonly Queue<Trial> _due = [];
@@ -58,6 +61,9 @@ internal sealed unsafe class SpliceTrials(
     {
         public volatile bool Responds;
         public volatile bool IsWorthWaiting = true;
+
+        /// <summary>NAT leads from an address of this node to the server, as to a container's published port.</summary>
+        public volatile bool IsTranslated;
 
         /// <summary>When a stream first waited for it; 0: none has.</summary>
         public long AwaitedSince;
@@ -203,7 +209,7 @@ internal sealed unsafe class SpliceTrials(
     /// <summary>False: it has begun already, or is not needed any more.</summary>
     private bool Begin(Trial trial)
     {
-        if (!trial.IsDue || trial.Responds)
+        if (!trial.IsDue || trial.Responds || trial.IsTranslated)
         {
             return false;
         }
@@ -251,7 +257,8 @@ internal sealed unsafe class SpliceTrials(
             {
                 trial.Target.Info = info;
                 trial.RespondedAt = MonotonicMs();
-                trial.Responds = true;
+                trial.IsTranslated = info.PathMtu >= LoopbackMtu && !LocalSockets.HasConnection(to, new(from, port));
+                trial.Responds = !trial.IsTranslated;
             }
 
             trial.IsWorthWaiting = false;

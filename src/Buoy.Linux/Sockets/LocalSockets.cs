@@ -1,0 +1,43 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
+
+namespace Buoy.Linux;
+
+/// <summary>Looks up single TCP sockets of this network namespace (sock_diag(7)). That needs no privilege.</summary>
+public static class LocalSockets
+{
+    private const ushort ByFamily = 20;
+    private const int RequestBytes = 56, Listening = 10;
+
+    /// <summary>Whether a socket here has this connection. False also if the kernel does not say.</summary>
+    public static bool HasConnection(IPEndPoint local, IPEndPoint remote)
+    {
+        var request = new NetlinkWriter(ByFamily, 0, 0, RequestBytes);
+        var body = request.Body;
+        bool v4 = local.AddressFamily == AddressFamily.InterNetwork;
+        (body[0], body[1]) = ((byte)(v4 ? DataSyscalls.AF_INET : DataSyscalls.AF_INET6), DataSyscalls.IPPROTO_TCP);
+        BinaryPrimitives.WriteUInt16BigEndian(body[8..], (ushort)local.Port);
+        BinaryPrimitives.WriteUInt16BigEndian(body[10..], (ushort)remote.Port);
+        local.Address.GetAddressBytes().CopyTo(body[12..]);
+        remote.Address.GetAddressBytes().CopyTo(body[28..]);
+
+        // INET_DIAG_NOCOOKIE
+        body[48..].Fill(0xFF);
+        try
+        {
+            using var socket = NetlinkSocket.OpenSocketDiagnosis();
+            socket.Send(request.Finish());
+            byte[] buffer = new byte[1024];
+            ReadOnlySpan<byte> response = buffer.AsSpan(0, Math.Max(0, socket.Receive(buffer)));
+
+            // Without such a connection the kernel names the port's listener.
+            return NetlinkFrame.Next(ref response, out var frame) && frame.Type == ByFamily
+                && frame.Body[1] != Listening;
+        }
+        catch (LinuxException)
+        {
+            return false;
+        }
+    }
+}
