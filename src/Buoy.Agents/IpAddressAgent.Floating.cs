@@ -11,6 +11,8 @@ namespace Buoy.Agents;
 /// <summary>In a cluster, each guarded address has an <see cref="AddressHost"/>. This gives it its kernel.</summary>
 internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
 {
+    private const int PlaceAgainMs = 1000;
+
     /// <summary>Guarded resources, as their last operation named them.</summary>
     private readonly Dictionary<string, IpAddressParameters> _known = [];
 
@@ -25,6 +27,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     private KernelWatch? _watch;
     private SharedSockets? _shared;
     private Announcers? _announcers;
+    private EventLoop.LoopTimer? _placeAgain;
     private bool _disposed;
 
     /// <summary>A resource could not have its address, because somebody else has it.</summary>
@@ -187,6 +190,12 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
             if (nowhere is null && IsGuarded(p, link))
             {
                 Configure(id, p, link, prefix);
+            }
+            else if (nowhere is not null && _placeAgain is not { Pending: true })
+            {
+                // Notices only make this faster. There is none for a new route.
+                _placeAgain = loop.Schedule(PlaceAgainMs, () => Changed(
+                    other => !_held.Values.Any(h => h.Parameters.Address.Equals(other.Address))));
             }
         }
     }
@@ -371,6 +380,7 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
     private void DisposeHosts()
     {
         _disposed = true;
+        _placeAgain?.Cancel();
         foreach (var host in _node?.Hosts.Where(static h => h.Machine is not null).ToList() ?? [])
         {
             var machine = host.Machine!;

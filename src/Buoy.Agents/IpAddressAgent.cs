@@ -372,6 +372,13 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
     private Outcome Look(string id, IpAddressParameters p, out LinkInfo? link)
     {
+        if (HostOf(id) is { Machine.IsStarted: true, Kernel: LinuxAddressKernel { IsReplaced: true } kernel })
+        {
+            // The stop may need the ring, which the address's subnet route would cut.
+            kernel.SetAddress(false);
+            return Replaced(link = kernel.Link, p);
+        }
+
         bool waits = PutBack(id, p);
         var found = Same(p);
         link = p.Nic is null ? null : Stack.Link(p.Nic);
@@ -407,6 +414,10 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
                 Transient: Until(p))
             : new Outcome(Ocf.Ok);
     }
+
+    private Outcome Replaced(LinkInfo link, IpAddressParameters p) => new(Ocf.Error, link.IsPort
+        ? $"interface {link.Name} is a port of a bridge or bond, and has no address of its own"
+        : $"the node's address has moved from {link.Name} to another interface", Transient: Until(p));
 
     /// <summary>A failure that is over when the address has an interface here, with a carrier.</summary>
     private TransientFailure Until(IpAddressParameters p) => TransientFailure.Until(() =>
@@ -461,6 +472,11 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
                 // Not "not configured": that would forbid the resource on the other nodes too, which may have it.
                 return new Outcome(
                     Ocf.Error, $"parameter nic=\"{nic}\": this node has no such interface", Transient: Until(p));
+            }
+
+            if (Stack.IsReplaced(named, p.Address))
+            {
+                return Replaced(named, p);
             }
 
             link = named;

@@ -78,12 +78,12 @@ public static class NetlinkCodec
     }
 
     /// <summary>Sets an interface administratively up.</summary>
-    public static byte[] SetLinkUp(uint sequence, int index)
+    public static byte[] SetLinkUp(uint sequence, int index, LinkFlags cleared = default)
     {
         var w = new NetlinkWriter(NewLinkType, Ack, sequence, LinkBodyBytes);
         BinaryPrimitives.WriteInt32LittleEndian(w.Body[4..], index);
         BinaryPrimitives.WriteUInt32LittleEndian(w.Body[8..], (uint)LinkFlags.Up);
-        BinaryPrimitives.WriteUInt32LittleEndian(w.Body[12..], (uint)LinkFlags.Up);
+        BinaryPrimitives.WriteUInt32LittleEndian(w.Body[12..], (uint)(LinkFlags.Up | cleared));
         return w.Finish();
     }
 
@@ -294,6 +294,7 @@ public static class NetlinkCodec
         string? name = null;
         byte[] mac = [];
         int mtu = 0;
+        bool isPort = false;
         var rest = body[LinkBodyBytes..];
         while (NetlinkFrame.NextAttribute(ref rest, out ushort type, out var value))
         {
@@ -308,13 +309,17 @@ public static class NetlinkCodec
                 case 4 when value.Length >= 4:
                     mtu = BinaryPrimitives.ReadInt32LittleEndian(value);
                     break;
+                case 18:
+                    // IFLA_INFO_SLAVE_KIND in IFLA_LINKINFO. The members of a VRF keep their addresses.
+                    isPort = Text(NetlinkFrame.Attribute(value, 4)) is not ("" or "vrf");
+                    break;
             }
         }
 
         return name is null ? null : new LinkInfo(
             BinaryPrimitives.ReadInt32LittleEndian(body[4..]), name,
             (LinkFlags)BinaryPrimitives.ReadUInt32LittleEndian(body[8..]), mtu,
-            BinaryPrimitives.ReadUInt16LittleEndian(body[2..]), mac);
+            BinaryPrimitives.ReadUInt16LittleEndian(body[2..]), mac) { IsPort = isPort };
     }
 
     private static AddressInfo? ReadAddress(ReadOnlySpan<byte> body)

@@ -12,6 +12,9 @@ namespace Buoy.Network;
 /// <param name="Mac">Link address; empty where it has none.</param>
 public sealed record LinkInfo(int Index, string Name, LinkFlags Flags, int Mtu, ushort HardwareType, byte[] Mac)
 {
+    /// <summary>It is a port of a bridge, a bond or Open vSwitch, which takes its packets.</summary>
+    public bool IsPort { get; init; }
+
     /// <summary>Administratively up.</summary>
     public bool IsUp => Flags.HasFlag(LinkFlags.Up);
 

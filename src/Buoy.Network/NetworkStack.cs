@@ -131,6 +131,14 @@ public sealed class NetworkStack : IDisposable
             && !a.Address.Equals(floating) && !Floating.Contains(a.Address))
         .MinBy(a => (!a.Covers(floating), a.PreferredLifetime == 0, a.Flags.HasFlag(AddressFlags.Secondary)))?.Address;
 
+    /// <summary>
+    /// Whether an interface has handed its work to another one: it has no own address, and it is a port, or its former
+    /// address is elsewhere. A floating IP there would bring a subnet route that cuts the whole node off.
+    /// </summary>
+    public bool IsReplaced(LinkInfo link, IPAddress floating, IPAddress? formerOwn = null) =>
+        OwnAddress(floating, link.Index) is null && (link.IsPort || (formerOwn is not null
+            && View.Find(formerOwn).Exists(a => a.Interface != link.Index && a.Covers(floating))));
+
     /// <summary>This node's own connections to one of its addresses come from <paramref name="source"/>.</summary>
     internal void KeepSource(AddressInfo to, IPAddress source)
     {
@@ -210,7 +218,8 @@ public sealed class NetworkStack : IDisposable
         Do(s => NetlinkCodec.SetNeighbour(s, link, address, mac), "neighbour entry", mac is null ? 2 : 0);
 
     /// <summary>Sets an interface administratively up.</summary>
-    public void SetUp(int link) => Do(s => NetlinkCodec.SetLinkUp(s, link), "RTM_NEWLINK", 0);
+    public void SetUp(int link, LinkFlags cleared = default) =>
+        Do(s => NetlinkCodec.SetLinkUp(s, link, cleared), "RTM_NEWLINK", 0);
 
     /// <inheritdoc/>
     public void Dispose()

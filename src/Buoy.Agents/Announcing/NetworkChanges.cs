@@ -25,6 +25,6 @@ internal sealed class NetworkChanges
             || Addresses.Exists(a => a.Address.Equals(p.Address) || (!stack.Floating.Contains(a.Address)
                 && (a.Covers(p.Address) || (isLoose && a is { Scope: 0, PrefixLength: not (32 or 128) }))))
             || Links.Exists(l => l.Index == link || l.Name == p.Nic
-                || (isLoose && stack.View.Addresses(l.Index).Exists(static a => a.Scope == 0)));
+                || stack.View.Addresses(l.Index).Exists(a => a.Covers(p.Address) || (isLoose && a.Scope == 0)));
     }
 }

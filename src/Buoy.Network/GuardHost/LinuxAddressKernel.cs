@@ -55,10 +55,13 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
 
     public bool IsUsable => Link is { IsUp: true, HasCarrier: true };
 
-    public bool IsConfigured => (IsUsable && (Lease?.Rules.Own is null
-        || _options.Stack.View.Addresses(Link.Index).Exists(a =>
-            a.Scope == 0 && !a.Address.Equals(Address) && !_options.Stack.Floating.Contains(a.Address))))
-        || !IsOfNetworkManager();
+    /// <inheritdoc cref="NetworkStack.IsReplaced"/>
+    public bool IsReplaced => _options.Stack.IsReplaced(Link, Address, Lease?.Rules.Own);
+
+    public bool IsConfigured => !IsReplaced && (!IsCleared || !IsOfNetworkManager());
+
+    private bool IsCleared => !IsUsable || (Lease?.Rules.Own is not null && !_options.Stack.View.Addresses(Link.Index)
+        .Exists(a => a.Scope == 0 && !a.Address.Equals(Address) && !_options.Stack.Floating.Contains(a.Address)));
 
     public bool IsForwardingSettled => _forwarding?.IsSettled != false;
 
@@ -281,7 +284,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
 
     public void SetAddress(bool isThere)
     {
-        if (isThere)
+        if (isThere && !IsReplaced)
         {
             _options.Stack.Set(Info);
             Local(static l => l.KeepSource());
