@@ -97,10 +97,20 @@ public sealed unsafe partial class RawSocket : IDisposable
         return SendTo(to, packet[..(before + HeaderBytes)]);
     }
 
-    private int SendTo(byte[] to, ReadOnlySpan<byte> packet)
+    /// <summary>Sends a whole packet of an inbound socket along the route to another address than its own.</summary>
+    /// <param name="link">The interface of a link-local <paramref name="via"/>.</param>
+    public void SendPacket(ReadOnlySpan<byte> packet, IPAddress via, int link, uint mark)
+    {
+        const int solSocket = 1, soMark = 36;
+        _ = setsockopt(_fd, solSocket, soMark, &mark, sizeof(uint));
+        _ = SendTo(via.GetAddressBytes(), packet, link);
+    }
+
+    private int SendTo(byte[] to, ReadOnlySpan<byte> packet, int scope = 0)
     {
         byte* address = stackalloc byte[28];
         int length = Address(address, to);
+        *(int*)(address + 24) = scope;
         fixed (byte* b = packet)
         {
             return sendto(_fd, b, packet.Length, 0, address, length) < 0 ? Marshal.GetLastPInvokeError() : 0;

@@ -84,6 +84,13 @@ internal sealed class KernelLease : IAddressLease
         }
     }
 
+    /// <summary>The address has got a new lifetime. Until the lease is dropped, the guard ends after it.</summary>
+    public void Expire(bool isLong)
+    {
+        _state = (_state & ~LeaseState.LivesLong) | LeaseState.Expires | (isLong ? LeaseState.LivesLong : default);
+        SendState();
+    }
+
     public void PlaceTicket(int ms)
     {
         _ticket = (IsInstalled ? _commands.PlaceTicket(_key, ms) : null, Now + ms);
@@ -213,7 +220,7 @@ internal sealed class KernelLease : IAddressLease
     private void End()
     {
         (_leaseUntil, _ticket) = (0, default);
-        _state &= ~LeaseState.KeepsLease;
+        _state &= ~LeaseState.KeepsLease & ~LeaseState.Expires;
         SendState();
         if (!IsInstalled && !_state.HasFlag(LeaseState.KeepsAlone))
         {

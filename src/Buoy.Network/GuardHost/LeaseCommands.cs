@@ -9,10 +9,11 @@ namespace Buoy.Network.GuardHost;
 /// Sends the frames that <see cref="LeaseRules"/> act on, and reads the result. As a rule the kernel has acted when the
 /// call returns. Under load it can queue a frame or drop it, so only what was read counts.
 /// </summary>
-internal sealed class LeaseCommands(NftSession reader) : IDisposable
+internal sealed class LeaseCommands(NftSession reader, NetworkStack stack) : IDisposable
 {
     private const int PatienceMs = 300, RepeatMs = 20;
     private readonly PacketSocket _socket = PacketSocket.OpenSender(0);
+    private readonly LoopbackDetour _detour = new(stack);
     private int _tickets = Random.Shared.Next();
 
     /// <summary>The last command had no effect for a long time, though the tables were whole.</summary>
@@ -58,8 +59,15 @@ internal sealed class LeaseCommands(NftSession reader) : IDisposable
     public void Send(LeaseCommand command, int argument, byte[] to, byte[]? ticket)
     {
         byte[] from = ticket ?? NewTicket(to), mac = new byte[6];
-        _socket.Mark = LeaseRules.CommandMark | (uint)command | (uint)argument;
-        _ = _socket.Send(IpPacket.Of(from, to, LeaseRules.CommandProtocol, ttl: 1, []), mac, LocalRules.LoopbackIndex,
+        byte[] packet = IpPacket.Of(from, to, LeaseRules.CommandProtocol, ttl: 1, []);
+        uint mark = LeaseRules.CommandMark | (uint)command | (uint)argument;
+        if (to.Length != 4 && _detour.TrySend(packet, mark))
+        {
+            return;
+        }
+
+        _socket.Mark = mark;
+        _ = _socket.Send(packet, mac, LocalRules.LoopbackIndex,
             to.Length == 4 ? PacketSocket.ProtocolIPv4 : PacketSocket.ProtocolIPv6);
 
         // A set belongs to one table, and only ARP reaches the table arp. Operation 0 means nothing to the kernel.
@@ -67,7 +75,11 @@ internal sealed class LeaseCommands(NftSession reader) : IDisposable
             LocalRules.LoopbackIndex, PacketSocket.ProtocolArp) : 0;
     }
 
-    public void Dispose() => _socket.Dispose();
+    public void Dispose()
+    {
+        _socket.Dispose();
+        _detour.Dispose();
+    }
 
     /// <summary>Where the tables are gone, nothing from such a source leaves the node.</summary>
     private byte[] NewTicket(byte[] key) =>
@@ -75,7 +87,9 @@ internal sealed class LeaseCommands(NftSession reader) : IDisposable
 
     private bool Await(byte[] key, Action send, Func<bool> isDone)
     {
-        for (int waited = 0; !(IsDeaf = waited == PatienceMs); waited++)
+        // A second long wait would cost heartbeats at each retry, and the standby would try to take over.
+        int patienceMs = IsDeaf ? RepeatMs : PatienceMs;
+        for (int waited = 0; !(IsDeaf = waited == patienceMs); waited++)
         {
             if (waited % RepeatMs == 0)
             {

@@ -46,13 +46,14 @@ public sealed class Ruleset : IDisposable
     {
         (_loop, Reader) = (loop, new());
         _old = [.. Reader.Tables().Select(static t => t.Name)];
-        (_writing, Commands) = (new(), new(Reader));
+        (_writing, Commands) = (new(), new(Reader, _stack));
         Trials = new(_writing, without);
         _writer = new(_writing, Trials, _writersStack, adopts);
         AcceptLocal = new(_stack, _old);
-        if (_stack.Link(LocalRules.LoopbackIndex) is { IsUp: false })
+        if (_stack.Link(LocalRules.LoopbackIndex) is { } lo && (!lo.IsUp || lo.Flags.HasFlag(LinkFlags.NoArp)))
         {
-            _stack.SetUp(LocalRules.LoopbackIndex);
+            // Either would drop the lease's commands. Nothing else sends ARP on lo.
+            _stack.SetUp(LocalRules.LoopbackIndex, cleared: LinkFlags.NoArp);
         }
 
         _thread = new(Work, 512 << 10) { Name = "nftables", IsBackground = true };

@@ -12,7 +12,7 @@ namespace Buoy.Network.Local;
 internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset, KernelLease lease)
 {
     /// <summary>Each renewal wakes all programs that watch addresses, so it is much rarer than the lease's.</summary>
-    private const uint LifetimeSeconds = 10, AloneSeconds = 70, RenewMs = 3000;
+    private const uint RenewMs = 3000;
 
     private readonly NetworkStack _stack = options.Stack;
     private readonly AddressInfo _address = options.Address;
@@ -23,6 +23,8 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
     public bool IsPossible => !options.IsShared && ruleset.Trials.HasLocal(_address.IsIPv4);
 
     public bool HasRules => lease.Rules.Local is not null;
+
+    private bool CanExpire => options.IsInContainer && _address.IsIPv4;
 
     private AddressInfo? Present => _stack.View.Find(_address.Address).Find(a => a.Interface == _address.Interface);
 
@@ -40,6 +42,7 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
         lease.Rules = lease.Rules with
         {
             Own = own,
+            CanExpire = CanExpire,
             IsInOtherSubnet = isNeighbour && _address.PrefixLength < 32 && !_address.Covers(own),
             Local = !IsPossible ? null : new(own, link.Index, link.Name, link.Mtu)
             {
@@ -57,6 +60,9 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
     /// <summary>A local client would connect from the floating IP itself, unless that is secondary.</summary>
     public void KeepSource()
     {
+        // The address may have been added again, and has no lifetime until the next renewal.
+        lease.Set(LeaseState.Expires, false);
+        _renewAt = Math.Min(_renewAt, EventLoop.Now);
         if (!lease.IsOpen || lease.Rules.Local is not { Own: var own } || Present is not { } present
             || _stack.View.Find(own).Count == 0)
         {
@@ -95,15 +101,16 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
             _isSourceDue = false;
         }
 
-        if (options.IsInContainer && _address.IsIPv4 && _source is null && EventLoop.Now >= _renewAt
-            && Present is not null)
+        if (CanExpire && _source is null && EventLoop.Now >= _renewAt && Present is not null)
         {
-            uint seconds = options.Node.ServesAlone ? AloneSeconds : LifetimeSeconds;
+            bool isLong = options.Node.ServesAlone;
+            uint seconds = (uint)(isLong ? LeaseRules.LongLifetimeMs : LeaseRules.LifetimeMs) / 1000;
             _renewAt = EventLoop.Now + RenewMs;
             _stack.Replace(_address with
             {
                 ValidLifetime = seconds, PreferredLifetime = Math.Min(seconds, _address.PreferredLifetime),
             });
+            lease.Expire(isLong);
         }
     }
 

@@ -48,7 +48,7 @@ internal sealed class NftRule(string chain)
 
     public NftRule In(string set, params NftField[] key) => Load(key).Add("lookup", w => w.Text(1, set).U32(2, First));
 
-    public NftRule NotIn(string set, NftField key) =>
+    public NftRule NotIn(string set, params NftField[] key) =>
         Load(key).Add("lookup", w => w.Text(1, set).U32(2, First).U32(5, 1));
 
     /// <summary>The source is an address of this node, and the packet is no copy of the node's own broadcast.</summary>

@@ -23,6 +23,9 @@ internal sealed record AddressRules(IPAddress Address, uint Node = 0)
     /// <summary>The own address is not in its subnet, so neighbours there may ignore ARP requests from it.</summary>
     public bool IsInOtherSubnet { get; init; }
 
+    /// <summary>The address may get a lifetime, so that it does not outlast a container.</summary>
+    public bool CanExpire { get; init; }
+
     public LocalRules? Local { get; init; }
 
     public TunnelRules? Tunnel { get; init; }
@@ -41,7 +44,8 @@ internal sealed record AddressRules(IPAddress Address, uint Node = 0)
         foreach (var family in all.GroupBy(static a => a.IsV4))
         {
             var ip = tables[family.Key ? 0 : 2];
-            LeaseRules.Begin(ip, family.First().Node);
+            bool expires = family.Any(static a => a.CanExpire);
+            LeaseRules.Begin(ip, family.First().Node, expires);
             LocalRules.Add(ip, loopback, Groups<LocalRules>(family, static a => [a.Local]), features);
             Groups<TunnelRules>(family, static a => [a.Tunnel is { } t ? t with { Senders = null } : null])
                 .ForEach(g => g.Key.LimitSegments(ip, g, features));
@@ -50,7 +54,7 @@ internal sealed record AddressRules(IPAddress Address, uint Node = 0)
             if (family.Key)
             {
                 LeaseRules.AddArp(
-                    arp, Groups<IPAddress>(family, static a => [a.IsInOtherSubnet ? null : a.Own]), features);
+                    arp, Groups<IPAddress>(family, static a => [a.IsInOtherSubnet ? null : a.Own]), features, expires);
             }
         }
 

@@ -31,7 +31,14 @@ internal static class LeaseRules
     public static readonly int[] StepsMs = [20, 30, 40, 60, .. Enumerable.Range(2, 24).Select(static n => 40 * n),
         AddressTimes.TicketMs, AddressTimes.AloneMs];
 
+    /// <summary>Of an address in a container. A node that is alone gives it the long one.</summary>
+    public const int LifetimeMs = 10_000, LongLifetimeMs = 70_000;
+
+    /// <summary>The kernel may remove an expired address so much later.</summary>
+    private const int ExpiryMs = 1500;
+
     private const string Held = "held", Command = "command", State = "state";
+    private const string Expiring = "expiring", Present = "present";
 
     /// <summary>Before all usual firewalls, and before connection tracking.</summary>
     private const int First = -500, Raw = -310;
@@ -40,15 +47,17 @@ internal static class LeaseRules
         (LeaseState.Held, Held), (LeaseState.Forwards, Forwards)];
 
     /// <summary>The caller ends <see cref="In"/> with a drop.</summary>
-    public static void Begin(NftTable t, uint node)
+    public static void Begin(NftTable t, uint node, bool expires)
     {
         const int solicitation = 135, advertisement = 136;
         t.Hook(Early, NftTable.Prerouting, First);
         t.Hook(In, NftTable.Input, Raw);
         t.Hook(Out, NftTable.Output, Raw);
-        AddCommands(t, t.Rule(Early).Is(Protocol, CommandProtocol), Sets);
+        AddCommands(t, t.Rule(Early).Is(Protocol, CommandProtocol), Sets, expires);
         if (!t.IsV4)
         {
+            // Where IPv6 is off on lo, no frame comes in there.
+            t.Rule(Out).Is(Protocol, CommandProtocol).Bits(Mark, 0xFFFF0000, CommandMark).Goto(Command);
             NftField type = Transport(0, 1), target = Transport(8, 16);
             t.Rule(In).Is(Protocol, IcmpV6).Is(type, solicitation).Is(t.From, 0).Delete(Alone, target);
             t.Rule(In).Is(Protocol, IcmpV6).Is(type, advertisement).Delete(Alone, target);
@@ -59,18 +68,20 @@ internal static class LeaseRules
         t.Rule(Out).Flags(Rst | Ack, Rst).In(Held, t.From).Drop();
         t.Rule(In).NotIn(Guarded, t.To).Accept();
         QuicRules.OfOthers(() => t.Rule(In), node).ForEach(rule => rule.In(Held, t.To).Drop());
+        DatagramRules.Add(t, node);
         Array.ForEach([Lease, Alone, Draining], set => t.Rule(In).In(set, t.To).Accept());
     }
 
     /// <param name="byOwn">The floating IPs by the node's own address on their interface.</param>
-    public static void AddArp(NftTable t, List<IGrouping<IPAddress, IPAddress>> byOwn, RuleFeatures features)
+    public static void AddArp(
+        NftTable t, List<IGrouping<IPAddress, IPAddress>> byOwn, RuleFeatures features, bool expires)
     {
         const int request = 1, reply = 2;
         var operation = Ip(6, 2);
         bool rewrites = features.HasFlag(RuleFeatures.Rewrites);
         t.Hook(In, 0, First);
         t.Hook(Out, 1, 0);
-        AddCommands(t, t.Rule(In), []);
+        AddCommands(t, t.Rule(In), [], expires);
 
         // Another host's probe or announcement ends the long lease, so that it delays no takeover.
         t.Rule(In).Is(t.From, 0).Delete(Alone, t.To);
@@ -100,7 +111,7 @@ internal static class LeaseRules
     public static NftRule LacksLease(this NftRule rule, NftField address) =>
         rule.In(Guarded, address).NotIn(Lease, address).NotIn(Alone, address);
 
-    private static void AddCommands(NftTable t, NftRule entrance, (LeaseState Bit, string Set)[] sets)
+    private static void AddCommands(NftTable t, NftRule entrance, (LeaseState Bit, string Set)[] sets, bool expires)
     {
         var key = NftTable.AddressKey(t.IsV4);
         Array.ForEach([Lease, Alone], set => t.DynamicSet(set, StepsMs[^1], key));
@@ -115,6 +126,20 @@ internal static class LeaseRules
         foreach (var (step, ms) in StepsMs.Index().Reverse())
         {
             t.Rule(Command).Bits(Mark, 0xFF, step).Update(Lease, StepsMs[^1], t.To).Update(Lease, ms, t.To).Drop();
+        }
+
+        if (expires)
+        {
+            // Nothing cleans up after a killed pod. So the first packet after its address has expired ends the guard.
+            t.DynamicSet(Expiring, 0, key);
+            t.DynamicSet(Present, LongLifetimeMs + ExpiryMs, key);
+            If(LeaseState.Expires, false).Delete(Expiring, t.To);
+            If(LeaseState.Expires, true).Update(Present, LongLifetimeMs + ExpiryMs, t.To).Update(Expiring, 0, t.To)
+                .Bits(Mark, (int)LeaseState.LivesLong, 0).Update(Present, LifetimeMs + ExpiryMs, t.To);
+            foreach (var (chain, end) in ((string, NftField)[])[(In, t.To), (Out, t.To), (Out, t.From)])
+            {
+                t.Rule(chain).In(Expiring, end).NotIn(Present, end).Delete(Guarded, end).Delete(Expiring, end);
+            }
         }
 
         // In this order no packet on another processor is dropped that both states let in.
@@ -163,6 +188,12 @@ internal enum LeaseState
 
     /// <summary>Another node has connections with it too.</summary>
     Forwards = 8,
+
+    /// <summary>The address has a lifetime, and the guard ends after it.</summary>
+    Expires = 16,
     KeepsLease = 32,
     KeepsAlone = 64,
+
+    /// <summary>That lifetime is the long one.</summary>
+    LivesLong = 128,
 }

@@ -13,12 +13,17 @@ internal static class QuicRules
     private const byte UdpBytes = 8, LongHeader = 0x80, IdBytes = 18;
 
     /// <summary>Begins a rule for each form of header.</summary>
-    public static List<NftRule> OfOthers(Func<NftRule> rule, uint node)
+    public static List<NftRule> OfOthers(Func<NftRule> rule, uint node) => Of(rule, (r, id) => r.IsNot(id, node));
+
+    /// <inheritdoc cref="OfOthers"/>
+    public static List<NftRule> OfNode(Func<NftRule> rule, uint node) => Of(rule, (r, id) => r.Is(id, node));
+
+    private static List<NftRule> Of(Func<NftRule> rule, Func<NftRule, NftField, NftRule> hasNode)
     {
         return [Of(0, UdpBytes + 1, [0xB0, 0x79]), Of(LongHeader, UdpBytes + 5, [IdBytes, 0xB0, 0x79])];
 
         NftRule Of(byte form, int at, byte[] start) =>
-            rule().Is(Protocol, Udp).Bits(Transport(UdpBytes, 1), LongHeader, form)
-                .Is(Transport(at, start.Length), start).IsNot(Transport(at + start.Length, sizeof(uint)), node);
+            hasNode(rule().Is(Protocol, Udp).Bits(Transport(UdpBytes, 1), LongHeader, form)
+                .Is(Transport(at, start.Length), start), Transport(at + start.Length, sizeof(uint)));
     }
 }
