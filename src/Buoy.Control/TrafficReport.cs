@@ -26,7 +26,20 @@ public sealed record PortReport(int Port, PortState State, long Arrived, long Ac
 
     /// <summary>Only between daemons: recent clients, so that the next active node tells them from scanners.</summary>
     public IReadOnlyList<uint>? Regulars { get; init; }
+
+    /// <summary>Only between daemons: what the next active node compares its clients with.</summary>
+    public ClientRates? Usual { get; init; }
+
+    /// <summary>Null: about as many clients get a response as before.</summary>
+    public ShareDrop? Drop { get; init; }
 }
+
+/// <summary>Clients a second, as the mean of so many seconds.</summary>
+/// <param name="Waiting">TCP clients that reached a server, and got no byte in that second.</param>
+public readonly record struct ClientRates(int Seconds, float Answered, float Failed, float Waiting);
+
+/// <summary>The percentage of clients that got a response in the last ten seconds, and before them.</summary>
+public sealed record ShareDrop(int Now, int Before);
 
 /// <summary>What the node that has a floating IP measures there.</summary>
 /// <param name="Ports">Those that have had clients. Null: no built-in balancer counts them.</param>

@@ -12,7 +12,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
     private const int MostPorts = 256;
 
     private readonly SortedDictionary<int, PortTraffic> _ports = [];
-    private readonly Dictionary<int, (IReadOnlyList<uint> Regulars, long? ServedAt)> _known = [];
+    private readonly Dictionary<int, (PortReport? Report, long? ServedAt)> _known = [];
     private (uint Node, TrafficReport Report)? _previous;
     private bool _isHere;
     private string? _address;
@@ -30,7 +30,7 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
         _previous = (node, report);
         foreach (var port in report.Ports ?? [])
         {
-            _known[port.Port] = (port.Regulars ?? [], port.State == PortState.Served ? now
+            _known[port.Port] = (port, port.State == PortState.Served ? now
                 : port.IsFailing ? null : _known.GetValueOrDefault(port.Port).ServedAt);
         }
     }
@@ -71,8 +71,8 @@ internal sealed class AddressTraffic(Func<uint, bool> isImpaired)
             .Union(_known.Keys.Union(arrived.Select(static a => a.Key)).Where(listens)).Except(_ports.Keys)
             .Take(MostPorts - _ports.Count).ToList())
         {
-            var (regulars, servedAt) = _known.GetValueOrDefault(port, ([], null));
-            _ports[port] = new PortTraffic(port, regulars) { AcceptedAt = servedAt };
+            var (known, servedAt) = _known.GetValueOrDefault(port);
+            _ports[port] = new(port, known?.Regulars ?? [], known?.Usual ?? default) { AcceptedAt = servedAt };
         }
 
         foreach (var (port, traffic) in _ports)

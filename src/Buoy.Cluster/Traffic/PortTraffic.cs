@@ -9,7 +9,7 @@ namespace Buoy.Cluster.Traffic;
 /// reason for each rule.
 /// </summary>
 /// <param name="regulars">The clients that the previous active node knew.</param>
-internal sealed class PortTraffic(int port, IEnumerable<uint> regulars)
+internal sealed class PortTraffic(int port, IEnumerable<uint> regulars, ClientRates usual = default)
 {
     private const int RecentMs = 10_000, ForgetMs = 30_000, MostRegulars = 32, MostWaiting = 256;
 
@@ -20,6 +20,7 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars)
     private const int Crowd = 8;
 
     private readonly Queue<uint> _regulars = new(regulars);
+    private readonly ResponseShare _share = new(usual);
 
     /// <summary>SYNs since the last accepted client, with the time of the look that found each.</summary>
     private readonly List<(FlowKey Flow, long At)> _waiting = [];
@@ -37,7 +38,10 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars)
     /// <summary>Somebody keeps arriving and is not accepted, be it a scanner.</summary>
     public bool IsAsked => Seconds(_waiting) >= BadSeconds;
 
-    public PortReport Report => new(port, State, _accepted + _lost, _accepted, _answered) { Regulars = [.. _regulars] };
+    public PortReport Report => new(port, State, _accepted + _lost, _accepted, _answered)
+    {
+        Regulars = [.. _regulars], Usual = _share.Usual, Drop = State == PortState.Served ? _share.Drop : null,
+    };
 
     /// <summary>Once a second.</summary>
     public void Look(IEnumerable<(FlowKey Flow, bool IsReset)> arrived, IReadOnlyList<ClientCounts> counts, long now)
@@ -45,6 +49,7 @@ internal sealed class PortTraffic(int port, IEnumerable<uint> regulars)
         LookAtArrivals(arrived, counts, now);
         int answered = counts.Sum(static c => c.Answered), connected = counts.Sum(static c => c.Connected);
         (_answered, _connected) = (_answered + answered, _connected + connected);
+        _share.Look(connected, answered, counts.Sum(static c => c.Failed + c.Silent));
         Track(_failures, counts.Any(static c => c.Failed > 0), answered + connected > 0, now);
 
         // Silence is normal for a one-way protocol.

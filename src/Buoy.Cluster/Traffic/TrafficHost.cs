@@ -26,7 +26,7 @@ internal sealed class TrafficHost(
     private const int MostBans = 64;
 
     /// <summary>Of all floating IPs in one message. That keeps it below half of what the ring takes.</summary>
-    private const int MostPorts = 1000;
+    private const int MostPorts = 800;
 
     private readonly SortedDictionary<uint, List<TrafficReport>> _reports = [];
     private readonly Dictionary<string, AddressTraffic> _addresses = [];
@@ -38,7 +38,10 @@ internal sealed class TrafficHost(
     private EventLoop.LoopTimer? _timer;
 
     public IEnumerable<TrafficReport> Reports => _reports.Values.SelectMany(static all => all)
-        .Select(static r => r with { Ports = r.Ports?.Select(static p => p with { Regulars = null }).ToList() });
+        .Select(static r => r with
+        {
+            Ports = r.Ports?.Select(static p => p with { Regulars = null, Usual = null }).ToList(),
+        });
 
     public static bool Owns(ReadOnlySpan<byte> message) => message is [Mark, ..];
 
@@ -215,7 +218,8 @@ internal sealed class TrafficHost(
     {
         string states = string.Concat(reports.Select(static r =>
             $"{r.Resource} {r.Address} {r.Stranger} {string.Concat(r.Down)} "
-            + string.Concat(r.Ports?.Select(static p => $"{p.Port} {p.State} {p.Accepted > 0},") ?? ["-"])));
+            + string.Concat(r.Ports?.Select(static p => $"{p.Port} {p.State} {p.Accepted > 0} {p.Drop is null},")
+                ?? ["-"])));
         long numbers = reports.SelectMany(static r => r.Ports ?? []).Sum(static p => p.Arrived + p.Answered);
         if (controller.AllKnow
             && (states != _sent.States || (numbers != _sent.Numbers && EventLoop.Now - _sent.At >= NumbersMs)))

@@ -37,6 +37,12 @@ public sealed class ClientFindings(IReadOnlyList<TrafficReport> reports)
             }
             : new Finding(Health.Critical, $"Clients of {Name(p.At, p.Counts)} get no response",
                 $"{p.At.Node} accepts them.") { Advice = "Check the servers, their firewall, and the path's MTU." }),
+        .. Ports.Where(static p => p.Counts.Drop is not null).Select(static p => new Finding(Health.Warning,
+            $"Many clients of {Name(p.At, p.Counts)} get no response",
+            $"{p.Counts.Drop!.Now} % got one from {p.At.Node} in the last 10 s, and {p.Counts.Drop.Before} % before.")
+        {
+            Advice = $"Try each server from {p.At.Node}. One can pass its check and still fail clients.",
+        }),
         .. reports.SelectMany(static r => r.Down).GroupBy(static d => d.Key, static d => d.Value).Select(static d =>
             new Finding(d.Contains(true) ? Health.Critical : Health.Warning, $"Backend {d.Key} has no server up",
                 d.Contains(true) ? "Clients ask for it." : "") { Advice = CheckServers }),

@@ -59,6 +59,33 @@ public sealed class ClientCounterTests
         Assert.Equal(expected, port.State);
     }
 
+    /// <summary>Each second has so many clients that are answered, that fail, and that only reach a server.</summary>
+    [Theory]
+    [InlineData("half of them fail", new[] { 10, 0, 0 }, new[] { 5, 5, 0 }, 50)]
+    [InlineData("half of them hang", new[] { 10, 0, 0 }, new[] { 5, 0, 5 }, 50)]
+    [InlineData("one server of three fails", new[] { 9, 0, 0 }, new[] { 6, 3, 0 }, 67)]
+    [InlineData("a few fail", new[] { 20, 0, 0 }, new[] { 18, 2, 0 }, null)]
+    [InlineData("half have always failed", new[] { 5, 5, 0 }, new[] { 5, 5, 0 }, null)]
+    [InlineData("port checks begin", new[] { 5, 0, 0 }, new[] { 5, 0, 20 }, null)]
+    [InlineData("checks and scanners stay at night", new[] { 90, 2, 3 }, new[] { 1, 2, 3 }, null)]
+    public void ShareOfResponses_IsComparedWithTheUsualOne(string name, int[] before, int[] after, int? percent)
+    {
+        var (port, now) = (new PortTraffic(80, []), 0L);
+        Run(port, before, 60);
+        foreach (var node in (PortTraffic[])[port, new(80, [], port.Report.Usual!.Value)])
+        {
+            Run(node, after, 3);
+            Assert.Null(node.Report.Drop);
+            Run(node, after, 120);
+            Assert.Equal((name, percent), (name, node.Report.Drop?.Now));
+            Run(node, before, 10);
+            Assert.Null(node.Report.Drop);
+        }
+
+        void Run(PortTraffic on, int[] c, int seconds) => Enumerable.Range(0, seconds).ToList().ForEach(_ =>
+            on.Look([], [new(new(IPAddress.Any, 80), c.Sum(), c[0] + c[2], c[0], c[1], 0, Regular)], now += 1000));
+    }
+
     [Fact]
     public void Report_OfTheLargestSite_FitsTheRingAndKeepsFailures()
     {
