@@ -39,11 +39,22 @@ public sealed class PackageTests
                 .Require("rpm").Output;
             Assert.All((string[])["libssl.so.3", "\npacemaker\n", "/etc/sysconfig/haproxy"],
                 w => Assert.Contains(w, rpm));
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
 
-            if (File.Exists("/usr/bin/lintian"))
-            {
-                Assert.DoesNotMatch("(?m)^E:", LabProcess.Run(["lintian", made[0]], null, 300_000).Output);
-            }
+    [Fact]
+    [Long(Tier.Soak)]
+    public void Package_OfThisProgram_PassesLintian()
+    {
+        string lintian = SharedData.RequireProgram("lintian");
+        string folder = Directory.CreateTempSubdirectory("buoy-package-").FullName;
+        try
+        {
+            Assert.DoesNotMatch("(?m)^E:", LabProcess.Run([lintian, Make(folder)[0]], null, 600_000).Output);
         }
         finally
         {

@@ -12,14 +12,14 @@ from .qemu import images
 from .stack import RELEASES, release
 from .system import REPOSITORY, Failure, now, sh
 
-LAUNCHER = str(REPOSITORY / "buoy")
+LAUNCHER, BARE_ROOT = str(REPOSITORY / "buoy"), str(REPOSITORY / "tests/bare.sh")
 FAULT, NO_VERDICT = 1, 3
 # Any other variable of Buoy's or pytest's could give the run other seeds, fewer tests or another program.
 HARMLESS = {"BUOY_ORIGINALS", "BUOY_CASES", "BUOY_SDK_SCRIPT", "BUOY_PROGRAM"}
 
 
 def commands() -> dict[str, list[str]]:
-    return {"default": [LAUNCHER, "test"],
+    return {"default": [BARE_ROOT, LAUNCHER, "test"],
             "compare": [LAUNCHER, "test", "--area", "compare", "--once", "Balancer.Tests", "Scheduler"],
             **{part: [sys.executable, "-um", "lab", "gate", part] for part in gate.load()}}
 
@@ -34,6 +34,7 @@ def install_rivals() -> None:
 def _prepare() -> None:
     """What needs the network. It is kept, so only a machine's first run takes long."""
     install_rivals()
+    sh(f"'{BARE_ROOT}' true", seconds=3600)
     plain()
     images.prepare([next(iter(images.SUITES))])
     release(RELEASES[-1])
