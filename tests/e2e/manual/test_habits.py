@@ -63,7 +63,7 @@ def test_habits(site):
         for path in AUTHKEY, COROSYNC_CONF:
             shutil.copy(first.file(path), files)
         (files / "haproxy.cfg").write_text(configuration("role"))
-        (files / "cluster.crm").write_text(resources)
+        (files / "cluster.crm").write_text(resources + "commit\nquit\n")
         assert min(ansible.play(both, files)) > 0
         assert ansible.play(both, files) == [0, 0]
         on(both, "apt install haproxy; test -x /usr/bin/buoy")

@@ -69,7 +69,9 @@
   ansible.builtin.shell: |
     set -e
     before=$(cibadmin --query --scope configuration)
-    crm --wait configure load update /etc/corosync/cluster.crm
+    # A file for "crm configure <FILE" ends with commands, which "load" refuses.
+    resources=$(sed -E '/^\s*(verify|commit( force)?|end|up|quit|exit|bye)\s*$/d' /etc/corosync/cluster.crm)
+    printf '%s\n' "$resources" | crm --wait configure load update -
     [ "$before" = "$(cibadmin --query --scope configuration)" ] || echo changed
   register: buoy_resources
   changed_when: "'changed' in buoy_resources.stdout_lines"
