@@ -84,6 +84,15 @@ if "$program" --help | grep '^ *\(buoy \)\?kubernetes' >/dev/null; then
   await test -s pod/kubernetes.crm
   on 3 crm --force configure property stonith-watchdog-timeout=10s stonith-enabled=true
   await cp run3/watchdog run
+
+  # Releases that record how a daemon ended also keep the key of a changed secret.
+  if [ -e run2/exits ]; then
+    more+=(next/authkey.next)
+    cp run2/exits run; mkdir node4; cp pod/authkey node4; printf %064d 1 >secret; ln -s node4 next
+    ip netns add n4; ip -n n4 link add eth0 up type veth peer name eth1; ip -n n4 addr add 10.8.0.1/24 dev eth0
+    on 4 kubernetes run --address 10.8.0.20 --node cp1=10.8.0.1 --node cp2=10.8.0.2 --key secret >log4 2>&1 &
+    await test -s next/authkey.next
+  fi
 fi
 
 # The witness stores an owner when the nodes lose each other.

@@ -110,7 +110,7 @@ def test_add_and_remove(site):
     fails_over(site)
 
 
-@pytest.mark.parametrize("revision", from_each(["44f5f870"]))
+@pytest.mark.parametrize("revision", from_each(["33c0b20d"]))
 def test_go_back(site, revision):
     def check(version):
         for node in site.nodes:
