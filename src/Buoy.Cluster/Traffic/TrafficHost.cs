@@ -25,8 +25,8 @@ internal sealed class TrafficHost(
     private const int LookMs = 1000, NumbersMs = 5000;
     private const int MostBans = 64;
 
-    /// <summary>Of all floating IPs in one message. That keeps it below half of what the ring takes.</summary>
-    private const int MostPorts = 800;
+    /// <summary>Of all floating IPs in one message. That keeps it well below what the ring takes.</summary>
+    private const int MostPorts = 1000;
 
     private readonly SortedDictionary<uint, List<TrafficReport>> _reports = [];
     private readonly Dictionary<string, AddressTraffic> _addresses = [];

@@ -93,10 +93,11 @@ public sealed class ClientCounterTests
             new PortReport(p, p == 10_256 ? PortState.NotAccepted : PortState.Served, int.MaxValue, int.MaxValue, 0)
             {
                 Regulars = [.. Enumerable.Repeat(uint.MaxValue, 32)],
+                Usual = new(600, 1e-9f / 3, 1e-9f / 3, 1e-9f / 3), Drop = new(50, 100),
             })];
         byte[] message = TrafficHost.Encode(
             [.. Enumerable.Repeat(new TrafficReport("vip", "", "", ports, new Dictionary<string, bool>()), 500)]);
-        Assert.InRange(message.Length, 1, 1 << 19);
+        Assert.InRange(message.Length, 1, 3 << 18);
         Assert.Equal(500, message.AsSpan().Count("10256"u8));
     }
 

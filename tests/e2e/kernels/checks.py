@@ -7,7 +7,7 @@ from lab.protection.peers import PORT
 from lab.qemu.guest import Guest
 from lab.system import Failure
 
-from .cluster import Cluster, wait
+from .cluster import FLOATING_IP, HOSTS, Cluster, wait
 from .streams import KINDS, require_alive
 
 SHORT_TIMEOUT_PORT, CLOSED_PORT = 7001, 7002
@@ -132,6 +132,24 @@ def stop(cluster: Cluster, node: Guest) -> None:
     wait(node, lambda: "\n".join(f"still attached: {line}" for line in attached(node)))
 
 
+def ipvs(cluster: Cluster, node: Guest) -> None:
+    """A NodePort as kube-proxy makes it. The server must get each SYN once, and masqueraded."""
+    server, service = cluster.hosts["server"], f"-t {FLOATING_IP}:{CLOSED_PORT}"
+    server.rules("input", f"ip saddr {HOSTS['client']} tcp flags syn counter", table="ip ipvs")
+    node.shell(f"""modprobe ip_vs; ipvsadm -A {service} -s rr; ipvsadm -a {service} -r {HOSTS['server']}:{PORT} -m
+        echo 1 >/proc/sys/net/ipv4/vs/conntrack; echo 1 >/proc/sys/net/ipv4/ip_forward
+        nft 'table ip ipvs {{ chain out {{ type nat hook postrouting priority 100; \
+            ip saddr {HOSTS['client']} masquerade fully-random; }}; }}'""")
+    try:
+        for _ in range(20):
+            cluster.connect(port=CLOSED_PORT).close()
+        if "packets 0 " not in (counted := server.run("nft", "list table ip ipvs")):
+            raise Failure(f"the server got packets with the client's own address:\n{counted}")
+    finally:
+        node.shell("ipvsadm -C; nft delete table ip ipvs; echo 0 >/proc/sys/net/ipv4/ip_forward")
+        server.run("nft", "delete table ip ipvs")
+
+
 # Each node is the active one for these. The last one moves the floating IP to the other node.
 ON_EACH_NODE: list[Check] = [
-    load, protect, no_timestamps, conntrack, idle_timeout, foreign_filter, kill_balancer, qdisc_deleted, move]
+    load, protect, no_timestamps, conntrack, idle_timeout, foreign_filter, kill_balancer, qdisc_deleted, ipvs, move]

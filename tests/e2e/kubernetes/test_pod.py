@@ -104,3 +104,15 @@ def test_programs_of_a_killed_pod_are_replaced():
     site.await_ready()
     require(20, lambda: old.isdisjoint(attached(node)), "the old programs are gone", 1)
     assert not clients.finish().hanging
+
+
+def test_another_program_can_serve_the_address_of_a_killed_pod():
+    site = Site()
+    *others, active = sorted(site.nodes, key=lambda node: node is site.active())
+    site.stop(active, "KILL")
+    for node in others:
+        node.cut_power()
+    require(20, lambda: f" {site.address}/" not in active.run("ip", "address"), "the address expires")
+    active.ip(f"address add {site.address}/32 dev eth0")
+    site.outside.ip("neigh flush all")
+    require(10, lambda: site.endpoint.server(site.outside) == active.name, "its API server responds there")

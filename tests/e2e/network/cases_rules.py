@@ -95,7 +95,7 @@ def mark(protection: str, routes: bool, lab: Lab) -> None:
         node.rules("output", f"tcp sport {FRONT} meta mark set 2", kind="route", priority=-150)
     lab.cluster.start([lab.cluster.listen("app", FRONT, lab.target)], f"protection={protection}")
     running = lab.streams(5)
-    if routes or protection == "auto":
+    if routes:
         expect_reason(lab, "5 unprotected: the node's firewall marks")
     else:
         lab.expect_protected(5)

@@ -91,14 +91,19 @@ def test_port_checks_reach_no_balancer_and_blame_no_sound_node():
     assert site.owners() == [active]
 
 
+@pytest.mark.parametrize("service", ["balancer", "other"])
 @pytest.mark.parametrize("addressing", ["ipv4", "ipv6"])
-def test_clients_that_no_daemon_has_seen_get_their_reset(addressing):
+def test_newest_clients_get_their_reset(addressing, service):
+    """They are too young for the list that the nodes exchange twice a second."""
     _, site, active, _ = start(addressing=addressing, protocol="http")
-    assert "dup to" in active.run("nft", "list", "ruleset")
-    waiting = [site.client.socket(site.floating[0]) for _ in range(50)]
-    site.signal(active, site.stack.daemon, "STOP")
+    other = active.socket(site.floating[0])
+    other.listen(500)
+    port = PORTS["http"] if service == "balancer" else other.getsockname()[1]
+    waiting = [site.client.socket(site.floating[0]) for _ in range(300)]
     for client in waiting:
-        client.connect((site.floating[0], PORTS["http"]))
+        client.connect((site.floating[0], port))
+    # The daemon has had a turn when it has responded.
+    active.shell("crm_node -l")
     active.cut_power()
     require(10, lambda: len(select.select(waiting, [], [], 0)[0]) == len(waiting), "each client is told")
     assert all(client.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) for client in waiting)
