@@ -129,6 +129,9 @@ internal sealed class HaproxyAgent : IAgent, IDisposable, Network.Floating.IAddr
                 return supervisor.Stop(request, p, keeps, end);
             case "monitor" or "status":
                 return Watched(supervisor, request, p, end);
+            case "reload-agent":
+                // The supervisor has taken the new parameters above.
+                return Watched(supervisor, request, p with { StatusUrl = null }, end);
             case "validate-all":
                 return Check(request, p, end);
             default:

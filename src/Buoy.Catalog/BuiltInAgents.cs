@@ -154,8 +154,20 @@ public static class BuiltInAgents
                 "The file with the balancer's PID. Two balancers on one node need two.") with { IsUnique = true },
             Text("statusurl", null, "Status page",
                 "An http:// URL that monitor requests. The response must have status 2xx or 3xx."),
+            Time("hang_timeout", "3s", "When a silent balancer counts as failed",
+                "The built-in balancer is restarted when one of its threads has not responded for this long, from 1s "
+                    + "to 1h. Raise it if a Lua script can block for longer. A change restarts nothing.") with
+            {
+                IsReloadable = true,
+            },
+            Flag("share_runtime_state", true, "Runtime state follows the floating IP",
+                "Runtime commands and stick tables reach the built-in balancers of all nodes. Off: each node keeps "
+                    + "its own from then on, as with HAProxy. A change restarts nothing.") with
+            {
+                IsReloadable = true,
+            },
         ],
-        Operations);
+        [.. Operations, new("reload-agent", 20)]);
 
     /// <summary>A health check of the node, as keepalived's vrrp_script and vrrp_track_process.</summary>
     public static AgentDeclaration Check { get; } = new(
