@@ -192,9 +192,9 @@ internal sealed record IpAddressParameters
     {
         var r = new ParameterReader(BuiltInAgents.IpAddress, attributes);
         string value = r.Text("protection")!;
-        if (value.ToLowerInvariant() is not ("auto" or "on" or "off"))
+        if (value.ToLowerInvariant() is not ("kubernetes" or "auto" or "on" or "off"))
         {
-            r.Wrong("protection", value, "auto, on or off");
+            r.Wrong("protection", value, "auto, on or off, or kubernetes");
         }
 
         return r.Failure;

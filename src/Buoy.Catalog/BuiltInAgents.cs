@@ -82,11 +82,12 @@ public static class BuiltInAgents
             {
                 IsReloadable = true,
             },
-            Text("protection", "auto", "Connections outlive their node",
-                "auto, on or off. With on, connections in mode tcp outlive their balancer and their node, and servers "
-                    + "see the floating IP as their client. auto leaves out backends whose servers are known to judge "
-                    + "by address; \"buoy check\" names them. A change restarts nothing. The default is off in a "
-                    + "cluster that an earlier release created, and on with BUOY_SPLICE=on.") with
+            Text("protection", "kubernetes", "Connections outlive their node",
+                "kubernetes, auto, on or off. With on, connections in mode tcp outlive their balancer and their node, "
+                    + "and servers see the floating IP as their client. auto leaves out backends whose servers are "
+                    + "known to judge by address, and kubernetes all but API servers; \"buoy check\" names them. "
+                    + "A change restarts nothing. A cluster keeps the default of the release that created it. With "
+                    + "BUOY_SPLICE=on the default is on.") with
             {
                 IsReloadable = true,
             },

@@ -90,15 +90,19 @@ public sealed record SpliceMessage(SpliceWord Word, ulong Tag = 0)
 
         /// <summary>The number is a prefix length. Releases up to 0.4.0 neither send nor read it.</summary>
         Encrypted,
+
+        /// <summary>For a balancer up to 0.4.0 such an address has no protection.</summary>
+        Kubernetes,
     }
 
     /// <summary>What a <see cref="SpliceWord.Fronts"/> says.</summary>
     public SpliceFronts ReadFronts()
     {
-        return new SpliceFronts([.. With(Use.On), .. With(Use.Auto)], Ports.First, Ports.Last)
+        return new SpliceFronts([.. With(Use.On), .. With(Use.Auto), .. With(Use.Kubernetes)],
+            Ports.First, Ports.Last)
         {
             Auto = [.. With(Use.Auto)], Nodes = [.. With(Use.Node)], Shared = [.. With(Use.Shared)], Paused = Flag,
-            Elsewhere = [.. With(Use.Elsewhere)],
+            Elsewhere = [.. With(Use.Elsewhere)], Kubernetes = [.. With(Use.Kubernetes)],
             Encrypted = [.. Entries.Where(static e => e.Kind == (int)Use.Encrypted)
                 .Select(static e => new System.Net.IPNetwork(e.Address.Address, e.Number))],
         };
@@ -113,8 +117,8 @@ public sealed record SpliceMessage(SpliceWord Word, ulong Tag = 0)
         Ports = (f.FirstPort, f.LastPort), Flag = f.Paused,
         Entries =
         [
-            .. f.Addresses.Select(a =>
-                new SpliceEntry(WireAddress.Of(a), 0, (int)(f.Auto.Contains(a) ? Use.Auto : Use.On))),
+            .. f.Addresses.Select(a => new SpliceEntry(WireAddress.Of(a), 0,
+                (int)(f.Kubernetes.Contains(a) ? Use.Kubernetes : f.Auto.Contains(a) ? Use.Auto : Use.On))),
             .. f.Nodes.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)Use.Node)),
             .. f.Shared.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)Use.Shared)),
             .. f.Elsewhere.Select(static a => new SpliceEntry(WireAddress.Of(a), 0, (int)Use.Elsewhere)),

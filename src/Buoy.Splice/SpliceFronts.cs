@@ -17,6 +17,9 @@ public sealed record SpliceFronts(IReadOnlyList<IPAddress> Addresses, int FirstP
     /// <summary>Those of <see cref="Addresses"/> that have <c>protection=auto</c>.</summary>
     public IReadOnlyList<IPAddress> Auto { get; init; } = [];
 
+    /// <summary>Those that have <c>protection=kubernetes</c>.</summary>
+    public IReadOnlyList<IPAddress> Kubernetes { get; init; } = [];
+
     /// <summary>Those of <see cref="Addresses"/> that all nodes have. Servers must answer to another one.</summary>
     public IReadOnlyList<IPAddress> Shared { get; init; } = [];
 

@@ -59,4 +59,7 @@ public enum Unprotected : byte
 
     /// <summary>An IPsec policy covers its server, and may not cover the floating IP.</summary>
     Encrypted,
+
+    /// <summary><c>protection=kubernetes</c> leaves its backend out.</summary>
+    NotKubernetes,
 }

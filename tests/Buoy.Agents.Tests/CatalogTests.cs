@@ -60,7 +60,8 @@ public sealed class CatalogTests
             AgentCatalog.IpAddress, task, attributes: [("ip", "192.0.2.1"), ("protection", value)]));
         Assert.All(["auto", "on", "off"], value => Assert.Equal(0, Run("validate-all", value).Rc));
         var wrong = Run("validate-all", "yes");
-        Assert.Equal((6, "parameter protection=\"yes\": expected auto, on or off"), (wrong.Rc, wrong.ExitReason));
+        Assert.Equal((6, "parameter protection=\"yes\": expected auto, on or off, or kubernetes"),
+            (wrong.Rc, wrong.ExitReason));
 
         var reload = Run("reload-agent", "on");
         Assert.Equal(0, reload.Rc);

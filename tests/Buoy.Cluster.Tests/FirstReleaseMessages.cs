@@ -12,7 +12,8 @@ internal static class FirstReleaseMessages
 {
     private static readonly string[] s_later =
         ["Protocol", "ChangedAlone", "QuorateEpoch", "FailedStarts", "FormerNames", "SleptMs", "Yields",
-            "RightLeftMs", "Speaks", "QuorateRing", "ProtectsByDefault", "History", "KnownNodes"];
+            "RightLeftMs", "Speaks", "QuorateRing", "ProtectsByDefault", "History", "KnownNodes",
+            "ProtectsKubernetes"];
 
     /// <summary>By kind.</summary>
     public static IReadOnlyDictionary<string, string> Recorded { get; } = File.ReadLines(

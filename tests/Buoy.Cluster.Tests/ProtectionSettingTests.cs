@@ -12,13 +12,14 @@ public sealed class ProtectionSettingTests
     private const string Ip = """<nvpair id="ip" name="ip" value="192.0.2.1"/>""";
 
     [Theory]
-    [InlineData(null, true, ProtectionMode.Auto)]
-    [InlineData(null, false, ProtectionMode.Off)]
-    [InlineData(true, true, ProtectionMode.On)]
-    [InlineData(true, false, ProtectionMode.On)]
-    [InlineData(false, false, ProtectionMode.Off)]
-    public void Default_FollowsTheVariableAndTheClustersAge(bool? variable, bool isNew, ProtectionMode expected) =>
-        Assert.Equal(expected, ProtectionSetting.Default(variable, isNew));
+    [InlineData(null, ProtectionMode.Auto, ProtectionMode.Auto)]
+    [InlineData(null, ProtectionMode.Off, ProtectionMode.Off)]
+    [InlineData(true, ProtectionMode.Auto, ProtectionMode.On)]
+    [InlineData(true, ProtectionMode.Off, ProtectionMode.On)]
+    [InlineData(false, ProtectionMode.Off, ProtectionMode.Off)]
+    public void Default_FollowsTheVariableAndTheClustersAge(
+        bool? variable, ProtectionMode ofCluster, ProtectionMode expected) =>
+        Assert.Equal(expected, ProtectionSetting.Default(variable, ofCluster));
 
     [Theory]
     [InlineData("", ProtectionMode.Auto, false)]
@@ -63,7 +64,7 @@ public sealed class ProtectionSettingTests
         long right = c.Apply(1, new CibOperation(CibOperationKind.Create, "resources", Xml: Address(Pair("on"))));
         c.Run();
         Assert.Equal(new ControlResponse(ControlStatus.Invalid, "",
-            "vip: parameter protection=\"yes\": expected auto, on or off"), c.Answers[wrong]);
+            "vip: parameter protection=\"yes\": expected auto, on or off, or kubernetes"), c.Answers[wrong]);
         Assert.Equal(ControlStatus.Ok, c.Answers[right].Status);
     }
 
@@ -73,7 +74,7 @@ public sealed class ProtectionSettingTests
         var c = Cluster(New(), New());
         Replace(c, DangerTests.Disk(Address(), 1, 2));
         Restart(c, 1, 2);
-        AssertProtects(c, true);
+        AssertProtects(c, ProtectionMode.Kubernetes);
         Assert.DoesNotContain("protect", c.Nodes[1].Controller.Cib.ToString(), StringComparison.Ordinal);
         Assert.Empty(CibDocument.Parse(c.Disk[1]).Validate());
     }
@@ -81,8 +82,15 @@ public sealed class ProtectionSettingTests
     [Theory]
     [InlineData("b901071d")]
     [InlineData("44f5f870")]
-    public void ClusterOfALaterRelease_GoesOnProtecting(string release) => AssertProtects(Cluster(New(),
-        File.ReadAllText(Path.Combine(SharedData.Repository, $"tests/released/{release}/state/cib/cib.xml"))), true);
+    [InlineData("33c0b20d")]
+    public void ClusterOfALaterRelease_KeepsAuto_AlsoOnTheNodeThatJoinedIt(string release)
+    {
+        var c = Cluster(New(),
+            File.ReadAllText(Path.Combine(SharedData.Repository, $"tests/released/{release}/state/cib/cib.xml")));
+        AssertProtects(c, ProtectionMode.Auto);
+        Restart(c, 1);
+        AssertProtects(c, ProtectionMode.Auto);
+    }
 
     [Theory]
     [InlineData("state")]
@@ -91,29 +99,29 @@ public sealed class ProtectionSettingTests
     {
         string stored = File.ReadAllText(Path.Combine(SharedData.Repository, "tests/released", folder, "cib/cib.xml"));
         var c = Cluster(New(), stored);
-        AssertProtects(c, false);
+        AssertProtects(c, ProtectionMode.Off);
         Restart(c, 1);
-        AssertProtects(c, false);
+        AssertProtects(c, ProtectionMode.Off);
         c.Boot(2);
         c.View(1, 2);
         c.Run();
         Replace(c, New());
         Restart(c, 1, 2);
-        AssertProtects(c, false);
+        AssertProtects(c, ProtectionMode.Off);
     }
 
     [Fact]
     public void FreshNode_ThatRanAlone_TakesTheDefaultOfTheOlderClusterThatItJoins()
     {
         var c = Cluster(New());
-        AssertProtects(c, true);
+        AssertProtects(c, ProtectionMode.Kubernetes);
         c.FirstRelease.Add(2);
         c.Boot(2, DangerTests.Disk(Address(), 1, 2));
         c.View(1, 2);
         c.Run();
         Assert.Single(c.Nodes[1].Controller.Cib.Descendants("primitive"));
         Restart(c, 1);
-        AssertProtects(c, false);
+        AssertProtects(c, ProtectionMode.Off);
     }
 
     [Fact]
@@ -123,7 +131,7 @@ public sealed class ProtectionSettingTests
         c.FirstRelease.Add(1);
         c.View(1, 2);
         c.Run();
-        Assert.True(c.Nodes[2].Controller.ProtectsByDefault);
+        Assert.Equal(ProtectionMode.Kubernetes, c.Nodes[2].Controller.DefaultProtection);
     }
 
     private static string New() => CibReplica.OfNewCluster().ToString();
@@ -171,6 +179,6 @@ public sealed class ProtectionSettingTests
         }
     }
 
-    private static void AssertProtects(SimulatedCluster c, bool expected) =>
-        Assert.All(c.Nodes.Values, n => Assert.Equal(expected, n.Controller.ProtectsByDefault));
+    private static void AssertProtects(SimulatedCluster c, ProtectionMode expected) =>
+        Assert.All(c.Nodes.Values, n => Assert.Equal(expected, n.Controller.DefaultProtection));
 }

@@ -5,6 +5,8 @@ namespace Buoy.Balancer.Configuration;
 /// <summary>Servers that are known to judge a connection by the address that it comes from.</summary>
 public static class AddressSensitivity
 {
+    private const int KubernetesPort = 6443;
+
     private static readonly (string Name, CheckKind Check, int[] Ports)[] s_protocols =
     [
         ("PostgreSQL", CheckKind.Pgsql, [5432, 6432]), ("MySQL", CheckKind.Mysql, [3306]),
@@ -27,6 +29,17 @@ public static class AddressSensitivity
         return s_protocols.Where(p => p.Check == proxy.Check).Select(static p => $"its checks speak {p.Name}")
             .Concat(s_protocols.SelectMany(p => ports.Intersect(p.Ports).Select(n => $"it uses {p.Name}'s port {n}")))
             .FirstOrDefault();
+    }
+
+    /// <summary>
+    /// Whether <c>protection=kubernetes</c> covers a backend. API servers know their clients by certificates and
+    /// tokens. The sections that <c>buoy init</c> and the pod write can have any port, and are known by their names.
+    /// </summary>
+    public static bool IsKubernetes(BalancerConfig config, ProxyConfig backend)
+    {
+        bool isGenerated = backend.Name is "kubernetes" or "kubernetes-etcd" or "kubernetes-any" or "kubernetes-join"
+            && config.Proxies.Any(static p => p.Name == "kubernetes-any");
+        return (isGenerated || Ports(config, backend).Contains(KubernetesPort)) && Of(config, backend.Index) is null;
     }
 
     /// <summary>Servers often listen on another port than clients use, and either may be the well-known one.</summary>

@@ -62,11 +62,13 @@ internal sealed class CibExchange(ControllerDesk desk, ClusterView view)
         }
 
         // The default belongs to the CIB that was chosen. An earlier release may hold that CIB without knowing it.
-        bool protects = States.Values.Any(s => s.ProtectsByDefault && s.Digest == best.Digest);
+        var holders = States.Values.Where(s => s.Digest == best.Digest).ToList();
+        var protection = holders.Exists(static s => s.ProtectsByDefault) ? ProtectionMode.Auto
+            : holders.Exists(static s => s.ProtectsKubernetes) ? ProtectionMode.Kubernetes : ProtectionMode.Off;
         ulong origin = desk.Cib.History.Origin;
         desk.Cib.KeepHistory(Merges);
-        HasChanged |= protects != desk.Cib.ProtectsByDefault || origin != desk.Cib.History.Origin;
-        desk.Cib.ProtectsByDefault = protects;
+        HasChanged |= protection != desk.Cib.DefaultProtection || origin != desk.Cib.History.Origin;
+        desk.Cib.DefaultProtection = protection;
         return true;
     }
 

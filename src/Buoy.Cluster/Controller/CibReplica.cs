@@ -12,7 +12,10 @@ internal sealed class CibReplica(XElement root)
     /// <summary>The client's name in changes that the cluster makes by itself.</summary>
     public const string OwnClient = "crmd";
 
-    private const string QuorateMark = "last_quorate", ProtectionMark = "protects_by_default";
+    private const string QuorateMark = "last_quorate";
+
+    /// <summary>Releases up to 0.4.0 know only the first, so for them a newer cluster protects nothing.</summary>
+    private const string AutoMark = "protects_by_default", KubernetesMark = "protects_kubernetes";
     private static readonly string[] Sections = ["crm_config", "nodes", "resources", "constraints"];
 
     private (long Epoch, ulong Ring) _quorate = TakeQuorateMark(root);
@@ -42,10 +45,11 @@ internal sealed class CibReplica(XElement root)
     public ulong QuorateRing => _quorate.Ring;
 
     /// <summary>
-    /// The cluster was created by a release in which connection protection is the default. Servers of an older cluster
-    /// may accept only the nodes' own addresses. No edit of the configuration changes this.
+    /// The default of the release that created the cluster: its servers are set up for that source address. No edit of
+    /// the configuration changes this.
     /// </summary>
-    public bool ProtectsByDefault { get; set; } = TakeProtectionMark(root);
+    public ProtectionMode DefaultProtection { get; set; } = TakeMark(root, AutoMark) ? ProtectionMode.Auto
+        : TakeMark(root, KubernetesMark) ? ProtectionMode.Kubernetes : ProtectionMode.Off;
 
     /// <summary>The ring in which changes are made now.</summary>
     public ulong Ring { get; set; }
@@ -60,7 +64,7 @@ internal sealed class CibReplica(XElement root)
     public static XElement OfNewCluster()
     {
         var root = CibDocument.Empty().Root;
-        root.Element("status")!.Add(new XElement(ProtectionMark));
+        root.Element("status")!.Add(new XElement(KubernetesMark));
         return root;
     }
 
@@ -80,9 +84,10 @@ internal sealed class CibReplica(XElement root)
                 QuorateMark, new XAttribute("epoch", QuorateEpoch), new XAttribute("ring", QuorateRing)));
         }
 
-        if (ProtectsByDefault)
+        if (DefaultProtection != ProtectionMode.Off)
         {
-            copy.Element("status")!.Add(new XElement(ProtectionMark));
+            copy.Element("status")!.Add(
+                new XElement(DefaultProtection == ProtectionMode.Auto ? AutoMark : KubernetesMark));
         }
 
         copy.Element("status")!.Add(History.ToXml());
@@ -147,9 +152,9 @@ internal sealed class CibReplica(XElement root)
             ulong.TryParse((string?)mark?.Attribute("ring"), out ulong ring) ? ring : 0);
     }
 
-    private static bool TakeProtectionMark(XElement root)
+    private static bool TakeMark(XElement root, string name)
     {
-        var mark = root.Element("status")?.Element(ProtectionMark);
+        var mark = root.Element("status")?.Element(name);
         mark?.Remove();
         return mark is not null;
     }

@@ -107,7 +107,7 @@ public sealed class ClusterController
     public DateTimeOffset Wall => _desk.Now.Wall;
 
     /// <summary>Whether a floating IP without the parameter has <c>protection=auto</c>; false: it has none.</summary>
-    public bool ProtectsByDefault => _desk.Cib.ProtectsByDefault;
+    public ProtectionMode DefaultProtection => _desk.Cib.DefaultProtection;
 
     /// <summary>All fencings that are known, the newest first.</summary>
     public IReadOnlyList<FencingReport> FencingHistory => _parts.Fencing.History;

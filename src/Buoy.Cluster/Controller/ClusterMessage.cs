@@ -64,9 +64,13 @@ public sealed record StateMessage : ClusterMessage
     /// <summary>The names of the nodes in its CIB.</summary>
     public List<string>? KnownNodes { get; init; }
 
-    /// <summary><see cref="CibReplica.ProtectsByDefault"/>.</summary>
+    /// <summary><see cref="CibReplica.DefaultProtection"/> is auto.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool ProtectsByDefault { get; init; }
+
+    /// <summary><see cref="CibReplica.DefaultProtection"/> is kubernetes.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool ProtectsKubernetes { get; init; }
 
     /// <summary>Transition keys of starts in flight whose failure is still on its way to the members.</summary>
     public List<string>? FailedStarts { get; init; }

@@ -11,6 +11,9 @@ public enum ProtectionMode
     /// <summary>Connections end with their node. Servers see the node's address.</summary>
     Off,
 
+    /// <summary>As <see cref="Auto"/>, but only for Kubernetes API servers.</summary>
+    Kubernetes,
+
     /// <summary>As <see cref="On"/>, but not for servers that are known to judge clients by address.</summary>
     Auto,
 
@@ -39,9 +42,9 @@ public sealed record ProtectionSetting(
 
     /// <summary>The mode of a floating IP without the parameter.</summary>
     /// <param name="variable">BUOY_SPLICE on this node; null: not set.</param>
-    /// <param name="protectsByDefault">See <see cref="CibReplica.ProtectsByDefault"/>.</param>
-    public static ProtectionMode Default(bool? variable, bool protectsByDefault) =>
-        variable == true ? ProtectionMode.On : protectsByDefault ? ProtectionMode.Auto : ProtectionMode.Off;
+    /// <param name="ofCluster">See <see cref="CibReplica.DefaultProtection"/>.</param>
+    public static ProtectionMode Default(bool? variable, ProtectionMode ofCluster) =>
+        variable == true ? ProtectionMode.On : ofCluster;
 
     /// <summary>The settings of all IPaddr2 resources.</summary>
     public static IReadOnlyList<ProtectionSetting> Of(XElement cib, ProtectionMode byDefault)
@@ -52,7 +55,8 @@ public sealed record ProtectionSetting(
             string id = primitive.Id;
             string? text = primitive.Value(Parameter);
             var mode = text is null ? byDefault : Parse(text);
-            string? problem = mode is null ? $"{id}: parameter {Parameter}=\"{text}\": expected auto, on or off"
+            string? problem = mode is null
+                ? $"{id}: parameter {Parameter}=\"{text}\": expected auto, on or off, or kubernetes"
                 : primitive.Values(Parameter).Any(static p => p.HasRule)
                     ? $"{id}: parameter {Parameter} depends on a rule: expected one value for the whole cluster"
                 : null;
@@ -73,6 +77,7 @@ public sealed record ProtectionSetting(
     /// <summary>Null: no mode has this name.</summary>
     public static ProtectionMode? Parse(string text) => text.ToLowerInvariant() switch
     {
+        "kubernetes" => ProtectionMode.Kubernetes,
         "auto" => ProtectionMode.Auto,
         "on" => ProtectionMode.On,
         "off" => ProtectionMode.Off,

@@ -90,7 +90,8 @@ internal sealed class ViewAgreement(ControllerDesk desk, ViewState state, Contro
             History = desk.Cib.HistoryMark,
             KnownNodes = [.. desk.Cib.Configuration.Elements("nodes").Elements().Attributes("uname")
                 .Select(static name => name.Value)],
-            ProtectsByDefault = desk.Cib.ProtectsByDefault,
+            ProtectsByDefault = desk.Cib.DefaultProtection == ProtectionMode.Auto,
+            ProtectsKubernetes = desk.Cib.DefaultProtection == ProtectionMode.Kubernetes,
             FailedStarts = [.. parts.Runner.FailedStarts],
             Digest = desk.Cib.Digest(),
             Quorate = view.Quorate,

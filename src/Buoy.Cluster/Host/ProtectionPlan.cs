@@ -44,7 +44,8 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
             || (subnet.Contains(s.Address) && !s.IsUnguarded))) == true);
         return new SpliceFronts([.. here.Select(static s => s.Address).Distinct()], ports.First, ports.Last)
         {
-            Auto = [.. here.Where(static s => s.Mode == ProtectionMode.Auto).Select(static s => s.Address).Distinct()],
+            Auto = With(ProtectionMode.Auto),
+            Kubernetes = With(ProtectionMode.Kubernetes),
             Shared = [.. here.Where(static s => s.IsShared).Select(static s => s.Address).Distinct()],
             Elsewhere = [.. wanted.Select(static s => s.Address).Except(held)],
             Nodes = ledger.AllRouteLocally ? [.. all.Except(colocated)] : all,
@@ -55,6 +56,9 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
             Paused = !ledger.AllAble,
             IsWanted = NeedsService(ledger),
         };
+
+        IPAddress[] With(ProtectionMode mode) =>
+            [.. here.Where(s => s.Mode == mode).Select(static s => s.Address).Distinct()];
     }
 
     /// <summary>Whether another node may go on with the connections of a floating IP that is stopped here.</summary>
@@ -68,9 +72,9 @@ internal sealed record ProtectionPlan(IReadOnlyList<ProtectionSetting> Settings,
         a.Addresses.SequenceEqual(b.Addresses) && a.Auto.SequenceEqual(b.Auto) && a.Nodes.SequenceEqual(b.Nodes)
         && a.Shared.SequenceEqual(b.Shared) && a.Elsewhere.SequenceEqual(b.Elsewhere)
         && a.Colocated.SequenceEqual(b.Colocated) && a.Mapped.SequenceEqual(b.Mapped)
-        && a == b with
+        && a.Kubernetes.SequenceEqual(b.Kubernetes) && a == b with
         {
             Addresses = a.Addresses, Auto = a.Auto, Nodes = a.Nodes, Shared = a.Shared, Colocated = a.Colocated,
-            Mapped = a.Mapped, Elsewhere = a.Elsewhere, Encrypted = a.Encrypted,
+            Mapped = a.Mapped, Elsewhere = a.Elsewhere, Encrypted = a.Encrypted, Kubernetes = a.Kubernetes,
         };
 }

@@ -83,7 +83,7 @@ internal sealed class SpliceHost : IDisposable
         }
     }
 
-    private ProtectionMode Default => ProtectionSetting.Default(_plan.Variable, _controller.ProtectsByDefault);
+    private ProtectionMode Default => ProtectionSetting.Default(_plan.Variable, _controller.DefaultProtection);
 
     /// <summary>Whether a message of the total order is one of these.</summary>
     public static bool Owns(ReadOnlySpan<byte> message) => message.Length > 0 && message[0] == Mark;

@@ -21,6 +21,8 @@ internal static class UnprotectedReasons
             "HTTP mode, TLS, a filter or another program on the node; only plain mode tcp is protected"),
         Unprotected.AddressMatters => new("address_matters",
             "protection=auto leaves their backend out; see buoy check"),
+        Unprotected.NotKubernetes => new("not_kubernetes",
+            "protection=kubernetes leaves their backend out; see buoy check"),
         Unprotected.Source => new("source", "their backend has a source, or no fixed server address; see buoy check"),
         Unprotected.NoAnswer => new("no_answer",
             "the server does not respond to the floating IP; allow it in the server's firewall"),

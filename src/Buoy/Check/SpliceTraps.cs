@@ -24,10 +24,13 @@ internal static class SpliceTraps
         string backends = string.Join(", ", plain.Select(static p => p.Name));
         string? ending = backends.Length == 0 ? null
             : $"open connections through {backends} end when their node or its balancer dies";
+        var others = plain.FindAll(p => !AddressSensitivity.IsKubernetes(f.Balancer!, p));
+        bool isWide = settings.Exists(static s => s.Mode > ProtectionMode.Kubernetes);
         return
         [
             .. OfSettings(settings, ending), .. daemon is null ? [] : OfNodes(daemon, ending),
-            .. daemon is null ? [] : ServerSegments.Of(f, settings, plain),
+            .. daemon is null ? [] : ServerSegments.Of(f, settings, isWide ? plain : plain.Except(others)),
+            .. OfDefault(f.Balancer!, others, settings),
             .. settings.Any(static s => s.Mode != ProtectionMode.Off)
                 ? sections.SelectMany(p => OfSection(f.Balancer!, p, settings)) : [],
         ];
@@ -41,9 +44,11 @@ internal static class SpliceTraps
             ? JsonSerializer.Deserialize(json, ControlJson.Default.MembershipReport) : null;
     }
 
+    public static bool ProtectsOnlyKubernetes() => DefaultOf(AskDaemon()) == ProtectionMode.Kubernetes;
+
     private static ProtectionMode DefaultOf(MembershipReport? daemon) => daemon switch
     {
-        null => ProtectionMode.Auto,
+        null => ProtectionMode.Kubernetes,
         { ProtectionDetails: { } details } => ProtectionSetting.Parse(details.Default) ?? ProtectionMode.Off,
 
         // A daemon of an earlier release, until its restart.
@@ -64,6 +69,22 @@ internal static class SpliceTraps
                     $"{Set(s, "auto")}. Servers then see {s.Address} as their client: add it to their allow lists "
                     + "first");
             }
+        }
+    }
+
+    /// <param name="others">The plain backends that are no Kubernetes API servers.</param>
+    private static IEnumerable<Trap> OfDefault(
+        BalancerConfig config, List<ProxyConfig> others, List<ProtectionSetting> settings)
+    {
+        var narrow = settings.FindAll(static s => s is { Mode: ProtectionMode.Kubernetes, IsGiven: false });
+        if (narrow is [var first, ..] && others.Count > 0)
+        {
+            string mode = others.Exists(p => AddressSensitivity.Of(config, p.Index) is not null) ? "on" : "auto";
+            yield return new Trap(first.Resource,
+                $"open connections through {string.Join(", ", others.Select(static p => p.Name))} end when their node "
+                + "dies: by default only those to Kubernetes API servers are protected",
+                $"if their servers accept {string.Join(" and ", narrow.Select(static s => s.Address))} as a client: "
+                + string.Join(" and ", narrow.Select(s => Set(s, mode))));
         }
     }
 

@@ -126,7 +126,8 @@ internal static class InitCommand
         }
 
         // Quorum settings that somebody wrote keep their meaning.
-        bool servesAlone = !File.Exists(NodeFiles.Corosync);
+        bool servesAlone = !File.Exists(NodeFiles.Corosync)
+            || StarterFiles.HasOwnQuorum(File.ReadAllText(NodeFiles.Corosync));
         WriteMissing(NodeFiles.Corosync, () => Text(StarterFiles.CorosyncConf(cluster ?? "buoy", HostName.Full, own)));
         WriteMissing(NodeFiles.Key, NodeFiles.NewKey, NodeFiles.Secret);
         if (api.Text.Length == 0 || !File.Exists(NodeFiles.Balancer))
@@ -135,13 +136,21 @@ internal static class InitCommand
         }
 
         string? lines = crm is not null ? File.ReadAllText(crm)
-            : floating is null ? null : StarterFiles.ClusterCrm(
-                floating, servesAlone, isRouted, api.Parameters, Migrate.InstalledStack.Haproxy().CrmParameters());
+            : floating is null ? null : StarterFiles.ClusterCrm(floating, servesAlone, isRouted,
+                api.Parameters + (gateway is null ? "" : " protection=auto"),
+                Migrate.InstalledStack.Haproxy().CrmParameters());
         lines = gateway is null ? lines : lines + StarterFiles.ServerGateway(gateway);
         if (!api.Add() || !ClusterStart.Service("init")
             || (lines is not null && !ClusterStart.Configure("init", lines)))
         {
             return 1;
+        }
+
+        if (floating is not null && gateway is null && Check.SpliceTraps.ProtectsOnlyKubernetes())
+        {
+            Console.WriteLine("Connections to Kubernetes API servers survive the crash of a node. Others in mode tcp "
+                + $"can too,\nif their servers accept {vip} as a client: "
+                + "crm resource param address set protection auto");
         }
 
         return Finish(wanted, isRouted, alone);

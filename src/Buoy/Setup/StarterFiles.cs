@@ -39,6 +39,11 @@ internal static class StarterFiles
 
         """;
 
+    /// <summary>Whether <c>init</c> has written a corosync.conf, and only joins have changed its quorum.</summary>
+    public static bool HasOwnQuorum(string conf) =>
+        conf.Split('\n')[0] == CorosyncConf("", "", "").Split('\n')[0]
+        && conf.Replace("  two_node: 1\n", "").Contains("quorum {\n  provider: corosync_votequorum\n}");
+
     /// <summary>haproxy.cfg that answers on port 8404 until there is more to balance.</summary>
     public const string HaproxyCfg = """
         # The load balancer's configuration, the same on every node.
@@ -108,7 +113,8 @@ internal static class StarterFiles
     /// <summary>A floating IP on the servers' segment, through which they reach that of <see cref="ClusterCrm"/>.
     /// </summary>
     public static string ServerGateway(string address) => $"""
-        primitive server-gateway IPaddr2 params ip={address.Replace("/", " cidr_netmask=")} op monitor interval=20s
+        primitive server-gateway IPaddr2 params ip={address.Replace("/", " cidr_netmask=")} protection=auto \
+          op monitor interval=20s
         colocation server-gateway-follows inf: server-gateway address
 
         """;

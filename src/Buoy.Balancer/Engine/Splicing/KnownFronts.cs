@@ -14,12 +14,12 @@ internal sealed class KnownFronts
     {
         (Fronts, NamesPaths) = (fronts, namesPaths);
         Nodes = [.. fronts.Nodes.Concat(fronts.Addresses).Select(WireAddress.Of)];
-        HashSet<IPAddress> auto = [.. fronts.Auto], shared = [.. fronts.Shared];
+        HashSet<IPAddress> auto = [.. fronts.Auto], shared = [.. fronts.Shared], kubernetes = [.. fronts.Kubernetes];
         foreach (var address in fronts.Addresses)
         {
             var key = WireAddress.Of(address);
-            _here[key] = new Local(
-                former?.Find(key)?.Front ?? new(address, servers), auto.Contains(address), shared.Contains(address));
+            _here[key] = new Local(former?.Find(key)?.Front ?? new(address, servers),
+                auto.Contains(address), kubernetes.Contains(address), shared.Contains(address));
         }
 
         Own = [.. _here.Values.Where(static l => !l.IsShared).Select(static l => l.Front)];
@@ -31,7 +31,7 @@ internal sealed class KnownFronts
     }
 
     /// <summary>A floating IP on this node.</summary>
-    public sealed record Local(SpliceTrials.Front Front, bool IsAuto, bool IsShared);
+    public sealed record Local(SpliceTrials.Front Front, bool IsAuto, bool IsForKubernetes, bool IsShared);
 
     public SpliceFronts Fronts { get; }
 

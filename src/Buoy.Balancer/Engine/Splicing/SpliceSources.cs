@@ -32,7 +32,7 @@ internal sealed unsafe class SpliceSources
     private const int RepeatedMs = 1100;
     private readonly BalancerState _state;
     private readonly SpliceTrials _trials;
-    private readonly bool[] _sensitive;
+    private readonly bool[] _sensitive, _kubernetes;
 
     /// <summary>By shard, then by frontend.</summary>
     private readonly (long Second, int Now, int Before)[] _rates;
@@ -45,6 +45,7 @@ internal sealed unsafe class SpliceSources
         _state = state;
         _trials = new SpliceTrials(state, loop, NextPort, IsWanted);
         _sensitive = [.. config.Proxies.Select(p => p.HasBackend && AddressSensitivity.Of(config, p.Index) != null)];
+        _kubernetes = [.. config.Proxies.Select(p => p.HasBackend && AddressSensitivity.IsKubernetes(config, p))];
         _rates = new (long, int, int)[config.Proxies.Count];
     }
 
@@ -176,7 +177,7 @@ internal sealed unsafe class SpliceSources
         if (trial is not { Responds: true, Front.Address: var source } || known.Nodes.Contains(AddressOf(&c->Address)))
         {
             return target.At is null || target.At.AddressFamily != front.AddressFamily ? Unprotected.Source
-                : _sensitive[c->Backend] && local.IsAuto ? Unprotected.AddressMatters
+                : LeftOut(local, c->Backend) is { } reason ? reason
                 : IsOnNode(known, target.At.Address) || known.Nodes.Contains(AddressOf(&c->Address))
                     ? Unprotected.OnNode
                 : known.IsEncrypted(target.At.Address) ? Unprotected.Encrypted
@@ -219,7 +220,7 @@ internal sealed unsafe class SpliceSources
             return _trials.Of(local.Front, target);
         }
 
-        if ((_sensitive[backend] && local.IsAuto) || target.At?.AddressFamily != local.Front.Address.AddressFamily)
+        if (LeftOut(local, backend) is not null || target.At?.AddressFamily != local.Front.Address.AddressFamily)
         {
             return null;
         }
@@ -242,8 +243,13 @@ internal sealed unsafe class SpliceSources
 
     private bool IsWanted(SpliceTrials.Front front, int server, IPAddress at) =>
         _known is var known && known.Find(WireAddress.Of(front.Address)) is { IsShared: false } local
-        && local.Front == front && !(local.IsAuto && _sensitive[_state.Config.Servers[server].Proxy])
+        && local.Front == front && LeftOut(local, _state.Config.Servers[server].Proxy) is null
         && !IsOnNode(known, at) && !known.IsEncrypted(at);
+
+    /// <summary>Why a floating IP's setting leaves a backend out; null: it does not.</summary>
+    private Unprotected? LeftOut(KnownFronts.Local local, int backend) =>
+        local.IsForKubernetes && !_kubernetes[backend] ? Unprotected.NotKubernetes
+        : local.IsAuto && _sensitive[backend] ? Unprotected.AddressMatters : null;
 
     private static bool IsOnNode(KnownFronts known, IPAddress server) =>
         IPAddress.IsLoopback(server) || known.Nodes.Contains(WireAddress.Of(server));
