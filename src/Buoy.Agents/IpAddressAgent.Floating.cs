@@ -2,6 +2,7 @@ using System.Net;
 using Buoy.Agents.Announcing;
 using Buoy.Linux;
 using Buoy.Network;
+using Buoy.Network.Announcing;
 using Buoy.Network.Floating;
 using Buoy.Network.Guard;
 using Buoy.Network.GuardHost;
@@ -179,6 +180,42 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
                     ? outcome with { Rc = Ocf.NotRunning } : outcome),
                 _rules?.HasLeft(request.ResourceId, p.Address) != true);
 
+    /// <summary>Applies the reloadable parameters that the daemon does not read from the CIB itself.</summary>
+    private Waiting? Reload(AgentRequest request, IpAddressParameters p, Action<Outcome> end)
+    {
+        string id = request.ResourceId;
+        var host = HostOf(id);
+        _held.GetValueOrDefault(id)?.Parameters = p;
+        if (host is not null && p.Guard)
+        {
+            Know(id, p);
+            host.Settings = SettingsOf(p, host.Settings!.Announce, host.Settings.IsShared);
+        }
+        else if (host is { Answers: true, Settings.Announce: AnnounceKind.Arp })
+        {
+            Know(id, null);
+            host.Unguard();
+        }
+        else if (host is not null)
+        {
+            return Up(request, p, end);
+        }
+        else if (Place(p, out var link, out byte prefix) is null && IsGuarded(p, link))
+        {
+            Know(id, p);
+            return StartGuarded(request, p, link, prefix, end, answers: Same(p).Count > 0);
+        }
+
+        end(new Outcome(Ocf.Ok));
+        return null;
+    }
+
+    private static AddressSettings SettingsOf(IpAddressParameters p, AnnounceKind kind, bool isShared) =>
+        new(new GuardParameters { Probes = p.GuardProbes }, p.DrainMs, p.DrainIdleMs, p.IsDrainAsked)
+        {
+            Announce = kind, IsShared = isShared,
+        };
+
     /// <summary>Gives hosts to addresses that can have one now, so that they can take over early.</summary>
     private void ConfigureKnown(Func<IpAddressParameters, bool> mayHaveChanged)
     {
@@ -209,15 +246,10 @@ internal sealed partial class IpAddressAgent : IAddressAgent, ILinuxAddressAgent
         var terms = _announcers!.TermsOf(id, p);
         _announcers.NotePlace(id, null);
         address = Announcers.Fit(address, terms);
-        var settings = new AddressSettings(
-            new GuardParameters { Probes = p.GuardProbes }, p.DrainMs, p.DrainIdleMs, p.IsDrainAsked)
-        {
-            Announce = terms.Kind!.Value, IsShared = terms.IsShared,
-        };
+        var settings = SettingsOf(p, terms.Kind!.Value, terms.IsShared);
         var host = _node!.Host(id);
         if (host.Kernel is LinuxAddressKernel there && there.Info == address && _announcers.Has(id, terms)
-            && there.PortMaps.SequenceEqual(p.PortMaps)
-            && (host.IsOpen || host.Settings!.Guard == settings.Guard))
+            && there.PortMaps.SequenceEqual(p.PortMaps))
         {
             host.Settings = settings;
             return host;

@@ -103,8 +103,7 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
             case "validate-all":
                 return Now(end, parameters is null ? failure : parameters.WrongProtection ?? new Outcome(Ocf.Ok));
             case "reload-agent":
-                // The daemon reads the reloadable parameters from the CIB.
-                return Now(end, new Outcome(Ocf.Ok));
+                return parameters is null ? Now(end, failure) : Reload(request, parameters, end);
             default:
                 return Now(end, new Outcome(Ocf.Unimplemented, $"IPaddr2 has no action {request.Task}"));
         }
@@ -154,6 +153,12 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
         if (p.LabelFailure(link) is { } tooLong)
         {
             end(tooLong);
+            return null;
+        }
+
+        if (IsLeftDown(p, link))
+        {
+            end(new Outcome(Ocf.Error, $"interface {link.Name} is down", Transient: Until(p)));
             return null;
         }
 
@@ -421,7 +426,12 @@ internal sealed partial class IpAddressAgent(EventLoop loop, AgentExecutorOption
 
     /// <summary>A failure that is over when the address has an interface here, with a carrier.</summary>
     private TransientFailure Until(IpAddressParameters p) => TransientFailure.Until(() =>
-        Place(p, out var link, out _) is null && (!p.CheckLink || !link.IsUp || link.HasCarrier));
+        Place(p, out var link, out _) is null && !IsLeftDown(p, link)
+        && (!p.CheckLink || !link.IsUp || link.HasCarrier));
+
+    /// <summary>A cluster of one node sets it up again, as the script does: nobody else could serve.</summary>
+    private bool IsLeftDown(IpAddressParameters p, LinkInfo link) =>
+        p.CheckLink && _node?.Members.Count > 0 && _links!.WasSetDown(link);
 
     /// <summary>What the guard refused for a resource: see <see cref="InUse(IpAddressParameters)"/>.</summary>
     public TransientFailure? InUse(string resource) => _known.TryGetValue(resource, out var p) ? InUse(p) : null;

@@ -60,14 +60,23 @@ public static class BuiltInAgents
                     + "announce=arp, and tunnel otherwise."),
             Flag("guard", true, "Guard the floating IP against split brain",
                 "A node probes the network segment before it takes the floating IP, and answers ARP for it only while "
-                    + "the cluster daemon renews a lease of one second. Off: neither, as with the IPaddr2 script."),
+                    + "the cluster daemon renews a lease of one second. Off: neither, as with the IPaddr2 script.") with
+            {
+                IsReloadable = true,
+            },
             Number("guard_probes", 3, "Probes of the guard",
-                "How many probes, 40 ms apart, must get no response; five if the segment loses packets."),
+                "How many probes, 40 ms apart, must get no response; five if the segment loses packets.") with
+            {
+                IsReloadable = true,
+            },
             Flag("early_takeover", true, "Take over before the cluster has decided",
                 "When the active node has been out of contact for 300 ms (with a witness: 700 ms), the passive node "
                     + "takes over while the cluster still waits for the token. Only checks and the built-in balancer "
                     + "may be tied to the floating IP; the balancer then listens on the passive node too. "
-                    + "\"buoy check\" reports both times."),
+                    + "\"buoy check\" reports both times.") with
+            {
+                IsReloadable = true,
+            },
             Time("reset_delay", "1500ms", "When an early takeover resets the lost node's clients",
                 "The active node may only be paused, as a virtual machine is for a snapshot. So its unprotected "
                     + "connections are reset this long after the last contact, and go on if it returns before. "
@@ -98,12 +107,18 @@ public static class BuiltInAgents
             Time("drain_limit", "30min", "How long connections drain after a move",
                 "After a planned move, connections drain on the previous owner for at most this long. 0: the move "
                     + "closes them. The default is for the built-in balancer; any other service drains "
-                    + "only where this is set. \"buoy drain\" lists and closes them."),
+                    + "only where this is set. \"buoy drain\" lists and closes them.") with
+            {
+                IsReloadable = true,
+            },
             Time("drain_idle", "5min", "When idle draining connections are closed",
                 "Some clients, such as those of Kubernetes, keep one connection for ever. This long after a planned "
                     + "move, each draining connection is closed once it is idle for a second, and its client "
                     + "reconnects to the active node. A value of drain_limit or more turns this off. "
-                    + "\"buoy drain --idle\" does so at once."),
+                    + "\"buoy drain --idle\" does so at once.") with
+            {
+                IsReloadable = true,
+            },
             Flag("arp_bg", true, "Announce in the background",
                 "Accepted for compatibility: announcements always go on in the background."),
             Text("arp_sender", null, "ARP sender",
@@ -115,7 +130,11 @@ public static class BuiltInAgents
             Flag("run_arping", false, "Probe for an address conflict",
                 "IPv4: before the address is taken, send three ARP probes in 160 ms to find another host that has it "
                     + "(RFC 5227)."),
-            Flag("check_link_status", true, "Watch the link", "A link that is down or has no carrier is a failure."),
+            Flag("check_link_status", true, "Watch the link",
+                "A link that is down or has no carrier is a failure.") with
+            {
+                IsReloadable = true,
+            },
             Flag("flush_routes", false, "Flush routes on stop", "The kernel's route cache is emptied on stop."),
             Flag("lvs_support", false, "Support for LVS direct routing", "") with { Unavailable = DirectRouting },
             Flag("lvs_ipv6_addrlabel", false, "Address label for LVS with IPv6",

@@ -20,6 +20,9 @@ public sealed record NodeLack(string Node, string Resource, string Kind, string 
     /// <summary>The balancer fails again and again; a move to this node has ended the service.</summary>
     public const string Restarts = "restarts", Clients = "clients";
 
+    /// <summary>Another node had to take over again and again, although this one lives.</summary>
+    public const string Stalls = "stalls";
+
     /// <summary>The value of <see cref="FitterName"/> on a node that has just recovered.</summary>
     public const string Nobody = "none";
 

@@ -31,7 +31,7 @@ defaults
 """
 RESOURCES = f"""property stonith-enabled=no
 rsc_defaults resource-stickiness=100
-primitive address IPaddr2 params ip={VIP} op monitor interval=20
+primitive address IPaddr2 params ip={VIP} protection=auto op monitor interval=20
 primitive haproxy haproxy params conffile=/mnt/etc/haproxy.cfg op monitor interval=20
 order o Mandatory: address haproxy
 colocation c inf: address haproxy

@@ -3,6 +3,7 @@ using Buoy.Linux;
 using Buoy.Network;
 using Buoy.Network.Announcing;
 using Buoy.Network.Fitness;
+using Buoy.Network.Floating;
 
 namespace Buoy.Agents.Fitness;
 
@@ -72,8 +73,12 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
         }
 
         return EventLoop.Now - lost.Since < options.FlapMs
-            || (link.IsUp && ((lost.WasAlone && isAlone) || HasOtherUplink(p) || IsSwitchDown(resource)));
+            || (link.IsUp && ((lost.WasAlone && isAlone) || HasOtherUplink(p))) || AwaitsLink(resource, link);
     }
+
+    /// <summary>Somebody has set it down under a floating IP. A start must not undo that: its routes are gone.
+    /// </summary>
+    public bool WasSetDown(LinkInfo link) => !link.IsUp && _carrierLost.ContainsKey(link.Index);
 
     /// <summary>Whether a resource goes on waiting for an interface that a network manager has cleared.</summary>
     public bool AwaitsConfiguration(string resource, IpAddressParameters p, LinkInfo link)
@@ -106,14 +111,10 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
         _others.ForEach(static o => o.Watch.Dispose());
     }
 
-    /// <summary>Each other node has no carrier either, or is out of contact and takes over by itself if it can.
-    /// </summary>
-    private bool IsSwitchDown(string resource)
+    private bool AwaitsLink(string resource, LinkInfo link)
     {
-        if (options.Addresses is not { } node || node.Find(resource) is not { Machine: not null, Peers.Count: > 0 } host
-            || node.Plans.GetValueOrDefault(resource).NoEarly is not null || !host.Peers.All(peer => !peer.IsInView
-                || peer.IsSuspect(EventLoop.Now)
-                || node.Fitness.HasFailed(peer.Node, new(resource, Need.Carrier), SpreadMs)))
+        if (options.Addresses is not { } node || node.Find(resource) is not { Machine: not null } host
+            || !(node.Plans.GetValueOrDefault(resource).HasNoSuccessor || (link.IsUp && IsSwitchDown(node, host))))
         {
             return false;
         }
@@ -122,4 +123,11 @@ internal sealed class LinkHealth(EventLoop loop, AgentExecutorOptions options, N
         _look = loop.Schedule(options.FlapMs, lookAgain);
         return true;
     }
+
+    /// <summary>Each other node has no carrier either, or is out of contact and takes over by itself if it can.
+    /// </summary>
+    private static bool IsSwitchDown(AddressNode node, AddressHost host) => host.Peers.Count > 0
+        && node.Plans.GetValueOrDefault(host.Resource) is { NoEarly: null } or { Balancer: not null }
+        && host.Peers.All(peer => !peer.IsInView || (node.Beats ? peer.IsSuspect(EventLoop.Now) : node.Suspicious)
+            || node.Fitness.HasFailed(peer.Node, new(host.Resource, Need.Carrier), SpreadMs));
 }

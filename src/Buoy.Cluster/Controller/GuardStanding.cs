@@ -1,5 +1,6 @@
 using System.Globalization;
 using Buoy.Cib;
+using Buoy.Cluster.Controller.Fitness;
 using Buoy.Membership;
 using Buoy.Network.Fitness;
 using Buoy.Network.Floating;
@@ -127,6 +128,7 @@ internal sealed class GuardStanding
         {
             (_foreseen, _foreseenAt) = (_controller.Version, _node.Clock.Now);
             _mayMoveHere.Clear();
+            _node.SetPlans(WithBars(_node.Plans));
             Foresee();
         }
     }
@@ -162,14 +164,26 @@ internal sealed class GuardStanding
         var cib = _controller.Cib;
         string? other = _votes().HasDevice || (WitnessStanding.HostOf(cib) is not null && !_node.HasWitness)
             ? "a quorum device decides who may have it" : null;
-        _node.SetPlans(EarlyPolicy.Plans(cib, _node.TokenMs, _node.HasWitness).ToDictionary(
+        _node.SetPlans(WithBars(EarlyPolicy.Plans(cib, _node.TokenMs, _node.HasWitness).ToDictionary(
             static p => p.Key, p => p.Value with
             {
                 NoEarly = p.Value.NoEarly ?? other,
                 IsRingFaster = p.Value.IsRingFaster && other is null,
                 NotNext = _node.Plans.TryGetValue(p.Key, out var before) ? before.NotNext : "it runs nowhere",
                 ChecksServers = before.ChecksServers,
-            }));
+            })));
+    }
+
+    private Dictionary<string, AddressPlan> WithBars(IReadOnlyDictionary<string, AddressPlan> plans)
+    {
+        var bars = new BarredNodes(_controller.Cib);
+        string[] others = [.. bars.All.Except([_controller.NodeName])];
+        return plans.Select(p => (p.Key, Plan: p.Value, Barred: bars.Of(p.Key))).ToDictionary(static p => p.Key,
+            p => p.Plan with
+            {
+                IsBarred = p.Barred.Contains(_controller.NodeName),
+                HasNoSuccessor = others.Length > 0 && p.Barred.IsSupersetOf(others),
+            });
     }
 
     private void Foresee()

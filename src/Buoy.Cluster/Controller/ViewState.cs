@@ -5,6 +5,8 @@ namespace Buoy.Cluster.Controller;
 /// <summary>The view, and what its members have agreed on. <see cref="ViewAgreement"/> writes most of it.</summary>
 internal sealed class ViewState(ControllerDesk desk)
 {
+    private (Cib.CibVersion? Of, bool Is) _unmanaged;
+
     public ClusterView? View { get; set; }
 
     /// <summary>True while the members of the view have not yet agreed on a CIB.</summary>
@@ -50,8 +52,23 @@ internal sealed class ViewState(ControllerDesk desk)
 
     public bool IgnoresQuorum => desk.Cib.Option("no-quorum-policy") == "ignore";
 
-    public bool KeepsWithoutQuorum => desk.Cib.Option("no-quorum-policy") is "ignore" or "freeze"
+    public bool KeepsWithoutQuorum => (desk.Cib.Option("no-quorum-policy") is "ignore" or "freeze" || IsUnmanaged)
         && desk.Cib.Option(WitnessStanding.Host) is null or "";
+
+    /// <summary>No majority would start a floating IP elsewhere. This is asked several times a second.</summary>
+    private bool IsUnmanaged
+    {
+        get
+        {
+            var version = desk.Cib.Version with { NumUpdates = 0 };
+            if (_unmanaged.Of != version)
+            {
+                _unmanaged = (version, Fitness.BarredNodes.IsAllUnmanaged(desk.Cib.Root));
+            }
+
+            return _unmanaged.Is;
+        }
+    }
 
     /// <summary>Until when a daemon that has just started expects its cluster's other nodes; null: no more.</summary>
     public long? RejoinsUntil => !Quorate && !HadQuorum && StartedAt + RejoinMs is { } until && desk.Now.Ms < until

@@ -53,6 +53,9 @@ public readonly record struct AddressFacts
     /// <summary>See <see cref="AddressPlan.IsDisabled"/>.</summary>
     public bool IsDisabled { get; init; }
 
+    /// <inheritdoc cref="AddressPlan.MovesToFittest"/>
+    public bool MovesToFittest { get; init; }
+
     /// <summary>A lost node's right to it lasts until then.</summary>
     public long TakeFrom { get; init; }
 

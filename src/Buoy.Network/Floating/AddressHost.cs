@@ -43,11 +43,15 @@ public sealed partial class AddressHost
         public required AnnouncerDriver Announcing { get; init; }
     }
 
-    /// <summary>The resource's parameters. Those of the guard stay as they were configured.</summary>
+    /// <summary>The resource's parameters.</summary>
     public AddressSettings? Settings
     {
         get => _parts?.Settings;
-        set => _parts?.Settings = value ?? _parts.Settings;
+        set
+        {
+            _parts?.Settings = value ?? _parts.Settings;
+            _parts?.Guard.Use(_parts.Settings.Guard);
+        }
     }
 
     public string Resource { get; }
@@ -78,7 +82,7 @@ public sealed partial class AddressHost
     public bool IsArriving => Machine is { IsStarted: true, Role: AddressRole.Requesting or AddressRole.Taking };
 
     /// <summary>It was stopped here, and the network still sends new clients here.</summary>
-    public bool IsHandingOver => _parts is { } p
+    public bool IsHandingOver => _parts is { Machine.AwaitsQuorum: false } p
         && (p.Machine.IsOffering || p.Machine.AwaitsSuccessor || (p.Machine.Drains && !p.Announcing.IsSettled(Now)));
 
     /// <summary>
@@ -169,6 +173,19 @@ public sealed partial class AddressHost
             Stop(new StopAsked(Moves: false));
             Stop(new StopAsked(Moves: false));
             Close(used);
+            Abandon();
+        }
+    }
+
+    /// <summary>The address serves on without a guard. The other nodes stop watching it, and end their drains.
+    /// </summary>
+    public void Unguard()
+    {
+        if (_parts is { } p)
+        {
+            Close(p);
+            _published = Status = new() { Mac = Status.Mac, Epoch = Status.Epoch, IsStopped = true };
+            _node.Publish(this);
             Abandon();
         }
     }
@@ -312,7 +329,8 @@ public sealed partial class AddressHost
             && (_isLocal || role == AddressRole.Active) ? Now + AddressTimes.ClosingMs : _closingUntil;
 
         // Route and forwarding come first: the guard's next step makes packets arrive that need them.
-        bool watches = (_node.Suspicious || p.Machine.Watch.Suspects) && p.Kernel.IsUsable;
+        // The probes of a barred node would only end the active node's long lease.
+        bool watches = ((_node.Suspicious && !Plan.IsBarred) || p.Machine.Watch.Suspects) && p.Kernel.IsUsable;
         if (!_isOpen && (watches || p.Machine is not { Role: AddressRole.Passive, Drains: false, IsPrepared: false })
             && !Open(p))
         {
@@ -362,6 +380,7 @@ public sealed partial class AddressHost
             WasReleased = starts && _node.Cluster?.WasReleased(Resource) == true,
             RunsElsewhere = decides && machine.Role == AddressRole.Active && RunsElsewhere,
             IsDisabled = plan.IsDisabled,
+            MovesToFittest = plan.MovesToFittest,
             TakeFrom = decides ? _node.Quorum?.TakeFrom ?? long.MinValue : 0,
             HasNewMember = now < _node.HasNewMemberUntil,
             Ring = _node.Term,

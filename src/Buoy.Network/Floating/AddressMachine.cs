@@ -31,6 +31,7 @@ public sealed partial class AddressMachine(
     private (uint Node, uint Request) _released;
     private long _requestedAt, _firstRequestAt, _activeAt, _stoppedAt;
     private long _releasedAt = PeerContact.Never, _retryAt = PeerContact.Never;
+    private long _replacedAt = PeerContact.Never;
     private Purpose _purpose;
     private bool _startWaits, _isStopped, _hasServed, _mayTakeBack, _isInPlace;
     private int _emptyCounts;
@@ -66,6 +67,16 @@ public sealed partial class AddressMachine(
 
     /// <summary>It has just come here, and the cluster may not have started its balancer yet.</summary>
     public bool HasJustArrived => Role == AddressRole.Active && _now - _activeAt < DecideMs;
+
+    /// <summary>It was stopped for want of quorum. It is silent, and its connections go on if that returns.</summary>
+    public bool AwaitsQuorum => IsOffering && _isInPlace && !_facts.MayRenew;
+
+    /// <summary>When another node last had to take over from this living one, and not for the first time.</summary>
+    public long StalledAgainAt { get; private set; } = PeerContact.Never;
+
+    /// <summary>It does not request the address back, so that the cluster can start it where it is served.</summary>
+    public bool LeavesItThere =>
+        IsStarted && _hasServed && Role == AddressRole.Passive && _now - StalledAgainAt < DecideMs / 2;
 
     /// <summary>The node that must release the address before this one can have it.</summary>
     public AddressPeer? Giver { get; private set; }
@@ -196,9 +207,19 @@ public sealed partial class AddressMachine(
             AnswerStart(null);
         }
 
+        if (AwaitsQuorum)
+        {
+            Until = Math.Max(Until, Math.Min(_now - (_now % AnswerMs) + DecideMs, _stoppedAt + _facts.DrainMs));
+        }
+
         if (!_facts.GuardWants || (seen.Server is { } rival && GoesFirst(rival)))
         {
             Note(AddressNotice.Displaced, $"{address} is released: another node has taken over");
+            if (IsStarted && _facts.MovesToFittest && seen.Server is not { Status.IsStarted: true })
+            {
+                (StalledAgainAt, _replacedAt) = (_now - _replacedAt < RememberMs ? _now : StalledAgainAt, _now);
+            }
+
             Release(default);
             if (IsStarted && seen.Server is null && _facts.RunsElsewhere)
             {
@@ -304,6 +325,11 @@ public sealed partial class AddressMachine(
 
     private void Request(AddressPeer giver, in Survey seen)
     {
+        if (LeavesItThere)
+        {
+            return;
+        }
+
         Prepare();
         if (Role == AddressRole.Passive && (_facts.IsServiceReady || !IsPrepared))
         {

@@ -128,8 +128,9 @@ public sealed partial class AddressNode
     /// <summary>How often an address has come to this node or left it.</summary>
     internal long Handovers { get; set; }
 
-    /// <summary>No other node is in the view, and this one needs nobody's consent to serve.</summary>
-    public bool ServesAlone => Nodes.Count == 1 && Denied is null && LeaseUntil() == long.MaxValue;
+    /// <summary>No other node could take a floating IP over, and this one needs nobody's consent to serve.</summary>
+    public bool ServesAlone(string resource) =>
+        (Nodes.Count == 1 || PlanOf(resource).HasNoSuccessor) && Denied is null && LeaseUntil() == long.MaxValue;
 
     /// <summary>An address is this node's, though perhaps silent for a moment.</summary>
     public bool HoldsAny => Array.Exists(_all, static h => h.IsOwn);

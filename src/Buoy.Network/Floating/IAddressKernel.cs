@@ -189,6 +189,12 @@ public readonly record struct AddressPlan(string? Balancer, bool Drains, string?
     /// <summary>From the last contact until an early takeover resets that node's clients; null: the default.</summary>
     public long? ResetDelayMs { get; init; }
 
+    /// <summary>Standby, a ban or maintenance keeps the cluster from starting it on this node.</summary>
+    public bool IsBarred { get; init; }
+
+    /// <summary>There are other nodes, and all are barred.</summary>
+    public bool HasNoSuccessor { get; init; }
+
     /// <summary>The operator has stopped it, so no successor will come.</summary>
     public bool IsDisabled { get; init; }
 

@@ -13,7 +13,10 @@ internal readonly struct Survey
             var peer = peers[i];
             var s = peer.Status;
             Epoch = Math.Max(Epoch, s.Epoch);
-            if (!peer.IsHeard(now))
+
+            // A node without quorum only keeps its connections. It may never hear a request.
+            bool isOutvoted = !peer.IsInView && s is { Role: AddressRole.Active, IsStarted: false, Answers: false };
+            if (!peer.IsHeard(now) || isOutvoted)
             {
                 continue;
             }

@@ -66,6 +66,8 @@ public sealed partial class AddressGuard(GuardParameters parameters, string addr
         _ => null,
     };
 
+    public void Use(GuardParameters changed) => parameters = changed;
+
     /// <summary>This node may speak for the address now.</summary>
     public bool IsHolder(long now) => State == GuardState.Held && now < _leaseUntil;
 

@@ -277,7 +277,7 @@ internal sealed class KernelLease : IAddressLease
 /// <summary>What a <see cref="KernelLease"/> and a <see cref="KernelForwarding"/> need of their floating IP.</summary>
 internal interface ILeaseOwner
 {
-    /// <summary>No other node is in the view, and none has a say in this node's right to serve.</summary>
+    /// <summary>No other node could take over, and none has a say in this node's right to serve.</summary>
     bool IsAlone { get; }
 
     void SetAddress(bool isThere);

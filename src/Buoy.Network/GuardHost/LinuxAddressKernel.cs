@@ -85,7 +85,7 @@ public sealed class LinuxAddressKernel : IAddressKernel, ISegmentAddress, ILease
     internal KernelLease? Lease { get; }
 
     /// <summary>Only a probe ends the long lease, and routed addresses have none.</summary>
-    bool ILeaseOwner.IsAlone => _options is { Kind: AnnounceKind.Arp, Node.ServesAlone: true };
+    bool ILeaseOwner.IsAlone => _options.Kind == AnnounceKind.Arp && _options.Node.ServesAlone(_options.Resource);
 
     int IForwardingOwner.Exit => _options.Tunnel?.Index ?? Link.Index;
 

@@ -103,7 +103,7 @@ internal sealed class LocalTraffic(AddressKernelOptions options, Ruleset ruleset
 
         if (CanExpire && _source is null && EventLoop.Now >= _renewAt && Present is not null)
         {
-            bool isLong = options.Node.ServesAlone;
+            bool isLong = options.Node.ServesAlone(options.Resource);
             uint seconds = (uint)(isLong ? LeaseRules.LongLifetimeMs : LeaseRules.LifetimeMs) / 1000;
             _renewAt = EventLoop.Now + RenewMs;
             _stack.Replace(_address with

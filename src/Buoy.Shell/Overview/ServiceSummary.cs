@@ -148,7 +148,7 @@ public sealed record ServiceSummary(ServiceState State, string Summary)
     /// <summary>The checks by which an active node serves nobody.</summary>
     private static IEnumerable<NodeLack> Lacks(ClusterOverview o, List<string> active) => NodeLack.All(o.Facts.Cib.Root)
         .Where(l => active.Contains(l.Node)
-            && l is { ServesNobody: true, Kind: not (NodeLack.Start or NodeLack.Restarts) });
+            && l is { ServesNobody: true, Kind: not (NodeLack.Start or NodeLack.Restarts or NodeLack.Stalls) });
 
     /// <summary>Why a node that has the floating IP still does not serve.</summary>
     private static IEnumerable<ServiceProblem> Outages(

@@ -62,7 +62,7 @@ def setting(value: str, protected: tuple[str, ...], lab: Lab) -> None:
         node.splice = None
     targets = {"app": lab.target, "database": f"{lab.server.address}:{POSTGRESQL_PORT}"}
     cluster.start([cluster.listen(name, FRONT + i, target) for i, (name, target) in enumerate(targets.items())],
-                  f"protection={value}")
+                  f"protection={value}" * (value != "default"))
     connections = lab.connect(1, FRONT) + lab.connect(1, FRONT + 1)
     for name, connection in zip(targets, connections):
         seen = connection.server.socket.getpeername()[0]
@@ -74,6 +74,6 @@ def setting(value: str, protected: tuple[str, ...], lab: Lab) -> None:
     lab.expect_alive("at the end", connections)
 
 
-SETTINGS = {"on": ("app", "database"), "auto": ("app",), "off": ()}
+SETTINGS = {"on": ("app", "database"), "auto": ("app",), "kubernetes": (), "off": (), "default": ()}
 CASES = [Case("example/node-dies", node_dies, True, interface="enp0s3.41"),
          *(Case(f"setting/{value}", partial(setting, value, protected), True) for value, protected in SETTINGS.items())]

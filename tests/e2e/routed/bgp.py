@@ -15,7 +15,7 @@ BALANCER = "primitive lb ocf:heartbeat:haproxy op monitor interval=10\n"
 
 
 def address(name: str, ip: str, parameters: str = "announce=route") -> str:
-    return f"primitive {name} IPaddr2 params ip={ip} {parameters} op monitor interval=10\n"
+    return f"primitive {name} IPaddr2 params ip={ip} protection=auto {parameters} op monitor interval=10\n"
 
 
 def one_active(lab: RoutedLab, parameters: str = "announce=route") -> None:

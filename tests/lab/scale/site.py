@@ -92,7 +92,7 @@ class Cluster:
     def resources(self) -> str:
         return ("property stonith-enabled=no\n"
                 f"primitive lb haproxy params conffile={stack.HAPROXY_CFG} op monitor interval=20\n") + "".join(
-            f"primitive ip{n} IPaddr2 params ip={address} op monitor interval=20\n"
+            f"primitive ip{n} IPaddr2 params ip={address} protection=auto op monitor interval=20\n"
             f"colocation c{n} inf: ip{n} lb\norder o{n} Mandatory: ip{n} lb\n"
             for n, address in enumerate(self.addresses))
 

@@ -99,6 +99,7 @@ internal static class FittestNode
 
         /// <summary>Whether it can announce is each node's own finding, also in earlier releases.</summary>
         public bool HasProofOf(Candidate other) => lacks.Exists(l => l.ServesNobody && l.Fitter.Contains(other.Id))
-            || _total.Except(other._total).Any(static l => l.Kind is NodeLack.Start or NodeLack.Restarts);
+            || _total.Except(other._total)
+                .Any(static l => l.Kind is NodeLack.Start or NodeLack.Restarts or NodeLack.Stalls);
     }
 }

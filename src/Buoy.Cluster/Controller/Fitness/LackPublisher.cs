@@ -1,4 +1,5 @@
 using Buoy.Control;
+using Buoy.Network.Fitness;
 using Buoy.Network.Floating;
 
 namespace Buoy.Cluster.Controller.Fitness;
@@ -7,7 +8,7 @@ namespace Buoy.Cluster.Controller.Fitness;
 /// </summary>
 internal sealed class LackPublisher
 {
-    private const int LookMs = 1000;
+    private const int LookMs = 1000, StallsMs = 60_000;
     private readonly ClusterController _controller;
     private readonly AddressNode _node;
     private readonly Action<ControllerEvent> _feed;
@@ -48,6 +49,7 @@ internal sealed class LackPublisher
     {
         _node.Clock.After(LookMs - (_node.Clock.Now % LookMs), Look);
         _check();
+        ReportStalls();
         _node.Fitness.Expire();
 
         // A new view or an operator may have changed the attributes, and a previous daemon may have left some.
@@ -57,6 +59,23 @@ internal sealed class LackPublisher
             _sent = NodeLack.AttributesOf(own).Where(static a => NodeLack.IsChecked(a.Key)
                 || a.Key.StartsWith(ForeignListener.Prefix, StringComparison.Ordinal)).ToDictionary();
             Publish();
+        }
+    }
+
+    private void ReportStalls()
+    {
+        foreach (var host in _node.Hosts.Where(static h => h.Machine?.StalledAgainAt > 0))
+        {
+            var need = new Need(host.Resource, NodeLack.Stalls);
+            if (_node.Clock.Now - host.Machine!.StalledAgainAt < StallsMs)
+            {
+                _node.Fitness.Fail(need, "it has stalled or lost contact again, and another node had to take over",
+                    Certainty.Certain, servesSome: !host.Machine.LeavesItThere);
+            }
+            else
+            {
+                _node.Fitness.Pass(need);
+            }
         }
     }
 

@@ -181,9 +181,17 @@ internal sealed class TransitionDispatcher(
     /// <summary>
     /// Tells the agents of a moving address where it goes: what they do until it is there is their matter.
     /// </summary>
-    private GraphAction WithSuccessor(GraphAction action) => _run!.SuccessorOf(action) is not { } to ? action
-        : action with
-    {
-        Attributes = new Dictionary<string, string>(action.Attributes) { [AddressMove.Successor] = to },
-    };
+    private GraphAction WithSuccessor(GraphAction action) =>
+        (_run!.SuccessorOf(action) ?? (AwaitsQuorum(action) ? action.Node : null)) is not { } to ? action : action with
+        {
+            Attributes = new Dictionary<string, string>(action.Attributes) { [AddressMove.Successor] = to },
+        };
+
+    /// <summary>
+    /// Without quorum the lease has silenced a floating IP already. So it and its balancer are stopped as for a restart
+    /// in place, which keeps their connections. That is not for what may write.
+    /// </summary>
+    private bool AwaitsQuorum(GraphAction action) => !state.Quorate && !state.KeepsWithoutQuorum
+        && action is { Task: "stop", Resource: { Provider: "heartbeat", Type: "IPaddr2" or "haproxy" } resource }
+        && EarlyPolicy.Refusal(desk.Cib.Root, resource.Id.Split(':')[0], out _) is null;
 }

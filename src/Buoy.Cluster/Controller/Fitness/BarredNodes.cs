@@ -1,0 +1,58 @@
+using System.Xml.Linq;
+using Buoy.Cib;
+
+namespace Buoy.Cluster.Controller.Fitness;
+
+/// <summary>
+/// The nodes on which the operator lets no floating IP start. It reads only what holds without a rule, so a node that
+/// it does not name may be barred too. Such a node is treated as one that could take over.
+/// </summary>
+internal sealed class BarredNodes(XElement cib)
+{
+    private readonly CibResources _resources = new(cib);
+
+    /// <summary>The cluster neither starts nor stops any floating IP.</summary>
+    public static bool IsAllUnmanaged(XElement cib) => IsInMaintenance(cib)
+        || (new CibResources(cib).Primitives.Where(static p => p.IsBuiltInFloatingIp).ToList() is [_, ..] all
+            && all.TrueForAll(IsUnmanaged));
+
+    /// <summary>The names of all configured nodes.</summary>
+    public IEnumerable<string> All => Nodes.Select(NameOf);
+
+    private IEnumerable<XElement> Nodes => cib.Elements("configuration").Elements("nodes").Elements("node");
+
+    private string[] Resting => field ??= [.. Nodes.Concat(cib.Elements("status").Elements("node_state"))
+        .Where(static n => n.Elements("transient_attributes").Append(n).Elements("instance_attributes")
+            .Where(static set => set.Element("rule") is null).Elements("nvpair")
+            .Any(static p => (string?)p.Attribute("name") is "standby" or "maintenance"
+                && IsTrue((string?)p.Attribute("value"))))
+        .Select(NameOf)];
+
+    private (string Resource, string Node)[] Bans => field ??= [.. cib.Elements("configuration")
+        .Elements("constraints").Elements("rsc_location")
+        .Where(static l => (string?)l.Attribute("score") == "-INFINITY")
+        .Select(static l => ((string?)l.Attribute("rsc") ?? "", (string?)l.Attribute("node") ?? ""))];
+
+    public HashSet<string> Of(string address)
+    {
+        if (_resources.Find(address) is not { } primitive)
+        {
+            return [];
+        }
+
+        return IsInMaintenance(cib) || IsUnmanaged(primitive) ? [.. All]
+            : [.. Resting, .. Bans.Where(b => Concerns(b.Resource)).Select(static b => b.Node)];
+
+        bool Concerns(string id) => primitive.Element.AncestorsAndSelf().Any(e => (string?)e.Attribute("id") == id);
+    }
+
+    private static bool IsInMaintenance(XElement cib) => IsTrue(ClusterProperties.Value(cib, "maintenance-mode"))
+        && !ClusterProperties.DependsOnRule(cib, "maintenance-mode");
+
+    private static bool IsUnmanaged(CibPrimitive p) =>
+        IsTrue(p.Meta("maintenance")) || p.Meta("is-managed")?.ToLowerInvariant() is "false" or "no" or "off" or "0";
+
+    private static bool IsTrue(string? text) => text?.ToLowerInvariant() is "true" or "on" or "yes" or "y" or "1";
+
+    private static string NameOf(XElement node) => (string?)node.Attribute("uname") ?? "";
+}
